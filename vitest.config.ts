@@ -25,7 +25,7 @@ const slowFiles = [
 ];
 const slowFilePattern = new RegExp(`(${slowFiles.join('|')})(?:[.]\\w+)*[.]test[.]`, 'u');
 
-/** Starts the slow files first. Without earlier timings, vitest would order files by size alone. */
+/** Starts the slow files first. Without cached timings, vitest would order files by size alone. */
 class SlowFirstSequencer extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
     const rank = ({ moduleId }: TestSpecification) => Number(slowFilePattern.test(moduleId));

@@ -22,9 +22,9 @@ export function lowestCgroupLimit(
 }
 
 /**
- * Returns the folders that may hold limits: the folder of this process's cgroup and those of its
- * ancestors. In a container, the cgroup may be named by its path on the host, although its files
- * are at the root of the cgroup mount.
+ * Returns the folders that may hold limits: those of this process's cgroup and of its ancestors. In
+ * a container, the cgroup's path may be the path on the host, while the cgroup's files are at the
+ * root of the cgroup mount.
  */
 function cgroupFolders(controller: string, root: string): string[] {
   return readFileOrEmpty(path.join(root, 'proc/self/cgroup'))

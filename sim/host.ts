@@ -91,7 +91,6 @@ function bootstrappedFiles<C, R>(
 
 /** Minimum duration of an fsync, in ms. Up to 1 ms of jitter is added. */
 const minSyncMs = 0.5;
-/** An error from a server or its disk. */
 type CodedError = Error & { readonly code?: string };
 
 export class Host<C, R> implements SimulatedServer<C, R>, HostResources, ProcessMember {
@@ -117,7 +116,7 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources, Process
   #syncCount = 0;
   /** Active `impatient` faults, which make every randomized timer as short as possible. */
   readonly shortTimerFaults = new Set<OnFaultEffect>();
-  /** One-shot hooks for the next step and for the next applied command. */
+  /** Callbacks that run once: in the server's next step, or when it applies its next command. */
   readonly #stepHooks = new Set<() => void>();
   readonly #applyHooks = new Set<() => void>();
   /** Whether the process has stopped, or failed to start, because of a disk error. */
@@ -175,7 +174,7 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources, Process
     this.isRetired = true;
   }
 
-  /** Kills the server permanently. If it shares a process with others, that restarts without it. */
+  /** Kills the server permanently. If it shared a process, that process restarts without it. */
   retire(): void {
     this.markRetired();
     this.kill();
@@ -293,8 +292,7 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources, Process
         this.kill(onEffect)();
         resume();
       });
-      // Defer the restart, so that it comes after the deferred kill even if the fault heals at
-      // once.
+      // Defer the restart, so that it follows the deferred kill even if the fault ends at once.
       return () => this.#environment.clock.schedule(0, start);
     });
   }
@@ -361,7 +359,7 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources, Process
     this.actor = actor;
     this.#subscribe(actor, isAlive, () => {});
     const start = actor.start.bind(actor);
-    // A shared process may die while it starts an earlier server. Then do not start this one.
+    // Do not start this server if its shared process died while starting an earlier one.
     actor.start = (done) => {
       if (!isAlive()) return;
       start((error) => {
@@ -389,9 +387,9 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources, Process
   }
 
   /**
-   * Checks a server's start, and returns true if it was correctly refused. If `expectedCode` is
-   * set, any other result is reported as a violation, except for an I/O error or detected
-   * corruption.
+   * Checks the outcome of starting a server, and returns true if it correctly refused to start. If
+   * `expectedCode` is set, any other outcome is reported as a violation, except for an I/O error or
+   * detected corruption.
    */
   #checkRefusal(error: CodedError | undefined, expectedCode: RaftErrorCode | undefined): boolean {
     if (
@@ -456,7 +454,7 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources, Process
     throw new Error('out of memory');
   }
 
-  /** Handles a server failure. It violates an invariant unless a disk fault caused it. */
+  /** Handles a server failure, which is reported as a violation unless a disk fault caused it. */
   #handleFailure(error: CodedError): void {
     if (this.folder.reportsCorruption(error.code)) {
       this.#reportRefusal(error);

@@ -29,9 +29,9 @@ export type ObservedClientEvent =
 
 /** The checker of one invariant for one run. Each hook returns a violation message or undefined. */
 export interface Watch {
-  /** A server took a step. */
+  /** Called after a server has taken a step. */
   step?(server: ServerId, step: ServerStep): string | undefined;
-  /** A server applied a committed entry. */
+  /** Called after a server has applied a committed entry. */
   applied?(server: ServerId, applied: Applied): string | undefined;
   /**
    * A server's state machine is about to execute the command at this log position. Called just
@@ -43,9 +43,9 @@ export interface Watch {
    * sixteenth entry, and for the last applied entry when the run ends.
    */
   stateSeen?(server: ServerId, index: number, digest: string): string | undefined;
-  /** A client's command completed or was abandoned, or the client switched servers. */
+  /** Called when a client's command completes or is abandoned, or the client switches servers. */
   client?(event: ObservedClientEvent): string | undefined;
-  /** A server has durably stored a snapshot, which it either took or received. */
+  /** Called when a server has durably stored a snapshot, which it either took or received. */
   snapshotPlaced?(server: ServerId, index: number, digest: string): string | undefined;
   /**
    * Checks liveness. `tookMs` is how long the cluster took to commit a new entry after the last
@@ -59,22 +59,22 @@ export interface Watch {
   changesOver?(areOver: boolean): string | undefined;
   /** Checks the `operations` that are still pending after every client timeout has passed. */
   stillWaiting?(operations: readonly Operation[]): string | undefined;
-  /** The run has ended without a violation so far. `history` has all client operations. */
+  /** Called when the run ends without a violation so far. `history` has all client operations. */
   ended?(history: readonly Operation[]): string | undefined;
-  /** A server has started from the state on its disk. */
+  /** Called when a server has started from the state on its disk. */
   started?(server: ServerId, step: ServerStep): string | undefined;
   /**
-   * A server's data folder was damaged or replaced, so the server may restart without some of its
-   * persisted state. The server may still be running. `isAnotherStore` is true if its store id has
-   * changed, in which case its peers reject the server.
+   * Called when a server's data folder is damaged or replaced, so that the server may restart
+   * without some of its persisted state. The server may still be running. `isAnotherStore` is true
+   * if its store id has changed, in which case its peers reject the server.
    */
   folderReplaced?(server: ServerId, isAnotherStore?: boolean): void;
   /**
-   * A server has created, switched or deleted a log segment. `recovered` is the state that it would
-   * recover after a power loss at this moment.
+   * Called when a server has created, switched or deleted a log segment. `recovered` is the state
+   * that it would recover after a power loss at this moment.
    */
   folderCopied?(server: ServerId, recovered: Recovered): string | undefined;
-  /** A starting server has truncated a torn write of `bytes` bytes at the end of its log. */
+  /** Called when a starting server has cut a torn write of `bytes` bytes off the end of its log. */
   tornTailCut?(server: ServerId, bytes: number): void;
   /**
    * A read has completed and saw the state at `appliedIndex`. `acknowledgedIndex` and

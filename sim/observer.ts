@@ -29,7 +29,7 @@ const readableMessagesLaw = {
   sentence: 'No server sends what no server can read.',
 };
 
-/** The invariant that a server can always start after a disk fault that it should survive. */
+/** The invariant that a server can always restart after a survivable disk fault. */
 const recoveryLaw = {
   name: 'Recovery',
   sentence:
@@ -103,7 +103,6 @@ export class Observer {
     this.ask(server, (watch) => watch.executed?.(server.id, index, term));
   }
 
-  /** Reports a client event. */
   client(event: ObservedClientEvent): void {
     const { client: number } = event;
     this.ask({ number, id: `client ${number}` }, (watch) => watch.client?.(event));

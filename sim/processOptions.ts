@@ -50,13 +50,12 @@ export interface HostProcess {
   readonly isAlive: () => boolean;
 }
 
-/** Options that `ServerActorOptions` may omit but that the simulator always sets. */
 interface ProcessClockAndCodec {
   readonly clock: Clock;
   readonly encodeValue: (value: unknown) => Uint8Array;
 }
 
-/** Returns the options, except the transport, for a server that does not share its process. */
+/** Builds the options of a server that has a process of its own. They exclude the transport. */
 export function processOptions<C, R>(
   environment: HostEnvironment<C, R>,
   host: HostResources,

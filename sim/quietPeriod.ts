@@ -131,7 +131,7 @@ function hasConnectedQuorum(
   );
   const areConnected = ({ number: first }: QuorumCandidate, { number: second }: QuorumCandidate) =>
     activeFaults.reaches(first, second) && activeFaults.reaches(second, first);
-  /** Whether `clique` can grow into a fully connected quorum with servers from `candidates`. */
+  /** Whether adding servers from `candidates` can turn `clique` into a fully connected quorum. */
   const extendsToQuorum = (
     clique: readonly QuorumCandidate[],
     candidates: readonly QuorumCandidate[],

@@ -6,7 +6,7 @@
  */
 import type { Random } from '../actors/random.js';
 
-/** The ids of the kinds of random draw. Each is hashed into its draws to make them independent. */
+/** An id for each purpose of a random draw. Hashing it in makes the purposes independent. */
 export const purposes = {
   latency: 1,
   loss: 2,

@@ -47,9 +47,9 @@ export interface Schedule<C = unknown> {
   /** Cluster size, 1 to 7. */
   readonly servers: number;
   /**
-   * The number of servers that are members from the start, counted from the first server. Default:
-   * all. The other servers start with an empty log and can be added later. If this is set,
-   * handshakes check the store ids recorded in the log.
+   * The number of initial members, which are the lowest-numbered servers. Default: all. The other
+   * servers start with an empty log and can be added later. If this is set, handshakes check the
+   * store ids recorded in the log.
    */
   readonly founders?: number;
   /** Duration of the run, in virtual ms. */

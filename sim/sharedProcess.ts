@@ -35,7 +35,7 @@ export interface ProcessMember {
   readonly mayStart: boolean;
   /** Whether the server was stopped permanently. The process then runs without it. */
   readonly isRetired: boolean;
-  /** Records that the program has stopped the server for good. */
+  /** Records that the program under test has stopped the server permanently. */
   markRetired(): void;
   /** Creates the server without starting it. The program under test starts it. */
   createServer(options: ProgramServerOptions): CreatedServer;
@@ -45,7 +45,7 @@ export interface ProcessMember {
 
 /** The simulated process as the program under test sees it, from one start to the next crash. */
 export interface RunningProcess {
-  /** The server id that all of this process's servers have, each in its own group. */
+  /** The server id that this process uses in every one of its groups. */
   readonly id: ServerId;
   /** The number of the process within its run. */
   readonly number: number;
@@ -145,7 +145,7 @@ export class SharedProcess {
     });
   }
 
-  /** Returns a function that runs work in the current process, or drops it once that has died. */
+  /** Returns a function that runs work in this process. After the process dies, it does nothing. */
   #dispatcher(kind: 'inputs' | 'timers'): (run: () => void) => void {
     const incarnation = this.#incarnation;
     return (run) => this.scheduler.dispatch(kind, () => this.#incarnation === incarnation && run());

@@ -14,7 +14,6 @@ export interface SimulatedServer<C = any, R = any> {
   readonly actor: ServerActor | undefined;
   /** Whether the process is paused. It may resume later. */
   readonly isPaused: boolean;
-  /** The contents of the data folder. */
   readonly disk: { image(): DiskImage };
   /** Calls `run` in the server's process: at once, or later if the process is paused or slowed. */
   whenRunning(run: () => void): void;

@@ -81,7 +81,7 @@ export class Simulation<C = unknown, R = unknown> {
   #stepCount = 0;
   readonly #interventions: Intervention<Simulation<C, R>>[] = [];
   #areInternalsExposed = false;
-  /** Mixed into the seed, so that a fork diverges from its original run; 0 for none. */
+  /** A value that is mixed into the seed, so that a fork diverges from its original; 0 for none. */
   #seedSalt = 0;
 
   /**

@@ -12,10 +12,9 @@ export interface SpaceTimeOptions {
   readonly linesMax?: number;
 }
 
-/** Width of a lane, in characters. */
 const laneWidth = 5;
 
-/** The character that draws a server's lane, by role. */
+/** The character that draws a server's vertical line, for each Raft role. */
 const laneStrokes = { follower: '│', preCandidate: '┆', candidate: '┊', leader: '┃' } as const;
 const serverDownStroke = ' ';
 

@@ -59,7 +59,7 @@ export interface FaultEvent extends TraceEventBase {
   readonly servers?: readonly ServerId[];
 }
 
-/** A client issued an operation (`asked`) or learned its outcome (`settled`). */
+/** Records that a client issued an operation (`asked`) or learned its outcome (`settled`). */
 export interface ClientEvent extends TraceEventBase {
   readonly type: 'asked' | 'settled';
   readonly client: number;

@@ -157,7 +157,7 @@ class ActorTree implements SystemHost {
   constructor(machine: AnyStateMachine, input: unknown, names: TransitionNames) {
     this.#names = names;
     const root = this.#system.createRoot(machine, machine.id, input);
-    // The error is read from the snapshot. Without an observer, XState would throw it globally.
+    // Ignore errors here and read them from the snapshot. XState throws unobserved ones globally.
     root.subscribe({ error: () => {} });
     root.start();
   }

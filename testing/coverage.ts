@@ -1,7 +1,7 @@
 /** Counts the transitions that a model-based test took. The public API calls them "lines". */
 
 export interface Coverage {
-  /** The number of paths (or random runs) tested. `events` is their total number of events. */
+  /** The number of paths (or random runs) that were tested. `events` counts the events in them. */
   readonly paths: number;
   readonly events: number;
   /** The number of distinct states, compared by the `abstract` option or else as JSON. */

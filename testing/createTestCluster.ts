@@ -388,7 +388,7 @@ function describeServer({ actor, isPaused }: SimulatedServer): string {
 
 /** Timeout for a server's response, in virtual ms. */
 const responseTimeoutMs = 250;
-/** How long a server holds a watch open, in virtual ms. It is short, to notice crashes soon. */
+/** How long a server holds a watch open, in virtual ms. Short, so clients notice crashes soon. */
 const watchOptions = { holdMs: 100 };
 
 const noServerRunning = { type: 'notDone', reason: 'no server is running' } as const;
@@ -408,7 +408,7 @@ class ClusterPort implements RequestPort {
   constructor(servers: readonly SimulatedServer[], clock: Clock, idleSkipping: IdleSkipping) {
     this.#servers = servers;
     this.#idleSkipping = idleSkipping;
-    // Suspend watch timeouts while the cluster is idle, to avoid ten renewals per virtual second.
+    // Suspend watch timeouts while the cluster is idle, so watches are not renewed every 100 ms.
     this.#clock = { ...clock, schedule: (ms, run) => idleSkipping.scheduleWhileAwake(ms, run) };
   }
 

@@ -105,10 +105,10 @@ function possibleMoves(
 const repeatsMax = 10_000;
 
 /**
- * Tries to make a starved timer fire. A timer is starved if an event keeps restarting an earlier
- * timer, so that the search always returns to a known state. This function repeats the event, each
- * time as late as possible, until another timer is due next. Returns undefined if that reaches no
- * new state.
+ * Tries to reach a timer that the search would never fire. That happens if an event keeps
+ * restarting an earlier timer, so that the search always returns to a known state. This function
+ * repeats the event, each time as late as possible, until another timer is due next. Returns
+ * undefined if that reaches no new state.
  */
 function repeatUntilNewState(
   path: readonly PathStep[],

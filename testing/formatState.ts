@@ -13,7 +13,6 @@ export function historyText(snapshot: AnyMachineSnapshot): string {
   return entries.map(([id, states]) => `${id}=${states.join()}`).join(' ');
 }
 
-/** Formats a sequence of events. */
 export function eventsText(events: readonly EventObject[]): string {
   return events.map(eventText).join(' → ');
 }

@@ -8,7 +8,7 @@ import type { SimulatedServer } from '../sim/simulatedServer.js';
 
 /** A cluster counts as idle after this many ms without a change: several election timeouts. */
 const idleAfterMs = 2_000;
-/** Time is skipped only if more than this many ms of the wait remain. */
+/** Idle time is skipped only if the test still has more than this many ms to wait. */
 const remainingMinMs = 10_000;
 /**
  * The largest clock jump, as a fraction of the idle time so far. It is small, so that a test which

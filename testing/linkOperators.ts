@@ -58,8 +58,8 @@ export function reorderRpcs(
 }
 
 /**
- * Drops the RPCs between different groups. A server that is in no group is isolated. With an
- * Observable, its latest value applies, and there is no partition before the first.
+ * Drops the RPCs between different groups. A server that is in no group is isolated. If given an
+ * Observable, uses its latest value. There is no partition until its first value.
  */
 export function partitionRpcs(
   partition: Partition | Observable<Partition>,

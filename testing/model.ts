@@ -73,7 +73,7 @@ export function clockBeforeNextTimer(clock: ModelClock): ModelClock {
   return { ...clock, nowMs };
 }
 
-/** A state of the model, with the transitions (`lines`) that led to it from the previous state. */
+/** A state of the model. `lines` names the transitions that led to it from the previous state. */
 export interface ModelState {
   readonly snapshot: AnyMachineSnapshot;
   readonly lines: readonly string[];

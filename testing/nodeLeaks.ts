@@ -11,7 +11,7 @@ import type { AsyncHook } from 'node:async_hooks';
 export interface LeakDetector {
   /** Describes each open resource, as in `setTimeout at bank.test.ts:12:5`. */
   pending(): readonly string[];
-  /** Whether some open resource may finish within a few event-loop ticks. Timeouts do not. */
+  /** Whether some open resource, other than a timeout, may finish within a few event-loop ticks. */
   readonly isDueSoon: boolean;
   stop(): void;
 }

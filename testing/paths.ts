@@ -99,7 +99,7 @@ function stateKeyFunction<M extends AnyStateMachine>(
     ].join(' ');
 }
 
-/** Returns a variant with waits between events for each path that involves a timer. */
+/** For each path that involves a timer, returns a variant in which time passes between events. */
 export function pathsWithWaits<M extends AnyStateMachine>(
   model: Model,
   untimedPaths: readonly ModelPath[],

@@ -1,9 +1,9 @@
 /**
  * Lets time pass between the events of a path, to test a system's deadlines.
  *
- * A timed path waits until just before each timer, so an early deadline shows. It also waits before
- * ordinary events, which shows a timer that is wrongly restarted or kept. At its end it fires the
- * next timer, or else waits longer than any delay, which shows a timer that was not cancelled.
+ * A timed path waits until just before each timer, to reveal a deadline that is too early. It also
+ * waits before ordinary events, to reveal a timer that is wrongly restarted or kept. At its end it
+ * fires the next timer, or else waits longer than any delay, to reveal an uncancelled timer.
  */
 import type { AnyStateMachine, EventObject } from 'xstate';
 import { afterEventType } from '../machines/xstateInternals.js';
@@ -80,7 +80,7 @@ class TimedReplay {
   readonly #toleranceMs: number | undefined;
   #state: ModelState;
   #isAsynchronous = false;
-  /** Waiting time to add to the next event's `afterMs`, because the system rejected `waitEvent`. */
+  /** Time that the system refused to wait via `waitEvent`. It is added to the next `afterMs`. */
   #deferredWaitMs = 0;
   /** The total of all waits so far. */
   #waitedMs = 0;
@@ -146,8 +146,7 @@ class TimedReplay {
   /** Lets time pass, and checks that nothing has changed. */
   async #wait(ms: number): Promise<void> {
     if (ms <= 0) return;
-    // First probe with a 0 ms wait, to detect systems that reject `waitEvent` or fire a timer on
-    // it.
+    // First try a 0 ms wait, to detect systems that reject `waitEvent` or fire a timer on it.
     const isAccepted = await succeeds(() => this.#send(waitEvent, 0));
     this.#hasNoClock = !(await succeeds(() => this.#check()));
     if (this.#hasNoClock) return;

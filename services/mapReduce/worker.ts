@@ -17,7 +17,7 @@ import { watchState } from './watchState.js';
 
 export interface WorkerOptions {
   readonly job: ReplicatedLogic<Job>;
-  /** A name that is unique among all workers, and differs each time this worker restarts. */
+  /** The worker's name. It must be unique among all workers, and change with each restart. */
   readonly worker: string;
   readonly perform: Perform;
   /** Stops the worker after its current task, and ends any wait immediately. */
@@ -29,7 +29,7 @@ export interface WorkerOptions {
 /** How long to wait before retrying a failed request, and how often an idle worker polls, in ms. */
 const delays = { retryMs: 200, pollMs: 5_000 } as const;
 
-/** Runs tasks until the job ends. Returns its final snapshot, or undefined if aborted. */
+/** Runs tasks until the job ends. Returns the job's final snapshot, or undefined if aborted. */
 export async function workOn(options: WorkerOptions): Promise<JobSnapshot | undefined> {
   for (;;) {
     const snapshot = await workOnce(options);

@@ -48,7 +48,7 @@ export function holdersOf({ context }: SnapshotFrom<Semaphore>): readonly Holder
 
 interface QueuedClaim {
   readonly sentMs: number;
-  /** The latest fencing token when the claim was queued. Its permit will have a higher token. */
+  /** The last token issued before this client joined the queue. Its own token will be higher. */
   readonly lastToken: number;
 }
 
@@ -94,7 +94,7 @@ class Acquisition {
       : this.#createGrant(ownGrant.token, sentMs);
   }
 
-  /** Waits until the queued claim is granted. Resolves with undefined if it must be renewed. */
+  /** Waits for the permit. Resolves with undefined if the place in the queue needs renewing. */
   async #waitForGrant({ sentMs, lastToken }: QueuedClaim): Promise<Grant | undefined> {
     const { clock, claim } = this.#client;
     const { leaseMs, validForMs } = this.#leaseTimes;
@@ -131,7 +131,7 @@ class Acquisition {
     });
   }
 
-  /** Runs `attempt`. If it fails, releases the claim, which may have been applied anyway. */
+  /** Runs `attempt`. If it throws, sends a release, as the request may have been applied anyway. */
   async #releaseOnError<T>(attempt: () => Promise<T>): Promise<T> {
     try {
       return await attempt();

@@ -28,7 +28,7 @@ export interface Counter {
   value(): Promise<number>;
 }
 
-/** Creates a client for the replicated counter that the actor logic `logic` refers to. */
+/** Creates a client for a replicated counter, given the counter's actor logic. */
 export function counterOf(logic: ReplicatedLogic<typeof counter>): Counter {
   return {
     add: async (by = 1) => (await logic.execute({ type: 'add', by })).snapshot.context.value,

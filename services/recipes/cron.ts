@@ -11,25 +11,25 @@ import { assign, setup } from 'xstate';
 import { now } from '../replicated/validation/stepContext.js';
 import { type Claim, createClaim, extendClaim, msUntilFirstExpiry, validateName } from './claim.js';
 
-/** The current run of a job. */
+/** The execution of a cron job that is in progress, with the lease of the client that runs it. */
 export interface CronRun extends Claim {
-  /** The display name of the runner. */
+  /** The display name of the client that runs the job. */
   readonly runner: string;
   /** The first scheduled time (tick) that this run covers, in ms since the Unix epoch. */
   readonly tickMs: number;
   /** A fencing token, higher than that of every earlier run of this job. */
   readonly token: number;
-  /** Whether the tick runs again if this run's lease expires before it reports `done`. */
+  /** Whether this run is repeated if its lease expires before the runner reports `done`. */
   readonly mayRepeat: boolean;
 }
 
 export interface CronContext {
-  /** The time up to which all scheduled runs are claimed. Initially the job's creation time. */
+  /** All runs scheduled up to this time have been claimed. Initially the job's creation time. */
   readonly lastMs: number;
   /** The token of the latest run; 0 if there has been none. */
   readonly lastToken: number;
   readonly run?: CronRun | undefined;
-  /** The scheduled time of a run to repeat, because it was declined or lost its lease. */
+  /** The scheduled time of a run that must be repeated, as it was declined or lost its lease. */
   readonly owedMs?: number | undefined;
 }
 
@@ -57,7 +57,7 @@ export type CronEvent =
       readonly leaseMs: number;
     }
   | { readonly type: 'done'; readonly claim: string; readonly token: number }
-  /** The runner will not start this run, so another runner may claim the tick. */
+  /** Gives back a claimed run without starting it, so that another client may claim it. */
   | { readonly type: 'decline'; readonly claim: string; readonly token: number };
 
 type EventOf<T extends CronEvent['type']> = Extract<CronEvent, { type: T }>;
@@ -121,8 +121,8 @@ function startRun(context: CronContext, event: EventOf<'claim'>): Partial<CronCo
   }
   const token = context.lastToken + 1;
   return {
-    // Use the earlier of the runner's time and log time, so that a fast clock on the runner or the
-    // leader does not skip future ticks.
+    // Use the earlier of the client's time and the log's time, so that a fast clock on the client
+    // or the leader does not skip future runs.
     lastMs: Math.max(context.lastMs, Math.min(atMs, now())),
     lastToken: token,
     owedMs: undefined,

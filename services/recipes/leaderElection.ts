@@ -20,10 +20,10 @@ export interface Office {
 }
 
 /**
- * Stands for election and, once elected, runs `work`. When `work` ends, resigns and returns the
- * result of `work` or rethrows its error. If leadership is lost, `work` must stop, and `lead`
- * stands for election again. If `options.signal` aborts before the election is won, rejects with
- * the signal's reason. A later abort is passed on to `work`, and the leader resigns once `work` has
+ * Waits to be elected leader, and then runs `work`. When `work` ends, resigns and returns the
+ * result of `work` or rethrows its error. If leadership is lost, `work` must stop, and `lead` waits
+ * to be elected again. If `options.signal` aborts before the election is won, rejects with the
+ * signal's reason. A later abort is passed on to `work`, and the leader resigns once `work` has
  * ended.
  */
 export async function lead<T>(

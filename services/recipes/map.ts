@@ -80,7 +80,7 @@ export interface ReplicatedMap<V> {
   update(key: string, change: (value: V | undefined) => V | undefined): Promise<V | undefined>;
 }
 
-/** Creates a client for the replicated map that the actor logic `logic` refers to. */
+/** Creates a client for a replicated map, given the map's actor logic. */
 export function mapOf<V>(logic: ReplicatedLogic<typeof map>): ReplicatedMap<V> {
   const entries = async () =>
     (await logic.read()).context.entries as ReadonlyMap<string, MapEntry<V>>;

@@ -50,7 +50,7 @@ export interface ReplicatedQueue<V> {
   size(): Promise<{ readonly ready: number; readonly taken: number }>;
 }
 
-/** Creates a client for the replicated queue that the actor logic `logic` refers to. */
+/** Creates a client for a replicated queue, given the queue's actor logic. */
 export function queueOf<V>(logic: ReplicatedLogic<Queue>): ReplicatedQueue<V> {
   return {
     async push(value) {

@@ -33,8 +33,8 @@ export class RecipeClient {
   /**
    * Sends an idempotent event until it is confirmed. Returns the resulting snapshot and the
    * monotonic time at which the event was sent. Retries if the response took longer than
-   * `validForMs`, because the lease may have expired. If `isUninterruptible` is set, the signal
-   * does not abort a call in flight, so the caller learns whether it has something to release.
+   * `validForMs`, because the lease may have expired. With `isUninterruptible`, a call in flight is
+   * not aborted, so the caller always learns whether it acquired a lease that it must release.
    */
   async executeWithRetry<M extends AnyStateMachine>(
     logic: ReplicatedLogic<M>,

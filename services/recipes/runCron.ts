@@ -18,8 +18,8 @@ export interface RunCronOptions extends OwnerOptions, LeaseTimes {
   /** A display name for the runner. Default: *anonymous*. */
   readonly runner?: string | undefined;
   /**
-   * How to handle missed runs: `once` (the default) makes up for all with one run, and `skip` drops
-   * them.
+   * How to handle missed runs. With `once` (the default), a single run replaces all the missed
+   * ones. With `skip`, they are dropped.
    */
   readonly missed?: 'once' | 'skip' | undefined;
   /** How late a run may still start if `missed` is `skip`, in ms. Default: 5,000. */
@@ -35,7 +35,7 @@ export interface RunCronOptions extends OwnerOptions, LeaseTimes {
 export interface Run {
   /** The scheduled time, in Unix ms. A late run also covers later runs that are already due. */
   readonly tickMs: number;
-  /** A fencing token, higher than that of every earlier run, even of the same tick. */
+  /** A fencing token, higher than that of every earlier run, even one for the same `tickMs`. */
   readonly token: number;
   /** Aborts when the run's lease is lost or the caller's signal aborts. */
   readonly signal: AbortSignal;
@@ -45,7 +45,7 @@ export interface Run {
 export type Work = (run: Run) => unknown;
 
 const graceMsDefault = 5_000;
-/** The retry delay if a run is due by the local clock but not yet by the cluster's clock, in ms. */
+/** The delay before claiming a run again that is due locally but not yet in the cluster, in ms. */
 const claimRetryDelayMs = 100;
 /** The longest sleep between checks of the wall clock, which may jump. */
 const sleepMsMax = 60_000;
@@ -149,8 +149,8 @@ class CronRunner {
   }
 
   /**
-   * Returns the latest time at which the run for `tickMs` may be claimed. There is no deadline
-   * unless `missed` is `skip`, and none for a run that is being repeated.
+   * Returns the latest time at which the run for `tickMs` may be claimed. A deadline exists only if
+   * `missed` is `skip` and the run is not a repeat.
    */
   #claimDeadline(tickMs: number, { owedMs }: CronContext): number | undefined {
     const { missed, graceMs = graceMsDefault } = this.#options;
@@ -180,7 +180,7 @@ class CronRunner {
     return context;
   }
 
-  /** Executes the run that was just claimed. Hands it back instead if the signal has aborted. */
+  /** Executes the run that was just claimed, or declines it if the signal has aborted. */
   async #runOrDecline(context: CronContext, sentMs: number): Promise<CronContext> {
     const run = context.run!;
     if (this.#client.signal?.aborted !== true) return this.#runWork(run, sentMs);
@@ -223,7 +223,7 @@ class CronRunner {
   }
 }
 
-/** Returns the runner, token and tick of the current run in a snapshot, if there is one. */
+/** Returns the runner, token and scheduled time of the job's current run, if there is one. */
 export function runnerOf({ context: { run } }: SnapshotFrom<Cron>) {
   if (run === undefined) return undefined;
   return { name: run.runner, token: run.token, tickMs: run.tickMs };

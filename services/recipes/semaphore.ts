@@ -36,7 +36,7 @@ export interface SemaphoreContext {
 }
 
 export type SemaphoreEvent =
-  /** Requests a permit, or renews an existing claim. Queues the claim only if `mayWait` is set. */
+  /** Requests a permit, or renews an earlier request. Joins the queue only if `mayWait` is set. */
   | {
       readonly type: 'acquire';
       readonly claim: string;
@@ -52,8 +52,8 @@ export type SemaphoreEvent =
       readonly leaseMs: number;
     }
   /**
-   * Releases the permit with this token, if the claim still holds it. Without a token, releases any
-   * permit that the claim holds. Also removes the claim from the queue.
+   * Releases the permit with this token, if the client (`claim`) still holds it. Without a token,
+   * releases any permit that the client holds. Also removes the client from the queue.
    */
   | { readonly type: 'release'; readonly claim: string; readonly token?: number };
 

@@ -6,7 +6,7 @@ import type { ShardConfiguration, ShardGroups } from '../shards/shardConfigurati
 
 /** The client of the shard controller. Its methods reject with a `RaftError`. */
 export interface ShardController {
-  /** Adds groups, given by name with their servers. Resolves with the new configuration. */
+  /** Adds groups, given as a map from name to servers. Resolves with the new configuration. */
   join(groups: ShardGroups): Promise<ShardConfiguration>;
   leave(...groups: readonly string[]): Promise<ShardConfiguration>;
   /** Assigns the shards from `first` to `last` (default: only `first`) to a group. */
@@ -19,7 +19,7 @@ export interface ShardController {
   query(configurationNumber: number): Promise<ShardConfiguration | undefined>;
 }
 
-/** Creates a client for the shard controller instance that the actor logic `logic` refers to. */
+/** Creates a client for a replicated shard controller, given the controller's actor logic. */
 export function shardsOf(logic: ReplicatedLogic<ReturnType<typeof shards>>): ShardController {
   const changeConfiguration = async (event: ShardsEvent) =>
     (await logic.execute(event)).snapshot.context.latest;

@@ -65,7 +65,7 @@ import { effectsRemedy } from './validation/validateMachine.js';
 /** Limits on the actors of one instance. A step that exceeds a limit is rejected. */
 export const systemLimits = {
   actorsMax: 1_000,
-  /** The maximum nesting depth of child actors. Nested sends may go twice as deep. */
+  /** The maximum nesting depth of child actors. Sends that trigger sends may nest twice as deep. */
   depthMax: 64,
   /** The most events that actors may send each other in one step. */
   sendsMax: 10_000,
@@ -73,7 +73,7 @@ export const systemLimits = {
 
 export interface SystemOptions {
   readonly root: HostedChart;
-  /** `'leader'` if side effects are allowed; the leader then runs them. */
+  /** If set to `'leader'`, side effects are allowed, and the leader runs them. */
   readonly effects: 'leader' | undefined;
 }
 
@@ -92,11 +92,11 @@ interface ActorRecord {
   readonly actor: AnyActorRef;
   readonly parent: ActorRecord | undefined;
   readonly src: string;
-  /** Undefined if the actor has ended and this version of the machine lacks its logic. */
+  /** The actor's logic. Undefined if the actor has ended and this machine version lacks it. */
   readonly logic: HostedLogic | undefined;
   /** The snapshot from before the step. Undefined if the step created the actor. */
   previousSnapshot?: unknown;
-  /** The stored actor, kept unchanged if it has ended and the current machine cannot restore it. */
+  /** An ended actor that this machine version cannot restore. It is stored again unchanged. */
   unresolvedActor?: PackedActor;
 }
 
@@ -127,7 +127,7 @@ export class ActorSystem implements SystemHost {
   /** Receives the events that the leader's side effects send after the step has ended. */
   #sendLater: ((delivery: Delivery) => void) | undefined;
 
-  /** Creates a system for one `begin`, `deliver` or `invoke`. To reuse it, call `recycle`. */
+  /** Creates an actor system for one call of `begin`, `deliver` or `invoke`. See also `recycle`. */
   constructor(options: SystemOptions, key: string) {
     this.#options = options;
     this.#key = key;
@@ -137,8 +137,8 @@ export class ActorSystem implements SystemHost {
   }
 
   /**
-   * Resets the system so that it can `deliver` to another instance of the same machine. Reuse pays,
-   * because creating the root actor costs about as much as a step. Returns false if the previous
+   * Resets the system so that it can `deliver` to another instance of the same machine. This saves
+   * creating the root actor, which costs about as much as a step. Returns false if the previous
    * step may still use the system.
    */
   recycle(key: string): boolean {
@@ -274,7 +274,7 @@ export class ActorSystem implements SystemHost {
     member.previousSnapshot = snapshot;
   }
 
-  /** Returns the actor with this number. An event from the leader may name one that is gone. */
+  /** Returns the actor with this number. The leader's events may refer to a removed actor. */
   #referenceTo(number: number): AnyActorRef {
     const existing = this.#members.get(number);
     if (existing !== undefined) return existing.actor;
@@ -336,15 +336,15 @@ export class ActorSystem implements SystemHost {
     if (pathOf(member).length > depthMax) {
       throw new Error(`children are nested more than ${depthMax} deep`);
     }
-    // Actors that end in this step still count here, so `#packState` checks the exact limit.
+    // A loose bound, as actors that end in this step still count. `#packState` checks exactly.
     if (this.#members.size > 2 * actorsMax) throw tooManyActorsError();
     return member;
   }
 
   onMicrostep(actor: AnyActorRef, event: EventObject, taken: readonly unknown[]): void {
     if (actor !== this.#receiver) return;
-    // Only the first microstep tells whether the event was handled. Later, eventless transitions
-    // are reported with the same event.
+    // Only the first microstep tells whether the event was handled, because XState reports the
+    // eventless transitions that follow with the same event.
     this.#isHandled = event === this.#deliveredEvent && taken.length > 0;
     this.#receiver = undefined;
   }
@@ -553,7 +553,7 @@ export class ActorSystem implements SystemHost {
       }
     }
     const actors: PackedActor[] = [];
-    // Serializing an actor adds the actors that it refers to to `reached`, so the loop sees them.
+    // `#packChild` adds any actors that it finds to `reached`, so the loop visits those too.
     for (const member of reached) if (member !== root) actors.push(this.#packChild(member));
     if (actors.length > systemLimits.actorsMax) throw tooManyActorsError();
     actors.sort((a, b) => a.number - b.number);
@@ -632,7 +632,7 @@ const blankLogic: AnyActorLogic = {
   getPersistedSnapshot: (snapshot) => snapshot,
 };
 
-/** Without an error observer, XState throws the error of a root actor globally. */
+/** An observer that ignores errors. Without it, XState throws a root actor's error globally. */
 const errorObserver = { error: () => {} };
 
 const { cancel, emit, raise, sendTo, spawnChild, stopChild } = builtInActionTypes;
@@ -654,7 +654,7 @@ export function withActivityActors(base: StepBase): StepBase {
   return { ...base, state: { ...base.state, childIds: children, actors, lastActor }, activities };
 }
 
-/** Finds the name of logic that was passed to `spawn` or `spawnChild` as an object. */
+/** Finds the name of a child's logic if `spawn` or `spawnChild` was given the logic itself. */
 function nameOfLogic({ logic }: ActorRecord, actor: AnyActorRef): string {
   const spawnedLogic = hostedActor.logicOf(actor);
   if (logic?.kind === 'machine') {
@@ -689,7 +689,7 @@ function isolatedReducer(logic: AnyActorLogic): AnyActorLogic {
   };
 }
 
-/** Copies arrays, plain objects, Maps and Sets deeply, and shares everything else. */
+/** Deep-copies arrays, plain objects, Maps and Sets. Other values are kept by reference. */
 function copyPlainParts<T>(value: T): T {
   if (Array.isArray(value)) return value.map(copyPlainParts) as T;
   if (value instanceof Map) return new Map(copyPlainParts([...value])) as T;

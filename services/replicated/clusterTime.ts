@@ -1,4 +1,4 @@
-/** Lets the guards that `snapshot.can` evaluates see the cluster's time instead of the client's. */
+/** Makes `snapshot.can` evaluate guards with the cluster's time instead of the client's. */
 import type { AnyMachineSnapshot, EventObject } from 'xstate';
 import { withLogTime } from './sandbox/nondeterminismGuards.js';
 import { withStepContext } from './validation/stepContext.js';

@@ -3,7 +3,7 @@ import { pack } from './packing/pack.js';
 import { NotDeterministic } from './sandbox/nondeterminismGuards.js';
 import type { StepResult } from './stepResult.js';
 
-/** The most kinds of step to remember. The limit is needed because clients choose event types. */
+/** Bounds the set of step kinds that were checked, because clients can invent new event types. */
 const checkedKindsMax = 1_000;
 
 type Step = () => StepResult;

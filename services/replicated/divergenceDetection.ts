@@ -14,7 +14,7 @@ export class DigestProposer {
   readonly #digests: RecentDigests;
   readonly #intervalMs: number;
   #cancelTimer: Cancel | undefined;
-  /** The last proposed digest, which is not proposed again while the state is unchanged. */
+  /** The last digest proposed. An unchanged digest is not proposed again. */
   #lastProposedDigest: string | undefined;
 
   constructor(leaderContext: Office<SystemCommand>, digests: RecentDigests, intervalMs: number) {
@@ -68,7 +68,6 @@ export class RecentDigests {
   readonly #digestHalves: Int32Array;
   #lastIndex = 0;
 
-  /** `size` is the number of log indexes to remember. */
   constructor(size = 4_096) {
     this.#indexes = new Float64Array(size);
     this.#digestHalves = new Int32Array(2 * size);

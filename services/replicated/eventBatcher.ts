@@ -32,7 +32,6 @@ export function batcherOf(connection: ActorConnection): EventBatcher {
 }
 
 export class EventBatcher {
-  /** The connection's clock, or else the system clock. */
   readonly clock: Clock;
   readonly #connection: ActorConnection;
   /**
@@ -80,7 +79,6 @@ export class EventBatcher {
     return new Promise((resolve, reject) => this.#calls.push({ command: copy, resolve, reject }));
   }
 
-  /** Sends the queued events. */
   flush(): void {
     if (this.#calls.length === 0) return;
     const calls = this.#calls;

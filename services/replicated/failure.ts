@@ -49,8 +49,8 @@ export function markFailed(
 }
 
 /**
- * Restores a failed instance to its state before the failure. Its activities get new numbers after
- * `lastNumber`, so the leader claims them again. Throws if there is nothing to retry.
+ * Restores a failed instance to its state before the failure. Its activities are renumbered from
+ * `lastNumber + 1`, so that the leader runs them again. Throws if there is nothing to retry.
  */
 export function restoreFailed(instance: Instance, lastNumber: number) {
   const { address, failure } = instance;
@@ -93,7 +93,7 @@ export function describeFailure({ address, reason }: Instance): FailedInstance {
 
 const reportedFailuresMax = 100;
 
-/** Returns the number of failed instances and describes the first `reportedFailuresMax`. */
+/** Returns the number of failed instances, with details for up to `reportedFailuresMax` of them. */
 export function listFailures(store: InstanceStore): Failures {
   const { failed } = store;
   const addresses = [...failed].slice(0, reportedFailuresMax);

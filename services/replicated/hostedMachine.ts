@@ -27,9 +27,9 @@ export interface HostedMachineOptions {
   readonly machine: AnyStateMachine;
   /** Returns the input for a new instance. */
   readonly input: (key: string) => unknown;
-  /** Whether to run the first step of each kind twice, to detect nondeterminism. */
+  /** Whether to detect nondeterminism by running the first step of each kind twice. */
   readonly traps: boolean | undefined;
-  /** `'leader'` if side effects are allowed; the leader then runs them. */
+  /** If set to `'leader'`, side effects are allowed, and the leader runs them. */
   readonly effects?: 'leader' | undefined;
 }
 
@@ -129,7 +129,7 @@ export class HostedMachine {
     return result;
   }
 
-  /** Starts the children that an upgrade has added to active states. */
+  /** Starts the child actors that an upgrade has added to states that are already active. */
   invoke(base: StepBase, children: readonly NewInvocation[], context: StepContext): StepResult {
     const invoke = () => this.#createSystem(base.key).invoke(base, children);
     return this.#inSandbox(context, `invoke ${base.key}`, true, invoke);
@@ -162,12 +162,11 @@ export class HostedMachine {
     return (this.#singleActorStepper ??= new SingleActorStepper(this.chart.machine));
   }
 
-  /** Whether the determinism check is enabled, which runs the first step of each kind twice. */
   #checksDeterminism({ isSimulated }: StepContext, isActorSystem: boolean): boolean {
     return isActorSystem ? this.#traps !== false : areTrapsEnabled(this.#traps, isSimulated);
   }
 
-  /** Runs a step in the sandbox, including serialization, as context getters are user code. */
+  /** Runs a step in the sandbox. That includes serializing, because a context may have getters. */
   #inSandbox<T>(context: StepContext, salt: string, isActorSystem: boolean, step: () => T): T {
     return inSandbox(
       { context, salt: `${this.name}/${salt}`, traps: this.#traps, isSystem: isActorSystem },

@@ -28,7 +28,7 @@ export interface DraftOptions {
   readonly lastNumber: number;
 }
 
-/** The part of an instance that a step reads. A draft has it too, so steps can be chained. */
+/** The fields of an instance that a step reads. A draft has them too, so steps can be chained. */
 export type DraftBase = Omit<Instance, 'version' | 'digest'>;
 
 /** The tentative next state of an instance. */
@@ -47,8 +47,8 @@ export interface Draft extends DraftBase {
 }
 
 /**
- * Computes the initial state of a new instance. Without `input`, the `input` option of `replicate`
- * supplies it.
+ * Computes the initial state of a new instance. If no `input` is given, the input comes from the
+ * `input` option of `replicate`.
  */
 export function beginDraft(
   release: MachineRelease,
@@ -65,8 +65,8 @@ export function beginDraft(
 
 /**
  * Computes an instance's state after an event, without storing it. If the event comes from a timer
- * or an activity, the caller must already have removed that from `base`. Throws if the event is
- * rejected.
+ * or an activity, the caller must already have removed the timer or activity from `base`. Throws if
+ * the event is rejected.
  */
 export function stepDraft(
   release: MachineRelease,
@@ -197,7 +197,7 @@ function cancelTimer(timers: readonly Timer[], name: TimerName): readonly Timer[
   return latest === undefined ? timers : removeTimer(timers, latest);
 }
 
-/** Cancels the timers of a stopped child, except those that XState cannot cancel any more. */
+/** Cancels a stopped child's timers. As in XState, a timer whose id was reused is not cancelled. */
 function cancelTimersOf(timers: readonly Timer[], actor: number): readonly Timer[] {
   const isReplaced = (timer: Timer) =>
     timers.some((other) => other.number > timer.number && hasSameName(timer, other));
@@ -208,8 +208,8 @@ function cancelTimersOf(timers: readonly Timer[], actor: number): readonly Timer
 }
 
 /**
- * Removes a timer. As in XState, other timers with the same id can then no longer be cancelled, by
- * that id or by the end of their actor.
+ * Removes a timer. As in XState, any other timers with the same id become uncancellable: they fire
+ * even if that id is cancelled or their actor ends.
  */
 export function removeTimer(timers: readonly Timer[], removed: Timer): readonly Timer[] {
   const otherTimers = timers.filter((timer) => timer !== removed);

@@ -53,7 +53,7 @@ export interface InstanceStepsOptions {
 
 export interface StepListener {
   onFailure(instance: Instance): void;
-  /** Called after a step that has plain function actions, or events for its activities. */
+  /** Called after a step that triggered plain function actions or sent events to activities. */
   onSideEffects(draft: Draft): void;
 }
 
@@ -79,7 +79,7 @@ export class InstanceSteps extends InstanceViews {
     this.upgrader = new Upgrader({
       releases,
       getStore: () => this.store,
-      // Use seed 0, as reads do when they migrate a state, so that both get the same result.
+      // Use seed 0, so that an upgrade migrates a state exactly as a read of that state does.
       draftOptions: () => ({
         ...this.#draftOptions(0),
         stepContext: this.stepContext(this.logTimeMs, 0),
@@ -175,7 +175,7 @@ export class InstanceSteps extends InstanceViews {
     return { at: this.logTimeMs, version, ...(state && { snapshot: state }), ...this.releaseTag };
   }
 
-  /** Returns an instance's current view. The argument must be the most recently stored draft. */
+  /** Returns the client's view of an instance, given the draft that was stored last. */
   #viewAfter({ address, isChanged, state }: Draft): InstanceView {
     const { version, release } = this.store;
     if (!isChanged) return this.viewOf(this.store.get(address)!);
@@ -196,8 +196,8 @@ export class InstanceSteps extends InstanceViews {
   // ---- messages
 
   /**
-   * Applies a message from another instance like a client's event. Returns why it was rejected, if
-   * so.
+   * Applies a message from another instance, as if a client had sent the event. Returns the reason
+   * if the message was rejected.
    */
   receive(address: string, event: Packed): UndeliveredEvent['reason'] | undefined {
     // This throws if the server lacks the active machine version. The server must then stop.
@@ -215,7 +215,7 @@ export class InstanceSteps extends InstanceViews {
     }
   }
 
-  /** Notifies an instance's watchers that an event was rejected. This counts as a change. */
+  /** Notifies an instance's watchers that an event was rejected. This is recorded as a change. */
   reportRejection(address: string, event: Packed, error: Error): void {
     const { lastNumber } = this.store;
     this.store.change({ ...this.store.get(address)!, lastNumber });
@@ -301,7 +301,7 @@ export class InstanceSteps extends InstanceViews {
 
   // ---- timers
 
-  /** Fires up to `firedMax` due timers. For fairness, newly set timers wait for the next call. */
+  /** Fires up to `firedMax` due timers. For fairness, timers that they set fire in a later call. */
   fireDueTimers(logTimeMs: number, firedMax: number): void {
     this.logTimeMs = logTimeMs;
     const { lastNumber } = this.store;
@@ -378,7 +378,7 @@ export class InstanceSteps extends InstanceViews {
     options: DraftOptions,
   ): Draft {
     const initial = this.#begin(address, undefined, options);
-    // A machine whose initial state is final receives no event.
+    // If the initial state is already final, the event is not delivered.
     if (initial.state.status !== 'active') return { ...initial, handled: false };
     const { lastNumber } = initial;
     return joinDrafts(initial, stepDraft(release, initial, delivery, { ...options, lastNumber }));

@@ -1,14 +1,14 @@
 /**
  * Adapts one instance to a new version of its machine: migrates its state, and makes the timers and
- * invocations of all its actors match the new charts. Throws if that is not possible, which refuses
- * the upgrade. No entry or exit actions run.
+ * invocations of all its actors match the new charts. If that is not possible, it throws, and the
+ * upgrade is rejected. No entry or exit actions run.
  *
- * - An `after` is due at the time when its state was entered plus the new delay. If no timer of the
- *   state tells that time, the delay counts from the upgrade. An `after` that has fired already
- *   does not fire again, unless the state could then never be left by it.
+ * - An `after` is due at the time when its state was entered plus the new delay. If the entry time
+ *   cannot be derived from a timer, the delay counts from the upgrade. An `after` that has already
+ *   fired does not fire again, unless the instance would otherwise be stuck in that state.
  * - A delayed `raise` or `sendTo` keeps its deadline. The new chart must still handle its event.
- * - An invocation that both charts have continues, also under a new id. One that the new chart
- *   lacks is stopped, and one that it adds is started.
+ * - An invocation that exists in both charts keeps running, even if its id changes. An invocation
+ *   that the new chart lacks is stopped, and one that it adds is started.
  */
 import type { AnyActorRef, AnyMachineSnapshot, AnyStateNode, EventObject } from 'xstate';
 import {
@@ -48,7 +48,7 @@ export interface ReleaseChange {
 /** Thrown if an instance's root actor is in a state that the new version of the machine lacks. */
 export class MissingState extends Error {}
 
-/** Returns the instance's draft under the new version. A failed instance stays failed. */
+/** Returns an instance's state under the new machine version. A failed instance stays failed. */
 export function upgradeDraft(change: ReleaseChange, base: DraftBase, options: DraftOptions): Draft {
   const { failure, reason } = base;
   if (failure === undefined) return new InstanceUpgrade(change, base, options).draft();
@@ -94,7 +94,6 @@ interface ActorVersion {
   readonly nodes: readonly AnyStateNode[];
 }
 
-/** An actor before and after the upgrade. */
 interface ActorChange {
   readonly number: number;
   readonly before: ActorVersion;
@@ -149,7 +148,7 @@ class InstanceUpgrade {
     if (!hosted.hasState(this.#root)) throw new MissingState();
     const isFinal = snapshotTemplateOf(hosted.chart.machine, this.#root.value).status === 'done';
     if (isFinal || this.#root.status !== 'active') return this.#finalDraft();
-    // Drop the removal timer of a finished instance, because `migrate` may have revived it.
+    // Drop the timer that removes a finished instance, as `migrate` may have made it active.
     this.#timers = this.#timers.filter(({ event }) => event !== undefined);
     this.#logics.set(0, [previous.machines.get(this.#machineName)?.chart, hosted.chart]);
     this.#adaptMachine(0);
@@ -179,7 +178,7 @@ class InstanceUpgrade {
     return { ...draft, timers: this.#timers, lastNumber: this.#options.lastNumber };
   }
 
-  /** Updates the actor id in an activity's stored outcome event from step semantics 1 or 2. */
+  /** Updates the actor id in an activity's outcome event that step semantics 1 or 2 has stored. */
   renameOutcome(event: Packed): Packed {
     const { type, actorId } = event as { readonly type: string; readonly actorId?: string };
     const id = actorId === undefined ? undefined : this.#rootIds.get(actorId);
@@ -323,7 +322,7 @@ class InstanceUpgrade {
     return delayMs === undefined ? undefined : Math.min(nowMs, timer.dueMs - delayMs);
   }
 
-  /** Evaluates a delay at the time `atMs`. Returns undefined if that throws or reads the event. */
+  /** Computes a delay as of the time `atMs`. Returns undefined if it throws or reads the event. */
   #delayMs(delay: Delay, number: number, version: ActorVersion, atMs: number): number | undefined {
     if (typeof delay === 'number') return timerDelayMs(delay);
     const { machine } = version.chart;
@@ -500,7 +499,7 @@ function inputOf(
   }
 }
 
-/** A placeholder for the event that entered a state, which is not stored. Reading it throws. */
+/** Stands in for the event that caused a state's entry, which is not stored. Reading it throws. */
 const unavailableEvent = new Proxy(
   {},
   {

@@ -8,7 +8,7 @@ import type { InstanceView, ReleaseTag } from './state/instanceCommand.js';
 import { InstanceStore } from './state/instanceStore.js';
 import type { StepContext } from './validation/stepContext.js';
 
-/** Reads the instances, in the format of the active machine version. */
+/** Reads instances, and migrates their states to the active machine version. */
 export class InstanceViews {
   readonly watchers = new Watchers();
   readonly #releases: Releases;
@@ -39,7 +39,7 @@ export class InstanceViews {
     return this.#releases.get(this.#store.release || fallbackVersion);
   }
 
-  /** The tag for responses, which says which version of the machines the log uses. */
+  /** The tag that is added to responses. It says which version of the machines the log uses. */
   get releaseTag(): ReleaseTag {
     const { release } = this.#store;
     return release > 1 ? { release } : {};

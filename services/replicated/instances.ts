@@ -72,7 +72,7 @@ import type { UpgradeQuery } from './upgrade.js';
 export interface InstancesOptions extends InstanceStepsOptions {
   /** How often the servers compare their state digests while the state is changing, in ms. */
   readonly compareEveryMs: number;
-  /** Runs activities. The default awaits their promises. */
+  /** The function that runs activities. By default it awaits their promises. */
   readonly doWork?: ActivityExecutor | undefined;
   readonly onActionError?: ActionErrorListener | undefined;
 }
@@ -221,8 +221,8 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
     const { releases, compareEveryMs, doWork } = this.#options;
     const { version } = releases.newest;
     const getStore = () => this.#steps.store;
-    // An empty log starts at the newest version of the machines. A group without shards takes its
-    // version from the first shards that arrive.
+    // An empty log starts at the newest version of the machines. A group that has no shards yet
+    // waits, and adopts the version of the first shards that migrate to it.
     if (getStore().release === 0 && version > 1 && getStore().servesAnyShard) {
       leaderContext.propose({ duty: 'upgrade', release: version });
     }
@@ -419,7 +419,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
   }
 }
 
-/** Removes a replayed change's emitted and rejected events, which were delivered already. */
+/** Removes the emitted and rejected events from a replayed change; they were delivered before. */
 function withoutEvents(update: InstanceUpdate): InstanceUpdate {
   return { ...update, emitted: [], rejected: undefined };
 }

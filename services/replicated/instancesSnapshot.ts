@@ -72,7 +72,7 @@ function* snapshotLines(store: FrozenInstanceStore): Generator<string> {
   yield `${JSON.stringify({ digest: formatDigest(table.digest) })}\n`;
 }
 
-/** The counters that the header omits while they are 0. */
+/** The counters that are left out of the snapshot header if they are 0. */
 const optionalCounters = ['upgradedFrom', 'tokenOffset', 'lastMessage'] as const;
 
 export function instanceLine(instance: Instance): string {
@@ -84,7 +84,7 @@ export function parseInstanceLine(line: string): Omit<Instance, 'digest'> {
   return { ...parseInstanceHeader(line.slice(0, tab)), text: line.slice(tab + 1) };
 }
 
-/** Restores a snapshot line that holds a receipt, message or watermark. Returns false otherwise. */
+/** Restores a receipt, message or watermark line. Returns false for any other kind of line. */
 export function restoreRecord(store: InstanceStore, record: object): boolean {
   const { receipt, message, watermark } = record as Readonly<Record<string, unknown>>;
   if (isReceipt(receipt)) store.receipts.add(receipt);

@@ -44,7 +44,7 @@ export interface OldChild {
   readonly src: string;
   /** The child's status. `migrate` cannot change it. */
   readonly status: OldInstance['status'];
-  /** Absent unless the child is a machine. */
+  /** The child's state value. Absent unless the child is a machine. */
   readonly value?: StateValue;
   readonly context?: any;
   readonly history?: OldInstance['history'];
@@ -62,9 +62,9 @@ export interface MachineRelease {
   /** The version number, which is 1 or higher. */
   readonly version: number;
   readonly machines: ReadonlyMap<string, HostedMachine>;
-  /** Converts the states of earlier versions. If undefined, they are used unchanged. */
+  /** Converts states that earlier machine versions wrote. If undefined, they are used unchanged. */
   readonly migrate: Migrate | undefined;
-  /** Whether to run the first step of each kind twice, to detect nondeterminism. */
+  /** Whether to detect nondeterminism by running the first step of each kind twice. */
   readonly traps: boolean | undefined;
 }
 

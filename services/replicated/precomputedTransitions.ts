@@ -43,7 +43,7 @@ interface Plan {
  */
 type PlansByType = ReadonlyMap<string, ReadonlyMap<AnyTransitionDefinition, Plan>>;
 
-/** Returns logic that behaves like `machine`, for an actor of a `HostedSystem`. */
+/** Returns logic for a `HostedSystem` that behaves like `machine`, but uses the fast path. */
 export function withPlannedTransitions(machine: AnyStateMachine): AnyActorLogic {
   const plansByState = new Map<AnyStateNode, PlansByType>();
   const plansFor = (state: AnyStateNode, type: string) => {

@@ -22,8 +22,8 @@ export interface ProxyPort {
   /** Sends an event. The port passes a later rejection to `reportRejection`. May throw. */
   send(self: ActorSelf, event: EventObject): void;
   /**
-   * Waits for the actor's pending events before it ends with the snapshot `last`. Returns false if
-   * no event is pending. Otherwise calls `done` once all have been applied or rejected.
+   * Called before the actor ends with the snapshot `last`. Returns false if the actor has no
+   * pending events. Otherwise calls `done` once all of them have been applied or rejected.
    */
   drain(self: ActorSelf, last: AnyMachineSnapshot, done: () => void): boolean;
 }

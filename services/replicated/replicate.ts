@@ -82,7 +82,7 @@ export interface ActorQuery<Ms extends MachinesByName> {
 }
 
 export interface ReplicateOptions<Ms extends MachinesByName> {
-  /** For each machine, returns the input of instances started without input. Default: `{ key }`. */
+  /** For each machine, a function that supplies input if `start` gave none. Default: `{ key }`. */
   readonly input?: { readonly [K in keyof Ms]?: (key: string) => InputFrom<Ms[K]> };
   /** How long an instance is retained after it reaches a final state, in ms. Default: one hour. */
   readonly finalKeptMs?: number;
@@ -91,7 +91,7 @@ export interface ReplicateOptions<Ms extends MachinesByName> {
    * `fromObservable` as activities, at least once, and plain function actions at most once.
    */
   readonly effects?: 'leader';
-  /** Enables the determinism check, which runs the first step of each kind twice. Default: true. */
+  /** Detects nondeterminism by running the first step of each kind twice. Default: true. */
   readonly traps?: boolean;
   /** The version of these machines. Increment it whenever their behaviour changes. Default: 1. */
   readonly version?: number;
@@ -100,7 +100,7 @@ export interface ReplicateOptions<Ms extends MachinesByName> {
    * both versions, servers can be redeployed one by one before `upgrade` is called.
    */
   readonly before?: Replicated<any>;
-  /** Converts the states of earlier versions. By default they are used unchanged. */
+  /** Converts states that earlier machine versions wrote. By default they are used unchanged. */
   readonly migrate?: Migrate;
   /**
    * Interval at which servers compare their states after a change, in ms. A server that differs
@@ -133,7 +133,7 @@ export interface InstancePage<Ms extends MachinesByName, Name extends keyof Ms =
   readonly cursor: string | undefined;
 }
 
-/** A state machine factory. All servers of a cluster must use the same machines and options. */
+/** Creates the Raft state machine. All servers must use the same machines and options. */
 export interface Replicated<Ms extends MachinesByName> {
   (
     id?: ServerId,
@@ -294,7 +294,7 @@ function assertIntegerInRange(name: string, value: number, min: number, max: num
   throw new RangeError(`${name}: ${value} is not an integer from ${min} to ${max}`);
 }
 
-/** The key of a test-only option that replaces how activities are run. */
+/** The key of a test-only option that replaces the function that runs activities. */
 export const activityExecutorOption = Symbol('how activities are done');
 
 function testOptions(options: object) {

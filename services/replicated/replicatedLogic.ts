@@ -76,8 +76,8 @@ import {
 
 export interface ExecuteOptions extends CallOptions {
   /**
-   * An idempotency key of 1 to 256 characters. A call with an id that this instance has seen is not
-   * applied again, and has the outcome of the first call. Ids are remembered for 24 hours.
+   * An idempotency key of 1 to 256 characters. A call that repeats an id is not applied again, and
+   * gets the outcome of the first call. Each instance remembers its ids for 24 hours.
    */
   readonly id?: string | undefined;
 }
@@ -135,8 +135,8 @@ export interface ReplicatedLogic<M extends AnyStateMachine>
   forget(options?: CallOptions): Promise<void>;
   /**
    * Reads the instance, linearizably unless the consistency is *local*. Returns the initial state
-   * if the instance does not exist. To start an actor at the current state: `createActor(logic, {
-   * snapshot: await logic.read() })`.
+   * if the instance does not exist. To start an actor at the current state, pass the result to
+   * `createActor` as the `snapshot` option.
    */
   read(options?: ReadOptions): Promise<SnapshotFrom<M>>;
   /** Like `read`, but resolves with undefined if the instance does not exist. */
@@ -302,7 +302,7 @@ class InstanceProxy {
   #sendQueueOf(self: ActorSelf): SendQueue {
     let queue = this.#sendQueues.get(self);
     if (queue !== undefined) return queue;
-    // The queue discards the states in responses, because the subscription delivers them in order.
+    // The queue ignores the states in responses, as the subscription delivers states in order.
     queue = new SendQueue({
       address: addressOf(this.#options.hosted.name, this.#options.key),
       execute: (batch) => this.#executeQueued(batch),
@@ -361,7 +361,7 @@ class InstanceProxy {
         cause = nextError;
       }
     }
-    // Add an explanation if the `send` command itself was unsupported. Other errors have one.
+    // Explain the error if the cluster lacks the `send` command. Other errors are clear.
     const { message } = Object(cause) as Error;
     if (!isUnsupported(cause) || !/^send: |^there is no such duty/u.test(message)) throw cause;
     const reason = `input and ids need feature level 4: ${level4MissingReason}`;
@@ -417,7 +417,7 @@ class InstanceProxy {
       : withoutError(this.#resolveServerState(localState.state, localState));
   }
 
-  /** Returns the initial state, with an empty context if the machine needs input. */
+  /** Returns the initial state. Its context is empty if computing it would require input. */
   #snapshotBeforeStart(input: unknown): AnyMachineSnapshot {
     const { hosted, key } = this.#options;
     const givenInput = input === undefined ? undefined : { value: input };
@@ -437,7 +437,7 @@ class InstanceProxy {
     return { at: this.#clusterNowMs(), seed: 0 };
   }
 
-  /** Resolves a state from a server, migrating it if the log is at an older version. */
+  /** Converts a server's state to a snapshot, migrating it if the server's machine is older. */
   #resolveServerState(state: PackedState, { release: from = 1 }: ReleaseTag): AnyMachineSnapshot {
     const { hosted, key, release } = this.#options;
     const versionedState = { address: addressOf(hosted.name, key), state, from };
@@ -465,8 +465,8 @@ export interface CompactedEvent {
 }
 
 /**
- * Reports a rejected event. The actor that sent the event emits this report. If the event came from
- * a timer or an activity, all actors of the instance emit the report.
+ * Emitted when an event is rejected. Only the actor that sent the event emits it. If the event came
+ * from a timer or an activity, all actors of the instance emit it.
  */
 export interface RejectedEvent {
   readonly type: '@rejected';

@@ -21,7 +21,7 @@ import type { InstanceStore } from './state/instanceStore.js';
 /** The first version of the step semantics in which an instance is a system of actors. */
 export const actorSystemRules = 4;
 
-/** The versions of the step semantics. Each is numbered after the feature level that added it. */
+/** All versions of the step semantics. Each has the number of the feature level that added it. */
 const allRules = [1, 2, actorSystemRules];
 
 export const newestRules = actorSystemRules;
@@ -30,7 +30,7 @@ export const newestRules = actorSystemRules;
 export const versionsMax = 10 ** 15;
 
 export interface ReleaseAndRules {
-  /** The version of the machines; 0 if the log has none yet. */
+  /** The version of the machines that the log uses; 0 if the log has not recorded one yet. */
   readonly release: number;
   readonly rules: number;
 }

@@ -23,11 +23,11 @@ export interface SendQueueOptions {
 
 interface QueuedEvent {
   readonly event: EventObject;
-  /** The packed event as JSON. It is a copy, because the caller may mutate the event. */
+  /** The packed event as JSON. Serializing it at once protects it from mutation by the caller. */
   readonly json: string;
 }
 
-/** A batch is closed once its events have this many characters. */
+/** No more events are added to a batch once its JSON has this many characters. */
 const batchLengthMax = 256 * 1024;
 
 export class SendQueue {

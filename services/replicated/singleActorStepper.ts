@@ -106,7 +106,7 @@ export class SingleActorStepper {
   #recordAction({ type, params }: ExecutedAction): void {
     const actionParams = params as BuiltInActionParams;
     switch (type) {
-      // An activity ends when its state is exited, and `#activeInvocations` detects that.
+      // Nothing to do: `#activeInvocations` detects the activities whose state was exited.
       case builtInActionTypes.stopChild:
         return;
       case builtInActionTypes.spawnChild:

@@ -30,7 +30,7 @@ export function matchStates(
   const isNew = (node: AnyStateNode) => !hasPath(oldNodes[0]!, node.path);
   matchBy((old, node) => old.parent === undefined && node.parent === undefined);
   matchBy((old, node) => old.id === node.id || (old.key === node.key && isSibling(old, node)));
-  // Match by name a state that now has a different parent, or whose parent was renamed.
+  // Match the remaining states by name, in case they were moved or their parent was renamed.
   matchBy((old, node) => old.key === node.key && isNew(node) && !isAmbiguous(node, newNodes));
   matchBy((old, node) => old.key === node.key && isSibling(old, node));
   matchBy(

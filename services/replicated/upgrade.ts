@@ -19,7 +19,7 @@ export interface UpgradeCheckResult extends Incompatibilities {
   readonly version: number;
   /** The page at which the next query starts. Absent once the whole table has been scanned. */
   readonly next?: number;
-  /** Set if the log is already at the new version, but some instances are not yet adapted. */
+  /** Set if the log is already at the new version, but some instances are not yet upgraded. */
   readonly isAdapting?: true;
 }
 
@@ -40,9 +40,9 @@ const keysMax = 5;
 const labelsMax = 20;
 
 /**
- * Checks the instances of all groups in small batches, so that no server blocks, and then proposes
- * the upgrade in one group after another. Instances that change meanwhile are checked again when
- * the upgrade is applied. Resolves once all instances are adapted.
+ * Upgrades all groups to a new machine version. First checks their instances in small batches, so
+ * that no server blocks, and then proposes the upgrade in one group after another. Instances that
+ * change meanwhile are checked again when it is applied. Resolves once all instances are adapted.
  */
 export async function upgrade(
   connection: ActorConnection,

@@ -18,7 +18,7 @@ import { type Instance, parseAddress } from './state/instance.js';
 import type { InstanceStore } from './state/instanceStore.js';
 import { IncompatibilityList, type UpgradeCheckResult, type UpgradeQuery } from './upgrade.js';
 
-/** The number of instances that one query checks or one entry adapts, rounded up to whole pages. */
+/** How many instances one query checks, or one log entry upgrades. Rounded up to whole pages. */
 const instancesPerBatch = 256;
 
 /**
@@ -57,7 +57,7 @@ export class Upgrader {
     return this.#host.getStore().upgradedFrom > 0 && this.#nextPage !== undefined;
   }
 
-  /** Restarts the search for instances to adapt. Call it after a shard move or a restore. */
+  /** Restarts the search for instances to upgrade. Call it after a shard move or a restore. */
   rescan(): void {
     this.#nextPage = 0;
     this.#hasSkipped = false;
@@ -88,7 +88,7 @@ export class Upgrader {
   begin(version: number, since: number | undefined): void {
     const store = this.#host.getStore();
     const { rules, table } = store;
-    // Skip the check under step semantics 1: the first release lacks it, and servers must agree.
+    // Skip the check under step semantics 1, to agree with raftchart 0.1.0, which has no check.
     if (since !== undefined && rules > 1) {
       const target = this.#host.releases.get(version);
       const changedInstances = [...table.instances()].filter(
@@ -123,14 +123,14 @@ export class Upgrader {
     if (!this.#hasSkipped) store.upgradedFrom = 0;
   }
 
-  /** Adapts one instance if the ongoing upgrade has not reached it yet. Returns true if so. */
+  /** Upgrades one instance if the upgrade has not reached it yet. Returns true if it did so. */
   adapt(address: string | undefined): boolean {
     const store = this.#host.getStore();
     if (store.upgradedFrom === 0 || address === undefined) return false;
     const instance = store.get(address);
     if (instance === undefined || !this.#isOutdated(instance) || !store.isServed(address))
       return false;
-    // A server that lacks one of these versions must stop, so they are looked up outside the `try`.
+    // Look up the versions outside the `try`, because a server that lacks one of them must stop.
     const release = this.#host.releases.get(store.release);
     const previous = this.#previousReleaseOf(instance);
     try {

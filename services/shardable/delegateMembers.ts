@@ -2,8 +2,8 @@
 
 /**
  * Returns a plain object with the members of `target`, including inherited ones. Methods are bound
- * to `target`, and other properties are read from it on each access. Spreading `target` itself
- * would lose the methods of a class, and call those of a plain object on a stale copy.
+ * to `target`, and other properties are read from it on each access. `{ ...target }` would not
+ * work: it omits a class's methods, and other methods would see a stale copy as `this`.
  */
 export function boundMembers<T extends object>(target: T): T {
   const members: Record<PropertyKey, unknown> = {};

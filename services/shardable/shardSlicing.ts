@@ -6,13 +6,13 @@ export interface ShardSlicing<C, R> {
   /** Whether a command is so large that applying it should be split into time slices. */
   isLarge(command: C): boolean;
   /**
-   * Returns the steps that precompute the log entry at `index`, which applies `commands` at the
-   * time `at`. See `Slicing.prepare`.
+   * Returns incremental steps that precompute the result of the log entry at `index`, which applies
+   * `commands` at the time `at`. See `Slicing.prepare`.
    */
   prepare(commands: readonly C[], index: number, at: number): Steps<void> | undefined;
   /** Like `prepare`, but for a log entry that imports chunks of shard data. */
   prepareTake(chunks: readonly Uint8Array[], index: number, at: number): Steps<void>;
   isLongRead(request: C): boolean;
-  /** Captures the current state, and returns the steps that evaluate a long read on it. */
+  /** Captures the current state, and returns incremental steps that run a long read on it. */
   read(request: C): Steps<R>;
 }

@@ -8,7 +8,7 @@ export interface ShardObjection {
   /** `busy`: the shard is migrating or locked, so retry soon. `moved`: another group owns it. */
   readonly why: 'busy' | 'moved';
   readonly shard: number;
-  /** The shard's current or future owner. Empty if unknown. */
+  /** The group that owns the shard, or will own it. Empty if unknown. */
   readonly to: string;
 }
 
@@ -57,7 +57,7 @@ export interface Shardable<C, R, Q = never, A = never>
    */
   bytesOf?(shards: Shards): number;
   /**
-   * Returns the highest shard such that the range up to it holds about `bytesMax` bytes. This lets
+   * Returns the shard at which to end the range so that it holds about `bytesMax` bytes. This lets
    * all moves take about equally long, even if shard sizes vary. If this method is absent, moves
    * are sized by their number of shards.
    */

@@ -51,8 +51,8 @@ export function pageUrl(): string | undefined {
 }
 
 /**
- * How many tabs may long-poll one host. Hidden tabs get fewer slots, to leave some for visible
- * tabs.
+ * How many browser tabs may long-poll one host at once. The limit for hidden tabs is lower, so that
+ * some slots remain for visible tabs.
  */
 const pollSlots = { hidden: 2, visible: 4 };
 

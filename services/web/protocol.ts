@@ -78,12 +78,12 @@ export interface TimedResponse {
 }
 
 export interface ReadResponse {
-  /** Absent if the instance does not exist. */
+  /** The instance's state. Absent if the instance does not exist. */
   readonly state?: VisibleState | undefined;
 }
 
 export interface SendResponse {
-  /** Absent if the instance does not exist, or if the client may not read it. */
+  /** The instance's state. Absent if the instance does not exist or the client may not read it. */
   readonly state?: VisibleState | undefined;
   readonly created: boolean;
   /** One outcome for each event of the request. */
@@ -91,7 +91,7 @@ export interface SendResponse {
 }
 
 export interface VisibleChange {
-  /** Absent if the instance does not exist. */
+  /** The instance's state after the change. Absent if the instance does not exist. */
   readonly state?: VisibleState | undefined;
   readonly emitted?: readonly Packed[];
 }

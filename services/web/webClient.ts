@@ -44,7 +44,7 @@ export interface WebClient<R = unknown, Contexts = object> {
     K extends keyof Contexts ? Partial<Contexts[K]> : PartialContext<MachinesOf<R>[K]>
   >;
   readonly getStatus: () => WebClientStatus;
-  /** Calls `listener` when the status changes. Returns the function that cancels it. */
+  /** Calls `listener` when the status changes. Returns a function that unsubscribes. */
   readonly onStatus: (listener: (status: WebClientStatus) => void) => () => void;
   /** Ends all requests. Pending calls and running actors fail with RAFT_STOPPED. */
   close(): void;

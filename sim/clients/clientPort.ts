@@ -18,8 +18,8 @@ export interface ClientPortOptions {
   readonly client: number;
   readonly servers: number;
   /**
-   * The number of the server next to which the client is placed. If that server exists, partitions
-   * affect the client as they affect the server. Default: `client % servers`.
+   * The number of the server whose network location the client shares. If that server exists,
+   * partitions affect the client as they affect the server. Default: `client % servers`.
    */
   readonly colocatedWith?: number | undefined;
   readonly clock: VirtualClock;

@@ -90,7 +90,7 @@ export class Clients<C, R> {
     return [...pendingOperations, ...this.#sessions.pendingShutdowns];
   }
 
-  /** Picks a request's server: usually the newest leader, but one time in four any leader. */
+  /** Picks the server for a request: usually the newest leader, but 25 % of the time any leader. */
   #pickServer(client: number, at: number): SimulatedServer<C, R> | undefined {
     const { seed, servers } = this.#options;
     const leaders = servers.filter((server) => server.actor?.isLeader);

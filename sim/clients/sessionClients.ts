@@ -103,7 +103,7 @@ export class SessionClients {
   }
 
   stopAll(): void {
-    // `forEach` skips the holes of the sparse array.
+    // The array is sparse, and `forEach` skips its holes.
     this.#clients.forEach((_client, clientNumber) => {
       this.stop(clientNumber);
     });

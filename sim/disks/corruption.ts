@@ -7,7 +7,6 @@ import { sectorBytes } from '../../actors/store/sectors.js';
 import { segmentNumber } from '../../actors/store/wal/walFormat.js';
 import type { DiskImage } from './diskPolicies.js';
 
-/** Bytes that overwrite part of a file. */
 export interface Overwrite {
   readonly file: string;
   readonly offset: number;
@@ -43,14 +42,14 @@ export function misdirectSector(image: DiskImage, randomBits: number): Overwrite
   return { file, offset, bytes };
 }
 
-/** Returns the image without one of its files. */
+/** Returns the disk image without one of its files, chosen at random. */
 export function withoutFile(image: DiskImage, randomBits: number): DiskImage | undefined {
   const file = pickDetectableFile(image, randomBits);
   if (file === undefined) return undefined;
   return new Map([...image].filter(([name]) => name !== file));
 }
 
-/** Returns the image with one of its files truncated. */
+/** Returns the disk image with one of its files truncated, chosen at random. */
 export function withTruncatedFile(image: DiskImage, randomBits: number): DiskImage | undefined {
   const file = pickDetectableFile(image, randomBits);
   if (file === undefined) return undefined;

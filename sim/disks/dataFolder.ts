@@ -8,11 +8,11 @@ import type { Overwrite } from './corruption.js';
 import type { SectorDisk } from './disk.js';
 import type { DiskImage } from './diskPolicies.js';
 
-/** Describes why a folder does not hold the state that its server persisted. */
+/** Describes why a data folder no longer holds the state that its server persisted. */
 export interface FolderDamage {
   /** True if the folder is corrupt; false if it is readable but stale. */
   readonly isCorrupt: boolean;
-  /** The last index of the damaged snapshot, if nothing else is damaged. A newer one repairs it. */
+  /** If only a snapshot is damaged, its last log index. A newer snapshot repairs the damage. */
   readonly snapshotIndex?: number;
   /** Called when the server detects the damage. */
   readonly mattered: () => void;
@@ -25,14 +25,12 @@ export interface FolderContents {
   readonly files: DiskImage;
 }
 
-/** The contents of a wiped folder. */
 export const emptyFolder: FolderContents = {
   bootstrappedFor: undefined,
   damage: undefined,
   files: new Map(),
 };
 
-/** The data folder of one server. */
 export class DataFolder {
   readonly #owner: ServerId;
   readonly #disk: SectorDisk;
@@ -93,7 +91,7 @@ export class DataFolder {
     return this.#damage !== undefined || this.#bootstrappedFor !== this.#owner;
   }
 
-  /** The error code that starting must fail with, if the folder is empty or another server's. */
+  /** The error code expected at startup if the folder is empty or belongs to another server. */
   get expectedRefusal(): RaftErrorCode | undefined {
     if (this.#bootstrappedFor === undefined) return 'RAFT_NOT_FOUNDED';
     return this.#bootstrappedFor === this.#owner ? undefined : 'RAFT_WRONG_CLUSTER';

@@ -33,7 +33,7 @@ const errorMessages = {
   ENOSPC: 'no space is left',
 } as const;
 
-/** Returns an error with the same code as Node's. */
+/** Returns an error with the `code` that Node's file system functions would use. */
 function diskError(path: string, code: keyof typeof errorMessages): Error {
   return Object.assign(new Error(`${path}: ${errorMessages[code]}`), { code });
 }
@@ -73,12 +73,11 @@ class SectorFile {
     return this.unsyncedWrites.filter((write) => write.isCompleted);
   }
 
-  /** Drops the writes that have not completed. */
   dropPendingWrites(): void {
     this.unsyncedWrites = [...this.completedWrites];
   }
 
-  /** Returns the durable bytes, overlaid with the completed writes unless `part` is `durable`. */
+  /** Returns the contents, including completed but unsynced writes unless `part` is `durable`. */
   content(part: 'written' | 'durable' = 'written'): Uint8Array {
     const includesUnsynced = part === 'written';
     const content = new Uint8Array(includesUnsynced ? this.length : this.size);
@@ -160,7 +159,7 @@ export class SectorDisk implements Disk {
   #writeCount = 0;
   /** A unique object that identifies the process that holds the folder lock. */
   #lockToken: object | undefined;
-  /** The number of crashes and kills so far. Operations from before the latest never complete. */
+  /** The number of crashes and kills so far. Operations issued before the last one never finish. */
   #incarnation = 0;
 
   constructor(
@@ -175,8 +174,8 @@ export class SectorDisk implements Disk {
 
   /**
    * Simulates a power loss. `keepSector` decides which sectors of unsynced writes survive. A
-   * pending create, replace or remove is atomic, and survives if its sector 0 does. Open files
-   * become invalid, and pending callbacks are never called.
+   * pending create, replace or remove is atomic, and survives if `keepSector` keeps sector 0. Open
+   * files become invalid, and pending callbacks are never called.
    */
   crash(keepSector: KeepSector): void {
     this.#endIncarnation();

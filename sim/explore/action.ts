@@ -1,6 +1,6 @@
 /**
- * The actions of the model, named as in raft.tla. An action is encoded as one number (its name, and
- * the index of a server or message), so that a path can be stored for every state.
+ * Defines the actions of the model checker, named as in raft.tla. An action's name and the index of
+ * its server or message are encoded as one number, so that a path can be stored for every state.
  */
 
 /**

@@ -129,7 +129,7 @@ export interface ExploreOptions {
   readonly machine?: typeof productionMachine | undefined;
   /** Returns the time in ms. Without it, the search has no time limit and reports no rate. */
   readonly nowMs?: (() => number) | undefined;
-  /** Called with the progress each time the search has finished one depth. */
+  /** Called with the progress each time the search has visited all states at one depth. */
   readonly onDepth?: ((progress: SearchProgress) => void) | undefined;
 }
 
@@ -158,10 +158,10 @@ export interface Exploration {
   /** The number of distinct server states and messages. */
   readonly serverStates: number;
   readonly messages: number;
-  /** The bytes used by the visited set (`tableBytes`), and at most by the search frontier. */
+  /** The bytes used by the visited set. `frontierBytes` is the peak size of the search frontier. */
   readonly tableBytes: number;
   readonly frontierBytes: number;
-  /** Coverage counters: how often each notable event occurred. If none did, little is proven. */
+  /** Coverage counters: how often each notable event occurred. A zero means it went untested. */
   readonly sometimes: Readonly<Record<string, number>>;
 }
 
@@ -200,7 +200,7 @@ export function explore(options: ExploreOptions): Exploration {
   };
 }
 
-/** Returns the state after the prefix. The prefix's actions do not count against the bounds. */
+/** Returns the state after the actions of the `prefix` option, to which no bounds apply. */
 function initialState(options: ExploreOptions, bounds: Bounds) {
   const { machine = productionMachine, disk = 'instant', prefix = [], from } = options;
   const settings = { ...defaultSettings, ...options.settings };

@@ -40,7 +40,7 @@ export interface ExploredServer {
   readonly heldSends: readonly Send[];
 }
 
-/** A server after a step, and the messages that it sent. */
+/** A server's state after a step, and the messages that it sent in the step. */
 export interface ServerStepResult {
   readonly server: ExploredServer;
   readonly sends: readonly Send[];

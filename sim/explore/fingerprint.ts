@@ -21,7 +21,7 @@ export const exploredServersMax = 5;
 export class Fingerprints {
   /** The length of an array of hash sums, which has two 32-bit halves for each permutation. */
   readonly width: number;
-  /** For each permutation, a map from server id to its position, from 1. 0 means no server. */
+  /** For each permutation, maps each server id to its position, from 1. Undefined maps to 0. */
   readonly #permutations: readonly ReadonlyMap<ServerId | undefined, number>[];
   readonly #ids: readonly ServerId[];
   /** Caches the results of `permutationsFor`, keyed by the relative order of the signatures. */

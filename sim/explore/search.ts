@@ -149,7 +149,7 @@ export interface SearchOptions {
   readonly stateSpace: StateSpace;
   readonly bounds: Bounds;
   readonly laws: readonly StateInvariant[];
-  /** A clock, in ms. */
+  /** Returns the current time, in ms. */
   readonly nowMs: () => number;
   readonly onDepth: (progress: SearchProgress) => void;
 }
@@ -203,12 +203,12 @@ export class BreadthFirstSearch {
     return this.#counterexample;
   }
 
-  /** Memory of the visited set, in bytes. */
+  /** The memory used by the set of visited states, in bytes. */
   get tableBytes(): number {
     return this.#visited.bytes;
   }
 
-  /** The peak memory that the states of two consecutive depths took together, in bytes. */
+  /** The peak memory used by the current and the next search frontier together, in bytes. */
   get frontierBytes(): number {
     return this.#frontierBytes;
   }

@@ -96,7 +96,7 @@ export type Successor =
   | { readonly cut: PruningBound }
   | { readonly broken: BrokenInvariant };
 
-/** For each action that has a bound, the history variable that counts how often it was taken. */
+/** Maps each action with a limited count to the history variable that counts its uses. */
 const actionCounters: Readonly<Partial<Record<ActionName, keyof HistoryVariables['spent']>>> = {
   ClientRequest: 'requests',
   Restart: 'crashes',

@@ -123,8 +123,8 @@ export class StepCache {
   }
 
   /**
-   * Interns sent messages and returns their ids. Vote requests get the arrival time `lateMs`, when
-   * all election timeouts have expired. Other messages get the time 0.
+   * Interns sent messages and returns their ids. Vote requests get the arrival time `lateMs`, by
+   * which all election timeouts have expired. Other messages get the time 0.
    */
   envelopeIdsOf(sends: readonly Send[]): number[] {
     return sends.map(({ to, message }) => {

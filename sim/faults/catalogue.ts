@@ -7,7 +7,7 @@ export interface CatalogueRow {
   readonly kinds?: readonly FaultKind[];
   /** How simulations produce this fault other than through the fault kinds in `kinds`. */
   readonly inRuns?: string;
-  /** Why simulation runs do not cover this fault, and which tests do instead, if any. */
+  /** Why simulations do not cover this fault, and which tests do, if any. */
   readonly notInRuns?: string;
 }
 

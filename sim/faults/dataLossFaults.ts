@@ -78,7 +78,7 @@ export const restoreCopy: FaultRules<FaultOf<'restoreCopy'>> = {
 
 const detectedDescription = 'the server detected it, and stopped or refused to start';
 
-/** Defines a fault that corrupts a running server's disk, and restarts the server on healing. */
+/** Defines a fault that corrupts a running server's disk. The server restarts when it ends. */
 function overwriteRules<F extends Fault>(
   catalogueId: string,
   pickOverwrite: (image: DiskImage, randomBits: number) => Overwrite | undefined,
@@ -98,7 +98,7 @@ function overwriteRules<F extends Fault>(
   return rules;
 }
 
-/** Defines a fault that kills a server and alters its files. The server restarts on healing. */
+/** Defines a fault that kills a server and alters its files. The server restarts when it ends. */
 function alterFilesRules<F extends Fault>(
   catalogueId: string,
   alterFiles: (image: DiskImage, randomBits: number) => DiskImage | undefined,

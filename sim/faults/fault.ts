@@ -129,7 +129,7 @@ export type Fault =
    */
   | { readonly kind: 'rejoin'; readonly server: Target }
   /**
-   * Kills the process and empties its folder. When the window ends, the server refuses to start
+   * Kills the process and empties its folder. When the fault ends, the server refuses to start
    * (`RAFT_NOT_FOUNDED`) and stays down.
    */
   | { readonly kind: 'wipe'; readonly server: Target }
@@ -150,11 +150,11 @@ export type Fault =
    * reads that bit, the server refuses to start (`RAFT_STORE_DAMAGED`) and stays down.
    */
   | { readonly kind: 'bitRot'; readonly server: Target }
-  /** Copies one sector of the log over another; otherwise like `bitRot`. */
+  /** Copies one sector of the log over another. The consequences are those of `bitRot`. */
   | { readonly kind: 'misdirected'; readonly server: Target }
-  /** Kills the process and deletes one of its files; otherwise like `bitRot`. */
+  /** Kills the process and deletes one of its files. The consequences are those of `bitRot`. */
   | { readonly kind: 'loseFile'; readonly server: Target }
-  /** Kills the process and truncates one of its files; otherwise like `bitRot`. */
+  /** Kills the process and truncates one of its files. The consequences are those of `bitRot`. */
   | { readonly kind: 'truncateFile'; readonly server: Target }
   /**
    * Damages the snapshot file of a server that keeps running. The fault flips a bit in the file,
@@ -171,8 +171,8 @@ export type Fault =
 export type FaultKind = Fault['kind'];
 
 /**
- * A fault that starts at `at` and lasts for `dur`, both in virtual ms. If `when` is set, the fault
- * waits from `at` until any server fires that trigger.
+ * A fault that starts at time `at` and lasts for `dur`, both in virtual ms. If `when` is set, the
+ * fault starts only once a server fires that trigger, at or after `at`.
  */
 export interface FaultWindow {
   readonly at: number;

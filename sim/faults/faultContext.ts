@@ -6,12 +6,11 @@ import type { VirtualClock } from '../time/virtualClock.js';
 import type { Fault } from './fault.js';
 import type { Heal } from './heal.js';
 
-/** The member of the `Fault` union whose `kind` is `K`. */
 export type FaultOf<K extends Fault['kind']> = Extract<Fault, { kind: K }>;
 
 export interface FaultContext<F extends Fault = Fault> {
   readonly fault: F;
-  /** Duration, in virtual ms; infinite if the caller heals the fault. */
+  /** The fault's duration, in virtual ms. Infinite if the fault lasts until the caller ends it. */
   readonly dur: number;
   /** The fault's sequence number within the simulation. It seeds the fault's random choices. */
   readonly number: number;

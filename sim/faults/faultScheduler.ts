@@ -40,7 +40,6 @@ export class FaultScheduler<C, R> {
   readonly #options: FaultSchedulerOptions<C, R>;
   /** The end times of the faults that have started, in virtual ms. */
   readonly #endTimesMs: number[] = [];
-  /** The faults that wait for a trigger. */
   readonly #awaitingTrigger: { readonly trigger: Deed; readonly window: FaultWindow }[] = [];
   #startedCount = 0;
   #isStopped = false;

@@ -1,5 +1,5 @@
 /** A function that ends a fault. */
 export type Heal = () => void;
 
-/** A no-op heal function, for a fault that has no lasting effect. */
+/** The function that ends a fault that has no lasting effect. It does nothing. */
 export function noopHeal(): void {}

@@ -9,7 +9,6 @@ import type { VirtualClock } from '../time/virtualClock.js';
 import type { Heal } from './heal.js';
 import type { OnFaultEffect } from './overlappingFaults.js';
 
-/** The interval at which the membership change is requested again, in ms. */
 const retryIntervalMs = 10;
 
 /**

@@ -139,7 +139,7 @@ export const slowLink: FaultRules<FaultOf<'slowLink'>> = {
   },
 };
 
-/** The midpoints of 16 quantiles of an exponential distribution, in sixteenths of the mean. */
+/** The midpoints of 16 quantiles of an exponential distribution, scaled so that the mean is 16. */
 const exponentialQuantiles = [1, 2, 3, 4, 5, 7, 8, 10, 12, 14, 17, 21, 25, 31, 40, 58] as const;
 
 export const latency: FaultRules<FaultOf<'latency'>> = {
@@ -309,7 +309,6 @@ export const corruption: FaultRules<FaultOf<'corruption'>> = {
     }),
 };
 
-/** Returns a copy that is truncated or has one bit flipped. */
 export function corruptedCopy(bytes: Uint8Array, randomBits: number): Uint8Array {
   const offset = (randomBits >>> 4) % bytes.length;
   if (randomBits % 2 === 0) return bytes.slice(0, offset);

@@ -1,4 +1,4 @@
-/** Helpers for tracking sets of overlapping faults. */
+/** Tracks sets of faults that may be active at the same time. */
 
 /** Called when a fault has had an effect on the run. */
 export type OnFaultEffect = () => void;

@@ -46,7 +46,7 @@ export interface NetworkFault {
   readonly touches?: (message: OutgoingMessage) => boolean;
   /** Applies the fault to a connection's message. Returns true if it caused a delay or a break. */
   readonly strains?: (message: ConnectionMessage) => boolean;
-  /** Called when the fault has an effect. */
+  /** Called when the fault affects a message or a connection. */
   readonly mattered: () => void;
 }
 
@@ -61,7 +61,7 @@ export class ActiveFaults {
     };
   }
 
-  /** Whether the network is free of faults. */
+  /** Whether no network fault is active. */
   get isFair(): boolean {
     return this.#faults.length === 0;
   }

@@ -150,7 +150,7 @@ export class SimulatedConnection implements ForwardStream {
     clock.schedule(direction.lastArrivalMs - clock.nowMs, () => this.#deliverNext(direction));
   }
 
-  /** Delivers the next message. A link that stays cut for `cutTimeoutMs` breaks instead. */
+  /** Delivers the next message. If the link stays cut for `cutTimeoutMs`, the connection breaks. */
   #deliverNext(direction: ConnectionDirection): void {
     if (this.#isBroken) return;
     const { clock, activeFaults } = this.#options;

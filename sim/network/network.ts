@@ -120,7 +120,6 @@ export class Endpoint implements ConnectionEnd {
   readonly clients$ = new Subject<Forwarded>();
   /** Calls `run` as soon as the process can handle input. */
   readonly hear: (run: () => void) => void;
-  /** The inbound connections. */
   readonly connections: SimulatedConnection[] = [];
   isOpen = false;
   /** Verifies this process's peers in handshakes; undefined until the endpoint opens. */
@@ -182,7 +181,7 @@ export class Network {
   onLoss: ((transit: MessageTransit) => void) | undefined;
   /** Called when a message cannot be decoded. */
   onUnreadable: ((from: number, reason: string) => void) | undefined;
-  /** An optional interceptor that receives every message. It calls `send` to let one through. */
+  /** If set, receives every message instead of the network. It calls `send` to let one through. */
   intercept: ((from: number, to: ServerId, message: Message) => void) | undefined;
   #sendListeners: { matches(message: Message): boolean; listener(from: number): void }[] = [];
   #lostCount = 0;

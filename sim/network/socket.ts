@@ -43,7 +43,7 @@ export class SimulatedSocket implements ServerSocket {
   readonly localAddress = '127.0.0.1:6379';
   readonly #options: SimulatedSocketOptions;
   readonly #listeners = new Map<string, ((chunk: Uint8Array) => void)[]>();
-  /** The chunks in flight to the server. */
+  /** The chunks that the client has sent and the server has not read. */
   readonly #inbound: Uint8Array[] = [];
   /** The number of chunks in `#inbound` that have arrived, but that the server has not read. */
   #arrivedCount = 0;

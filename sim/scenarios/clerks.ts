@@ -37,7 +37,7 @@ export class Clerks {
     this.#history = new CallHistory(lab.clock);
   }
 
-  /** Creates a client that is partitioned along with the given server (default: round-robin). */
+  /** Creates a client on the same side of partitions as the given server (default: round-robin). */
   clerk(colocatedWith?: number): Clerk {
     const { servers } = this.#lab;
     const clerkNumber = this.#clerkCount++;

@@ -14,8 +14,8 @@ const settleTimeoutMs = 10_000;
 
 /**
  * Settings that keep the log small. The labs limit the Raft state to 1,000 bytes, which is about
- * ten of our entries. Segments are small, because compaction deletes only whole segments and a
- * restart loads all that remain.
+ * ten of our entries. Segments are small, because compaction deletes only whole segments, and a
+ * restart loads every segment that remains.
  */
 const smallLogSettings = {
   settings: { snapshotAfterEntries: 10, trailingEntriesMax: 0 },
@@ -231,7 +231,7 @@ const snapshotRpc = scenario('K21', 'SnapshotRPC', limitedStore, (lab) => {
   clerks.checkHistory();
 });
 
-/** The size of a snapshot depends on the store's contents, not on the number of past writes. */
+/** Tests that a snapshot's size depends on the store's contents, not on the number of writes. */
 const snapshotSize = scenario('K22', 'SnapshotSize', limitedStore, (lab) => {
   const largest = { bytes: 0 };
   trackLargestSnapshot(lab, largest);

@@ -58,7 +58,7 @@ function checkOnlyLeader(lab: Lab): number {
   return leader;
 }
 
-/** Commands are committed at indexes 1, 2 and 3, each only after it has been submitted. */
+/** Tests that commands are committed at indexes 1, 2 and 3, each only after it is submitted. */
 const basicAgree = scenario('R4', 'BasicAgree', { servers: 3 }, (lab) => {
   for (const index of [1, 2, 3]) {
     lab.checkUncommitted(index);
@@ -95,9 +95,9 @@ const concurrentStarts = scenario('R10', 'ConcurrentStarts', { servers: 3 }, (la
 });
 
 /**
- * Elections, agreement and an idle cluster need few messages. As in the labs, a request and its
- * response count as one RPC, except in the agreement check, where they count as two. The labs
- * expect ten heartbeats a second to each follower; our default of twenty is still within their
+ * Tests that elections, agreement and an idle cluster need few messages. As in the labs, a request
+ * and its response count as one RPC, except in the agreement check, where they count as two. The
+ * labs expect ten heartbeats a second to each follower; our default of twenty is still within their
  * limit.
  */
 const rpcCount = scenario('R13', 'Count', { servers: 3 }, (lab) => {
@@ -150,7 +150,7 @@ function randomText(lab: Lab, length: number): string {
   return text.slice(0, length);
 }
 
-/** Two of three servers can commit. A leader on its own accepts a command but never commits it. */
+/** Tests that two of three servers can commit, and that a leader on its own cannot. */
 const followerFailure = scenario('R6', 'FollowerFailure', { servers: 3 }, (lab) => {
   lab.agreeOn(101, 3);
   const leader = lab.checkOneLeader();
@@ -195,7 +195,7 @@ const failAgree = scenario('R8', 'FailAgree', { servers: 3 }, (lab) => {
   lab.agreeOn(107, 3, true);
 });
 
-/** Two servers of five cannot commit. Their leader's entry may later commit or be overwritten. */
+/** Tests that two of five servers cannot commit. Their entry may commit or be overwritten later. */
 const failNoAgree = scenario('R9', 'FailNoAgree', { servers: 5 }, (lab) => {
   lab.agreeOn(10, 5);
   const leader = lab.checkOneLeader();
@@ -261,8 +261,8 @@ function submitUncommittable(lab: Lab, leader: number, count: number): void {
 }
 
 /**
- * Committed entries survive restarts. First all servers restart, then only the leader. Then a
- * leader and a follower in turn stay down while an entry is committed.
+ * Tests that committed entries survive restarts. First all servers restart, then only the leader.
+ * Then a leader and a follower in turn stay down while an entry is committed.
  */
 const persist1 = scenario('R14', 'Persist1', { servers: 3 }, (lab) => {
   lab.agreeOn(11, 3, true);
@@ -353,7 +353,7 @@ const figure8Unreliable = scenario('R19', 'Figure8Unreliable', fiveUnreliableSer
   lab.agreeOn(lab.draw(10_000), 5, true);
 });
 
-/** Submits a command to all servers. Returns the last one that accepted it, if any. */
+/** Submits a command to all servers. Returns the last server that accepted it, if any. */
 function submitEverywhere(lab: Lab): number | undefined {
   const command = lab.draw(10_000);
   return lab.numbers.filter((server) => lab.start(server, command) !== undefined).pop();
@@ -364,7 +364,7 @@ function pauseMs(lab: Lab): number {
   return lab.draw(1_000) < 100 ? lab.draw(500) : lab.draw(13);
 }
 
-/** After rounds of five concurrent commands on an unreliable network, all servers still agree. */
+/** Tests that servers agree after rounds of five concurrent commands on an unreliable network. */
 const unreliableAgree = scenario('R18', 'UnreliableAgree', fiveUnreliableServers, (lab) => {
   const backgroundTasks = [];
   for (let round = 1; round < 50; round++) {
@@ -377,7 +377,7 @@ const unreliableAgree = scenario('R18', 'UnreliableAgree', fiveUnreliableServers
   lab.agreeOn(100, 5, true);
 });
 
-/** Every command that a client saw committed survives random crashes, partitions and restarts. */
+/** Tests that acknowledged commands survive random crashes, partitions and restarts. */
 const reliableChurn = scenario('R20', 'ReliableChurn', { servers: 5 }, runChurnTest);
 const unreliableChurn = scenario('R21', 'UnreliableChurn', fiveUnreliableServers, runChurnTest);
 

@@ -2,7 +2,7 @@
 import type { Clock } from '../../actors/time/clock.js';
 import type { VirtualClock } from './virtualClock.js';
 
-/** Returns a clock that no fault affects. Clients use it. */
+/** Returns a clock without drift or jumps, for simulated clients. */
 export function exactClock(clock: VirtualClock): Clock {
   return {
     monotonicMs: () => clock.nowMs,

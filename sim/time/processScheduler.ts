@@ -12,7 +12,7 @@ import {
 } from '../faults/overlappingFaults.js';
 import type { VirtualClock } from './virtualClock.js';
 
-/** Kinds of queued work, in the order they run after a pause: unsent messages, timers, inputs. */
+/** The kinds of queued work, in the order they run after a pause. Outputs are unsent messages. */
 const taskKinds = ['outputs', 'timers', 'inputs'] as const;
 
 type TaskKind = (typeof taskKinds)[number];

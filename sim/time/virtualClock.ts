@@ -14,7 +14,7 @@ export interface ScheduledEvent {
 export class LivelockError extends Error {}
 
 export class VirtualClock {
-  /** The trace event that caused the current work. Each scheduled event inherits it. */
+  /** The number of the trace event that caused the current work. Scheduled events inherit it. */
   origin = 0;
   #nowMs = 0;
   #scheduledCount = 0;
@@ -24,7 +24,7 @@ export class VirtualClock {
   #countedMs = 0;
   #eventsInMs = 0;
 
-  /** Creates a clock that throws {@link LivelockError} beyond `eventsPerMsMax` events per ms. */
+  /** The clock throws {@link LivelockError} if more than `eventsPerMsMax` events run in one ms. */
   constructor(eventsPerMsMax = Number.POSITIVE_INFINITY) {
     this.#eventsPerMsMax = eventsPerMsMax;
   }

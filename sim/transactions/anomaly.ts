@@ -44,7 +44,7 @@ export type DependencyKind =
   /** Real-time order: the other transaction began after this one ended. */
   | 'time';
 
-/** One edge of a cycle: a transaction's history index, and why it precedes the next transaction. */
+/** One edge of a dependency cycle: a transaction, and why it precedes the next one in the cycle. */
 export interface WitnessStep {
   readonly transaction: number;
   readonly why: DependencyKind;

@@ -6,7 +6,7 @@ export interface CycleStep {
   readonly edge: number;
 }
 
-/** The search budget, in visited edges. It is checked between rounds of iterative deepening. */
+/** The most edges that a search may visit. Checked between rounds of iterative deepening. */
 const edgeVisitsMax = 20_000_000;
 
 /** Returns each node's strongly connected component (Tarjan), or -1 if it is on no cycle. */
@@ -89,7 +89,7 @@ class TarjanSearch {
   }
 }
 
-/** Whether an edge's kind is in the mask `kinds`. A key's auxiliary edges always match. */
+/** Whether an edge's kind is in the mask `kinds`. Edges from a key's auxiliary node all match. */
 function hasKind({ kinds: edgeKinds }: Graph, edge: number, kinds: number): boolean {
   const kind = edgeKinds[edge]!;
   if (isAuxiliaryEdge(kind)) return (kind & edgeKind.time) === 0 || (kinds & edgeKind.time) !== 0;

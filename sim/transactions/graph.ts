@@ -91,7 +91,7 @@ function addKeyEdges(edges: Edges, versions: KeyVersions, keyIndex: number, end:
       edges.add(writer, reader, edgeKind.read, keyIndex);
   }
   const last = writers.at(-1);
-  // The writers of unobserved appends. One that also read the key must get no path to itself.
+  // The writers whose appends no read saw. A writer that also read the key must not reach itself.
   const unseenWriters = new Set(unseen);
   if (unseen.length > 0 && last !== undefined) {
     edges.add(last, end, edgeKind['written over'], keyIndex);

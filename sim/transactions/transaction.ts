@@ -20,7 +20,7 @@ export type TransactionOutput = readonly (readonly ListValue[] | null)[];
 
 export type Transaction = Operation<TransactionInput, TransactionOutput>;
 
-/** A transaction's externally visible accesses to one key. */
+/** A transaction's reads and appends on one key, as far as other transactions are concerned. */
 export interface KeyAccess {
   readonly key: string;
   /** The values read, without the transaction's own appends. Undefined if it did not read. */

@@ -13,7 +13,6 @@ export function errorOf<T>(operation: (done: Done<T>) => void): Promise<Error | 
   return new Promise((resolve) => operation((error) => resolve(error)));
 }
 
-/** Returns an error's `code`, such as `ENOENT`. */
 export function codeOf(error: Error | undefined): string | undefined {
   const { code } = (error ?? {}) as { readonly code?: unknown };
   return typeof code === 'string' ? code : undefined;

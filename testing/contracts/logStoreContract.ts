@@ -294,12 +294,10 @@ function openSnapshot(store: LogStore, base: LogBase): Promise<SnapshotReader> {
   return resultOf((done) => store.openSnapshot(base, done));
 }
 
-/** Reads a range of a snapshot as text. */
 async function readPart(reader: SnapshotReader, offset: number, length: number): Promise<string> {
   return decodeUtf8(await resultOf<Uint8Array>((done) => reader.read(offset, length, done)));
 }
 
-/** Reads a whole snapshot as text. */
 async function readSnapshot(store: LogStore, base: LogBase): Promise<string> {
   const reader = await openSnapshot(store, base);
   const text = await readPart(reader, 0, reader.length);
@@ -307,7 +305,7 @@ async function readSnapshot(store: LogStore, base: LogBase): Promise<string> {
   return text;
 }
 
-/** Returns one write per log entry from index `from` to `to`. Write numbers start at `number`. */
+/** Returns one write for each log index from `from` to `to`. Writes are numbered from `number`. */
 function entryWrites(from: number, to: number, { term = 1, number = from } = {}): Write[] {
   return Array.from({ length: to - from + 1 }, (_, i) =>
     entriesWrite(number + i, [textEntry(from + i, term, `${from + i}`.padStart(400, '.'))]),

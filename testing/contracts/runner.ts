@@ -21,7 +21,6 @@ interface SubjectFactory<Subject> {
   readonly end: (subject: Subject) => Promise<void>;
 }
 
-/** Timeouts for the test body, the cleanup and the whole test, in ms. */
 const [bodyTimeoutMs, cleanupTimeoutMs, testTimeoutMs] = [120_000, 30_000, 155_000];
 
 /** Registers the tests, with one `describe` for each group. */
@@ -53,7 +52,7 @@ async function runTest<Subject>(
     if (result.status === 'rejected') throw result.reason;
 }
 
-/** Rejects if `promise` takes longer than `ms`. Some runners would hang or exit silently. */
+/** Rejects if `promise` takes longer than `ms`, since some test runners hang or exit silently. */
 async function withTimeout(promise: Promise<void>, ms: number): Promise<void> {
   let timer: ReturnType<typeof setTimeout> | undefined;
   const timeout = new Promise<never>((_, reject) => {

@@ -27,7 +27,7 @@ import {
 const leaderTerm = 3;
 const hasResponse = (responses: readonly ForwardAnswer[]) => responses.length > 0;
 
-/** Tests that each request gets one response, which is `unknown` only if it may have been run. */
+/** Tests that each request gets one response, and `unknown` only if the request may have run. */
 const responseTests: ContractTests<TransportPair> = {
   async 'responds to every request exactly once, even if responses come out of order'(pair) {
     const { stream, arrived } = await openStream(pair);

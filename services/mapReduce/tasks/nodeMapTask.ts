@@ -28,9 +28,9 @@ import { PairBuffer, type PairBufferOptions, type Runs } from './pairBuffer.js';
 import { keyOrder } from './pairLine.js';
 
 /**
- * A pair buffer that separates spill errors from record errors. An error in the pairs of the
- * current input record is attributed to that record. An error while the buffer sorts earlier pairs
- * and spills them to disk is not.
+ * A buffer for emitted key-value pairs that tells two kinds of error apart. An error in the pairs
+ * of the current input record is blamed on that record. An error during a spill (sorting earlier
+ * pairs and writing them to disk) is not.
  */
 export class MapBuffer extends PairBuffer {
   readonly #record: CurrentRecord;
@@ -57,20 +57,19 @@ export class MapBuffer extends PairBuffer {
     return super.take();
   }
 
-  /** Rethrows a spill error, in case the map function caught it. */
+  /** Rethrows any error from writing pairs to disk, which the map function may have caught. */
   assertNoSpillError(): void {
     if ('error' in this.#failure) throw this.#failure.error;
   }
 }
 
-/** The task forces a garbage collection after each spill if its buffer is at least this large. */
+/** If the pair buffer is at least this large, each spill to disk is followed by a forced GC. */
 const collectAfterSpillBytesMin = 4 * 1024 * 1024;
 
-/** The resources that a task runs with. */
 export interface TaskEnvironment {
   readonly app: MapReduceApp;
   readonly folder: JobFolder;
-  /** The approximate size of the buffer for pairs, in bytes. */
+  /** The approximate size of the buffer for key-value pairs, in bytes. */
   readonly bytesMax: number;
   /** Tells the parent process which input record is being processed, in case of a crash. */
   readonly crashNote?: CrashNote | undefined;
@@ -154,21 +153,20 @@ interface MapContext {
   readonly folder: JobFolder;
 }
 
-/** An input split, with the file name that the map function receives. */
 interface NamedSplit {
-  /** The name passed to the map function. */
+  /** The file name that is passed to the map function. */
   readonly name: string;
   /** The byte range to read. Its `name` field holds the file's path. */
   readonly split: Split;
-  /** Where this file starts, in bytes, if a task's input files are laid end to end. */
+  /** This file's byte offset in the concatenation of all the task's input files. */
   readonly offset?: number;
 }
 
 /**
  * Runs the map function on a task's input: one split, or several whole files in turn. Rejects with
  * a {@link RecordFailure} if an input record caused the error. If the task has several files or an
- * encoded file, each whole file counts as one record, except for a plain file that the app reads
- * line by line.
+ * encoded file, errors are blamed on a whole file, as if it were one record. The exception is a
+ * plain file that the app reads line by line.
  */
 async function mapInput(assignment: Assignment, context: MapContext): Promise<void> {
   const { plan, task } = assignment;

@@ -1,4 +1,4 @@
-/** Merges sorted run files in advance, until so few remain that all can be open at once. */
+/** Merges some sorted files (runs) in advance, so that the final merge opens few files at once. */
 import { rmSync } from 'node:fs';
 import { mergeRuns } from './mergeRuns.js';
 import { writeRun } from './nodeAtomicFile.js';
@@ -10,7 +10,7 @@ const runsMax = 64;
 
 export interface PremergeOptions {
   readonly order: KeyOrder;
-  /** Returns the path for the n-th merged run, counted from 0. */
+  /** Returns the path of the file to write for merge number `index`, counted from 0. */
   readonly mergedPath: (index: number) => string;
 }
 
@@ -20,7 +20,7 @@ export interface PremergedRuns {
   readonly created: readonly string[];
 }
 
-/** Merges runs until at most {@link runsMax} remain. Does not delete the input runs. */
+/** Merges sorted files (runs) until at most {@link runsMax} remain. Keeps the input files. */
 export function premergeRuns(
   runs: readonly string[],
   { order, mergedPath }: PremergeOptions,

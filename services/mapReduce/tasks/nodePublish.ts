@@ -7,8 +7,8 @@ import { syncFolder } from './nodeAtomicFile.js';
 
 /**
  * Moves the output of each successful reduce attempt to its final path. This is idempotent, so it
- * can finish what another worker started. If another program's file occupies an output path,
- * rejects before moving any file.
+ * can finish what another worker started. Rejects before moving any file if another program's file
+ * occupies an output path.
  */
 export async function publish({ reduces }: Assignment, folder: JobFolder): Promise<void> {
   reduces.forEach((token, reduce) => {

@@ -6,14 +6,12 @@ import { closeSync, openSync, readSync } from 'node:fs';
 import { collectAfterReading, retainForJit } from './nodeGarbageCollection.js';
 import { type KeyValues, parsePairLine } from './pairLine.js';
 
-/** The size of the read buffer, in bytes. */
 const bufferBytes = 64 * 1024;
-/** The maximum line length, in bytes. */
 const lineBytesMax = 256 * 1024 * 1024;
 
 const [newlineByte, tab] = [10, 9];
 
-/** A synchronous source of a run's bytes. */
+/** A file or pipe from which the bytes of sorted key-value pairs are read synchronously. */
 export interface ByteSource {
   /** The source's name, for error messages. */
   readonly name: string;
@@ -22,7 +20,7 @@ export interface ByteSource {
   close(): void;
 }
 
-/** Reads a run file with {@link readPairs}. The file is open only during the iteration. */
+/** Yields the pairs in a sorted file (run). The file is open only during the iteration. */
 export function readRun(path: string): Generator<KeyValues> {
   return readPairs(() => {
     const descriptor = openSync(path, 'r');
@@ -71,8 +69,8 @@ function* readLongLine(buffer: ReadBuffer): Generator<KeyValues> {
       return (values ??= buffer.takeLine());
     },
   };
-  // Skip the values if the consumer did not read them. If it reads `values` later, it then gets an
-  // empty string instead of the values of another line.
+  // Skip the rest of the line if the consumer did not read `values`. A late read of `values` then
+  // returns an empty string instead of the values of another line.
   values ??= buffer.skipLine();
 }
 

@@ -11,7 +11,6 @@ import type { CurrentRecord } from './currentRecord.js';
 import { LineSplitter } from './nodeLineSplitter.js';
 import type { TitledSplit } from './nodeSplitReader.js';
 
-/** The number of bytes read from the file at a time. */
 const chunkBytes = 256 * 1024;
 
 const newlineByte = 10;
@@ -20,9 +19,9 @@ export interface SplitLinesOptions {
   /** The byte range to read. Its `name` field holds the file's path. */
   readonly split: TitledSplit;
   readonly leftOut: readonly ByteRange[];
-  /** The tracker of the current record. It is set to each line before that line is yielded. */
+  /** Tracks which input record is being processed. It is updated before each line is yielded. */
   readonly record: CurrentRecord;
-  /** Where this file starts, in bytes, if a task's input files are laid end to end. Default: 0. */
+  /** This file's byte offset in the concatenation of all the task's input files. Default: 0. */
   readonly offset?: number | undefined;
 }
 
@@ -47,7 +46,7 @@ export class SplitLines implements Iterable<string> {
     }
   }
 
-  /** Whether the split lies inside a line that starts before it. False for an empty file. */
+  /** Whether the whole split lies inside one line that started earlier. False for an empty file. */
   get isInsideLine(): boolean {
     return this.#firstLineOffset === undefined;
   }

@@ -11,7 +11,7 @@ const lineBytesMax = 128 * 1024 * 1024;
 
 const newlineByte = 10;
 
-/** An input split with an optional display name. Its `name` is the file's path. */
+/** An input split (a byte range of a file) with an optional display name. `name` is the path. */
 export interface TitledSplit extends Split {
   /** The file's name in error messages. Default: its path. */
   readonly title?: string | undefined;

@@ -6,7 +6,7 @@ import { readSync } from 'node:fs';
 import type { ByteSource } from './nodeSortedRunReader.js';
 
 const newlineByte = 10;
-/** The retry delay for a non-blocking pipe that has no data, in ms. */
+/** How long to wait before reading again from a non-blocking pipe that had no data, in ms. */
 const retryDelayMs = 5;
 
 /**

@@ -11,7 +11,6 @@ import { mapTask } from './nodeMapTask.js';
 import { publish } from './nodePublish.js';
 import { reduceTask } from './nodeReduceTask.js';
 
-/** The default size of the buffer for key-value pairs, in bytes. */
 const bytesMaxDefault = 64 * 1024 * 1024;
 
 export interface TaskRunnerOptions {

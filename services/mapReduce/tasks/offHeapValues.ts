@@ -14,7 +14,7 @@ const chunkWords = 2 ** 16;
 /** A new record goes into a new chunk if the current chunk has fewer free words than this. */
 const freeWordsMin = 16;
 const headerWords = 2;
-/** A batch of values ends once it reaches this many bytes. */
+/** Values are read back in batches. A batch ends once it reaches this many bytes. */
 const batchBytes = 32 * 1024;
 /** Up to this length, a plain loop copies or encodes faster than the built-in functions. */
 const loopCopyLengthMax = 48;
@@ -25,13 +25,13 @@ interface Chunk {
   readonly bytes: Uint8Array;
 }
 
-/** The pool of unused chunks. Pooling saves memory, because garbage collection frees them late. */
+/** The pool of unused chunks. Reuse saves memory, because the GC is slow to free chunks. */
 const freeChunks: Chunk[] = [];
 
 export class ValueChains {
   readonly #chunks: Chunk[] = [];
   readonly #encoder = new TextEncoder();
-  /** Builds the text of one batch. It is empty between batches, so all readers can share it. */
+  /** Builds the text of one batch of values. All readers share it; it is empty between batches. */
   readonly #batchBuilder = new TextBuilder();
   /** The address at which the next record will be written, in 32-bit words. */
   #nextAddress = 0;
@@ -41,7 +41,7 @@ export class ValueChains {
     return 4 * this.#nextAddress;
   }
 
-  /** Appends a value to a key's chain (linked list), or starts a chain. Returns its new address. */
+  /** Appends a value to a key's linked list (`chain`), or starts one. Returns its new address. */
   append(chain: number | undefined, json: string): number {
     let tail = chain;
     let unwrittenJson = json;

@@ -8,18 +8,18 @@ import type { Json, MapReduceApp } from '../job/app.js';
 import { ValueChains } from './offHeapValues.js';
 import { type KeyValues, keyOrder } from './pairLine.js';
 
-/** The sorted pairs of each partition. A partition may have none. */
+/** For each partition, its key-value pairs in sorted order. A partition may have no pairs. */
 export type Runs = readonly Iterable<KeyValues>[];
 
 export interface PairBufferOptions {
   readonly app: MapReduceApp;
   /** The number of partitions. */
   readonly parts: number;
-  /** The approximate size at which the buffer spills, in bytes. */
+  /** The approximate size at which the buffer is emptied by calling `spill`, in bytes. */
   readonly bytesMax: number;
-  /** Receives the sorted pairs when the buffer spills. They are valid only during the call. */
+  /** Receives the sorted pairs when the buffer is full. They are valid only during the call. */
   readonly spill: (runs: Runs) => void;
-  /** Called after a spill, when the spilled pairs have become garbage. */
+  /** Called after `spill`, once the pairs that it received can be garbage-collected. */
   readonly onSpilled?: () => void;
 }
 
@@ -107,8 +107,8 @@ export class PairBuffer {
   #combine(app: MapReduceApp, key: string, existingValue: Json | undefined, value: Json): void {
     const copy =
       typeof value === 'number' ? value : (JSON.parse(stringifyValue(key, value)) as Json);
-    // Estimate the memory as if combining saved no space. Numbers are not counted, because a
-    // combined number is no larger than before.
+    // Count the new value's size as if combining it saved no space. Numbers are not counted,
+    // because a combined number takes no more space than before.
     if (typeof value !== 'number') this.#heapBytes += estimateHeapBytes(copy);
     if (existingValue === undefined) this.#addKey(key, copy);
     else {

@@ -4,7 +4,7 @@
  */
 import type { Json, MapReduceApp, Output } from '../job/app.js';
 
-/** A key and some of its values. */
+/** A key and some of its values, as stored on one line of an intermediate file. */
 export interface KeyValues {
   readonly key: string;
   /** One or more JSON values, separated by commas. */
@@ -93,12 +93,11 @@ function invalidOutputError(key: string, description: string): TypeError {
   return new TypeError(`reduce returned ${description} for ${JSON.stringify(key)}: ${remedy}`);
 }
 
-/** A key comparator for `Array.prototype.sort`. */
 export type KeyOrder = (a: string, b: string) => number;
 
 const byCodeUnits: KeyOrder = (a, b) => (a < b ? -1 : Number(a > b));
 
-/** Returns the app's key comparator. It breaks ties by code units, to keep equal keys adjacent. */
+/** Returns the app's key comparator. Ties are broken by code units, so equal keys stay adjacent. */
 export function keyOrder(app: MapReduceApp): KeyOrder {
   const compare = app.compare?.bind(app);
   if (compare === undefined) return byCodeUnits;

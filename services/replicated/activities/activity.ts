@@ -31,7 +31,7 @@ export interface ActivityCall<I = unknown> {
 export type ActivityWork<O = unknown, I = unknown> = (call: ActivityCall<I>) => PromiseLike<O>;
 
 export interface RetryOptions {
-  /** The maximum number of failed attempts. `onError` gets the last error. May be `Infinity`. */
+  /** The maximum number of failed attempts, or `Infinity`. `onError` receives the last error. */
   readonly attempts: number;
   /** The delay after the first failure, in ms. Default: 1,000. */
   readonly delayMs?: number;

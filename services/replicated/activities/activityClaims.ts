@@ -72,10 +72,9 @@ export function replaceActivity(
 }
 
 /**
- * Returns an activity's idempotency key. The instance's address and the activity's number identify
- * an invocation, because an instance never reuses a number, even after a shard move. From feature
- * level 4 on, the key is stored as `uid` with a timestamp, so that it also differs between
- * clusters.
+ * Returns an activity's idempotency key, which is derived from the instance's address and the
+ * activity's number. An instance never reuses a number, even after a shard move. From feature level
+ * 4 on, the key is stored in `uid` and includes a timestamp, so it also differs between clusters.
  */
 export function idempotencyKeyOf(
   { uid, number }: Activity,
@@ -93,7 +92,7 @@ export function withAttemptFields(
   return { ...activity, uid: idempotencyKeyOf(activity, instance), attempt: 1 };
 }
 
-/** Releases the claim of an activity whose attempt failed, so that it is claimed again later. */
+/** Schedules a retry of a failed activity, by releasing the leader's claim on it. */
 export function scheduleRetry(store: InstanceStore, pending: PendingActivity, notBeforeMs: number) {
   const {
     claim: _,

@@ -41,7 +41,7 @@ export interface RunOptions {
 
 export const proposalRetryMs = 100;
 
-/** An activity fails if this many of its reports are waiting to be written to the log. */
+/** An activity fails once this many of the events that it has sent are waiting to enter the log. */
 const waitingReportsMax = 10_000;
 const reportsPerCommandMax = 64;
 const reportsLengthMax = 1024 * 1024;
@@ -94,8 +94,8 @@ export class ActivityRun {
   }
 
   /**
-   * Whether the logic was made by XState (`fromPromise` etc.) and not by `activity()`. Release
-   * 0.2.0 rejects machines that use such logic.
+   * Whether this is XState's own logic, such as `fromPromise`, rather than an `activity()`. Version
+   * 0.2.0 of this package rejects machines that use such logic.
    */
   get #isPlainLogic(): boolean {
     return this.#logic !== undefined && this.#definition === undefined;
@@ -119,7 +119,7 @@ export class ActivityRun {
     const relay = (delivery: Delivery) =>
       this.#abortController === controller && this.#report('delivery', delivery);
     const call: ActivityCall = {
-      // Pass a copy, because the stored input is replicated state.
+      // Pass a copy, so that the activity cannot mutate the input in the replicated state.
       input:
         activity.input === undefined
           ? undefined
@@ -229,8 +229,8 @@ export class ActivityRun {
     this.#isProposing = true;
     leaderContext.propose(command, () => {
       if (this.#isStopped) return;
-      // Read the store to see whether the command took effect. It has none while its shard
-      // migrates.
+      // Read the store to see whether the command took effect. The activity is not found there
+      // while its shard is migrating.
       const pending = findPendingActivity(getStore(), this.#pending.activity.number);
       const count = (pending?.activity.claim?.reports ?? 0) - this.#appliedReportCount;
       const resume = () => {

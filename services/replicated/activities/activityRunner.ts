@@ -25,7 +25,6 @@ interface Lane {
   readonly concurrency: number;
   /** The activities that are waiting for a free concurrency slot, oldest first. */
   readonly waiting: Set<Task>;
-  /** The tasks that are being claimed or are running. */
   readonly active: Set<Task>;
 }
 
@@ -35,7 +34,7 @@ interface Task {
   readonly lane: Lane;
   run?: ActivityRun;
   cancelDelay?: Cancel;
-  /** Events for the activity that arrived before it started. */
+  /** Events that were sent to the activity before it started. */
   inbox?: EventObject[];
 }
 
@@ -55,7 +54,7 @@ export class ActivityRunner {
     this.reconcile();
   }
 
-  /** Aborts activities that are no longer needed, and claims new ones. Called after each entry. */
+  /** Aborts unneeded activities, and claims new ones. Called after each applied log entry. */
   reconcile(): void {
     const store = this.#options.getStore();
     const changedNumbers = store.activities.takeChanges();
@@ -136,7 +135,7 @@ export class ActivityRunner {
     const { machine } = parseAddress(pending.instance.address);
     const key =
       definition?.concurrency === undefined ? `${machine}/${pending.activity.source}` : logic!;
-    // Callback and observable actors run until their state is exited, so do not limit them.
+    // Do not limit callback and observable actors, because they run until their state is exited.
     const defaultConcurrency =
       definition === undefined ? Number.POSITIVE_INFINITY : limits.activitiesAtOnceMax;
     const concurrency = definition?.concurrency ?? defaultConcurrency;
@@ -165,7 +164,7 @@ export class ActivityRunner {
       this.#isClaiming = false;
       for (const task of tasks) {
         if (task.run !== undefined || this.#tasks.get(task.number) !== task) continue;
-        // The proposal was lost, or the activity's shard is being moved.
+        // The claim was not applied: the proposal was lost, or the activity's shard is moving.
         task.lane.active.delete(task);
         this.#enqueueAfter(task, proposalRetryMs);
       }

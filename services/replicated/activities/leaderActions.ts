@@ -1,4 +1,4 @@
-/** Runs a machine's plain function actions on the leader, at most once, after their transition. */
+/** Runs a machine's plain function actions on the leader, at most once, after a step is applied. */
 import type { Office } from '../../../actors/applying/leaderContext.js';
 import type { Delivery, LeaderAction } from '../stepResult.js';
 import type { SystemCommand } from './systemCommand.js';

@@ -1,4 +1,4 @@
-/** Logs the errors that a machine's plain function actions throw to the console. */
+/** Prints an error to the console when one of a machine's plain function actions throws. */
 
 interface Platform {
   readonly console: { error(label: string, error: unknown): void };

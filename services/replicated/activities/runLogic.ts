@@ -1,7 +1,7 @@
 /**
  * Runs XState's `fromPromise`, `fromCallback` and `fromObservable` logic as an activity. A small
- * local actor invokes the logic in place of the replicated parent, and forwards all that it
- * receives.
+ * local actor stands in for the replicated parent: it invokes the logic, and forwards the logic's
+ * events and outcome.
  */
 import {
   type AnyActorLogic,

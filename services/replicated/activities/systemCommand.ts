@@ -20,13 +20,13 @@ export type SystemCommand =
   | ReportCommand
   | SendCommand
   | BatchCommand
-  /** Carries an event that a plain function action sent to an actor of its instance. */
+  /** Carries an event that a plain function action sent to an actor in the same instance. */
   | { readonly duty: 'relay'; readonly address: string; readonly delivery: Delivery }
   /** Carries messages from the outbox of another group. */
   | {
       readonly duty: 'deliver';
       readonly messages: readonly NumberedMessage[];
-      /** The machine version that the sending group uses. The receiver adopts it if it has none. */
+      /** The sending group's machine version. A receiving group without a version adopts it. */
       readonly release?: number;
     }
   /** Removes messages from the outbox, because another group has applied them. */
@@ -42,7 +42,7 @@ export type SystemCommand =
   | {
       readonly duty: 'upgrade';
       readonly release: number;
-      /** The store's version at the time of the compatibility check, if such a check was run. */
+      /** The store's change counter at the time of the compatibility check, if one was run. */
       readonly since?: number;
     }
   | OperatorCommand;
@@ -62,7 +62,7 @@ export interface SettleCommand {
   readonly output?: Packed;
   /** Set instead of `output` if the activity failed. */
   readonly error?: Packed;
-  /** Set instead of `output` and `error` if a failed attempt is to be retried: the delay in ms. */
+  /** The delay before the next attempt, in ms. If set, `output` and `error` are absent. */
   readonly retryInMs?: number;
 }
 
@@ -71,7 +71,7 @@ export interface ReportCommand {
   readonly duty: 'report';
   readonly number: number;
   readonly token: number;
-  /** The number of reports that this run sent earlier, used to detect duplicate commands. */
+  /** The number of reports that this activity sent before these. It reveals duplicate commands. */
   readonly after: number;
   readonly reports: readonly ActivityReport[];
 }
@@ -129,8 +129,7 @@ const parsers: {
   check: (command) =>
     isCount(command.index) && typeof command.digest === 'string' ? command : undefined,
   upgrade: (command) => (isCount(command.release) && command.release > 0 ? command : undefined),
-  // The machine name and key of `retry` and `forget` are validated later, when the command is
-  // applied.
+  // The commands `retry` and `forget` are validated later, when they are applied.
   retry: (command) => command,
   forget: (command) => command,
 };

@@ -90,8 +90,8 @@ export class ChangeFeed {
   read(address: string, after: number | undefined): InstanceChanges {
     const { version } = this.#source.store;
     if (after === undefined) return this.#currentState(address);
-    // The watcher's version may be ahead of this server's. The watcher may have got it from a
-    // server that has applied more entries.
+    // The watcher's version may be ahead of ours, if it came from a server that has applied more
+    // entries.
     if (after >= version) return { version: after, changes: [] };
     const lastChangeVersion = this.#source.store.get(address)?.version;
     if (lastChangeVersion !== undefined && lastChangeVersion <= after)
@@ -106,8 +106,8 @@ export class ChangeFeed {
     done: (changes: InstanceChanges) => void,
   ): Unsubscribe {
     const current = this.read(address, after);
-    // If instances have migrated here since `after`, respond at once. The watcher needs a version
-    // number from this group, in case its instance migrates again.
+    // If instances have migrated to this group since version `after`, respond at once. The watcher
+    // needs a version number from this group, in case its instance migrates again.
     const hasMoved = this.#source.watchers.recent.hasArrivalAfter(after ?? 0);
     if ('compacted' in current || current.changes.length > 0 || hasMoved) {
       done(current);
@@ -140,7 +140,7 @@ export class ChangeFeed {
     const recent = watchers.recent.changesAfter(address, after);
     if (recent === undefined) return this.#currentState(address);
     const { changes, isTruncated } = recent;
-    // The current `releaseTag` fits all buffered changes, because an upgrade clears the buffer.
+    // All buffered changes come from the current machine version: an upgrade clears the buffer.
     const version = isTruncated ? changes.at(-1)!.version : store.version;
     return { version, changes, ...releaseTag };
   }

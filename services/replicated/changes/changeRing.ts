@@ -55,7 +55,7 @@ export class ChangeRing {
   #totalLength = 0;
   #retainedAfterVersion = 0;
 
-  /** The number of retained changes, and their total length in characters. */
+  /** Returns the number of retained changes, and their total length in characters. */
   get size(): { readonly changes: number; readonly length: number } {
     return { changes: this.#changes.length - this.#oldestIndex, length: this.#totalLength };
   }
@@ -103,7 +103,7 @@ export class ChangeRing {
     for (let index = this.#indexOfFirstAfter(version); index < this.#changes.length; index++) {
       const stored = this.#changes[index]!;
       if (stored.address !== address) continue;
-      // If the watcher has seen the instance's previous version, it has missed no dropped change.
+      // The watcher has missed nothing if it has seen the version that preceded this change.
       isComplete ||= stored.previous !== undefined && stored.previous <= version;
       if (!isComplete) return undefined;
       if (length > limits.responseLengthMax) return { changes, isTruncated: true };

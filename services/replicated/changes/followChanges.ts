@@ -45,7 +45,7 @@ export async function groupsOf(connection: ActorConnection): Promise<readonly Ac
   return ((await connection.connections?.()) ?? [connection]) as readonly ActorConnection[];
 }
 
-/** A rejected watch is retried after this delay, since the server may have been upgraded. */
+/** The delay before a rejected watch is retried, in case the server has been upgraded by then. */
 const watchRetryDelayMs = 1_000;
 
 /** Receives an instance's updates in a later event-loop tick, never while entries are applied. */
@@ -94,7 +94,7 @@ export function localStateOf(
   return latest;
 }
 
-/** Returns the instances of every server that the connection reaches within this process. */
+/** Returns a `Watchable` for each server in this process that the connection reaches. */
 function localWatchables(connection: ActorConnection, query: InstanceQuery): readonly Watchable[] {
   const { servers, propose } = connection as ActorConnection & {
     readonly servers?: ReadonlyMap<string, ActorConnection>;

@@ -30,8 +30,8 @@ export interface Watchable {
 }
 
 /**
- * The query property for a callback through which a server in this process exposes its instances.
- * Symbols are not serialized, so the callback works only in reads with consistency `local`.
+ * The key of a query property that holds a callback. A server in this process passes its instances
+ * to that callback. Symbols are not serialized, so this works only in `local` reads.
  */
 export const localInstances = Symbol('the instances of this server');
 

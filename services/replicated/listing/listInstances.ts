@@ -141,7 +141,7 @@ async function scanAllShards(
   }
 }
 
-/** Replaces the misleading error with which a server of release 0.2.0 rejects a list query. */
+/** Replaces the misleading error that a raftchart 0.2.0 server returns for a list query. */
 function withClearerMessage(cause: unknown): unknown {
   const { message = '' } = Object(cause) as Partial<Error>;
   if (!/^(?:a key is a text|there is no machine undefined)/u.test(message)) return cause;

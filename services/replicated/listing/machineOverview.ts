@@ -1,7 +1,7 @@
 /** The types that describe replicated machines to monitoring tools. */
 
 export interface OutlineState {
-  /** The dotted path, such as `paying.card`. */
+  /** The state's path, with dots between the levels, such as `paying.card`. */
   readonly path: string;
   readonly states: readonly OutlineState[];
 }
@@ -24,7 +24,7 @@ export interface MachineOverview {
   readonly name: string;
   readonly chart: ChartOutline;
   readonly total: number;
-  /** The number of instances by the dotted path of their state. */
+  /** The number of instances in each state, keyed by state path, such as `paying.card`. */
   readonly byState: Readonly<Record<string, number>>;
   readonly byStatus: Readonly<Record<'active' | 'done' | 'error', number>>;
   /** Whether some instances were not counted, as during an upgrade or a large shard migration. */

@@ -1,4 +1,4 @@
-/** Serves one group's list and count queries. Each does bounded work and returns a cursor. */
+/** Serves one group's list and count queries. Each query does bounded work and returns a cursor. */
 import { matchesState, type StateValue } from 'xstate';
 import type { PackedState } from '../packing/packedState.js';
 import { type Instance, parseAddress } from '../state/instance.js';
@@ -22,7 +22,7 @@ export interface ScanQuery extends InstanceFilter {
   readonly scan: 'list' | 'count';
   /** The shards to scan. Default: all that the group serves. */
   readonly shards?: readonly number[] | undefined;
-  /** The address after which the scan starts. */
+  /** The cursor: the scan starts after the instance with this address. */
   readonly after?: string | undefined;
   /** The maximum number of instances that a `list` scan returns. */
   readonly limit?: number | undefined;
@@ -36,7 +36,7 @@ export interface StateCount {
 }
 
 export interface ScanResult extends ReleaseTag {
-  /** The shards that were scanned: those of the query that the group serves. */
+  /** The shards that were scanned. They are the requested shards that this group serves. */
   readonly shards: readonly number[];
   readonly instances: readonly { readonly address: string; readonly snapshot: PackedState }[];
   readonly counts: readonly StateCount[];
@@ -55,7 +55,7 @@ export interface ScanSource {
 
 export const listLimitMax = 1_000;
 
-/** The work budget of a query. Examining an instance costs 1, migrating it `migrationCost`. */
+/** Limits the work of one query. Each instance costs 1 to examine, `migrationCost` to migrate. */
 const workBudget = 10_000;
 const migrationCost = 10;
 const responseLengthMax = 1024 * 1024;

@@ -64,7 +64,7 @@ export class MessageDelivery {
   finishEntry(): void {
     if (this.#sentMessages.length > 0) {
       const { store, logTimeMs } = this.#receivers;
-      // Deliveries append to the array while it is iterated.
+      // A delivery may send more messages. They are appended to this array, so the loop sees them.
       for (const message of this.#sentMessages) {
         const [from, to] = [shardOfAddress(message.from), shardOfAddress(message.to)];
         const isDirect = store.serves(to) && !store.outbox.hasWaiting(from, to);
@@ -109,7 +109,7 @@ export class MessageDelivery {
     this.#deliveredCount++;
     const parse = () => JSON.parse(json) as Packed;
     if (isBounce === true) {
-      // A bounce (notice of non-delivery) never creates an instance, and is not bounced itself.
+      // A notice of non-delivery never creates an instance, and never causes another notice.
       if (receivers.store.get(to) === undefined) return;
       const { event, reason } = parse() as { readonly event: Packed; readonly reason: string };
       receivers.reportRejection(to, event, new Error(`${from} rejected a message: ${reason}`));

@@ -32,7 +32,7 @@ export class OutboxSender {
     this.reconcile();
   }
 
-  /** Sends the waiting messages soon. Called after each applied log entry. */
+  /** Schedules the sending of the messages in the outbox. Called after each applied log entry. */
   reconcile(): void {
     if (this.#isScheduled || this.#getStore().outbox.length === 0) return;
     this.#isScheduled = true;

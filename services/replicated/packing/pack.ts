@@ -85,7 +85,7 @@ export class NotPackable extends Error {
   }
 }
 
-/** Adds support for more classes. Each function returns undefined for values it does not handle. */
+/** Lets `pack` encode more classes. Each function returns undefined for values it cannot handle. */
 export interface Extension {
   pack(value: object, path: string, packPart: PackPart): Packed | undefined;
   unpack(tag: string, content: unknown, unpackPart: (part: unknown) => unknown): object | undefined;

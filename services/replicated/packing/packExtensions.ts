@@ -17,8 +17,8 @@ export const withErrors: Extension = {
 };
 
 /**
- * The extension for values that leave their instance. It turns errors into plain objects, and
- * throws for actor references.
+ * A `pack` extension for values that are sent out of their instance. It turns errors into plain
+ * objects, and throws for actor references.
  */
 export const asData: Extension = {
   pack(value, path, packPart) {

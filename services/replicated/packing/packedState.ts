@@ -21,8 +21,8 @@ export interface PackedMachineState {
   /** For each history state, the ids of the states to return to. */
   readonly history?: { readonly [id: string]: readonly string[] };
   /**
-   * The ids of the active states in the order in which they were entered. XState tries eventless
-   * transitions in this order. Absent unless the order matters and `value` does not imply it.
+   * The ids of the active states, in the order in which they were entered. XState tries eventless
+   * transitions in this order. Present only if the order matters and does not follow from `value`.
    */
   readonly order?: readonly string[];
   /** The id and the actor number of each child, in the order of `snapshot.children`. */
@@ -49,9 +49,9 @@ export interface PackedActor {
   readonly isSynced?: true | undefined;
   /** Set if the actor receives no more events. */
   readonly hasEnded?: true | undefined;
-  /** The state of a machine. */
+  /** The actor's state, if the actor is a machine. */
   readonly state?: PackedMachineState;
-  /** The snapshot of any other logic. */
+  /** The actor's snapshot, if the actor is not a machine. */
   readonly snapshot?: Packed;
 }
 
@@ -59,7 +59,7 @@ export function sessionIdOf(actorNumber: number): string {
   return `x:${actorNumber}`;
 }
 
-/** The maximum number of snapshot templates that are cached for each machine. */
+/** The maximum number of results of `snapshotTemplateOf` that are cached for each machine. */
 const templatesMax = 1_000;
 
 const templatesByMachine = new WeakMap<AnyStateMachine, Map<string, AnyMachineSnapshot>>();
@@ -188,7 +188,7 @@ class ChildView {
   }
 }
 
-/** The `pack` extension for snapshots from `resolveSnapshot`. It encodes their child references. */
+/** A `pack` extension that encodes the child actors in a snapshot from `resolveSnapshot`. */
 export const withChildViews: Extension = withActors(
   (value) => ChildView.numberOf(value),
   () => ({}),

@@ -20,7 +20,7 @@ export const limits = {
    * proposes ticks until no timer is due.
    */
   firedPerTickMax: 128,
-  /** Maximum number of timers fired before a command. It is low as commands come in batches. */
+  /** Maximum number of timers fired before each command. It is low, as commands come in batches. */
   firedPerCommandMax: 4,
   /**
    * Maximum count and total characters of the recent changes kept for remote watchers. A watcher

@@ -65,7 +65,7 @@ class DateTraps {
   }
 }
 
-/** A global object whose properties may be replaced during a step. Some platforms lack some. */
+/** A global object, such as `crypto`, whose properties may be replaced during a step. */
 type GlobalObject = Record<string, unknown>;
 
 const platform = globalThis as unknown as GlobalObject;
@@ -107,7 +107,7 @@ const dateTraps = new DateTraps(RealDate, (name) =>
   trap(`${name}() of a date`, 'the UTC methods, such as toISOString()'),
 );
 
-/** Creates a date, and makes zone- and locale-dependent methods throw in this or the next step. */
+/** Creates a date. Its time zone and locale methods will throw during this or the next step. */
 export function createDate(ms: number): Date {
   if (currentStep === undefined) dateTraps.noteDate();
   else switchToUtc();
@@ -286,8 +286,8 @@ const cryptoObject = optionalGlobal('crypto');
 const processObject = optionalGlobal('process');
 
 /**
- * Returns the object or prototype that defines a method. Patching it there is faster than shadowing
- * it.
+ * Returns the object or prototype that defines a method. Replacing the method there is faster than
+ * overriding it on `object`.
  */
 function definingObjectOf(object: GlobalObject, name: string): GlobalObject {
   return Object.hasOwn(object, name) ? object : Object.getPrototypeOf(object);

@@ -1,7 +1,7 @@
 /** The seeded generator that replaces `Math.random` and `crypto` in a step. It is predictable. */
 
 export interface SeedSource {
-  /** Log time, in ms since the Unix epoch. */
+  /** The timestamp of the log entry that is being applied, in ms since the Unix epoch. */
   readonly at: number;
   readonly seed: number;
   /** Distinguishes steps that have the same time and seed. */

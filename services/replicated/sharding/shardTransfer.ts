@@ -31,7 +31,7 @@ interface ChunkHeader {
 /** A position in an export: a section, and how many of its lines were sent in earlier chunks. */
 type Cursor = readonly [section: number, offset: number];
 
-/** Returns the lines of a section as functions, so that skipped lines are not serialized. */
+/** Lists one section of an export. Each line is a function, so skipped lines cost nothing. */
 type Section = () => Iterable<() => string>;
 
 const encoder = new TextEncoder();
@@ -95,7 +95,7 @@ function sectionsOf(store: InstanceStore, { first, last }: Shards): Section[] {
     });
   }
   sections.push(() => records('watermark', store.outbox.watermarks(isIncluded)));
-  // Newest first, because the oldest receipts may expire between two chunks.
+  // Export receipts newest first, because the oldest may expire between two chunks.
   sections.push(() => {
     const receipts = [...store.receipts.freeze()].toReversed();
     return records(
@@ -161,7 +161,7 @@ function adoptCounters(store: InstanceStore, source: ChunkHeader, index: number)
     olderVersions.length === 0 ? 0 : olderVersions.reduce((a, b) => Math.min(a, b));
 }
 
-/** Renumbers an instance's timers and activities after `previousNumber`, and drops its claims. */
+/** Renumbers an instance's timers and activities from `previousNumber + 1`, and unclaims them. */
 function renumberInstance(instance: Omit<Instance, 'digest'>, previousNumber: number) {
   let lastNumber = previousNumber;
   const renumber = (pending: Pick<Instance, 'timers' | 'activities'>) => ({

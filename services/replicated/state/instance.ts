@@ -39,7 +39,7 @@ export interface Activity {
    * of the activity's events have been applied.
    */
   readonly claim?: { readonly term: number; readonly token: number; readonly reports?: number };
-  /** The idempotency key (`uid`) and the attempt number. Absent until the activity first runs. */
+  /** The activity's idempotency key. Both `uid` and `attempt` are absent until it first runs. */
   readonly uid?: string;
   readonly attempt?: number;
   /** The number of failed attempts that were retried. */

@@ -65,7 +65,7 @@ export type EventOutcome = { readonly handled: boolean } | { readonly error: str
 export interface SendResult extends ReleaseTag {
   /** The log index of the command. For a duplicate, this is the index of the original command. */
   readonly index: number;
-  /** The log time, in ms. */
+  /** The timestamp of the command's log entry, in ms. */
   readonly at: number;
   readonly version: number;
   /** The instance's current state. Absent if the instance does not exist. */
@@ -80,7 +80,7 @@ export interface SendResult extends ReleaseTag {
 /** The error text for a command that is rejected because some server is too old to apply it. */
 export const earlierReleaseReason = 'a server of the cluster runs an earlier release of raftchart';
 
-/** Tells a user why the cluster lacks feature level 4. */
+/** The error text that tells a user why the cluster has not reached feature level 4. */
 export const level4MissingReason =
   'the cluster reaches that level once every server has connected with raftchart 0.3 or ' +
   'newer; start the servers that are down, and upgrade those with an earlier release';
@@ -89,7 +89,7 @@ export const level4MissingReason =
 export function isUnsupported(error: unknown): boolean {
   const { message } = Object(error) as Partial<Error>;
   if (typeof message !== 'string') return false;
-  // A leader that runs release 0.2.0 reports the problem with the second message.
+  // A leader that runs raftchart 0.2.0 reports the same problem as "there is no such duty".
   return message.includes(earlierReleaseReason) || message.includes('there is no such duty: ');
 }
 
@@ -107,7 +107,7 @@ export interface ReleaseTag {
 export interface InstanceResult extends InstanceView {
   /** The log index of the event. */
   readonly index: number;
-  /** The log time of the event, in ms. Absent below feature level 4. */
+  /** The timestamp of the event's log entry, in ms. Absent below feature level 4. */
   readonly at?: number;
   /** Whether the event triggered a transition. Absent below feature level 4. */
   readonly handled?: boolean;

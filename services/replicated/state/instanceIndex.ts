@@ -71,7 +71,7 @@ export interface StateBucket {
 
 export class InstanceIndex {
   readonly addresses = new SortedAddresses();
-  /** The instance counts by machine and then by state label. Each machine version has its own. */
+  /** The instance counts by machine, then by state label, with one bucket per machine version. */
   readonly #buckets = new Map<string, Map<string, StateBucket[]>>();
   #createdSinceCleanup = 0;
   #bucketCountAtCleanup = 0;

@@ -85,8 +85,8 @@ export class InstanceTable {
   }
 
   /**
-   * Collects the instances of whole pages, starting at `firstPage`, until at least `countMin`
-   * instances are collected. Also returns the index of the next page, or undefined after the last
+   * Collects the instances of whole pages, starting at `firstPage`, until it has at least
+   * `countMin` instances. Also returns the index of the next page, or undefined after the last
    * page. An instance never moves to another page.
    */
   pagesFrom(
@@ -251,11 +251,11 @@ export class InstanceStore {
   readonly outbox = new Outbox();
   /** The shards that this group does not own, or is moving away. They must not change. */
   readonly #unservedShards = new Set<number>();
-  /** The previous machine version while instances are being adapted to an upgrade, else 0. */
+  /** The previous machine version while instances are being upgraded, and otherwise 0. */
   upgradedFrom: number;
   /**
-   * The offset from a claim's log index to its fencing token. It keeps tokens increasing when a
-   * shard migrates to a group with a shorter log.
+   * Added to the log index of an activity's claim to give its fencing token. The offset keeps
+   * tokens increasing when a shard migrates to a group with a shorter log.
    */
   tokenOffset: number;
   /** The version of the machines that the log uses; 0 before the log's first command. */
@@ -401,7 +401,7 @@ export class InstanceStore {
 /** Maps the number of each pending activity to the address of its instance. */
 export class ActivityIndex {
   readonly #addresses = new Map<number, string>();
-  /** The activities that began, changed or ended since `takeChanges`. Kept on the leader only. */
+  /** The activities that began, changed or ended since the last `takeChanges`. Leader only. */
   #changedNumbers: number[] | undefined;
 
   /** Starts to record changes. All pending activities count as changed. */

@@ -53,19 +53,19 @@ export function createMessage(from: string, to: string, event: Packed): Message 
 }
 
 export class Outbox {
-  /** The waiting messages, by the receiver's shard and then by the sender's shard. */
+  /** The undelivered messages, by the receiver's shard and then by the sender's shard. */
   readonly #channels = new Map<number, Map<number, NumberedMessage[]>>();
   readonly #watermarks = new Map<number, number>();
   #length = 0;
   /** The highest message number so far, including the numbers of shards that migrated here. */
   lastNumber = 0;
 
-  /** The total length of the waiting messages, in characters. */
+  /** The total length of the messages in the outbox, in characters. */
   get length(): number {
     return this.#length;
   }
 
-  /** Returns the destination shards of the waiting messages. */
+  /** Returns the destination shards of the messages in the outbox. */
   destinations(): number[] {
     return [...this.#channels.keys()];
   }
@@ -74,7 +74,7 @@ export class Outbox {
     return this.#channels.get(to)?.has(from) === true;
   }
 
-  /** Stores a message. Its sequence number derives from log time, to rise even after data loss. */
+  /** Stores a message. Its number is based on log time, so numbers rise even after data loss. */
   add(message: Message, logTimeMs: number): void {
     this.lastNumber = Math.max(this.lastNumber + 1, logTimeMs * 1_000);
     this.restore({ ...message, number: this.lastNumber });
@@ -133,7 +133,7 @@ export class Outbox {
     this.#watermarks.set(to * shardCount + from, number);
   }
 
-  /** Returns a copy of the waiting messages that were sent by the given shards. */
+  /** Returns a copy of the undelivered messages that were sent by the given shards. */
   messages(isIncluded: (shard: number) => boolean = () => true): NumberedMessage[] {
     return [...this.#channels.values()].flatMap((bySender) =>
       [...bySender].flatMap(([from, channel]) => (isIncluded(from) ? channel : [])),

@@ -7,7 +7,7 @@ import type { EventOutcome } from './instanceCommand.js';
 export interface Receipt {
   readonly address: string;
   readonly id: string;
-  /** The log time of the command, in ms. */
+  /** The timestamp of the command's log entry, in ms. */
   readonly at: number;
   readonly index: number;
   readonly outcomes: readonly EventOutcome[];
@@ -28,7 +28,7 @@ export const receiptLimits = {
 const receiptOverheadBytes = 200;
 
 export class Receipts {
-  /** The receipts, oldest first. It is only appended to or replaced, so views can share it. */
+  /** The receipts, oldest first. Elements are never overwritten, so `freeze` need not copy them. */
   #queue: Receipt[] = [];
   #head = 0;
   #bytes = 0;
@@ -41,7 +41,7 @@ export class Receipts {
   /** Drops expired receipts. Throws if there is no capacity for another one. */
   reserve(logTimeMs: number): void {
     const { keptMsMin, keptMsMax, usualBytesMax, bytesMax } = receiptLimits;
-    // Bound the work per entry. A command adds only one receipt, so the queue can still shrink.
+    // Limit the work per log entry. The queue still shrinks, as a command adds only one receipt.
     for (
       let droppedCount = 0;
       droppedCount < 64 && this.#head < this.#queue.length;

@@ -6,7 +6,7 @@
 /** The number of pages in the instance table. With a million instances, each holds about 250. */
 export const pageCount = 4_096;
 
-/** The number of shards. It is low because messages need a counter for each pair of shards. */
+/** The number of shards. It is kept low, because each pair of shards needs a message counter. */
 export const shardCount = 256;
 
 export const pagesPerShard = pageCount / shardCount;

@@ -41,7 +41,7 @@ export function needsActorSystem(machine: AnyStateMachine): boolean {
   return new MachineValidator(options, machine).needsActorSystem;
 }
 
-/** Classifies logic. Logic other than a machine has side effects if it has a `start` function. */
+/** Classifies actor logic. Non-machine logic has side effects if it has a `start` function. */
 export function logicKindOf(logic: AnyActorLogic): 'machine' | 'reducer' | 'activity' | 'effect' {
   if (isMachine(logic)) return 'machine';
   if (activityFunctionOf(logic) !== undefined) return 'activity';

@@ -1,4 +1,4 @@
-/** Sends requests to one of several servers, and retries them with backoff at the next one. */
+/** Sends each request to one of several servers. After a failure, backs off and tries the next. */
 import type { CallOptions } from '../../../actors/client/asyncClient.js';
 import { asError, RaftError } from '../../../actors/raftError.js';
 import type { Random } from '../../../actors/random.js';
@@ -62,7 +62,7 @@ export class HttpChannel {
     this.#onServerChange = listener;
   }
 
-  /** Fails over to the next server, unless another request has already done so since `epoch`. */
+  /** Switches to the next server, unless another request already did so after `epoch` was read. */
   failOver(epoch: number): void {
     if (epoch !== this.#failoverCount) return;
     this.#failoverCount++;
@@ -76,8 +76,8 @@ export class HttpChannel {
   }
 
   /**
-   * Sends a request until it succeeds, fails permanently or times out. The first attempt waits for
-   * `before`. In the result, `isInDoubt` is true if an earlier attempt may have been applied too.
+   * Sends a request until it succeeds, fails permanently or times out. Awaits `before()` first.
+   * In the result, `isInDoubt` is true if an earlier attempt may have been applied too.
    */
   async call<R extends ClientRequest>(
     request: R,

@@ -34,7 +34,7 @@ interface Batch {
 interface Queue {
   /** Resolves when all queued requests have completed. */
   tail: Promise<unknown>;
-  /** The newest queued request, as long as further events may be added to it. */
+  /** The last queued request, if more events may still be added to it. */
   openBatch?: Batch | undefined;
   size: number;
 }

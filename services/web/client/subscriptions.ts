@@ -41,7 +41,7 @@ interface Subscription {
   cancelBackoff?: Cancel | undefined;
 }
 
-/** How long a poll waits at the server, in ms. */
+/** How long the server may hold a long poll open, in ms. */
 const waitMs = 10_000;
 
 /** The interval between polls, in ms, when long polling is not allowed. */
@@ -101,7 +101,7 @@ export class Subscriptions {
     };
   }
 
-  /** Cuts short the pause between polls. Called when another request shows that a server is up. */
+  /** Ends the pause between polls early. Called when another request shows that a server is up. */
   pollNow(): void {
     if (this.#isPausing) this.#restartPoll();
   }
@@ -171,7 +171,7 @@ export class Subscriptions {
     this.#cancel = () => controller.abort();
     const { epoch, url } = this.#channel;
     const cursors = polled.map(({ address, after }) => ({ ...address, after }));
-    // After a failure, poll without waiting, to learn at once whether the server is back.
+    // After a failure, ask for an immediate response, to learn at once if the server is back.
     const isRetry = this.#failures > 0 || polled.some(({ failures }) => failures > 0);
     const poll = async (mayWait: boolean) => {
       signal.throwIfAborted();
@@ -236,7 +236,7 @@ export class Subscriptions {
     subscription.failures = 0;
     subscription.markReady();
     if (result.changes.length === 0) return;
-    // Responses have a size limit, so move a busy instance to the end, lest it starve others.
+    // Responses are limited in size, so move a busy instance to the end to give others a turn.
     const id = idOf(subscription.address);
     this.#subscriptions.delete(id);
     this.#subscriptions.set(id, subscription);

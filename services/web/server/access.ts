@@ -182,7 +182,7 @@ export class InstanceAccess {
     });
   }
 
-  /** Returns the client's version of a machine's error message. */
+  /** Returns the text that the client sees in place of a machine's error message. */
   explain(message: string, fallback: string): string {
     const { machine, key } = this.#subject;
     const explanation = this.#rules.explain?.({ ...this.#subject, message });

@@ -29,7 +29,7 @@ import { SharedWatches } from './sharedWatches.js';
 
 export interface Caller {
   readonly user: unknown;
-  /** The user's id, or undefined if the app's users have none. */
+  /** The user's id, or undefined if the app does not give its users ids. */
   readonly userId: string | undefined;
 }
 
@@ -38,7 +38,6 @@ export interface InstanceHandle {
   readonly access: InstanceAccess;
   /** Reads the instance linearizably. Later calls return the cached result. */
   readonly find: () => Promise<AnyMachineSnapshot | undefined>;
-  /** Converts a stored state to a snapshot. */
   resolve(state: PackedState | undefined, tag: ReleaseTag): AnyMachineSnapshot | undefined;
 }
 

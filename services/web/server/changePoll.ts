@@ -38,7 +38,7 @@ export class ChangePoll {
   /** The result for each cursor, as JSON. */
   readonly #results: string[];
   #length = 0;
-  /** Whether a result has a change or an error, so that the poll must not wait. */
+  /** Whether any instance has a change or an error to report. If so, the poll must not wait. */
   #hasResult = false;
   #hasOutage = false;
 

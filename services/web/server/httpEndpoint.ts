@@ -7,7 +7,7 @@ import type { WebRequest } from './access.js';
 import type { ActorService, Caller } from './actorService.js';
 import { ChangePoll } from './changePoll.js';
 
-/** The limits of one handler. */
+/** Limits on the requests, responses and memory of one web handler. */
 export interface WebLimits {
   /** Maximum size of a request body, in bytes (default 256 KiB). */
   readonly requestBytesMax: number;
@@ -208,8 +208,7 @@ export class HttpEndpoint {
     let { status } = reply;
     let body = encoder.encode(reply.json);
     const { bufferedBytesMax } = this.#options.limits;
-    // Ignore the limit if nothing is buffered, so that a response above the limit can still be
-    // sent.
+    // Ignore the limit if nothing is buffered, so that one oversized response can be sent.
     const isOverLimit =
       this.#bufferedBytes > 0 && this.#bufferedBytes + body.length > bufferedBytesMax;
     if (status === 200 && isOverLimit) {
@@ -245,7 +244,7 @@ export class HttpEndpoint {
   }
 }
 
-/** Whether a browser sent the request for a page of another origin. */
+/** Whether a browser sent the request on behalf of a page from another origin. */
 function isCrossOrigin(request: WebRequest): boolean {
   const site = request.header('sec-fetch-site');
   if (site !== undefined) return site !== 'same-origin' && site !== 'none';

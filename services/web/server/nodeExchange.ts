@@ -40,10 +40,9 @@ export function nodeExchange(
     readBody: (bytesMax) =>
       request.readableEnded ? parsedBody(request, bytesMax) : readBody(request, bytesMax, closed),
     respond(status, headers, body) {
-      // Close the connection if the body is unread. Node would otherwise read all of it, however
-      // long.
+      // Close the connection if the body is unread, or Node would read it all, however long.
       const mustClose = !request.readableEnded && request.method === 'POST';
-      const canClose = request.headers[':method'] === undefined; // HTTP/2 forbids the header
+      const canClose = request.headers[':method'] === undefined; // HTTP/2 forbids `Connection`
       response.writeHead(status, { ...headers, ...(mustClose && canClose && closeHeader) });
       response.end(body);
       return closed;

@@ -30,9 +30,8 @@ export class CallHistory {
   }
 
   /**
-   * Asserts that the history is linearizable. Also fails if the checker cannot decide.
-   * `isContended` turns on the checker's look-ahead pruning, which pays off only if clients share
-   * keys.
+   * Asserts that the history is linearizable. Also fails if the checker cannot decide. Set
+   * `isContended` if clients share keys: it enables look-ahead pruning, which only helps then.
    */
   check(isContended = false): void {
     const model = isContended ? kv : { ...kv, mayAnswer: () => true };

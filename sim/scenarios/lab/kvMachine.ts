@@ -21,7 +21,7 @@ export function kvMachine(): StateMachine<KvCommand, null, KvQuery, KvValue> {
   };
 }
 
-/** Encodes a copy of the entries lazily, when the snapshot is read. */
+/** Encodes a copy of the key-value pairs, but not until the snapshot is read. */
 function* encodeLazily(entries: readonly (readonly [string, string])[]): Generator<Uint8Array> {
   yield jsonCodec.encode(entries);
 }

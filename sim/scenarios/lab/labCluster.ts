@@ -148,12 +148,12 @@ function isSameEntry(first: Entry, second: Entry): boolean {
 const lossPercent = 10;
 const requestDelayMaxMs = 26;
 
-/** The ids of this file's kinds of random draw. They differ from the ids in `random.ts`. */
+/** Ids for the purposes of this file's random draws. They must differ from those in `random.ts`. */
 const purposes = { loss: 101, lateness: 102, holding: 103, reordering: 104 } as const;
 
 /**
  * Returns a fault that delays each request by up to 26 ms, and drops one in ten requests and
- * responses. Messages on connections get the same delay, and a loss breaks the connection.
+ * responses. On a TCP-like connection the delay is the same, and a drop breaks the connection.
  */
 export function unreliableNetwork(seed: number): NetworkFault {
   return {
@@ -194,7 +194,6 @@ function isRequest(type: string): boolean {
   return type.endsWith('Request');
 }
 
-/** The default state machine: counts its commands and returns the count. */
 const countingMachine = fromReducer<number, unknown, number>({
   initial: 0,
   apply: (count) => ({ state: count + 1, result: count + 1 }),

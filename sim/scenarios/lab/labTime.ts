@@ -4,7 +4,7 @@ import type { VirtualClock } from '../../time/virtualClock.js';
 import { assertThat } from './scenarioAssertions.js';
 import { startTask, type Task, type TaskHandle } from './task.js';
 
-/** The id that keeps the lab tests' random draws independent of the simulator's. */
+/** The purpose id of the lab tests' random draws. It keeps them independent of all other draws. */
 const labPurpose = 100;
 
 export abstract class LabTime {
