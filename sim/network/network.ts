@@ -261,9 +261,9 @@ export class Network {
   }
 
   /**
-   * Connects a client to server `to`. The client is placed next to server `beside`, and shares that
-   * server's network faults. If no server has that number, the client is free of network faults.
-   * `onEnded` is called when the connection breaks.
+   * Connects a client to server `to`. The client shares the network faults of the server
+   * `colocatedWith`. If no server has that number, the client is free of network faults. `onEnded`
+   * is called when the connection breaks.
    */
   connect(
     client: number,
@@ -301,7 +301,7 @@ export class Network {
     return new Endpoint((run) => this.#dispatch(server, run));
   }
 
-  /** Opens a connection from `dialer`, which shares the faults of server `beside`, to `server`. */
+  /** Connects `dialer` to `server`. The dialer shares the network faults of `colocatedWith`. */
   #openConnection(
     from: ConnectionEnd,
     [dialer, colocatedWith, server]: readonly [dialer: number, beside: number, server: number],

@@ -20,17 +20,17 @@ export class LabClient {
   readonly #commandIds = new Map<Uint8Array, CommandId[]>();
 
   /**
-   * The number `client` must be unique within the cluster. `beside` is the server whose network
-   * faults also affect this client; see {@link ClientPort}.
+   * The number `client` must be unique within the cluster. `colocatedWith` is the server whose
+   * network faults also affect this client; see {@link ClientPort}.
    */
-  constructor(lab: LabCluster, client: number, beside?: number) {
+  constructor(lab: LabCluster, client: number, colocatedWith?: number) {
     this.#lab = lab;
     this.#client = client;
     const { clock, network, observer } = lab.surroundings;
     const port = new ClientPort({
       client,
       servers: lab.servers,
-      colocatedWith: beside,
+      colocatedWith,
       clock,
       network,
       onSend: ({ bytes, sessionId, sequence }) => {
