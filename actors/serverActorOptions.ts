@@ -6,7 +6,7 @@ import type { BytesStateMachine } from './applying/bytesStateMachine.js';
 import type { SessionLimits } from './applying/sessions.js';
 import type { Random } from './random.js';
 import type { LogStore } from './store/logStore.js';
-import type { TurnLimits } from './tickLimits.js';
+import type { TickLimits } from './tickLimits.js';
 import type { Clock } from './time/clock.js';
 import type { Transport } from './transport/transport.js';
 
@@ -35,7 +35,7 @@ export interface ServerActorOptions {
   /** Limits of the session table. They affect replicated state, so all servers must agree. */
   readonly sessionLimits?: Partial<SessionLimits> | undefined;
   /** Limits on how much work the server does in one event-loop tick. The simulator lowers them. */
-  readonly turnLimits?: Partial<TurnLimits> | undefined;
+  readonly turnLimits?: Partial<TickLimits> | undefined;
   /** Replaces the server statechart, for mutation tests. */
   readonly machine?: typeof server | undefined;
   /** The address of this process's Redis front end, for membership reports. */

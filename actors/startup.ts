@@ -71,19 +71,19 @@ export class Startup {
   }
 
   #openTransport(recovered: Recovered, snapshot: Snapshot, done: StartCallback): void {
-    const { transport, isStopped, subscribe: listen, startStatechart: begin, stop } = this.#options;
+    const { transport, isStopped, subscribe, startStatechart, stop } = this.#options;
     let transportOptions: TransportOptions;
     try {
       transportOptions = this.#transportOptions(recovered, snapshot);
     } catch (thrown) {
       return stop(() => done(asError(thrown)));
     }
-    listen();
+    subscribe();
     transport.open(transportOptions, (error) => {
       if (error !== undefined) return stop(() => done(error));
       if (isStopped()) return done(this.#stoppedError());
       try {
-        begin(recovered, snapshot);
+        startStatechart(recovered, snapshot);
       } catch (thrown) {
         return stop(() => done(asError(thrown)));
       }

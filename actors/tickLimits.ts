@@ -5,14 +5,14 @@
  * across ticks.
  */
 
-export interface TurnLimits {
+export interface TickLimits {
   /** Maximum number of committed entries applied per tick. */
   readonly entriesPerTurnMax: number;
   /** Maximum number of snapshot bytes restored per tick. */
   readonly restoredBytesPerTurnMax: number;
 }
 
-export const turnLimits: TurnLimits = {
+export const tickLimits: TickLimits = {
   entriesPerTurnMax: 4_096,
   restoredBytesPerTurnMax: 256 * 1_024,
 };

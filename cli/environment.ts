@@ -6,7 +6,7 @@ export const environmentHelp =
   'Each option can come from an environment variable: --drain-ms from RAFTCHART_DRAIN_MS.\n' +
   'A switch takes true or false. The command line takes precedence.';
 
-const switchValues = new Map([
+const booleanValues = new Map([
   ...['1', 'true', 'yes', 'on'].map((text) => [text, true] as const),
   ...['0', 'false', 'no', 'off'].map((text) => [text, false] as const),
 ]);
@@ -25,8 +25,8 @@ export function bindEnvironment(command: Command): void {
     const variable = envVariableName(option);
     const text = process.env[variable] ?? '';
     if (option.hidden || option.envVar !== undefined || text === '') continue;
-    const isSwitch = !option.required && !option.optional;
-    const isBound = !isSwitch || switchValues.get(text.toLowerCase());
+    const isBooleanFlag = !option.required && !option.optional;
+    const isBound = !isBooleanFlag || booleanValues.get(text.toLowerCase());
     if (isBound === undefined)
       command.error(`error: ${variable} is "${text}", but must be true or false`);
     if (!isBound) continue;
@@ -34,7 +34,7 @@ export function bindEnvironment(command: Command): void {
     // listener, because Commander adds its own only if `env()` is called before the option is
     // added.
     command.on(`optionEnv:${option.env(variable).name()}`, () => {
-      const value = isSwitch ? !option.negate : parseValue(command, option, text);
+      const value = isBooleanFlag ? !option.negate : parseValue(command, option, text);
       command.setOptionValueWithSource(option.attributeName(), value, 'env');
     });
   }

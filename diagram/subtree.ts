@@ -11,11 +11,11 @@ export function withDepth(chart: Chart, depth: number): Chart {
   if (!(Number.isInteger(depth) && depth >= 1))
     throw new RangeError(`${depth} is not a whole number of at least 1`);
   const visibleIdById = new Map<string, string>();
-  const findHidden = (state: ChartState, level: number): void => {
-    if (level < depth) for (const child of state.states) findHidden(child, level + 1);
+  const collectHiddenStates = (state: ChartState, level: number): void => {
+    if (level < depth) for (const child of state.states) collectHiddenStates(child, level + 1);
     else for (const { id } of statesOf(state)) visibleIdById.set(id, state.id);
   };
-  findHidden(chart, 0);
+  collectHiddenStates(chart, 0);
   const retarget = <T extends { readonly targets: readonly string[] }>(transition: T): T => ({
     ...transition,
     targets: [...new Set(transition.targets.map((id) => visibleIdById.get(id) ?? id))],

@@ -6,25 +6,25 @@ export type Coverage = Readonly<Record<string, number>>;
 
 /** Returns the chart with a count on each transition. Counts for other charts are ignored. */
 export function withCoverage(chart: Chart, counts: Coverage): Chart {
-  return withTaken(chart, ({ line }) => (Object.hasOwn(counts, line) ? counts[line]! : 0));
+  return withTakenCounts(chart, ({ line }) => (Object.hasOwn(counts, line) ? counts[line]! : 0));
 }
 
 /** Returns the chart with the `untaken` transitions marked as never taken, all others as taken. */
 export function withUntaken(chart: Chart, untaken: readonly string[]): Chart {
   const untakenSet = new Set(untaken);
-  return withTaken(chart, ({ line }) => (untakenSet.has(line) ? 0 : true));
+  return withTakenCounts(chart, ({ line }) => (untakenSet.has(line) ? 0 : true));
 }
 
-function withTaken(
+function withTakenCounts(
   state: ChartState,
-  takenOf: (transition: ChartTransition) => number | true,
+  takenCountOf: (transition: ChartTransition) => number | true,
 ): ChartState {
   return {
     ...state,
     transitions: state.transitions.map((transition) => ({
       ...transition,
-      taken: takenOf(transition),
+      taken: takenCountOf(transition),
     })),
-    states: state.states.map((child) => withTaken(child, takenOf)),
+    states: state.states.map((child) => withTakenCounts(child, takenCountOf)),
   };
 }

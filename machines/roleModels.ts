@@ -64,17 +64,17 @@ interface Arguments {
   readonly event: EventFields;
 }
 
-const clearedResults = { isNewTerm: false, hasAppended: false, response: null } as const;
+const clearedOutcome = { isNewTerm: false, hasAppended: false, response: null } as const;
 
 /** Clears the context fields that describe the previous event, and adopts a newer term (§5.1). */
 function receive({ event }: Arguments): Partial<RoleModelContext> {
   const newTerm = event.term === 'newer' ? { isNewTerm: true, votedFor: null, leaderId: null } : {};
-  return { ...clearedResults, event: event as RoleModelEvent, ...newTerm };
+  return { ...clearedOutcome, event: event as RoleModelEvent, ...newTerm };
 }
 
 /** Clears the context fields that describe the previous event, and changes nothing else. */
 function ignoreEvent({ event }: Arguments): Partial<RoleModelContext> {
-  return { ...clearedResults, event: event as RoleModelEvent };
+  return { ...clearedOutcome, event: event as RoleModelEvent };
 }
 
 /** Grants at most one vote in a term, to a candidate whose log is up to date (§5.2, §5.4.1). */
@@ -201,7 +201,7 @@ const start: RoleModelContext = {
   hasHeardLeader: false,
   hasUncommitted: true,
   event: null,
-  ...clearedResults,
+  ...clearedOutcome,
 };
 
 const serverChart = model.createMachine({

@@ -4,7 +4,7 @@ import { Keyspace } from '../services/kv/store/keyspace.js';
 import { HostedMachine } from '../services/replicated/hostedMachine.js';
 import type { MoveCommand } from '../services/shards/controlCommands.js';
 import { GroupShards, type PackedGroupShards } from '../services/shards/groupShardMetadata.js';
-import { ShardArrivals } from '../services/shards/moves/incomingMoves.js';
+import { IncomingMoves } from '../services/shards/moves/incomingMoves.js';
 import { Rebalancer } from '../services/shards/moves/rebalancer.js';
 import type { ShardsEvent } from '../services/shards/planning/nextConfiguration.js';
 import { ShardTable } from '../services/shards/shardTable.js';
@@ -65,10 +65,10 @@ const scenarioMutants: readonly ScenarioMutant[] = [
     rows: ['S3', '5A5'],
     bug: 'migrated data that is lost',
     part: {
-      target: ShardArrivals.prototype,
+      target: IncomingMoves.prototype,
       method: 'decide',
       wrap: (decide) =>
-        function (this: ShardArrivals, order, take) {
+        function (this: IncomingMoves, order, take) {
           return decide.call(this, order, () => (take as (chunks: unknown) => boolean)([]));
         },
     },

@@ -254,15 +254,15 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources, Process
 
   /** Starts a second process on the folder of a running server, and checks that it is refused. */
   startSecondProcess(onEffect: OnFaultEffect): void {
-    const first = this.actor;
-    if (first === undefined || first.isStopped) return;
+    const runningActor = this.actor;
+    if (runningActor === undefined || runningActor.isStopped) return;
     onEffect();
-    const isAlive = () => this.actor === first && !first.isStopped;
+    const isAlive = () => this.actor === runningActor && !runningActor.isStopped;
     const options = processOptions(this.#environment, this, { number: 0, isAlive });
     // Use a separate network, so that the second process gets as far as the folder lock.
     const transport = memoryNetwork(options.clock).transport(this.id);
-    const second = new ServerActor({ ...options, transport });
-    second.start((error) => {
+    const secondActor = new ServerActor({ ...options, transport });
+    secondActor.start((error) => {
       if (isAlive()) this.#checkRefusal(error, 'RAFT_STORE_LOCKED');
     });
   }
@@ -315,8 +315,8 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources, Process
     const { seed, schedule } = this.#environment;
     const randomBits = draw(seed, purposes.disk, this.number, syncNumber);
     const isBootstrapped = this.#incarnation > 0;
-    const slowMs = isBootstrapped ? (schedule.slowDisksMs?.[this.number] ?? 0) : 0;
-    return minSyncMs + (randomBits % 16) / 16 + slowMs;
+    const extraMs = isBootstrapped ? (schedule.slowDisksMs?.[this.number] ?? 0) : 0;
+    return minSyncMs + (randomBits % 16) / 16 + extraMs;
   }
 
   /** Keeps the server down until this fault and all others that stop it are healed. */

@@ -69,7 +69,7 @@ export function runQuietPeriod<C, R>(run: QuietRun<C, R>, quietMs: number): void
   observer.changesOver(!hasJointConfiguration(hosts));
   letClientsSettle(run);
   if (clients.unsettled.length === 0) {
-    run.intervene((replica) => replica.clients.stop());
+    run.intervene((currentRun) => currentRun.clients.stop());
     letClientsSettle(run);
   }
   if (!run.isBroken) observer.stillWaiting(clients.unsettled);

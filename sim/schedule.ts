@@ -3,7 +3,7 @@
  * that a schedule does not mention works normally, so a minimized schedule contains only what
  * causes the failure.
  */
-import type { TurnLimits } from '../actors/tickLimits.js';
+import type { TickLimits } from '../actors/tickLimits.js';
 import type { ClientSettings } from '../machines/client/clientContext.js';
 import type { Settings } from '../machines/settings.js';
 import type { FaultWindow } from './faults/fault.js';
@@ -38,7 +38,7 @@ export interface Deviation {
 }
 
 /** Limits on a server's work per event-loop tick (called a turn), and the delay between ticks. */
-export interface Turns extends Partial<TurnLimits> {
+export interface Turns extends Partial<TickLimits> {
   /** Delay of work deferred to the next tick, in virtual ms. Default 0. */
   readonly turnMs?: number;
 }

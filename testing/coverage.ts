@@ -38,7 +38,7 @@ export class CoverageCounter {
       states,
       isWhole,
       lines: Object.fromEntries(counts),
-      untaken: counts.filter(([, times]) => times === 0).map(([name]) => name),
+      untaken: counts.filter(([, count]) => count === 0).map(([name]) => name),
     };
   }
 }

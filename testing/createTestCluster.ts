@@ -112,7 +112,7 @@ class SimulatedCluster<C, R, Q, A> implements TestCluster<C, R, Q, A> {
   readonly #links: VirtualLinks | undefined;
   readonly #simulation: Simulation<C, R>;
   readonly #faults: InjectedFaults;
-  readonly #timeKeeper: VirtualTimeDriver;
+  readonly #timeDriver: VirtualTimeDriver;
   readonly #port: ClusterPort;
   readonly #client: AsyncClient<C, R, Q, A>;
   readonly #events = new Subject<RaftEvent>();
@@ -142,7 +142,7 @@ class SimulatedCluster<C, R, Q, A> implements TestCluster<C, R, Q, A> {
     this.#links = link && new VirtualLinks(link, ids, network, this.clock);
     const idleSkipping = new IdleSkipping(this.#simulation.servers, this.clock);
     this.#faults = new InjectedFaults(this.#simulation, () => idleSkipping.wake());
-    this.#timeKeeper = new VirtualTimeDriver(
+    this.#timeDriver = new VirtualTimeDriver(
       this.#simulation,
       () => {
         this.#subscribeToNewServers();
@@ -221,7 +221,7 @@ class SimulatedCluster<C, R, Q, A> implements TestCluster<C, R, Q, A> {
   }
 
   async advance(ms: number): Promise<void> {
-    await this.#timeKeeper.advance(ms);
+    await this.#timeDriver.advance(ms);
   }
 
   async eventually<T>(condition: () => T, withinMs = defaultTimeoutMs): Promise<NonNullable<T>> {
@@ -236,7 +236,7 @@ class SimulatedCluster<C, R, Q, A> implements TestCluster<C, R, Q, A> {
       if (isPromise(result)) throw new TypeError('the condition returned a promise; use settled()');
       return Boolean(result);
     };
-    if (await this.#timeKeeper.advance(withinMs, isConditionMet)) return result!;
+    if (await this.#timeDriver.advance(withinMs, isConditionMet)) return result!;
     const message = `condition not met within ${withinMs} ms of virtual time: ${String(condition)}`;
     throw new Error(`${message}\n${this.#faults.describe()}`, { cause });
   }
@@ -247,7 +247,7 @@ class SimulatedCluster<C, R, Q, A> implements TestCluster<C, R, Q, A> {
       isSettled = true;
     };
     promise.then(settle, settle);
-    if (await this.#timeKeeper.advance(withinMs, () => isSettled)) return promise;
+    if (await this.#timeDriver.advance(withinMs, () => isSettled)) return promise;
     const message = `within ${withinMs} ms of virtual time the promise did not settle`;
     throw new Error(`${message}\n${this.#faults.describe()}`);
   }
@@ -257,7 +257,7 @@ class SimulatedCluster<C, R, Q, A> implements TestCluster<C, R, Q, A> {
   }
 
   check(): void {
-    this.#timeKeeper.check();
+    this.#timeDriver.check();
   }
 
   /** Stops the cluster immediately. Pending requests reject with RAFT_STOPPED. */
@@ -265,7 +265,7 @@ class SimulatedCluster<C, R, Q, A> implements TestCluster<C, R, Q, A> {
     // Do not await the client's `stop`: closing its session needs virtual time, which no longer
     // advances.
     void this.#client.stop();
-    this.#timeKeeper.stop();
+    this.#timeDriver.stop();
     this.#links?.close();
     this.#events.complete();
     this.#rpcs.complete();

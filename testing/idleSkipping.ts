@@ -33,9 +33,9 @@ export class IdleSkipping {
   update(untilMs: number): number {
     const nowMs = this.#clock.monotonicMs();
     if (this.#resumeCallbacks === undefined && untilMs - nowMs <= remainingMinMs) return untilMs;
-    const progress = this.#servers.map(stateSummaryOf).join();
-    if (progress !== this.#stateSummary) this.wake();
-    this.#stateSummary = progress;
+    const stateSummary = this.#servers.map(stateSummaryOf).join();
+    if (stateSummary !== this.#stateSummary) this.wake();
+    this.#stateSummary = stateSummary;
     const idleMs = nowMs - this.#lastChangeMs;
     if (idleMs < idleAfterMs) return untilMs;
     this.#resumeCallbacks ??= this.#servers.flatMap(({ actor, isPaused }) =>
@@ -46,10 +46,10 @@ export class IdleSkipping {
 
   /** Resumes the timers, and starts measuring the idle time again. */
   wake(): void {
-    const resumers = this.#resumeCallbacks ?? [];
+    const callbacks = this.#resumeCallbacks ?? [];
     this.#resumeCallbacks = undefined;
     this.#lastChangeMs = this.#clock.monotonicMs();
-    for (const resume of resumers) resume();
+    for (const resume of callbacks) resume();
   }
 
   /** Like `Clock.schedule`, but while timers are suspended, `run` waits until they resume. */

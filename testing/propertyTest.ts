@@ -45,25 +45,25 @@ export async function propertyTest<M extends AnyStateMachine>(
   const states = new Set<string>();
   let isTimed = false;
   const newSut = async () => (await options.sut()) as unknown as Sut<AnyStateMachine>;
-  const count = (path: readonly ModelState[]): void => {
+  const recordPath = (path: readonly ModelState[]): void => {
     isTimed ||= hasTimers(path);
     counter.addPath(path);
     for (const { snapshot } of path) states.add(stateText(snapshot));
   };
-  const search = async <T>(
+  const checkProperty = async <T>(
     step: fc.Arbitrary<T>,
     eventsOf: (steps: readonly T[]) => readonly EventObject[],
     run: (steps: readonly T[]) => Promise<readonly ModelState[]>,
   ): Promise<void> => {
     const stepLists = fc.array(step, { maxLength: eventsMax, size: 'max' });
-    const property = fc.asyncProperty(stepLists, async (steps) => count(await run(steps)));
+    const property = fc.asyncProperty(stepLists, async (steps) => recordPath(await run(steps)));
     const report = await fc.check(property, { numRuns: runs, seed });
     if (!report.failed) return;
     const { counterexample, errorInstance, numShrinks } = report;
     throw new PropertyFailed(eventsOf(counterexample?.[0] ?? []), errorInstance, seed, numShrinks);
   };
   const anyEvent = event as fc.Arbitrary<EventObject>;
-  await search(
+  await checkProperty(
     anyEvent,
     (events) => events,
     async (events) => {
@@ -74,7 +74,7 @@ export async function propertyTest<M extends AnyStateMachine>(
     },
   );
   if (isTimed && options.timing !== false) {
-    await search(
+    await checkProperty(
       timedMoves(anyEvent),
       (moves) => moves.flatMap((move) => move.event ?? []),
       async (moves) => replayTimed(model, moves, await newSut(), options),

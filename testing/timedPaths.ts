@@ -86,7 +86,7 @@ class TimedReplay {
   #waitedMs = 0;
   #longestDelayMs = 0;
   /** Set if the system cannot let time pass without firing a timer. The path then ends. */
-  #hasNoClock = false;
+  #cannotWait = false;
 
   constructor(model: Model, sut: Sut<AnyStateMachine>, toleranceMs: number | undefined) {
     this.#model = model;
@@ -101,7 +101,7 @@ class TimedReplay {
     for (const { event, wait, isExpected } of moves) {
       if (this.#state.snapshot.status !== 'active') break;
       await (event === undefined ? this.#fireTimer() : this.#sendEvent(event, wait));
-      if (this.#hasNoClock) return;
+      if (this.#cannotWait) return;
       if (isExpected?.(this.#state) === false) break;
     }
     if (this.#state.snapshot.status === 'active' && this.#state.clock.timers.length > 0)
@@ -112,19 +112,19 @@ class TimedReplay {
   async #sendEvent(event: EventObject, waitFraction: number): Promise<void> {
     if (!this.#model.canReceive(this.#state, event)) return;
     await this.#wait(Math.floor(waitFraction * this.#safeWaitMs()));
-    if (!this.#hasNoClock) await this.#step(event, this.#model.step(this.#state, event));
+    if (!this.#cannotWait) await this.#step(event, this.#model.step(this.#state, event));
   }
 
   async #fireTimer(): Promise<void> {
     const [timer] = this.#state.clock.timers;
     if (timer === undefined) return;
     await this.#wait(this.#safeWaitMs());
-    if (this.#hasNoClock) return;
+    if (this.#cannotWait) return;
     try {
       await this.#step(timer.event, this.#model.fireNextTimer(this.#state));
     } catch (error) {
-      this.#hasNoClock = await this.#ignoresWaits(timer.event);
-      if (!this.#hasNoClock) throw error;
+      this.#cannotWait = await this.#ignoresWaits(timer.event);
+      if (!this.#cannotWait) throw error;
     }
   }
 
@@ -148,8 +148,8 @@ class TimedReplay {
     if (ms <= 0) return;
     // First try a 0 ms wait, to detect systems that reject `waitEvent` or fire a timer on it.
     const isAccepted = await succeeds(() => this.#send(waitEvent, 0));
-    this.#hasNoClock = !(await succeeds(() => this.#check()));
-    if (this.#hasNoClock) return;
+    this.#cannotWait = !(await succeeds(() => this.#check()));
+    if (this.#cannotWait) return;
     const { clock } = this.#state;
     this.#state = { ...this.#state, clock: { ...clock, nowMs: clock.nowMs + ms } };
     this.#waitedMs += ms;

@@ -14,7 +14,7 @@ export function bundle(entry: string, platform: Platform): Promise<string> {
   });
 }
 
-/** Returns a CommonJS module for any platform. It is not minified, so stack traces stay readable. */
+/** Returns a CommonJS module for any platform. It is not minified, to keep stack traces clear. */
 export function bundleCommonJs(entry: string): Promise<string> {
   return generate(entry, 'neutral', { format: 'cjs', strict: true, comments: false });
 }

@@ -66,11 +66,11 @@ class EntryHolderTracker {
         step: (server, { event, after }) => {
           const atMs = event?.atMs ?? 0;
           const hasEntry = after.context.log.termAt(index) === term;
-          const since = this.#heldSinceMs.get(server);
-          if (hasEntry && since === undefined) this.#heldSinceMs.set(server, atMs);
-          if (hasEntry || since === undefined) return undefined;
+          const sinceMs = this.#heldSinceMs.get(server);
+          if (hasEntry && sinceMs === undefined) this.#heldSinceMs.set(server, atMs);
+          if (hasEntry || sinceMs === undefined) return undefined;
           this.#heldSinceMs.delete(server);
-          this.#spans.push({ server, from: since, to: atMs });
+          this.#spans.push({ server, from: sinceMs, to: atMs });
           return undefined;
         },
       }),

@@ -21,11 +21,11 @@ async function handleRequest({ id, sources, search }: MutantSearchRequest) {
   const { searchMutant } = await import('../properties/mutants/mutantSearch.js');
   const mutant = allMutants.find((candidate) => candidate.id === id);
   if (mutant === undefined) throw new Error(`there is no mutant ${id}`);
-  return searchMutant(mutant, { ...search, nowMs: processorMs });
+  return searchMutant(mutant, { ...search, nowMs: cpuTimeMs });
 }
 
 /** Returns this process's CPU time in ms. Unlike wall time, it does not depend on other load. */
-function processorMs(): number {
+function cpuTimeMs(): number {
   const { user, system } = process.cpuUsage();
   return (user + system) / 1_000;
 }

@@ -88,12 +88,15 @@ export function judgeQuickly(mutant: Mutant): Promise<MutantVerdict> {
   return searchVerdict(mutant, quickLimits);
 }
 
-async function searchVerdict(mutant: Mutant, requested: SearchLimits): Promise<MutantVerdict> {
+async function searchVerdict(
+  mutant: Mutant,
+  requestedLimits: SearchLimits,
+): Promise<MutantVerdict> {
   const { msMin = 0, shrinkRunsMax = Number.POSITIVE_INFINITY } = mutant.searchSpace ?? {};
   const limits = {
-    ...requested,
-    msMax: Math.max(requested.msMax, msMin),
-    shrinkRunsMax: Math.min(requested.shrinkRunsMax, shrinkRunsMax),
+    ...requestedLimits,
+    msMax: Math.max(requestedLimits.msMax, msMin),
+    shrinkRunsMax: Math.min(requestedLimits.shrinkRunsMax, shrinkRunsMax),
   };
   const request = { id: mutant.id, sources: mutantSources(mutant), search: limits };
   const timeoutMs = limits.seeds.length * limits.msMax * slowdownMax + shrinkTimeMs;
@@ -101,13 +104,13 @@ async function searchVerdict(mutant: Mutant, requested: SearchLimits): Promise<M
   if (typeof result === 'string') return { by: undefined, why: result };
   const { catches, pinned } = result;
   const found = catches.filter((item) => item !== undefined);
-  if (found.length > 0) return summarizeCatches(mutant, found, catches.length);
+  if (found.length > 0) return summarizeDetections(mutant, found, catches.length);
   if (pinned === undefined) return { by: undefined, why: 'missed' };
   const laws = [pinned.violation.law];
   return checkBaseline(mutant, pinned) ?? { by: 'pinned', laws, size: sizeOf(pinned) };
 }
 
-function summarizeCatches(mutant: Mutant, found: Detection[], seeds: number): MutantVerdict {
+function summarizeDetections(mutant: Mutant, found: Detection[], seeds: number): MutantVerdict {
   const baselineFailure = found
     .map((item) => checkBaseline(mutant, item))
     .find((item) => item !== undefined);

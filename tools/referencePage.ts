@@ -20,8 +20,8 @@ const sectionTitles: Readonly<Record<string, string>> = {
 /** Returns the Markdown page of an entry point. */
 export function entryPage(entry: string, purpose: string, items: readonly ApiItem[]): string {
   const sections = Object.entries(sectionTitles).flatMap(([kind, title]) => {
-    const ofKind = items.filter((item) => item.kind === kind).toSorted(byName);
-    return ofKind.length === 0 ? [] : [`## ${title}`, ...formatGroups(ofKind)];
+    const itemsOfKind = items.filter((item) => item.kind === kind).toSorted(byName);
+    return itemsOfKind.length === 0 ? [] : [`## ${title}`, ...formatGroups(itemsOfKind)];
   });
   const itemWithoutSection = items.find(({ kind }) => sectionTitles[kind] === undefined);
   if (itemWithoutSection !== undefined)

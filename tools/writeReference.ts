@@ -36,14 +36,14 @@ function entryPoints(): readonly EntryPoint[] {
 /** Returns all pages by file name. Throws if API Extractor reports an error. */
 export function writeReference(): ReadonlyMap<string, string> {
   const pages = new Map<string, string>();
-  const scratch = mkdtempSync(path.join(tmpdir(), 'raftchart-reference-'));
+  const scratchFolder = mkdtempSync(path.join(tmpdir(), 'raftchart-reference-'));
   try {
     for (const { name, types } of entryPoints()) {
-      const items = itemsOf(types, path.join(scratch, 'entry.api.json'));
+      const items = itemsOf(types, path.join(scratchFolder, 'entry.api.json'));
       pages.set(`${name.replaceAll('/', '-')}.md`, entryPage(name, purposeOf(types), items));
     }
   } finally {
-    rmSync(scratch, { recursive: true, force: true });
+    rmSync(scratchFolder, { recursive: true, force: true });
   }
   const lines = entryPoints().map(({ name, types }) => {
     const file = `${name.replaceAll('/', '-')}.md`;
@@ -83,14 +83,17 @@ function itemsOf(types: string, modelFile: string): readonly ApiItem[] {
     types: ['node'],
     skipLibCheck: true,
   };
-  const silent = { default: { logLevel: 'none' as const } };
+  const silentReporting = { default: { logLevel: 'none' as const } };
   const config = ExtractorConfig.prepare({
     configObject: {
       projectFolder: root,
       mainEntryPointFilePath: types,
       compiler: { overrideTsconfig: { compilerOptions, files: [types] } },
       docModel: { enabled: true, apiJsonFilePath: modelFile },
-      messages: { extractorMessageReporting: silent, tsdocMessageReporting: silent },
+      messages: {
+        extractorMessageReporting: silentReporting,
+        tsdocMessageReporting: silentReporting,
+      },
     } as never,
     configObjectFullPath: undefined,
     packageJsonFullPath: path.join(root, 'package.json'),

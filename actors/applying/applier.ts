@@ -16,7 +16,7 @@ import { invariant } from '../../machines/invariant.js';
 import { type Log, type LogBase, logStart } from '../../machines/log.js';
 import type { EntryOutcome } from '../outcome.js';
 import type { SnapshotContent, SnapshotHead } from '../snapshots/snapshotFormat.js';
-import { turnLimits } from '../tickLimits.js';
+import { tickLimits } from '../tickLimits.js';
 import { entryHeaderBytes } from '../wire/entryFormat.js';
 import type { BytesStateMachine } from './bytesStateMachine.js';
 import { type SessionLimits, SessionTable } from './sessions.js';
@@ -104,7 +104,7 @@ export class Applier {
   /** Applies entries up to `commitIndex` until time runs out. Returns whether entries remain. */
   apply(log: Log, commitIndex: number): boolean {
     const first = this.#lastApplied.index + 1;
-    const { entriesPerTurnMax = turnLimits.entriesPerTurnMax, monotonicMs } = this.#options;
+    const { entriesPerTurnMax = tickLimits.entriesPerTurnMax, monotonicMs } = this.#options;
     const end = Math.min(commitIndex, this.#lastApplied.index + entriesPerTurnMax);
     const deadlineMs = monotonicMs() + sliceMsMax;
     for (let index = first; index <= end; index++) {

@@ -25,20 +25,20 @@ export class LeaderHooks {
 
   /** Proposes the command that the `elected` hook returns, right after the new leader's no-op. */
   onElected(): void {
-    const { stateMachine, lowestFeatureLevel: level, propose } = this.#options;
-    const command = stateMachine.elected?.(level());
+    const { stateMachine, lowestFeatureLevel, propose } = this.#options;
+    const command = stateMachine.elected?.(lowestFeatureLevel());
     if (command !== undefined) propose(proposal('command', command), () => {});
   }
 
   /** Calls the `lead` hook once per term. The leader must have applied an entry of its term. */
   startLeading(term: number): void {
-    const { stateMachine, clock, lowestFeatureLevel: level } = this.#options;
+    const { stateMachine, clock, lowestFeatureLevel } = this.#options;
     if (this.#isLeading || stateMachine.lead === undefined) return;
     this.#isLeading = true;
     this.#cleanup = stateMachine.lead({
       term,
       clock,
-      level,
+      level: lowestFeatureLevel,
       propose: (command, onSettled = () => {}) => this.#propose(command, onSettled),
     });
   }

@@ -19,7 +19,7 @@
  */
 import type { Entry } from '../../machines/entry.js';
 import { invariant } from '../../machines/invariant.js';
-import { ChurnMap } from '../pending/shortLivedMap.js';
+import { ShortLivedMap } from '../pending/shortLivedMap.js';
 
 export interface SessionLimits {
   /** Maximum number of open sessions. Default 4,096. */
@@ -78,7 +78,7 @@ export type DedupDecision =
 interface MutableSession extends Omit<SessionSnapshot, 'answers'> {
   touchedMs: number;
   firstUnacknowledged: number;
-  readonly answers: ChurnMap<number, CachedResult>;
+  readonly answers: ShortLivedMap<number, CachedResult>;
   /** Total size of the session's cached results, including overhead. */
   bytes: number;
   /**
@@ -96,7 +96,7 @@ const tooFarDecision: DedupDecision = { type: 'tooFar' };
 export class SessionTable {
   readonly #limits: SessionLimits;
   /** Sessions by id, least recently used first. */
-  readonly #sessions = new ChurnMap<number, MutableSession>();
+  readonly #sessions = new ShortLivedMap<number, MutableSession>();
   #resultBytes = 0;
   #generation = 0;
 
@@ -108,7 +108,7 @@ export class SessionTable {
     this.#limits = { ...sessionLimits, ...limits };
     for (const session of restoredSessions) {
       const bytes = sum([...session.answers.values()].map(sizeOfResult));
-      const answers = new ChurnMap(session.answers);
+      const answers = new ShortLivedMap(session.answers);
       this.#sessions.set(session.id, { ...session, answers, bytes, generation: 0 });
       this.#resultBytes += bytes;
     }
@@ -128,7 +128,7 @@ export class SessionTable {
       id: index,
       touchedMs: stampMs,
       firstUnacknowledged: 1,
-      answers: new ChurnMap(),
+      answers: new ShortLivedMap(),
       bytes: 0,
       generation: this.#generation,
     });
@@ -197,7 +197,7 @@ export class SessionTable {
     const session = isSharedWithSnapshot
       ? {
           ...storedSession,
-          answers: new ChurnMap(storedSession.answers.all),
+          answers: new ShortLivedMap(storedSession.answers.all),
           generation: this.#generation,
         }
       : storedSession;

@@ -35,15 +35,15 @@ export class DiskWrites {
 
   constructor(options: DiskWritesOptions) {
     const { store, time, stallMs, send, post, onConditionChange } = options;
-    const { clock, delayMeter: pace } = time;
+    const { clock, delayMeter } = time;
     this.#options = options;
     this.#gate = new DurabilityGate(send);
     this.#monitor = new DiskMonitor({
       clock,
       stallMs,
-      recentLatencyMs: () => pace.syncMs,
+      recentLatencyMs: () => delayMeter.syncMs,
       onLatencySample: (ms) => {
-        pace.recordSync(ms);
+        delayMeter.recordSync(ms);
         options.onSync?.(ms);
       },
       checkFreeSpace: () => store.findRoom(),

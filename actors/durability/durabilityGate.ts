@@ -10,8 +10,8 @@ export class DurabilityGate {
   readonly #pendingWrites: { readonly number: number; readonly lastIndex: number }[] = [];
   readonly #sendMessage: (send: Send) => void;
 
-  constructor(release: (send: Send) => void) {
-    this.#sendMessage = release;
+  constructor(sendMessage: (send: Send) => void) {
+    this.#sendMessage = sendMessage;
   }
 
   /** Sequence number of the latest write that is known to be durable. */

@@ -43,7 +43,7 @@ export class RoleTracker {
   }
 
   #handleChange(event: ServerEvent, before: ServerSnapshot, after: ServerSnapshot): void {
-    const { onLeadershipGained, onLeadershipLost, emit, onChange: changed } = this.#options;
+    const { onLeadershipGained, onLeadershipLost, emit, onChange } = this.#options;
     const role = roleOf(after);
     const { leaderId, currentTerm } = after.context;
     const events = leadershipEventsOf(event, before, after);
@@ -56,6 +56,6 @@ export class RoleTracker {
     if (wasLeader && role !== 'leader') onLeadershipLost();
     else if (!wasLeader && role === 'leader') onLeadershipGained();
     for (const raftEvent of events) emit(raftEvent);
-    if (!isUnchanged) changed();
+    if (!isUnchanged) onChange();
   }
 }

@@ -34,13 +34,13 @@ export class PendingProposals {
 
   add(index: number, term: number, settle: SettleCallback): void {
     const deadlineMs = this.#clock.monotonicMs() + this.#timeoutMs;
-    const earlier = this.#proposalsByIndex.get(index);
+    const earlierProposal = this.#proposalsByIndex.get(index);
     this.#proposalsByIndex.set(index, {
       index,
       term,
       settle,
       deadlineMs,
-      earlierProposal: earlier,
+      earlierProposal,
     });
     this.#cancelTimer ??= this.#clock.schedule(this.#timeoutMs, () => this.#settleTimedOut());
   }
@@ -108,9 +108,9 @@ export class PendingProposals {
       if (keptProposals.length === proposalsAtIndex.length) continue;
       pushAll(removedProposals, proposalsAtIndex.filter(matches));
       this.#proposalsByIndex.take(latest.index);
-      let earlier: PendingProposal | undefined;
-      for (const pending of keptProposals) earlier = { ...pending, earlierProposal: earlier };
-      if (earlier !== undefined) this.#proposalsByIndex.set(latest.index, earlier);
+      let chainHead: PendingProposal | undefined;
+      for (const pending of keptProposals) chainHead = { ...pending, earlierProposal: chainHead };
+      if (chainHead !== undefined) this.#proposalsByIndex.set(latest.index, chainHead);
     }
     return removedProposals;
   }

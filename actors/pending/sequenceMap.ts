@@ -7,7 +7,7 @@
  * generation, all later ones survive until a full collection. That can cost a quarter of a server's
  * CPU time.
  */
-import { ChurnMap } from './shortLivedMap.js';
+import { ShortLivedMap } from './shortLivedMap.js';
 
 const slotsMin = 64;
 /** A ring buffer with more slots than this is released as soon as it is empty. */
@@ -21,7 +21,7 @@ export class SequenceMap<T extends object> {
   #end = 0;
   #occupiedSlotCount = 0;
   /** Entries with keys below `#first`. They are kept here so that the ring buffer stays small. */
-  #overflowEntries = new ChurnMap<number, T>();
+  #overflowEntries = new ShortLivedMap<number, T>();
 
   get size(): number {
     return this.#occupiedSlotCount + this.#overflowEntries.size;
@@ -67,7 +67,7 @@ export class SequenceMap<T extends object> {
     this.#slots = emptySlots(slotsMin);
     this.#first = this.#end;
     this.#occupiedSlotCount = 0;
-    this.#overflowEntries = new ChurnMap();
+    this.#overflowEntries = new ShortLivedMap();
     return values;
   }
 

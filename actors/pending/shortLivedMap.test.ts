@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { ChurnMap } from './shortLivedMap.js';
+import { ShortLivedMap } from './shortLivedMap.js';
 
 it('behaves like a Map across its periodic copies', () => {
-  const [churnMap, map] = [new ChurnMap<number, string>(), new Map<number, string>()];
+  const [churnMap, map] = [new ShortLivedMap<number, string>(), new Map<number, string>()];
   for (let key = 0; key < 5_000; key++) {
     for (const target of [churnMap, map]) {
       target.set(key, `${key}`);

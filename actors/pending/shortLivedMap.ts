@@ -6,7 +6,7 @@
 
 const insertsPerCopyMin = 1_024;
 
-export class ChurnMap<K, V> {
+export class ShortLivedMap<K, V> {
   #map: Map<K, V>;
   /** Number of insertions left until the underlying Map is replaced with a fresh copy. */
   #insertsUntilCopy = insertsPerCopyMin;

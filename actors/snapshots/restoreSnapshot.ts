@@ -3,7 +3,7 @@ import type { LogBase } from '../../machines/log.js';
 import type { BytesStateMachine } from '../applying/bytesStateMachine.js';
 import type { IncrementalRestore } from '../applying/stateMachine.js';
 import type { LogStore, SnapshotReader } from '../store/logStore.js';
-import { turnLimits } from '../tickLimits.js';
+import { tickLimits } from '../tickLimits.js';
 import { SnapshotDecoder } from './snapshotDecoder.js';
 import type { SnapshotHead } from './snapshotFormat.js';
 
@@ -54,7 +54,7 @@ function readAll(options: RestoreOptions, reader: SnapshotReader, done: RestoreC
     reader.close();
     done(error, error === undefined ? { head: head!, bytes } : undefined);
   };
-  const { chunkBytes = turnLimits.restoredBytesPerTurnMax } = options;
+  const { chunkBytes = tickLimits.restoredBytesPerTurnMax } = options;
   const readFrom = (offset: number): void => {
     reader.read(offset, chunkBytes, (error, bytes) => {
       if (error !== undefined) return finish(error);

@@ -5,7 +5,7 @@ import type { ServerId } from '../../machines/entry.js';
 import type { LogBase } from '../../machines/log.js';
 import type { InstallSnapshotRequest } from '../../machines/messages.js';
 import type { LogStore, SnapshotReader, SnapshotWriter } from '../store/logStore.js';
-import { turnLimits } from '../tickLimits.js';
+import { tickLimits } from '../tickLimits.js';
 import { SnapshotDamaged, SnapshotDecoder } from './snapshotDecoder.js';
 
 /** Returns a decoder that checks a snapshot's integrity, and that it ends at `expected`. */
@@ -132,7 +132,7 @@ export class SnapshotSender {
     const hasUnverifiedPrefix = unverifiedByteCount > 0;
     const offset = hasUnverifiedPrefix ? transfer.verifiedBytes : message.offset;
     const length = hasUnverifiedPrefix
-      ? Math.min(unverifiedByteCount, turnLimits.restoredBytesPerTurnMax)
+      ? Math.min(unverifiedByteCount, tickLimits.restoredBytesPerTurnMax)
       : this.#options.chunkBytesMax;
     if (!hasUnverifiedPrefix) transfer.message = undefined;
     reader.read(offset, length, (error, bytes) => {

@@ -47,7 +47,7 @@ import type { RaftEvent } from '../observing/raftEvents.js';
 import { asError, RaftError } from '../raftError.js';
 import type { LogStore } from '../store/logStore.js';
 import { folderRemedy } from '../store/recoveryAdvice.js';
-import type { TurnLimits } from '../tickLimits.js';
+import type { TickLimits } from '../tickLimits.js';
 import type { Clock } from '../time/clock.js';
 import { LocalSnapshots } from './localSnapshot.js';
 import { type RestoreCallback, restoreSnapshot } from './restoreSnapshot.js';
@@ -60,7 +60,7 @@ export interface SnapshotsOptions {
   readonly clock: Clock;
   readonly settings: Settings;
   readonly applier: Applier;
-  readonly turnLimits?: Partial<TurnLimits> | undefined;
+  readonly turnLimits?: Partial<TickLimits> | undefined;
   readonly send: (to: ServerId, message: Message) => void;
   readonly post: (event: ServerEvent) => void;
   readonly emit: (event: RaftEvent) => void;
@@ -269,13 +269,13 @@ export class Snapshots {
   }
 
   #restoreNewest(base: LogBase): void {
-    const { onFailed: failed, applier, emit } = this.#options;
+    const { onFailed, applier, emit } = this.#options;
     this.#loadSnapshot(base, (error, restored) => {
       if (this.#isStopped) return;
       const newestBase = this.#restoreTarget!;
       const isSuperseded = newestBase.index > base.index;
       // Ignore the error for a superseded snapshot, which the store may already have deleted.
-      if (error !== undefined && !isSuperseded) return failed(error);
+      if (error !== undefined && !isSuperseded) return onFailed(error);
       if (restored !== undefined) {
         this.#snapshotBytes = restored.bytes;
         this.#appliedSizeAtStart = { entries: 0, bytes: 0 };

@@ -21,9 +21,9 @@ export class ServerAddresses {
   readonly #lastDialNumbers = new Map<string, number>();
   #dialCount = 0;
 
-  constructor(seeds: readonly Address[], rotation: number) {
-    this.#seeds = rotateAddresses(seeds, rotation);
-    this.#startFraction = rotation;
+  constructor(seeds: readonly Address[], startFraction: number) {
+    this.#seeds = rotateAddresses(seeds, startFraction);
+    this.#startFraction = startFraction;
   }
 
   /** Whether exactly one server address is known, so that there is no other server to switch to. */
@@ -106,7 +106,7 @@ function excludeAddresses(
   return addresses.filter((address) => !includesAddress(excluded, address));
 }
 
-function rotateAddresses(addresses: readonly Address[], rotation: number): readonly Address[] {
-  const start = Math.floor(rotation * addresses.length);
+function rotateAddresses(addresses: readonly Address[], startFraction: number): readonly Address[] {
+  const start = Math.floor(startFraction * addresses.length);
   return [...addresses.slice(start), ...addresses.slice(0, start)];
 }

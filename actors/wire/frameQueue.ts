@@ -60,11 +60,14 @@ export class FrameQueue {
   endFrame(bytesMax: number): number {
     const bodyBytes = endFrame(this.#tailWriter, this.#frameStart);
     if (bodyBytes > frameBytesMax || bodyBytes > bytesMax) {
-      const buffered = this.#tailWriter.finish();
+      const bufferedBytes = this.#tailWriter.finish();
       this.#tailWriter = new ByteWriter();
-      this.#push(buffered.slice(0, this.#frameStart), false, this.#tailTag);
+      this.#push(bufferedBytes.slice(0, this.#frameStart), false, this.#tailTag);
       if (bodyBytes <= bytesMax)
-        this.pushMessage(buffered.subarray(this.#frameStart + frameHeaderBytes), this.#frameTag);
+        this.pushMessage(
+          bufferedBytes.subarray(this.#frameStart + frameHeaderBytes),
+          this.#frameTag,
+        );
     } else if (this.#tailWriter.length >= coalescedChunkBytes) this.#flushTail();
     return bodyBytes;
   }

@@ -119,10 +119,10 @@ function printRatios(
   print: Print,
 ): void {
   const rows = comparisons.map(
-    ({ target, throughputRatio, cpuEfficiencyRatio, missedTargetMessage: missedMessages }) => [
+    ({ target, throughputRatio, cpuEfficiencyRatio, missedTargetMessage: missedMessage }) => [
       workloadLabel(target),
       ...[throughputRatio, cpuEfficiencyRatio, target.ratioMin].map((ratio) => ratio.toFixed(2)),
-      missedMessages === undefined ? 'met' : 'missed',
+      missedMessage === undefined ? 'met' : 'missed',
     ],
   );
   const header = ['', 'operations/s', 'per server-CPU-s', 'at least', ''];
@@ -131,7 +131,7 @@ function printRatios(
   for (const line of tableLines(header, rows)) print(line);
 }
 
-const majority = 2;
+const majoritySize = 2;
 const tracedWriteCount = 200;
 /** How long the crash check writes before it kills the servers. */
 const killDelayMs = 1000;
@@ -150,7 +150,7 @@ async function checkSyncs(contender: Contender, folder: string, print: Print) {
   const flushCount = flushesBetween(flushesBefore, readFlushCounts());
   if (trace !== undefined) {
     const syncs = await trace.stop();
-    const syncedWriteCount = countSyncedWrites(writes, syncs, majority);
+    const syncedWriteCount = countSyncedWrites(writes, syncs, majoritySize);
     const syncCounts = syncs.map((serverSyncs) => serverSyncs.length).join(', ');
     print(
       `${name}: ${syncedWriteCount} of ${writes.length} acknowledged writes were synced ` +

@@ -67,8 +67,8 @@ function connectionPreface(): Uint8Array {
 /** Encodes the headers of a connection's first call. Four of them enter HPACK's dynamic table. */
 export function firstHeaderBlock(path: string, authority: string): Uint8Array {
   return concatenate([
-    methodPost,
-    schemeHttp,
+    postMethodHeader,
+    httpSchemeHeader,
     literalHeader(0x40 | pathIndex, path),
     literalHeader(0x40 | authorityIndex, authority),
     literalHeader(0x40 | contentTypeIndex, 'application/grpc'),
@@ -81,7 +81,7 @@ export function firstHeaderBlock(path: string, authority: string): Uint8Array {
 /** Encodes the headers of later calls as references to the HPACK dynamic table (index 62 on). */
 export function repeatedHeaderBlock(): Uint8Array {
   const references = Uint8Array.of(0x80 | 65, 0x80 | 64, 0x80 | 63, 0x80 | 62);
-  return concatenate([methodPost, schemeHttp, references]);
+  return concatenate([postMethodHeader, httpSchemeHeader, references]);
 }
 
 /** Receives a frame whose payload is `bytes[start, end)`. */
@@ -126,14 +126,14 @@ function readUint31(bytes: Uint8Array, offset: number): number {
 }
 
 // Indexes in HPACK's static table (RFC 7541, appendix A).
-const methodPost = Uint8Array.of(0x80 | 3);
-const schemeHttp = Uint8Array.of(0x80 | 6);
+const postMethodHeader = Uint8Array.of(0x80 | 3);
+const httpSchemeHeader = Uint8Array.of(0x80 | 6);
 const authorityIndex = 1;
 const pathIndex = 4;
 const contentTypeIndex = 31;
 
-function literalHeader(name: number, value: string): Uint8Array {
-  return concatenate([Uint8Array.of(name), stringLiteral(value)]);
+function literalHeader(nameIndex: number, value: string): Uint8Array {
+  return concatenate([Uint8Array.of(nameIndex), stringLiteral(value)]);
 }
 
 /** Encodes a string literal of less than 127 bytes, without Huffman coding. */
@@ -239,7 +239,7 @@ class GrpcProtocol implements LoadProtocol {
     return { bytes, count: bytes.length / requestBytes };
   }
 
-  receive(chunk: Uint8Array, onResponse: (beganMs: number) => void): Uint8Array | undefined {
+  receive(chunk: Uint8Array, onResponse: (startMs: number) => void): Uint8Array | undefined {
     const replies: Uint8Array[] = [];
     this.#scanner.scan(chunk, (type, flags, streamId, bytes, start, end) => {
       if (type === frameType.data) this.#onData(streamId, end - start);
@@ -263,7 +263,7 @@ class GrpcProtocol implements LoadProtocol {
    * Handles the end of a call. A call counts as failed if it returned no message. The gRPC status
    * cannot be checked, because this client does not decode the compressed headers that contain it.
    */
-  #onStreamEnd(streamId: number, onResponse: (beganMs: number) => void): void {
+  #onStreamEnd(streamId: number, onResponse: (startMs: number) => void): void {
     if (streamId === openingStreamId) return;
     const slot = slotOf(streamId);
     if (this.#hasMessage[slot] === 0) throw new Error(`etcd rejected a ${this.#operation.name}`);

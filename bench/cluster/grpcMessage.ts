@@ -2,7 +2,7 @@
 
 const encoder = new TextEncoder();
 /** Protobuf wire type 2: a length followed by that many bytes. */
-const lengthDelimited = 2;
+const lengthDelimitedType = 2;
 
 /** Encodes an etcd PutRequest, in which field 1 is the key and field 2 is the value. */
 export function putRequest(key: string, value: string): Uint8Array {
@@ -53,7 +53,11 @@ function bytesField(fieldNumber: number, text: string): Uint8Array {
 }
 
 function messageField(fieldNumber: number, bytes: Uint8Array): Uint8Array {
-  return concatenate([varint((fieldNumber << 3) | lengthDelimited), varint(bytes.length), bytes]);
+  return concatenate([
+    varint((fieldNumber << 3) | lengthDelimitedType),
+    varint(bytes.length),
+    bytes,
+  ]);
 }
 
 /** Adds gRPC's five-byte prefix: the compression flag (0) and the big-endian length. */

@@ -141,10 +141,10 @@ class RespProtocol implements LoadProtocol {
     return { bytes, count: requestCount };
   }
 
-  receive(chunk: Uint8Array, onResponse: (beganMs: number) => void): undefined {
+  receive(chunk: Uint8Array, onResponse: (startMs: number) => void): undefined {
     this.#scanner.scan(chunk, (bytes, start, end) => {
-      const { name, replyBytes, commandCount: commands = 1 } = this.#operation;
-      if (++this.#replyCount % commands !== 0) return;
+      const { name, replyBytes, commandCount = 1 } = this.#operation;
+      if (++this.#replyCount % commandCount !== 0) return;
       if (end - start !== replyBytes || bytes[start] === errorMarker) {
         const reply = replyAt(bytes, start, end);
         throw new Error(`${name}: an unexpected reply: ${JSON.stringify(reply)}`);

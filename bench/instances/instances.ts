@@ -106,12 +106,12 @@ export async function run(print: Print, idleInstances = defaultIdleInstances): P
   const checks = sources.flatMap((from) => {
     const { perSecond } = rates.get(`${from} concurrent`)!;
     const burstShare = rates.get(`${from} bursts`)!.perSecond / perSecond;
-    const before = baseline?.get(`${from} concurrent`)!.perSecond;
+    const baselineRate = baseline?.get(`${from} concurrent`)!.perSecond;
     return [
       checkMinimum(`${from}, times SQLite`, perSecond / sqlite.perSecond, targets.overSqlite),
       checkMinimum(`${from}, send over execute`, burstShare, targets.burstShare),
-      ...(before
-        ? [checkMinimum(`${from}, times 0.2.0`, perSecond / before, targets.overBaseline)]
+      ...(baselineRate
+        ? [checkMinimum(`${from}, times 0.2.0`, perSecond / baselineRate, targets.overBaseline)]
         : []),
     ];
   });
@@ -192,7 +192,7 @@ async function measureRate(
 
 /** Returns the bytes of leader memory per idle instance, including the instance's log entry. */
 async function measureIdleBytes({ leader, client }: BenchCluster, count: number): Promise<number> {
-  const before = await leader.call('liveBytes');
+  const bytesBefore = await leader.call('liveBytes');
   await client.call('create', count);
-  return ((await leader.call('liveBytes')) - before) / count;
+  return ((await leader.call('liveBytes')) - bytesBefore) / count;
 }

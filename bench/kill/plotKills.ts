@@ -32,13 +32,13 @@ export function killRows(acknowledgedMs: readonly number[], gaps: readonly Round
   return kills.map(
     ({
       round: { number: killNumber, beganMs, endedMs, recoveredMs, leaderBefore, leaderAfter },
-      longestGap: longest,
+      longestGap,
     }) => ({
       number: killNumber,
       counts: countsPerBin(acknowledgedMs, beganMs - beforeMs, binMs, binCount(endedMs - beganMs)),
       gap: {
-        fromMs: roundPixels(longest.fromMs - beganMs),
-        toMs: roundPixels(longest.toMs - beganMs),
+        fromMs: roundPixels(longestGap.fromMs - beganMs),
+        toMs: roundPixels(longestGap.toMs - beganMs),
       },
       wholeMs: roundPixels(recoveredMs - beganMs),
       leaders: [leaderIdOf(leaderBefore), leaderIdOf(leaderAfter)],

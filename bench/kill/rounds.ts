@@ -126,7 +126,7 @@ export function gapsOfRounds(
 export function medianGapMs(gaps: readonly RoundGaps[]): number | undefined {
   const gapsMs = gaps
     .filter(({ round }) => leaderFaults.has(round.fault))
-    .map(({ longestGap: longest }) => gapMs(longest));
+    .map(({ longestGap }) => gapMs(longestGap));
   return gapsMs.length === 0 ? undefined : median(gapsMs);
 }
 
@@ -134,7 +134,7 @@ export function medianGapMs(gaps: readonly RoundGaps[]): number | undefined {
 export function verifyGaps(gaps: readonly RoundGaps[]): readonly string[] {
   const medianMs = medianGapMs(gaps) ?? 0;
   const roundsOverLimit = gaps.filter(
-    ({ round, longestGap: longest }) => boundedFaults.has(round.fault) && gapMs(longest) > gapMsMax,
+    ({ round, longestGap }) => boundedFaults.has(round.fault) && gapMs(longestGap) > gapMsMax,
   );
   const medianLine =
     `the median gap without a leader is ${medianMs.toFixed(0)} ms; it must be below ` +
@@ -142,8 +142,8 @@ export function verifyGaps(gaps: readonly RoundGaps[]): readonly string[] {
   return [
     ...(medianMs < medianGapMsMax ? [] : [medianLine]),
     ...roundsOverLimit.map(
-      ({ round, longestGap: longest }) =>
-        `${round.fault} ${round.number}: a gap of ${gapMs(longest).toFixed(0)} ms; ` +
+      ({ round, longestGap }) =>
+        `${round.fault} ${round.number}: a gap of ${gapMs(longestGap).toFixed(0)} ms; ` +
         `${gapMsMax} are allowed (the load itself stalled for ${round.stallMs.toFixed(0)})`,
     ),
   ];

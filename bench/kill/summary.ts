@@ -17,14 +17,14 @@ import {
 export const clientNames = { r: 'ioredis', c: 'Clerk' } as const;
 
 /** Formats a completed round, in which `count` appends were acknowledged. */
-export function roundLine({ round, longestGap: longest }: RoundGaps, count: number): string {
+export function roundLine({ round, longestGap }: RoundGaps, count: number): string {
   const { fault, number, leaderBefore, leaderAfter, beganMs, recoveredMs, endedMs, stallMs } =
     round;
   const perSecond = formatCount(Math.round((count / (endedMs - beganMs)) * 1_000));
   return [
     `${fault} ${number}`.padEnd(17),
     `${leaderBefore} -> ${leaderAfter}`.padEnd(20),
-    `gap ${gapMs(longest).toFixed(0).padStart(5)} ms`,
+    `gap ${gapMs(longestGap).toFixed(0).padStart(5)} ms`,
     `recovered after ${((recoveredMs - beganMs) / 1_000).toFixed(2)} s`,
     `stall ${stallMs.toFixed(0).padStart(3)} ms`,
     `${perSecond} per second`,
@@ -87,13 +87,13 @@ function gapRows(gaps: readonly RoundGaps[]): string[][] {
   return faults.map((fault) => {
     const faultRounds = gaps.filter(({ round }) => round.fault === fault);
     const sortedRounds = faultRounds.toSorted((a, b) => gapMs(a.longestGap) - gapMs(b.longestGap));
-    const longest = sortedRounds.at(-1)!;
+    const longestGap = sortedRounds.at(-1)!;
     return [
       fault,
       String(sortedRounds.length),
       gapMs(sortedRounds[(sortedRounds.length - 1) >> 1]!.longestGap).toFixed(0),
-      gapMs(longest.longestGap).toFixed(0),
-      String(longest.round.number),
+      gapMs(longestGap.longestGap).toFixed(0),
+      String(longestGap.round.number),
     ];
   });
 }
@@ -101,17 +101,17 @@ function gapRows(gaps: readonly RoundGaps[]): string[][] {
 /** Returns a line for each round in which acknowledgements paused noticeably more than once. */
 function multipleGapLines(gaps: readonly RoundGaps[]): string[] {
   const lines = gaps
-    .filter(({ reportedGaps: reported }) => reported.length > 1)
+    .filter(({ reportedGaps }) => reportedGaps.length > 1)
     .map(
-      ({ round, reportedGaps: reported }) =>
-        `  ${round.fault} ${round.number}: ${formatGaps(reported, round)}`,
+      ({ round, reportedGaps }) =>
+        `  ${round.fault} ${round.number}: ${formatGaps(reportedGaps, round)}`,
     );
   if (lines.length === 0) return [];
   return ['', `Rounds with several gaps of ${reportedGapMsMin} ms and more:`, ...lines];
 }
 
-function formatGaps(reported: readonly Gap[], { beganMs }: Round): string {
-  return reported
+function formatGaps(reportedGaps: readonly Gap[], { beganMs }: Round): string {
+  return reportedGaps
     .map((gap) => `${gapMs(gap).toFixed(0)} ms (from ${Math.round(gap.fromMs - beganMs)} ms on)`)
     .join(', ');
 }

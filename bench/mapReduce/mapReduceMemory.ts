@@ -44,15 +44,15 @@ export async function run(print: Print, megabytesMax = Infinity) {
     for (const [app, title] of apps) {
       const jobMemory = await measureJob(app, path, megabytes, folder);
       resultsByApp.get(title)!.push(jobMemory);
-      const worker = formatNumber(jobMemory.workerMb);
-      print(`  ${title}, ${formatNumber(megabytes)} MB: ${worker} MB per worker`);
+      const workerMb = formatNumber(jobMemory.workerMb);
+      print(`  ${title}, ${formatNumber(megabytes)} MB: ${workerMb} MB per worker`);
     }
   }
   const rows = sizes.map((megabytes, index) => [
     formatNumber(megabytes),
     ...[...resultsByApp.values()].flatMap((points) => {
-      const { workerMb: worker, coordinatorMb } = points[index]!;
-      return [formatNumber(worker), formatNumber(coordinatorMb)];
+      const { workerMb, coordinatorMb } = points[index]!;
+      return [formatNumber(workerMb), formatNumber(coordinatorMb)];
     }),
   ]);
   const header = ['input', ...apps.flatMap(([, title]) => [title, 'run'])];
@@ -63,9 +63,7 @@ export async function run(print: Print, megabytesMax = Infinity) {
     writeFileSync(picturePath, plotMemory(series, limitMb));
     print(`  ${picturePath} was drawn`);
   }
-  const peakMb = maxOf(
-    series.flatMap(({ points }) => points.map(({ workerMb: worker }) => worker)),
-  );
+  const peakMb = maxOf(series.flatMap(({ points }) => points.map(({ workerMb }) => workerMb)));
   print(`  at most ${formatNumber(peakMb)} MB (target: ${limitMb})`);
   return peakMb <= limitMb;
 }

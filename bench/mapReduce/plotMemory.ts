@@ -101,11 +101,10 @@ function drawLimit(limitMb: number): string[] {
 
 function drawCurve(points: readonly MemoryPoint[], index: number, x: Scale): string {
   const path = points
-    .map(({ megabytes, workerMb: worker }) => `${x(megabytes)} ${toY(worker)}`)
+    .map(({ megabytes, workerMb }) => `${x(megabytes)} ${toY(workerMb)}`)
     .join('L');
   const dots = points.map(
-    ({ megabytes, workerMb: worker }) =>
-      `<circle cx="${x(megabytes)}" cy="${toY(worker)}" r="3.5"/>`,
+    ({ megabytes, workerMb }) => `<circle cx="${x(megabytes)}" cy="${toY(workerMb)}" r="3.5"/>`,
   );
   return `<g class="series s${index}"><path d="M${path}"/>${dots.join('')}</g>`;
 }
@@ -116,16 +115,16 @@ function drawLabels(series: readonly MemorySeries[]): string[] {
     .map(({ title, points }, index) => ({ title, index, worker: points.at(-1)!.workerMb }))
     .sort((a, b) => b.worker - a.worker);
   let labelY = -Infinity;
-  return curveEnds.map(({ title, index, worker }) => {
-    labelY = Math.max(toY(worker) + 4, labelY + labelHeight);
-    const label = `${title}: ${Math.round(worker)} MB`;
+  return curveEnds.map(({ title, index, worker: workerMb }) => {
+    labelY = Math.max(toY(workerMb) + 4, labelY + labelHeight);
+    const label = `${title}: ${Math.round(workerMb)} MB`;
     return `<text class="name s${index}" x="${plotArea.right + 16}" y="${labelY}">${label}</text>`;
   });
 }
 
 function altTextOf({ title, points }: MemorySeries): string {
   const descriptions = points.map(
-    ({ megabytes, workerMb: worker }) => `${Math.round(worker)} MB for ${formatSize(megabytes)}`,
+    ({ megabytes, workerMb }) => `${Math.round(workerMb)} MB for ${formatSize(megabytes)}`,
   );
   return `${title}: ${descriptions.join(', ')}.`;
 }

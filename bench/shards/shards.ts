@@ -116,7 +116,7 @@ async function measureRates(clusters: readonly RaftchartCluster[], outstanding: 
 }
 
 /** Returns the benchmark keys that hash to a group's slots. */
-function keysOf({ ranges }: Pick<ShardGroupReport, 'ranges'>): readonly string[] {
+function keysInGroup({ ranges }: Pick<ShardGroupReport, 'ranges'>): readonly string[] {
   return benchKeys.filter((key) => {
     const slot = keySlot(new TextEncoder().encode(key));
     return ranges.some(({ first, last }) => first <= slot && slot <= last);
@@ -130,7 +130,7 @@ async function openGroupLoad(cluster: RaftchartCluster, outstanding: number): Pr
   for (const [i, group] of groups.entries()) {
     const share =
       Math.floor(outstanding / groups.length) + (i < outstanding % groups.length ? 1 : 0);
-    const generator = respGenerator(1, keysOf(group));
+    const generator = respGenerator(1, keysInGroup(group));
     loads.push(await generator.open(leaderPort(cluster, group), 'set', share));
   }
   return {
@@ -249,13 +249,13 @@ async function measureUnavailability(
 }
 
 function reportMoves(
-  [first, ...later]: readonly MoveResult[],
+  [first, ...timedMoves]: readonly MoveResult[],
   unavailableMs: number,
   writeMs: number,
   print: Print,
 ): string[] {
-  const medianOf = (field: keyof MoveResult) => median(later.map((move) => move[field]));
-  const cellsOf = (field: keyof MoveResult) => [
+  const medianOf = (field: keyof MoveResult) => median(timedMoves.map((move) => move[field]));
+  const tableCellsFor = (field: keyof MoveResult) => [
     formatNumber(first![field]),
     formatNumber(medianOf(field)),
   ];
@@ -266,9 +266,9 @@ function reportMoves(
   );
   print(`Writing these keys took ${formatNumber(writeMs)} ms`);
   const rows = [
-    ['MB/s', ...cellsOf('megabytesPerSecond'), ''],
-    ['speed relative to writing the keys', ...cellsOf('speedup'), `≥ ${speedupMin}`],
-    ['p99 of other slots, relative to before', ...cellsOf('p99Ratio'), ''],
+    ['MB/s', ...tableCellsFor('megabytesPerSecond'), ''],
+    ['speed relative to writing the keys', ...tableCellsFor('speedup'), `≥ ${speedupMin}`],
+    ['p99 of other slots, relative to before', ...tableCellsFor('p99Ratio'), ''],
     ['longest unavailability of a slot, ms', '', formatNumber(unavailableMs), ''],
     [
       'the same in % of the time to write the keys',

@@ -15,7 +15,7 @@ import { liveBytes, readSnapshot } from './eventLoopPauses.js';
 
 const defaultInstances = 100_000;
 const serverCount = 3;
-const outstanding = 256;
+const eventsInFlight = 256;
 const instanceBytesMax = 1_200;
 /** How much slower an event may be with all instances than with only 1 % of them, as a ratio. */
 const slowdownMax = 1.5;
@@ -120,7 +120,7 @@ async function timeOperations(count: number, operation: (index: number) => Promi
   const worker = async () => {
     while (nextIndex < count) await operation(nextIndex++);
   };
-  await Promise.all(Array.from({ length: outstanding }, worker));
+  await Promise.all(Array.from({ length: eventsInFlight }, worker));
   const ms = performance.now() - startMs;
   return { ms, averageMs: ms / count };
 }

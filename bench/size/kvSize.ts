@@ -46,15 +46,15 @@ export async function run(print: Print, keys = defaultKeyCount): Promise<boolean
     ['slices alone', snapshot.pauses],
     ['restore', restore],
   ];
-  const pauses = phases.map(([name, { p99Ms: p99, longestMs: longest }]) => [
+  const pauses = phases.map(([name, { p99Ms, longestMs }]) => [
     name,
-    ...[p99, longest].map(formatNumber),
+    ...[p99Ms, longestMs].map(formatNumber),
   ]);
   for (const line of tableLines(['event-loop ticks, ms', 'p99', 'longest'], pauses)) {
     print(`  ${line}`);
   }
   // The `stackSize` and `restart` benchmarks cover snapshot installation and restarts.
-  const isMet = phases.every(([, { longestMs: longest }]) => longest < pauseMsMax);
+  const isMet = phases.every(([, { longestMs }]) => longestMs < pauseMsMax);
   print(`  target: every tick below ${pauseMsMax} ms: ${isMet ? 'met' : 'MISSED'}`);
   return isMet;
 }

@@ -107,7 +107,7 @@ const faultTexts: Readonly<Record<InstallFault, string>> = {
   killed: 'killed during the snapshot installation',
 };
 
-const outstanding = 64;
+const writesInFlight = 64;
 /** How long writes are measured before a join or a snapshot, as a baseline for comparison. */
 const baselineMs = 3_000;
 const suspendMs = 1_000;
@@ -137,7 +137,7 @@ export class JoinTrial {
     let sequence = 0;
     // The multiplier is coprime to powers of ten, so every key is visited.
     const nextKey = () => (++sequence * 7_919) % keys;
-    const load = await openSetLoad(leader.redisPort, outstanding, nextKey);
+    const load = await openSetLoad(leader.redisPort, writesInFlight, nextKey);
     return new JoinTrial(fault, [leader, follower, servers[2]!], load, keys);
   }
 
@@ -234,7 +234,7 @@ export class JoinTrial {
       ['before', formatNumber(baseline.perSecond), formatNumber(baseline.p99Ms)],
       ['during', formatNumber(statsUnderTest.perSecond), formatNumber(statsUnderTest.p99Ms)],
     ];
-    const header = [`SETs, ${outstanding} outstanding`, 'per second', 'p99 ms, at worst'];
+    const header = [`SETs, ${writesInFlight} outstanding`, 'per second', 'p99 ms, at worst'];
     for (const line of tableLines(header, rows)) print(`    ${line}`);
   }
 
@@ -246,15 +246,11 @@ export class JoinTrial {
     const { fromMs, toMs } = statsUnderTest;
     const missedTargets: string[] = [];
     const rows = servers.map((server) => {
-      const {
-        p99Ms: p99,
-        longestMs: longest,
-        longestOnCpuMs: longestOnCpu,
-      } = loopDelaysWithin(server.reports(), fromMs, toMs);
-      if (longest >= pauseMsMax) {
-        missedTargets.push(`the ${this.#roleOf(server)} paused for ${formatNumber(longest)} ms`);
+      const { p99Ms, longestMs, longestOnCpuMs } = loopDelaysWithin(server.reports(), fromMs, toMs);
+      if (longestMs >= pauseMsMax) {
+        missedTargets.push(`the ${this.#roleOf(server)} paused for ${formatNumber(longestMs)} ms`);
       }
-      return [this.#roleOf(server), ...[p99, longest, longestOnCpu].map(formatNumber)];
+      return [this.#roleOf(server), ...[p99Ms, longestMs, longestOnCpuMs].map(formatNumber)];
     });
     const header = ['event-loop delay, ms', 'p99', 'longest', 'longest on CPU'];
     for (const line of tableLines(header, rows)) print(`    ${line}`);

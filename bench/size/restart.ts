@@ -16,7 +16,7 @@ import { openSetLoad } from './setLoad.js';
 
 const defaultEntryCount = 1_000_000;
 const replayMsMax = 5_000;
-const outstanding = 512;
+const setsInFlight = 512;
 const unlimited = Number.MAX_SAFE_INTEGER;
 
 /** The times at which a restart reached each milestone, in ms since the process was spawned. */
@@ -63,7 +63,7 @@ async function restartWithDefaults(entries: number): Promise<RestartTimes> {
   server!.start();
   await waitUntilApplied(server!, 1);
   let key = 0;
-  const load = await openSetLoad(server!.redisPort, outstanding, () => key++);
+  const load = await openSetLoad(server!.redisPort, setsInFlight, () => key++);
   await runAndClose(load, { operations: entries });
   await server!.kill();
   return measureRestart(server!, entries);

@@ -77,8 +77,8 @@ function groupCellsOf({ id, pid, address, folder, state, groups = {} }: ServerRo
   const statuses = Object.entries(groups);
   const isUp = state === 'up';
   const ledGroups = statuses.flatMap(([group, { role }]) => (role === 'leader' ? group : []));
-  const applied = statuses.reduce((sum, [, { lastApplied }]) => sum + lastApplied, 0);
-  const cells = isUp ? [ledGroups.join(', ') || '-', String(applied)] : ['-', '-'];
+  const appliedTotal = statuses.reduce((sum, [, { lastApplied }]) => sum + lastApplied, 0);
+  const cells = isUp ? [ledGroups.join(', ') || '-', String(appliedTotal)] : ['-', '-'];
   const pidCell = ['down', 'stopped', 'removed'].includes(state) ? '-' : String(pid ?? '-');
   return [id, pidCell, address, state, ...cells, folder];
 }

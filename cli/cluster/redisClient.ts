@@ -113,8 +113,8 @@ export class RedisConnection {
   constructor(address: Address, { user, password, tls }: RedisAccess, signal?: AbortSignal) {
     this.address = address;
     const options = { ...address, lookup, noDelay: true };
-    const name = isIP(address.host) === 0 ? { servername: address.host } : {};
-    const socket = tls ? connectTls({ ...options, ...name, ...tls }) : connect(options);
+    const sniOption = isIP(address.host) === 0 ? { servername: address.host } : {};
+    const socket = tls ? connectTls({ ...options, ...sniOption, ...tls }) : connect(options);
     this.#socket = socket;
     const onAbort = () => this.#fail('the command has ended');
     socket.on(tls ? 'secureConnect' : 'connect', () => {
@@ -191,9 +191,9 @@ export class RedisConnection {
   }
 
   #fail(reason: string): void {
-    const [address, isSent] = [this.address, this.#isConnected];
+    const [address, wasConnected] = [this.address, this.#isConnected];
     this.#end((commands) => {
-      const message = isSent
+      const message = wasConnected
         ? noReplyMessage(address, reason, commands)
         : unreachableMessage(address, reason);
       return new ConnectionError(message, reason);

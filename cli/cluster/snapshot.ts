@@ -50,13 +50,11 @@ function* snapshotTargets(
       if (report) yield { address, group: onlyGroup };
     return;
   }
-  const allGroups = view.groups
-    .filter(({ isRemoved: hasLeft }) => !hasLeft)
-    .map(({ name }) => name);
+  const allGroups = view.groups.filter(({ isRemoved }) => !isRemoved).map(({ name }) => name);
   for (const group of onlyGroup === undefined ? allGroups : [onlyGroup]) {
     const { servers } = respondingGroup(view, group);
     const processes = servers.flatMap(({ process, report }) => (report ? process! : []));
-    const namedProcesses = processes.filter(({ isFromConnectOption: isNamed }) => isNamed);
+    const namedProcesses = processes.filter(({ isFromConnectOption }) => isFromConnectOption);
     for (const { address } of namedProcesses.length > 0 ? namedProcesses : processes)
       yield { address, group };
   }

@@ -56,16 +56,16 @@ export async function showStatus(options: StatusOptions): Promise<void> {
 function createViewFetcher(options: StatusOptions): () => Promise<ClusterView> {
   let directory: Directory;
   let isFirstRound = true;
-  let refresh: Promise<void> | undefined;
+  let pendingRefresh: Promise<void> | undefined;
   return async () => {
-    const named = await queryProcesses(options, true, watchIntervalMs);
-    refresh ??= fetchDirectory(options, named).then((latest) => {
+    const seedProcesses = await queryProcesses(options, true, watchIntervalMs);
+    pendingRefresh ??= fetchDirectory(options, seedProcesses).then((latest) => {
       directory = latest ?? directory;
-      refresh = undefined;
+      pendingRefresh = undefined;
     });
-    if (isFirstRound) await refresh;
+    if (isFirstRound) await pendingRefresh;
     isFirstRound = false;
-    return completeView(options, named, directory, watchIntervalMs);
+    return completeView(options, seedProcesses, directory, watchIntervalMs);
   };
 }
 
@@ -92,9 +92,9 @@ async function watchStatus(options: StatusOptions): Promise<void> {
 }
 
 function formatStatus({ json }: StatusOptions, view: ClusterView): string[] {
-  const { seedProcesses: named, groups } = view;
+  const { seedProcesses, groups } = view;
   if (json === true) return [JSON.stringify(clusterDocument(view))];
-  return groups.length === 0 ? statusTable(named) : groupsTable(view);
+  return groups.length === 0 ? statusTable(seedProcesses) : groupsTable(view);
 }
 
 type Cell = string | number | null | undefined;
@@ -132,7 +132,7 @@ export function statusTable(results: readonly ReportResult[]): string[] {
 }
 
 /** Returns a table with one line per server and group. */
-function groupsTable({ seedProcesses: named, groups }: ClusterView): string[] {
+function groupsTable({ seedProcesses, groups }: ClusterView): string[] {
   const rows = groups.flatMap(({ name, servers }) => {
     const leader = leaderReport(servers);
     return servers.map(({ id, process, report }) => {
@@ -145,7 +145,7 @@ function groupsTable({ seedProcesses: named, groups }: ClusterView): string[] {
   const listedProcesses = new Set(
     groups.flatMap(({ servers }) => servers.map(({ process }) => process)),
   );
-  const unlistedRows = named
+  const unlistedRows = seedProcesses
     .filter((process) => !listedProcesses.has(process))
     .map(({ address, report }) => ['-', addressText(address), ...cellsOf(report, undefined)]);
   const groupColumn: Column = { title: 'GROUP', align: 'left' };
@@ -166,12 +166,12 @@ function cellsOf(
 }
 
 /** Returns the JSON status of the `--connect` processes, plus that of each Raft group, if any. */
-function clusterDocument({ seedProcesses: named, groups }: ClusterView): object {
-  if (groups.length === 0) return statusDocument(named);
-  const [firstGroup] = named.flatMap(hostedGroups);
+function clusterDocument({ seedProcesses, groups }: ClusterView): object {
+  if (groups.length === 0) return statusDocument(seedProcesses);
+  const [firstGroup] = seedProcesses.flatMap(hostedGroups);
   const leader = leaderReport(groups.find(({ name }) => name === firstGroup)?.servers ?? []);
   return {
-    ...statusDocument(named),
+    ...statusDocument(seedProcesses),
     leaderId: leader?.id ?? null,
     term: leader?.term ?? null,
     groups: Object.fromEntries(groups.map((group) => [group.name, groupDocument(group)])),

@@ -5,7 +5,7 @@
 import process from 'node:process';
 import type { Address } from '../../actors/transport/address.js';
 import type { ServerId } from '../../machines/entry.js';
-import { StateRecords } from '../../services/monitoring/eventLogging.js';
+import { StateChangeTracker } from '../../services/monitoring/eventLogging.js';
 import type { LogFormat, LogLevel } from '../../services/monitoring/logger.js';
 import { nodeLogger } from '../../services/monitoring/nodeLogging.js';
 import { addressText } from '../optionValues.js';
@@ -44,7 +44,7 @@ export interface ServeLogOptions {
 export function terminalSupervisor(options: ServeLogOptions, id: () => ServerId): Supervisor {
   const { cluster, redis, logFormat: format, logLevel: level } = options;
   const clientsText = `Redis clients on ${addressText(redis)}`;
-  const states = new StateRecords();
+  const states = new StateChangeTracker();
   const logger = nodeLogger({
     format,
     level,

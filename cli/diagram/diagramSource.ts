@@ -84,18 +84,18 @@ async function loadExports(file: string): Promise<Readonly<Record<string, unknow
 
 /** Returns the named export, or else the default export, or else the module's only machine. */
 function selectMachine(
-  exported: Readonly<Record<string, unknown>>,
+  moduleExports: Readonly<Record<string, unknown>>,
   file: string,
   name: string | undefined,
 ): AnyStateMachine {
-  const machines = new Map(Object.entries(exported).filter(isMachineEntry));
+  const machines = new Map(Object.entries(moduleExports).filter(isMachineEntry));
   const names = [...machines.keys()];
   const availableMachinesText =
     names.length === 0 ? 'it exports no XState 5 machine' : `it has ${names.join(', ')}`;
   if (name !== undefined) {
     const machine = machines.get(name);
     if (machine !== undefined) return machine;
-    const isExported = Object.hasOwn(exported, name);
+    const isExported = Object.hasOwn(moduleExports, name);
     throw badInput(
       `${file}: ${name} ${isExported ? 'is not an XState 5 machine' : 'is not exported'}; ` +
         availableMachinesText,

@@ -15,7 +15,7 @@ const endReasons: Readonly<Record<Exploration['end'], string>> = {
 };
 
 export function explorationLines(exploration: Exploration): string[] {
-  const statistics = [sizeLine(exploration), ...coverageLines(exploration)];
+  const statistics = [searchSizeLine(exploration), ...coverageLines(exploration)];
   return [...verdictLines(exploration), ...prunedLines(exploration), ...statistics];
 }
 
@@ -39,7 +39,7 @@ function prunedLines({ cuts }: Exploration): string[] {
   return parts.length === 0 ? [] : [`Pruned by bounds: ${parts.join(', ')}.`];
 }
 
-function sizeLine(exploration: Exploration): string {
+function searchSizeLine(exploration: Exploration): string {
   const { states, steps, depth, serverStates, messages, milliseconds } = exploration;
   const { statesPerSecond, tableBytes, frontierBytes } = exploration;
   const megabytes = Math.ceil((tableBytes + frontierBytes) / 2 ** 20);

@@ -18,7 +18,7 @@ import {
   openPage,
   SharedPage,
 } from '../../sim/browser.fixture.js';
-import { firstScenario } from '../../sim/playground/edits.js';
+import { initialScenario } from '../../sim/playground/edits.js';
 import { lessons } from '../../sim/playground/lessons.js';
 
 const main = fileURLToPath(new URL('../../dist/cli/main.js', import.meta.url));
@@ -44,17 +44,17 @@ async function serve(): Promise<string> {
 /** The beginning of the page's first run. Every edit simulates a run again, so this saves time. */
 const shortRun = `${fragmentOf(
   JSON.stringify({
-    ...firstScenario.schedule,
-    seed: firstScenario.seed,
+    ...initialScenario.schedule,
+    seed: initialScenario.seed,
     forMs: 1_900,
-    load: firstScenario.schedule.load.filter(({ at }) => at < 1_900),
+    load: initialScenario.schedule.load.filter(({ at }) => at < 1_900),
   }),
 )}&at=720`;
 
 const badLinks = [
   ['#nonsense', 'it holds no schedule'],
   ['#v=2&schedule=AA', 'its version is unknown'],
-  [fragmentOf(JSON.stringify(firstScenario)).slice(0, -20), 'damaged or cut short'],
+  [fragmentOf(JSON.stringify(initialScenario)).slice(0, -20), 'damaged or cut short'],
   [fragmentOf(' '.repeat(5_000_000)), 'larger than 512 KiB'],
   [fragmentOf(randomBytes(9_000).toString('hex')), 'longer than 8000 characters'],
   [fragmentOf('{"servers":3,"<img src=x>":1}'), '<img src=x>'],

@@ -80,8 +80,8 @@ export async function writePageFiles(
     throw new CliError(message, { exitCode: verdictExitCodes.badInput });
   }
   if (html === undefined && svg === undefined) return;
-  const film = recordRun(testCase, { until, guards: true });
-  const futures = count === undefined ? undefined : await runForks(film, count);
-  if (html !== undefined) writeOutputFile(html, toHtml(film, { command, futures }));
-  if (svg !== undefined) writeOutputFile(svg, toSvg(film));
+  const recording = recordRun(testCase, { until, guards: true });
+  const futures = count === undefined ? undefined : await runForks(recording, count);
+  if (html !== undefined) writeOutputFile(html, toHtml(recording, { command, futures }));
+  if (svg !== undefined) writeOutputFile(svg, toSvg(recording));
 }

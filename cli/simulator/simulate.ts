@@ -16,7 +16,7 @@ import { always, schedules } from '../../properties/search/schedules.js';
 import { TransitionCounter } from '../../properties/search/transitionCounter.js';
 import type { FaultKind } from '../../sim/faults/fault.js';
 import { scheduleText } from '../../sim/format/scheduleFormat.js';
-import { failureFutures } from '../../sim/page/defaultForkCount.js';
+import { defaultForkCount } from '../../sim/page/defaultForkCount.js';
 import { failureReport, reportName } from '../../sim/page/failureReport.js';
 import type { Futures } from '../../sim/page/forkAnalysis.js';
 import type { Film } from '../../sim/page/runRecording.js';
@@ -74,18 +74,18 @@ export async function simulate(options: SimulateOptions): Promise<void> {
   const scope = scopeOf(options, fixedSchedule);
   const steps = createCampaign(options, seed, fixedSchedule);
   let isInterrupted = false;
-  const interrupt = () => {
+  const onInterrupt = () => {
     isInterrupted = true;
   };
-  process.once('SIGINT', interrupt);
+  process.once('SIGINT', onInterrupt);
   const shouldStop = () => isInterrupted;
   const result = await runWithProgress(steps, options, { startedMs, shouldStop });
   const wallMs = performance.now() - startedMs;
   const failure = clearest(result);
   const film = failure && recordRun(failure.case);
-  const { futures: forkCount = failure && isKvCase(failure.case) ? 0 : failureFutures } = options;
+  const { futures: forkCount = failure && isKvCase(failure.case) ? 0 : defaultForkCount } = options;
   const futures = film && forkCount > 0 ? await runForks(film, forkCount, shouldStop) : undefined;
-  process.off('SIGINT', interrupt);
+  process.off('SIGINT', onInterrupt);
   const folder = failure && writeFailureReport(failure, film!, futures, options.out);
   if (options.json === true) console.log(JSON.stringify(campaignResult(result, wallMs, scope)));
   else {

@@ -15,11 +15,11 @@ const undecidedLawName = 'Linearizability (undecided)';
 type Situations = Run['sometimes'];
 
 /** Counts the multi-group runs whose history was too hard for the checker to decide. */
-const uncheckedCountOf = (sometimes: Situations) =>
+const undecidedRunCount = (sometimes: Situations) =>
   sometimes['a history was too hard to check'] ?? 0;
 
 /** A batch's result is "undecided" if the checker gave up on more than this fraction of runs. */
-const uncheckedShareMax = 0.05;
+const undecidedShareMax = 0.05;
 
 /** Returns the command's exit code, given the names of the violated invariants. */
 export function verdictExitCode(
@@ -27,7 +27,7 @@ export function verdictExitCode(
   { sometimes = {}, runs = 1 }: { readonly sometimes?: Situations; readonly runs?: number } = {},
 ): number {
   if (violatedLaws.length === 0) {
-    const isUndecided = uncheckedCountOf(sometimes) > uncheckedShareMax * runs;
+    const isUndecided = undecidedRunCount(sometimes) > undecidedShareMax * runs;
     return isUndecided ? verdictExitCodes.undecided : verdictExitCodes.held;
   }
   return violatedLaws.every((law) => law === undecidedLawName)
@@ -75,7 +75,7 @@ export function runResult(seed: number, run: Run) {
 export function runLines(run: Run): string[] {
   const { ok, virtualMs, events, digest, violations, detected, sometimes } = run;
   const passedText =
-    uncheckedCountOf(sometimes) > 0 ? 'the history was too hard to check' : 'all invariants held';
+    undecidedRunCount(sometimes) > 0 ? 'the history was too hard to check' : 'all invariants held';
   return [
     ...violations.slice(0, 1).flatMap(violationLines),
     ...detected.map(({ at, server, message }) => `${server} refused at ${at} ms: ${message}`),
@@ -130,7 +130,7 @@ export function campaignLines(campaign: Campaign, wallMs: number): string[] {
 }
 
 function passedLine({ sometimes, runs }: Campaign): string {
-  const count = uncheckedCountOf(sometimes);
+  const count = undecidedRunCount(sometimes);
   if (count === 0) return 'All invariants held.';
   const runShareText = `${formatNumber(count)} of ${countText(runs, 'run')}`;
   return `No invariant was violated, but the history of ${runShareText} was too hard to check.`;

@@ -1,7 +1,7 @@
 /** Defines the simulator's commands, with their help. */
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { historySchemas } from '../../sim/format/historySchema.js';
-import { failureFutures } from '../../sim/page/defaultForkCount.js';
+import { defaultForkCount } from '../../sim/page/defaultForkCount.js';
 import type { Actions } from '../actions.js';
 import {
   clusterSizesValue,
@@ -128,7 +128,7 @@ function addSimulate(raftchart: Command, actions: Actions): void {
     .option(
       '--futures <number>',
       'for the page of a failure: fork the run this many times at each of 60 points ' +
-        `(default: ${failureFutures}; with --groups, 0)`,
+        `(default: ${defaultForkCount}; with --groups, 0)`,
       nonNegativeValue,
     )
     .option('--json', 'print the result as one JSON document')

@@ -188,8 +188,8 @@ class CompactLayout {
     const parent = this.#paths.get(state.id)!.at(-2);
     const isRegion = parent !== undefined && regionsOf(parent).includes(state);
     const inner = translate(content, { x: (width - content.width) / 2, y: card.height });
-    const placed: PlacedState = { state, kind: kindOf(state), isRegion, box, card };
-    return { ...inner, width, height: box.height, states: [placed, ...inner.states] };
+    const placedState: PlacedState = { state, kind: kindOf(state), isRegion, box, card };
+    return { ...inner, width, height: box.height, states: [placedState, ...inner.states] };
   }
 }
 
@@ -237,15 +237,15 @@ function arrangeInGrids(parts: Parts, edges: readonly EdgeToPlace[]): readonly S
 }
 
 function assembleShape(parts: Parts, { width, height, boxes, edges }: Grid): Shape {
-  const placed = [...parts].map(([id, shape]) =>
+  const placedState = [...parts].map(([id, shape]) =>
     translate(widenShape(shape, boxes.get(id)!), boxes.get(id)!),
   );
   return {
     width,
     height,
-    states: placed.flatMap((shape) => shape.states),
-    dots: placed.flatMap((shape) => shape.dots),
-    edges: [...placed.flatMap((shape) => shape.edges), ...edges],
+    states: placedState.flatMap((shape) => shape.states),
+    dots: placedState.flatMap((shape) => shape.dots),
+    edges: [...placedState.flatMap((shape) => shape.edges), ...edges],
   };
 }
 
@@ -256,12 +256,12 @@ function widenShape(shape: Shape, { width }: Size): Shape {
   const texts = outerState.card.texts.map((text) =>
     text.anchor === 'middle' ? { ...text, x: width / 2 } : text,
   );
-  const stretched = {
+  const widenedState = {
     ...outerState,
     box: { ...outerState.box, width },
     card: { ...outerState.card, texts },
   };
-  return { ...shape, width, states: [stretched, ...descendants] };
+  return { ...shape, width, states: [widenedState, ...descendants] };
 }
 
 const emptyShape: Shape = { width: 0, height: 0, states: [], dots: [], edges: [] };
@@ -328,7 +328,7 @@ function translate(shape: Shape, offset: Point): Shape {
   });
   return {
     ...shape,
-    states: shape.states.map((placed) => ({ ...placed, box: move(placed.box) })),
+    states: shape.states.map((placedState) => ({ ...placedState, box: move(placedState.box) })),
     dots: shape.dots.map(move),
     edges: shape.edges.map((edge) => ({
       ...edge,

@@ -48,17 +48,17 @@ export function gridLayout(
   edges: readonly EdgeToPlace[],
   rowWidth: number,
 ): Grid {
-  const order = depthFirstOrder([...sizes.keys()], edges);
-  const nextIdById = new Map(order.map((id, i) => [id, order[i + 1]]));
+  const boxOrder = depthFirstOrder([...sizes.keys()], edges);
+  const nextIdById = new Map(boxOrder.map((id, i) => [id, boxOrder[i + 1]]));
   const straightEdges = new Map<string, EdgeToPlace>();
   for (const edge of edges.toReversed())
     if (nextIdById.get(edge.from) === edge.to) straightEdges.set(edge.from, edge);
   const gapAfter = (id: string) => boxGap + labelSize(straightEdges.get(id)).width;
   const rows: string[][] = [];
   let usedWidth = Number.POSITIVE_INFINITY;
-  for (const id of order) {
+  for (const id of boxOrder) {
     // The first box may be an initial dot, which must stay beside its state.
-    if (usedWidth + sizes.get(id)!.width > rowWidth && id !== order[1]) {
+    if (usedWidth + sizes.get(id)!.width > rowWidth && id !== boxOrder[1]) {
       straightEdges.delete(rows.at(-1)?.at(-1) ?? '');
       rows.push([]);
       usedWidth = 0;
@@ -180,15 +180,15 @@ function depthFirstOrder(ids: readonly string[], edges: readonly EdgeToPlace[]):
   const rank = new Map(ids.map((id, i) => [id, i]));
   const successors = new Map(ids.map((id) => [id, [] as string[]]));
   for (const { from, to } of edges) successors.get(from)!.push(to);
-  const order = new Set<string>();
+  const boxOrder = new Set<string>();
   const stack = ids.toReversed();
   for (let id = stack.pop(); id !== undefined; id = stack.pop()) {
-    if (order.has(id)) continue;
-    order.add(id);
+    if (boxOrder.has(id)) continue;
+    boxOrder.add(id);
     for (const next of successors.get(id)!.sort((a, b) => rank.get(b)! - rank.get(a)!))
       stack.push(next);
   }
-  return [...order];
+  return [...boxOrder];
 }
 
 function labelSize(edge: EdgeToPlace | undefined): Size {

@@ -216,8 +216,8 @@ function startBelowCard(
 ): readonly Point[] {
   const [start, next, ...rest] = route;
   const cardBottom = from.y + (card?.height ?? 0);
-  const isDown = start?.x === next?.x && start?.y === from.y && next!.y > cardBottom;
-  return isDown ? [{ x: start!.x, y: cardBottom }, next!, ...rest] : route;
+  const pointsDown = start?.x === next?.x && start?.y === from.y && next!.y > cardBottom;
+  return pointsDown ? [{ x: start!.x, y: cardBottom }, next!, ...rest] : route;
 }
 
 /** Returns the regions of a parallel state, without history states; empty for other states. */
@@ -318,7 +318,7 @@ function withoutFirstKink(route: readonly Point[], box: Box, label: Box): readon
   if (start === undefined || first === undefined || second === undefined || next === undefined) {
     return route;
   }
-  const isSidestep =
+  const isKink =
     start.x === first.x &&
     first.y === second.y &&
     second.x === next.x &&
@@ -327,6 +327,6 @@ function withoutFirstKink(route: readonly Point[], box: Box, label: Box): readon
   const startsAtState =
     second.x > box.x + cornerClearance && second.x < box.x + box.width - cornerClearance;
   const isInLabel = second.x > label.x && second.x < label.x + label.width;
-  if (!isSidestep || !startsAtState || isInLabel) return route;
+  if (!isKink || !startsAtState || isInLabel) return route;
   return [{ x: second.x, y: start.y }, ...route.slice(3)];
 }

@@ -20,7 +20,7 @@ export function toDot(chart: Chart): string {
     `  graph [compound=true, ${font}, fontsize=12, style=rounded, color="#8592a6"]`,
     `  node [shape=box, style="rounded,filled", fillcolor="#ffffff", ${font}, fontsize=11]`,
     `  edge [${font}, fontsize=10, color="#8592a6"]`,
-    ...linesOf(chart).map((line) => `  ${line}`),
+    ...declarationLines(chart).map((line) => `  ${line}`),
     ...statesOf(chart).flatMap((state) => initialEdgesOf(state, statesById)),
     ...edges.flatMap((edge) => {
       const style = [
@@ -35,7 +35,7 @@ export function toDot(chart: Chart): string {
   ].join('\n');
 }
 
-function linesOf(state: ChartState): readonly string[] {
+function declarationLines(state: ChartState): readonly string[] {
   const name = [titleOf(state), ...(state.type === 'parallel' ? ['(parallel)'] : [])].join(' ');
   const label = `label=${formatLabel([name, ...stateLines(state)])}`;
   const isActive = state.isActive === true;
@@ -53,11 +53,11 @@ function linesOf(state: ChartState): readonly string[] {
   const dot = `${quoted(anchorOf(state))} [shape=point, width=0.1, label="", ${colour}]`;
   const dashedStyle = state.type === 'parallel' ? ['style="rounded,dashed"'] : [];
   return [
-    `subgraph ${clusterOf(state)} {`,
+    `subgraph ${clusterName(state)} {`,
     ...[label, 'labeljust=l', ...dashedStyle].map((line) => `  ${line}`),
     ...(isActive ? ['  penwidth=2.6', '  color="#4338ca"'] : []),
     `  ${dot}`,
-    ...state.states.flatMap(linesOf).map((line) => `  ${line}`),
+    ...state.states.flatMap(declarationLines).map((line) => `  ${line}`),
     '}',
   ];
 }
@@ -99,16 +99,16 @@ function formatAttributes(items: readonly string[]): string {
 }
 
 /** Names a state's subgraph. Graphviz draws a box only if the name starts with `cluster`. */
-function clusterOf({ id }: ChartState): string {
+function clusterName({ id }: ChartState): string {
   return quoted(`cluster ${id}`);
 }
 
 function tailAttribute(state: ChartState): string {
-  return `ltail=${clusterOf(state)}`;
+  return `ltail=${clusterName(state)}`;
 }
 
 function headAttributes(state: ChartState): readonly string[] {
-  return state.states.length > 0 ? [`lhead=${clusterOf(state)}`] : [];
+  return state.states.length > 0 ? [`lhead=${clusterName(state)}`] : [];
 }
 
 /** Returns the node that a state's arrows attach to: for a compound state, its initial dot. */

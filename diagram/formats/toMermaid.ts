@@ -64,10 +64,10 @@ function linesOf(state: ChartState, names: ReadonlyMap<string, string>): readonl
 function childLines(state: ChartState, names: ReadonlyMap<string, string>): readonly string[] {
   const linesIn = (states: readonly ChartState[]) => states.map((child) => linesOf(child, names));
   if (state.type === 'parallel') {
-    const histories = state.states.filter(({ type }) => type === 'history');
+    const historyStates = state.states.filter(({ type }) => type === 'history');
     const regions = linesIn(state.states.filter(({ type }) => type !== 'history'));
     return [
-      ...linesIn(histories).flat(),
+      ...linesIn(historyStates).flat(),
       ...regions.map((region, i) => (i === 0 ? region : ['--', ...region])).flat(),
     ];
   }

@@ -39,7 +39,7 @@ export function toPlantUml(chart: Chart): string {
   return [
     '@startuml',
     'hide empty description',
-    ...(hasFrame(chart) ? linesOf(chart, context) : childLines(chart, context)),
+    ...(hasFrame(chart) ? declarationLines(chart, context) : childLines(chart, context)),
     ...arrowLines(undefined, context),
     '@enduml',
     '',
@@ -66,7 +66,7 @@ function regionsOf(state: ChartState, region: string | undefined): [string, stri
   return [[state.id, region], ...nestedItems];
 }
 
-function linesOf(state: ChartState, context: WriteContext): readonly string[] {
+function declarationLines(state: ChartState, context: WriteContext): readonly string[] {
   const id = context.names.get(state.id)!;
   const texts = [...stateLines(state), ...undrawnArrowTexts(state, context)]
     .flatMap((text) => text.split('\n'))
@@ -96,11 +96,13 @@ function linesOf(state: ChartState, context: WriteContext): readonly string[] {
 
 function childLines(state: ChartState, context: WriteContext): readonly string[] {
   if (state.type === 'parallel') {
-    const histories = state.states.filter(({ type }) => type === 'history');
+    const historyStates = state.states.filter(({ type }) => type === 'history');
     const regions = state.states.filter(({ type }) => type !== 'history');
     return regions.flatMap((region, i) => [
-      ...(i === 0 ? histories.flatMap((history) => linesOf(history, context)) : ['--']),
-      ...linesOf(region, context),
+      ...(i === 0
+        ? historyStates.flatMap((history) => declarationLines(history, context))
+        : ['--']),
+      ...declarationLines(region, context),
       ...(region.states.length === 0 ? arrowLines(region.id, context) : []),
     ]);
   }
@@ -109,7 +111,7 @@ function childLines(state: ChartState, context: WriteContext): readonly string[]
   const targets = state.initial?.targets ?? [];
   return [
     ...targets.map((to) => `[*] --> ${context.names.get(to)}${label}`),
-    ...state.states.flatMap((child) => linesOf(child, context)),
+    ...state.states.flatMap((child) => declarationLines(child, context)),
   ];
 }
 

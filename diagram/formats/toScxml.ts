@@ -173,9 +173,9 @@ function actionElement(name: string): readonly string[] {
   const cancelledTimerId = parseCancel(name);
   if (cancelledTimerId !== undefined)
     return element('cancel', { sendid: scxmlId(cancelledTimerId), ...nameAttribute });
-  const raised = parseRaise(name);
-  if (raised === undefined) return element('raftchart:action', { name });
-  const { event, delay, id } = raised;
+  const raisedEvent = parseRaise(name);
+  if (raisedEvent === undefined) return element('raftchart:action', { name });
+  const { event, delay, id } = raisedEvent;
   if (delay === undefined) return element('raise', { event, ...nameAttribute });
   const ms = /^(\d+) ms$/u.exec(delay)?.[1];
   const timeAttributes = delayAttributes(ms === undefined ? delay : Number(ms));
@@ -248,7 +248,7 @@ function scxmlEvent(
 
 /** Formats a condition as an ECMAScript expression, with a variable for each named guard. */
 function scxmlCondition(condition: GuardCondition, chart: Chart): string {
-  if ('name' in condition) return variableOf(condition.name);
+  if ('name' in condition) return guardVariable(condition.name);
   if ('in' in condition) return `In('${resolveStateIn(condition.in, chart)}')`;
   if ('not' in condition) return `!${scxmlOperand(condition.not, chart)}`;
   const [operator, parts] =
@@ -257,7 +257,7 @@ function scxmlCondition(condition: GuardCondition, chart: Chart): string {
 }
 
 /** Converts a guard's name to a variable name, dropping its parameters. */
-function variableOf(name: string): string {
+function guardVariable(name: string): string {
   const variable = name.replace(/(?<=.)\(.*$/su, '').replace(/[^\w$]/g, '_');
   return variable.replace(/^(?=\d)/, '_');
 }

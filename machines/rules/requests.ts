@@ -43,8 +43,8 @@ export function isOverloaded(client: ClientContext, { bytes }: ClientEventOf<'as
 
 /** Whether a command can be sent at once: none is queued, and the in-flight window has space. */
 export function maySend(client: ClientContext, event: ClientEventOf<'ask'>): boolean {
-  const isNext = event.kind === 'command' && client.waiting.length === 0;
-  return isNext && freeWindowSlots(client) > 0;
+  const isFirstInQueue = event.kind === 'command' && client.waiting.length === 0;
+  return isFirstInQueue && freeWindowSlots(client) > 0;
 }
 
 /** Whether a response is stale: it answers an old attempt, and completes no pending request. */

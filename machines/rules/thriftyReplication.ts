@@ -27,8 +27,8 @@ export function deferUnneededFollowers(
 ): Leadership {
   const { progress, spared, transfer } = leadership;
   if (settings.thrifty !== true || spared.length > 0 || transfer !== undefined) return leadership;
-  const unneeded = Object.keys(progress).filter((id) => progress[id]!.matchIndex < index);
-  return patchLeadership(leadership, { spared: unneeded });
+  const unneededIds = Object.keys(progress).filter((id) => progress[id]!.matchIndex < index);
+  return patchLeadership(leadership, { spared: unneededIds });
 }
 
 /** Like `sendEntries`, but a follower that the quorum does not need gets only full batches. */

@@ -65,12 +65,13 @@ export class KvBackups {
     const { clock, processes } = this.#context;
     const [startMoment, lossCount] = [this.#lastMoment, this.#lossCount];
     const bytes = new ByteWriter();
-    const ask = () => socket?.send(encodeRequests([['RAFTCHART', 'BACKUP', String(bytes.length)]]));
+    const requestNextChunk = () =>
+      socket?.send(encodeRequests([['RAFTCHART', 'BACKUP', String(bytes.length)]]));
     let isEnded = false;
     const onReply = (chunk: Uint8Array | undefined): void => {
       if (chunk !== undefined && chunk.length > 0) {
         bytes.bytes(chunk);
-        return ask();
+        return requestNextChunk();
       }
       isEnded = true;
       socket?.destroy();
@@ -81,7 +82,7 @@ export class KvBackups {
     const feed = new ByteFeed(parseReplies(onReply));
     const onData = (chunk: Uint8Array) => feed.push(chunk);
     const socket = processes()[client % processes().length]!.connect({ onData, onClose() {} });
-    ask();
+    requestNextChunk();
     if (abortAfterMs === undefined || socket === undefined) return;
     clock.schedule(abortAfterMs, () => {
       if (!isEnded) this.#sometimes['a backup was abandoned']++;
@@ -101,7 +102,7 @@ export class KvBackups {
         this.#sometimes['a backup held an open move']++;
       if (statuses.some(({ transactions }) => transactions !== undefined))
         this.#sometimes['a backup held an open transaction']++;
-      return this.#checkInstant(groups, startMoment) ?? checkRestored(backup, statuses);
+      return this.#checkConsistentCut(groups, startMoment) ?? checkRestored(backup, statuses);
     } catch (error) {
       return `a backup cannot be restored: ${(error as Error).message}`;
     }
@@ -111,17 +112,18 @@ export class KvBackups {
    * Checks that the backup is a consistent cut: if it contains an entry, it must also contain every
    * entry that any group applied earlier.
    */
-  #checkInstant(groups: readonly BackupGroup[], startMoment: number): string | undefined {
+  #checkConsistentCut(groups: readonly BackupGroup[], startMoment: number): string | undefined {
     const momentOf = (name: string, index: number) => this.#moments.get(name)?.get(index);
     for (const { name, index } of groups) {
-      const outdatedMoment = momentOf(name, index + 1) ?? Number.POSITIVE_INFINITY;
-      const lack = `a backup lacks entry ${index + 1} of ${name}`;
-      if (outdatedMoment <= startMoment) return `${lack}, which was applied before it began`;
-      const later = groups.find(
-        (other) => (momentOf(other.name, other.index) ?? 0) > outdatedMoment,
+      const nextEntryMoment = momentOf(name, index + 1) ?? Number.POSITIVE_INFINITY;
+      const missingText = `a backup lacks entry ${index + 1} of ${name}`;
+      if (nextEntryMoment <= startMoment)
+        return `${missingText}, which was applied before it began`;
+      const newerGroup = groups.find(
+        (other) => (momentOf(other.name, other.index) ?? 0) > nextEntryMoment,
       );
-      if (later !== undefined)
-        return `${lack}, but has the later entry ${later.index} of ${later.name}`;
+      if (newerGroup !== undefined)
+        return `${missingText}, but has the later entry ${newerGroup.index} of ${newerGroup.name}`;
     }
     return undefined;
   }
@@ -185,15 +187,15 @@ function checkRestored(
     ...Object.values(metadata?.fronts ?? {}),
   ]);
   const text = JSON.stringify(statuses);
-  const trace = ['main', ...oldNames].find((name) => name && text.includes(`"${name}`));
-  if (trace !== undefined) return `a restored cluster still knows ${trace}`;
-  const countOf = (ranges: readonly Shards[]) =>
+  const leakedName = ['main', ...oldNames].find((name) => name && text.includes(`"${name}`));
+  if (leakedName !== undefined) return `a restored cluster still knows ${leakedName}`;
+  const countSlots = (ranges: readonly Shards[]) =>
     ranges.reduce((sum, { first, last }) => sum + last - first + 1, 0);
-  const missing = (ranges: readonly Shards[]) =>
+  const missingRanges = (ranges: readonly Shards[]) =>
     ranges.reduce<readonly Shards[]>(subtractRange, [{ first: 0, last: slotCount - 1 }]);
-  const [lost] = missing(statuses.flatMap(({ owned }) => owned));
-  if (lost !== undefined) return `a restored cluster lacks slot ${lost.first}`;
+  const [lostRange] = missingRanges(statuses.flatMap(({ owned }) => owned));
+  if (lostRange !== undefined) return `a restored cluster lacks slot ${lostRange.first}`;
   const served = statuses.flatMap(({ owned, open }) => open.reduce(subtractRange, owned));
-  const isDisjoint = countOf(served) + countOf(missing(served)) === slotCount;
+  const isDisjoint = countSlots(served) + countSlots(missingRanges(served)) === slotCount;
   return isDisjoint ? undefined : 'two groups of a restored cluster serve the same slot';
 }

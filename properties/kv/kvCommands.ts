@@ -46,11 +46,13 @@ export function validateRequest(request: string): string | undefined {
   const names = parseRequest(request).map(([name]) => name!);
   const isTransaction = names[0] === 'MULTI' && names.at(-1) === 'EXEC';
   if (names.length > 1 && !isTransaction) return 'several commands must be inside MULTI and EXEC';
-  const known = [...Object.keys(kvCommands), ...(isTransaction ? [] : otherRequests)];
-  const unknown = (isTransaction ? names.slice(1, -1) : names).find(
-    (name) => !known.includes(name),
+  const supportedNames = [...Object.keys(kvCommands), ...(isTransaction ? [] : otherRequests)];
+  const unsupportedName = (isTransaction ? names.slice(1, -1) : names).find(
+    (name) => !supportedNames.includes(name),
   );
-  return unknown === undefined ? undefined : `"${unknown}" is not one of ${known.join(', ')}`;
+  return unsupportedName === undefined
+    ? undefined
+    : `"${unsupportedName}" is not one of ${supportedNames.join(', ')}`;
 }
 
 /** Whether the word at `index` of a command is a key. */

@@ -74,9 +74,9 @@ interface Step extends GuidedStep {
 type StepOperation = Operation<Step, RespValue>;
 
 /** The fraction of its time to live by which a key may expire early, because clocks drift. */
-const driftShare = 0.1;
+const clockDriftFraction = 0.1;
 /** A key may expire this many ms early, because a shard move only estimates the clock skew. */
-const estimateErrorMs = 20;
+const skewErrorMs = 20;
 /** Once the cluster has settled, reads must not see a key that expired this many ms earlier. */
 const overdueMs = 1_000;
 /** The most states that one search may visit. A typical history needs a few hundred. */
@@ -154,9 +154,9 @@ const model: Model<State, Step, RespValue> = {
       .sort()
       .join('\n'),
   answer(state, { needs, run }) {
-    const missing = needs.find((mark) => !state.has(mark));
-    if (missing === undefined) return run(new Store(state)) ?? null;
-    return missing.startsWith('watch') ? 'aborted by WATCH' : 'ahead of an earlier request';
+    const missingMark = needs.find((mark) => !state.has(mark));
+    if (missingMark === undefined) return run(new Store(state)) ?? null;
+    return missingMark.startsWith('watch') ? 'aborted by WATCH' : 'ahead of an earlier request';
   },
 };
 
@@ -173,7 +173,7 @@ export function checkKvHistory(
   }
   const steps = new StepBuilder(history, keys, options).build();
   const outputs = steps.map(({ output }) => output);
-  const verdict = verdictWithin(steps, new ObservedValues(history, outputs), options.workMax);
+  const verdict = checkWithinBudget(steps, new ObservedValues(history, outputs), options.workMax);
   if (verdict === undefined || verdict.verdict === 'undecided')
     return { verdict: 'undecided', moments: new Map(), stuckAt: [] };
   const indexOf = (step: number) => steps[step]!.input.index;
@@ -186,7 +186,7 @@ export function checkKvHistory(
 }
 
 /** Checks the steps for linearizability. Returns undefined if the work exceeds `workMax`. */
-function verdictWithin(
+function checkWithinBudget(
   steps: readonly StepOperation[],
   observed: ObservedValues,
   workMax = defaultWorkMax,
@@ -199,14 +199,14 @@ function verdictWithin(
     return next && observed.allows(state, next, output) && next;
   };
   try {
-    return verdictOf(steps, { ...model, step });
+    return searchForOrder(steps, { ...model, step });
   } catch (error) {
     if (error instanceof WorkExceeded) return undefined;
     throw error;
   }
 }
 
-function verdictOf(steps: readonly StepOperation[], prunedModel: typeof model): Verdict {
+function searchForOrder(steps: readonly StepOperation[], prunedModel: typeof model): Verdict {
   const guidedVerdict = (stateLimits: readonly number[]): Verdict | undefined => {
     const order = findGuidedOrder(steps, prunedModel, stateLimits);
     return order && { verdict: 'linearizable', order };
@@ -217,8 +217,8 @@ function verdictOf(steps: readonly StepOperation[], prunedModel: typeof model): 
   if (verdict.verdict === 'undecided') return guidedVerdict([statesMax, 5 * statesMax]) ?? verdict;
   if (verdict.verdict !== 'violated') return verdict;
   // Search again without pruning, so that the explanation names the impossible read, not a write.
-  const plainVerdict = checkLinearizable(steps, model, { states: statesMax / 10 });
-  return plainVerdict.verdict === 'violated' ? plainVerdict : verdict;
+  const unprunedVerdict = checkLinearizable(steps, model, { states: statesMax / 10 });
+  return unprunedVerdict.verdict === 'violated' ? unprunedVerdict : verdict;
 }
 
 const nameOf = ({ commands }: KvOperation) => commands[0]![0]!;
@@ -346,10 +346,17 @@ class StepBuilder {
     const { client, called, returned, outcome } = this.#history[index]!;
     const [key, commandId] = [args[0]!, `${index}.${position}`];
     if (outcome === 'done') this.#dueMs.set(commandId, returned! + ttlMs);
-    const livesMs = this.#options.hasSteadyClocks ? ttlMs * (1 - driftShare) - estimateErrorMs : 0;
+    const lifetimeMinMs = this.#options.hasSteadyClocks
+      ? ttlMs * (1 - clockDriftFraction) - skewErrorMs
+      : 0;
     const run = (store: Store) => (store.expiryOf(key) === commandId ? +store.delete(key) : 0);
     const input = newStep(index, [key], run, `the expiry of ${key}`);
-    this.#steps.push({ client, input, called: called + Math.max(0, livesMs), outcome: 'unknown' });
+    this.#steps.push({
+      client,
+      input,
+      called: called + Math.max(0, lifetimeMinMs),
+      outcome: 'unknown',
+    });
   }
 
   /** Adds a step of an operation, unless the step has neither an effect nor a known result. */
@@ -391,11 +398,11 @@ class StepBuilder {
     const { input, called, outcome } = step;
     for (const slot of input.slots) {
       const name = `${operation.connection} ${slot}`;
-      const earlier = this.#latestSteps.get(name);
-      const isSameOperation = earlier?.input.index === input.index;
-      if (earlier !== undefined && earlier.returned! >= called && !isSameOperation) {
+      const earlierStep = this.#latestSteps.get(name);
+      const isSameOperation = earlierStep?.input.index === input.index;
+      if (earlierStep !== undefined && earlierStep.returned! >= called && !isSameOperation) {
         const mark = `order ${this.#steps.length} ${slot}`;
-        earlier.input.grants.push(mark);
+        earlierStep.input.grants.push(mark);
         input.needs.push(mark);
       }
       // Later requests need not follow a SCAN, since they are sent before its remaining pages.

@@ -22,7 +22,7 @@ const connectionTimeoutMs = 5_000;
 const retryDelayMs = 100;
 
 /** Matches the errors that mean that a requested plan change was made obsolete by another one. */
-const overtaken = /is no group here|joined already|a later change has replaced/u;
+const obsoleteChangePattern = /is no group here|joined already|a later change has replaced/u;
 
 export class KvOperator {
   readonly #context: WorkloadContext;
@@ -52,7 +52,7 @@ export class KvOperator {
     const options = { client: new AdminClient(addresses, this.#send), clock: exactClock(clock) };
     const onOutcome = (outcome: ProcedureOutcome): void => {
       if (outcome.type === 'done') this.#doneCount++;
-      if (outcome.type === 'done' || overtaken.test(outcome.message))
+      if (outcome.type === 'done' || obsoleteChangePattern.test(outcome.message))
         return void this.#pending.delete(request);
       this.#pending.set(request, `last ended with: ${outcome.message}`);
       clock.schedule(retryDelayMs, () => this.change(request));

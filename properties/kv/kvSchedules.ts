@@ -37,7 +37,7 @@ export interface KvScheduleOptions {
 }
 
 /** The operator's client number. */
-const operator = 9;
+const operatorClient = 9;
 
 const themes: readonly Theme[] = [
   ...(['strings', 'strings', 'strings', 'strings', 'scripts', 'listAppend'] as const),
@@ -91,25 +91,26 @@ export function kvSchedules(options: KvScheduleOptions = {}): fc.Arbitrary<KvSch
     .map(([{ schedule, planEvents, timeOf }, workload]) => {
       const { together, buffers, slices } = workload;
       const sites = [groups.slice(0, together), ...groups.slice(together).map((name) => [name])];
-      const placed = { ...schedule, sites, ...buffers, ...slices };
+      const scheduleWithSites = { ...schedule, sites, ...buffers, ...slices };
       const changes = planEvents.map(({ at, event }) => ({
         at,
-        client: operator,
-        command: [planRequest(placed, event)],
+        client: operatorClient,
+        command: [planRequest(scheduleWithSites, event)],
       }));
       const load = [...changes, ...new LoadWriter(workload, timeOf).write()];
-      return { ...placed, load: load.sort((a, b) => a.at - b.at) };
+      return { ...scheduleWithSites, load: load.sort((a, b) => a.at - b.at) };
     });
 }
 
 /** Returns the operator's request for a change of the plan, with the addresses of new groups. */
 function planRequest(schedule: Omit<KvSchedule, 'load'>, event: ShardsEvent): string {
-  const fullEvent = event.type === 'join' ? joinOf(schedule, Object.keys(event.groups)) : event;
+  const fullEvent =
+    event.type === 'join' ? joinEventFor(schedule, Object.keys(event.groups)) : event;
   return `RAFTCHART PLAN ${JSON.stringify(fullEvent)}`;
 }
 
 /** Builds the `join` event for these groups, with the addresses of their servers. */
-export function joinOf(
+export function joinEventFor(
   schedule: Omit<KvSchedule, 'load'>,
   groups: readonly string[],
 ): Extract<ShardsEvent, { type: 'join' }> {

@@ -30,7 +30,7 @@ const finalReader = 7;
 /**
  * The timeout for one attempt at the final reads, in ms. The client then tries the next process.
  */
-const attemptMs = 1_500;
+const attemptTimeoutMs = 1_500;
 const retryDelayMs = 100;
 /** The final reads are repeated at this interval while an element is undelivered, in ms. */
 const deliveryPollMs = 1_000;
@@ -80,17 +80,19 @@ export class KvWorkload implements Workload<Pipeline> {
       this.#backups.law,
     ];
     // The groups in the first group's processes join automatically. The operator adds the others.
-    const outsiders = sitesOf(schedule).slice(1).flat();
-    if (outsiders.length === 0) return;
-    context.clock.schedule(joinMs, () => this.#operator.change(joinOf(schedule, outsiders)));
+    const remoteGroups = sitesOf(schedule).slice(1).flat();
+    if (remoteGroups.length === 0) return;
+    context.clock.schedule(joinAtMs, () =>
+      this.#operator.change(joinEventFor(schedule, remoteGroups)),
+    );
   }
 
   get history(): readonly KvOperation[] {
     return this.#clients.history;
   }
 
-  launch(running: SiteProcess): void {
-    launchKvProcess(running, this.#schedule, this.#context, (work) => {
+  launch(siteProcess: SiteProcess): void {
+    launchKvProcess(siteProcess, this.#schedule, this.#context, (work) => {
       this.#slicedCounts[`${work} ran in slices`]++;
     });
   }
@@ -141,8 +143,8 @@ export class KvWorkload implements Workload<Pipeline> {
       .filter(({ commands }) => commands.some(isWrite))
       .map(({ commands }) => keysOf(commands));
     const usedKeys = this.history.flatMap(({ commands }) => keysOf(commands));
-    const held = usedKeys.filter((key) => this.#states.isHeldBy(loss.group, slotOfKey(key)));
-    const lost = withCoWrittenParts(held, keysByWrite);
+    const hostedKeys = usedKeys.filter((key) => this.#states.isHeldBy(loss.group, slotOfKey(key)));
+    const lost = withCoWrittenParts(hostedKeys, keysByWrite);
     for (const key of lost)
       if (!this.#lostKeys.has(key)) this.#lostKeys.set(key, this.#context.clock.nowMs);
     this.#states.forget(loss);
@@ -187,18 +189,20 @@ export class KvWorkload implements Workload<Pipeline> {
     onSuccess: (operations: readonly KvOperation[]) => void,
   ): void {
     const done = (operations: readonly KvOperation[]) => {
-      const bad = operations.find((item) => item.outcome !== 'done' || !isGood(item));
-      if (operations.length > 0 && bad === undefined) {
+      const failedOperation = operations.find((item) => item.outcome !== 'done' || !isGood(item));
+      if (operations.length > 0 && failedOperation === undefined) {
         this.#finalReadProblem = undefined;
         return onSuccess(operations);
       }
-      const reply = JSON.stringify(bad?.output) ?? 'no reply';
-      this.#finalReadProblem = bad ? `${bad.input} still gets ${reply}` : 'no process listens';
+      const reply = JSON.stringify(failedOperation?.output) ?? 'no reply';
+      this.#finalReadProblem = failedOperation
+        ? `${failedOperation.input} still gets ${reply}`
+        : 'no process listens';
       this.#clients.failOver(finalReader);
       this.#context.clock.schedule(retryDelayMs, () => this.#repeat(pipeline, isGood, onSuccess));
     };
     const requests = pipeline().map(parseRequest);
-    this.#clients.send(finalReader, requests, { abortAfterMs: attemptMs, done });
+    this.#clients.send(finalReader, requests, { abortAfterMs: attemptTimeoutMs, done });
   }
 
   #deliveryLaw(): GroupsLaw {

@@ -51,22 +51,22 @@ export class ObservedValues {
    * Returns false if a step makes one of the remaining reads impossible. Also counts the values
    * that the step itself has read, in entries named `read <value>` in the new state.
    */
-  allows(before: State, after: Map<string, string>, output: RespValue | undefined): boolean {
+  allows(oldState: State, newState: Map<string, string>, output: RespValue | undefined): boolean {
     for (const value of this.#valuesIn(output)) {
-      const count = Number(after.get(`read ${value}`) ?? 0) + 1;
-      after.set(`read ${value}`, String(count));
+      const count = Number(newState.get(`read ${value}`) ?? 0) + 1;
+      newState.set(`read ${value}`, String(count));
     }
-    for (const [key, value] of before) {
-      if (after.get(key) === value || key.includes(' ')) continue;
-      const values = [...after.values()];
+    for (const [key, value] of oldState) {
+      if (newState.get(key) === value || key.includes(' ')) continue;
+      const values = [...newState.values()];
       if (values.includes(value)) continue;
-      if (Number(after.get(`read ${value}`) ?? 0) < (this.#readerCounts.get(value) ?? 0))
+      if (Number(newState.get(`read ${value}`) ?? 0) < (this.#readerCounts.get(value) ?? 0))
         return false;
-      after.delete(`read ${value}`);
-      if (this.#isCutShort(value, values, output)) return false;
+      newState.delete(`read ${value}`);
+      if (this.#isLostBeforeAppend(value, values, output)) return false;
     }
-    for (const [key, value] of after) {
-      if (before.get(key) === value || key.includes(' ')) continue;
+    for (const [key, value] of newState) {
+      if (oldState.get(key) === value || key.includes(' ')) continue;
       const lastToken = value.match(tokenPattern)?.at(-1) ?? '';
       if ((this.#valuesByLastToken.get(lastToken) ?? value) !== value) return false;
     }
@@ -76,7 +76,11 @@ export class ObservedValues {
   /**
    * Whether `value` is gone from the state, although a later read shows that it was appended to.
    */
-  #isCutShort(value: string, values: readonly string[], output: RespValue | undefined): boolean {
+  #isLostBeforeAppend(
+    value: string,
+    values: readonly string[],
+    output: RespValue | undefined,
+  ): boolean {
     const survivors = [...values, ...this.#valuesIn(output)];
     return this.#extendedValues.has(value) && !survivors.some((other) => other.startsWith(value));
   }

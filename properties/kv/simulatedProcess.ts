@@ -13,7 +13,7 @@ type SlicedWork = 'an entry' | 'a read';
 const idleStepCount = 200;
 
 /** Matches the line that the Redis front end logs when an exception has closed a connection. */
-const exceptionNotice = /unexpected error/iu;
+const exceptionPattern = /unexpected error/iu;
 
 /** The Redis port of the process with this number. */
 export const redisPortOf = (index: number): number => 7_001 + index;
@@ -22,12 +22,12 @@ export const redisPortOf = (index: number): number => 7_001 + index;
  * Starts a key-value process, as `raftchart serve` does.
  */
 export function launchKvProcess(
-  running: SiteProcess,
+  siteProcess: SiteProcess,
   { settings, bufferBytes, sliceKeys }: GroupsSchedule,
   { onStateMachine, clock }: WorkloadContext,
   onSliced: (work: SlicedWork) => void,
 ): void {
-  const { id, members } = running;
+  const { id, members } = siteProcess;
   const [first, ...groups] = members.map(({ clusterId, addresses }) => ({
     cluster: clusterId,
     servers: addresses,
@@ -35,15 +35,15 @@ export function launchKvProcess(
   }));
   const memberOf = (group: string) => members.find(({ clusterId }) => clusterId === group)!;
   const platform: KvPlatform = {
-    clock: running.clock,
-    random: () => running.random.integer(2 ** 30, 'process') / 2 ** 30,
+    clock: siteProcess.clock,
+    random: () => siteProcess.random.integer(2 ** 30, 'process') / 2 ** 30,
     createServer(options) {
       onStateMachine(options.clusterId, id, options.stateMachine);
       observeSlicing(options.stateMachine.slicing!, onSliced);
       return memberOf(options.clusterId).createServer(options);
     },
-    connect: ({ servers }) => running.connect(servers),
-    createListener: (handlers) => createListener(running, handlers),
+    connect: ({ servers }) => siteProcess.connect(servers),
+    createListener: (handlers) => createListener(siteProcess, handlers),
     createPromise: (executor) => new SyncPromise(executor),
     memory: () => ({ usedBytes: 0, residentBytes: 0 }),
     dataBytesMax: () => 2 ** 30,
@@ -54,10 +54,10 @@ export function launchKvProcess(
         ? undefined
         : { unansweredBytesMax: bufferBytes, unsentBytesMax: bufferBytes },
   };
-  const redisPort = redisPortOf(running.number);
+  const redisPort = redisPortOf(siteProcess.number);
   const server = new KvProcess({ ...first!, groups, id, redisPort, settings }, platform);
   server.onNotice(({ line }) => {
-    if (!exceptionNotice.test(line)) return;
+    if (!exceptionPattern.test(line)) return;
     clock.schedule(0, () => {
       throw new Error(line);
     });
@@ -89,15 +89,15 @@ function* afterIdleSteps<T>(steps: Steps<T>): Steps<T> {
   return yield* steps;
 }
 
-function createListener(running: SiteProcess, { onSocket }: ListenerHandlers): ClientListener {
+function createListener(siteProcess: SiteProcess, { onSocket }: ListenerHandlers): ClientListener {
   let boundPort = 0;
   return {
     listen(_host, tcpPort, done) {
       boundPort = tcpPort;
-      running.listen(onSocket);
+      siteProcess.listen(onSocket);
       done();
     },
     tcpPort: () => boundPort,
-    close: () => running.listen(),
+    close: () => siteProcess.listen(),
   };
 }

@@ -9,8 +9,8 @@ const routerFile = 'services/shards/routing/shardRouter.ts';
 const sequencerFile = 'services/shards/routing/shardSequencer.ts';
 const pipelineFile = 'services/kv/redis/pipeline.ts';
 
-const serializability = 'Strict Serializability';
-const order = 'Connection Order';
+const serializabilityLaw = 'Strict Serializability';
+const orderLaw = 'Connection Order';
 
 const writeAfterWatch: KvSchedule = {
   ...benignGroups(['main', 'main/2'], 3, 2_000),
@@ -34,7 +34,7 @@ const writeOnStalledDisk: KvSchedule = {
 const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text' | 'pinned'>>> = {
   'routed-twice': {
     bug: 'After a redirect, the router sends a command to the new owner twice.',
-    breaks: [serializability],
+    breaks: [serializabilityLaw],
     text: [
       {
         file: routerFile,
@@ -48,7 +48,7 @@ const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text' | 
   },
   'unsequenced-commands': {
     bug: 'The router sends a command while an earlier one on its slot is still being retried.',
-    breaks: [order],
+    breaks: [orderLaw],
     text: [
       {
         file: routerFile,
@@ -59,7 +59,7 @@ const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text' | 
   },
   'batch-results-reversed': {
     bug: 'The router hands out the results of a batch in reverse order.',
-    breaks: [serializability, order],
+    breaks: [serializabilityLaw, orderLaw],
     text: [
       {
         file: sequencerFile,
@@ -70,7 +70,7 @@ const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text' | 
   },
   'read-not-validated': {
     bug: 'A read across groups ignores that a slot changed after it was read.',
-    breaks: [serializability, order],
+    breaks: [serializabilityLaw, orderLaw],
     text: [
       {
         file: 'services/kv/groups/crossGroupReads.ts',
@@ -81,7 +81,7 @@ const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text' | 
   },
   'half-scattered': {
     bug: 'When KEYS or FLUSHALL meets a moved slot, only half of the slots are retried.',
-    breaks: [serializability, order],
+    breaks: [serializabilityLaw, orderLaw],
     text: [
       {
         file: 'services/kv/groups/scatterGather.ts',
@@ -92,7 +92,7 @@ const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text' | 
   },
   'remote-write-repeated': {
     bug: 'The client of a remote group repeats a write outside its session.',
-    breaks: [serializability],
+    breaks: [serializabilityLaw],
     text: [
       {
         file: 'services/kv/hosting/remoteGroup.ts',
@@ -103,7 +103,7 @@ const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text' | 
   },
   'forwarded-write-repeated': {
     bug: 'A server repeats a forwarded write without waiting for an entry of a later term.',
-    breaks: [serializability],
+    breaks: [serializabilityLaw],
     pinned: leaderChangeSchedule([['main']], 'kill') as never,
     text: [
       {
@@ -127,7 +127,7 @@ const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text' | 
   },
   'local-reads': {
     bug: 'A hosted group answers a read from its own state, without asking the leader.',
-    breaks: [serializability, order],
+    breaks: [serializabilityLaw, orderLaw],
     text: [
       {
         file: 'services/kv/groups/slotRouter.ts',
@@ -140,7 +140,7 @@ const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text' | 
   },
   'write-overtakes-read': {
     bug: 'The pipeline submits a write while earlier reads are in flight.',
-    breaks: [order],
+    breaks: [orderLaw],
     text: [
       {
         file: pipelineFile,
@@ -151,7 +151,7 @@ const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text' | 
   },
   'watch-forgotten': {
     bug: 'EXEC leaves out the watched keys.',
-    breaks: [serializability],
+    breaks: [serializabilityLaw],
     pinned: writeAfterWatch as never,
     text: [
       {

@@ -5,21 +5,21 @@ import { shardMoveSpace } from './searchSpace.js';
 
 const moveFile = 'services/shards/moves/moveMachine.ts';
 const tableFile = 'services/shards/shardTable.ts';
-const arrivalsFile = 'services/shards/moves/incomingMoves.ts';
+const incomingMovesFile = 'services/shards/moves/incomingMoves.ts';
 const moverFile = 'services/shards/moves/shardMover.ts';
 const shardedFile = 'services/shards/sharded.ts';
 
 /** The test file that tries all event orders. It catches bugs that random runs rarely hit. */
 const exhaustiveTest = 'properties/shards/interleavings.all.test.ts';
 
-const oneOwner = 'One Owner';
-const movesFinish = 'Nobody Holds for Ever';
-const linearizability = 'Linearizability';
+const oneOwnerLaw = 'One Owner';
+const movesFinishLaw = 'Nobody Holds for Ever';
+const linearizabilityLaw = 'Linearizability';
 
 const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text' | 'unitTest'>>> = {
   'taken-back': {
     bug: 'A source that gets no response from the destination serves the shards again.',
-    breaks: [oneOwner],
+    breaks: [oneOwnerLaw],
     text: [
       {
         file: moverFile,
@@ -30,7 +30,7 @@ const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text' | 
   },
   'served-while-given': {
     bug: 'A source serves shards that are migrating.',
-    breaks: [oneOwner],
+    breaks: [oneOwnerLaw],
     text: [
       {
         file: tableFile,
@@ -41,13 +41,13 @@ const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text' | 
   },
   floor: {
     bug: 'A destination discards finished decisions without raising its low watermark.',
-    breaks: [oneOwner],
+    breaks: [oneOwnerLaw],
     unitTest: exhaustiveTest,
-    text: [{ file: arrivalsFile, find: 'source.floor = floor;', replace: '' }],
+    text: [{ file: incomingMovesFile, find: 'source.floor = floor;', replace: '' }],
   },
   'floor-too-high': {
     bug: 'A source reports all its moves as finished while some are in progress.',
-    breaks: [movesFinish],
+    breaks: [movesFinishLaw],
     text: [
       {
         file: tableFile,
@@ -58,7 +58,7 @@ const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text' | 
   },
   snapshots: {
     bug: 'Snapshots omit which shards a group owns.',
-    breaks: [oneOwner, 'Equal State'],
+    breaks: [oneOwnerLaw, 'Equal State'],
     text: [
       {
         file: 'services/shards/shardedSnapshot.ts',
@@ -69,20 +69,20 @@ const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text' | 
   },
   'attempts-mixed': {
     bug: 'Chunks of two attempts are combined in order of arrival.',
-    breaks: [linearizability],
+    breaks: [linearizabilityLaw],
     unitTest: exhaustiveTest,
     text: [
       {
-        file: arrivalsFile,
+        file: incomingMovesFile,
         find: 'const isSameAttempt = staged?.attempt === attempt;',
         replace: 'const isSameAttempt = staged !== undefined;',
       },
-      { file: arrivalsFile, find: 'attempt < staged.attempt', replace: 'attempt < 0' },
+      { file: incomingMovesFile, find: 'attempt < staged.attempt', replace: 'attempt < 0' },
     ],
   },
   'attempts-alike': {
     bug: 'Two leaders that coordinate one move use the same attempt numbers.',
-    breaks: [linearizability],
+    breaks: [linearizabilityLaw],
     unitTest: exhaustiveTest,
     text: [
       {
@@ -94,7 +94,7 @@ const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text' | 
   },
   'begun-twice': {
     bug: 'Shards that are migrating to one group start to move to another.',
-    breaks: [oneOwner],
+    breaks: [oneOwnerLaw],
     text: [
       {
         file: tableFile,
@@ -105,7 +105,7 @@ const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text' | 
   },
   'taken-while-given': {
     bug: 'A group accepts shards back before its move of them has ended.',
-    breaks: [oneOwner, linearizability],
+    breaks: [oneOwnerLaw, linearizabilityLaw],
     text: [
       {
         file: tableFile,
@@ -117,22 +117,22 @@ const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text' | 
   },
   'decided-twice': {
     bug: 'A destination does not record its decision.',
-    breaks: [linearizability],
-    text: [{ file: arrivalsFile, find: 'source.decided.set(move, verdict);', replace: '' }],
+    breaks: [linearizabilityLaw],
+    text: [{ file: incomingMovesFile, find: 'source.decided.set(move, verdict);', replace: '' }],
   },
   'refusal-unheard': {
     bug: 'A source treats a rejection by the destination as acceptance.',
-    breaks: [oneOwner],
+    breaks: [oneOwnerLaw],
     text: [{ file: moveFile, find: "event.type === 'taken'", replace: "event.type !== 'lost'" }],
   },
   'not-dropped': {
     bug: 'A source keeps the data of shards that it has moved away.',
-    breaks: [linearizability],
+    breaks: [linearizabilityLaw],
     text: [{ file: tableFile, find: 'this.#holder.drop(shards);', replace: '' }],
   },
   'reads-unguarded': {
     bug: 'A group serves reads of shards that it has moved away.',
-    breaks: [oneOwner],
+    breaks: [oneOwnerLaw],
     text: [
       {
         file: shardedFile,
@@ -143,7 +143,7 @@ const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text' | 
   },
   'refused-and-done': {
     bug: 'A source executes commands that it rejects for migrating shards.',
-    breaks: [linearizability],
+    breaks: [linearizabilityLaw],
     text: [
       {
         file: shardedFile,
@@ -154,7 +154,7 @@ const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text' | 
   },
   'driver-forgets': {
     bug: 'A new leader does not resume the open moves in its log.',
-    breaks: [movesFinish],
+    breaks: [movesFinishLaw],
     unitTest: exhaustiveTest,
     text: [
       {
@@ -166,7 +166,7 @@ const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text' | 
   },
   'no-second-try': {
     bug: 'A coordinator does not retry after a missing response.',
-    breaks: [movesFinish],
+    breaks: [movesFinishLaw],
     text: [{ file: moverFile, find: "this.#sendEvent({ type: 'wake' })", replace: 'undefined' }],
   },
 };

@@ -50,7 +50,7 @@ const readsWhileLocked: GroupsSchedule = {
 };
 
 const tableFile = 'services/transactions/participant.ts';
-const chartFile = 'services/transactions/coordinatorMachine.ts';
+const coordinatorFile = 'services/transactions/coordinatorMachine.ts';
 const recoveryFile = 'services/transactions/recoveryCoordinator.ts';
 const participantFile = 'services/transactions/shardTransactions.ts';
 const batchingFile = 'services/transactions/transactionBatcher.ts';
@@ -85,7 +85,7 @@ function readMutant(id: string, bug: string, text: TextChange): Mutant {
 
 const serializabilityLaw = 'Strict Serializability';
 const atomicityLaw = 'All or Nothing';
-const equalState = 'Equal State';
+const equalStateLaw = 'Equal State';
 
 export const transactionMutants: readonly Mutant[] = [
   mutant(
@@ -149,7 +149,7 @@ export const transactionMutants: readonly Mutant[] = [
     'The coordinator aborts after a rejection without checking for a commit decision.',
     [atomicityLaw, serializabilityLaw],
     {
-      file: chartFile,
+      file: coordinatorFile,
       find: "refused: { target: 'goingOn', actions: 'noteRefusal' },",
       replace: "refused: { target: 'ending', actions: 'noteDecision' },",
     },
@@ -159,12 +159,12 @@ export const transactionMutants: readonly Mutant[] = [
     'The first participant forgets a transaction before the others have ended it.',
     [atomicityLaw, serializabilityLaw],
     {
-      file: chartFile,
+      file: coordinatorFile,
       find: "always: { guard: 'isEndedBetween', target: 'closing' }",
       replace: "always: { target: 'closing' }",
     },
   ),
-  mutant('snapshots', 'Snapshots omit the state of transactions.', [equalState, atomicityLaw], {
+  mutant('snapshots', 'Snapshots omit the state of transactions.', [equalStateLaw, atomicityLaw], {
     file: shardedFile,
     find: 'const transactions = this.#transactions.pack();',
     replace: 'const transactions = undefined;',

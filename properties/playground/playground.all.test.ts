@@ -1,7 +1,7 @@
 /** Tests the playground without a browser: recordings, tools, limits and the challenge. */
 import { describe, expect, inject, it } from 'vitest';
 import { parseSchedule } from '../../sim/format/scheduleFormat.js';
-import { extended, firstScenario, withoutLaterFaults } from '../../sim/playground/edits.js';
+import { extendRun, initialScenario, withoutLaterFaults } from '../../sim/playground/edits.js';
 import { knownBugs, lostWriteLaw } from '../../sim/playground/knownBugs.js';
 import { lessons } from '../../sim/playground/lessons.js';
 import { leaderAmong, type Recording } from '../../sim/playground/recording.js';
@@ -9,13 +9,13 @@ import { tools } from '../../sim/playground/tools.js';
 import { play } from '../search/play.js';
 import { recordFile } from './recordFile.js';
 import { record, serversAt, use, useAll } from './scenarios.fixture.js';
-import { challengeCase, lostWriteIn, shrunk } from './searchLostWrite.js';
+import { challengeCase, lostWriteIn, shrinkCase } from './searchLostWrite.js';
 
 const isSampling = !inject('triesAll');
-const load = firstScenario.schedule.load.filter(({ at }) => at < 2_000);
+const load = initialScenario.schedule.load.filter(({ at }) => at < 2_000);
 const base = record({
-  ...firstScenario,
-  schedule: { ...firstScenario.schedule, forMs: 2_000, load },
+  ...initialScenario,
+  schedule: { ...initialScenario.schedule, forMs: 2_000, load },
 });
 const statuses = (run: Recording, ms = 2_000) => serversAt(run, ms).map(({ status }) => status);
 const upTo = ({ events }: Recording, ms: number) => events.filter(({ at }) => at <= ms);
@@ -91,7 +91,7 @@ describe.skipIf(isSampling)('the tools', () => {
   it('fork without the later faults, and extend a run without changing it', () => {
     const { scenario, messages } = use(use(base, 755, 'Drop'), 900, 'Kill: Power');
     expect(record(withoutLaterFaults(scenario, 700, messages)).digest).toBe(base.digest);
-    expect(upTo(record(extended(base.scenario)), 2_000)).toEqual(base.events);
+    expect(upTo(record(extendRun(base.scenario)), 2_000)).toEqual(base.events);
   });
 });
 
@@ -132,7 +132,7 @@ describe.skipIf(isSampling)('the challenge', () => {
 
   it.each(bugs)('is won by the search with %s, and by its schedule only with that bug', (bug) => {
     const found = cases.find((testCase) => lostWriteIn(testCase, bug) !== undefined)!;
-    const small = shrunk(found, bug);
+    const small = shrinkCase(found, bug);
     const recording = record({ ...small, bug });
     expect(lawsBroken(recording)).toContain(lostWriteLaw);
     expect(recording.isWithinModel).toBe(true);

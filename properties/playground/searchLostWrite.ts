@@ -13,9 +13,9 @@ import { play } from '../search/play.js';
 import { machineWith } from './recordFile.js';
 
 /** Returns a random integer from `min` to `max`. */
-type Between = (min: number, max: number) => number;
+type RandomInteger = (min: number, max: number) => number;
 
-type Pattern = (between: Between) => Partial<Schedule<number>>;
+type Pattern = (between: RandomInteger) => Partial<Schedule<number>>;
 
 const fault = (at: number, dur: number, what: Fault): FaultWindow => ({ at, dur, fault: what });
 
@@ -39,13 +39,13 @@ const patterns: readonly Pattern[] = [
   }),
   // A leader with a slow disk loses power after a commit that one follower has missed.
   (between) => {
-    const cut = between(0, 2);
+    const isolatedServer = between(0, 2);
     return {
       windows: [
-        fault(550, 250, { kind: 'isolate', server: cut }),
+        fault(550, 250, { kind: 'isolate', server: isolatedServer }),
         fault(600, 300, { kind: 'slowDisk', server: 'leader', extraMs: 200 }),
         fault(between(650, 720), 50, { kind: 'crash', server: 'leader' }),
-        fault(750, 1_500, { kind: 'isolate', server: (cut + between(1, 2)) % 3 }),
+        fault(750, 1_500, { kind: 'isolate', server: (isolatedServer + between(1, 2)) % 3 }),
       ],
       load: writes(610, 2, 20),
     };
@@ -82,7 +82,8 @@ const patterns: readonly Pattern[] = [
 /** Generates a random case (a schedule and a seed). The same number always gives the same case. */
 export function challengeCase(number: number): Case {
   let drawCount = 0;
-  const between: Between = (min, max) => min + (draw(number, 0, ++drawCount, 0) % (max - min + 1));
+  const between: RandomInteger = (min, max) =>
+    min + (draw(number, 0, ++drawCount, 0) % (max - min + 1));
   const base = { servers: 3, latencyMs: 8, forMs: 2_400, windows: [], load: [], deviations: [] };
   return { seed: number, schedule: { ...base, ...patterns[number % patterns.length]!(between) } };
 }
@@ -97,7 +98,7 @@ export function lostWriteIn(testCase: Case, bug: string | undefined): Violation 
 const aftermathMs = 300;
 
 /** Returns a minimal version of a case that loses a write. */
-export function shrunk({ schedule, seed }: Case, bug: string | undefined): Case {
+export function shrinkCase({ schedule, seed }: Case, bug: string | undefined): Case {
   const smallest = minimize(schedule, (it) => lostWriteIn({ schedule: it, seed }, bug), 200);
   return { seed, schedule: { ...smallest, forMs: smallest.forMs + aftermathMs } };
 }

@@ -89,7 +89,7 @@ function messageLaw(observer: PeerObserver): GroupsLaw {
       const isInOrder = numbers.every((number, position) => number === position + 1);
       return isInOrder ? undefined : `${peer.key} has the messages ${numbers.join()} of ${from}`;
     });
-  const findMissing = () =>
+  const findLostMessage = () =>
     firstProblem(peers.values(), ({ key, context: { sent } }) =>
       firstProblem(Object.keys(sent), (to) =>
         inFlightCount(key, to) === 0
@@ -103,14 +103,14 @@ function messageLaw(observer: PeerObserver): GroupsLaw {
     watch: () => ({
       sometimes,
       appliedIn: () => firstProblem(observer.changes, check),
-      isWaiting: () => findMissing() !== undefined,
-      allLeftAlone: findMissing,
+      isWaiting: () => findLostMessage() !== undefined,
+      allLeftAlone: findLostMessage,
     }),
   };
 }
 
 /** Returns the timer that a peer or its child should have, given its state and machine version. */
-function timerOf({ state, context, release }: Peer) {
+function expectedTimer({ state, context, release }: Peer) {
   const { timedState, peerDelayMs, childDelayMs } = peerVersions[release as PeerVersion];
   if (state.value === timedState) return { enteredMs: context.enteredMs, delayMs: peerDelayMs };
   const child = state.actors?.find(({ id }) => id === 'child')?.state;
@@ -139,7 +139,7 @@ function timerLaw(observer: PeerObserver): GroupsLaw {
   /** The start time of each timer, by peer key and the time when the peer entered the state. */
   const startsMs = new Map<string, number>();
   const deadlineOf = (peer: Peer, upgradeMs = Number.POSITIVE_INFINITY) => {
-    const timer = timerOf(peer);
+    const timer = expectedTimer(peer);
     if (timer === undefined) return undefined;
     const name = `${peer.key} ${timer.enteredMs}`;
     // With clock skew between groups, the upgrade's timestamp can precede the state's entry time.
@@ -234,7 +234,7 @@ function progressLaw(observer: PeerObserver): GroupsLaw {
       ? undefined
       : `${key} has ${announced} events of ${childCount} children`;
   };
-  const findUnfinished = () =>
+  const findBusyPeer = () =>
     firstProblem(observer.peers.values(), ({ key, state, timers, activities, group }) => {
       const dueMs = timers[0]?.dueMs ?? activities[0]?.notBeforeMs ?? 0;
       const isSkewed = dueMs > observer.logTimesMs.get(group)! + skewedTimerMs;
@@ -248,8 +248,8 @@ function progressLaw(observer: PeerObserver): GroupsLaw {
     watch: () => ({
       sometimes,
       appliedIn: () => firstProblem(observer.changes, check),
-      isWaiting: () => findUnfinished() !== undefined,
-      allLeftAlone: findUnfinished,
+      isWaiting: () => findBusyPeer() !== undefined,
+      allLeftAlone: findBusyPeer,
     }),
   };
 }

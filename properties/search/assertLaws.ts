@@ -33,7 +33,7 @@ import type { server } from '../../machines/server.js';
 import { scheduleText } from '../../sim/format/scheduleFormat.js';
 import type { Law, Violation } from '../../sim/law.js';
 import type { Model } from '../../sim/linearizability/model.js';
-import { failureFutures } from '../../sim/page/defaultForkCount.js';
+import { defaultForkCount } from '../../sim/page/defaultForkCount.js';
 import { failureReport, type ReportOptions, reportName } from '../../sim/page/failureReport.js';
 import { type Futures, futuresOf } from '../../sim/page/forkAnalysis.js';
 import { type Film, film } from '../../sim/page/runRecording.js';
@@ -215,7 +215,7 @@ function runContinuations<C, R>(
   const laws = options.laws ?? (options.stateMachine === undefined ? allLaws : lawsFor(model));
   const steps = futuresOf<C, R>(
     { ...testCase, stateMachine, machine, laws },
-    { of: count ?? failureFutures, until },
+    { of: count ?? defaultForkCount, until },
   );
   return [...steps].at(-1);
 }

@@ -105,8 +105,8 @@ function changeWindows(
         { length: Math.min(joinCount, servers - nextSpare) },
         () => nextSpare++,
       );
-      const rotated = [...members.slice(from % members.length), ...members];
-      const leavingOrder = [...new Set(rotated)];
+      const rotatedMembers = [...members.slice(from % members.length), ...members];
+      const leavingOrder = [...new Set(rotatedMembers)];
       members = [
         ...leavingOrder.slice(Math.min(leaveCount, leavingOrder.length - 1)),
         ...joiningServers,

@@ -48,10 +48,10 @@ export const joinBasic: ShardScenario = {
   groups: 2,
   run(lab) {
     const { texts, clerks } = setUpStore(lab);
-    const before = lab.plan.latest.number;
+    const oldPlanNumber = lab.plan.latest.number;
     lab.plan.join(1);
     const { number, groups } = lab.plan.latest;
-    assertThat(number === before + 1, `configuration ${number} follows ${before}`);
+    assertThat(number === oldPlanNumber + 1, `configuration ${number} follows ${oldPlanNumber}`);
     assertThat(Object.keys(groups).length === 2, 'the group has not joined');
     lab.plan.settle();
     texts.check();
@@ -86,15 +86,15 @@ export const deleteBasic: ShardScenario = {
   limit: 1,
   run(lab) {
     const { texts, clerks } = setUpStore(lab, 1_000);
-    const before = lab.snapshotBytes;
+    const oldPlanNumber = lab.snapshotBytes;
     lab.plan.join(1);
     lab.plan.settle();
     texts.check();
     lab.sleep(labElectionTimeoutMs);
     const finalBytes = lab.snapshotBytes;
     assertThat(
-      finalBytes <= before + 10_000,
-      `snapshots had ${before} bytes, and have ${finalBytes}`,
+      finalBytes <= oldPlanNumber + 10_000,
+      `snapshots had ${oldPlanNumber} bytes, and have ${finalBytes}`,
     );
     clerks.history.check();
   },
@@ -107,18 +107,18 @@ export const joinLeaveBasic: ShardScenario = {
   groups: 2,
   run(lab) {
     const { texts, clerks } = setUpStore(lab);
-    for (const [joiner, leaver] of [
+    for (const [joiningGroup, leavingGroup] of [
       [1, 0],
       [0, 1],
     ] as const) {
-      lab.plan.join(joiner);
+      lab.plan.join(joiningGroup);
       texts.append(5);
-      lab.plan.leave(leaver);
+      lab.plan.leave(leavingGroup);
       texts.append(5);
       lab.plan.settle();
-      lab.crash(leaver);
+      lab.crash(leavingGroup);
       texts.check();
-      lab.restart(leaver);
+      lab.restart(leavingGroup);
     }
     clerks.history.check();
   },
@@ -173,11 +173,11 @@ export const progressJoin: ShardScenario = {
     const { texts, clerks } = setUpStore(lab);
     lab.plan.join(1);
     lab.plan.settle();
-    const before = lab.plan.latest;
+    const oldPlanNumber = lab.plan.latest;
     const over = { isOver: false };
     const reads = { count: 0 };
     const isUnmoved = (key: string) =>
-      lab.plan.ownerOf(slotOf(key)) === lab.plan.ownerOf(slotOf(key), before);
+      lab.plan.ownerOf(slotOf(key)) === lab.plan.ownerOf(slotOf(key), oldPlanNumber);
     const readUnmovedKeys = function* (): Task {
       const clerk = clerks.clerk();
       for (let index = 0; !over.isOver; index++) {

@@ -96,12 +96,12 @@ export function assertShardLaws<C, R, Q = never, A = never>(
   if (result.found === undefined) return result;
   let workload: MachineWorkload;
   const simulation = simulationOf(search as AnySearch, result.found.case);
-  const film = filmGroups({
+  const recording = filmGroups({
     ...simulation,
     workload: (context) => (workload = simulation.workload!(context) as MachineWorkload),
     linearize: () => workload.linearize(),
   });
-  throw brokenLaw(result.found, film, search.reportDirectory, () => ({ isSum: false }));
+  throw brokenLaw(result.found, recording, search.reportDirectory, () => ({ isSum: false }));
 }
 
 function simulationOf(

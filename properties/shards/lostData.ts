@@ -9,10 +9,10 @@ export function withCoWrittenParts<T>(
   lost: readonly T[],
   writes: readonly (readonly T[])[],
 ): Set<T> {
-  const parts = new Set(lost);
+  const affectedParts = new Set(lost);
   // The set grows during the loop, which therefore computes the transitive closure.
-  for (const part of parts)
+  for (const part of affectedParts)
     for (const coWrittenPart of writes.filter((write) => write.includes(part)).flat())
-      parts.add(coWrittenPart);
-  return parts;
+      affectedParts.add(coWrittenPart);
+  return affectedParts;
 }

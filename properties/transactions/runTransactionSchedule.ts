@@ -102,12 +102,12 @@ function transactionViewOf(
   requests: readonly GroupLoadItem[],
   isWaiting: () => boolean,
 ): TransactionView {
-  const appended = requests.flatMap((item) =>
+  const appendedValues = requests.flatMap((item) =>
     stepsOf(item)!.flatMap((step) => (step.type === 'append' ? [step.value] : [])),
   );
   return {
     isWaiting,
-    wanted: () => countByTransaction(appended),
+    wanted: () => countByTransaction(appendedValues),
     heldIn(machine) {
       const { transactions = [], open } = statusOf(machine);
       return transactions.length + open.length;

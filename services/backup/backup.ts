@@ -118,8 +118,8 @@ export async function restoreServer(options: RestoreServerOptions): Promise<Back
   if (typeof options.backup !== 'function')
     throw new TypeError('backup: give a function that opens the bytes; they are read twice');
   if (!Object.hasOwn(servers, id)) throw new RangeError(`servers: ${id} is not listed`);
-  const verified = await inspectBackup(options.backup);
-  const { header } = verified;
+  const verifiedBackup = await inspectBackup(options.backup);
+  const { header } = verifiedBackup;
   if (header.service !== 'program') {
     const message = 'this is a backup of the key-value store; use "raftchart restore"';
     throw new BackupError('BACKUP_FAILED', message);
@@ -129,7 +129,7 @@ export async function restoreServer(options: RestoreServerOptions): Promise<Back
   if (group === undefined || !names.includes(group))
     throw new BackupError('BACKUP_FAILED', `group: name one of ${names.join(', ')}`);
   await writeRestored(options.backup, {
-    backup: verified,
+    backup: verifiedBackup,
     targets: [{ ...options, group }],
     random,
     nameOf: (name) => name,

@@ -44,8 +44,8 @@ export async function writeAtomically(
   const target = await realpath(path).catch(() => path);
   const existing = await stat(target).catch(() => undefined);
   if (existing?.isFile() === false) throw new Error(`${path} is not a regular file`);
-  const temporary = `${target}.${randomBytes(4).toString('hex')}.part`;
-  const file = await open(temporary, 'wx', 0o600);
+  const temporaryPath = `${target}.${randomBytes(4).toString('hex')}.part`;
+  const file = await open(temporaryPath, 'wx', 0o600);
   let bytes = 0;
   try {
     for await (const chunk of chunks) {
@@ -55,10 +55,10 @@ export async function writeAtomically(
     }
     await file.sync();
     await file.close();
-    await rename(temporary, target);
+    await rename(temporaryPath, target);
   } catch (error) {
     await file.close();
-    await rm(temporary, { force: true });
+    await rm(temporaryPath, { force: true });
     throw error;
   }
   await syncFolder(dirname(target));

@@ -41,7 +41,7 @@ import { GroupReconciler } from './hosting/groupReconciler.js';
 import { GroupRemoval } from './hosting/groupRemoval.js';
 import { type HostOptions, KvGroupServer } from './hosting/groupServer.js';
 import { RemoteMemory } from './hosting/groupsMemoryLimit.js';
-import { displacementText, HostedIdentities } from './hosting/hostedGroupIdentities.js';
+import { displacementMessage, HostedIdentities } from './hosting/hostedGroupIdentities.js';
 import { kvGroupPeers } from './hosting/kvGroupPeers.js';
 import type { KvPlatform } from './hosting/platform.js';
 import { ProcessBackups } from './hosting/processBackups.js';
@@ -146,16 +146,22 @@ export class KvProcess implements KvServer, HasMonitoredSource {
     const hosted = new Map<string, KvGroupServer>();
     const plan = () => newestPlan(this.#activeGroups);
     const log = (about: string, line: string) => this.#log(about, line);
-    const genuine = (name: string) => {
+    const verifiedGroup = (name: string) => {
       const group = hosted.get(name);
       return group !== undefined && this.#identities.isGenuine(group) ? group : undefined;
     };
     const displacedGroup = () => this.#identities.displacedGroup()?.name;
     const obstacle = () => {
       const displaced = displacedGroup();
-      return displaced && displacementText(displaced);
+      return displaced && displacementMessage(displaced);
     };
-    const connections = new GroupConnections({ platform, hosted: genuine, plan, obstacle, log });
+    const connections = new GroupConnections({
+      platform,
+      hosted: verifiedGroup,
+      plan,
+      obstacle,
+      log,
+    });
     this.#connections = connections;
     const maxBytes = options.dataBytesMax ?? platform.dataBytesMax();
     for (const group of [ownOptions, ...groups]) {
@@ -173,7 +179,7 @@ export class KvProcess implements KvServer, HasMonitoredSource {
       connectionTo,
       clock,
       plan,
-      hosted: genuine,
+      hosted: verifiedGroup,
       displacedGroup,
       openAt,
       randomId: this.#randomId,
@@ -191,12 +197,13 @@ export class KvProcess implements KvServer, HasMonitoredSource {
       groups: () => this.#groups.filter((group) => !this.#removedGroups.has(group)),
       onRemoved: (removed) => this.#stopRemovedGroups(removed, hosted),
     });
-    const remoteGroupNames = () => Object.keys(plan().groups).filter((name) => !genuine(name));
+    const remoteGroupNames = () =>
+      Object.keys(plan().groups).filter((name) => !verifiedGroup(name));
     this.#remoteMemory = new RemoteMemory({ groups: remoteGroupNames, connectionTo, clock });
     const remoteMemory = this.#remoteMemory;
     const backups = new ProcessBackups({
       ...access,
-      hosted: genuine,
+      hosted: verifiedGroup,
       connect: (group, servers) => connections.connect(group, servers),
       obstacle,
     });
@@ -220,7 +227,7 @@ export class KvProcess implements KvServer, HasMonitoredSource {
   start(done: OnDone): void {
     const authError = checkRedisAuth(this.#options);
     if (authError !== undefined) return this.#clock.defer(() => done(new Error(authError)));
-    const start = (group: KvGroupServer, started: OnDone) => group.start(started);
+    const start = (group: KvGroupServer, onStarted: OnDone) => group.start(onStarted);
     forEachConcurrently(this.#groups, start, (error) => {
       if (error !== undefined) return this.stop(() => done(error));
       this.#identities.refresh();
@@ -250,7 +257,7 @@ export class KvProcess implements KvServer, HasMonitoredSource {
     this.#groupRemoval.stop();
     this.#redisServer.close(() => {
       this.#backups.stop();
-      const stop = (group: KvGroupServer, stopped: () => void) => group.stop(stopped);
+      const stop = (group: KvGroupServer, onStopped: () => void) => group.stop(onStopped);
       forEachConcurrently(this.#groups, stop, () =>
         this.#connections.close(() => {
           this.#state = 'stopped';

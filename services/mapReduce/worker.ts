@@ -57,8 +57,8 @@ function failureEvent(token: number, error: unknown): JobEvent {
   // Truncate the error message before sending it, because an oversized command would be rejected on
   // every retry.
   const reason = errorMessageOf(error).slice(0, reasonLengthMax);
-  const failed = { type: 'failed', token, reason } as const;
-  return error instanceof RecordFailure ? { ...failed, record: error.record } : failed;
+  const event = { type: 'failed', token, reason } as const;
+  return error instanceof RecordFailure ? { ...event, record: error.record } : event;
 }
 
 /** Returns the task that the job has assigned to a worker, if any. */

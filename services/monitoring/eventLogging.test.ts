@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import type { RaftEvent } from '../../actors/observing/raftEvents.js';
 import type { Status } from '../../actors/observing/status.js';
-import { EventNotices, noticeIntervalMs } from './eventLogging.js';
+import { EventLogger, noticeIntervalMs } from './eventLogging.js';
 
 function setUp() {
   const clock = { nowMs: 0 };
   const lines: string[] = [];
-  const notices = new EventNotices(
+  const notices = new EventLogger(
     () => clock.nowMs,
     (line) => lines.push(line),
   );

@@ -17,7 +17,7 @@ interface RateLimitState {
 }
 
 /** Logs the noteworthy events of one server. */
-export class EventNotices {
+export class EventLogger {
   readonly #monotonicMs: () => number;
   readonly #log: (line: string, level: LogLevel) => void;
   readonly #stateByKind = new Map<string, RateLimitState>();
@@ -78,7 +78,7 @@ function rateLimitKeyOf(event: RaftEvent): string {
 }
 
 /** Watches the statuses of a process's servers, and logs each change of role, term or leader. */
-export class StateRecords {
+export class StateChangeTracker {
   readonly #lastMessageByGroup = new Map<string, string>();
 
   get hasSeveralGroups(): boolean {

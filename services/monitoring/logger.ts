@@ -86,21 +86,25 @@ export class Logger {
     const text = `${about} ${message}`;
     const pattern = isState === true ? text : text.replaceAll(/\b\d+/gu, '0');
     const kind = `${server} ${group} ${pattern}`;
-    const fits = this.#repetitions.size < kindsMax || this.#repetitions.has(kind);
-    return fits || isState === true ? kind : level;
+    const isTracked = this.#repetitions.size < kindsMax || this.#repetitions.has(kind);
+    return isTracked || isState === true ? kind : level;
   }
 
-  #write(record: LogRecord, suppressed: number): void {
+  #write(record: LogRecord, suppressedCount: number): void {
     const { format = 'text', write, sourceOf = defaultSourceOf } = this.#options;
     const { level, server, group, about, message } = record;
     const time = this.#options.time();
     if (format === 'json') {
       const fields = { time, level, server, group, about, message };
-      return write(JSON.stringify(suppressed === 0 ? fields : { ...fields, suppressed }), record);
+      return write(
+        JSON.stringify(suppressedCount === 0 ? fields : { ...fields, suppressed: suppressedCount }),
+        record,
+      );
     }
     const subject = about === undefined ? '' : `${about}: `;
-    const summary = suppressed === 0 ? '' : ` (and ${suppressed} more of this kind before it)`;
-    const text = onOneLine(`${sourceOf(record)}: ${subject}${message}${summary}`);
+    const summary =
+      suppressedCount === 0 ? '' : ` (and ${suppressedCount} more of this kind before it)`;
+    const text = escapeControlCharacters(`${sourceOf(record)}: ${subject}${message}${summary}`);
     write(format === 'plain' ? text : `${time} ${level} ${text}`, record);
   }
 }
@@ -110,7 +114,7 @@ function defaultSourceOf({ server, group }: LogRecord): string {
 }
 
 /** Escapes control characters, so that text from a client cannot forge a line. */
-function onOneLine(text: string): string {
+function escapeControlCharacters(text: string): string {
   return text.replaceAll(/[\p{Cc}\u2028\u2029]/gu, (character) =>
     character === '\n' ? '\\n' : `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`,
   );

@@ -28,12 +28,15 @@ type Values = Value | { readonly label: string; readonly values: Readonly<Record
 /** A metric's definition. The name has no prefix, and its suffix determines the type (`typeOf`). */
 type Metric<T> = readonly [name: string, help: string, read: (subject: T) => Values];
 
-const by = (label: string, values: Readonly<Record<string, Value>> = {}) => ({ label, values });
+const byLabel = (label: string, values: Readonly<Record<string, Value>> = {}) => ({
+  label,
+  values,
+});
 
 const byFollower =
   (read: (follower: ServerObservation['status']['followers'][string]) => number) =>
   ({ status }: ServerObservation) =>
-    by('follower', mapValues(status.followers, read));
+    byLabel('follower', mapValues(status.followers, read));
 
 const raftMetrics: readonly Metric<ServerObservation>[] = [
   ['ready', 'Whether the server is ready.', (s) => s.notReady === undefined],
@@ -52,7 +55,7 @@ const raftMetrics: readonly Metric<ServerObservation>[] = [
     'Members of the group, by role.',
     ({ status: { members } }) => {
       const count = (role: string) => members.filter((member) => member.role === role).length;
-      return by('role', {
+      return byLabel('role', {
         voter: count('voter'),
         learner: count('learner'),
         leaving: count('leaving'),
@@ -111,7 +114,11 @@ const storageMetrics: readonly Metric<ServerObservation>[] = [
 ];
 
 const shardMetrics: readonly Metric<ServerObservation>[] = [
-  ['shards', 'Shards (slots) that the group owns.', (s) => s.shards && size(s.shards.status.owned)],
+  [
+    'shards',
+    'Shards (slots) that the group owns.',
+    (s) => s.shards && countShards(s.shards.status.owned),
+  ],
   ['moves_open', 'Moves away from the group in progress.', (s) => s.shards?.status.open.length],
   [
     'oldest_move_age_seconds',
@@ -126,7 +133,7 @@ const shardMetrics: readonly Metric<ServerObservation>[] = [
   [
     'moves_total',
     'Moves away from the group that ended while this server led.',
-    (s) => by('outcome', { ...s.shards?.moves }),
+    (s) => byLabel('outcome', { ...s.shards?.moves }),
   ],
   [
     'transactions_open',
@@ -141,7 +148,7 @@ const shardMetrics: readonly Metric<ServerObservation>[] = [
   [
     'transactions_total',
     'Cross-group transactions that the group began, and that ended while this server led.',
-    (s) => by('outcome', { ...s.shards?.transactions }),
+    (s) => byLabel('outcome', { ...s.shards?.transactions }),
   ],
 ];
 
@@ -158,17 +165,17 @@ const commandMetrics: readonly Metric<CommandObservation>[] = [
   [
     'command_duration_seconds',
     "The time from the submission of a client's command to its outcome.",
-    ({ write, read }) => by('kind', { write, read }),
+    ({ write, read }) => byLabel('kind', { write, read }),
   ],
   [
     'command_failures_total',
     'Commands that the cluster did not serve, by outcome.',
-    ({ failures }) => by('outcome', { not_done: failures.notDone, unknown: failures.unknown }),
+    ({ failures }) => byLabel('outcome', { not_done: failures.notDone, unknown: failures.unknown }),
   ],
 ];
 
 const kvMetrics: readonly Metric<KvObservation>[] = [
-  ['keys', 'Keys in the group.', (kv) => by('group', kv.keysByGroup)],
+  ['keys', 'Keys in the group.', (kv) => byLabel('group', kv.keysByGroup)],
   ['data_memory_bytes', 'Memory that the data of all groups takes.', (kv) => kv.dataBytes],
   ['data_memory_limit_bytes', 'The value of maxmemory; 0 is no limit.', (kv) => kv.dataBytesMax],
   ['memory_full', 'Whether writes are rejected because of maxmemory.', (kv) => kv.isFull],
@@ -180,19 +187,23 @@ const kvMetrics: readonly Metric<KvObservation>[] = [
 ];
 
 /** The security statistics of a Raft or Redis port: rejections and certificate expiry times. */
-interface Port {
+interface PortStatistics {
   readonly labels: Labels;
   readonly rejections: Readonly<Record<string, number | undefined>>;
   readonly certificateExpiries?: Readonly<Record<string, number>> | undefined;
 }
 
-const portMetrics: readonly Metric<Port>[] = [
-  ['rejected_clients_total', 'Rejected connections and logins.', (p) => by('reason', p.rejections)],
+const portMetrics: readonly Metric<PortStatistics>[] = [
+  [
+    'rejected_clients_total',
+    'Rejected connections and logins.',
+    (p) => byLabel('reason', p.rejections),
+  ],
   [
     'certificate_expiry_timestamp_seconds',
     'When a certificate in use expires, in seconds since 1970.',
     (port) =>
-      by(
+      byLabel(
         'certificate',
         mapValues(port.certificateExpiries ?? {}, (ms) => ms / 1_000),
       ),
@@ -224,14 +235,14 @@ export function metricFamilies(
   ];
 }
 
-function raftPortOf({ status, group, transport }: ServerObservation): readonly Port[] {
+function raftPortOf({ status, group, transport }: ServerObservation): readonly PortStatistics[] {
   if (transport === undefined) return [];
   const { rejectedConnections, certificateExpiries } = transport;
   const rejections = { raft_handshake: rejectedConnections };
   return [{ labels: { server: status.id, group }, rejections, certificateExpiries }];
 }
 
-function redisPortOf({ server, group, redis }: KvObservation): Port {
+function redisPortOf({ server, group, redis }: KvObservation): PortStatistics {
   const rejections = {
     redis_maxclients: redis.rejectedConnections,
     redis_login: redis.failedLogins,
@@ -267,7 +278,7 @@ function samplesOf(labels: Labels, values: Values): Sample[] {
   );
 }
 
-function size(ranges: readonly Shards[]): number {
+function countShards(ranges: readonly Shards[]): number {
   return ranges.reduce((sum, { first, last }) => sum + last - first + 1, 0);
 }
 

@@ -80,7 +80,7 @@ export class Monitor {
     const servers = this.#currentMonitors().flatMap((monitor) => monitor.serverMonitors());
     let pendingCount = servers.length + 1;
     const cancelTimeout = this.#clock.schedule(diskTimeoutMs, () => {
-      for (const withdraw of withdrawals) withdraw();
+      for (const cancel of cancels) cancel();
       done();
     });
     const onMeasured = () => {
@@ -88,7 +88,7 @@ export class Monitor {
       cancelTimeout();
       done();
     };
-    const withdrawals = servers.map((server) => server.measureDisk(() => onMeasured()));
+    const cancels = servers.map((server) => server.measureDisk(() => onMeasured()));
     onMeasured();
   }
 

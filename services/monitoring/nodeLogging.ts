@@ -1,6 +1,6 @@
 /** Logs the events of servers that are embedded in an app. */
 import process from 'node:process';
-import { EventNotices, StateRecords } from './eventLogging.js';
+import { EventLogger, StateChangeTracker } from './eventLogging.js';
 import { Logger, type LoggerOptions, type LogLevel, type LogRecord } from './logger.js';
 import { type Monitorable, type MonitoredServer, serversOf, sourceOf } from './source.js';
 
@@ -51,7 +51,7 @@ type Log = (record: LogRecord) => unknown;
 
 function logStates({ actor, name }: MonitoredServer, log: Log): void {
   const source = { server: actor.id, group: name };
-  const states = new StateRecords();
+  const states = new StateChangeTracker();
   actor.events$.subscribe((event) => {
     if (event.type === 'failed')
       log({ ...source, level: 'error', message: `has failed: ${event.error.message}` });
@@ -63,7 +63,7 @@ function logStates({ actor, name }: MonitoredServer, log: Log): void {
 function logNotices({ actor, name }: MonitoredServer, log: Log): void {
   const { transport, clock } = actor.dependencies;
   const source = { server: actor.id, group: name };
-  const notices = new EventNotices(
+  const notices = new EventLogger(
     () => clock.monotonicMs(),
     (message: string, level: LogLevel) => log({ ...source, level, message }),
   );

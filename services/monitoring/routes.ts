@@ -47,9 +47,9 @@ function probe(
     const groups = [...new Set(servers.map(({ group }) => group))].join(', ');
     return { status: 404, body: `this process has no such group; it has ${groups}\n` };
   }
-  const healthy = problem === 'notLive' ? 'is live' : 'is ready';
+  const healthyText = problem === 'notLive' ? 'is live' : 'is ready';
   const lines = selected.map(
-    (server) => `server ${server.status.id} of ${server.group} ${server[problem] ?? healthy}\n`,
+    (server) => `server ${server.status.id} of ${server.group} ${server[problem] ?? healthyText}\n`,
   );
   const isHealthy = selected.every((server) => server[problem] === undefined);
   return { status: isHealthy ? 200 : 503, body: lines.join('') };

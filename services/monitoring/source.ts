@@ -19,7 +19,7 @@ export interface MonitoredSource {
   onLog?(listener: (record: LogRecord) => void): void;
 }
 
-export interface MonitoredServer extends Shards {
+export interface MonitoredServer extends ShardReporting {
   /** The name of the server's group. */
   readonly name: string;
   readonly actor: ServerActor;
@@ -27,7 +27,9 @@ export interface MonitoredServer extends Shards {
   readonly stateMachine?: object;
 }
 
-type Shards = Partial<Pick<ShardedStateMachine<never, never>, 'shardStatus' | 'shardActivity'>>;
+type ShardReporting = Partial<
+  Pick<ShardedStateMachine<never, never>, 'shardStatus' | 'shardActivity'>
+>;
 
 /** Implemented by a service that consists of more than one Raft server. */
 export interface HasMonitoredSource {
@@ -64,7 +66,7 @@ export function sourceOf(server: object, name?: string): MonitoredSource {
   if (internals === undefined)
     throw new TypeError('expected the result of createServer, createCluster or kvServer');
   const { actor, timer, stateMachine } = internals;
-  const shards: Shards = stateMachine;
+  const shards: ShardReporting = stateMachine;
   const monitored: MonitoredServer = {
     name: name ?? actor.dependencies.clusterId,
     actor,

@@ -36,7 +36,7 @@ import { activitySource, childLogic, type HostedChart, type HostedLogic } from '
 import { messageType } from './messages/sendToInstance.js';
 import { childLogicsOf } from './packing/childLogic.js';
 import { type Packed, pack, unpack } from './packing/pack.js';
-import { asData, withActors } from './packing/packExtensions.js';
+import { plainDataExtension, withActors } from './packing/packExtensions.js';
 import {
   type PackedActor,
   type PackedMachineState,
@@ -114,7 +114,7 @@ export class ActorSystem implements SystemHost {
   readonly #activityEvents: ActivityEvent[] = [];
   #phase: 'restoring' | 'stepping' | 'over' = 'stepping';
   #lastActorNumber = -1;
-  #nextNumber = 0;
+  #newActorNumber = 0;
   #sendCount = 0;
   #sendDepth = 0;
   #deliveredEvent: EventObject | undefined;
@@ -152,7 +152,7 @@ export class ActorSystem implements SystemHost {
     this.#key = key;
     this.#emitted = [];
     this.#timers = [];
-    this.#nextNumber = 0;
+    this.#newActorNumber = 0;
     this.#sendCount = 0;
     this.#isHandled = false;
     hostedActor.setId(root.actor, key);
@@ -232,7 +232,7 @@ export class ActorSystem implements SystemHost {
     if (logic === undefined && flags.hasEnded !== true) {
       throw new Error(`the child ${id} runs ${src}, which this version of the machine lacks`);
     }
-    this.#nextNumber = number;
+    this.#newActorNumber = number;
     const { systemId, isSynced: syncSnapshot } = flags;
     const options = { id, src, parent: parent.actor, systemId, syncSnapshot };
     const actor = createActor(blankLogic, options as never);
@@ -305,13 +305,13 @@ export class ActorSystem implements SystemHost {
   // ---- methods that XState's actors call on their system
 
   nextSessionId(): string {
-    if (this.#phase !== 'restoring') this.#nextNumber = ++this.#lastActorNumber;
-    return sessionIdOf(this.#nextNumber);
+    if (this.#phase !== 'restoring') this.#newActorNumber = ++this.#lastActorNumber;
+    return sessionIdOf(this.#newActorNumber);
   }
 
   onCreated(actor: AnyActorRef): void {
     if (this.#phase === 'restoring') return;
-    const number = this.#nextNumber;
+    const number = this.#newActorNumber;
     if (number === 0) {
       this.#add({ number, actor, parent: undefined, src: '', logic: this.#options.root });
       return;
@@ -494,8 +494,8 @@ export class ActorSystem implements SystemHost {
 
   #hasChanges(): boolean {
     if (this.#emitted.length + this.#timers.length > 0) return true;
-    for (const { actor, previousSnapshot: before } of this.#members.values()) {
-      if (actor.getSnapshot() !== before) return true;
+    for (const { actor, previousSnapshot } of this.#members.values()) {
+      if (actor.getSnapshot() !== previousSnapshot) return true;
     }
     return false;
   }
@@ -518,8 +518,9 @@ export class ActorSystem implements SystemHost {
   #startedActivities(): readonly StartedActivity[] {
     const started: StartedActivity[] = [];
     for (const member of this.#members.values()) {
-      const { actor, previousSnapshot: before, logic, number } = member;
-      if (before !== undefined || logic?.kind === 'machine' || logic?.kind === 'reducer') continue;
+      const { actor, previousSnapshot, logic, number } = member;
+      if (previousSnapshot !== undefined || logic?.kind === 'machine' || logic?.kind === 'reducer')
+        continue;
       if (!hostedActor.isRunning(actor)) continue;
       const { id } = actor;
       const { input } = actor.getSnapshot() as { readonly input: unknown };
@@ -565,7 +566,7 @@ export class ActorSystem implements SystemHost {
   }
 
   #packChild(member: ActorRecord): PackedActor {
-    const { number, actor, src, logic, unresolvedActor: opaque } = member;
+    const { number, actor, src, logic, unresolvedActor } = member;
     const systemId = this.#system.systemIdOf(actor);
     const header = {
       number,
@@ -576,10 +577,10 @@ export class ActorSystem implements SystemHost {
       ...(hostedActor.isSynced(actor) ? { isSynced: true as const } : {}),
       ...(hostedActor.isRunning(actor) ? {} : { hasEnded: true as const }),
     };
-    if (opaque !== undefined) return opaque;
+    if (unresolvedActor !== undefined) return unresolvedActor;
     try {
-      const hasStates = logic?.kind === 'machine' && 'machine' in actor.getSnapshot();
-      if (hasStates) return { ...header, state: this.#packMachine(member) };
+      const isMachineActor = logic?.kind === 'machine' && 'machine' in actor.getSnapshot();
+      if (isMachineActor) return { ...header, state: this.#packMachine(member) };
       return { ...header, snapshot: this.#packOtherSnapshot(member) };
     } catch (error) {
       if (error instanceof Error) error.message = `child ${actor.id}: ${error.message}`;
@@ -704,7 +705,7 @@ function restoreReducer(logic: AnyActorLogic, persisted: AnyMachineSnapshot): ob
 
 /** Copies an outgoing event. Errors become plain objects, and actor references are rejected. */
 function copyAsPlainData(event: EventObject, path: string): EventObject {
-  return unpack(pack(event, path, asData), path) as EventObject;
+  return unpack(pack(event, path, plainDataExtension), path) as EventObject;
 }
 
 function foreignTargetMessage({ type }: EventObject): string {

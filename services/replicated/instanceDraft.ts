@@ -107,7 +107,7 @@ export function applyStep(
   options: DraftOptions,
 ): Draft {
   const { state, isChanged, handled, emitted, effects, activityEvents } = result;
-  const { timers, activities, lastNumber } = nextSchedule(base, result, options);
+  const { timers, activities, lastNumber } = nextWork(base, result, options);
   return {
     address: base.address,
     text: isChanged ? stringifyState(state) : base.text,
@@ -124,12 +124,12 @@ export function applyStep(
   };
 }
 
-type Schedule = Pick<Draft, 'timers' | 'activities' | 'lastNumber'>;
+type PendingWork = Pick<Draft, 'timers' | 'activities' | 'lastNumber'>;
 
 /** An empty array that all instances without timers or activities share, to save memory. */
 const emptyList: readonly never[] = [];
 
-function nextSchedule(base: DraftBase, result: StepResult, options: DraftOptions): Schedule {
+function nextWork(base: DraftBase, result: StepResult, options: DraftOptions): PendingWork {
   if (!result.isChanged) {
     return { timers: base.timers, activities: base.activities, lastNumber: options.lastNumber };
   }
@@ -143,11 +143,13 @@ function nextSchedule(base: DraftBase, result: StepResult, options: DraftOptions
   const nextNumber = () => ++lastNumber;
   const timers = applyTimerCommands(base.timers, result.timers, options, nextNumber);
   assertCount('timers', timers.length, limits.timersPerInstanceMax);
-  const { keptActivities: kept, started } = result;
+  const { keptActivities, started } = result;
   const activities =
     started.length === 0
-      ? kept
-      : kept.concat(started.map((activity): Activity => ({ ...activity, number: nextNumber() })));
+      ? keptActivities
+      : keptActivities.concat(
+          started.map((activity): Activity => ({ ...activity, number: nextNumber() })),
+        );
   assertCount('activities', activities.length, limits.activitiesPerInstanceMax);
   return {
     timers: timers.length === 0 ? emptyList : timers,

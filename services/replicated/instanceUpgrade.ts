@@ -130,13 +130,13 @@ class InstanceUpgrade {
     this.#key = key;
     this.#timers = timers;
     this.#lastNumber = options.lastNumber;
-    const stored = () => withActivityActors({ ...base, key, state: parseState(base.text) });
+    const readStored = () => withActivityActors({ ...base, key, state: parseState(base.text) });
     // Each migration gets its own copy, because `migrate` may mutate its argument.
     const migrateTo = (release: MachineRelease) =>
-      migrateState(release, { address, state: stored().state, from }, options.stepContext);
-    this.#activities = stored().activities;
-    const wasRefused = base.failure?.refusedBy !== undefined;
-    this.#oldState = wasRefused ? stored().state : migrateTo(change.previous);
+      migrateState(release, { address, state: readStored().state, from }, options.stepContext);
+    this.#activities = readStored().activities;
+    const failedInUpgrade = base.failure?.refusedBy !== undefined;
+    this.#oldState = failedInUpgrade ? readStored().state : migrateTo(change.previous);
     this.#root = migrateTo(change.release);
     if (base.failure !== undefined) this.#root = { ...this.#root, status: 'active' };
     this.#actors = new Map(this.#root.actors?.map((actor) => [actor.number, actor]));
@@ -253,14 +253,14 @@ class InstanceUpgrade {
   // ---- timers
 
   #adaptAfterTimers(change: ActorChange): void {
-    const isOwn = ({ id, event, actor = 0, to = 0 }: Timer) =>
+    const isAfterTimer = ({ id, event, actor = 0, to = 0 }: Timer) =>
       actor === change.number &&
       to === actor &&
       id !== undefined &&
       parseBuiltInEvent((event as unknown as EventObject).type)?.kind === 'after';
-    const pending = new Map(this.#timers.filter(isOwn).map((timer) => [timer.id!, timer]));
+    const pending = new Map(this.#timers.filter(isAfterTimer).map((timer) => [timer.id!, timer]));
     const timers = change.after.nodes.flatMap((node) => this.#afterTimersOf(node, change, pending));
-    this.#timers = this.#timers.filter((timer) => !isOwn(timer)).concat(timers);
+    this.#timers = this.#timers.filter((timer) => !isAfterTimer(timer)).concat(timers);
   }
 
   #afterTimersOf(
@@ -376,14 +376,14 @@ class InstanceUpgrade {
     const newInvocations = invocationsIn(after.nodes);
     const pairs = pairInvocations(oldInvocations, newInvocations, srcOf, matches);
     const keptInvocations = new Set(pairs.values());
-    const added = newInvocations.filter((invocation) => !pairs.has(invocation));
+    const addedInvocations = newInvocations.filter((invocation) => !pairs.has(invocation));
     const renames = new Map<string, string | undefined>();
     for (const old of oldInvocations.filter((invocation) => !keptInvocations.has(invocation))) {
       const child = childOf(old);
       if (child === undefined) continue;
-      const conflicting = added.find(({ node }) => matches.get(node) === old.node);
-      if (conflicting !== undefined && child.hasEnded !== true)
-        throw replacedChildError(child, conflicting);
+      const replacement = addedInvocations.find(({ node }) => matches.get(node) === old.node);
+      if (replacement !== undefined && child.hasEnded !== true)
+        throw replacedChildError(child, replacement);
       endActor(this.#actors, child.number);
       renames.set(child.id, undefined);
     }
@@ -397,7 +397,7 @@ class InstanceUpgrade {
       this.#actors.set(child.number, { ...child, id, src, ...linkFields });
       renames.set(child.id, id);
     }
-    for (const { definition } of added) {
+    for (const { definition } of addedInvocations) {
       const input = (snapshot: AnyMachineSnapshot, self: AnyActorRef) =>
         inputOf(definition, snapshot, self);
       this.#newInvocations.push({ parent: number, ...describeInvocation(definition), input });
@@ -450,11 +450,11 @@ function pairInvocations(
   ];
   const pairs = new Map<Invocation, Invocation>();
   const unpaired = new Set(oldInvocations);
-  for (const test of matchRules) {
+  for (const isMatch of matchRules) {
     for (const next of newInvocations) {
       const old = pairs.has(next)
         ? undefined
-        : [...unpaired].find((candidate) => test(candidate, next));
+        : [...unpaired].find((candidate) => isMatch(candidate, next));
       if (old === undefined) continue;
       pairs.set(next, old);
       unpaired.delete(old);

@@ -73,7 +73,7 @@ function planState(state: AnyStateNode): PlansByType {
   const plansByType = new Map<string, Map<AnyTransitionDefinition, Plan>>();
   if (!hasNoParallelOrAlways(active) || candidates.some(([type]) => type.endsWith('*')))
     return plansByType;
-  const complexTypes = new Set<string>();
+  const slowPathTypes = new Set<string>();
   for (const [type, transitions] of candidates) {
     // XState gives special treatment to its built-in events and to unhandled error events.
     const kind = parseBuiltInEvent(type)?.kind;
@@ -82,11 +82,11 @@ function planState(state: AnyStateNode): PlansByType {
     plansByType.set(type, plans);
     for (const transition of transitions) {
       const plan = planTransition(active, transition);
-      if (plan === undefined) complexTypes.add(type);
+      if (plan === undefined) slowPathTypes.add(type);
       else plans.set(transition, plan);
     }
   }
-  for (const type of complexTypes) plansByType.delete(type);
+  for (const type of slowPathTypes) plansByType.delete(type);
   return plansByType;
 }
 

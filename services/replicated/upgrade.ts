@@ -54,19 +54,19 @@ export async function upgrade(
     const query: UpgradeQuery = { upgrade: release, page };
     return (await group.query(query as never, callOptions)) as unknown as UpgradeCheckResult;
   };
-  const obstacles = new IncompatibilityList();
+  const incompatibilities = new IncompatibilityList();
   const checkedVersions = new Map<ActorConnection, number>();
   for (const group of groups) {
     for (let page: number | undefined = 0; page !== undefined; ) {
       const response: UpgradeCheckResult = await check(group, page);
       if (page === 0) checkedVersions.set(group, response.version);
       for (const [label, count] of Object.entries(response.unfit)) {
-        obstacles.add(label, count, response.keys?.[label] ?? []);
+        incompatibilities.add(label, count, response.keys?.[label] ?? []);
       }
       page = response.next;
     }
   }
-  const problem = obstacles.describe(release);
+  const problem = incompatibilities.describe(release);
   if (problem !== undefined) throw new RaftError('RAFT_VERSION', 'notDone', problem);
   for (const [group, since] of checkedVersions) {
     // Each repetition of the command adapts another batch of instances.

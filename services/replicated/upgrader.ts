@@ -46,7 +46,7 @@ export class Upgrader {
    * result.
    */
   #nextPage: number | undefined = 0;
-  #hasSkipped = false;
+  #hasSkippedInstances = false;
 
   constructor(host: UpgraderHost) {
     this.#host = host;
@@ -60,7 +60,7 @@ export class Upgrader {
   /** Restarts the search for instances to upgrade. Call it after a shard move or a restore. */
   rescan(): void {
     this.#nextPage = 0;
-    this.#hasSkipped = false;
+    this.#hasSkippedInstances = false;
   }
 
   /** Scans one batch of the table for instances that are incompatible with the new version. */
@@ -117,10 +117,10 @@ export class Upgrader {
       if (servedInstances.length > 0 && count >= instancesPerBatch) return;
       for (const { address } of servedInstances) this.adapt(address);
       count += servedInstances.length;
-      this.#hasSkipped ||= servedInstances.length < outdated.length;
+      this.#hasSkippedInstances ||= servedInstances.length < outdated.length;
       this.#nextPage = next;
     }
-    if (!this.#hasSkipped) store.upgradedFrom = 0;
+    if (!this.#hasSkippedInstances) store.upgradedFrom = 0;
   }
 
   /** Upgrades one instance if the upgrade has not reached it yet. Returns true if it did so. */
@@ -182,12 +182,12 @@ export class Upgrader {
 
 function findIncompatibilities(
   instances: readonly Instance[],
-  attempt: (instance: Instance) => void,
+  tryUpgrade: (instance: Instance) => void,
 ) {
   const obstacles = new IncompatibilityList();
   for (const instance of instances) {
     try {
-      attempt(instance);
+      tryUpgrade(instance);
     } catch (error) {
       if (error instanceof CannotApply) throw error;
       const { machine, key } = parseAddress(instance.address);
@@ -209,10 +209,10 @@ function describePendingWork(
   instance: Pick<Instance, 'timers' | 'activities' | 'failure'>,
 ): string {
   const { timers, activities } = instance.failure ?? instance;
-  const pending = timers.flatMap(({ event, dueMs }) =>
+  const timerParts = timers.flatMap(({ event, dueMs }) =>
     event === undefined ? [] : [[event, dueMs]],
   );
-  const parts = [...pending, ...activities.map(({ id, source }) => [id, source])];
+  const parts = [...timerParts, ...activities.map(({ id, source }) => [id, source])];
   return parts
     .map((part) => JSON.stringify(part))
     .sort()

@@ -23,7 +23,9 @@ export async function planShards<C>(
   { codec = jsonShardCodec as ShardCodec<C, unknown> }: PlanShardsOptions<C> = {},
 ): Promise<ShardConfiguration> {
   const result = await planner.execute(codec.order({ order: 'plan', event }));
-  const planned = codec.readAnswer(result) as ShardVerdict | undefined;
-  if (planned?.verdict === 'planned') return planned.configuration;
-  throw new Error(planned?.verdict === 'notPlanned' ? planned.reason : 'this group is not sharded');
+  const response = codec.readAnswer(result) as ShardVerdict | undefined;
+  if (response?.verdict === 'planned') return response.configuration;
+  throw new Error(
+    response?.verdict === 'notPlanned' ? response.reason : 'this group is not sharded',
+  );
 }

@@ -41,11 +41,13 @@ export function fromShardReducer<S, C, R>(
       // Each chunk holds the state of exactly one shard.
       give({ first, last }, from) {
         const shard = from?.length === undefined ? first : (jsonCodec.decode(from) as number);
-        const piece = jsonCodec.encode([...states].filter(([candidate]) => candidate === shard));
-        return shard === last ? { piece } : { piece, next: jsonCodec.encode(shard + 1) };
+        const chunk = jsonCodec.encode([...states].filter(([candidate]) => candidate === shard));
+        return shard === last
+          ? { piece: chunk }
+          : { piece: chunk, next: jsonCodec.encode(shard + 1) };
       },
-      take(piece) {
-        for (const [shard, state] of jsonCodec.decode(piece) as [number, S][]) {
+      take(chunk) {
+        for (const [shard, state] of jsonCodec.decode(chunk) as [number, S][]) {
           states.set(shard, state);
         }
       },

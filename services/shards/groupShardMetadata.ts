@@ -54,8 +54,8 @@ export class ShardPlanner {
     const nextPlanner = successor ?? planner;
     if (nextPlanner !== group)
       return rejected(`group ${nextPlanner} has the plan: ask there`, nextPlanner);
-    const base = successor === undefined ? previousPlan! : withNewPlanner(currentPlan, group);
-    return this.#step(base, event, at);
+    const basePlan = successor === undefined ? previousPlan! : withNewPlanner(currentPlan, group);
+    return this.#step(basePlan, event, at);
   }
 
   amend(amendment: PlanAmendment, currentPlan: ShardConfiguration): ShardVerdict {

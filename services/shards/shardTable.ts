@@ -35,9 +35,9 @@ import {
   withId,
   withSite,
 } from './identity/groupIdentity.js';
-import { adopts, withAncestor } from './identity/provisionalPlan.js';
+import { shouldAdopt, withAncestor } from './identity/provisionalPlan.js';
 import type { Reconciliation } from './identity/reconcileOwners.js';
-import { type PackedArrivals, ShardArrivals } from './moves/incomingMoves.js';
+import { IncomingMoves, type PackedArrivals } from './moves/incomingMoves.js';
 import { isGroupLost, isMember, type ShardConfiguration, unplanned } from './shardConfiguration.js';
 import type { OpenMove, ShardStatus } from './shardStatus.js';
 
@@ -71,7 +71,7 @@ export class ShardTable {
   #ownedRanges: readonly Shards[];
   /** The outgoing moves, oldest first. */
   #openMoves: readonly OpenMove[];
-  #arrivals: ShardArrivals;
+  #incomingMoves: IncomingMoves;
   /** The last known owners of the shards that this group does not own. */
   #redirectHints: readonly ShardRange[];
   /** A lower bound for the id of the next move. `floor` returns it while no move is open. */
@@ -92,7 +92,7 @@ export class ShardTable {
     this.#openMoves = packed.open;
     this.#redirectHints = packed.gone;
     this.#nextMove = packed.nextMove;
-    this.#arrivals = new ShardArrivals(packed.sources);
+    this.#incomingMoves = new IncomingMoves(packed.sources);
     this.#plan = packed.plan ?? unplanned;
     this.#isExcluded = isExcludedBy(this.#plan, group);
     this.#recoveryNumber = packed.anew ?? 0;
@@ -108,7 +108,7 @@ export class ShardTable {
       this.#nextMove,
       this.#plan,
     ];
-    const sources = this.#arrivals.pack();
+    const sources = this.#incomingMoves.pack();
     const planFields = plan.number === 0 ? {} : { plan, anew: this.#recoveryNumber };
     const [identity, recovery, ancestors] = [this.#identity, this.#recovery, this.#ancestors];
     const level4Fields = {
@@ -179,7 +179,7 @@ export class ShardTable {
       case 'stage':
         return isGroupLost(this.#plan, command.from)
           ? { verdict: 'over' }
-          : this.#arrivals.stage(command);
+          : this.#incomingMoves.stage(command);
       case 'decide':
         return this.#decideMove(command, index);
       default:
@@ -203,7 +203,7 @@ export class ShardTable {
       if (command.id === this.#recovery?.id) this.updateRecovery({ comparedWith });
     } else if (command.order === 'settle') {
       if (command.id === this.#recovery?.id) this.updateRecovery({ isSettled: true });
-    } else if (!this.#isRecovering && this.#servesAll(command.disputed)) {
+    } else if (!this.#isRecovering && this.#servesRange(command.disputed)) {
       this.#beginRecovery(command.id, undefined);
     }
     return { verdict: 'recorded' };
@@ -214,22 +214,29 @@ export class ShardTable {
     this.#recovery = this.#recovery && change && { ...this.#recovery, ...change };
   }
 
-  #servesAll(shards: Shards | undefined): boolean {
+  #servesRange(shards: Shards | undefined): boolean {
     if (shards === undefined) return true;
     const isOwned = this.#ownedRanges.some((ownedRange) => isWithin(shards, ownedRange));
     return isOwned && !this.#openMoves.some((move) => overlap(move, shards));
   }
 
   #beginRecovery(id: string, asOfMs: number | undefined): void {
-    const taken = this.#arrivals
+    const taken = this.#incomingMoves
       .pack()
       .map(({ group, decided }) => [
         group,
         decided.filter(([, verdict]) => verdict === 'taken').map(([move]) => move),
       ]);
     // If the group is already recovering, keep the data's age from the earlier recovery.
-    const age = this.#isRecovering ? this.#recovery! : { asOfMs, plan: this.#plan.number };
-    this.#recovery = { id, asOfMs: age.asOfMs, plan: age.plan, taken: Object.fromEntries(taken) };
+    const recoveryPoint = this.#isRecovering
+      ? this.#recovery!
+      : { asOfMs, plan: this.#plan.number };
+    this.#recovery = {
+      id,
+      asOfMs: recoveryPoint.asOfMs,
+      plan: recoveryPoint.plan,
+      taken: Object.fromEntries(taken),
+    };
     this.#identity ??= {};
   }
 
@@ -242,7 +249,7 @@ export class ShardTable {
 
   /** Adopts a plan if it supersedes the current one, or shows a provisional one to be invalid. */
   adoptPlanIfNewer(plan: ShardConfiguration): void {
-    if (!adopts(this.#group, this.status, plan)) return;
+    if (!shouldAdopt(this.#group, this.status, plan)) return;
     const previousPlan = this.#plan;
     this.#plan = plan;
     this.#ancestors = undefined;
@@ -254,7 +261,7 @@ export class ShardTable {
     const anew = (plan.anew?.number ?? 0) > this.#recoveryNumber ? plan.anew : undefined;
     const reconciled = this.#identity && anew?.reconciled;
     if (anew !== undefined) this.#applyRecovery(anew, reconciled);
-    for (const group of Object.keys(plan.lost ?? {})) this.#arrivals.forget(group);
+    for (const group of Object.keys(plan.lost ?? {})) this.#incomingMoves.forget(group);
     if (plan.ranges.length === 0) return;
     const unowned = this.#ownedRanges.reduce<readonly ShardRange[]>(subtractRange, plan.ranges);
     this.#redirectHints = computeRedirectHints(unowned, {
@@ -291,11 +298,11 @@ export class ShardTable {
     const recovered: readonly Shards[] = ranges
       .filter(({ group }) => group === this.#group)
       .map(({ first, last }) => ({ first, last }));
-    const isVoid = ({ to }: OpenMove) =>
+    const isCancelled = ({ to }: OpenMove) =>
       wasRecovering || isGroupLost(this.#plan, to) || Object.hasOwn(reconciled?.groups ?? {}, to);
-    const doubtful = wasRecovering ? this.#ownedRanges : this.#openMoves.filter(isVoid);
-    this.#openMoves = this.#openMoves.filter((move) => !isVoid(move));
-    for (const { first, last } of doubtful) {
+    const rangesToCheck = wasRecovering ? this.#ownedRanges : this.#openMoves.filter(isCancelled);
+    this.#openMoves = this.#openMoves.filter((move) => !isCancelled(move));
+    for (const { first, last } of rangesToCheck) {
       const assignedElsewhere = recovered.reduce<readonly Shards[]>(subtractRange, [
         { first, last },
       ]);
@@ -311,13 +318,13 @@ export class ShardTable {
 
   /** Fencing: makes the group ignore late commands of moves that the reconciliation ended. */
   #fenceOldMoves({ groups, floors }: Reconciliation, wasRecovering: boolean): void {
-    const sources = new Map(this.#arrivals.pack().map((source) => [source.group, source]));
+    const sources = new Map(this.#incomingMoves.pack().map((source) => [source.group, source]));
     for (const group of Object.keys(wasRecovering ? { ...groups, ...floors } : groups)) {
       const life = incarnationOf(this.#plan, group);
       if (!wasRecovering && (sources.get(group)?.life ?? 0) >= life) continue;
       sources.set(group, { group, life, floor: floors[group] ?? 0, decided: [], staged: [] });
     }
-    this.#arrivals = new ShardArrivals([...sources.values()]);
+    this.#incomingMoves = new IncomingMoves([...sources.values()]);
   }
 
   #dropShards(shards: Shards): void {
@@ -351,7 +358,7 @@ export class ShardTable {
     // Reject the shards if this group is leaving, because they would have to move again. Also
     // reject them during a recovery, when owners must not change.
     const mayAccept = number === 0 || (Object.hasOwn(groups, this.#group) && seeking === undefined);
-    return this.#arrivals.decide(command, (chunks) => {
+    return this.#incomingMoves.decide(command, (chunks) => {
       // This group may still own the arriving shards, if it sent them away earlier and that move
       // has not ended yet.
       if (!mayAccept || this.#ownedRanges.some((ownedRange) => overlap(ownedRange, command)))
@@ -409,8 +416,8 @@ function computeRedirectHints(
     isOtherMember(range.group) ? range : { ...range, group: plan.planner ?? '' },
   );
   for (const olderRanges of [previousPlan.ranges, previousHints]) {
-    const reachable = olderRanges.filter((range) => isOtherMember(range.group));
-    hints = hints.flatMap((range) => overlayRanges(range, reachable));
+    const reachableRanges = olderRanges.filter((range) => isOtherMember(range.group));
+    hints = hints.flatMap((range) => overlayRanges(range, reachableRanges));
   }
   return coalesceRanges(hints.filter((range) => range.group !== '' && range.group !== group));
 }

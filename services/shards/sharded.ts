@@ -229,10 +229,10 @@ class Sharded<C, R, Q, A> {
       redirectFor: (query) => this.#moveRedirect(machine.shardsOf(query)),
     });
     machine.whenAged?.((shards) => this.#shardChanges?.markRangeChanged(shards));
-    machine.whenServing?.(this.#serves, () => this.#servesAllShards);
+    machine.whenServing?.(this.#servesShard, () => this.#servesAllShards);
   }
 
-  readonly #serves = (shard: number): boolean => this.#ownershipRedirect(shard) === undefined;
+  readonly #servesShard = (shard: number): boolean => this.#ownershipRedirect(shard) === undefined;
 
   /** Returns the sharded machine. Members that sharding does not affect come from the inner one. */
   asMachine(): ShardedStateMachine<C, R, Q, A> {
@@ -246,9 +246,9 @@ class Sharded<C, R, Q, A> {
       ...(machine.shardSlicing && { slicing: this.#createSlicing(machine.shardSlicing) }),
       snapshot: () => withMetadata(this.#packMetadata(), machine.snapshot()),
       restore: (chunks) => {
-        const restoring = this.#beginRestore();
-        for (const chunk of chunks) restoring.push(chunk);
-        restoring.finish();
+        const restorer = this.#beginRestore();
+        for (const chunk of chunks) restorer.push(chunk);
+        restorer.finish();
       },
       beginRestore: () => this.#beginRestore(),
       lead: (office) => {
@@ -344,9 +344,10 @@ class Sharded<C, R, Q, A> {
 
   #applyControlCommand(command: ShardOrder, entry: AppliedEntry): R {
     this.#machine.tick?.(entry.at);
-    const openBefore = this.#metadata.table.open.length;
+    const openCountBefore = this.#metadata.table.open.length;
     const result = this.#rejectLockedMove(command, entry) ?? this.#metadata.apply(command, entry);
-    const hasMoveEnded = command.order === 'end' && this.#metadata.table.open.length < openBefore;
+    const hasMoveEnded =
+      command.order === 'end' && this.#metadata.table.open.length < openCountBefore;
     if (hasMoveEnded && this.#leader !== undefined)
       this.#moveOutcomes[command.isTaken ? 'committed' : 'aborted']++;
     this.#onMetadataChanged();
@@ -415,7 +416,7 @@ class Sharded<C, R, Q, A> {
         else answer(machine.refusal(laterRedirect));
       });
     }
-    answer(this.#refuse(redirect));
+    answer(this.#rejectWithRedirect(redirect));
     return () => {};
   }
 
@@ -434,11 +435,11 @@ class Sharded<C, R, Q, A> {
     if (this.#servesAllShards) return run();
     const shards = this.#machine.shardsOf(request);
     const redirect = this.#redirectFor(shards, isQuery);
-    return redirect === undefined ? run(shards) : (this.#refuse(redirect) as T);
+    return redirect === undefined ? run(shards) : (this.#rejectWithRedirect(redirect) as T);
   }
 
   /** Returns the machine's result for a redirect, or throws it if the machine defines none. */
-  #refuse(redirect: ShardObjection): R & A {
+  #rejectWithRedirect(redirect: ShardObjection): R & A {
     if (this.#machine.refusal === undefined) throw new ShardElsewhere(redirect);
     return this.#machine.refusal(redirect);
   }
@@ -478,7 +479,7 @@ class Sharded<C, R, Q, A> {
     const { plan } = this.#metadata.table;
     this.#transactions.abandonLostGroups((group) => isGroupLost(plan, group));
     this.#updateFastPath();
-    this.#machine.whenServing?.(this.#serves, () => this.#servesAllShards);
+    this.#machine.whenServing?.(this.#servesShard, () => this.#servesAllShards);
     this.#leader?.reconcile();
   }
 
@@ -492,15 +493,15 @@ class Sharded<C, R, Q, A> {
   }
 
   #beginRestore(): IncrementalRestore {
-    const restoring = new ShardedRestore(this.#machine, (packed) => {
+    const restorer = new ShardedRestore(this.#machine, (packed) => {
       this.#metadata = this.#createMetadata(packed);
       this.#shardChanges = undefined;
       this.#transactions.restore(packed?.transactions);
       this.#onMetadataChanged();
     });
     return {
-      push: (chunk) => restoring.push(chunk),
-      finish: () => this.#watches.changeOwnership(() => restoring.finish()),
+      push: (chunk) => restorer.push(chunk),
+      finish: () => this.#watches.changeOwnership(() => restorer.finish()),
     };
   }
 }

@@ -39,8 +39,8 @@ export class ShardedSlicing<C, R> implements Slicing<C, R> {
       if (chunks.length > 1) return machine.prepareTake(chunks, index, at);
       return machine.prepare([], index, at);
     }
-    const committed = this.#largeTransactionCommands(command);
-    if (committed !== undefined) return machine.prepare(committed, index, at);
+    const commandsToCommit = this.#largeTransactionCommands(command);
+    if (commandsToCommit !== undefined) return machine.prepare(commandsToCommit, index, at);
     const steps = machine.prepare(machine.isLongRead(command) ? [] : [command], index, at);
     if (steps === undefined || codec.transactions?.readOrder(command) !== undefined) return steps;
     // Prepare nothing for a command that will be redirected. It does not even advance log time.
@@ -75,10 +75,10 @@ export class ShardedSlicing<C, R> implements Slicing<C, R> {
     const protocolCommand = codec.transactions?.readOrder(command);
     if (protocolCommand === undefined) return undefined;
     this.#mayHoldLargeTransaction ||= ['begin', 'hold'].includes(protocolCommand.order);
-    return this.#committedBy(protocolCommand) ?? [];
+    return this.#commandsCommittedBy(protocolCommand) ?? [];
   }
 
-  #committedBy(command: TransactionCommand<C, R>): readonly C[] | undefined {
+  #commandsCommittedBy(command: TransactionCommand<C, R>): readonly C[] | undefined {
     if (command.order === 'run') return command.commands;
     if (command.order === 'decide') return command.isReady ? command.commands : undefined;
     if (command.order === 'begin' || command.order === 'hold' || !command.isDone) return undefined;

@@ -68,8 +68,8 @@ export class ShardedWatches<Q, A> {
     } finally {
       this.#deferredAnswers = undefined;
       // Iterate over a copy, because a callback may add watches that this change does not affect.
-      const affected = [...this.#pending];
-      for (const watch of affected) this.#settle(watch, answers);
+      const affectedWatches = [...this.#pending];
+      for (const watch of affectedWatches) this.#settle(watch, answers);
     }
   }
 

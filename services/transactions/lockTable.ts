@@ -1,6 +1,6 @@
 /** Holds one group's transaction locks, and validates and runs the commands of a transaction. */
 import type { AppliedEntry } from '../../actors/applying/stateMachine.js';
-import { ChurnMap } from '../../actors/pending/shortLivedMap.js';
+import { ShortLivedMap } from '../../actors/pending/shortLivedMap.js';
 import type { ShardObjection } from '../shardable/shardable.js';
 import type { CommandResult, ParticipantResult } from './transactionCommand.js';
 
@@ -49,7 +49,7 @@ export interface LockHolder {
 
 export class LockTable<C, R> {
   readonly #host: ParticipantHost<C, R>;
-  readonly #locks = new ChurnMap<number, ShardLock>();
+  readonly #locks = new ShortLivedMap<number, ShardLock>();
 
   constructor(host: ParticipantHost<C, R>) {
     this.#host = host;

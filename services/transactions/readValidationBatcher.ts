@@ -29,16 +29,16 @@ export class ReadValidationBatcher {
 
   /** Reports whether the shards are unchanged, or undefined if the group does not respond. */
   validate(group: string, reading: ShardReading, done: PendingValidation['onValidated']): void {
-    const waiting = this.#pendingByGroup.get(group);
-    if (waiting !== undefined) return void waiting.push({ reading, onValidated: done });
+    const pending = this.#pendingByGroup.get(group);
+    if (pending !== undefined) return void pending.push({ reading, onValidated: done });
     this.#pendingByGroup.set(group, [{ reading, onValidated: done }]);
     if (this.#pendingByGroup.size === 1) this.#clock.defer(() => this.#flush());
   }
 
   #flush(): void {
-    const waiting = this.#pendingByGroup;
+    const pending = this.#pendingByGroup;
     this.#pendingByGroup = new Map();
-    for (const [group, validations] of waiting) {
+    for (const [group, validations] of pending) {
       const readings = validations.map(({ reading }) => reading);
       this.#send(group, readings, (unchanged, index) => {
         for (const [position, { onValidated }] of validations.entries()) {

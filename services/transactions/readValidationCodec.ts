@@ -41,23 +41,23 @@ interface ReadingsEnvelope {
 }
 
 /** A list of values, each wrapped in an object because JSON turns undefined elements into null. */
-type Wrapped = readonly { readonly value?: unknown }[];
-const wrap = (values: readonly unknown[]): Wrapped => values.map((value) => ({ value }));
-const unwrap = (values: Wrapped) => values.map(({ value }) => value);
+type WrappedValues = readonly { readonly value?: unknown }[];
+const wrap = (values: readonly unknown[]): WrappedValues => values.map((value) => ({ value }));
+const unwrap = (values: WrappedValues) => values.map(({ value }) => value);
 
 const jsonIndexedReadCodec: IndexedReadCodec<unknown, unknown> = {
   // Release 0.2.0 treats this as an empty validation, so its state machine never sees the query.
   query: (queries) => ({ '@readings': [], '@read': wrap(queries) }),
   readQuery(query) {
     const queries = (query as ReadingsEnvelope | null | undefined)?.['@read'];
-    return queries === undefined ? undefined : unwrap(queries as Wrapped);
+    return queries === undefined ? undefined : unwrap(queries as WrappedValues);
   },
   answer: ({ index, answers }) => ({ '@read': { index, answers: wrap(answers) } }),
   readAnswer(result) {
     const read = (result as ReadingsEnvelope | null | undefined)?.['@read'] as
       | IndexedAnswers
       | undefined;
-    return read && { index: read.index, answers: unwrap(read.answers as Wrapped) };
+    return read && { index: read.index, answers: unwrap(read.answers as WrappedValues) };
   },
 };
 

@@ -74,7 +74,7 @@ class Painter {
   }
 
   /** Returns the pixels of an interval, cut to just beyond the view; undefined if it is outside. */
-  #visible({ fromMs, toMs }: Interval): readonly [x: number, width: number] | undefined {
+  #visibleExtent({ fromMs, toMs }: Interval): readonly [x: number, width: number] | undefined {
     const layout = this.#layout;
     const { range, horizonMs = Number.POSITIVE_INFINITY } = this.#view;
     if (toMs < range.fromMs || fromMs > Math.min(range.toMs, horizonMs)) return undefined;
@@ -163,9 +163,9 @@ class Painter {
   #axis(): void {
     const layout = this.#layout;
     const { range, formatTime, cursorMs } = this.#view;
-    const leastMs = ((range.toMs - range.fromMs) * 76) / Math.max(1, layout.right - layout.left);
-    const unitMs = 10 ** Math.floor(Math.log10(Math.max(0.001, leastMs)));
-    const stepMs = unitMs * [1, 2, 5, 10].find((factor) => factor * unitMs >= leastMs)!;
+    const stepMsMin = ((range.toMs - range.fromMs) * 76) / Math.max(1, layout.right - layout.left);
+    const unitMs = 10 ** Math.floor(Math.log10(Math.max(0.001, stepMsMin)));
+    const stepMs = unitMs * [1, 2, 5, 10].find((factor) => factor * unitMs >= stepMsMin)!;
     const digits = stepMs < 10 ? 3 : stepMs < 100 ? 2 : stepMs < 1_000 ? 1 : 0;
     for (let ms = Math.ceil(range.fromMs / stepMs) * stepMs; ms <= range.toMs; ms += stepMs) {
       const x = Math.round(layout.x(ms)) + 0.5;
@@ -191,7 +191,7 @@ class Painter {
     const { isCompact } = this.#view;
     const scale = isCompact ? 0.36 : Math.min(1, layout.laneHeight / 18);
     for (const span of lane.spans) {
-      const [x, width] = this.#visible(span) ?? [];
+      const [x, width] = this.#visibleExtent(span) ?? [];
       if (x === undefined || width === undefined) continue;
       const { role, term, absence } = span;
       const textX = Math.max(x, layout.left) + 6;
@@ -221,13 +221,13 @@ class Painter {
   #termLabels({ spans }: Lane, y: number): void {
     let [freeX, labelledTerm] = [0, -1];
     for (const span of spans) {
-      const [x, width] = this.#visible(span) ?? [];
+      const [x, width] = this.#visibleExtent(span) ?? [];
       if (x === undefined || width === undefined || span.absence !== undefined) continue;
       if (span.role === 'leader') labelledTerm = span.term;
       const textX = Math.max(x + 4, this.#layout.left + 4, freeX);
       if (span.term === labelledTerm || textX > x + width) continue;
-      const room = this.#layout.right - textX;
-      freeX = textX + 8 + this.#text(`term ${span.term}`, textX, y, 'text', '10.5px', room);
+      const widthMax = this.#layout.right - textX;
+      freeX = textX + 8 + this.#text(`term ${span.term}`, textX, y, 'text', '10.5px', widthMax);
       labelledTerm = span.term;
     }
   }
@@ -236,7 +236,7 @@ class Painter {
     const layout = this.#layout;
     let freeX = 0;
     for (const fault of faults) {
-      const [x, width] = this.#visible(fault) ?? [];
+      const [x, width] = this.#visibleExtent(fault) ?? [];
       if (x === undefined || width === undefined) continue;
       if (x >= freeX - 3 || fault.label === '') {
         this.#line([x - 5, y - 15, x, y - 7, x + 5, y - 15]);
@@ -275,7 +275,7 @@ class Painter {
     this.#context.fillStyle = this.#colour('fault');
     for (const [lane, { faults = [] }] of this.#model.lanes.entries()) {
       for (const fault of faults) {
-        const [x, width] = this.#visible(fault) ?? [];
+        const [x, width] = this.#visibleExtent(fault) ?? [];
         if (x === undefined || width === undefined || fault.label === '') continue;
         this.#context.fillRect(x, this.#layout.laneY(lane) - 22, width, 34);
       }
@@ -391,7 +391,7 @@ class Painter {
       const y = layout.clientY(row);
       let lastX = Number.NEGATIVE_INFINITY;
       for (const [n, bar] of bars.entries()) {
-        const [x, width] = this.#visible(bar) ?? [];
+        const [x, width] = this.#visibleExtent(bar) ?? [];
         if (x === undefined || width === undefined) continue;
         if (bar.isUnexplained) {
           this.#box(x - 3, y, Math.max(3, width) + 6, height + 5);
@@ -417,8 +417,8 @@ class Painter {
         const nextX = Math.min(layout.right, layout.x(bars[n + 1]?.fromMs ?? 1e12));
         const write = (at: number, room: number) =>
           this.#text(bar.label, at, y, 'text', '10.5px', room);
-        const inside = Math.max(x, layout.left) + 16;
-        if (write(inside, Math.min(x + width, nextX) - inside - 4) > 0) continue;
+        const insideX = Math.max(x, layout.left) + 16;
+        if (write(insideX, Math.min(x + width, nextX) - insideX - 4) > 0) continue;
         write(x + barWidth + 8, nextX - x - barWidth - 11);
       }
     }

@@ -64,9 +64,9 @@ export class ClientPort implements RequestPort {
 
   #failOver(connection: SimulatedConnection): void {
     if (this.#connection !== connection) return;
-    const { servers, onFailover: moved } = this.#options;
+    const { servers, onFailover } = this.#options;
     this.#connection = undefined;
     this.#serverNumber = (this.#serverNumber + 1) % servers;
-    moved();
+    onFailover();
   }
 }

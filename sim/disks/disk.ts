@@ -227,9 +227,9 @@ export class SectorDisk implements Disk {
       if (this.#lockToken !== undefined) return done(new StoreLocked(this.place), noRelease);
       const token = {};
       this.#lockToken = token;
-      done(undefined, (released) => {
+      done(undefined, (onReleased) => {
         if (this.#lockToken === token) this.#lockToken = undefined;
-        released();
+        onReleased();
       });
     });
   }

@@ -35,19 +35,19 @@ export type ActionName = keyof typeof actionTargets;
 
 const actionNames = Object.keys(actionTargets) as ActionName[];
 
-const indexLimit = 65_536;
+const indexesPerAction = 65_536;
 
 /** Encodes an action on the server or in-flight message at `index`. */
 export function encodeAction(name: ActionName, index: number): number {
-  return actionNames.indexOf(name) * indexLimit + index;
+  return actionNames.indexOf(name) * indexesPerAction + index;
 }
 
 export function actionNameOf(action: number): ActionName {
-  return actionNames[Math.floor(action / indexLimit)]!;
+  return actionNames[Math.floor(action / indexesPerAction)]!;
 }
 
 export function actionIndexOf(action: number): number {
-  return action % indexLimit;
+  return action % indexesPerAction;
 }
 
 export function isMessageAction(name: ActionName): boolean {

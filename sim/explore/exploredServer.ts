@@ -135,9 +135,9 @@ export class ServerStepper {
       { type: 'persisted', number, lastIndex, atMs: 0 },
     );
     const isReleased = (send: Send) => send.awaits <= number;
-    const waiting = nextServer.heldSends.filter((send) => !isReleased(send));
+    const heldSends = nextServer.heldSends.filter((send) => !isReleased(send));
     return {
-      server: { ...nextServer, heldSends: waiting },
+      server: { ...nextServer, heldSends },
       sends: [...sends, ...nextServer.heldSends.filter(isReleased)],
     };
   }
@@ -159,15 +159,15 @@ export function bootstrappedState(bootstrapEntry: Entry): DurableState {
 /** Performs the writes and sends in `effects`. Timers are ignored, as the search fires them. */
 function performEffects(server: ExploredServer, effects: readonly Effect[]): ServerStepResult {
   const writes = [...server.pendingWrites];
-  const waiting = [...server.heldSends];
+  const heldSends = [...server.heldSends];
   const sends: Send[] = [];
   for (const effect of effects) {
     if (effect.type === 'persist') writes.push(effect);
     if (effect.type !== 'send') continue;
     if (effect.awaits <= server.durableWrite) sends.push(effect);
-    else waiting.push(effect);
+    else heldSends.push(effect);
   }
-  return { server: { ...server, pendingWrites: writes, heldSends: waiting }, sends };
+  return { server: { ...server, pendingWrites: writes, heldSends }, sends };
 }
 
 function applyWrite(before: DurableState, write: Persist): DurableState {

@@ -24,13 +24,7 @@ export interface Fact {
 }
 
 export function factsOfServer(server: ExploredServer): Fact[] {
-  const {
-    snapshot,
-    durable,
-    pendingWrites: writes,
-    heldSends: waiting,
-    durableWrite: durableNumber,
-  } = server;
+  const { snapshot, durable, pendingWrites, heldSends, durableWrite } = server;
   const { context } = snapshot;
   const { id: subject, currentTerm, votedFor, leaderId, commitIndex, log } = context;
   const state = stateText(snapshot);
@@ -43,9 +37,9 @@ export function factsOfServer(server: ExploredServer): Fact[] {
     facts.push({ text: 'has the vote of', subject, object });
   for (const object of context.votesRefused)
     facts.push({ text: 'was refused by', subject, object });
-  pushAll(facts, [...factsOfMembers(context), ...leaderFacts(context, durableNumber)]);
-  if (writes.length === 0 && waiting.length === 0) return facts;
-  const unsyncedWriteCount = Math.max(0, context.voteNumber - durableNumber);
+  pushAll(facts, [...factsOfMembers(context), ...leaderFacts(context, durableWrite)]);
+  if (pendingWrites.length === 0 && heldSends.length === 0) return facts;
+  const unsyncedWriteCount = Math.max(0, context.voteNumber - durableWrite);
   facts.push(
     { text: `has saved term ${durable.currentTerm}, log ${termsText(durable.log)}`, subject },
     {
@@ -54,13 +48,13 @@ export function factsOfServer(server: ExploredServer): Fact[] {
       object: durable.votedFor,
     },
   );
-  for (const { number, currentTerm: term, votedFor: object, entries, lastIndex } of writes) {
-    const distance = number - durableNumber;
+  for (const { number, currentTerm: term, votedFor: object, entries, lastIndex } of pendingWrites) {
+    const distance = number - durableWrite;
     const text = `writes ${distance}: ${term} ${entriesText(entries)} ${lastIndex}`;
     facts.push({ text, subject, object });
   }
-  for (const { awaits, message, to: object } of waiting) {
-    const text = `holds back until ${awaits - durableNumber}: ${describeMessage(message)}`;
+  for (const { awaits, message, to: object } of heldSends) {
+    const text = `holds back until ${awaits - durableWrite}: ${describeMessage(message)}`;
     facts.push({ text, subject, object });
   }
   return facts;
@@ -97,8 +91,8 @@ export function describeMessage(message: Message): string {
       return `${type} term ${term}, ${voteText(message)}`;
     case 'AppendEntriesRequest': {
       const { prevLogIndex, prevLogTerm, entries, leaderCommit } = message;
-      const after = `after ${prevLogIndex}@${prevLogTerm}`;
-      return `${type} term ${term}, ${after} [${entriesText(entries)}], commit ${leaderCommit}`;
+      const previous = `after ${prevLogIndex}@${prevLogTerm}`;
+      return `${type} term ${term}, ${previous} [${entriesText(entries)}], commit ${leaderCommit}`;
     }
     case 'AppendEntriesResponse': {
       const { success, matchIndex, conflictTerm, conflictIndex } = message;
@@ -130,10 +124,10 @@ function factsOfMembers({ id: subject, configuration }: ServerContext): Fact[] {
   ];
 }
 
-function leaderFacts({ id: subject, leadership }: ServerContext, durableNumber: number): Fact[] {
+function leaderFacts({ id: subject, leadership }: ServerContext, durableWrite: number): Fact[] {
   if (leadership === undefined) return [];
   const { noOpIndex, noOpWrite, durableIndex, progress } = leadership;
-  const unsyncedWriteCount = Math.max(0, noOpWrite - durableNumber);
+  const unsyncedWriteCount = Math.max(0, noOpWrite - durableWrite);
   const leaderFact = {
     text: `leads from ${noOpIndex}, less ${unsyncedWriteCount}, saved to ${durableIndex}`,
     subject,

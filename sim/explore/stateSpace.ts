@@ -146,14 +146,14 @@ export class StateSpace {
     };
     const actions: number[] = [];
     for (let i = 0; i < servers.length; i++) {
-      const { snapshot, pendingWrites: writes } = this.steps.servers.values[servers[i]!]!;
+      const { snapshot, pendingWrites } = this.steps.servers.values[servers[i]!]!;
       if (snapshot.context.leadership === undefined) actions.push(encodeAction('Timeout', i));
       else {
         actions.push(encodeAction('HeartbeatTimer', i));
         if (isAllowed('ClientRequest')) actions.push(encodeAction('ClientRequest', i));
         if (isAllowed('CheckQuorum')) actions.push(encodeAction('CheckQuorum', i));
       }
-      if (writes.length > 0) actions.push(encodeAction('Persisted', i));
+      if (pendingWrites.length > 0) actions.push(encodeAction('Persisted', i));
       if (isAllowed('Restart')) actions.push(encodeAction('Restart', i));
     }
     for (let i = 0; i < messages.length; i++) {
@@ -203,8 +203,8 @@ export class StateSpace {
         high = (high + sum[2 * permutation]!) | 0;
         low = (low + sum[2 * permutation + 1]!) | 0;
       }
-      const isLess = smallestFingerprint === undefined || high < smallestFingerprint.high;
-      if (isLess || (high === smallestFingerprint!.high && low < smallestFingerprint!.low))
+      const isSmaller = smallestFingerprint === undefined || high < smallestFingerprint.high;
+      if (isSmaller || (high === smallestFingerprint!.high && low < smallestFingerprint!.low))
         smallestFingerprint = { high, low };
     }
     return smallestFingerprint!;

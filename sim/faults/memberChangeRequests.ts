@@ -55,11 +55,11 @@ function membershipChangeTo(
   skipsRemoved: boolean,
 ): MembersChange | undefined {
   const voters = votersOf(configuration);
-  const target = skipsRemoved
+  const targetIds = skipsRemoved
     ? wantedIds.filter((id) => !configuration.retired.includes(id))
     : wantedIds;
-  const add = target.filter((id) => !voters.includes(id));
-  const remove = voters.filter((id) => !target.includes(id));
+  const add = targetIds.filter((id) => !voters.includes(id));
+  const remove = voters.filter((id) => !targetIds.includes(id));
   if (add.length + remove.length > 0) {
     return { add: Object.fromEntries(add.map((id) => [id, id])), remove };
   }

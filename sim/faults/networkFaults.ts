@@ -222,7 +222,7 @@ export const loss: FaultRules<FaultOf<'loss'>> = {
   effectiveWhen: 'a message was lost, or a connection broke',
   begin: ({ fault: { percent }, activeFaults, seed, mattered }) =>
     activeFaults.add({
-      impairs: allLinks,
+      impairs: isAnyLink,
       touches: (message) => {
         const { link, number } = message;
         message.isLost = isWithinPercent(percent, draw(seed, purposes.loss, link, number));
@@ -239,7 +239,7 @@ export const lossOf: FaultRules<FaultOf<'lossOf'>> = {
   effectiveWhen: 'a message was lost',
   begin: ({ fault: { type, percent }, activeFaults, seed, mattered }) =>
     activeFaults.add({
-      impairs: allLinks,
+      impairs: isAnyLink,
       touches: (message) => {
         const { link, number } = message;
         message.isLost =
@@ -295,7 +295,7 @@ export const corruption: FaultRules<FaultOf<'corruption'>> = {
   effectiveWhen: 'a damaged message was dropped, or a connection broke',
   begin: ({ fault: { percent }, activeFaults, seed, mattered }) =>
     activeFaults.add({
-      impairs: allLinks,
+      impairs: isAnyLink,
       touches: (message) => {
         const { link, number, bytes } = message;
         const randomBits = draw(seed, purposes.corruption, link, number);
@@ -336,6 +336,6 @@ function maybeBreakConnection(message: ConnectionMessage, percent: number): bool
   return message.isBroken;
 }
 
-function allLinks(): boolean {
+function isAnyLink(): boolean {
   return true;
 }

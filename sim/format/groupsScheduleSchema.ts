@@ -19,7 +19,7 @@ function listOf(
 }
 
 /** Adds the multi-group fields to the schema of a single-cluster schedule. */
-export function withGroups(base: Schema): Schema {
+export function withGroupFields(base: Schema): Schema {
   const { founders: _, sessionsMax: __, clients: ___, ...fields } = base.properties!;
   const windowFields = fields.windows!.items!.properties!;
   const { at, dur } = windowFields as Readonly<Record<'at' | 'dur', Schema>>;

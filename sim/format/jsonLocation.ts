@@ -29,7 +29,7 @@ function propertyOffset(json: string, start: number, name: string | number): num
     const end = endOfValue(json, next);
     const valueOffset = skipSpace(json, skipSpace(json, end) + 1);
     if (JSON.parse(json.slice(next, end)) === name) return valueOffset;
-    next = afterComma(json, endOfValue(json, valueOffset));
+    next = skipComma(json, endOfValue(json, valueOffset));
   }
   return undefined;
 }
@@ -40,7 +40,7 @@ function elementOffset(json: string, start: number, index: string | number): num
   let next = skipSpace(json, start + 1);
   for (let skipped = 0; skipped < index; skipped++) {
     if (json[next] === ']') return undefined;
-    next = afterComma(json, endOfValue(json, next));
+    next = skipComma(json, endOfValue(json, next));
   }
   return json[next] === ']' ? undefined : next;
 }
@@ -72,7 +72,7 @@ function skipSpace(json: string, start: number): number {
   return next;
 }
 
-function afterComma(json: string, start: number): number {
+function skipComma(json: string, start: number): number {
   const next = skipSpace(json, start);
   return json[next] === ',' ? skipSpace(json, next + 1) : next;
 }

@@ -1,11 +1,11 @@
 /** Reads and writes schedule files. Every field but `servers` has a default. */
-import { type TurnLimits, turnLimits } from '../../actors/tickLimits.js';
+import { type TickLimits, tickLimits } from '../../actors/tickLimits.js';
 import { defaultSettings, settingsFlaw } from '../../machines/settings.js';
 import { simulatedClientSettings } from '../clients/sessionClients.js';
 import { isGroupsSchedule } from '../groups/groupsSchedule.js';
 import type { Schedule } from '../schedule.js';
 import { faultSchema, triggerSchema } from './faultSchema.js';
-import { validateGroups, withGroups } from './groupsScheduleSchema.js';
+import { validateGroups, withGroupFields } from './groupsScheduleSchema.js';
 import { lineOfPath } from './jsonLocation.js';
 import { BadInput, parseJson } from './parseJson.js';
 import { pathText, type Schema } from './schema.js';
@@ -48,8 +48,8 @@ const clientSettings = Object.fromEntries(
   ]),
 );
 
-function turnLimitSchema(description: string, name: keyof TurnLimits): Schema {
-  return { type: 'integer', minimum: 1, description, default: turnLimits[name] };
+function turnLimitSchema(description: string, name: keyof TickLimits): Schema {
+  return { type: 'integer', minimum: 1, description, default: tickLimits[name] };
 }
 
 export const scheduleSchema: Schema = {
@@ -206,7 +206,7 @@ export const scheduleSchema: Schema = {
   },
 };
 
-export const groupsScheduleSchema: Schema = withGroups(scheduleSchema);
+export const groupsScheduleSchema: Schema = withGroupFields(scheduleSchema);
 
 type ScheduleFile = Partial<Schedule<number>> & {
   readonly servers: number;

@@ -78,10 +78,10 @@ export class Sites {
           clock,
           seed,
           turnMs: turns?.turnMs,
-          launch: (running) =>
+          launch: (runningProcess) =>
             launch({
-              ...running,
-              connect: (addresses) => this.#connect(running, groups, addresses),
+              ...runningProcess,
+              connect: (addresses) => this.#connect(runningProcess, groups, addresses),
             }),
         });
       }),
@@ -96,7 +96,7 @@ export class Sites {
   }
 
   #connect(
-    running: RunningProcess,
+    runningProcess: RunningProcess,
     ownGroups: readonly string[],
     addresses: readonly string[],
   ): GroupPort {
@@ -115,7 +115,7 @@ export class Sites {
       onSend: () => {},
       onFailover: () => {},
     });
-    return new PartitionedPort(port, running, isCut);
+    return new PartitionedPort(port, runningProcess, isCut);
   }
 }
 
@@ -129,9 +129,9 @@ class PartitionedPort implements GroupPort {
   readonly #isCut: () => boolean;
   readonly #pending = new Set<(response: ForwardAnswer) => void>();
 
-  constructor(port: ClientPort, running: RunningProcess, isCut: () => boolean) {
+  constructor(port: ClientPort, runningProcess: RunningProcess, isCut: () => boolean) {
     this.#port = port;
-    this.#process = running;
+    this.#process = runningProcess;
     this.#isCut = isCut;
   }
 

@@ -81,7 +81,7 @@ const noExceptionLaw = {
 };
 
 /** Returns the name of a server in the trace of a multi-group run, such as `g2s1`. */
-function laneOf(groupIndex: number, server: ServerId): string {
+function traceNameOf(groupIndex: number, server: ServerId): string {
   return `g${groupIndex + 1}${server}`;
 }
 
@@ -97,7 +97,7 @@ export class SimulatedGroups<C = any, R = any> {
   /** The state machine of each server, by group and id. */
   readonly #machines = new Map<string, StateMachine<any, any, any, any>>();
   /** For each group that has lost its majority, its last log index from before the loss. */
-  readonly #lostUpTo = new Map<string, number>();
+  readonly #lastIndexAtLoss = new Map<string, number>();
   #faultCount = 0;
   #seedSalt = 0;
   readonly #watches: readonly { readonly law: GroupsLaw; readonly watch: GroupsWatch }[];
@@ -135,7 +135,7 @@ export class SimulatedGroups<C = any, R = any> {
     for (const { at, dur, group } of schedule.cutOffs ?? []) {
       clock.schedule(at, () => clock.schedule(dur, this.cutOff(group)));
     }
-    for (const loss of schedule.losses ?? []) clock.schedule(loss.at, () => this.#lose(loss));
+    for (const loss of schedule.losses ?? []) clock.schedule(loss.at, () => this.#loseGroup(loss));
     this.#skewClocks();
   }
 
@@ -193,7 +193,7 @@ export class SimulatedGroups<C = any, R = any> {
 
   /** Runs until the given virtual time, or the first violation. */
   runUntil(ms: number): void {
-    this.#reportingExceptions(() => {
+    this.#runCatching(() => {
       while ((this.#clock.nextMs ?? Number.POSITIVE_INFINITY) <= ms) if (!this.step()) return;
       if (this.violation === undefined) this.#clock.runUntil(ms);
     });
@@ -201,7 +201,7 @@ export class SimulatedGroups<C = any, R = any> {
 
   /** Runs to the end or the first violation. With a workload, an exception is a violation. */
   finish(): void {
-    withSeedSalt(this.#seedSalt, () => this.#reportingExceptions(() => this.#finish()));
+    withSeedSalt(this.#seedSalt, () => this.#runCatching(() => this.#finish()));
   }
 
   /**
@@ -219,7 +219,7 @@ export class SimulatedGroups<C = any, R = any> {
   /** Returns the current state of every server, under its name in the trace. */
   view(): readonly ServerView[] {
     return [...this.#groups.values()].flatMap((group, groupIndex) =>
-      group.view().map((server) => ({ ...server, id: laneOf(groupIndex, server.id) })),
+      group.view().map((server) => ({ ...server, id: traceNameOf(groupIndex, server.id) })),
     );
   }
 
@@ -254,20 +254,20 @@ export class SimulatedGroups<C = any, R = any> {
     this.#checkInvariants((watch) => watch.ended?.(this.#history));
   }
 
-  #reportingExceptions(run: () => void): void {
+  #runCatching(run: () => void): void {
     try {
       run();
     } catch (error) {
-      const where = { at: this.nowMs, server: 'a process' };
+      const location = { at: this.nowMs, server: 'a process' };
       if (error instanceof LivelockError) {
-        this.#violations.push({ ...noLivelockLaw, detail: error.message, ...where });
+        this.#violations.push({ ...noLivelockLaw, detail: error.message, ...location });
         return;
       }
       if (this.#workload === undefined) throw error;
       const { stack = String(error) } = error instanceof Error ? error : {};
       const law = error instanceof InvariantBroken ? { law: error.law } : {};
       const detail = stack.split('\n').slice(0, 3).join(' ').replaceAll(/ +/gu, ' ');
-      this.#violations.push({ ...noExceptionLaw, ...law, detail, ...where });
+      this.#violations.push({ ...noExceptionLaw, ...law, detail, ...location });
     }
   }
 
@@ -279,8 +279,8 @@ export class SimulatedGroups<C = any, R = any> {
     );
     const recoveryObserver = recoveryObserverOf(() => this.#recoveredGroups.add(group));
     const mayBeLost = schedule.losses?.some((loss) => loss.group === group) === true;
-    const isLost = () => this.#lostUpTo.has(group);
-    const ownLaws = mayBeLost ? laws.map((law) => unless(isLost, law)) : laws;
+    const isLost = () => this.#lastIndexAtLoss.has(group);
+    const ownLaws = mayBeLost ? laws.map((law) => unlessWaived(isLost, law)) : laws;
     return new Simulation<C, R>(
       {
         schedule: { ...schedule, windows, load: [] },
@@ -301,7 +301,7 @@ export class SimulatedGroups<C = any, R = any> {
 
   #observeGroup({ name, sentence }: GroupsLaw, watch: GroupsWatch, group: string): Law {
     const applied: Watch['applied'] = (id, { entry: { index, bytes } }) =>
-      index > (this.#lostUpTo.get(group) ?? 0)
+      index > (this.#lastIndexAtLoss.get(group) ?? 0)
         ? watch.appliedIn?.({ group, index, bytes, machine: this.#machines.get(`${group} ${id}`)! })
         : undefined;
     return {
@@ -314,7 +314,7 @@ export class SimulatedGroups<C = any, R = any> {
   #tracerOf(group: string): Tracer {
     const { groups, servers } = this.#options.schedule;
     const ids = Array.from({ length: servers }, (_, number) => `s${number + 1}`);
-    const lanes = ids.map((id) => [id, laneOf(groups.indexOf(group), id)] as const);
+    const lanes = ids.map((id) => [id, traceNameOf(groups.indexOf(group), id)] as const);
     return this.#tracer.forGroup(Object.fromEntries(lanes));
   }
 
@@ -329,25 +329,25 @@ export class SimulatedGroups<C = any, R = any> {
   #skewClocks(): void {
     const { schedule } = this.#options;
     const { groups, clockSkewsMs = [] } = schedule;
-    const owners = this.#sites ? sitesOf(schedule).map(([first]) => first!) : groups;
-    for (const group of owners) {
+    const clockOwners = this.#sites ? sitesOf(schedule).map(([first]) => first!) : groups;
+    for (const group of clockOwners) {
       const skewMs = clockSkewsMs[groups.indexOf(group)] ?? 0;
       if (skewMs === 0) continue;
       for (const { time } of this.group(group).surroundings.hosts) time.jump(skewMs, () => {});
     }
   }
 
-  #lose(loss: GroupLoss): void {
+  #loseGroup(loss: GroupLoss): void {
     const { group, survivor } = loss;
-    if (this.#lostUpTo.has(group)) return;
+    if (this.#lastIndexAtLoss.has(group)) return;
     const { hosts } = this.group(group).surroundings;
-    this.#lostUpTo.set(group, Number.POSITIVE_INFINITY);
+    this.#lastIndexAtLoss.set(group, Number.POSITIVE_INFINITY);
     if (survivor === undefined) this.#traceFault({ kind: 'lost', group });
     else this.#traceFault({ kind: 'recovered', group, survivor })();
     for (const { watch } of this.#watches) watch.groupLost?.(loss);
     for (const [number, host] of hosts.entries()) {
       if (survivor === undefined || number !== survivor % hosts.length) host.retire();
-      else host.recoverAlone((lastIndex) => this.#lostUpTo.set(group, lastIndex));
+      else host.recoverAlone((lastIndex) => this.#lastIndexAtLoss.set(group, lastIndex));
     }
   }
 
@@ -368,13 +368,13 @@ export class SimulatedGroups<C = any, R = any> {
     while (this.violation === undefined && this.nowMs < untilMs && isWaiting()) {
       this.runUntil(this.nowMs + pollMs);
     }
-    if ([...this.#groups.keys()].every((group) => this.#isAccountedFor(group)))
+    if ([...this.#groups.keys()].every((group) => this.#isRecoveredOrExempt(group)))
       this.#checkInvariants((watch) => watch.allLeftAlone?.());
   }
 
   /** Whether a group made progress after the faults, or is not expected to. */
-  #isAccountedFor(group: string): boolean {
-    if (this.#recoveredGroups.has(group) || this.#lostUpTo.has(group)) return true;
+  #isRecoveredOrExempt(group: string): boolean {
+    if (this.#recoveredGroups.has(group) || this.#lastIndexAtLoss.has(group)) return true;
     const hasStopped = ({ isRetired }: { readonly isRetired: boolean }) => isRetired;
     return this.group(group).surroundings.hosts.some(hasStopped);
   }
@@ -397,7 +397,7 @@ export function simulateGroups<C>(options: SimulatedGroupsOptions<C>): Run {
 }
 
 /** Wraps an invariant so that it is checked only while `isWaived` returns false. */
-function unless(isWaived: () => boolean, law: Law): Law {
+function unlessWaived(isWaived: () => boolean, law: Law): Law {
   const get = (watch: Watch, name: keyof Watch): unknown => {
     const member = watch[name];
     if (typeof member !== 'function') return member;

@@ -21,8 +21,8 @@ export class SyncPromise<T> implements Promise<T> {
   // biome-ignore lint/suspicious/noThenProperty: it is a promise.
   // oxlint-disable-next-line unicorn/no-thenable
   then<A = T, B = never>(
-    fulfilled?: ((value: T) => A | PromiseLike<A>) | null,
-    rejected?: ((reason: unknown) => B | PromiseLike<B>) | null,
+    onFulfilled?: ((value: T) => A | PromiseLike<A>) | null,
+    onRejected?: ((reason: unknown) => B | PromiseLike<B>) | null,
   ): SyncPromise<A | B> {
     return new SyncPromise<A | B>((resolve, reject) => {
       const runHandler = (handler: () => A | B | PromiseLike<A | B>) => {
@@ -37,21 +37,21 @@ export class SyncPromise<T> implements Promise<T> {
       this.#onSettled((outcome) => {
         if ('value' in outcome) {
           const { value } = outcome;
-          runHandler(() => (fulfilled ? fulfilled(value) : (value as unknown as A)));
-        } else if (rejected) runHandler(() => rejected(outcome.reason));
+          runHandler(() => (onFulfilled ? onFulfilled(value) : (value as unknown as A)));
+        } else if (onRejected) runHandler(() => onRejected(outcome.reason));
         else reject(outcome.reason);
       });
     });
   }
 
   catch<B = never>(
-    rejected?: ((reason: unknown) => B | PromiseLike<B>) | null,
+    onRejected?: ((reason: unknown) => B | PromiseLike<B>) | null,
   ): SyncPromise<T | B> {
-    return this.then(undefined, rejected);
+    return this.then(undefined, onRejected);
   }
 
-  finally(settled?: (() => void) | null): SyncPromise<T> {
-    this.#onSettled(() => settled?.());
+  finally(onFinally?: (() => void) | null): SyncPromise<T> {
+    this.#onSettled(() => onFinally?.());
     return this;
   }
 

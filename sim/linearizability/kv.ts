@@ -37,20 +37,20 @@ export const kv: Model<KvValue, KvInput, KvValue> = {
  * value of a put. Each append may be used any number of times. This makes the check fast, but lets
  * it accept some unreachable values.
  */
-function isValueReachable(state: string, wanted: string, between: readonly KvInput[]): boolean {
-  const startOffsets = wanted.startsWith(state) ? [state.length] : [];
+function isValueReachable(state: string, target: string, between: readonly KvInput[]): boolean {
+  const startOffsets = target.startsWith(state) ? [state.length] : [];
   const appendedValues: string[] = [];
   for (const input of between) {
     if (input.type === 'append' && input.value !== '') appendedValues.push(input.value);
-    if (input.type === 'put' && wanted.startsWith(input.value))
+    if (input.type === 'put' && target.startsWith(input.value))
       startOffsets.push(input.value.length);
   }
   const reachedOffsets = new Set(startOffsets);
   // Iterating over a Set also visits the elements that are added meanwhile.
   for (const offset of reachedOffsets) {
-    if (offset === wanted.length) return true;
+    if (offset === target.length) return true;
     for (const value of appendedValues) {
-      if (wanted.startsWith(value, offset)) reachedOffsets.add(offset + value.length);
+      if (target.startsWith(value, offset)) reachedOffsets.add(offset + value.length);
     }
   }
   return false;

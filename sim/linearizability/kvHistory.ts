@@ -68,7 +68,7 @@ function planOperations(options: KvHistoryOptions): PlannedOperation[] {
   const { seed, clients, operations, keys, unknownPercent = 0 } = options;
   const freeAtMs = Array.from({ length: clients }, () => 0);
   return Array.from({ length: operations }, (_, i): PlannedOperation => {
-    const drawBelow = (salt: number, below: number) => draw(seed, drawPurpose, i, salt) % below;
+    const drawBelow = (salt: number, bound: number) => draw(seed, drawPurpose, i, salt) % bound;
     const client = i % clients;
     const called = freeAtMs[client]! + drawBelow(0, pauseMsMax);
     const returned = called + 1 + drawBelow(1, durationMsMax);
@@ -83,9 +83,9 @@ function planOperations(options: KvHistoryOptions): PlannedOperation[] {
 }
 
 /** Half of the operations are gets, about one in twenty is a put, and the rest are appends. */
-function kvInput(key: string, drawn: number, value: string): KvInput {
-  if (drawn < 5) return { type: 'get', key };
-  return { type: drawn === 5 && value.charCodeAt(0) % 2 === 0 ? 'put' : 'append', key, value };
+function kvInput(key: string, roll: number, value: string): KvInput {
+  if (roll < 5) return { type: 'get', key };
+  return { type: roll === 5 && value.charCodeAt(0) % 2 === 0 ? 'put' : 'append', key, value };
 }
 
 /** Returns the first index in the second half of `planned` where the defect is visible, or -1. */

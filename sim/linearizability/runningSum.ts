@@ -25,14 +25,14 @@ export type SumInput = { readonly type: 'add'; readonly value: number } | { read
 /** The same model as `runningSum`, but for history files, in which each input has a `type`. */
 export const sum: Model<number, SumInput, number> = {
   initial: runningSum.initial,
-  step: (state, input, output) => runningSum.step(state, addedBy(input), output),
-  answer: (state, input) => runningSum.answer!(state, addedBy(input)),
+  step: (state, input, output) => runningSum.step(state, amountOf(input), output),
+  answer: (state, input) => runningSum.answer!(state, amountOf(input)),
   mayAnswer: (state, input, output, between) =>
-    runningSum.mayAnswer!(state, addedBy(input), output, between.map(addedBy)),
+    runningSum.mayAnswer!(state, amountOf(input), output, between.map(amountOf)),
   // A read with an unknown outcome has no observable effect.
   isShownBy: (input) => input.type === 'add',
 };
 
-function addedBy(input: SumInput): number | undefined {
+function amountOf(input: SumInput): number | undefined {
   return input.type === 'add' ? input.value : undefined;
 }

@@ -254,7 +254,7 @@ export type SearchResult<S> =
 const deadEndsMax = 8;
 
 /** A sentinel position, which means that all alternatives have been tried. */
-const exhausted = -1;
+const noPosition = -1;
 
 export class LinearizationSearch<S, I, O> {
   readonly #readOnlyOperations = new Set<number>();
@@ -328,14 +328,14 @@ export class LinearizationSearch<S, I, O> {
    * operation with an unknown outcome.
    */
   #linearizeNext(from: number): boolean {
-    if (from === exhausted) return false;
-    const read = from === this.#timeline.first ? this.#fittingRead() : undefined;
+    if (from === noPosition) return false;
+    const read = from === this.#timeline.first ? this.#nextValidRead() : undefined;
     if (read !== undefined) return this.#linearizeCompleted(read);
-    const urgent = this.#urgentOperations();
+    const relevant = this.#relevantOperations();
     let position = from;
     while (position < this.#timeline.end && !this.#timeline.isReturn(position)) {
       const operation = this.#timeline.operationAt(position);
-      if (urgent?.has(operation) !== false && this.#linearizeCompleted(operation)) return true;
+      if (relevant?.has(operation) !== false && this.#linearizeCompleted(operation)) return true;
       position = this.#timeline.next(position);
     }
     if (this.#unknownOperations.length === 0) return false;
@@ -343,14 +343,14 @@ export class LinearizationSearch<S, I, O> {
     const firstUnknown = Math.max(0, from - this.#timeline.end);
     for (let i = firstUnknown; i < this.#unknownOperations.length; i++) {
       if (!this.#timeline.isCalledBefore(this.#unknownOperations[i]!.called, firstReturn)) break;
-      if (urgent?.has(this.#completedOperations.length + i) === false) continue;
+      if (relevant?.has(this.#completedOperations.length + i) === false) continue;
       if (this.#linearizeUnknown(i)) return true;
     }
     return false;
   }
 
   /** Returns a read-only operation that may come next and whose result fits the state, if any. */
-  #fittingRead(): number | undefined {
+  #nextValidRead(): number | undefined {
     const timeline = this.#timeline;
     if (this.#readOnlyOperations.size === 0) return undefined;
     for (let at = timeline.first; !timeline.isReturn(at); at = timeline.next(at)) {
@@ -366,7 +366,7 @@ export class LinearizationSearch<S, I, O> {
    * Returns the operation with the earliest return, and those that may have to precede it.
    * Undefined if the model has no footprints.
    */
-  #urgentOperations(): ReadonlySet<number> | undefined {
+  #relevantOperations(): ReadonlySet<number> | undefined {
     const [footprints, timeline] = [this.#footprints, this.#timeline];
     if (footprints === undefined) return undefined;
     const firstReturn = timeline.firstReturn();
@@ -377,14 +377,14 @@ export class LinearizationSearch<S, I, O> {
       if (!timeline.isCalledBefore(called, firstReturn)) break;
       if (!this.#visited.hasUnknown(i)) candidates.push(this.#completedOperations.length + i);
     }
-    const urgent = new Set([timeline.operationAt(firstReturn)]);
+    const relevant = new Set([timeline.operationAt(firstReturn)]);
     // Iterating over a Set also visits the operations that are added meanwhile.
-    for (const operation of urgent) {
+    for (const operation of relevant) {
       const parts = footprints[operation]!;
       for (const candidate of candidates)
-        if (footprints[candidate]!.some((part) => parts.includes(part))) urgent.add(candidate);
+        if (footprints[candidate]!.some((part) => parts.includes(part))) relevant.add(candidate);
     }
-    return urgent;
+    return relevant;
   }
 
   #linearizeCompleted(operation: number): boolean {
@@ -441,7 +441,7 @@ export class LinearizationSearch<S, I, O> {
     this.#visited.toggleCompleted(operation);
     this.#timeline.relinkOperation(operation);
     this.#completedCount--;
-    if (this.#readOnlyOperations.has(operation)) return exhausted;
+    if (this.#readOnlyOperations.has(operation)) return noPosition;
     return this.#timeline.next(this.#timeline.positionOfCall(operation));
   }
 

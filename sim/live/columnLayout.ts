@@ -14,7 +14,7 @@ const portSpacing = 15;
 const trackSpacing = 9;
 /** Estimated character widths in px, for state names and for arrow labels. */
 const [nameCharWidth, labelCharWidth] = [7.6, 6.2];
-const countWidth = 86;
+const countLabelWidth = 86;
 const labelLengthMax = 22;
 
 interface Port {
@@ -24,8 +24,8 @@ interface Port {
 
 export function columnLayout(chart: ChartOutline): ChartLayout {
   const transitions = mergeTransitions(chart.transitions);
-  const isStraight = straightTransitions(chart.states, transitions);
-  const routed = transitions.filter((transition) => !isStraight.has(transition));
+  const straightSet = straightTransitions(chart.states, transitions);
+  const routedTransitions = transitions.filter((transition) => !straightSet.has(transition));
   const columnWidth = Math.max(190, widthOf(chart.states));
   const states: StateBox[] = [];
   const arrows: StateArrow[] = [];
@@ -34,18 +34,20 @@ export function columnLayout(chart: ChartOutline): ChartLayout {
   /** Places the ends of the arrows at a state's right edge. Returns the height that they need. */
   const placePorts = (path: string, x: number, top: number): number => {
     let y = top;
-    for (const it of routed) if (it.to === path) entries.set(it, { x, y: (y += portSpacing) });
-    for (const it of routed) if (it.from === path) exits.set(it, { x, y: (y += portSpacing) });
+    for (const it of routedTransitions)
+      if (it.to === path) entries.set(it, { x, y: (y += portSpacing) });
+    for (const it of routedTransitions)
+      if (it.from === path) exits.set(it, { x, y: (y += portSpacing) });
     return y - top;
   };
   /** Lays out sibling states from `top` downwards, and returns the y of the last one's bottom. */
-  const place = (siblings: readonly OutlineState[], x: number, top: number): number => {
+  const placeStates = (siblings: readonly OutlineState[], x: number, top: number): number => {
     let bottom = top;
     for (const [n, { path, states: children }] of siblings.entries()) {
-      const straight = transitions.find((it) => isStraight.has(it) && it.to === path);
-      const y = n === 0 ? top : bottom + (straight ? 26 : 10);
-      if (straight) {
-        const { from, event } = straight;
+      const straightTransition = transitions.find((it) => straightSet.has(it) && it.to === path);
+      const y = n === 0 ? top : bottom + (straightTransition ? 26 : 10);
+      if (straightTransition) {
+        const { from, event } = straightTransition;
         const label = [event, x + 30 + labelWidth(event) / 2, bottom + 16] as const;
         arrows.push({ from, to: path, route: `M${x + 22} ${bottom}V${y - 1}`, label });
       }
@@ -53,19 +55,23 @@ export function columnLayout(chart: ChartOutline): ChartLayout {
       const headerEnd =
         y + Math.max(children.length > 0 ? 26 : 30, placePorts(path, x + width, y) + 12);
       const position = states.push({ path, box: [x, y, width, 0] }) - 1;
-      bottom = children.length === 0 ? headerEnd : place(children, x + indent, headerEnd) + indent;
+      bottom =
+        children.length === 0 ? headerEnd : placeStates(children, x + indent, headerEnd) + indent;
       states[position] = { path, box: [x, y, width, bottom - y] };
     }
     return bottom;
   };
   // The transitions of the root begin above the first state.
   const rootHeight = placePorts('', columnWidth - 2, 0);
-  const height = place(chart.states, 2, rootHeight === 0 ? 2 : rootHeight + 10) + 2;
+  const height = placeStates(chart.states, 2, rootHeight === 0 ? 2 : rootHeight + 10) + 2;
 
-  const labelsWidth = routed.reduce((max, { event }) => Math.max(max, labelWidth(event) + 20), 0);
+  const labelsWidth = routedTransitions.reduce(
+    (max, { event }) => Math.max(max, labelWidth(event) + 20),
+    0,
+  );
   const tracks: (readonly [top: number, bottom: number])[][] = [];
   const lengthOf = (it: OutlineTransition) => Math.abs(exits.get(it)!.y - entries.get(it)!.y);
-  for (const transition of routed.toSorted((a, b) => lengthOf(a) - lengthOf(b))) {
+  for (const transition of routedTransitions.toSorted((a, b) => lengthOf(a) - lengthOf(b))) {
     const { from, to, event } = transition;
     const [exit, entry] = [exits.get(transition)!, entries.get(transition)!];
     const [top, bottom] = [Math.min(exit.y, entry.y), Math.max(exit.y, entry.y)];
@@ -116,7 +122,11 @@ function straightTransitions(
 function widthOf(siblings: readonly OutlineState[]): number {
   return siblings.reduce((max, { path, states }) => {
     const nameLength = path.length - path.lastIndexOf('.') - 1;
-    return Math.max(max, nameLength * nameCharWidth + countWidth, widthOf(states) + 2 * indent);
+    return Math.max(
+      max,
+      nameLength * nameCharWidth + countLabelWidth,
+      widthOf(states) + 2 * indent,
+    );
   }, 0);
 }
 

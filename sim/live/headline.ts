@@ -8,20 +8,20 @@ export interface Headline {
 
 export function headlineOf({ groups, isMemoryFull }: LiveFrame): Headline {
   if (groups.length === 0) return { tone: 'bad', text: 'No server runs in this process.' };
-  const failing = groups.filter(({ problem }) => problem !== undefined);
-  if (failing.length === groups.length)
-    return { tone: 'bad', text: `Not serving: ${failing[0]!.problem}.` };
-  if (failing.length > 0) {
-    const names = failing.map(({ name }) => name).join(', ');
+  const failingGroups = groups.filter(({ problem }) => problem !== undefined);
+  if (failingGroups.length === groups.length)
+    return { tone: 'bad', text: `Not serving: ${failingGroups[0]!.problem}.` };
+  if (failingGroups.length > 0) {
+    const names = failingGroups.map(({ name }) => name).join(', ');
     return { tone: 'bad', text: `Partly serving. Not serving: ${names}.` };
   }
-  const serving = isMemoryFull ? 'Serving, but the memory is full.' : 'Serving.';
+  const servingText = isMemoryFull ? 'Serving, but the memory is full.' : 'Serving.';
   if (groups.some(({ canLose }) => canLose === undefined)) {
-    const text = `${serving} A leader has not reported how many servers it can lose.`;
+    const text = `${servingText} A leader has not reported how many servers it can lose.`;
     return { tone: 'warn', text };
   }
   const canLose = groups.map((group) => group.canLose!).reduce((a, b) => Math.min(a, b));
-  if (canLose === 0) return { tone: 'warn', text: `${serving} Can lose no more servers.` };
-  const text = `${serving} Can lose ${canLose} more server${canLose === 1 ? '' : 's'}.`;
+  if (canLose === 0) return { tone: 'warn', text: `${servingText} Can lose no more servers.` };
+  const text = `${servingText} Can lose ${canLose} more server${canLose === 1 ? '' : 's'}.`;
   return { tone: isMemoryFull ? 'warn' : 'ok', text };
 }

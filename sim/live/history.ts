@@ -38,7 +38,7 @@ export class History {
   startMs: number | undefined;
   readonly #spans = new Map<string, RoleSpan[]>();
   /** The frame at which the next sample's interval begins. */
-  #base: LiveFrame | undefined;
+  #baseFrame: LiveFrame | undefined;
   #isContinued = false;
 
   /** Records a frame. `atMs` is the viewer's time, because the servers' clocks differ. */
@@ -49,16 +49,16 @@ export class History {
       while (spans.length > 0 && spans[0]!.toMs < atMs - historyMs) spans.shift();
       if (spans.length === 0) this.#spans.delete(key);
     }
-    this.#base ??= frame;
-    if (frame.atMs - this.#base.atMs < sampleIntervalMs) return;
-    const sample = { atMs, isContinued: this.#isContinued, ...measure(this.#base, frame) };
+    this.#baseFrame ??= frame;
+    if (frame.atMs - this.#baseFrame.atMs < sampleIntervalMs) return;
+    const sample = { atMs, isContinued: this.#isContinued, ...measure(this.#baseFrame, frame) };
     this.samples = [...this.samples.filter((old) => old.atMs >= atMs - historyMs), sample];
-    [this.#base, this.#isContinued] = [frame, true];
+    [this.#baseFrame, this.#isContinued] = [frame, true];
   }
 
   /** Notes that the next frame comes from another process, so its counters are not comparable. */
   interrupt(): void {
-    [this.#base, this.#isContinued] = [undefined, false];
+    [this.#baseFrame, this.#isContinued] = [undefined, false];
   }
 
   spansOf(group: string, id: string): readonly RoleSpan[] {
@@ -77,7 +77,7 @@ export class History {
         else spans.push({ fromMs, toMs: atMs, role, term, absence });
       };
       const lastMs = spans.at(-1)?.toMs ?? atMs;
-      const isGap = this.#base === undefined && atMs - lastMs > gapMsMin;
+      const isGap = this.#baseFrame === undefined && atMs - lastMs > gapMsMin;
       if (isGap) extend(lastMs, { ...member, absence: 'unknown' });
       extend(isGap ? atMs : lastMs, { ...member, absence: member.absence });
     }
@@ -89,14 +89,14 @@ function measure(before: LiveFrame, after: LiveFrame): Omit<Sample, 'atMs' | 'is
   const [write, read, sync] = (['write', 'read', 'sync'] as const).map((kind) =>
     after.latencies[kind].map((count, i) => Math.max(0, count - before.latencies[kind][i]!)),
   ) as [number[], number[], number[]];
-  const committed = after.groups.map(({ name, commitIndex }) => {
-    const earlier = before.groups.find((group) => group.name === name);
+  const committedCounts = after.groups.map(({ name, commitIndex }) => {
+    const earlierGroup = before.groups.find((group) => group.name === name);
     // A server that has just started does not know the commit index.
-    return earlier?.commitIndex ? commitIndex - earlier.commitIndex : 0;
+    return earlierGroup?.commitIndex ? commitIndex - earlierGroup.commitIndex : 0;
   });
   const lags = after.groups.flatMap(({ members }) => members.flatMap((it) => it.lagEntries ?? []));
   return {
-    entriesPerSecond: perSecond(sumOf(committed)),
+    entriesPerSecond: perSecond(sumOf(committedCounts)),
     writesPerSecond: perSecond(sumOf(write)),
     readsPerSecond: perSecond(sumOf(read)),
     failuresPerSecond: perSecond(after.failedCommands - before.failedCommands),

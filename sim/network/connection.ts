@@ -84,13 +84,13 @@ export class SimulatedConnection implements ForwardStream {
     const { from, to, between } = options;
     this.#options = options;
     this.#isBroken = !to.isOpen;
-    const initial = { lastArrivalMs: 0, cutSinceMs: undefined };
+    const initialTimes = { lastArrivalMs: 0, cutSinceMs: undefined };
     this.#requests = {
       from: between[0],
       to: between[1],
       end: to,
       queue: [],
-      ...initial,
+      ...initialTimes,
       receive: (bytes) => this.#receiveRequest(bytes),
     };
     this.#responses = {
@@ -98,7 +98,7 @@ export class SimulatedConnection implements ForwardStream {
       to: between[0],
       end: from,
       queue: [],
-      ...initial,
+      ...initialTimes,
       receive: (bytes) => this.#receiveResponse(bytes),
     };
   }
@@ -170,13 +170,13 @@ export class SimulatedConnection implements ForwardStream {
   #receiveRequest(bytes: Uint8Array): void {
     if (!this.#options.to.isOpen) return;
     const { id, term, ...request } = decodeForwardRequest(bytes);
-    let isAnswered = false;
+    let hasResponded = false;
     const answer = (response: ForwardAnswer) => {
-      isAnswered = true;
+      hasResponded = true;
       this.#sendResponse(id, response);
     };
     const whenGone = (run: () => void) => {
-      if (isAnswered) return;
+      if (hasResponded) return;
       if (this.#isBroken) run();
       else this.#disconnectCallbacks.set(id, run);
     };
@@ -185,10 +185,10 @@ export class SimulatedConnection implements ForwardStream {
   }
 
   #runDisconnectCallbacks(): void {
-    const goneCallbacks = [...this.#disconnectCallbacks.values()];
+    const callbacks = [...this.#disconnectCallbacks.values()];
     this.#disconnectCallbacks.clear();
     const { to } = this.#options;
-    for (const run of goneCallbacks) if (to.isOpen) to.hear(run);
+    for (const run of callbacks) if (to.isOpen) to.hear(run);
   }
 
   #sendResponse(id: number, answer: ForwardAnswer): void {

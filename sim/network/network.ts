@@ -35,7 +35,7 @@ export class Handshakes {
    */
   areTold = false;
   readonly #options: HandshakesOptions;
-  readonly #stores: StoreIds = new Map();
+  readonly #sharedStoreIds: StoreIds = new Map();
 
   constructor(options: HandshakesOptions) {
     this.#options = options;
@@ -59,7 +59,7 @@ export class Handshakes {
 
   /** Creates the `PeerVerifier` of a process that is opening its transport. */
   handsOf(endpoint: Endpoint, options: TransportOptions): PeerVerifier {
-    if (!this.areTold) return new PeerVerifier(options, this.#stores);
+    if (!this.areTold) return new PeerVerifier(options, this.#sharedStoreIds);
     const knownStores = new Map(Object.entries(options.knownStores));
     return new PeerVerifier(options, knownStores, (serverId, storeId) => {
       const notice = { type: 'metStore', serverId, storeId } as const;
@@ -367,8 +367,8 @@ export class Network {
     }
     const jitter = draw(this.#seed, purposes.latency, link, number);
     const delayMs = this.messageLatencyMs + (jitter % 16) / 16 + outgoing.extraMs;
-    const { tellOnArrival, copies } = outgoing;
-    const inFlight = { from, to, number, bytes, sentAt, storeId, onArrival: tellOnArrival };
+    const { tellOnArrival: onArrival, copies } = outgoing;
+    const inFlight = { from, to, number, bytes, sentAt, storeId, onArrival };
     this.#deliverIn(delayMs, inFlight);
     for (const { laterMs, arrived } of copies)
       this.#deliverIn(delayMs + laterMs, { ...inFlight, onArrival: [arrived] });
@@ -398,7 +398,7 @@ export class Network {
   }
 
   #arrive(inFlight: InFlightMessage): void {
-    const { from, to, number, bytes, sentAt, storeId, onArrival: tellOnArrival } = inFlight;
+    const { from, to, number, bytes, sentAt, storeId, onArrival } = inFlight;
     const endpoint = this.#endpoints[to];
     const message = this.#decode(from, bytes);
     if (message === undefined) return;
@@ -410,7 +410,7 @@ export class Network {
     const { isFair } = this.#activeFaults;
     if (!isFair && this.#activeFaults.holds(from, to, () => this.#arrive(inFlight))) return;
     this.#deliveredCount++;
-    for (const listener of tellOnArrival) listener();
+    for (const listener of onArrival) listener();
     this.onDelivery?.({ from, to, number, message, sentAt });
     this.#dispatch(to, () => endpoint.messages$.next(message));
   }

@@ -14,7 +14,7 @@ export class PeerVerifier {
   readonly storeId: string;
   readonly #storeIds: StoreIds;
   readonly #onNewPeer: (serverId: ServerId, storeId: string) => void;
-  #reach: Reach | undefined;
+  #membership: Reach | undefined;
 
   constructor(
     { storeId, serverId }: Pick<TransportOptions, 'storeId' | 'serverId'>,
@@ -29,12 +29,12 @@ export class PeerVerifier {
 
   /** Sets which peers are acceptable, according to the membership recorded in the log. */
   reach(reach: Reach): void {
-    this.#reach = reach;
+    this.#membership = reach;
   }
 
   /** Whether the server with this store id is an acceptable peer. */
   accepts(serverId: ServerId, storeId: string): boolean {
-    const reach = this.#reach;
+    const reach = this.#membership;
     if (reach !== undefined && !Object.hasOwn(reach.servers, serverId)) return false;
     const expectedStoreId = reach?.stores[serverId] ?? this.#storeIds.get(serverId);
     return expectedStoreId === undefined || expectedStoreId === storeId;
@@ -49,6 +49,6 @@ export class PeerVerifier {
 
   /** Whether the log records the server as removed. */
   knowsRemoved(serverId: ServerId): boolean {
-    return this.#reach?.retired.includes(serverId) === true;
+    return this.#membership?.retired.includes(serverId) === true;
   }
 }

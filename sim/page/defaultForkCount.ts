@@ -1,2 +1,2 @@
 /** How many forks of a failing run are tried at each point in time, by default. */
-export const failureFutures = 5;
+export const defaultForkCount = 5;

@@ -26,8 +26,8 @@ export function linearizationOf(
   const indexes = [...history.keys()].filter(
     (index) => history[index]!.kind === 'command' || isDone(history[index]! as never),
   );
-  const relevant = indexes.map((index) => history[index]!);
-  const verdict = checkLinearizable(relevant as never[], model, { states: statesMax });
+  const relevantOperations = indexes.map((index) => history[index]!);
+  const verdict = checkLinearizable(relevantOperations as never[], model, { states: statesMax });
   if (verdict.verdict === 'undecided') {
     return { verdict: 'undecided', moments: new Map(), stuckAt: [] };
   }

@@ -51,26 +51,26 @@ export interface Film extends Recording {
 /** Runs a schedule like `simulate`, or up to `until`, and records it in detail. */
 export function film<C, R>({ model, ...options }: FilmOptions<C, R>): Film {
   const linearize = model && ((history: readonly Operation[]) => linearizationOf(history, model));
-  return filmOf({ ...options, linearize }, (hooks) => new Simulation({ ...options, ...hooks }));
+  return recordRun({ ...options, linearize }, (hooks) => new Simulation({ ...options, ...hooks }));
 }
 
 /** Runs a schedule like `simulateGroups`, or up to `until`, and records it in detail. */
 export function filmGroups<C>(options: GroupsFilmOptions<C>): Film {
-  return filmOf(options, (hooks) => new SimulatedGroups({ ...options, ...hooks }));
+  return recordRun(options, (hooks) => new SimulatedGroups({ ...options, ...hooks }));
 }
 
-type Filmable = Pick<Simulation, 'view' | 'finish' | 'runUntil' | 'result'>;
+type RecordableRun = Pick<Simulation, 'view' | 'finish' | 'runUntil' | 'result'>;
 
-function filmOf(
+function recordRun(
   options: Pick<GroupsFilmOptions<unknown>, 'seed' | 'laws' | 'until' | 'linearize'> &
     Pick<Film, 'schedule'>,
-  create: (hooks: { laws: readonly Law[]; onEvent: (event: TraceEvent) => void }) => Filmable,
+  create: (hooks: { laws: readonly Law[]; onEvent: (event: TraceEvent) => void }) => RecordableRun,
 ): Film {
   const trace: TraceEvent[] = [];
   const frames = new Map<number, Frame>();
   const ends: { server: ServerId; at: number }[] = [];
   const runningServers = new Set<ServerId>();
-  let simulation: Filmable | undefined;
+  let simulation: RecordableRun | undefined;
   const onEvent = (event: TraceEvent) => {
     // If a process is found to be down now, it died just after the previous event.
     const at = trace.at(-1)?.at ?? 0;

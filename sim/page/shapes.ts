@@ -88,11 +88,11 @@ export function freeLabelX(
   lines: readonly LineSegment[],
   { x, width, top, bottom }: LabelBox,
 ): number {
-  const blocked = lines
+  const blockedRanges = lines
     .flatMap((line) => xRangeInStrip(line, top, bottom))
     .sort((a, b) => a[0] - b[0]);
   let freeX = x;
-  for (const [from, to] of blocked) {
+  for (const [from, to] of blockedRanges) {
     if (from - clearancePx < freeX + width && to + clearancePx > freeX) freeX = to + clearancePx;
   }
   return freeX - x > shiftMaxPx ? x : Math.round(freeX * 10) / 10;
@@ -205,14 +205,14 @@ export function messageShapes(run: PageRun, scale: Scale, layout: LaneLayout): M
     const isSignificant = run.events[event]!.summary !== undefined || about === 'election';
     return scale.shows(sentAt, at) && (isSignificant || (isLost && about !== 'entries'));
   });
-  const drawn = downsample(significantArrows).map(
+  const drawnArrows = downsample(significantArrows).map(
     (arrow) => [arrow, segmentOf(arrow, scale, layout)] as const,
   );
   return {
-    shapes: drawn.flatMap(([arrow, line]) => arrowShape(arrow, line)),
-    lines: drawn.map(([, line]) => line),
-    kinds: new Set(drawn.map(([arrow]) => kindOf(arrow))),
-    leftOut: significantArrows.length - drawn.length,
+    shapes: drawnArrows.flatMap(([arrow, line]) => arrowShape(arrow, line)),
+    lines: drawnArrows.map(([, line]) => line),
+    kinds: new Set(drawnArrows.map(([arrow]) => kindOf(arrow))),
+    leftOut: significantArrows.length - drawnArrows.length,
   };
 }
 
@@ -435,8 +435,8 @@ function barShape(
 ): string[] {
   const [x1, x2] = [scale.x(from), scale.x(to ?? end)];
   const size = `width="${Math.max(Math.round((x2 - x1) * 10) / 10, 2)}" height="9" rx="2"`;
-  const stuck = isStuck === true ? ' stuck' : '';
-  const shapes = [`<rect class="${outcome}${stuck}" x="${x1}" y="${y}" ${size}/>`];
+  const stuckClass = isStuck === true ? ' stuck' : '';
+  const shapes = [`<rect class="${outcome}${stuckClass}" x="${x1}" y="${y}" ${size}/>`];
   if (moment !== undefined && scale.shows(moment, moment)) {
     shapes.push(`<circle class="mark" cx="${scale.x(moment)}" cy="${y + 4.5}" r="2.6"/>`);
   }

@@ -23,7 +23,7 @@ export function editTime(cursorMs: number): number {
   return Math.max(firstFaultMs, (Math.floor(cursorMs * 16) + 1) / 16);
 }
 
-function patched(scenario: Scenario, patch: Partial<Schedule<number>>): Scenario {
+function withPatch(scenario: Scenario, patch: Partial<Schedule<number>>): Scenario {
   return { ...scenario, schedule: { ...scenario.schedule, ...patch } };
 }
 
@@ -33,7 +33,7 @@ export function withFault(
   fault: Fault,
   dur = untilHealedMs,
 ): Scenario {
-  return patched(scenario, { windows: [...scenario.schedule.windows, { at, dur, fault }] });
+  return withPatch(scenario, { windows: [...scenario.schedule.windows, { at, dur, fault }] });
 }
 
 /** Returns the scenario with the given faults of the recorded run healed at the time `at`. */
@@ -43,11 +43,11 @@ export function withHealed(
   faults: readonly RecordedFault[],
 ): Scenario {
   const windows = [...scenario.schedule.windows];
-  for (const started of faults) {
-    const index = windows.findIndex((window) => isWindowOf(started, window));
-    if (index >= 0) windows[index] = { ...windows[index]!, dur: at - started.at };
+  for (const recordedFault of faults) {
+    const index = windows.findIndex((window) => isWindowOf(recordedFault, window));
+    if (index >= 0) windows[index] = { ...windows[index]!, dur: at - recordedFault.at };
   }
-  return patched(scenario, { windows });
+  return withPatch(scenario, { windows });
 }
 
 /** Whether a recorded fault came from this schedule window. A trigger may have delayed it. */
@@ -64,18 +64,24 @@ export function withDeviation(
   change: 'drop' | { readonly delayMs: number },
 ): Scenario {
   const { deviations } = scenario.schedule;
-  const old = deviations.find((it) => it.from === from && it.to === to && it.message === number);
+  const existing = deviations.find(
+    (it) => it.from === from && it.to === to && it.message === number,
+  );
   const deviation: Deviation = {
     from,
     to,
     message: number,
-    ...(change === 'drop' ? { drop: true } : { extraMs: (old?.extraMs ?? 0) + change.delayMs }),
+    ...(change === 'drop'
+      ? { drop: true }
+      : { extraMs: (existing?.extraMs ?? 0) + change.delayMs }),
   };
-  return patched(scenario, { deviations: [...deviations.filter((it) => it !== old), deviation] });
+  return withPatch(scenario, {
+    deviations: [...deviations.filter((it) => it !== existing), deviation],
+  });
 }
 
 export function withRequest(scenario: Scenario, request: LoadItem<number>): Scenario {
-  return patched(scenario, { load: [...scenario.schedule.load, request] });
+  return withPatch(scenario, { load: [...scenario.schedule.load, request] });
 }
 
 /** Removes the faults that start after `at`, and the changes to messages that are sent later. */
@@ -85,14 +91,16 @@ export function withoutLaterFaults(
   messages: readonly RecordedMessage[],
 ): Scenario {
   const { windows, deviations } = scenario.schedule;
-  const sent = new Set(
+  const sentMessages = new Set(
     messages.flatMap(({ from, to, number, sentAt }) =>
       sentAt <= at ? `${from} ${to} ${number}` : [],
     ),
   );
-  return patched(scenario, {
+  return withPatch(scenario, {
     windows: windows.filter((window) => window.at <= at),
-    deviations: deviations.filter(({ from, to, message }) => sent.has(`${from} ${to} ${message}`)),
+    deviations: deviations.filter(({ from, to, message }) =>
+      sentMessages.has(`${from} ${to} ${message}`),
+    ),
   });
 }
 
@@ -107,14 +115,14 @@ function steadyLoad(fromMs: number, toMs: number): LoadItem<number>[] {
 }
 
 /** Makes a run longer, up to `runMsMax`, with a client that keeps writing and reading. */
-export function extended(scenario: Scenario): Scenario {
+export function extendRun(scenario: Scenario): Scenario {
   const { forMs, load } = scenario.schedule;
   const endMs = Math.min(runMsMax, forMs + extensionMs);
-  return patched(scenario, { forMs: endMs, load: [...load, ...steadyLoad(forMs + 1, endMs)] });
+  return withPatch(scenario, { forMs: endMs, load: [...load, ...steadyLoad(forMs + 1, endMs)] });
 }
 
 /** The scenario that the page opens with: five servers, two spares, one client, a slow network. */
-export const firstScenario: Scenario = {
+export const initialScenario: Scenario = {
   seed: 1,
   schedule: {
     servers: 7,

@@ -37,19 +37,26 @@ export interface Lesson {
  */
 export function eventOfStep(lesson: Lesson, step: number, recording: Recording): number {
   const { until, bug } = lesson.steps[step]!;
-  const continues = step > 0 && lesson.steps[step - 1]!.bug === bug;
-  const previous = continues ? eventOfStep(lesson, step - 1, recording) : -1;
+  const isSameRun = step > 0 && lesson.steps[step - 1]!.bug === bug;
+  const previous = isSameRun ? eventOfStep(lesson, step - 1, recording) : -1;
   return recording.events.findIndex(
     ({ text }, index) => index > previous && text.startsWith(until[0]) && text.includes(until[1]),
   );
 }
 
 function scenario(seed: number, schedule: Partial<Schedule<number>>): Scenario {
-  const base = { servers: 5, latencyMs: 15, forMs: 3_000, windows: [], load: [], deviations: [] };
-  return { seed, schedule: { ...base, ...schedule } };
+  const baseSchedule = {
+    servers: 5,
+    latencyMs: 15,
+    forMs: 3_000,
+    windows: [],
+    load: [],
+    deviations: [],
+  };
+  return { seed, schedule: { ...baseSchedule, ...schedule } };
 }
 
-function during(at: number, endMs: number, fault: Fault): FaultWindow {
+function faultWindow(at: number, endMs: number, fault: Fault): FaultWindow {
   return { at, dur: endMs - at, fault };
 }
 
@@ -57,7 +64,7 @@ const election: Lesson = {
   id: 'election',
   title: 'Electing a leader',
   source: '§5.2',
-  scenario: scenario(1, { windows: [during(500, 1_100, { kind: 'kill', server: 0 })] }),
+  scenario: scenario(1, { windows: [faultWindow(500, 1_100, { kind: 'kill', server: 0 })] }),
   steps: [
     {
       until: ['S5', 'starts in term'],
@@ -115,7 +122,9 @@ const splitVote: Lesson = {
   id: 'split-vote',
   title: 'A split vote',
   source: '§5.2',
-  scenario: scenario(122, { windows: [during(10, untilHealedMs, { kind: 'kill', server: 4 })] }),
+  scenario: scenario(122, {
+    windows: [faultWindow(10, untilHealedMs, { kind: 'kill', server: 4 })],
+  }),
   steps: [
     {
       until: ['S3', 'times out'],
@@ -167,8 +176,8 @@ const replication: Lesson = {
   source: '§5.3',
   scenario: scenario(1, {
     windows: [
-      during(390, 600, { kind: 'kill', server: 4 }),
-      during(790, 1_300, { kind: 'isolate', server: 0 }),
+      faultWindow(390, 600, { kind: 'kill', server: 4 }),
+      faultWindow(790, 1_300, { kind: 'isolate', server: 0 }),
     ],
     load: [
       { at: 400, client: 0, command: 5 },
@@ -233,9 +242,9 @@ const figureEight: Lesson = {
   scenario: scenario(5, {
     settings: { entriesPerMessageMax: 1, messagesInFlightMax: 1 },
     windows: [
-      during(490, 790, { kind: 'partition', side: [0, 1] }),
-      during(710, 1_332, { kind: 'isolate', server: 4 }),
-      during(1_332, 2_300, { kind: 'partition', side: [0, 1] }),
+      faultWindow(490, 790, { kind: 'partition', side: [0, 1] }),
+      faultWindow(710, 1_332, { kind: 'isolate', server: 4 }),
+      faultWindow(1_332, 2_300, { kind: 'partition', side: [0, 1] }),
     ],
     load: [{ at: 500, client: 0, command: 5 }],
   }),
@@ -296,8 +305,8 @@ const staleReads: Lesson = {
   source: '§8',
   scenario: scenario(1, {
     windows: [
-      during(500, untilHealedMs, { kind: 'drift', server: 0, percent: -50 }),
-      during(500, untilHealedMs, { kind: 'isolate', server: 0 }),
+      faultWindow(500, untilHealedMs, { kind: 'drift', server: 0, percent: -50 }),
+      faultWindow(500, untilHealedMs, { kind: 'isolate', server: 0 }),
     ],
     load: [
       { at: 400, client: 0, command: 1 },

@@ -103,7 +103,7 @@ class Recorder {
       seed,
       stateMachine,
       laws: [this.#stepRecorder(), ...laws.map((law) => (bug ? this.#nonFatal(law) : law))],
-      machine: this.#reporting(machine),
+      machine: this.#instrument(machine),
       onEvent: (event) => this.#onTraceEvent(event),
     });
     this.#isRunning = true;
@@ -128,8 +128,9 @@ class Recorder {
     }
     const { digest, virtualMs, history, violations, detected } = simulation.result();
     for (const refusal of detected) this.#insertRefusal(refusal);
-    const failure = violations.find(isOfInvariant);
-    if (failure !== undefined) this.#note(withServerNames(`The run ends: ${failure.detail}.`));
+    const failure = violations.find(isInvariantViolation);
+    if (failure !== undefined)
+      this.#recordEvent(withServerNames(`The run ends: ${failure.detail}.`));
     const { verdict, moments } = linearizationOf(history, runningSum);
     const faults = [...this.#faults.values()];
     return {
@@ -149,7 +150,7 @@ class Recorder {
         .filter(({ name }) => !/^(?:Sightings|Linearizability)/u.test(name))
         .map(({ name, sentence }) => ({ name, sentence })),
       violations: [...this.#violations, ...violations]
-        .filter(isOfInvariant)
+        .filter(isInvariantViolation)
         .filter(({ law }, index, all) => all.findIndex((it) => it.law === law) === index)
         .map((violation) => ({ ...violation, detail: withServerNames(violation.detail) })),
       verdict: verdict === 'linearizable' ? undefined : { type: verdict, at: failureMs(history) },
@@ -158,20 +159,21 @@ class Recorder {
   }
 
   /** Returns a copy of the statechart that records which guards and actions each step runs. */
-  #reporting(machine: typeof serverMachine): typeof serverMachine {
+  #instrument(machine: typeof serverMachine): typeof serverMachine {
     const actions = Object.entries(implementationsOf(machine).actions).flatMap(([name, action]) => {
-      const original = (action as Partial<RuleAction>).rule;
-      if (original === undefined) return [];
-      const reporting: RuleAction['rule'] = (context, event) => {
+      const originalRule = (action as Partial<RuleAction>).rule;
+      if (originalRule === undefined) return [];
+      const recordingRule: RuleAction['rule'] = (context, event) => {
         this.#rules.push(name);
-        return original(context, event);
+        return originalRule(context, event);
       };
-      return [[name, rule(reporting)] as const];
+      return [[name, rule(recordingRule)] as const];
     });
     const withRules = machine.provide({ actions: Object.fromEntries(actions) } as never);
     return withGuardOutcomes(withRules as typeof serverMachine, ({ guard, holds }) => {
       // Skip duplicates. A guard is evaluated again when a transition is passed on to XState.
-      if (this.#guards.some((known) => known.guard === guard && known.holds === holds)) return;
+      if (this.#guards.some((recorded) => recorded.guard === guard && recorded.holds === holds))
+        return;
       this.#guards.push({ guard, holds });
     });
   }
@@ -211,7 +213,7 @@ class Recorder {
     const [guards, rules] = [this.#guards.splice(0), this.#rules.splice(0)];
     const { event, before, after, effects } = step;
     this.#poll();
-    const old = this.#servers[server]!;
+    const oldState = this.#servers[server]!;
     const { currentTerm, votesGranted, commitIndex, log, configuration, leadership } =
       after.context;
     const progress = Object.entries(leadership?.progress ?? {}).map(
@@ -224,10 +226,10 @@ class Recorder {
       term: currentTerm,
       votes: votesGranted.length,
       commitIndex,
-      log: before?.context.log === log ? old.log : tailOf(log),
+      log: before?.context.log === log ? oldState.log : tailOf(log),
       voters:
         before?.context.configuration === configuration
-          ? old.voters
+          ? oldState.voters
           : configuration.voters.map((ids) => ids.map(numberOf)),
       progress: leadership && Object.fromEntries(progress),
       ...(leadership !== undefined && { timer: undefined }),
@@ -270,15 +272,15 @@ class Recorder {
     this.#newTimers.clear();
     last.servers = this.#servers;
     for (const { number, actor, isPaused } of servers) {
-      const old = this.#servers[number]!.status;
-      if (this.#spares.has(number) || old === 'down' || old === 'removed') continue;
+      const oldState = this.#servers[number]!.status;
+      if (this.#spares.has(number) || oldState === 'down' || oldState === 'removed') continue;
       const isRunning = actor !== undefined && !actor.isStopped;
-      const stopped = this.#isRetired(number) ? 'removed' : 'down';
-      const status = isRunning ? (isPaused ? 'paused' : 'up') : stopped;
-      if (status === old) continue;
+      const stoppedStatus = this.#isRetired(number) ? 'removed' : 'down';
+      const status = isRunning ? (isPaused ? 'paused' : 'up') : stoppedStatus;
+      if (status === oldState) continue;
       this.#update(number, { status });
       if (last.step === undefined && last.at === nowMs) last.servers = this.#servers;
-      else this.#note(`${serverName(number)} is ${status}.`, number);
+      else this.#recordEvent(`${serverName(number)} is ${status}.`, number);
     }
   }
 
@@ -293,7 +295,7 @@ class Recorder {
     this.#servers = this.#servers.with(server, { ...this.#servers[server]!, ...patch });
   }
 
-  #note(text: string, server?: number): void {
+  #recordEvent(text: string, server?: number): void {
     const [at, servers] = [this.#simulation.nowMs, this.#servers];
     this.#events.push({ at, server, text, isIdle: false, servers });
   }
@@ -310,9 +312,10 @@ class Recorder {
     this.#poll();
     if ('fault' in event) return this.#onFault(event);
     const client = clientName(event.client);
-    if (event.type === 'asked') return this.#note(`${client} sends “${requestText(event.input)}”.`);
+    if (event.type === 'asked')
+      return this.#recordEvent(`${client} sends “${requestText(event.input)}”.`);
     const operation = this.#simulation.result().history[event.operation]!;
-    this.#note(`${client} gets a result: ${operationText(operation)}.`);
+    this.#recordEvent(`${client} gets a result: ${operationText(operation)}.`);
   }
 
   #onFault({ type, count, at, server: id, fault: anyFault }: FaultEvent): void {
@@ -321,7 +324,7 @@ class Recorder {
     if (type === 'healed') {
       this.#faults.get(count)!.healedAt = at;
       const isStop = fault.kind === 'kill' || fault.kind === 'crash';
-      return this.#note(
+      return this.#recordEvent(
         isStop ? `${serverName(server!)} is restarted.` : `Ended: ${text}.`,
         server,
       );
@@ -331,7 +334,7 @@ class Recorder {
       const number = member % this.#servers.length;
       if (this.#spares.delete(number)) this.#update(number, { status: 'up' });
     }
-    this.#note(`${fault.kind === 'change' ? 'Request' : 'Fault'}: ${text}.`, server);
+    this.#recordEvent(`${fault.kind === 'change' ? 'Request' : 'Fault'}: ${text}.`, server);
   }
 
   #onSend(transit: MessageTransit): void {
@@ -369,7 +372,7 @@ class Recorder {
 }
 
 /** Whether a violation is of an invariant. Linearizability violations are reported separately. */
-function isOfInvariant({ law }: Violation): boolean {
+function isInvariantViolation({ law }: Violation): boolean {
   return !law.startsWith('Linearizability');
 }
 
@@ -387,7 +390,7 @@ function tailOf(log: Log): LogTail {
 /** Returns the time of the earliest response that makes the history fail the check. */
 function failureMs(history: readonly Operation[]): number {
   const times = history.flatMap(({ returned }) => returned ?? []).sort((a, b) => a - b);
-  const passes = (ms: number) => {
+  const isLinearizableAt = (ms: number) => {
     const prefix = history.flatMap((operation): Operation | [] => {
       const { client, kind, input, called, returned = Number.POSITIVE_INFINITY } = operation;
       if (called > ms) return [];
@@ -395,5 +398,5 @@ function failureMs(history: readonly Operation[]): number {
     });
     return linearizationOf(prefix, runningSum).verdict === 'linearizable';
   };
-  return times[countBefore(times, passes)] ?? times.at(-1) ?? 0;
+  return times[countBefore(times, isLinearizableAt)] ?? times.at(-1) ?? 0;
 }

@@ -72,12 +72,13 @@ export function shortChanges(changes: readonly StateChange[]): StateChange[] {
   for (const [name, before, after] of changes) {
     const isFollower = name.startsWith('follower ');
     const [oldParts, newParts] = [before.split(', '), after.split(', ')];
-    const short = (parts: string[], others: string[]) =>
+    const differingParts = (parts: string[], others: string[]) =>
       parts.filter((part) => !(isFollower || name === 'log') || !others.includes(part)).join(', ');
-    const [from, to] = [short(oldParts, newParts), short(newParts, oldParts)];
+    const [from, to] = [differingParts(oldParts, newParts), differingParts(newParts, oldParts)];
     const key = isFollower ? `${from}>${to}` : name;
-    const known = merged.get(key)?.[0];
-    const names = known === undefined ? name : `${known}, ${name.slice('follower '.length)}`;
+    const mergedNames = merged.get(key)?.[0];
+    const names =
+      mergedNames === undefined ? name : `${mergedNames}, ${name.slice('follower '.length)}`;
     merged.set(key, [withServerNames(names), withServerNames(from), withServerNames(to)]);
   }
   return [...merged.values()];
@@ -158,21 +159,22 @@ function causeText(event: ServerEvent): string {
 }
 
 function resultTexts({ before, after, effects }: ServerStep, rules: readonly string[]): string[] {
-  const [{ log, commitIndex, currentTerm }, old] = [after.context, before!.context];
+  const [{ log, commitIndex, currentTerm }, oldContext] = [after.context, before!.context];
   const results = rules.flatMap((rule) => ruleTexts[rule] ?? []);
   if (rules.includes('startElection')) results.push(`starts an election in term ${currentTerm}`);
   else if (rules.includes('becomeLeader')) results.push(`becomes leader of term ${currentTerm}`);
   else if (roleOf(after) === 'follower' && roleOf(before!) !== 'follower') {
     results.push('becomes a follower');
-  } else if (currentTerm !== old.currentTerm) results.unshift(`moves to term ${currentTerm}`);
+  } else if (currentTerm !== oldContext.currentTerm)
+    results.unshift(`moves to term ${currentTerm}`);
   for (const effect of effects) {
     if (effect.type === 'confirmReads') results.push('serves the read');
     if (effect.type !== 'persist' || effect.entries.length === 0) continue;
-    const verb = effect.entries[0]!.index <= old.log.lastIndex ? 'overwrites' : 'appends';
+    const verb = effect.entries[0]!.index <= oldContext.log.lastIndex ? 'overwrites' : 'appends';
     results.push(`${verb} ${effect.entries.length > 1 ? 'entries' : 'entry'}`);
     results[results.length - 1] += ` ${rangeText(effect.entries[0]!.index, log.lastIndex)}`;
   }
-  if (commitIndex !== old.commitIndex) results.push(`commits up to ${commitIndex}`);
+  if (commitIndex !== oldContext.commitIndex) results.push(`commits up to ${commitIndex}`);
   return results;
 }
 

@@ -11,7 +11,7 @@ import {
 } from './recording.js';
 
 /** The state of the run at the time of an edit. */
-export interface Moment {
+export interface EditContext {
   readonly scenario: Scenario;
   readonly at: number;
   readonly servers: readonly ServerState[];
@@ -23,10 +23,10 @@ export type Edit = Scenario | string;
 
 /** One mode of a tool, which the user applies to a target. `effect` describes the result. */
 export type Mode = { readonly name: string; readonly effect: string } & (
-  | { readonly target: 'server'; apply(moment: Moment, server: number): Edit }
-  | { readonly target: 'link'; apply(moment: Moment, from: number, to: number): Edit }
-  | { readonly target: 'message'; apply(moment: Moment, message: RecordedMessage): Edit }
-  | { readonly target: 'none'; apply(moment: Moment): Edit }
+  | { readonly target: 'server'; apply(moment: EditContext, server: number): Edit }
+  | { readonly target: 'link'; apply(moment: EditContext, from: number, to: number): Edit }
+  | { readonly target: 'message'; apply(moment: EditContext, message: RecordedMessage): Edit }
+  | { readonly target: 'none'; apply(moment: EditContext): Edit }
 );
 
 export interface Tool {
@@ -38,33 +38,41 @@ export interface Tool {
 }
 
 /** Toggles a fault: heals the active ones among `faults`, or starts the first if none is active. */
-function toggled({ scenario, at, activeFaults }: Moment, faults: readonly Fault[]): Scenario {
+function toggleFault(
+  { scenario, at, activeFaults }: EditContext,
+  faults: readonly Fault[],
+): Scenario {
   const texts = new Set(faults.map((fault) => JSON.stringify(fault)));
-  const same = activeFaults.filter(({ fault }) => texts.has(JSON.stringify(fault)));
-  return same.length > 0 ? withHealed(scenario, at, same) : withFault(scenario, at, faults[0]!);
+  const matchingFaults = activeFaults.filter(({ fault }) => texts.has(JSON.stringify(fault)));
+  return matchingFaults.length > 0
+    ? withHealed(scenario, at, matchingFaults)
+    : withFault(scenario, at, faults[0]!);
 }
 
-function toggling(name: string, effect: string, faultOf: (server: number) => Fault): Mode {
-  const apply = (moment: Moment, server: number) => toggled(moment, [faultOf(server)]);
+function toggleMode(name: string, effect: string, faultOf: (server: number) => Fault): Mode {
+  const apply = (moment: EditContext, server: number) => toggleFault(moment, [faultOf(server)]);
   return { name, effect, target: 'server', apply };
 }
 
 /** Returns a mode that permanently damages a server's disk, and then restarts the server. */
-function damaging(name: string, effect: string, kind: 'bitRot' | 'wipe'): Mode {
-  const apply = ({ scenario, at }: Moment, server: number) =>
+function diskDamageMode(name: string, effect: string, kind: 'bitRot' | 'wipe'): Mode {
+  const apply = ({ scenario, at }: EditContext, server: number) =>
     withFault(scenario, at, { kind, server }, restartMs);
   return { name, effect, target: 'server', apply };
 }
 
 const restartMs = 20;
 
-export function killed(moment: Moment, server: number, kind: 'kill' | 'crash'): Edit {
+export function killServer(moment: EditContext, server: number, kind: 'kill' | 'crash'): Edit {
   const { status } = moment.servers[server]!;
   if (status !== 'up' && status !== 'paused') return `${serverName(server)} is not running.`;
   return withFault(moment.scenario, moment.at, { kind, server });
 }
 
-export function restarted({ scenario, at, servers, activeFaults }: Moment, server: number): Edit {
+export function restartServer(
+  { scenario, at, servers, activeFaults }: EditContext,
+  server: number,
+): Edit {
   const kinds = new Set(['kill', 'crash', 'pause', 'failSync']);
   const causes = activeFaults.filter((it) => it.server === server && kinds.has(it.fault.kind));
   if (causes.length > 0) return withHealed(scenario, at, causes);
@@ -75,8 +83,8 @@ export function restarted({ scenario, at, servers, activeFaults }: Moment, serve
 }
 
 /** Cuts a link in both directions, or repairs it. */
-export function linkToggled(moment: Moment, a: number, b: number): Scenario {
-  return toggled(moment, [
+export function toggleLink(moment: EditContext, a: number, b: number): Scenario {
+  return toggleFault(moment, [
     { kind: 'isolate', server: a, peer: b },
     { kind: 'isolate', server: b, peer: a },
   ]);
@@ -86,25 +94,30 @@ export function linkToggled(moment: Moment, a: number, b: number): Scenario {
 const changeRetryMs = 2_000;
 
 /** Returns the voters that the latest active change request asks for, or else the current ones. */
-function wantedVoters({ servers, activeFaults }: Moment): readonly number[] {
+function wantedVoters({ servers, activeFaults }: EditContext): readonly number[] {
   const request = activeFaults.findLast(({ fault }) => fault.kind === 'change')?.fault;
   if (request?.kind === 'change') return request.to;
-  const newest = servers.reduce((a, b) => (b.log.lastIndex > a.log.lastIndex ? b : a));
-  return (servers[leaderAmong(servers) ?? -1] ?? newest).voters[0] ?? [];
+  const mostUpToDate = servers.reduce((a, b) => (b.log.lastIndex > a.log.lastIndex ? b : a));
+  return (servers[leaderAmong(servers) ?? -1] ?? mostUpToDate).voters[0] ?? [];
 }
 
-function withVoters({ scenario, at, activeFaults }: Moment, to: readonly number[]): Scenario {
-  const earlier = activeFaults.filter(({ fault }) => fault.kind === 'change');
-  return withFault(withHealed(scenario, at, earlier), at, { kind: 'change', to }, changeRetryMs);
+function withVoters({ scenario, at, activeFaults }: EditContext, to: readonly number[]): Scenario {
+  const earlierChanges = activeFaults.filter(({ fault }) => fault.kind === 'change');
+  return withFault(
+    withHealed(scenario, at, earlierChanges),
+    at,
+    { kind: 'change', to },
+    changeRetryMs,
+  );
 }
 
-function memberAdded(moment: Moment): Edit {
+function addMember(moment: EditContext): Edit {
   const spare = moment.servers.findIndex(({ status }) => status === 'spare');
   if (spare < 0) return 'This run has no spare server left.';
   return withVoters(moment, [...wantedVoters(moment), spare]);
 }
 
-function memberRemoved(moment: Moment, server: number): Edit {
+function removeMember(moment: EditContext, server: number): Edit {
   const voters = wantedVoters(moment);
   if (!voters.includes(server)) return `${serverName(server)} is not a member.`;
   if (voters.length === 1) return 'A cluster needs at least one member.';
@@ -112,13 +125,13 @@ function memberRemoved(moment: Moment, server: number): Edit {
   return withVoters(moment, others);
 }
 
-function requesting(name: string, effect: string, command?: number): Mode {
-  const apply = ({ scenario, at }: Moment, server: number) =>
+function requestMode(name: string, effect: string, command?: number): Mode {
+  const apply = ({ scenario, at }: EditContext, server: number) =>
     withRequest(scenario, { at, client: 1, server, ...(command !== undefined && { command }) });
   return { name, effect, target: 'server', apply };
 }
 
-function delaying(delayMs: number): Mode {
+function delayMode(delayMs: number): Mode {
   return {
     name: `By ${delayMs} ms`,
     effect: 'Masked: later messages overtake it.',
@@ -137,13 +150,13 @@ export const tools: readonly Tool[] = [
         name: 'Process',
         effect: 'Masked while a majority runs.',
         target: 'server',
-        apply: (moment, server) => killed(moment, server, 'kill'),
+        apply: (moment, server) => killServer(moment, server, 'kill'),
       },
       {
         name: 'Power',
         effect: 'Masked: only unsynced writes are lost.',
         target: 'server',
-        apply: (moment, server) => killed(moment, server, 'crash'),
+        apply: (moment, server) => killServer(moment, server, 'crash'),
       },
     ],
   },
@@ -155,7 +168,7 @@ export const tools: readonly Tool[] = [
         name: 'Restart',
         effect: 'It recovers term, vote and log from its disk.',
         target: 'server',
-        apply: restarted,
+        apply: restartServer,
       },
     ],
   },
@@ -163,7 +176,7 @@ export const tools: readonly Tool[] = [
     name: 'Pause',
     icon: 'M8 5v14M16 5v14',
     modes: [
-      toggling('Pause', 'Masked. A second click resumes it.', (server) => ({
+      toggleMode('Pause', 'Masked. A second click resumes it.', (server) => ({
         kind: 'pause',
         server,
       })),
@@ -177,15 +190,15 @@ export const tools: readonly Tool[] = [
         name: 'Both ways',
         effect: 'Masked. Repeat to repair.',
         target: 'link',
-        apply: linkToggled,
+        apply: toggleLink,
       },
       {
         name: 'One way',
         effect: 'Masked. The first cannot reach the second.',
         target: 'link',
-        apply: (moment, server, peer) => toggled(moment, [{ kind: 'mute', server, peer }]),
+        apply: (moment, server, peer) => toggleFault(moment, [{ kind: 'mute', server, peer }]),
       },
-      toggling('Isolate', 'Masked. Repeat to repair.', (server) => ({ kind: 'isolate', server })),
+      toggleMode('Isolate', 'Masked. Repeat to repair.', (server) => ({ kind: 'isolate', server })),
     ],
   },
   {
@@ -204,13 +217,13 @@ export const tools: readonly Tool[] = [
     name: 'Delay',
     icon: 'M12 7v5l3 2M12 3a9 9 0 1 0 .1 0',
     modes: [
-      delaying(100),
-      delaying(500),
+      delayMode(100),
+      delayMode(500),
       {
         name: 'Duplicate all',
         effect: 'Masked: every message arrives again, later.',
         target: 'none',
-        apply: (moment) => toggled(moment, [{ kind: 'duplication', percent: 100 }]),
+        apply: (moment) => toggleFault(moment, [{ kind: 'duplication', percent: 100 }]),
       },
     ],
   },
@@ -218,38 +231,38 @@ export const tools: readonly Tool[] = [
     name: 'Disk',
     icon: 'M5 6c0-4 14-4 14 0v12c0 4-14 4-14 0zM5 6c0 4 14 4 14 0',
     modes: [
-      toggling('Slow', 'Masked: it acknowledges later.', (server) => ({
+      toggleMode('Slow', 'Masked: it acknowledges later.', (server) => ({
         kind: 'slowDisk',
         server,
         extraMs: 100,
       })),
-      toggling('Hang', 'Masked: it acknowledges nothing.', (server) => ({
+      toggleMode('Hang', 'Masked: it acknowledges nothing.', (server) => ({
         kind: 'stallDisk',
         server,
       })),
-      toggling('Fail', 'Detected: it stops at its next sync.', (server) => ({
+      toggleMode('Fail', 'Detected: it stops at its next sync.', (server) => ({
         kind: 'failSync',
         server,
       })),
-      damaging('Flip a bit', 'Detected if the bit is in use: it refuses to start.', 'bitRot'),
-      damaging('Wipe', 'Detected: it refuses to start.', 'wipe'),
+      diskDamageMode('Flip a bit', 'Detected if the bit is in use: it refuses to start.', 'bitRot'),
+      diskDamageMode('Wipe', 'Detected: it refuses to start.', 'wipe'),
     ],
   },
   {
     name: 'Clock',
     icon: 'M12 21a8 8 0 1 0 0-16 8 8 0 0 0 0 16M12 9v4M9 2h6',
     modes: [
-      toggling('Fast', 'Masked: its timers take half as long.', (server) => ({
+      toggleMode('Fast', 'Masked: its timers take half as long.', (server) => ({
         kind: 'drift',
         server,
         percent: 100,
       })),
-      toggling('Slow', 'Masked: its timers take twice as long.', (server) => ({
+      toggleMode('Slow', 'Masked: its timers take twice as long.', (server) => ({
         kind: 'drift',
         server,
         percent: -50,
       })),
-      toggling('Jump', 'Masked: timers ignore the wall clock.', (server) => ({
+      toggleMode('Jump', 'Masked: timers ignore the wall clock.', (server) => ({
         kind: 'clockJump',
         server,
         ms: 60_000,
@@ -260,8 +273,8 @@ export const tools: readonly Tool[] = [
     name: 'Write',
     icon: 'M4 20l1-5L16 4l4 4L9 19z',
     modes: [
-      requesting('Add 10', 'Only a leader accepts bob’s write.', 10),
-      requesting('Read', 'A leader first checks that it still leads.'),
+      requestMode('Add 10', 'Only a leader accepts bob’s write.', 10),
+      requestMode('Read', 'A leader first checks that it still leads.'),
     ],
   },
   {
@@ -272,13 +285,13 @@ export const tools: readonly Tool[] = [
         name: 'Remove',
         effect: 'The change goes through a joint configuration.',
         target: 'server',
-        apply: memberRemoved,
+        apply: removeMember,
       },
       {
         name: 'Add a server',
         effect: 'It catches up before it may vote.',
         target: 'none',
-        apply: memberAdded,
+        apply: addMember,
       },
     ],
   },

@@ -141,14 +141,14 @@ function* partitionLoop(lab: Lab, round: { readonly isOver: boolean }): Task {
   }
 }
 
-const smallStore = { servers: 3, stateMachine: kvMachine };
-const largeStore = { ...smallStore, servers: 5 };
-const unreliableStore = { ...smallStore, unreliable: true };
-const limitedStore = { ...smallStore, ...smallLogSettings };
+const threeServers = { servers: 3, stateMachine: kvMachine };
+const fiveServers = { ...threeServers, servers: 5 };
+const unreliableStore = { ...threeServers, unreliable: true };
+const withSmallLog = { ...threeServers, ...smallLogSettings };
 
 /** Tests that a thousand sequential appends complete within 33.3 s. */
-const speedScenario = scenario('K18', 'Speed', smallStore, runSpeedTest);
-const speedWithSnapshots = scenario('K18B', 'SpeedWithSnapshots', limitedStore, runSpeedTest);
+const speedScenario = scenario('K18', 'Speed', threeServers, runSpeedTest);
+const speedWithSnapshots = scenario('K18B', 'SpeedWithSnapshots', withSmallLog, runSpeedTest);
 
 function runSpeedTest(lab: Lab): void {
   const clerks = new Clerks(lab);
@@ -184,7 +184,7 @@ const unreliableOneKey = scenario('K19', 'UnreliableOneKey', unreliableStore, (l
 });
 
 /** In a partition, the majority makes progress. Requests to the minority wait until it heals. */
-const onePartition = scenario('K20', 'OnePartition', largeStore, (lab) => {
+const onePartition = scenario('K20', 'OnePartition', fiveServers, (lab) => {
   const clerks = new Clerks(lab);
   clerks.perform(clerks.clerk().put('1', '13'));
   const leader = lab.checkOneLeader();
@@ -209,7 +209,7 @@ const onePartition = scenario('K20', 'OnePartition', largeStore, (lab) => {
 });
 
 /** A server that was partitioned catches up by snapshot, and can then be part of a majority. */
-const snapshotRpc = scenario('K21', 'SnapshotRPC', limitedStore, (lab) => {
+const snapshotRpc = scenario('K21', 'SnapshotRPC', withSmallLog, (lab) => {
   const clerks = new Clerks(lab);
   const clerk = clerks.clerk(0);
   clerks.perform(clerk.put('a', 'A'));
@@ -232,7 +232,7 @@ const snapshotRpc = scenario('K21', 'SnapshotRPC', limitedStore, (lab) => {
 });
 
 /** Tests that a snapshot's size depends on the store's contents, not on the number of writes. */
-const snapshotSize = scenario('K22', 'SnapshotSize', limitedStore, (lab) => {
+const snapshotSize = scenario('K22', 'SnapshotSize', withSmallLog, (lab) => {
   const largest = { bytes: 0 };
   trackLargestSnapshot(lab, largest);
   const clerks = new Clerks(lab);

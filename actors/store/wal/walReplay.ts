@@ -117,12 +117,12 @@ export class WalReplay {
   #applyCheckpoint(checkpoint: Checkpoint): void {
     const { currentTerm, votedFor, lastIndex, lastTerm, knownStores } = checkpoint;
     if (this.#isInitialized) {
-      const matches =
+      const matchesReplay =
         currentTerm === this.currentTerm &&
         votedFor === this.votedFor &&
         lastIndex === this.lastIndex &&
         lastTerm === this.lastTerm;
-      if (!matches) throw new RangeError('the checkpoint differs from the records before it');
+      if (!matchesReplay) throw new RangeError('the checkpoint differs from the records before it');
       return;
     }
     this.#isInitialized = true;

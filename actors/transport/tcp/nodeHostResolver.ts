@@ -101,8 +101,8 @@ function newHostEntry(): HostEntry {
   return { cachedResolution: undefined, hasTimedOut: false, state: 'idle', waiters: [] };
 }
 
-function notifyWaiters({ cachedResolution: fallback, waiters }: HostEntry): void {
-  if (fallback !== undefined) for (const done of waiters.splice(0)) done(fallback);
+function notifyWaiters({ cachedResolution, waiters }: HostEntry): void {
+  if (cachedResolution !== undefined) for (const done of waiters.splice(0)) done(cachedResolution);
 }
 
 const systemServices: NameServices = {

@@ -37,9 +37,9 @@ export class TcpLink {
   #silentSinceMs: number | undefined;
   #lastSendMs = 0;
 
-  constructor(context: TcpContext, to: ServerId, addresses: CandidateAddresses) {
+  constructor(context: TcpContext, peerId: ServerId, addresses: CandidateAddresses) {
     this.#context = context;
-    this.#peerId = to;
+    this.#peerId = peerId;
     this.#addresses = addresses;
     this.#backoffMs = context.limits.reconnectMinMs;
     this.#dial();

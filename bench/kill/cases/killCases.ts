@@ -144,11 +144,11 @@ export function verifyBigKeys(
   bigKeys: readonly BigKey[],
   values: ReadonlyMap<string, string>,
 ): readonly string[] {
-  if (bigKeys.every(({ lastAcknowledgedWrite: acknowledged }) => acknowledged === 0)) {
+  if (bigKeys.every(({ lastAcknowledgedWrite }) => lastAcknowledgedWrite === 0)) {
     return ['no big value was acknowledged'];
   }
-  return bigKeys.flatMap(({ key, lastAcknowledgedWrite: acknowledged, unknownWrites: unknown }) => {
-    const allowedWrites = [acknowledged, ...unknown];
+  return bigKeys.flatMap(({ key, lastAcknowledgedWrite, unknownWrites }) => {
+    const allowedWrites = [lastAcknowledgedWrite, ...unknownWrites];
     const value = values.get(key) ?? '';
     if (allowedWrites.some((writeNumber) => value === bigValue(key, writeNumber))) return [];
     return [

@@ -206,11 +206,11 @@ export class KeyCopier {
 
   async #copyCollections(node: RedisConnection, keys: readonly ScannedKey[]): Promise<void> {
     const queue = keys.values();
-    const work = async (): Promise<void> => {
+    const runWorker = async (): Promise<void> => {
       for (const scannedKey of queue)
         await withRetries(() => this.#copyCollection(node, scannedKey));
     };
-    await Promise.all(Array.from({ length: concurrency }, work));
+    await Promise.all(Array.from({ length: concurrency }, runWorker));
   }
 
   async #copyCollection(connection: RedisConnection, scannedKey: ScannedKey): Promise<void> {
@@ -230,7 +230,7 @@ export class KeyCopier {
       for await (const next of read({
         connection,
         key,
-        onOmitted: (what) => omittedParts.push(what),
+        onOmitted: (omittedPart) => omittedParts.push(omittedPart),
       })) {
         hasPartialCopy = page !== undefined;
         if (page !== undefined) await write(page);
@@ -245,7 +245,7 @@ export class KeyCopier {
       if (hasPartialCopy) await this.#sink.write([['DEL', key]]);
       return this.#recordOmission(error.message, key);
     }
-    for (const what of omittedParts) this.#recordOmission(what, key);
+    for (const omittedPart of omittedParts) this.#recordOmission(omittedPart, key);
     this.#count(1);
   }
 

@@ -75,15 +75,15 @@ async function restoreFile(
   signal: AbortSignal,
 ): Promise<void> {
   const { id, cluster, data } = options;
-  const read = (verb: string) => () => readWithProgress(path, verb, signal);
-  const backup = await inspectBackup(read('verified')).catch((error: Error) => {
+  const backupReader = (verb: string) => () => readWithProgress(path, verb, signal);
+  const backup = await inspectBackup(backupReader('verified')).catch((error: Error) => {
     throw new CliError(`${label}: ${error.message}; nothing was written`);
   });
   const groups = assignGroupServers(backup.header, options);
   const hostedGroups = groups.filter(({ servers }) => Object.hasOwn(servers, id));
   if (hostedGroups.length === 0) throw new CliError(`no group is placed on server ${id}`);
   await createAtomically(data, (staging) =>
-    writeRestored(read('restored'), {
+    writeRestored(backupReader('restored'), {
       backup,
       targets: hostedGroups.map(({ oldName, name, servers }, position) => {
         const store = directoryStore(groupFolder(staging, position === 0 ? 1 : groupNumber(name)));

@@ -71,7 +71,7 @@ export async function fetchClusterView(
 
 export function queryProcesses(
   options: ServersOptions,
-  isNamed: boolean,
+  isFromConnectOption: boolean,
   timeoutMs: number,
 ): Promise<readonly ProcessResult[]> {
   const query = async (address: Address): Promise<ProcessResult> => {
@@ -79,7 +79,7 @@ export function queryProcesses(
       fetchReports({ ...options, connect: [address] }, timeoutMs),
       fetchJson<MembersReport>(address, 'MEMBERS', options, timeoutMs),
     ]);
-    return { ...result!, members, isFromConnectOption: isNamed };
+    return { ...result!, members, isFromConnectOption };
   };
   return Promise.all(options.connect.map(query));
 }

@@ -36,19 +36,19 @@ export interface RecoverOptions {
 export async function recover({ data, acceptLoss = false, json }: RecoverOptions): Promise<void> {
   const groups = await promisify(inspectGroups)(data).catch(throwAsCliError);
   const folders = [data, ...groups.map(({ folder }) => folder)];
-  const surveys: InspectedFolder[] = [];
+  const inspections: InspectedFolder[] = [];
   for (const folder of folders) {
-    surveys.push({
+    inspections.push({
       folder,
       survey: await inspectRecoverableFolder(folder),
       writtenMs: await lastWrittenMs(folder),
     });
   }
-  const isDone = acceptLoss || surveys.every(({ survey }) => isSoleMember(survey));
-  for (const group of surveys)
+  const isDone = acceptLoss || inspections.every(({ survey }) => isSoleMember(survey));
+  for (const group of inspections)
     await recoverGroup(group, acceptLoss, json === true ? () => {} : printLines);
   if (json === true) {
-    const [first, ...others] = surveys.map((group) => recoveryDocument(group, isDone));
+    const [first, ...others] = inspections.map((group) => recoveryDocument(group, isDone));
     console.log(JSON.stringify(others.length === 0 ? first : { ...first, groups: others }));
   }
   if (isDone) return;

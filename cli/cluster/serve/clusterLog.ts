@@ -1,6 +1,6 @@
 /** The output of `raftchart start`: the display of the cluster, and the logs of its servers. */
 import process from 'node:process';
-import { StateRecords } from '../../../services/monitoring/eventLogging.js';
+import { StateChangeTracker } from '../../../services/monitoring/eventLogging.js';
 import type {
   LogFormat,
   Logger,
@@ -25,7 +25,7 @@ export class ClusterLog {
   readonly #cluster: string;
   readonly #display: Display | undefined;
   readonly #logger: Logger;
-  readonly #statesByServer = new Map<string, StateRecords>();
+  readonly #statesByServer = new Map<string, StateChangeTracker>();
 
   constructor({ cluster, groups = 1 }: ClusterPlan, options: ClusterLogOptions) {
     const { logFormat: format, logLevel: level } = options;
@@ -55,7 +55,7 @@ export class ClusterLog {
   update(rows: readonly ServerRow[]): void {
     if (this.#display !== undefined) return this.#display.update(rows);
     for (const { id, groups = {} } of rows) {
-      const states = this.#statesByServer.get(id) ?? new StateRecords();
+      const states = this.#statesByServer.get(id) ?? new StateChangeTracker();
       this.#statesByServer.set(id, states);
       for (const record of states.changesIn(groups)) this.log(record);
     }

@@ -30,7 +30,7 @@ export function shardsTable({ groups, bytesPerSecond }: ShardsReport): string[] 
   ] as const;
   const lines = [
     ...unreachableLines(groups),
-    ...movingLines(groups),
+    ...slotMoveLines(groups),
     ...blockedTransactionLines(groups),
     ...(bytesPerSecond ? [`moves are limited to ${sizeText(bytesPerSecond)}/s`] : []),
   ];
@@ -43,7 +43,7 @@ function unreachableLines(groups: readonly ShardGroupReport[]): string[] {
   );
 }
 
-function movingLines(groups: readonly ShardGroupReport[]): string[] {
+function slotMoveLines(groups: readonly ShardGroupReport[]): string[] {
   const unreachable = new Set(groups.flatMap(({ name, error }) => (error === null ? [] : name)));
   return groups.flatMap(({ name, leaving }) =>
     leaving.map(({ to, slots, now, paused }) => {

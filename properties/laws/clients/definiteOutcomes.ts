@@ -21,7 +21,7 @@ class DefiniteOutcomesWatch implements Watch {
     'a client moved': 0,
   };
   /** The log index of each applied command. It is keyed by both index/term and session/sequence. */
-  readonly #executedAtIndex = new Map<string, number>();
+  readonly #indexByCommand = new Map<string, number>();
   /** Maps each command that was reported as not done to the client that received the report. */
   readonly #notDoneClients = new Map<string, number>();
   readonly #lastExecuted = new Map<ServerId, string>();
@@ -50,7 +50,7 @@ class DefiniteOutcomesWatch implements Watch {
     if (outcome === 'unknown') this.sometimes['a request was unknown']++;
     else if (outcome === 'done') {
       this.sometimes['a command was done']++;
-      const indexes = names.map((name) => this.#executedAtIndex.get(commandKey(name)));
+      const indexes = names.map((name) => this.#indexByCommand.get(commandKey(name)));
       if (
         indexes.some(
           (appliedIndex) => appliedIndex !== undefined && appliedIndex === (index ?? appliedIndex),
@@ -61,7 +61,7 @@ class DefiniteOutcomesWatch implements Watch {
     } else {
       this.sometimes['a command was not done']++;
       for (const name of names) {
-        const appliedAt = this.#executedAtIndex.get(commandKey(name));
+        const appliedAt = this.#indexByCommand.get(commandKey(name));
         if (appliedAt !== undefined)
           return `client ${client} got not done for a command applied at ${appliedAt}`;
         this.#notDoneClients.set(commandKey(name), client);
@@ -71,7 +71,7 @@ class DefiniteOutcomesWatch implements Watch {
   }
 
   #recordExecution(server: ServerId, name: string, index: number): string | undefined {
-    this.#executedAtIndex.set(name, index);
+    this.#indexByCommand.set(name, index);
     const client = this.#notDoneClients.get(name);
     if (client === undefined) return undefined;
     return `${server} applied at ${index} a command for which client ${client} got not done`;

@@ -62,10 +62,10 @@ export class DurableDisk {
   static partsOf(write: Persist): readonly Persist[] {
     const { base, entries } = write;
     const termAndVote = { ...write, base: undefined, entries: [] };
-    const reset = base === undefined ? [] : [{ ...termAndVote, base }];
+    const logResetParts = base === undefined ? [] : [{ ...termAndVote, base }];
     return [
       termAndVote,
-      ...reset,
+      ...logResetParts,
       ...entries.map((entry) => ({ ...termAndVote, entries: [entry] })),
     ];
   }

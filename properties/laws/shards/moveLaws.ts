@@ -82,9 +82,9 @@ class OneOwnerWatch implements GroupsWatch {
     'two moves were under way at once': 0,
   };
   readonly #view: ShardView;
-  readonly #states: NewestShardStatuses;
+  readonly #statuses: NewestShardStatuses;
   /** The shards that each group serves. */
-  readonly #serving = new Map<string, readonly Shards[]>();
+  readonly #shardsByGroup = new Map<string, readonly Shards[]>();
   /** The groups that have served each shard. Only the first shard of each range is tracked. */
   readonly #pastOwners = new Map<number, Set<string>>();
   /** Groups that were restored after losing their majority, and have yet to apply the recovery. */
@@ -94,34 +94,34 @@ class OneOwnerWatch implements GroupsWatch {
 
   constructor(view: ShardView) {
     this.#view = view;
-    this.#states = new NewestShardStatuses(view);
+    this.#statuses = new NewestShardStatuses(view);
   }
 
   groupLost(loss: GroupLoss): void {
     this.#hasLostGroup = true;
-    this.#states.forget(loss);
-    this.#serving.delete(loss.group);
+    this.#statuses.forget(loss);
+    this.#shardsByGroup.delete(loss.group);
     this.#rolledBackGroups.add(loss.group);
   }
 
   appliedIn(applied: AppliedInGroup): string | undefined {
-    if (!this.#states.record(applied)) return undefined;
+    if (!this.#statuses.record(applied)) return undefined;
     const { group, machine } = applied;
     if (this.#view.statusOf(machine).recovery !== undefined) this.#rolledBackGroups.delete(group);
     if (this.#rolledBackGroups.has(group)) return undefined;
     const serving = this.#servedShards(machine);
-    const previousShards = this.#serving.get(group) ?? [];
-    this.#serving.set(group, serving);
+    const previousShards = this.#shardsByGroup.get(group) ?? [];
+    this.#shardsByGroup.set(group, serving);
     this.#countMoves();
     for (const { first } of serving)
       if (rangeContaining(previousShards, first) === undefined) this.#countOwner(first, group);
-    const conflict = describeOverlap([...this.#serving], 'serve');
+    const conflict = describeOverlap([...this.#shardsByGroup], 'serve');
     if (conflict !== undefined || this.#hasLostGroup || this.#pastOwners.size === 0)
       return conflict;
-    const orphan = this.#firstOrphan();
-    return orphan === undefined
-      ? orphan
-      : `no group has shard ${orphan} since ${group} released it`;
+    const unownedShard = this.#firstUnownedShard();
+    return unownedShard === undefined
+      ? unownedShard
+      : `no group has shard ${unownedShard} since ${group} released it`;
   }
 
   isWaiting(): boolean {
@@ -129,9 +129,9 @@ class OneOwnerWatch implements GroupsWatch {
   }
 
   allLeftAlone(): string | undefined {
-    const states = this.#states.all;
-    const orphan = this.#firstOrphan();
-    if (orphan !== undefined) return `no group has shard ${orphan}`;
+    const states = this.#statuses.all;
+    const unownedShard = this.#firstUnownedShard();
+    if (unownedShard !== undefined) return `no group has shard ${unownedShard}`;
     const settled = states.map(([group, status]) => [group, settledShards(status)] as const);
     return describeOverlap(settled, 'own');
   }
@@ -146,14 +146,14 @@ class OneOwnerWatch implements GroupsWatch {
     return shards.filter(({ first }) => view.serves!(machine, first));
   }
 
-  #firstOrphan(): number | undefined {
-    const owned = this.#states.all.flatMap(([, status]) => status.owned);
+  #firstUnownedShard(): number | undefined {
+    const owned = this.#statuses.all.flatMap(([, status]) => status.owned);
     const all = [{ first: 0, last: this.#view.shardCount - 1 }];
     return subtractRanges(all, owned)[0]?.first;
   }
 
   #countMoves(): void {
-    const moveCount = this.#states.all.reduce((sum, [, { open }]) => sum + open.length, 0);
+    const moveCount = this.#statuses.all.reduce((sum, [, { open }]) => sum + open.length, 0);
     if (moveCount > 0) this.sometimes['a shard was on its way']++;
     if (moveCount > 1) this.sometimes['two moves were under way at once']++;
   }

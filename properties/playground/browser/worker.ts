@@ -1,7 +1,7 @@
 /** The playground's Web Worker. It runs the simulator, so that the page stays responsive. */
 import type { WorkerRequest, WorkerResponse } from '../../../sim/playground/workerProtocol.js';
 import { recordFile } from '../recordFile.js';
-import { challengeCase, lostWriteIn, shrunk } from '../searchLostWrite.js';
+import { challengeCase, lostWriteIn, shrinkCase } from '../searchLostWrite.js';
 
 const respond = (response: WorkerResponse) => postMessage(response);
 
@@ -12,7 +12,7 @@ function search({ bug, first, count }: Extract<WorkerRequest, { type: 'search' }
     respond({ type: isLost ? 'shrinking' : 'searching', tried: number + 1 });
     if (!isLost) continue;
     const partsBefore = testCase.schedule.windows.length + testCase.schedule.load.length;
-    return respond({ type: 'found', scenario: { ...shrunk(testCase, bug), bug }, partsBefore });
+    return respond({ type: 'found', scenario: { ...shrinkCase(testCase, bug), bug }, partsBefore });
   }
   respond({ type: 'notFound', tried: first + count });
 }

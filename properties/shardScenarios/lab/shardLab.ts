@@ -88,12 +88,12 @@ export class ShardLab extends LabTime {
   constructor({ scenario, seed, laws }: ShardLabOptions) {
     super(seed, new VirtualClock());
     const { row, name, groups = 3, shards, limit, unreliable = false, planner } = scenario;
-    const common = { row, name, servers: serversPerGroup, unreliable };
+    const commonSettings = { row, name, servers: serversPerGroup, unreliable };
     const createCluster = (index: number, change: Partial<LabSettings>) => {
       const options = { seed: draw(seed, clusterSeedStream, index, 0), laws, clock: this.clock };
-      return new Lab({ ...options, scenario: { ...common, ...change } });
+      return new Lab({ ...options, scenario: { ...commonSettings, ...change } });
     };
-    const logOptions = limit === undefined ? {} : limitedLog(limit);
+    const logOptions = limit === undefined ? {} : logLimitOptions(limit);
     const simulations = new Map<string, Simulation<any, any>>();
     const links = new GroupLinks(this.clock, simulations, {
       codec: bytesCodec,
@@ -165,15 +165,15 @@ export class ShardLab extends LabTime {
 
   /** The total size of all servers' snapshots, in bytes. */
   get snapshotBytes(): number {
-    return this.#sumOfAll((group, server) => group.snapshotBytes(server));
+    return this.#sumOverServers((group, server) => group.snapshotBytes(server));
   }
 
   /** The total size of all servers' logs, in bytes. */
   get raftStateBytes(): number {
-    return this.#sumOfAll((group, server) => group.raftStateBytes(server));
+    return this.#sumOverServers((group, server) => group.raftStateBytes(server));
   }
 
-  #sumOfAll(bytesOf: (group: Lab, server: number) => number): number {
+  #sumOverServers(bytesOf: (group: Lab, server: number) => number): number {
     const sizes = this.groups.flatMap((group) =>
       group.numbers.map((server) => bytesOf(group, server)),
     );
@@ -198,7 +198,7 @@ const controllerMachine = (shards?: number) => replicate({ shards: shardsMachine
  * Returns settings that keep a log near `limit` bytes, assuming entries of at least 50 bytes.
  * Segments are made small, because a log on disk is truncated only by whole segments.
  */
-function limitedLog(limit: number) {
+function logLimitOptions(limit: number) {
   const snapshotAfterEntries = Math.max(1, Math.floor(limit / 50));
   return { settings: { snapshotAfterEntries, trailingEntriesMax: 0 }, segmentBytes: 2_048 };
 }

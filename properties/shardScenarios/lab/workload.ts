@@ -72,10 +72,10 @@ export class ExpectedValues {
 
   /** Starts one client per key. Each keeps appending to its key until `over.isOver` is set. */
   startAppending(options: AppendOptions): readonly TaskHandle[] {
-    return this.keys.map((key) => this.#lab.spawn(this.#appendUntilOver(key, options)));
+    return this.keys.map((key) => this.#lab.spawn(this.#appendUntilStopped(key, options)));
   }
 
-  *#appendUntilOver(key: string, { length, everyMs, over }: AppendOptions): Task {
+  *#appendUntilStopped(key: string, { length, everyMs, over }: AppendOptions): Task {
     const clerk = this.#clerks.clerk();
     while (!over.isOver) {
       const text = this.#randomText(length);

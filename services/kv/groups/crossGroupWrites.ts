@@ -87,9 +87,9 @@ export class CrossGroupWrites {
     const initialSplit = splitCommand(command, groupOf);
     if (initialSplit === undefined) return this.#confirmCrossSlot(command, attempt, done);
     if (command.length > commandBytesMax) return done(outcomeWithReply(commandTooLong));
-    const unchecked = this.#uncheckedGroupOf(command, initialSplit);
-    if (unchecked !== undefined)
-      return this.#requireLevel4(unchecked, () => this.run(command, done, attempt), done);
+    const uncheckedGroup = this.#uncheckedGroupOf(command, initialSplit);
+    if (uncheckedGroup !== undefined)
+      return this.#requireLevel4(uncheckedGroup, () => this.run(command, done, attempt), done);
     let split: SplitCommand | undefined = initialSplit;
     let isSplitFresh = true;
     const options: BatchableOptions<Uint8Array, Reply> = {
@@ -123,8 +123,8 @@ export class CrossGroupWrites {
   }
 
   #uncheckedGroupOf(command: Uint8Array, { parts }: SplitCommand): string | undefined {
-    const unchecked = [...parts.keys()].find((group) => !this.#level4Groups.has(group));
-    return unchecked !== undefined && needsLevel4(command) ? unchecked : undefined;
+    const uncheckedGroup = [...parts.keys()].find((group) => !this.#level4Groups.has(group));
+    return uncheckedGroup !== undefined && needsLevel4(command) ? uncheckedGroup : undefined;
   }
 
   /**
@@ -172,8 +172,8 @@ function mayBatch(command: Uint8Array): boolean {
   const reader = new CommandReader(command);
   if (reader.varint() > 0) return false;
   while (reader.hasMore) {
-    const queued = reader.field();
-    if (queued[0]! >= firstQueryOpcode || mayHaveLongReply(queued)) return false;
+    const queuedCommand = reader.field();
+    if (queuedCommand[0]! >= firstQueryOpcode || mayHaveLongReply(queuedCommand)) return false;
   }
   return true;
 }

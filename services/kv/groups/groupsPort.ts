@@ -344,11 +344,11 @@ class SingleGroupPath {
       // The routing can reach the scripts of the other groups only once it knows the plan.
       if (coversAllScripts(request))
         return done(group.shardStatus().plan.number > 0 ? 'part' : 'unknown');
-      const elsewhere = status.owned.reduce(subtractRange, allSlots);
-      done(elsewhere.length === 0 ? 'all' : 'part');
+      const unownedRanges = status.owned.reduce(subtractRange, allSlots);
+      done(unownedRanges.length === 0 ? 'all' : 'part');
     };
-    const local = port.peek?.(slotCodec.statusQuery);
-    if (local !== undefined && local.index >= index) onStatus(local);
+    const localResult = port.peek?.(slotCodec.statusQuery);
+    if (localResult !== undefined && localResult.index >= index) onStatus(localResult);
     else port.query(slotCodec.statusQuery, onStatus);
   }
 

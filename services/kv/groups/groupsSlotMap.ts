@@ -180,10 +180,16 @@ export class GroupsSlotMap implements SlotMap {
       const leader = hostedGroup === undefined ? announcedLeader : hostedGroup.leaderId();
       const isServed = this.#isServed(name);
       // If there is no live leader, list this process. It queues commands until one is elected.
-      const leading = processAt(leader === undefined ? undefined : fronts[leader]);
-      const first = leading === undefined || leading.isFailed === true ? thisProcess : leading;
-      const all = [first, ...Object.values(fronts).flatMap((address) => processAt(address) ?? [])];
-      const processes = [...new Map(all.map((member) => [member.id, member])).values()];
+      const leaderProcess = processAt(leader === undefined ? undefined : fronts[leader]);
+      const first =
+        leaderProcess === undefined || leaderProcess.isFailed === true
+          ? thisProcess
+          : leaderProcess;
+      const candidates = [
+        first,
+        ...Object.values(fronts).flatMap((address) => processAt(address) ?? []),
+      ];
+      const processes = [...new Map(candidates.map((member) => [member.id, member])).values()];
       return { name, slots, isServed, processes };
     });
   }

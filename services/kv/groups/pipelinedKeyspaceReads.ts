@@ -86,21 +86,21 @@ export class KeyspaceRuns {
       done: (outcome) => {
         const outcomes = storeBatching.split(outcome, steps.length);
         for (const [index, stepOutcome] of outcomes.entries()) steps[index]!.done(stepOutcome);
-        this.#runInTurn(steps, outcomes.length);
+        this.#runSequentially(steps, outcomes.length);
       },
-      onRedirect: () => this.#runInTurn(steps, 0),
+      onRedirect: () => this.#runSequentially(steps, 0),
     });
   }
 
-  #runInTurn(steps: readonly Step[], index: number): void {
+  #runSequentially(steps: readonly Step[], index: number): void {
     const step = steps[index];
     if (step === undefined) return;
     this.#options.runAlone(step.standalone ?? step.command, (outcome) => {
       step.done(outcome);
-      if (outcome.type === 'done') return this.#runInTurn(steps, index + 1);
+      if (outcome.type === 'done') return this.#runSequentially(steps, index + 1);
       // Fail the remaining commands at once, since each would wait for the same failed group.
       const failure: PortOutcome = { type: 'notDone', reason: outcome.reason };
-      for (const later of steps.slice(index + 1)) later.done(failure);
+      for (const laterStep of steps.slice(index + 1)) laterStep.done(failure);
     });
   }
 }
@@ -143,8 +143,8 @@ interface SplitRead {
 function scatterParts(read: Uint8Array, rangesByGroup: RangesByGroup): SplitRead {
   const { ranges = [{ first: 0, last: slotCount - 1 }], encodeFor, merge } = scatterPlanOf(read);
   const parts = [...rangesByGroup].flatMap(([group, owned]) => {
-    const shared = ranges.flatMap((range) => clipRanges(owned, range));
-    return shared.length === 0 ? [] : [{ group, command: encodeFor(shared) }];
+    const overlaps = ranges.flatMap((range) => clipRanges(owned, range));
+    return overlaps.length === 0 ? [] : [{ group, command: encodeFor(overlaps) }];
   });
   return { parts, merge };
 }

@@ -19,14 +19,14 @@ export interface RoutingEnvironment {
   readonly access: (group: string) => GroupAccess;
 }
 
-type Start<T> = (routing: T, done: OnOutcome) => void;
+type StartRequest<T> = (routing: T, done: OnOutcome) => void;
 
 interface Recovery<T> {
   readonly error: unknown;
   /** Whether a request has already ended with the error. */
   readonly isReported: boolean;
   readonly cancelTimer: Cancel;
-  readonly waiting: (readonly [Start<T>, OnOutcome])[];
+  readonly waiting: (readonly [StartRequest<T>, OnOutcome])[];
 }
 
 export class RoutingSupervisor<T> {
@@ -49,7 +49,7 @@ export class RoutingSupervisor<T> {
   }
 
   /** Starts a request. Calls `done` once, even if the routing throws. */
-  run(start: Start<T>, done: OnOutcome): void {
+  run(start: StartRequest<T>, done: OnOutcome): void {
     if (this.#recovery !== undefined) return void this.#recovery.waiting.push([start, done]);
     const id = ++this.#lastId;
     this.#pending.set(id, done);
@@ -57,7 +57,7 @@ export class RoutingSupervisor<T> {
       start(this.#routing, (outcome) => this.#settle(id, outcome));
     } catch (error) {
       this.#beginRecovery(error, true);
-      this.#settle(id, outcomeOf(error));
+      this.#settle(id, errorOutcome(error));
     }
   }
 
@@ -83,7 +83,7 @@ export class RoutingSupervisor<T> {
     this.#generation++;
     const interrupted = this.#pending.takeAll();
     if (interrupted.length === 0 && !recovery.isReported) this.onError(recovery.error);
-    for (const done of interrupted) done(outcomeOf(recovery.error));
+    for (const done of interrupted) done(errorOutcome(recovery.error));
     this.#routing = this.#createRouting();
     this.#recovery = undefined;
     for (const [start, done] of recovery.waiting) this.run(start, done);
@@ -124,6 +124,6 @@ export class RoutingSupervisor<T> {
   }
 }
 
-function outcomeOf(error: unknown): PortOutcome {
+function errorOutcome(error: unknown): PortOutcome {
   return { type: 'unknown', reason: 'the routing failed', error: error ?? new Error('no cause') };
 }

@@ -140,10 +140,14 @@ export class ScatterGather {
 /** Returns the plan of a command that {@link ScatterGather} supports. */
 export function scatterPlanOf(command: Uint8Array): ScatterPlan {
   const reader = new CommandReader(command);
-  const planOf = (opcode: number, leading: readonly Uint8Array[], merge: ScatterPlan['merge']) => ({
+  const planOf = (
+    opcode: number,
+    leadingArguments: readonly Uint8Array[],
+    merge: ScatterPlan['merge'],
+  ) => ({
     ranges: readRanges(reader),
     encodeFor: (ranges: readonly Shards[]) =>
-      commandFromFields(opcode, 0, [...leading, ...rangeArguments(ranges)]),
+      commandFromFields(opcode, 0, [...leadingArguments, ...rangeArguments(ranges)]),
     merge,
   });
   switch (reader.opcode) {

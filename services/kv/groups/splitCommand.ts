@@ -69,16 +69,16 @@ export function separatedSlots(
     if (argumentsPerKey(part[0]!) !== undefined && !needsOwnVote) continue;
     const slots = slotsOf(part);
     if (slots === 'all') continue;
-    const other = slots.find((slot) => groupOf(slot) !== groupOf(slots[0]!));
-    if (other !== undefined) return [slots[0]!, other];
+    const separatedSlot = slots.find((slot) => groupOf(slot) !== groupOf(slots[0]!));
+    if (separatedSlot !== undefined) return [slots[0]!, separatedSlot];
   }
   return undefined;
 }
 
 /** Returns how many arguments a command takes per key, or undefined if it cannot be split. */
 export function argumentsPerKey(opcode: number): number | undefined {
-  const known = operationsByOpcode[opcode];
-  return known?.acrossGroups === undefined ? undefined : (known.keys as KeyPositions)[2];
+  const definition = operationsByOpcode[opcode];
+  return definition?.acrossGroups === undefined ? undefined : (definition.keys as KeyPositions)[2];
 }
 
 /**
@@ -213,12 +213,14 @@ function splitTransaction(command: Uint8Array, groupOf: SlotOwnerLookup): SplitC
   const splitCommands: CommandParts[] = [];
   const [firstSlot = 0] = slotsOf(command) as readonly number[];
   while (reader.hasMore) {
-    const queued = reader.field();
-    const parts = splitByKeys(queued, groupOf, firstSlot);
+    const queuedCommand = reader.field();
+    const parts = splitByKeys(queuedCommand, groupOf, firstSlot);
     // An MSETNX across groups is not supported inside EXEC. The MSETNX may fail while the rest of
     // the EXEC succeeds, so its groups would need a separate commit vote.
     const needsOwnVote =
-      queued[0] === operation.setAllIfAbsent && parts !== undefined && parts.commands.size > 1;
+      queuedCommand[0] === operation.setAllIfAbsent &&
+      parts !== undefined &&
+      parts.commands.size > 1;
     if (parts === undefined || needsOwnVote) return undefined;
     splitCommands.push(parts);
     for (const [group, groupCommand] of parts.commands) partOf(group).commands.add(groupCommand);

@@ -28,13 +28,13 @@ const requestTimeoutMs = 20_000;
 
 export class AdminClient {
   readonly #send: SendAdminCommand;
-  readonly #given: readonly string[];
+  readonly #seedAddresses: readonly string[];
   /** The addresses to try, starting with the process that sent the latest report. */
   #addresses: readonly string[];
   #lastReport: ShardsReport | undefined;
 
   constructor(addresses: readonly string[], send: SendAdminCommand) {
-    this.#given = addresses;
+    this.#seedAddresses = addresses;
     this.#addresses = addresses;
     this.#send = send;
   }
@@ -50,20 +50,20 @@ export class AdminClient {
     const finish = (address: string): void => {
       isFinished = true;
       const reply = replies.get(address)!;
-      if (typeof reply !== 'string') this.#adopt(address, reply);
+      if (typeof reply !== 'string') this.#learnAddresses(address, reply);
       done(reply);
     };
-    const ask = (address: string): void =>
+    const requestReport = (address: string): void =>
       this.#send(address, ['RAFTCHART', 'SHARDS'], reportTimeoutMs, (reply) => {
         if (isFinished) return;
         const report = this.#parseReport(address, reply);
         replies.set(address, report);
-        if (typeof report !== 'string' && isInformative(report)) return finish(address);
+        if (typeof report !== 'string' && describesCluster(report)) return finish(address);
         if (replies.size > others.length)
           return finish([...replies].find(([, it]) => typeof it !== 'string')?.[0] ?? first!);
-        if (replies.size === 1) for (const other of others) ask(other);
+        if (replies.size === 1) for (const other of others) requestReport(other);
       });
-    ask(first!);
+    requestReport(first!);
   }
 
   /** Sends a command to the process that sent the latest report. */
@@ -79,16 +79,17 @@ export class AdminClient {
     if (reply.type === 'error') return errorMessage(address, reply.text);
     const report = parseJson(reply.text) as ShardsReport | undefined;
     if (!Array.isArray(report?.groups)) return `the server at ${address} is not a raftchart server`;
-    if (this.#given.includes(address) || isSameCluster(report, this.#lastReport!)) return report;
+    if (this.#seedAddresses.includes(address) || isSameCluster(report, this.#lastReport!))
+      return report;
     return `the server at ${address} belongs to another cluster`;
   }
 
-  #adopt(address: string, report: ShardsReport): void {
-    const learned = report.groups
+  #learnAddresses(address: string, report: ShardsReport): void {
+    const learnedAddresses = report.groups
       .flatMap(({ fronts = [] }) => fronts)
       .filter((front) => isUsableFrom(address, front));
-    this.#addresses = [...new Set([address, ...this.#addresses, ...learned])];
-    if (isInformative(report) || this.#lastReport === undefined) this.#lastReport = report;
+    this.#addresses = [...new Set([address, ...this.#addresses, ...learnedAddresses])];
+    if (describesCluster(report) || this.#lastReport === undefined) this.#lastReport = report;
   }
 }
 
@@ -106,7 +107,7 @@ export function isUsableFrom(via: string, reported: string): boolean {
  * Whether a report describes the cluster. It does not if its process reaches no group, or if that
  * process's group has not joined yet.
  */
-function isInformative({ plan, groups }: ShardsReport): boolean {
+function describesCluster({ plan, groups }: ShardsReport): boolean {
   return groups.some(({ slots }) => slots !== null && (plan > 0 || slots > 0));
 }
 

@@ -96,11 +96,11 @@ export function openGroup(
 ): GroupClient & { close(): void } {
   const isKnown = name === access.ownGroup || isMember(access.plan(), name);
   if (!isKnown && isMember(plan, name)) return access.openAt(name, addressesOf(plan, name));
-  const shared = access.connectionTo(name);
+  const sharedClient = access.connectionTo(name);
   return {
-    execute: (command, done) => shared.execute(command, done),
-    query: (query, done) => shared.query(query, done),
-    members: (done) => shared.members(done),
+    execute: (command, done) => sharedClient.execute(command, done),
+    query: (query, done) => sharedClient.query(query, done),
+    members: (done) => sharedClient.members(done),
     close: () => {},
   };
 }
@@ -151,7 +151,7 @@ export function withTimeout<T>(
 }
 
 /** Runs `run` for all items concurrently, and passes the results to `done` in the items' order. */
-export function collect<T, R>(
+export function mapConcurrently<T, R>(
   items: readonly T[],
   run: (item: T, done: (result: R) => void) => void,
   done: (results: readonly R[]) => void,

@@ -8,7 +8,7 @@ import { addressesOf, isMember } from '../../shards/shardConfiguration.js';
 import {
   type ClusterAccess,
   type ClusterSurvey,
-  collect,
+  mapConcurrently,
   surveyCluster,
   withTimeout,
 } from './fetchGroupStates.js';
@@ -47,7 +47,7 @@ export function fetchGroupDirectory(
   const onSurvey = (survey: ClusterSurvey): void => {
     const { plan, responses } = survey;
     const removed = Object.keys({ ...plan.emptied, ...plan.lost });
-    collect<string, DirectoryGroup>(
+    mapConcurrently<string, DirectoryGroup>(
       [...responses.keys()],
       (name, onListed) => listServers(access, survey, name, onListed),
       (groups) => done({ groups, left: removed.filter((name) => !isMember(plan, name)) }),
@@ -63,14 +63,14 @@ function listServers(
   done: (group: DirectoryGroup) => void,
 ): void {
   const response = responses.get(name)!;
-  const known = 'status' in response ? response : undefined;
-  const recordedFronts = known?.status.fronts ?? {};
-  const members = known?.members?.members;
+  const groupState = 'status' in response ? response : undefined;
+  const recordedFronts = groupState?.status.fronts ?? {};
+  const members = groupState?.members?.members;
   const addresses = members?.map(({ address }) => address) ?? addressesOf(plan, name);
   const isRecorded = (address: string) =>
     members?.some((member) => member.address === address && member.id in recordedFronts) === true;
   // Ask each server directly. It knows its Redis address even if the group has no leader.
-  const askServer = (address: string, onReport: (report: MembersReport | undefined) => void) => {
+  const queryServer = (address: string, onReport: (report: MembersReport | undefined) => void) => {
     const client = access.openAt(name, [address]);
     const finish = withTimeout<MembersReport | undefined>(
       access.clock,
@@ -83,14 +83,14 @@ function listServers(
     );
     client.members(finish);
   };
-  const unrecorded = addresses.filter((address) => !isRecorded(address));
-  collect(unrecorded, askServer, (replies) => {
-    const reports = [known?.members, ...replies].flatMap((report) => report ?? []);
+  const unrecordedAddresses = addresses.filter((address) => !isRecorded(address));
+  mapConcurrently(unrecordedAddresses, queryServer, (replies) => {
+    const reports = [groupState?.members, ...replies].flatMap((report) => report ?? []);
     const [newest] = reports.toSorted((a, b) => b.index - a.index);
-    const frontOf = (id: ServerId) =>
+    const redisAddressOf = (id: ServerId) =>
       recordedFronts[id] ?? reports.map(({ fronts }) => fronts?.[id]).find(Boolean) ?? null;
     const servers =
-      newest?.members.map(({ id, address }) => ({ id, address, front: frontOf(id) })) ??
+      newest?.members.map(({ id, address }) => ({ id, address, front: redisAddressOf(id) })) ??
       addresses.map((address) => ({ id: null, address, front: null }));
     done({ name, founding: newest?.founding ?? null, servers });
   });

@@ -63,7 +63,7 @@ export class GroupRemoval<G extends RemovableGroup> {
       const isActive = Object.hasOwn(plan.groups, group.name);
       return group.leaderId() === undefined || (!isActive && (isDrained || isRemoved(plan, group)));
     };
-    if (plan.number === 0 || this.#stoppable(mayBeRemoved).length === 0) {
+    if (plan.number === 0 || this.#stoppableGroups(mayBeRemoved).length === 0) {
       this.#removedSinceMs.clear();
       return this.start();
     }
@@ -79,19 +79,19 @@ export class GroupRemoval<G extends RemovableGroup> {
     // Wait for the planner to respond. Only it knows for sure that a group has not rejoined.
     if (!('status' in (responses.get(plan.planner ?? '') ?? {}))) return;
     const nowMs = this.#options.clock.monotonicMs();
-    const removed = this.#stoppable((group) => isRemoved(plan, group));
+    const removed = this.#stoppableGroups((group) => isRemoved(plan, group));
     const sinceMs = (group: G) => this.#removedSinceMs.get(group) ?? nowMs;
     this.#removedSinceMs = new Map(removed.map((group) => [group, sinceMs(group)]));
     const isDue = (group: G) => removed.includes(group) && nowMs - sinceMs(group) >= removalGraceMs;
-    const due = this.#stoppable(isDue);
-    if (due.length > 0) this.#options.onRemoved(due);
+    const dueGroups = this.#stoppableGroups(isDue);
+    if (dueGroups.length > 0) this.#options.onRemoved(dueGroups);
   }
 
   /**
    * Returns the matching groups that may be stopped. The process's first group may stop only if all
    * others do, because new servers use its address to join the other groups.
    */
-  #stoppable(matches: (group: G) => boolean): readonly G[] {
+  #stoppableGroups(matches: (group: G) => boolean): readonly G[] {
     const groups = this.#options.groups();
     if (groups.every(matches)) return groups;
     return groups.filter((group) => group.name !== this.#options.ownGroup && matches(group));

@@ -15,7 +15,7 @@ import type { ServerActor } from '../../../actors/serverActor.js';
 import type { ForwardAnswer, ForwardRequest } from '../../../actors/transport/transport.js';
 import { proposal, type ServerId } from '../../../machines/entry.js';
 import { defaultSettings } from '../../../machines/settings.js';
-import { EventNotices } from '../../monitoring/eventLogging.js';
+import { EventLogger } from '../../monitoring/eventLogging.js';
 import type { LogLevel } from '../../monitoring/logger.js';
 import type { Shards } from '../../shardable/shardRanges.js';
 import type { ShardOrder } from '../../shards/controlCommands.js';
@@ -124,7 +124,7 @@ export class KvGroupServer implements HostedGroup, ReconciledGroup, IdentifiedGr
     this.#router = new Router({ actor, transport, clock, encodeValue, random });
     const { electionTimeoutMaxMs } = { ...defaultSettings, ...settings };
     this.adminCommands = new AdminCommands(actor, clock, electionTimeoutMaxMs);
-    const notices = new EventNotices(
+    const notices = new EventLogger(
       () => clock.monotonicMs(),
       (line, level) => log(id, line, level),
     );

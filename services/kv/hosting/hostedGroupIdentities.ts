@@ -136,8 +136,11 @@ export class HostedIdentities<G extends IdentifiedGroup> {
     if (!isMember(plan, group.name)) return true;
     if (plannedIdOf(plan, group.name) !== undefined) return hasPlannedId(plan, group.name, status);
     if (status.plan.number > 0) return true;
-    const planned = addressesOf(plan, group.name);
-    return planned.length === 0 || group.status().members.some((m) => planned.includes(m.address));
+    const plannedAddresses = addressesOf(plan, group.name);
+    return (
+      plannedAddresses.length === 0 ||
+      group.status().members.some((m) => plannedAddresses.includes(m.address))
+    );
   }
 
   /**
@@ -180,7 +183,7 @@ export class HostedIdentities<G extends IdentifiedGroup> {
     }
     const displaced = this.displacedGroup();
     const passCount = this.#countPasses('displaced', displaced !== undefined);
-    if (passCount === passesBeforeLogging) log(displacementText(displaced!.name));
+    if (passCount === passesBeforeLogging) log(displacementMessage(displaced!.name));
     const hosted = (name: string | undefined) => this.genuineGroups.find((g) => g.name === name);
     const mayRelocate = hosted(plan.planner)?.isLeader && memberNames(plan).every(hosted);
     if (mayRelocate && passCount >= passesBeforeRelocation) this.#attempt('relocate', relocate);
@@ -200,15 +203,15 @@ export class HostedIdentities<G extends IdentifiedGroup> {
 
   /** Records the ids of the hosted groups in the plan, if this process leads one of them. */
   #registerIds(plan: ShardConfiguration): void {
-    const unregistered = this.genuineGroups.filter(
+    const unregisteredGroups = this.genuineGroups.filter(
       (group) =>
         isMember(plan, group.name) &&
         plannedIdOf(plan, group.name) === undefined &&
         group.shardStatus().identity?.id !== undefined,
     );
-    if (!unregistered.some(({ isLeader }) => isLeader)) return;
+    if (!unregisteredGroups.some(({ isLeader }) => isLeader)) return;
     const { peers } = this.#options;
-    const ids = unregistered.map((group) => [group.name, group.shardStatus().identity!.id]);
+    const ids = unregisteredGroups.map((group) => [group.name, group.shardStatus().identity!.id]);
     const amendment = { type: 'identify', ids: Object.fromEntries(ids) } as const;
     // Check the planner's status first: an older release would log each attempt but ignore it.
     this.#attempt('register', (done) =>
@@ -237,7 +240,7 @@ export function displacementCause(group: string): string {
 }
 
 /** Returns the message for a group that runs at new addresses: the problem and its remedy. */
-export function displacementText(group: string): string {
+export function displacementMessage(group: string): string {
   const remedy = 'give the addresses of all groups with "raftchart shards locate"';
   return `${displacementCause(group)}; ${remedy}`;
 }
@@ -255,12 +258,12 @@ function siteReportOf(group: IdentifiedGroup): SiteReport | undefined {
   if (loggedAddress === undefined) return undefined;
   const advertised = startup.servers[server] ?? loggedAddress;
   const { plan } = group.shardStatus();
-  const planned = addressesOf(plan, name);
+  const plannedAddresses = addressesOf(plan, name);
   // Release 0.2.0 did not record where servers run, so compare with the plan and the log instead.
   const isExpected =
     plan.epoch !== undefined ||
     advertised === loggedAddress ||
-    members.some(({ id, address }) => planned.includes(startup.servers[id] ?? address));
+    members.some(({ id, address }) => plannedAddresses.includes(startup.servers[id] ?? address));
   return { server, site: siteOf(advertised, startup.listen), isExpected, epoch: plan.epoch };
 }
 

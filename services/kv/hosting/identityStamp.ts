@@ -70,21 +70,21 @@ export function withStampCheck<M extends GroupStateMachine>(
   group: string,
   shardStatus: () => ShardStatus,
 ): M {
-  let own: { readonly id: string; readonly epoch?: string | undefined } | undefined;
+  let ownIdentity: { readonly id: string; readonly epoch?: string | undefined } | undefined;
   let ownStamp: Uint8Array = new Uint8Array(0);
-  const isAddressedHere = (request: Uint8Array): boolean => {
+  const hasOwnStamp = (request: Uint8Array): boolean => {
     const status = shardStatus();
     if (hasForgottenId(group, status)) return true;
     const [id, epoch] = [status.identity?.id, status.plan.epoch];
     if (id === undefined) return false;
-    if (own?.id !== id || own.epoch !== epoch)
-      [own, ownStamp] = [{ id, epoch }, stampOf(id, epoch)];
+    if (ownIdentity?.id !== id || ownIdentity.epoch !== epoch)
+      [ownIdentity, ownStamp] = [{ id, epoch }, stampOf(id, epoch)];
     return ownStamp.every((byte, offset) => byte === request[offset]);
   };
   /** Returns the request without its stamp, or undefined if the stamp is wrong. */
-  const unstamped = (request: Uint8Array): Uint8Array | undefined => {
+  const stripStamp = (request: Uint8Array): Uint8Array | undefined => {
     if (request[0] !== stampOpcode) return request;
-    return isAddressedHere(request) ? request.subarray(stampBytes) : undefined;
+    return hasOwnStamp(request) ? request.subarray(stampBytes) : undefined;
   };
   const { slicing } = stateMachine;
   return {
@@ -92,30 +92,30 @@ export function withStampCheck<M extends GroupStateMachine>(
     slicing:
       slicing &&
       ({
-        prepare: (command, index, at) => slicing.prepare(command && unstamped(command), index, at),
+        prepare: (command, index, at) => slicing.prepare(command && stripStamp(command), index, at),
         read(request, entry) {
-          const read = unstamped(request);
+          const read = stripStamp(request);
           return read && slicing.read(read, entry);
         },
       } satisfies GroupStateMachine['slicing']),
-    isMisdirected: (command: Uint8Array) => unstamped(command) === undefined,
+    isMisdirected: (command: Uint8Array) => stripStamp(command) === undefined,
     apply(command: Uint8Array, entry: AppliedEntry): Reply {
       if (command[0] !== stampOpcode) return stateMachine.apply(command, entry);
-      if (isAddressedHere(command)) return stateMachine.apply(command.subarray(stampBytes), entry);
+      if (hasOwnStamp(command)) return stateMachine.apply(command.subarray(stampBytes), entry);
       stateMachine.tick?.(entry.at, entry.index);
       return Uint8Array.of(mismatchType);
     },
     watch:
       stateMachine.watch &&
       (((stamped, answer, fail) => {
-        const query = unstamped(stamped);
+        const query = stripStamp(stamped);
         if (query !== undefined) return stateMachine.watch!(query, answer, fail);
         answer(Uint8Array.of(mismatchType));
         return () => {};
       }) satisfies GroupStateMachine['watch']),
     query(query: Uint8Array): Reply {
       if (query[0] !== stampOpcode) return stateMachine.query!(query);
-      return isAddressedHere(query)
+      return hasOwnStamp(query)
         ? stateMachine.query!(query.subarray(stampBytes))
         : Uint8Array.of(mismatchType);
     },

@@ -12,7 +12,7 @@ import { decodeSizes, encodeSizesQuery } from '../store/slotSizes.js';
 import {
   type ClusterAccess,
   type ClusterSurvey,
-  collect,
+  mapConcurrently,
   openGroup,
   responseTimeoutMs,
   withTimeout,
@@ -55,7 +55,7 @@ export function previewMoves(
   if (typeof plan === 'string') return done(plan);
   const owners = currentOwners(survey).reduce(reassignRange, survey.plan.ranges);
   const moves = movesBetween(owners, plan);
-  collect<PreviewedMove, PreviewedMove>(
+  mapConcurrently<PreviewedMove, PreviewedMove>(
     moves,
     (move, onMeasured) => measureMove(access, survey, move, onMeasured),
     (measured) =>
@@ -70,13 +70,15 @@ function planAfter(
 ): ShardConfiguration | string {
   const ranges = [{ first: 0, last: slotCount - 1, group: ownGroup }];
   const implicitPlan = { ...plan, groups: { [ownGroup]: [] }, ranges, planner: ownGroup };
-  const latest = plan.number === 0 ? implicitPlan : plan;
+  const currentPlan = plan.number === 0 ? implicitPlan : plan;
   // Treat a repeated join as no change, even if it spells the addresses differently.
   const hasJoined =
     event?.type === 'join' &&
     Object.keys(event.groups).every((name) => Object.hasOwn(plan.groups, name));
   try {
-    return event === undefined || hasJoined ? latest : nextConfiguration(latest, event, slotCount);
+    return event === undefined || hasJoined
+      ? currentPlan
+      : nextConfiguration(currentPlan, event, slotCount);
   } catch (error) {
     return (error as Error).message;
   }

@@ -108,10 +108,10 @@ function validateMove(
 
 function validateLeave(groups: readonly string[], survey: ClusterSurvey): string | undefined {
   const silent = silentGroups(survey);
-  const silentLeaver = groups.find((name) => silent.includes(name));
-  if (silentLeaver !== undefined) {
+  const silentLeavingGroup = groups.find((name) => silent.includes(name));
+  if (silentLeavingGroup !== undefined) {
     const hint = 'if it is lost for good, add --accept-loss: what only it has is lost, too';
-    return `${unreachableError(silentLeaver)}; ${hint}`;
+    return `${unreachableError(silentLeavingGroup)}; ${hint}`;
   }
   const { planner = '', groups: activeGroups } = survey.plan;
   if (!groups.includes(planner)) return undefined;
@@ -123,8 +123,8 @@ function validateLeave(groups: readonly string[], survey: ClusterSurvey): string
 function loseEvent(groups: readonly string[], survey: ClusterSurvey): ShardsEvent | string {
   const { plan, responses } = survey;
   const silent = silentGroups(survey);
-  const responding = groups.find((name) => responses.has(name) && !silent.includes(name));
-  if (responding !== undefined) return `${responding} answers: remove it without a loss`;
+  const respondingGroup = groups.find((name) => responses.has(name) && !silent.includes(name));
+  if (respondingGroup !== undefined) return `${respondingGroup} answers: remove it without a loss`;
   const survives = (name: string) => !groups.includes(name);
   const survivors = Object.keys(plan.groups).filter(survives);
   const reinstate = survivors.length > 0 ? [] : Object.keys(plan.leaving ?? {}).filter(survives);
@@ -160,7 +160,7 @@ function cancelEvent(survey: ClusterSurvey): ShardsEvent | string {
  */
 export function currentOwners(survey: ClusterSurvey): readonly ShardRange[] {
   const [silentGroup, ...otherSilent] = silentGroups(survey);
-  const inferred =
+  const inferredRanges =
     silentGroup === undefined || otherSilent.length > 0
       ? []
       : survey.plan.ranges.map((range) => ({ ...range, group: silentGroup }));
@@ -170,8 +170,11 @@ export function currentOwners(survey: ClusterSurvey): readonly ShardRange[] {
   const inFlight = statuses.flatMap(({ group, open }) =>
     open.map(({ first, last }) => ({ first, last, group })),
   );
-  const settled = statuses.flatMap(({ group, owned, open }) =>
+  const settledRanges = statuses.flatMap(({ group, owned, open }) =>
     open.reduce(subtractRange, owned).map(({ first, last }) => ({ first, last, group })),
   );
-  return [...inferred, ...inFlight, ...settled].reduce<readonly ShardRange[]>(reassignRange, []);
+  return [...inferredRanges, ...inFlight, ...settledRanges].reduce<readonly ShardRange[]>(
+    reassignRange,
+    [],
+  );
 }

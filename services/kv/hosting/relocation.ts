@@ -10,7 +10,7 @@
 import type { MembersReport } from '../../../actors/membersFormat.js';
 import type { ShardVerdict } from '../../shards/controlCommands.js';
 import { isDisplaced, memberNames, plannedIdOf } from '../../shards/identity/groupIdentity.js';
-import { askGroups } from '../../shards/identity/groupPeers.js';
+import { requestFromAll } from '../../shards/identity/groupPeers.js';
 import { type NamedPlanHolder, newestValidPlan } from '../../shards/identity/provisionalPlan.js';
 import {
   addressesOf,
@@ -75,27 +75,28 @@ export function relocate(access: DirectAccess, given: ShardGroups, done: PlanCal
   if (plan.number === 0) return done('this process knows no other group');
   const names = [...new Set([...memberNames(plan), ...Object.keys(given)])];
   const remoteNames = names.filter((name) => access.hosted(name) === undefined);
-  const unnamed = remoteNames.filter((name) => !Object.hasOwn(given, name));
+  const omittedGroups = remoteNames.filter((name) => !Object.hasOwn(given, name));
   const displaced = access.displacedGroup();
-  if (displaced !== undefined && unnamed.length > 0) {
-    const example = [...Object.keys(given), ...unnamed].map((name) => `${name}=HOST:PORT`);
+  if (displaced !== undefined && omittedGroups.length > 0) {
+    const example = [...Object.keys(given), ...omittedGroups].map((name) => `${name}=HOST:PORT`);
     const remedy = `name every other group: raftchart shards locate ${example.join(' ')}`;
     return done(`${displaced} runs at new addresses and may be a copy, so ${remedy}`);
   }
   const addresses = new Map(remoteNames.map((n) => [n, given[n] ?? addressesOf(plan, n)]));
   const leftOut = remoteNames.filter((name) => addresses.get(name)!.length === 0);
-  const opened = new Map(
+  const openedClients = new Map(
     remoteNames.map((name) => [name, access.openAt(name, addresses.get(name)!)]),
   );
-  const clientOf = (name: string) => opened.get(name) ?? access.hosted(name) ?? unreachable;
+  const clientOf = (name: string) =>
+    openedClients.get(name) ?? access.hosted(name) ?? unreachableClient;
   new Relocation(access, { given, leftOut, addresses, clientOf }, (error, newPlan) => {
-    for (const client of opened.values()) client.close();
+    for (const client of openedClients.values()) client.close();
     done(error, newPlan);
   }).begin(names.filter((name) => !leftOut.includes(name)));
 }
 
 /** A client that fails every request. It replaces a hosted group removed during a relocation. */
-const unreachable: GroupClient = {
+const unreachableClient: GroupClient = {
   execute: (_, done) => done({ type: 'notDone', reason: 'the server was removed' }),
   query: (_, done) => done({ type: 'notDone', reason: 'the server was removed' }),
   members: (done) => done(undefined),
@@ -114,7 +115,7 @@ class Relocation {
   readonly #targets: Targets;
   readonly #done: PlanCallback;
   readonly #peers: ReturnType<typeof kvGroupPeers>;
-  #found: ReadonlyMap<string, FoundGroup> = new Map();
+  #foundGroups: ReadonlyMap<string, FoundGroup> = new Map();
 
   constructor(access: DirectAccess, targets: Targets, done: PlanCallback) {
     this.#access = access;
@@ -130,7 +131,7 @@ class Relocation {
           done(status && report && { status, servers: voterAddressesIn(report) });
         }),
       );
-    askGroups<FoundGroup | undefined>(
+    requestFromAll<FoundGroup | undefined>(
       names,
       (name, done) =>
         describeGroup(
@@ -160,9 +161,11 @@ class Relocation {
     const error = this.#validate(plan, responses);
     if (error !== undefined) return this.#done(error);
     const members = [...responses].filter(([name]) => isMember(plan, name));
-    this.#found = new Map(members as [string, FoundGroup][]);
+    this.#foundGroups = new Map(members as [string, FoundGroup][]);
     if (this.#isUpToDate(plan)) return this.#done(undefined, plan);
-    this.#findOriginal((mixUp) => (mixUp === undefined ? this.#commit(plan) : this.#done(mixUp)));
+    this.#detectMixedCopies((mixUpError) =>
+      mixUpError === undefined ? this.#commit(plan) : this.#done(mixUpError),
+    );
   }
 
   #validate(
@@ -170,16 +173,16 @@ class Relocation {
     responses: ReadonlyMap<string, FoundGroup | undefined>,
   ): string | undefined {
     const { given, leftOut, addresses } = this.#targets;
-    const unknown = Object.keys(given).find((name) => !isMember(plan, name));
-    if (unknown !== undefined)
-      return `${unknown} is no group here; these are: ${memberNames(plan).join(', ')}`;
+    const unknownGroup = Object.keys(given).find((name) => !isMember(plan, name));
+    if (unknownGroup !== undefined)
+      return `${unknownGroup} is no group here; these are: ${memberNames(plan).join(', ')}`;
     if (leftOut.includes(plan.planner!)) return `${plan.planner} has the plan: name its address`;
     for (const name of memberNames(plan).filter((member) => !leftOut.includes(member))) {
       if (!responses.has(name)) return `${name} has joined since; name its address, too`;
       const found = responses.get(name);
-      const where = addresses.has(name) ? ` at ${addresses.get(name)!.join(', ')}` : '';
+      const addressText = addresses.has(name) ? ` at ${addresses.get(name)!.join(', ')}` : '';
       if (found === undefined)
-        return `${name} does not answer${where}: a majority of its servers must be up`;
+        return `${name} does not answer${addressText}: a majority of its servers must be up`;
       if (!isSameGroup(plan, name, found.status)) return this.#identityMismatchText(name);
       if (this.#listsOldAddresses(name, found)) {
         const remedy = `first give them their new addresses with "raftchart member move"`;
@@ -210,7 +213,7 @@ class Relocation {
     return (
       this.#access.displacedGroup() === undefined &&
       this.#targets.leftOut.every((name) => addressesOf(plan, name).length === 0) &&
-      [...this.#found].every(isInPlace)
+      [...this.#foundGroups].every(isInPlace)
     );
   }
 
@@ -218,19 +221,19 @@ class Relocation {
    * Detects a relocation that would mix a copy of one group with the original of another. In that
    * case, a group that has supposedly moved still runs at its old addresses.
    */
-  #findOriginal(done: (error: string | undefined) => void): void {
-    const suspicions = new Map<string, { stayed: string; plan: ShardConfiguration }>();
-    for (const [stayed, { status, servers }] of this.#found) {
+  #detectMixedCopies(done: (error: string | undefined) => void): void {
+    const suspectedCopies = new Map<string, { stayed: string; plan: ShardConfiguration }>();
+    for (const [stayed, { status, servers }] of this.#foundGroups) {
       const { plan } = status;
       if (isDisplaced(status) || !intersects(addressesOf(plan, stayed), servers)) continue;
-      for (const [name, found] of this.#found) {
-        const known = addressesOf(plan, name);
-        if (known.length > 0 && !intersects(known, found.servers))
-          suspicions.set(name, { stayed, plan });
+      for (const [name, found] of this.#foundGroups) {
+        const knownAddresses = addressesOf(plan, name);
+        if (knownAddresses.length > 0 && !intersects(knownAddresses, found.servers))
+          suspectedCopies.set(name, { stayed, plan });
       }
     }
     const probe = (name: string, onProbed: (error: string | undefined) => void) => {
-      const { stayed, plan } = suspicions.get(name)!;
+      const { stayed, plan } = suspectedCopies.get(name)!;
       probeGroup(this.#access, name, addressesOf(plan, name), (status) => {
         const isOriginal =
           status !== undefined &&
@@ -241,14 +244,16 @@ class Relocation {
         onProbed(isOriginal ? `${original}, together with ${stayed}; ${remedy}` : undefined);
       });
     };
-    askGroups([...suspicions.keys()], probe, (errors) => done([...errors.values()].find(Boolean)));
+    requestFromAll([...suspectedCopies.keys()], probe, (errors) =>
+      done([...errors.values()].find(Boolean)),
+    );
   }
 
   #commit(newestPlan: ShardConfiguration): void {
     const planner = newestPlan.planner!;
     const groups = Object.fromEntries([
       ...this.#targets.leftOut.map((name) => [name, []]),
-      ...[...this.#found].map(([name, { servers }]) => [name, servers]),
+      ...[...this.#foundGroups].map(([name, { servers }]) => [name, servers]),
     ]);
     const amendment = { type: 'relocate', groups, epoch: this.#access.randomId() } as const;
     const onAmended = (verdict: ShardVerdict | undefined): void => {
@@ -267,13 +272,13 @@ class Relocation {
   #deliver(configuration: ShardConfiguration): void {
     const hasAdopted = (verdict: ShardVerdict | undefined) =>
       verdict?.verdict === 'followed' && verdict.status.plan.epoch === configuration.epoch;
-    askGroups<ShardVerdict | undefined>(
-      [...this.#found.keys()],
+    requestFromAll<ShardVerdict | undefined>(
+      [...this.#foundGroups.keys()],
       (name, done) => this.#peers.control(name, { order: 'follow', configuration }, done),
       (verdicts) => {
-        const [missed] = [...verdicts].find(([, verdict]) => !hasAdopted(verdict)) ?? [];
-        if (missed === undefined) this.#done(undefined, configuration);
-        else this.#done(`${missed} has not received the new addresses; repeat the command`);
+        const [missedGroup] = [...verdicts].find(([, verdict]) => !hasAdopted(verdict)) ?? [];
+        if (missedGroup === undefined) this.#done(undefined, configuration);
+        else this.#done(`${missedGroup} has not received the new addresses; repeat the command`);
       },
     );
   }

@@ -18,8 +18,8 @@ import { errorTextOf } from './commandOutcome.js';
 import {
   type ClusterAccess,
   type ClusterSurvey,
-  collect,
   fetchGroupState,
+  mapConcurrently,
   openGroup,
   responseTimeoutMs,
   surveyCluster,
@@ -134,8 +134,11 @@ export class ShardsAdmin {
       client.execute(command, (outcome) => {
         client.close();
         if (outcome.type !== 'done') {
-          const effect = outcome.type === 'unknown' ? '; the plan may or may not have changed' : '';
-          return done(`cannot reach ${planner}, which holds the plan: ${outcome.reason}${effect}`);
+          const effectNote =
+            outcome.type === 'unknown' ? '; the plan may or may not have changed' : '';
+          return done(
+            `cannot reach ${planner}, which holds the plan: ${outcome.reason}${effectNote}`,
+          );
         }
         const result = slotCodec.readAnswer(outcome.value) as ShardVerdict | undefined;
         if (result === undefined) return done(errorTextOf(outcome.value));
@@ -171,15 +174,19 @@ export class ShardsAdmin {
     const onChecked = (errors: readonly (string | undefined)[]) =>
       done(errors.find((error) => error !== undefined) ?? event);
     if (event.type === 'join') {
-      return collect(
+      return mapConcurrently(
         Object.entries(event.groups),
         ([name, servers], onError) => this.#validateJoin(name, servers, survey, onError),
         onChecked,
       );
     }
     if (event.type !== 'limit' || event.bytesPerSecond === 0) return done(event);
-    const responding = [...survey.responses.keys()].filter((name) => !silent.includes(name));
-    collect(responding, (name, onError) => this.#checkRelease(name, survey, onError), onChecked);
+    const respondingGroups = [...survey.responses.keys()].filter((name) => !silent.includes(name));
+    mapConcurrently(
+      respondingGroups,
+      (name, onError) => this.#checkRelease(name, survey, onError),
+      onChecked,
+    );
   }
 
   #validateJoin(

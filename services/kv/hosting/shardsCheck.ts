@@ -3,12 +3,12 @@ import type { Shards } from '../../shardable/shardRanges.js';
 import type { ShardVerdict } from '../../shards/controlCommands.js';
 import { describeLosses, rangesText } from '../../shards/identity/describeLosses.js';
 import { isRecovering, memberNames, plannedIdOf } from '../../shards/identity/groupIdentity.js';
-import { askGroups, type GroupPeers } from '../../shards/identity/groupPeers.js';
+import { type GroupPeers, requestFromAll } from '../../shards/identity/groupPeers.js';
 import {
+  type GroupStatuses,
   isSuspicious,
   type OwnershipProblem,
   ownershipProblems,
-  type Survey,
 } from '../../shards/identity/ownershipProblems.js';
 import { recoveryObstacle } from '../../shards/identity/peerMonitor.js';
 import { addressesOf, type ShardConfiguration } from '../../shards/shardConfiguration.js';
@@ -73,21 +73,23 @@ export function checkShards(
       { type: 'displaced', groups: [displaced], slots: [], text, repair: repair.join(' ') },
     ]);
   }
-  survey(options, memberNames(plan), (earlier) => {
-    const silent = [...earlier.keys()].filter((name) => earlier.get(name) === undefined);
-    const conclude = (later: Survey) =>
-      askGroups<ShardsProblem>(
+  survey(options, memberNames(plan), (firstSurvey) => {
+    const silent = [...firstSurvey.keys()].filter((name) => firstSurvey.get(name) === undefined);
+    const conclude = (secondSurvey: GroupStatuses) =>
+      requestFromAll<ShardsProblem>(
         silent,
         (name, onDiagnosed) => diagnoseSilence(options, plan, name, onDiagnosed),
         (silences) => {
-          const problems = ownershipProblems(plan, [earlier, later], clock.wallMs());
-          finish(describe(plan, later, silences, problems));
+          const problems = ownershipProblems(plan, [firstSurvey, secondSurvey], clock.wallMs());
+          finish(describeProblems(plan, secondSurvey, silences, problems));
         },
       );
-    if (!isSuspicious(plan, earlier)) return conclude(earlier);
-    const responsive = [...earlier.keys()].filter((name) => !silent.includes(name));
+    if (!isSuspicious(plan, firstSurvey)) return conclude(firstSurvey);
+    const responsive = [...firstSurvey.keys()].filter((name) => !silent.includes(name));
     clock.schedule(surveyIntervalMs, () =>
-      survey(options, responsive, (later) => conclude(new Map([...earlier, ...later]))),
+      survey(options, responsive, (secondSurvey) =>
+        conclude(new Map([...firstSurvey, ...secondSurvey])),
+      ),
     );
   });
 }
@@ -95,9 +97,9 @@ export function checkShards(
 function survey(
   { clock, peers }: ShardsCheckOptions,
   names: readonly string[],
-  done: (survey: Survey) => void,
+  done: (survey: GroupStatuses) => void,
 ): void {
-  askGroups<ShardStatus | undefined>(
+  requestFromAll<ShardStatus | undefined>(
     names,
     (name, onStatus) =>
       peers.status(
@@ -121,25 +123,26 @@ function diagnoseSilence(
   const alternatives =
     `start a majority of its servers, recover it from one folder ("raftchart recover"), or give ` +
     `its new address ("raftchart shards locate ${name}=HOST:PORT"); if it is lost for good`;
-  const giveUp = `raftchart shards remove ${name} --accept-loss`;
+  const removeCommand = `raftchart shards remove ${name} --accept-loss`;
   probeGroup(options, name, servers, (status) => {
-    const where = `at ${servers.join(', ') || 'any known address'}`;
+    const location = `at ${servers.join(', ') || 'any known address'}`;
     const isSame = status !== undefined && isSameGroup(plan, name, status);
     if (isSame && status.plan.epoch !== plan.epoch) {
-      const text = `${name} ${where} has missed a relocation, or belongs to a copy of this cluster`;
+      const cause = 'has missed a relocation, or belongs to a copy of this cluster';
+      const text = `${name} ${location} ${cause}`;
       report('wrongGroup', text, `raftchart shards locate ${name}=${servers.join(',')}`);
     } else if (status === undefined || isSame) {
-      report('unreachable', `${name} does not answer ${where}: ${alternatives}`, giveUp);
+      report('unreachable', `${name} does not answer ${location}: ${alternatives}`, removeCommand);
     } else {
-      const text = `the group ${where} is not this cluster's ${name}; for the real one`;
-      report('wrongGroup', `${text}, ${alternatives}`, giveUp);
+      const text = `the group ${location} is not this cluster's ${name}; for the real one`;
+      report('wrongGroup', `${text}, ${alternatives}`, removeCommand);
     }
   });
 }
 
-function describe(
+function describeProblems(
   plan: ShardConfiguration,
-  statuses: Survey,
+  statuses: GroupStatuses,
   silences: ReadonlyMap<string, ShardsProblem>,
   problems: readonly OwnershipProblem[],
 ): readonly ShardsProblem[] {
@@ -153,10 +156,10 @@ function describe(
   });
   // A repaired group gives up every slot that another group also claims. So while such slots exist,
   // always suggest repairing the outdated owners. Repairing others could keep stale data.
-  const outdated = problems.filter(({ type }) => type === 'twoOwners').map((p) => p.suspect);
+  const outdatedOwners = problems.filter(({ type }) => type === 'twoOwners').map((p) => p.suspect);
   const repairOf = ({ suspect, waitsFor = '', type }: OwnershipProblem) => {
-    const suspects = [...new Set(outdated.length > 0 ? outdated : [suspect])].join(' ');
-    const lossFlag = outdated.length > 0 || type === 'noOwner' ? ' --accept-loss' : '';
+    const suspects = [...new Set(outdatedOwners.length > 0 ? outdatedOwners : [suspect])].join(' ');
+    const lossFlag = outdatedOwners.length > 0 || type === 'noOwner' ? ' --accept-loss' : '';
     const blocker = silences.get(waitsFor) ?? recoveries.find((p) => p.groups[0] === waitsFor);
     return blocker?.repair ?? `raftchart shards repair ${suspects}${lossFlag}`;
   };
@@ -197,20 +200,20 @@ export function repairGroups(
   const { peers, randomId } = options;
   const plan = options.plan();
   const members = memberNames(plan);
-  const unknown = groups.find((name) => !members.includes(name));
-  if (unknown !== undefined)
-    return done(`${unknown} is no group here; these are: ${members.join(', ') || 'none'}`);
+  const unknownGroup = groups.find((name) => !members.includes(name));
+  if (unknownGroup !== undefined)
+    return done(`${unknownGroup} is no group here; these are: ${members.join(', ') || 'none'}`);
   survey(options, members, (statuses) => {
     const obstacle = recoveryObstacle(plan, statuses);
     if (obstacle !== undefined) return done(obstacle);
-    const outdated = groups.find((name) => statuses.get(name)!.identity === undefined);
-    if (outdated !== undefined) return done(upgradeAdvice(outdated));
-    askGroups<ShardVerdict | undefined>(
+    const outdatedOwners = groups.find((name) => statuses.get(name)!.identity === undefined);
+    if (outdatedOwners !== undefined) return done(upgradeAdvice(outdatedOwners));
+    requestFromAll<ShardVerdict | undefined>(
       groups,
       (name, onVerdict) => peers.control(name, { order: 'recover', id: randomId() }, onVerdict),
       (verdicts) => {
-        const failed = groups.find((name) => verdicts.get(name)?.verdict !== 'recorded');
-        done(failed && `${failed} does not answer; repeat the command`, plan);
+        const failedGroup = groups.find((name) => verdicts.get(name)?.verdict !== 'recorded');
+        done(failedGroup && `${failedGroup} does not answer; repeat the command`, plan);
       },
     );
   });

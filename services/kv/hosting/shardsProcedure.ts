@@ -200,13 +200,14 @@ export class ShardsProcedure {
     this.#obstacleSinceMs = obstacle && (this.#obstacleSinceMs ?? nowMs);
     const isStalled = nowMs - this.#progress.atMs >= procedureTimeoutsMs.unexplained;
     if (obstacle !== undefined) {
-      const isLasting = nowMs - this.#obstacleSinceMs! >= procedureTimeoutsMs[obstacle.type];
+      const hasObstacleTimedOut =
+        nowMs - this.#obstacleSinceMs! >= procedureTimeoutsMs[obstacle.type];
       const message = `the change is accepted, but cannot continue: ${obstacle.text}`;
-      return isLasting || isStalled ? message : undefined;
+      return hasObstacleTimedOut || isStalled ? message : undefined;
     }
     if (!isStalled) return undefined;
-    const stall = `no slot has moved for ${procedureTimeoutsMs.unexplained / 1_000} s`;
-    return `${stall}; the change continues in the background; ${repeatAdvice}`;
+    const stallText = `no slot has moved for ${procedureTimeoutsMs.unexplained / 1_000} s`;
+    return `${stallText}; the change continues in the background; ${repeatAdvice}`;
   }
 
   #finish(outcome: ProcedureOutcome): void {

@@ -46,15 +46,20 @@ export function hasTakenEffect(report: ShardsReport, request: PlanRequest): bool
 
 function hasPlannedSlots({ groups }: ShardsReport, name: string): boolean {
   const { error, ranges, rangesPlanned } = groups.find((group) => group.name === name)!;
-  const isAwaited = groups.some(({ leaving }) => leaving.some(({ to }) => to === name));
-  return error === null && !isAwaited && ranges.reduce(subtractRange, rangesPlanned).length === 0;
+  const hasIncomingSlots = groups.some(({ leaving }) => leaving.some(({ to }) => to === name));
+  return (
+    error === null && !hasIncomingSlots && ranges.reduce(subtractRange, rangesPlanned).length === 0
+  );
 }
 
 /** Whether slots are due to move between two responding groups, and nothing prevents that. */
 export function areSlotsMoving({ groups, isRecovering = false }: ShardsReport): boolean {
-  const responds = (name: string) => groups.some((it) => it.name === name && it.error === null);
-  const outgoing = groups.flatMap(({ leaving }) => leaving);
-  return !isRecovering && outgoing.some(({ to, paused }) => responds(to) && paused === undefined);
+  const isResponsive = (name: string) => groups.some((it) => it.name === name && it.error === null);
+  const outgoingMoves = groups.flatMap(({ leaving }) => leaving);
+  return (
+    !isRecovering &&
+    outgoingMoves.some(({ to, paused }) => isResponsive(to) && paused === undefined)
+  );
 }
 
 /** A problem that blocks a plan change until an operator intervenes. */

@@ -89,7 +89,7 @@ export function shardsReport(
 /** Returns whether the plan already reflects a request, as when a command is repeated. */
 export function isPlanned(report: ShardsReport, request: PlanRequest): boolean {
   const { groups, left } = report;
-  const active = groups.filter(({ isLeaving }) => !isLeaving);
+  const activeGroups = groups.filter(({ isLeaving }) => !isLeaving);
   const groupNamed = (name: string) => groups.find((group) => group.name === name);
   // Without a plan, the report covers only the process's own group, which may not have joined yet.
   if (report.plan === 0 && !groups[0]?.slots) return false;
@@ -97,7 +97,7 @@ export function isPlanned(report: ShardsReport, request: PlanRequest): boolean {
     case 'join':
       return Object.entries(request.groups).every(([name, addresses]) => {
         const isListed = (server: string) => addresses.some((own) => isSameAddress(own, server));
-        return active.some((group) => group.name === name && group.servers.some(isListed));
+        return activeGroups.some((group) => group.name === name && group.servers.some(isListed));
       });
     case 'leave':
       return request.groups.every((name) => left.includes(name) || groupNamed(name)?.isLeaving);
@@ -106,7 +106,9 @@ export function isPlanned(report: ShardsReport, request: PlanRequest): boolean {
     case 'move':
       return groupNamed(request.group)?.rangesPlanned.some((it) => isWithin(request, it)) === true;
     case 'rebalance':
-      return active.every((a) => active.every((b) => a.slotsPlanned - b.slotsPlanned <= 1));
+      return activeGroups.every((a) =>
+        activeGroups.every((b) => a.slotsPlanned - b.slotsPlanned <= 1),
+      );
     case 'limit':
       return (report.bytesPerSecond ?? 0) === request.bytesPerSecond;
     default:
@@ -117,12 +119,14 @@ export function isPlanned(report: ShardsReport, request: PlanRequest): boolean {
 /** Counts the slots that a responding group has yet to send or receive under the plan. */
 export function unsettledSlots({ groups }: ShardsReport): number {
   const outgoing = groups.flatMap(({ leaving }) => leaving);
-  const toSilent = outgoing.filter(({ to }) => groups.some((it) => it.name === to && it.error));
+  const movesToSilent = outgoing.filter(({ to }) =>
+    groups.some((it) => it.name === to && it.error),
+  );
   const missing = groups.flatMap(({ error, ranges, rangesPlanned }) =>
     error === null ? ranges.reduce(subtractRange, rangesPlanned) : [],
   );
-  const sumOf = (moves: typeof outgoing) => moves.reduce((sum, { slots }) => sum + slots, 0);
-  return Math.max(sumOf(outgoing), slotCountOf(missing) + sumOf(toSilent));
+  const sumSlots = (moves: typeof outgoing) => moves.reduce((sum, { slots }) => sum + slots, 0);
+  return Math.max(sumSlots(outgoing), slotCountOf(missing) + sumSlots(movesToSilent));
 }
 
 function groupReport(

@@ -27,7 +27,9 @@ export class VerifiedRoute {
   #plan: ShardConfiguration | undefined;
   #stamp: Uint8Array | undefined;
   /** The addresses and the epoch for which the latest connection was opened. */
-  #dialed: { readonly servers: readonly string[]; readonly epoch?: string | undefined } | undefined;
+  #connectedTo:
+    | { readonly servers: readonly string[]; readonly epoch?: string | undefined }
+    | undefined;
   #isOutdated = false;
   /** When a request last reached the wrong group, unless the plan has changed since. */
   #mismatchMs: number | undefined;
@@ -54,7 +56,7 @@ export class VerifiedRoute {
     const { group, connect } = this.#options;
     const plan = this.#refresh();
     const servers = addressesOf(plan, group);
-    this.#dialed = { servers, epoch: plan.epoch };
+    this.#connectedTo = { servers, epoch: plan.epoch };
     this.#isOutdated = false;
     const connection = connect(servers);
     if (connection === undefined) return undefined;
@@ -90,7 +92,7 @@ export class VerifiedRoute {
     this.#plan = plan;
     this.#stamp = stampFor(plan, group);
     this.#mismatchMs = undefined;
-    const dialed = this.#dialed;
+    const dialed = this.#connectedTo;
     const isStillListed = addressesOf(plan, group).some((server) =>
       dialed?.servers.includes(server),
     );

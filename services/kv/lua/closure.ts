@@ -30,16 +30,16 @@ export class Closure extends LuaFunction {
   call(args: Value[]): Results {
     const caller = thread.frame;
     let frame = this.#enter(caller, args);
-    let ending = this.prototype.body(frame);
+    let completionKind = this.prototype.body(frame);
     // Tail calls run in this loop, so they do not grow the stack.
-    while (ending === completion.tailCall) {
+    while (completionKind === completion.tailCall) {
       const callee = frame.tailCallee as Closure;
       frame = callee.#enter(caller, frame.results as Value[]);
       frame.isTailCall = true;
-      ending = callee.prototype.body(frame);
+      completionKind = callee.prototype.body(frame);
     }
     thread.frame = caller;
-    return ending === completion.return ? frame.results : [];
+    return completionKind === completion.return ? frame.results : [];
   }
 
   #enter(caller: Frame, args: Value[]): Frame {

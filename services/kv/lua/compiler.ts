@@ -38,7 +38,7 @@ interface Destination {
 }
 
 const { normal } = completion;
-const nothing = (): undefined => undefined;
+const noOp = (): undefined => undefined;
 
 /** The cost of compiling, in metered steps per byte of source. */
 export const compileStepsPerByte = 16;
@@ -93,8 +93,8 @@ class FunctionCompiler extends ExpressionCompiler {
     return (frame) => {
       charge(steps);
       for (let i = 0; i < statements.length; i++) {
-        const ending = statements[i]!(frame);
-        if (ending !== normal) return ending;
+        const completionKind = statements[i]!(frame);
+        if (completionKind !== normal) return completionKind;
       }
       return normal;
     };
@@ -145,8 +145,8 @@ class FunctionCompiler extends ExpressionCompiler {
 
   #local({ variables, values }: Declaration): Execute {
     if (variables.length === 1 && values.length <= 1) {
-      const value = values[0] === undefined ? nothing : this.value(values[0]);
-      return storing(this.#declare(variables[0]!), value);
+      const value = values[0] === undefined ? noOp : this.value(values[0]);
+      return compileStore(this.#declare(variables[0]!), value);
     }
     const list = this.list(values);
     const stores = variables.map((variable) => this.#declare(variable));
@@ -166,7 +166,7 @@ class FunctionCompiler extends ExpressionCompiler {
   #destination(target: Target, line: number): Destination {
     this.steps += 2;
     if (target.kind === 'variable') {
-      return { object: nothing, key: nothing, store: this.#variableStore(target.variable) };
+      return { object: noOp, key: noOp, store: this.#variableStore(target.variable) };
     }
     const isGlobal = target.kind === 'global';
     const site = this.site(line);
@@ -188,7 +188,8 @@ class FunctionCompiler extends ExpressionCompiler {
     if (targets.length === 1 && values.length === 1) {
       const target = targets[0]!;
       const value = this.value(values[0]!);
-      if (target.kind === 'variable') return storing(this.#variableStore(target.variable), value);
+      if (target.kind === 'variable')
+        return compileStore(this.#variableStore(target.variable), value);
       const { object, key, store } = this.#destination(target, line);
       return (frame) => {
         const table = object(frame);
@@ -260,8 +261,9 @@ class FunctionCompiler extends ExpressionCompiler {
     return (frame) => {
       if (isWhile && !isTrue(test(frame))) return normal;
       do {
-        const ending = body(frame);
-        if (ending !== normal) return ending === completion.break ? normal : ending;
+        const completionKind = body(frame);
+        if (completionKind !== normal)
+          return completionKind === completion.break ? normal : completionKind;
         charge(testSteps);
       } while (isTrue(test(frame)) === isWhile);
       return normal;
@@ -284,8 +286,9 @@ class FunctionCompiler extends ExpressionCompiler {
       // Subtract the step and add it back, as Lua 5.1 does, to get the same rounding.
       for (let i = start - step + step; step > 0 ? i <= limit : i >= limit; i += step) {
         initialize(frame, i);
-        const ending = body(frame);
-        if (ending !== normal) return ending === completion.break ? normal : ending;
+        const completionKind = body(frame);
+        if (completionKind !== normal)
+          return completionKind === completion.break ? normal : completionKind;
       }
       return normal;
     };
@@ -306,16 +309,18 @@ class FunctionCompiler extends ExpressionCompiler {
         control = results[0];
         if (control === undefined) return normal;
         storeAll(frame, stores, results);
-        const ending = body(frame);
-        if (ending !== normal) return ending === completion.break ? normal : ending;
+        const completionKind = body(frame);
+        if (completionKind !== normal)
+          return completionKind === completion.break ? normal : completionKind;
       }
     };
   }
 
   #return(values: readonly Expression[]): Execute {
-    const only = values.length === 1 ? values[0] : undefined;
-    if (only?.kind === 'call') return this.call(only, tailCall);
-    const results = only && !isMultiValued(only) ? this.value(only) : this.list(values);
+    const soleValue = values.length === 1 ? values[0] : undefined;
+    if (soleValue?.kind === 'call') return this.call(soleValue, tailCall);
+    const results =
+      soleValue && !isMultiValued(soleValue) ? this.value(soleValue) : this.list(values);
     return (frame) => {
       frame.results = results(frame);
       return completion.return;
@@ -335,7 +340,7 @@ function tailCall(callee: Value, args: Value[], frames: number, name?: string) {
   return completion.tailCall;
 }
 
-function storing(store: Store, value: Evaluate): Execute {
+function compileStore(store: Store, value: Evaluate): Execute {
   return (frame) => {
     store(frame, value(frame));
     return normal;

@@ -70,7 +70,7 @@ interface Run extends ScriptClient {
 }
 
 const chunkName = 'user_script';
-let current: Run | undefined;
+let currentRun: Run | undefined;
 
 /** Compiles a script, given as one character per byte. Returns the code, or an error reply. */
 export function compileScript(source: string): Prototype | Reply {
@@ -94,7 +94,7 @@ export function runScript(code: Prototype, input: ScriptInput, host: ScriptHost)
     json: new JsonSettings(),
     random: new RandomNumbers(() => host.random()),
   };
-  current = run;
+  currentRun = run;
   resetMeter(stepsMax);
   try {
     globals.set('KEYS', new Table(input.keys.slice()));
@@ -111,7 +111,7 @@ export function runScript(code: Prototype, input: ScriptInput, host: ScriptHost)
     globals.set('ARGV', false);
     thread.frame = new Frame(undefined);
     thread.objectNumbers = undefined;
-    current = undefined;
+    currentRun = undefined;
   }
 }
 
@@ -147,10 +147,10 @@ function createGlobals(): Table {
   const globals = library({
     ...baseFunctions,
     bit: bitLibrary(),
-    cjson: cjsonLibrary(() => current!.json),
+    cjson: cjsonLibrary(() => currentRun!.json),
     cmsgpack: cmsgpackLibrary(),
-    math: mathLibrary(() => current!.random),
-    redis: redisLibrary(() => current!),
+    math: mathLibrary(() => currentRun!.random),
+    redis: redisLibrary(() => currentRun!),
     string,
     struct: structLibrary(),
     table: tableLibrary(),

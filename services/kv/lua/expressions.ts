@@ -113,10 +113,10 @@ export abstract class ExpressionCompiler {
   protected list(nodes: readonly Expression[]): Evaluate<Value[]> {
     const last = nodes.at(-1);
     if (last === undefined) return () => [];
-    const isOpen = isMultiValued(last);
+    const endsWithMultiValue = isMultiValued(last);
     this.nesting++;
-    const fixed = (isOpen ? nodes.slice(0, -1) : nodes).map((node) => this.value(node));
-    const rest = isOpen ? this.results(last) : undefined;
+    const fixed = (endsWithMultiValue ? nodes.slice(0, -1) : nodes).map((node) => this.value(node));
+    const rest = endsWithMultiValue ? this.results(last) : undefined;
     this.nesting--;
     if (rest === undefined && fixed.length <= 3) {
       const [a, b, c] = fixed as [Evaluate, Evaluate?, Evaluate?];
@@ -177,7 +177,7 @@ export abstract class ExpressionCompiler {
         return this.#variable(node.variable);
       case 'global': {
         const { name } = node;
-        return indexing(
+        return compileIndex(
           () => thread.globals,
           () => name,
           this.site(node.line),
@@ -185,7 +185,7 @@ export abstract class ExpressionCompiler {
       }
       case 'index': {
         const [object, key] = [this.value(node.object), this.value(node.key)];
-        return indexing(object, key, this.site(node.line), this.describe(node.object));
+        return compileIndex(object, key, this.site(node.line), this.describe(node.object));
       }
       case 'call':
         return this.call(node, callForValue);
@@ -305,9 +305,9 @@ export abstract class ExpressionCompiler {
       case '<=':
       case '>':
       case '>=':
-        return comparison(operator, left, right, site);
+        return compileComparison(operator, left, right, site);
       default:
-        return calculation(operator, left, right, site, leftName, rightName);
+        return compileArithmetic(operator, left, right, site, leftName, rightName);
     }
   }
 }
@@ -337,7 +337,7 @@ function appendAll(values: Value[], results: Results | readonly Value[]): Value[
   return values;
 }
 
-function indexing(object: Evaluate, key: Evaluate, site: Site, objectName?: string): Evaluate {
+function compileIndex(object: Evaluate, key: Evaluate, site: Site, objectName?: string): Evaluate {
   return (frame) => {
     const table = object(frame);
     const name = key(frame);
@@ -350,7 +350,7 @@ function indexing(object: Evaluate, key: Evaluate, site: Site, objectName?: stri
   };
 }
 
-function comparison(
+function compileComparison(
   operator: ComparisonOperator,
   left: Evaluate,
   right: Evaluate,
@@ -375,7 +375,7 @@ function comparison(
   };
 }
 
-function calculation(
+function compileArithmetic(
   operator: ArithmeticOperator,
   left: Evaluate,
   right: Evaluate,

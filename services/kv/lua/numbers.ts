@@ -6,21 +6,21 @@ const scratch = new DataView(new ArrayBuffer(8));
 /** Returns `[mantissa, exponent]` such that `abs(value) = mantissa * 2^exponent`. */
 export function decompose(value: number): [bigint, number] {
   scratch.setFloat64(0, Math.abs(value));
-  const biased = scratch.getUint16(0) >> 4;
+  const biasedExponent = scratch.getUint16(0) >> 4;
   const fraction = BigInt.asUintN(52, scratch.getBigUint64(0));
-  return biased === 0 ? [fraction, -1074] : [fraction | (1n << 52n), biased - 1075];
+  return biasedExponent === 0 ? [fraction, -1074] : [fraction | (1n << 52n), biasedExponent - 1075];
 }
 
 /** Returns `value * 2^exponent`. */
 export function scaleByPowerOfTwo(value: number, exponent: number): number {
   let result = value;
   // Scale in steps of at most 1,000, the smallest first, so that only the last step can round.
-  for (let left = Math.max(-2200, Math.min(2200, exponent)); left !== 0; ) {
-    const part = left % 1000 || Math.sign(left) * 1000;
+  for (let remaining = Math.max(-2200, Math.min(2200, exponent)); remaining !== 0; ) {
+    const part = remaining % 1000 || Math.sign(remaining) * 1000;
     scratch.setUint32(0, (part + 1023) << 20);
     scratch.setUint32(4, 0);
     result *= scratch.getFloat64(0);
-    left -= part;
+    remaining -= part;
   }
   return result;
 }
@@ -90,9 +90,9 @@ export function numberToString(value: number, precision = 14): string {
   return isShort && text.length <= precision ? text : formatFloat(value, 'g', precision);
 }
 
-const decimalPrefix = /[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:e[+-]?\d+)?/iy;
-const hexPrefix = /([+-]?)0x(?=\.?[\da-f])([\da-f]*)(?:\.([\da-f]*))?(?:p([+-]?\d+))?/iy;
-const wordPrefix = /([+-]?)(?:(inf(?:inity)?)|nan)/iy;
+const decimalPattern = /[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:e[+-]?\d+)?/iy;
+const hexPattern = /([+-]?)0x(?=\.?[\da-f])([\da-f]*)(?:\.([\da-f]*))?(?:p([+-]?\d+))?/iy;
+const infOrNanPattern = /([+-]?)(?:(inf(?:inity)?)|nan)/iy;
 
 function matchAt(pattern: RegExp, text: string, offset: number): RegExpExecArray | null {
   pattern.lastIndex = offset;
@@ -101,18 +101,18 @@ function matchAt(pattern: RegExp, text: string, offset: number): RegExpExecArray
 
 /** Reads the longest number at `offset`. Returns it with its end, or undefined if there is none. */
 export function readNumber(text: string, offset: number): [number, number] | undefined {
-  const hex = matchAt(hexPrefix, text, offset);
+  const hex = matchAt(hexPattern, text, offset);
   if (hex !== null) {
     const [all, sign, whole = '', fraction = '', exponent = '0'] = hex;
     const digits = (whole + fraction).replace(/^0+/u, '');
-    const kept = digits.slice(0, 32);
-    const shift = Number(exponent) + 4 * (digits.length - kept.length - fraction.length);
-    const value = scaleByPowerOfTwo(Number(BigInt(`0x0${kept}`)), shift);
+    const keptDigits = digits.slice(0, 32);
+    const shift = Number(exponent) + 4 * (digits.length - keptDigits.length - fraction.length);
+    const value = scaleByPowerOfTwo(Number(BigInt(`0x0${keptDigits}`)), shift);
     return [sign === '-' ? -value : value, offset + all.length];
   }
-  const decimal = matchAt(decimalPrefix, text, offset)?.[0];
+  const decimal = matchAt(decimalPattern, text, offset)?.[0];
   if (decimal !== undefined) return [Number(decimal), offset + decimal.length];
-  const word = matchAt(wordPrefix, text, offset);
+  const word = matchAt(infOrNanPattern, text, offset);
   if (word === null) return undefined;
   const value = word[2] === undefined ? Number.NaN : Infinity;
   return [word[1] === '-' ? -value : value, offset + word[0].length];

@@ -52,7 +52,7 @@ class Parser {
   #nesting = 0;
   #scope = newScope(0, 0);
   /** The visible variables of all enclosing functions, innermost last. */
-  readonly #visible: Variable[] = [];
+  readonly #visibleVariables: Variable[] = [];
   /** For each name, the offsets in `#visible` of its declarations. */
   readonly #offsetsByName = new Map<string, number[]>();
 
@@ -112,7 +112,7 @@ class Parser {
 
   #declare(name: string): Variable {
     const scope = this.#scope;
-    const slot = this.#visible.length - scope.firstVariable;
+    const slot = this.#visibleVariables.length - scope.firstVariable;
     if (slot >= localsMax) {
       const owner = scope.line === 0 ? 'main function' : `function at line ${scope.line}`;
       this.lexer.fail(`${owner} has more than ${localsMax} local variables`);
@@ -120,27 +120,28 @@ class Parser {
     scope.slotCount = Math.max(scope.slotCount, slot + 1);
     const offsets = this.#offsetsByName.get(name) ?? [];
     this.#offsetsByName.set(name, offsets);
-    offsets.push(this.#visible.length);
+    offsets.push(this.#visibleVariables.length);
     const variable = { name, slot, isCaptured: false, isAppendedTo: false };
-    this.#visible.push(variable);
+    this.#visibleVariables.push(variable);
     return variable;
   }
 
   /** Ends the scope of all variables but the first `count`. */
   #keepVariables(count: number): void {
-    while (this.#visible.length > count) this.#offsetsByName.get(this.#visible.pop()!.name)!.pop();
+    while (this.#visibleVariables.length > count)
+      this.#offsetsByName.get(this.#visibleVariables.pop()!.name)!.pop();
   }
 
   #resolve(name: string): Target {
     const offset = this.#offsetsByName.get(name)?.at(-1);
     if (offset === undefined) return { kind: 'global', name, line: this.#line };
-    const variable = this.#visible[offset]!;
+    const variable = this.#visibleVariables[offset]!;
     if (offset < this.#scope.firstVariable) variable.isCaptured = true;
     return { kind: 'variable', variable, line: this.#line };
   }
 
   #block(): Block {
-    const count = this.#visible.length;
+    const count = this.#visibleVariables.length;
     const block = this.#statements();
     this.#keepVariables(count);
     return block;
@@ -246,7 +247,7 @@ class Parser {
     this.#expect(isNumeric ? ',' : 'in');
     do values.push(this.#expression());
     while ((!isNumeric || values.length < 3) && this.#accept(','));
-    const count = this.#visible.length;
+    const count = this.#visibleVariables.length;
     const variables = names.map((name) => this.#declare(name));
     const block = this.#loopBody('for', line);
     this.#keepVariables(count);
@@ -255,7 +256,7 @@ class Parser {
 
   #repeat(line: number): Statement {
     this.#advance();
-    const count = this.#visible.length;
+    const count = this.#visibleVariables.length;
     this.#scope.loopDepth++;
     const block = this.#statements();
     this.#scope.loopDepth--;
@@ -275,15 +276,15 @@ class Parser {
   }
 
   #callOrAssignment(): Statement {
-    const first = this.#suffixed();
+    const first = this.#suffixedExpression();
     if (first.kind === 'call') return first;
     const targets = [this.#asTarget(first)];
-    while (this.#accept(',')) targets.push(this.#asTarget(this.#suffixed()));
+    while (this.#accept(',')) targets.push(this.#asTarget(this.#suffixedExpression()));
     this.#expect('=');
     const values = this.#expressions();
     const assignment: Assignment = { kind: 'assign', targets, values, line: this.#line };
-    const appended = asAppend(assignment)?.[0];
-    if (appended !== undefined) appended.isAppendedTo = true;
+    const appendedVariable = asAppend(assignment)?.[0];
+    if (appendedVariable !== undefined) appendedVariable.isAppendedTo = true;
     return assignment;
   }
 
@@ -294,7 +295,7 @@ class Parser {
 
   #function(line: number, isMethod = false): Expression {
     const outer = this.#scope;
-    const scope = (this.#scope = newScope(line, this.#visible.length));
+    const scope = (this.#scope = newScope(line, this.#visibleVariables.length));
     const parameters = isMethod ? [this.#declare('self')] : [];
     this.#expect('(');
     if (!this.#isAt(')')) {
@@ -331,7 +332,7 @@ class Parser {
       const operand = this.#expression(unaryPriority);
       left = { kind: 'unary', operator: kind, operand, line: this.#line };
     } else {
-      left = this.#simple();
+      left = this.#simpleExpression();
     }
     for (;;) {
       const priority = priorities.get(this.#token.kind);
@@ -344,7 +345,7 @@ class Parser {
     return left;
   }
 
-  #simple(): Expression {
+  #simpleExpression(): Expression {
     const { kind, line } = this.#token;
     switch (kind) {
       case '<number>':
@@ -366,11 +367,11 @@ class Parser {
         this.#advance();
         return this.#function(this.#token.line);
       default:
-        return this.#suffixed();
+        return this.#suffixedExpression();
     }
   }
 
-  #primary(): Expression {
+  #primaryExpression(): Expression {
     const { line } = this.#token;
     if (this.#isAt('<name>')) return this.#resolve(this.#name());
     if (!this.#accept('(')) this.#fail('unexpected symbol');
@@ -379,8 +380,8 @@ class Parser {
     return { kind: 'parentheses', inner, line };
   }
 
-  #suffixed(): Expression {
-    for (let node = this.#primary(); ; ) {
+  #suffixedExpression(): Expression {
+    for (let node = this.#primaryExpression(); ; ) {
       if (this.#accept('.')) {
         node = this.#field(node);
       } else if (this.#accept('[')) {
@@ -407,7 +408,7 @@ class Parser {
   }
 
   #arguments(): Expression[] {
-    if (this.#isAt('{') || this.#isAt('<string>')) return [this.#simple()];
+    if (this.#isAt('{') || this.#isAt('<string>')) return [this.#simpleExpression()];
     if (!this.#isAt('(')) this.#fail('function arguments expected');
     const { line } = this.#token;
     if (line !== this.#line) this.#fail('ambiguous syntax (function call x new statement)');

@@ -10,14 +10,14 @@ import { decompose, scaleByPowerOfTwo } from './numbers.js';
 
 /** A fixed-point number is an integer that counts units of 2^-bits. */
 const bits = 160n;
-const one = 1n << bits;
+const fixedOne = 1n << bits;
 /** The precision of π, in bits, that is needed to reduce the largest double modulo π. */
 const wideBits = 1280n;
 /** Below this magnitude, sin x, tan x and similar functions round to x. */
-const negligible = 1e-9;
+const smallAngleMax = 1e-9;
 const seriesSteps = 4000;
 
-const multiply = (a: bigint, b: bigint): bigint => (a * b) / one;
+const multiply = (a: bigint, b: bigint): bigint => (a * b) / fixedOne;
 const divide = (a: bigint, b: bigint): bigint => (a << bits) / b;
 
 function toFixed(value: number, precision = bits): bigint {
@@ -30,7 +30,7 @@ const toDouble = (value: bigint, exponent = 0): number =>
   scaleByPowerOfTwo(Number(value), exponent - Number(bits));
 
 /** Sums x + s x³/3 + x⁵/5 + s x⁷/7 …: atanh x for the sign s = 1, and atan x for s = -1. */
-function oddSeries(x: bigint, sign: bigint, unit = one): bigint {
+function oddSeries(x: bigint, sign: bigint, unit = fixedOne): bigint {
   const factor = (sign * x * x) / unit;
   let sum = 0n;
   for (let term = x, n = 1n; term !== 0n; term = (term * factor) / unit, n += 2n) sum += term / n;
@@ -42,7 +42,7 @@ function once<T>(compute: () => T): () => T {
   return () => (value ??= compute());
 }
 
-const ln2 = once(() => 2n * oddSeries(one / 3n, 1n));
+const ln2 = once(() => 2n * oddSeries(fixedOne / 3n, 1n));
 /** π to `wideBits` bits, computed with Machin's formula. */
 const widePi = once(() => {
   const unit = 1n << wideBits;
@@ -55,7 +55,7 @@ function fixedLog(value: number): bigint {
   const [mantissa, exponent] = decompose(value);
   const width = mantissa.toString(2).length - 1;
   const x = mantissa << (bits - BigInt(width));
-  return 2n * oddSeries(divide(x - one, x + one), 1n) + BigInt(exponent + width) * ln2();
+  return 2n * oddSeries(divide(x - fixedOne, x + fixedOne), 1n) + BigInt(exponent + width) * ln2();
 }
 
 /** Returns `[m, k]` such that e^x = m * 2^k. */
@@ -63,7 +63,7 @@ function fixedExp(x: bigint): [bigint, number] {
   charge(seriesSteps);
   const rest = x % ln2();
   let sum = 0n;
-  for (let term = one, n = 1n; term !== 0n; term = multiply(term, rest) / n++) sum += term;
+  for (let term = fixedOne, n = 1n; term !== 0n; term = multiply(term, rest) / n++) sum += term;
   return [sum, Number(x / ln2())];
 }
 
@@ -106,18 +106,18 @@ export function pow(x: number, y: number): number {
 }
 
 /** Builds a trigonometric function, which `combine` computes from sin x and cos x. */
-function circular(
+function trigFunction(
   combine: (sine: bigint, cosine: bigint) => bigint,
   nearZero: (x: number) => number,
 ): (x: number) => number {
   return (x) => {
     if (!Number.isFinite(x)) return Number.NaN;
-    if (Math.abs(x) < negligible) return nearZero(x);
+    if (Math.abs(x) < smallAngleMax) return nearZero(x);
     charge(2 * seriesSteps);
     const angle = (toFixed(x, wideBits) % (2n * widePi())) >> (wideBits - bits);
     // Sum the Taylor series of e^(ix) in four parts, one for each of 1, i, -1 and -i.
     const sums = [0n, 0n, 0n, 0n];
-    for (let term = one, n = 0; term !== 0n; term = multiply(term, angle) / BigInt(++n)) {
+    for (let term = fixedOne, n = 0; term !== 0n; term = multiply(term, angle) / BigInt(++n)) {
       sums[n % 4]! += term;
     }
     return toDouble(combine(sums[1]! - sums[3]!, sums[0]! - sums[2]!));
@@ -125,12 +125,12 @@ function circular(
 }
 
 const identity = <T>(x: T): T => x;
-export const sin = circular(identity, identity);
-export const cos = circular(
+export const sin = trigFunction(identity, identity);
+export const cos = trigFunction(
   (_, cosine) => cosine,
   () => 1,
 );
-export const tan = circular(divide, identity);
+export const tan = trigFunction(divide, identity);
 
 function fixedSqrt(x: bigint): bigint {
   if (x === 0n) return 0n;
@@ -144,16 +144,17 @@ function fixedAngle(y: bigint, x: bigint): bigint {
   charge(2 * seriesSteps);
   if (x < 0n) return pi() - fixedAngle(y, -x);
   // Adding the radius to x halves the angle, which speeds up the series.
-  let far = x;
-  for (let round = 0; round < 3; round++) far += fixedSqrt(multiply(far, far) + multiply(y, y));
-  return 8n * oddSeries(divide(y, far), -1n);
+  let shiftedX = x;
+  for (let round = 0; round < 3; round++)
+    shiftedX += fixedSqrt(multiply(shiftedX, shiftedX) + multiply(y, y));
+  return 8n * oddSeries(divide(y, shiftedX), -1n);
 }
 
 export function atan2(y: number, x: number): number {
   if (Number.isNaN(x) || Number.isNaN(y)) return Number.NaN;
   if (y < 0 || Object.is(y, -0)) return -atan2(-y, x);
   if (y === 0) return x < 0 || Object.is(x, -0) ? Math.PI : 0;
-  if (x > 0 && y / x < negligible) return y / x;
+  if (x > 0 && y / x < smallAngleMax) return y / x;
   const largest = Math.max(y, Math.abs(x));
   const scaled = (value: number): bigint => {
     if (largest === Infinity) return Number.isFinite(value) ? 0n : toFixed(Math.sign(value));
@@ -162,27 +163,28 @@ export function atan2(y: number, x: number): number {
   return toDouble(fixedAngle(scaled(y), scaled(x)));
 }
 
-const otherLeg = (x: number): bigint => fixedSqrt(one - multiply(toFixed(x), toFixed(x)));
+const sqrtOneMinusSquare = (x: number): bigint =>
+  fixedSqrt(fixedOne - multiply(toFixed(x), toFixed(x)));
 
 export function asin(x: number): number {
   if (!(Math.abs(x) <= 1)) return Number.NaN;
-  if (Math.abs(x) < negligible) return x;
-  return Math.sign(x) * toDouble(fixedAngle(toFixed(Math.abs(x)), otherLeg(x)));
+  if (Math.abs(x) < smallAngleMax) return x;
+  return Math.sign(x) * toDouble(fixedAngle(toFixed(Math.abs(x)), sqrtOneMinusSquare(x)));
 }
 
 export function acos(x: number): number {
-  return Math.abs(x) <= 1 ? toDouble(fixedAngle(otherLeg(x), toFixed(x))) : Number.NaN;
+  return Math.abs(x) <= 1 ? toDouble(fixedAngle(sqrtOneMinusSquare(x), toFixed(x))) : Number.NaN;
 }
 
 /** Returns `[sinh, cosh, k]` of abs(x). Both values are to be multiplied by 2^k. */
 function hyperbolic(x: number): [bigint, bigint, number] {
   const [mantissa, exponent] = fixedExp(toFixed(Math.min(Math.abs(x), 1000)));
-  const inverse = divide(one, mantissa) >> BigInt(2 * exponent);
+  const inverse = divide(fixedOne, mantissa) >> BigInt(2 * exponent);
   return [mantissa - inverse, mantissa + inverse, exponent - 1];
 }
 
 export function sinh(x: number): number {
-  if (!(Math.abs(x) >= negligible)) return x;
+  if (!(Math.abs(x) >= smallAngleMax)) return x;
   const [sine, , exponent] = hyperbolic(x);
   return Math.sign(x) * toDouble(sine, exponent);
 }
@@ -194,7 +196,7 @@ export function cosh(x: number): number {
 }
 
 export function tanh(x: number): number {
-  if (!(Math.abs(x) >= negligible)) return x;
+  if (!(Math.abs(x) >= smallAngleMax)) return x;
   const [sine, cosine] = hyperbolic(x);
   return Math.sign(x) * toDouble(divide(sine, cosine));
 }

@@ -163,7 +163,7 @@ export class Table {
 
   #compact(): void {
     const entries = this.#entries!;
-    let kept = 0;
+    let keptCount = 0;
     for (let offset = 0; offset < entries.length; offset += 2) {
       const key = entries[offset];
       // This lookup is made only to charge the meter for the key.
@@ -172,11 +172,11 @@ export class Table {
         this.#offsets!.delete(key);
         continue;
       }
-      this.#offsets!.set(key, kept);
-      entries[kept++] = key;
-      entries[kept++] = entries[offset + 1];
+      this.#offsets!.set(key, keptCount);
+      entries[keptCount++] = key;
+      entries[keptCount++] = entries[offset + 1];
     }
-    entries.length = kept;
+    entries.length = keptCount;
     this.#removedCount = 0;
   }
 }

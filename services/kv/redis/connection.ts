@@ -126,8 +126,8 @@ export class RedisConnection implements RedisSession {
       pipeline.writeTo(writer, this.frontEnd.limits.unsentBytesMax - this.#output.unsentBytes());
       for (const bytes of writer.take()) this.#output.write(bytes);
       const { waiter } = this.client;
-      const isOver = pipeline.isEmpty && this.#isEnding && waiter === undefined;
-      if (pipeline.isOutcomeUnknown || isOver) return this.#close();
+      const shouldClose = pipeline.isEmpty && this.#isEnding && waiter === undefined;
+      if (pipeline.isOutcomeUnknown || shouldClose) return this.#close();
       if (pipeline.isEmpty) waiter?.start();
       this.#continue();
     } catch (error) {
@@ -263,7 +263,7 @@ export class RedisConnection implements RedisSession {
       this.end();
     } else if (!hasRequest && this.#isInputEnded) {
       this.end();
-    } else if ((hasCapacity || this.#mustNoticeClose()) === this.#isPaused) {
+    } else if ((hasCapacity || this.#mustKeepReading()) === this.#isPaused) {
       this.#isPaused = !this.#isPaused;
       if (this.#isPaused) this.#output.pause();
       else this.#output.resume();
@@ -273,7 +273,7 @@ export class RedisConnection implements RedisSession {
   /**
    * Whether to keep reading from a blocked client. A paused socket would not report its closing.
    */
-  #mustNoticeClose(): boolean {
+  #mustKeepReading(): boolean {
     const { unansweredBytesMax } = this.frontEnd.limits;
     return this.client.waiter !== undefined && this.#parser.unparsedBytes < unansweredBytesMax;
   }

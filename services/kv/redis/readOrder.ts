@@ -43,9 +43,9 @@ export class ReadOrder<T extends OrderedRead<T>> {
   /** The latest completion time among the accepted reads that were redirected. */
   #redirectedAt = 0;
   /** The latest submission time among the accepted reads that were repeated. */
-  #repeatedAt = 0;
+  #retriedAt = 0;
   /** The groups that served the accepted, repeated reads. Null means a read across groups. */
-  readonly #repeatedIn = new Set<string | undefined | null>();
+  readonly #retriedGroups = new Set<string | undefined | null>();
   /** For each group, the highest log index that an accepted read has seen. */
   readonly #seenIndexes = new Map<string | undefined, number>();
   #isAccepting = false;
@@ -98,8 +98,9 @@ export class ReadOrder<T extends OrderedRead<T>> {
     if (submittedAt < this.#redirectedAt) return true;
     const { index, logName, readStates, wasRedirected } = outcome;
     // A repeated read can reach a slot's new group without a redirect, and overtake this read.
-    if (submittedAt < this.#repeatedAt) {
-      const isSameGroup = index > 0 && this.#repeatedIn.size === 1 && this.#repeatedIn.has(logName);
+    if (submittedAt < this.#retriedAt) {
+      const isSameGroup =
+        index > 0 && this.#retriedGroups.size === 1 && this.#retriedGroups.has(logName);
       if (!isSameGroup) return true;
     }
     if (readStates !== undefined)
@@ -127,8 +128,8 @@ export class ReadOrder<T extends OrderedRead<T>> {
       if (wasRedirected === true)
         this.#redirectedAt = Math.max(this.#redirectedAt, read.completedAt);
       if (read.retryCount > 0) {
-        this.#repeatedAt = Math.max(this.#repeatedAt, read.submittedAt);
-        this.#repeatedIn.add(index > 0 ? logName : null);
+        this.#retriedAt = Math.max(this.#retriedAt, read.submittedAt);
+        this.#retriedGroups.add(index > 0 ? logName : null);
       }
       // Overwrite the index: it can only decrease if the group was recovered or recreated.
       if (index > 0) this.#seenIndexes.set(logName, index);

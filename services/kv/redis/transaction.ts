@@ -11,7 +11,11 @@ import { FieldReader } from '../protocol/fields.js';
 import { latin1 } from '../protocol/latin1.js';
 import { array, type Reply, replyType, withRespVersion } from '../protocol/reply.js';
 import { argument, type Request } from '../protocol/request.js';
-import { TransactionEncoder, type WatchedKey, watchedBytes } from '../store/transactionEncoder.js';
+import {
+  TransactionEncoder,
+  type WatchedKey,
+  watchedKeySize,
+} from '../store/transactionEncoder.js';
 import type { RespVersion } from './respReply.js';
 
 type ReplyTransform = (reply: Reply) => Reply;
@@ -154,7 +158,7 @@ export class WatchedKeys {
       keysAwaitingVersion.push(watched);
       if (existing !== undefined) continue;
       this.#keys.set(name, watched);
-      this.length += watchedBytes(watched.key);
+      this.length += watchedKeySize(watched.key);
     }
     return (versions, isLogged = false) => {
       if (versions[0] !== replyType.array) return;

@@ -40,8 +40,8 @@ export class WatchPlacement {
   /** Call for each write that the connection submits. */
   onWrite(command: Uint8Array): void {
     const isSet = command[0] === operation.set;
-    const isCertain = isSet && (command[1]! & (setFlag.ifPresent | setFlag.expiresAt)) === 0;
-    this.#lastSet = isCertain ? command : undefined;
+    const alwaysCreatesKey = isSet && (command[1]! & (setFlag.ifPresent | setFlag.expiresAt)) === 0;
+    this.#lastSet = alwaysCreatesKey ? command : undefined;
     if (!isSet && !writesThatKeepKeys.has(command[0]!)) this.#lastRemovalMs = this.#port.wallMs();
   }
 

@@ -27,8 +27,10 @@ export function withHealthQuery<M extends GroupStateMachine>(
     const silentServers = followers.flatMap(([id, { silentMs }]) =>
       silentMs >= silentMsMin ? [id] : [],
     );
-    const answering = followers.map(([id]) => id).filter((id) => !silentServers.includes(id));
-    const room = memory.roomFor(sourceOfHealthQuery(query), answering);
+    const responsiveServers = followers
+      .map(([id]) => id)
+      .filter((id) => !silentServers.includes(id));
+    const room = memory.roomFor(sourceOfHealthQuery(query), responsiveServers);
     // The level is 0 while a server has not connected. That must not block moves.
     const level = server().lowestFeatureLevel();
     const storesCollections = level === 0 || level >= creationTrackingLevel;

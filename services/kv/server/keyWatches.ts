@@ -19,7 +19,7 @@ import {
 import type { GroupStateMachine } from './creationTracking.js';
 
 /** A watch ends after this long, in ms, because this server may be cut off from the leader. */
-const holdMs = 1_500;
+const watchTimeoutMs = 1_500;
 /** Rechecking is delayed by 1 ms per this many watches, to bound its share of the CPU time. */
 const watchesPerMs = 100;
 /** After this many ms without applying an entry, the leader sends followers its commit index. */
@@ -46,21 +46,21 @@ class KeyWatches {
   add(hasChanged: () => boolean, answer: () => void): () => void {
     const cancel = (): void => {
       this.#checks.delete(check);
-      cancelHold();
+      cancelTimeout();
     };
     const end = (): void => {
       cancel();
       answer();
     };
     const check = (): void => void (hasChanged() && end());
-    const cancelHold = this.#options.clock.schedule(holdMs, end);
+    const cancelTimeout = this.#options.clock.schedule(watchTimeoutMs, end);
     this.#checks.add(check);
     check();
     return cancel;
   }
 
   onApply(index: number): void {
-    if (this.hasWaiters && !this.#isAnnouncementScheduled) this.#announceWhenQuiet(index);
+    if (this.hasWaiters && !this.#isAnnouncementScheduled) this.#sendCommitWhenIdle(index);
     if (this.#checks.size === 0 || this.#isCheckScheduled) return;
     const { clock } = this.#options;
     const checkAll = (): void => {
@@ -76,13 +76,13 @@ class KeyWatches {
    * Sends the commit index to the followers once writes pause. Watches on followers would otherwise
    * wait for the next entry or heartbeat.
    */
-  #announceWhenQuiet(index: number): void {
+  #sendCommitWhenIdle(index: number): void {
     this.#isAnnouncementScheduled = true;
     this.#options.clock.schedule(quietMs, () => {
       const server = this.#options.server();
       this.#isAnnouncementScheduled = false;
       if (!server.isLeader) this.hasWaiters = false;
-      else if (server.lastApplied > index) this.#announceWhenQuiet(server.lastApplied);
+      else if (server.lastApplied > index) this.#sendCommitWhenIdle(server.lastApplied);
       // Start a read only because it triggers heartbeats, which carry the commit index.
       else server.read(() => {});
     });

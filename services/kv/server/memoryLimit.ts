@@ -54,7 +54,7 @@ export interface MemoryLimitOptions {
 }
 
 /** The bytes that a server has free for incoming slots, and the groups that its process hosts. */
-interface Room {
+interface FreeMemory {
   readonly bytes: number;
   readonly groups: readonly string[];
 }
@@ -63,7 +63,7 @@ interface Room {
 interface MemoryReport {
   readonly isFull: boolean;
   /** The server's free memory. Undefined if it has no limit, or runs an earlier release. */
-  readonly room: Room | undefined;
+  readonly room: FreeMemory | undefined;
   /** When the report arrived, in monotonic ms, and the leader's own memory use at that time. */
   readonly receivedMs: number;
   readonly usedBytes: number;
@@ -91,12 +91,12 @@ export class MemoryLimit implements DataMemory {
   }
 
   get isFull(): boolean {
-    return this.#otherFullServers.length > 0 || this.#isFullHere;
+    return this.#otherFullServers.length > 0 || this.#isSelfFull;
   }
 
   /** The servers known to exceed their limits. */
   get fullServers(): readonly ServerId[] {
-    return this.#isFullHere
+    return this.#isSelfFull
       ? [this.#options.id, ...this.#otherFullServers]
       : this.#otherFullServers;
   }
@@ -106,7 +106,7 @@ export class MemoryLimit implements DataMemory {
     if (this.#isStopped) return;
     this.logIfNewlyFull();
     const { id, clock, queryLeader } = this.#options;
-    const query = encodeFullServersQuery(id, this.#isFullHere, this.#roomHere);
+    const query = encodeFullServersQuery(id, this.#isSelfFull, this.#ownFreeMemory);
     queryLeader(query, (reply) => {
       if (reply !== undefined)
         this.#otherFullServers = decodeFullServers(reply).filter((other) => other !== id);
@@ -140,22 +140,23 @@ export class MemoryLimit implements DataMemory {
    */
   roomFor(source: string, followers: readonly ServerId[]): DestinationReport['room'] {
     this.#forgetOldReports();
-    const unreported = followers.find((server) => !this.#reports.has(server));
-    if (unreported !== undefined) return { bytes: 0, server: unreported, isPending: true };
+    const unreportedServer = followers.find((server) => !this.#reports.has(server));
+    if (unreportedServer !== undefined)
+      return { bytes: 0, server: unreportedServer, isPending: true };
     const { id, usedBytes, groupBytes = usedBytes } = this.#options;
-    let least: DestinationReport['room'];
-    const consider = (server: ServerId, room: Room | undefined, growth: number) => {
+    let leastFree: DestinationReport['room'];
+    const consider = (server: ServerId, room: FreeMemory | undefined, growth: number) => {
       if (room === undefined || room.groups.includes(source)) return;
       const bytes = Math.max(0, room.bytes - growth);
-      if (least === undefined || bytes < least.bytes) least = { bytes, server };
+      if (leastFree === undefined || bytes < leastFree.bytes) leastFree = { bytes, server };
     };
-    consider(id, this.#roomHere, 0);
+    consider(id, this.#ownFreeMemory, 0);
     for (const [server, report] of this.#reports) {
       // Assume that the follower's data has grown as much as the leader's since its report.
       const growth = Math.max(this.usedBytes - report.usedBytes, groupBytes() - report.groupBytes);
       if (server !== id) consider(server, report.room, Math.max(0, growth));
     }
-    return least;
+    return leastFree;
   }
 
   #handleQuery(query: Uint8Array): Reply {
@@ -182,19 +183,19 @@ export class MemoryLimit implements DataMemory {
       if (nowMs - receivedMs >= reportTtlMs) this.#reports.delete(server);
   }
 
-  get #roomHere(): Room | undefined {
+  get #ownFreeMemory(): FreeMemory | undefined {
     if (this.maxBytes === 0) return undefined;
     const bytes = Math.max(0, Math.floor(this.maxBytes * moveFraction) - this.usedBytes);
     return { bytes, groups: this.#options.hostedGroups?.() ?? [] };
   }
 
-  get #isFullHere(): boolean {
+  get #isSelfFull(): boolean {
     return this.maxBytes > 0 && this.usedBytes > this.maxBytes;
   }
 
   logIfNewlyFull(): void {
     const { maxBytes, usedBytes } = this;
-    if (this.#isFullHere && !this.#hasLoggedFull) {
+    if (this.#isSelfFull && !this.#hasLoggedFull) {
       const usage = `the data takes ${usedBytes} bytes of memory, and maxmemory is ${maxBytes}`;
       this.#options.report(`${usage}: writes that add data are refused; delete keys, or raise it`);
       this.#hasLoggedFull = true;
@@ -211,7 +212,11 @@ const decoder = new TextDecoder();
  * Encodes the query that asks which servers of a group are over their memory limit. The query also
  * tells the leader whether server `id` is over its own limit.
  */
-export function encodeFullServersQuery(id: ServerId, isFull: boolean, room?: Room): Uint8Array {
+export function encodeFullServersQuery(
+  id: ServerId,
+  isFull: boolean,
+  room?: FreeMemory,
+): Uint8Array {
   const texts = room === undefined ? [id] : [id, String(room.bytes), ...room.groups];
   const fields = texts.map((text) => encoder.encode(text));
   return commandFromFields(reservedOpcodes.fullServers, Number(isFull), fields);

@@ -38,11 +38,11 @@ interface QueuedItem extends FeedPosition {
 class Queue {
   readonly items: QueuedItem[] = [];
   /** The position of the latest item that has been dropped. */
-  dropped = endOfEntry(0);
+  lastDropped = endOfEntry(0);
   #bytes = 0;
 
   add(index: number, item: FeedItem): void {
-    const last = this.items.at(-1) ?? this.dropped;
+    const last = this.items.at(-1) ?? this.lastDropped;
     const bytes =
       itemOverheadBytes + ('topic' in item ? item.topic.length + item.message.length : 0);
     this.items.push({ index, ordinal: last.index === index ? last.ordinal + 1 : 0, item, bytes });
@@ -55,7 +55,7 @@ class Queue {
     for (const item of this.items) {
       if (!isDropped(item)) break;
       this.#bytes -= item.bytes;
-      this.dropped = { index: item.index, ordinal: item.ordinal };
+      this.lastDropped = { index: item.index, ordinal: item.ordinal };
       count++;
     }
     this.items.splice(0, count);
@@ -96,7 +96,7 @@ class MessageFeed {
   /** Returns the response to a poll, or undefined if there is nothing new. */
   respond({ id, after }: Poll): Reply | undefined {
     const { lastApplied } = this.#options.server();
-    const { items, dropped } = this.#queues.get(id) ?? new Queue();
+    const { items, lastDropped: dropped } = this.#queues.get(id) ?? new Queue();
     if (isBefore(after, dropped) || isBefore(after, endOfEntry(this.#baseIndex ?? lastApplied)))
       return gapReply;
     let start = items.length;
@@ -175,11 +175,11 @@ export function withMessageFeed<M extends GroupStateMachine>(
       feed.onRestored();
     },
     beginRestore(): IncrementalRestore {
-      const restoring = machine.beginRestore!();
+      const incrementalRestore = machine.beginRestore!();
       return {
-        push: (chunk) => restoring.push(chunk),
+        push: (chunk) => incrementalRestore.push(chunk),
         finish() {
-          restoring.finish();
+          incrementalRestore.finish();
           feed.onRestored();
         },
       };

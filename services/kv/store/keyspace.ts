@@ -48,7 +48,7 @@ export class Keyspace {
   /** For a view, the earliest expiry time when it was taken. A view has no expiry queue. */
   #viewDueMs: number | undefined;
   /** The collection that `joinRecord` is assembling from fragments. It is stored once complete. */
-  #partial: PartialCollection | undefined;
+  #partialCollection: PartialCollection | undefined;
 
   constructor(regions = emptyRegions()) {
     this.#regions = regions;
@@ -66,7 +66,7 @@ export class Keyspace {
 
   /** Whether the latest record given to `joinRecord` is a fragment that needs a continuation. */
   get hasPartialCollection(): boolean {
-    return this.#partial !== undefined;
+    return this.#partialCollection !== undefined;
   }
 
   /** Number of keys. */
@@ -136,8 +136,8 @@ export class Keyspace {
    * Throws `MalformedDataError`.
    */
   joinRecord(key: ByteSpan, record: RecordReader): Value | undefined {
-    const joined = joinRecord(this.#partial, key, record, this.#generation);
-    this.#partial = joined instanceof PartialCollection ? joined : undefined;
+    const joined = joinRecord(this.#partialCollection, key, record, this.#generation);
+    this.#partialCollection = joined instanceof PartialCollection ? joined : undefined;
     return joined instanceof PartialCollection ? undefined : joined;
   }
 
@@ -147,7 +147,7 @@ export class Keyspace {
    */
   putRecords(records: MigratedRecords): void {
     for (let from = 0; from < records.size; ) {
-      const isCopyable = this.#partial === undefined && records.isInline(from);
+      const isCopyable = this.#partialCollection === undefined && records.isInline(from);
       const to = isCopyable ? this.#copyRun(records, from) : from;
       if (to === from) {
         const { key, value: record } = records.read(from);
@@ -273,7 +273,7 @@ export class Keyspace {
   ): boolean {
     if (timeMs > this.#nowMs) {
       this.#nowMs = timeMs;
-      this.#partial = undefined;
+      this.#partialCollection = undefined;
     }
     for (let leafCount = 0; this.#expiringLeaves.mayBeDue(this.#nowMs); leafCount++) {
       if (leafCount >= leavesMax) return false;
@@ -347,7 +347,7 @@ export class Keyspace {
     this.#nowMs = other.#nowMs;
     this.#size = other.#size;
     this.#expiringCount = other.#expiringCount;
-    this.#partial = other.#partial;
+    this.#partialCollection = other.#partialCollection;
     this.creations = other.creations;
     this.groupState = other.groupState;
   }

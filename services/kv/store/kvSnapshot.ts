@@ -30,7 +30,7 @@ const magic = [0x4b, 0x56] as const; // "KV" in ASCII
 const plainFormat = 1;
 const creationsFormat = 2;
 /** Added to the format version if the snapshot contains scripts or subscriptions. */
-const groupStateOffset = 2;
+const groupStateFormatOffset = 2;
 /**
  * The number of cells of the `KeyCreations` filter in one frame. A cell's varint has at most 8
  * bytes, so such a frame fits in a slice.
@@ -53,10 +53,10 @@ function* encodeSlices(view: FrozenKeyspace): Generator<Uint8Array> {
     offset + frameHeaderBytes + frameBytes <= slice.length;
   /** Starts a new output slice with room for `frameBytes`, and returns the finished slice. */
   const replaceSlice = (frameBytes: number): Uint8Array => {
-    const finished = slice.subarray(0, offset);
+    const finishedSlice = slice.subarray(0, offset);
     slice = new Uint8Array(Math.max(sliceBytes, frameHeaderBytes + frameBytes));
     offset = 0;
-    return finished;
+    return finishedSlice;
   };
   const cells = view.creations?.cells ?? [];
   for (let first = 0; first < cells.length; first += cellsPerFrame) {
@@ -103,7 +103,7 @@ function* leavesOf(view: FrozenKeyspace): Generator<Leaf> {
 
 function putHeader(target: Uint8Array, view: FrozenKeyspace): number {
   const { now, size, creations, groupState } = view;
-  const offset = isEmptyGroupState(groupState) ? 0 : groupStateOffset;
+  const offset = isEmptyGroupState(groupState) ? 0 : groupStateFormatOffset;
   const headerNumbers =
     creations === undefined
       ? [plainFormat + offset, now, size]
@@ -230,7 +230,7 @@ export class KvSnapshotReader implements IncrementalRestore {
       throw new MalformedDataError('it was not written by this service');
     }
     const hasGroupState = frame[2]! > creationsFormat;
-    const format = frame[2]! - (hasGroupState ? groupStateOffset : 0);
+    const format = frame[2]! - (hasGroupState ? groupStateFormatOffset : 0);
     if (format !== plainFormat && format !== creationsFormat) {
       throw new MalformedDataError(
         `its format is ${frame[2]}, and this release reads 1 to 4; use a newer release`,

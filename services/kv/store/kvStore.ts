@@ -98,11 +98,12 @@ export function shardableKvStateMachine(
   const keyspace = new PreparedKeyspace((begin, end) =>
     onSlotsExpired?.({ first: slotOfHash(begin), last: slotOfHash(end - 1) }),
   );
-  let servesAll = (): boolean => true;
-  const servesAllSlots = () => servesAll();
+  let checkServesAll = (): boolean => true;
+  const servesAllSlots = () => checkServesAll();
   return {
     ...createStateMachine(keyspace, versionBase, servesAllSlots),
-    whenServing: (_serves, servesAllShards = () => false) => void (servesAll = servesAllShards),
+    whenServing: (_serves, servesAllShards = () => false) =>
+      void (checkServesAll = servesAllShards),
     whenAged: (listener) => void (onSlotsExpired = listener),
     shardCount: slotCount,
     shardsOf: slotsOf,
@@ -139,8 +140,8 @@ function createStateMachine(
       });
     },
     query(query) {
-      const started = startQuery(keyspace.visible, query, servesAllSlots());
-      return started instanceof Uint8Array ? started : finishSteps(started);
+      const replyOrSteps = startQuery(keyspace.visible, query, servesAllSlots());
+      return replyOrSteps instanceof Uint8Array ? replyOrSteps : finishSteps(replyOrSteps);
     },
     ...featureLevelTests,
     whenEmitted: (listener) => void (keyspace.onEvent = listener),
@@ -148,9 +149,9 @@ function createStateMachine(
     dueMs: () => keyspace.visible.dueMs,
     snapshot: () => withReadTracking(keyspace.latest, writeKvSnapshot(keyspace.visible.freeze())),
     restore(chunks) {
-      const restoring = beginRestore();
-      for (const chunk of chunks) restoring.push(chunk);
-      restoring.finish();
+      const restorer = beginRestore();
+      for (const chunk of chunks) restorer.push(chunk);
+      restorer.finish();
     },
     beginRestore,
     counts: () => ({ keys: keyspace.visible.size, expires: keyspace.visible.expiringCount }),

@@ -145,9 +145,10 @@ export function shiftExpiries(chunk: Uint8Array, offsetMs: number): Uint8Array {
     const { start, end } = reader;
     const expiryOffset = varintEnd(chunk, fieldEnd(chunk, start));
     const valueOffset = varintEnd(chunk, expiryOffset);
-    const stored = new FieldReader(chunk, expiryOffset).varint();
+    const storedExpiry = new FieldReader(chunk, expiryOffset).varint();
     // 0 means that the key does not expire.
-    const expiry = stored && Math.min(Math.max(1, stored + offsetMs), Number.MAX_SAFE_INTEGER);
+    const expiry =
+      storedExpiry && Math.min(Math.max(1, storedExpiry + offsetMs), Number.MAX_SAFE_INTEGER);
     const size = expiryOffset - start + varintSize(expiry) + end - valueOffset;
     length = putBytes(shifted, putVarint(shifted, length, size), chunk, start, expiryOffset);
     length = putBytes(shifted, putVarint(shifted, length, expiry), chunk, valueOffset, end);

@@ -50,7 +50,7 @@ export class PreparedKeyspace {
   onEvent: ((event: StoreEvent) => void) | undefined;
   readonly #onExpired: OnExpired | undefined;
   /** The prepared advance of log time, until it is applied. It takes effect before `#writes`. */
-  #time: PreparedTime | undefined;
+  #preparedTime: PreparedTime | undefined;
   #writes: PreparedWrite[] = [];
 
   /** `onExpired` receives each hash range in which keys have expired. */
@@ -60,8 +60,8 @@ export class PreparedKeyspace {
 
   /** The state after the entries that have been applied. Callers must not modify it. */
   get visible(): Keyspace {
-    if (this.#time === undefined && this.#writes.length === 0) return this.latest;
-    return (this.#time ?? this.#writes[0]!).before;
+    if (this.#preparedTime === undefined && this.#writes.length === 0) return this.latest;
+    return (this.#preparedTime ?? this.#writes[0]!).before;
   }
 
   /** Prepares the effects of advancing the time to `timeMs`, and then those of the writes. */
@@ -74,9 +74,9 @@ export class PreparedKeyspace {
   }
 
   advance(timeMs: number): void {
-    const time = this.#time;
+    const time = this.#preparedTime;
     if (time?.expired !== undefined && time.timeMs === timeMs) {
-      this.#time = undefined;
+      this.#preparedTime = undefined;
       for (const [begin, end] of time.expired) this.#onExpired?.(begin, end);
     } else if (this.visible === this.latest || timeMs > this.visible.now) {
       this.#revert();
@@ -85,14 +85,19 @@ export class PreparedKeyspace {
   }
 
   run(command: Uint8Array, options: ExecutionOptions): Reply {
-    const prepared = this.#reveal('command', command, options.version, options.servesAllSlots);
+    const prepared = this.#takePrepared(
+      'command',
+      command,
+      options.version,
+      options.servesAllSlots,
+    );
     if (prepared !== undefined) return this.#finish(prepared.result!, prepared.events);
     const execution = new Execution(this.latest, options);
     return this.#finish(execution.run(command), execution.events);
   }
 
   take(chunk: Uint8Array, version: number): void {
-    if (this.#reveal('chunk', chunk, version) === undefined)
+    if (this.#takePrepared('chunk', chunk, version) === undefined)
       importSlots(this.latest, chunk, version);
   }
 
@@ -110,7 +115,7 @@ export class PreparedKeyspace {
   *#compute(timeMs: number, writes: readonly KeyspaceWrite[]): Steps<void> {
     const { latest } = this;
     const time: PreparedTime = { timeMs, before: latest.view(), expired: undefined };
-    this.#time = time;
+    this.#preparedTime = time;
     const expired: PreparedTime['expired'] = [];
     while (!latest.advance(timeMs, (begin, end) => expired.push([begin, end]), leavesPerStep))
       yield;
@@ -124,8 +129,8 @@ export class PreparedKeyspace {
         latest.creations = latest.creations?.copy();
         // An unknown opcode only ends the preparation. It is handled when the entry is applied.
         const execution = new Execution(latest, { ...write, toleratesUnknown: false });
-        const started = execution.start(write.bytes);
-        prepared.result = started instanceof Uint8Array ? started : yield* started;
+        const replyOrSteps = execution.start(write.bytes);
+        prepared.result = replyOrSteps instanceof Uint8Array ? replyOrSteps : yield* replyOrSteps;
         prepared.events = execution.events;
       } else {
         if (!tryImport(latest, write)) return;
@@ -140,14 +145,14 @@ export class PreparedKeyspace {
   }
 
   /** Returns the next prepared write if it matches. Otherwise reverts all prepared writes. */
-  #reveal(
+  #takePrepared(
     kind: KeyspaceWrite['kind'],
     bytes: Uint8Array,
     version: number,
     servesAllSlots?: boolean,
   ): PreparedWrite | undefined {
     if (this.visible === this.latest) return undefined;
-    const next = this.#time === undefined ? this.#writes[0] : undefined;
+    const next = this.#preparedTime === undefined ? this.#writes[0] : undefined;
     const isPrepared =
       next?.result !== undefined &&
       next.write.kind === kind &&
@@ -166,7 +171,7 @@ export class PreparedKeyspace {
   }
 
   #forgetPrepared(): void {
-    this.#time = undefined;
+    this.#preparedTime = undefined;
     this.#writes = [];
   }
 }

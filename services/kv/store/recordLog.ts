@@ -72,9 +72,9 @@ export class RecordLog {
    * that count.
    */
   takeReleasedBytes(): number {
-    const released = this.#releasedBytes;
+    const releasedBytes = this.#releasedBytes;
     this.#releasedBytes = 0;
-    return released;
+    return releasedBytes;
   }
 
   /** Appends a record and returns its offset. May compact, which updates the offsets in `keys`. */
@@ -129,9 +129,9 @@ export class RecordLog {
     this.#outOfLineBytes -= heldBytesOf(outOfLine);
     this.#outOfLineContentBytes -= contentBytesOf(outOfLine);
     const sequence = outOfLine.tree?.sequence;
-    const nextVersion = successor?.tree?.sequence;
-    if (nextVersion !== undefined && nextVersion.lineage === sequence?.lineage)
-      this.#releasedBytes += nextVersion.takeReleasedBytes();
+    const nextSequence = successor?.tree?.sequence;
+    if (nextSequence !== undefined && nextSequence.lineage === sequence?.lineage)
+      this.#releasedBytes += nextSequence.takeReleasedBytes();
     else if (this.#read(offset).version <= this.#sharedVersion)
       this.#releasedBytes += heldBytesOf(outOfLine);
     else this.#releasedBytes += sequence?.sharedBytes ?? 0;

@@ -55,13 +55,13 @@ export function keyAtRank(
   let remaining = rank;
   for (const range of ranges) {
     const { begin, end } = hashRangeOf(range);
-    const found = keyspace.visitLeaves(begin, (leaf, first) => {
+    const foundKey = keyspace.visitLeaves(begin, (leaf, first) => {
       const endIndex = countKeysBelow(leaf, end);
       if (first + remaining < endIndex) return leaf.keyAt(first + remaining);
       remaining -= Math.max(0, endIndex - first);
       return endIndex < leaf.size ? 'none' : undefined;
     });
-    if (found !== undefined && found !== 'none') return found;
+    if (foundKey !== undefined && foundKey !== 'none') return foundKey;
   }
   return undefined;
 }

@@ -112,7 +112,9 @@ function slotsOfCommand(command: Uint8Array): readonly number[] | 'all' {
     return slotsOfEveryNthField(command, keys[2]);
   const args = argumentsOf(known, command);
   const { starts, ends } = args;
-  return keyIndexes(known.keys, args).map((index) => keySlot(command, starts[index], ends[index]));
+  return keyIndexes(definition.keys, args).map((index) =>
+    keySlot(command, starts[index], ends[index]),
+  );
 }
 
 /** Finds the slots of MSET, MGET or DEL, which may have too many fields to list them first. */
@@ -128,14 +130,14 @@ function slotsOfEveryNthField(command: Uint8Array, step: number): readonly numbe
 
 /** Returns the slots of a transaction's watched keys and of its commands. */
 function slotsOfTransaction(command: Uint8Array): readonly number[] {
-  const watched: number[] = [];
+  const watchedSlots: number[] = [];
   const reader = new CommandReader(command);
   for (let remaining = reader.varint(); remaining > 0; remaining--) {
     reader.next();
-    watched.push(keySlot(reader.bytes, reader.start, reader.end));
+    watchedSlots.push(keySlot(reader.bytes, reader.start, reader.end));
     reader.varint();
   }
-  return slotsOfCommands(reader, watched);
+  return slotsOfCommands(reader, watchedSlots);
 }
 
 /** Returns a deduplication key for a read of slot ranges: equal keys mean equal slots. */

@@ -68,6 +68,6 @@ export function storeSlicing(
 }
 
 function* readFrom(view: Keyspace, request: Uint8Array, servesAllSlots: boolean): Steps<Reply> {
-  const started = startQuery(view, request, servesAllSlots);
-  return started instanceof Uint8Array ? started : yield* started;
+  const replyOrSteps = startQuery(view, request, servesAllSlots);
+  return replyOrSteps instanceof Uint8Array ? replyOrSteps : yield* replyOrSteps;
 }

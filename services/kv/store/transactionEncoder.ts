@@ -59,7 +59,7 @@ export class TransactionEncoder {
    */
   encode(watched: readonly WatchedKey[]): { command: Uint8Array; setVersions: () => void } {
     let size = headerBytes + varintSize(watched.length) + this.#length;
-    for (const { key } of watched) size += watchedBytes(key);
+    for (const { key } of watched) size += watchedKeySize(key);
     const command = allocateCommand(size);
     command[0] = operation.transaction;
     command[1] = 0;
@@ -95,7 +95,7 @@ function releaseBuffer(buffer: Uint8Array): void {
 }
 
 /** Encoded size of a watched key, in bytes. */
-export const watchedBytes = (key: Uint8Array) => fieldSize(key.length) + versionBytes;
+export const watchedKeySize = (key: Uint8Array) => fieldSize(key.length) + versionBytes;
 
 /** Writes a varint padded to `versionBytes` bytes. */
 function putPaddedVarint(target: Uint8Array, offset: number, value: number): void {

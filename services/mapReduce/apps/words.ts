@@ -4,7 +4,7 @@
  */
 
 /** A letter followed by letters, combining marks, and zero-width joiners or non-joiners. */
-const letterRuns = /\p{L}[\p{L}\p{M}\u200c\u200d]*/gu;
+const letterRunPattern = /\p{L}[\p{L}\p{M}\u200c\u200d]*/gu;
 
 const asciiWordPattern = /^[a-z]*$/iu;
 const unspacedScripts = 'Han|Hiragana|Katakana|Thai|Lao|Khmer|Myanmar'.split('|');
@@ -19,18 +19,18 @@ let segmenter: Intl.Segmenter | undefined;
 /** Splits a run of letters into words. Most runs are a single word. */
 export function splitRun(run: string): readonly string[] {
   if (asciiWordPattern.test(run)) return [run];
-  const composed = run.replace(/[\u200c\u200d]+$/u, '').normalize('NFC');
-  if (!unspacedScriptPattern.test(composed)) return [composed];
+  const normalizedRun = run.replace(/[\u200c\u200d]+$/u, '').normalize('NFC');
+  if (!unspacedScriptPattern.test(normalizedRun)) return [normalizedRun];
   // Use a fixed locale, so that all workers segment identically.
   segmenter ??= new Intl.Segmenter('en', { granularity: 'word' });
-  return Array.from(segmenter.segment(composed), ({ segment }) => segment);
+  return Array.from(segmenter.segment(normalizedRun), ({ segment }) => segment);
 }
 
 /** Yields each word of a text, with the offset of the run of letters that contains it. */
 export function* findWords(
   text: string,
 ): Generator<{ readonly word: string; readonly at: number }> {
-  for (const { 0: run, index: at } of text.matchAll(letterRuns)) {
+  for (const { 0: run, index: at } of text.matchAll(letterRunPattern)) {
     for (const word of splitRun(run)) yield { word, at };
   }
 }

@@ -145,15 +145,15 @@ function utf32Encoding(head: Buffer): string | undefined {
 function utf16Encoding(head: Buffer): 'utf-16le' | 'utf-16be' | undefined {
   if (!head.includes(0)) return undefined;
   const score = (read: (offset: number) => number): number => {
-    let [alphabetic, lineFeeds, strayLineFeedBytes] = [0, 0, 0];
+    let [lowCodeUnits, lineFeeds, strayLineFeedBytes] = [0, 0, 0];
     for (let offset = 0; offset + 2 <= head.length; offset += 2) {
       const unit = read(offset);
       if (unit === 0) return 0;
-      if (unit < 0x900) alphabetic++;
+      if (unit < 0x900) lowCodeUnits++;
       if (unit === 10) lineFeeds++;
       else if (head[offset] === 10 || head[offset + 1] === 10) strayLineFeedBytes++;
     }
-    return alphabetic > head.length / 4 || lineFeeds > strayLineFeedBytes ? alphabetic : 0;
+    return lowCodeUnits > head.length / 4 || lineFeeds > strayLineFeedBytes ? lowCodeUnits : 0;
   };
   const littleEndianScore = score((offset) => head.readUInt16LE(offset));
   const bigEndianScore = score((offset) => head.readUInt16BE(offset));

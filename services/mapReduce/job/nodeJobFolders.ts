@@ -71,7 +71,7 @@ function hasCertainlyExited({ machine: ownerMachine, pid, begun }: JobOwner): bo
 function isRunning(pid: number): boolean {
   try {
     process.kill(pid, 0);
-    return statusFields(pid)[0] !== 'Z';
+    return procStatFields(pid)[0] !== 'Z';
   } catch (error) {
     return (error as NodeJS.ErrnoException).code !== 'ESRCH';
   }
@@ -86,11 +86,11 @@ function machineIdentity(): string {
 }
 
 function startTimeOf(pid: number): string {
-  return statusFields(pid)[19] ?? '';
+  return procStatFields(pid)[19] ?? '';
 }
 
 /** The fields of Linux's `/proc/<pid>/stat`, starting with the state after the command name. */
-function statusFields(pid: number): readonly string[] {
+function procStatFields(pid: number): readonly string[] {
   const text = readOrEmpty(() => readFileSync(`/proc/${pid}/stat`, 'utf8'));
   return text.slice(text.lastIndexOf(')') + 2).split(' ');
 }

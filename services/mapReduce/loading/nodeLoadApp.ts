@@ -37,7 +37,7 @@ export async function loadApp(app: string, parameters: Parameters = {}): Promise
   const exported =
     validateApp(namedExports) === undefined
       ? namedExports
-      : (defaultOf(defaultExport) ?? namedExports);
+      : (unwrapDefault(defaultExport) ?? namedExports);
   const candidate =
     typeof exported === 'function' ? createApp(app, exported as MakeApp, parameters) : exported;
   const validationError = validateApp(candidate);
@@ -50,7 +50,7 @@ export async function loadApp(app: string, parameters: Parameters = {}): Promise
 }
 
 /** Unwraps the nested default export that compilers generate for CommonJS. */
-function defaultOf(defaultExport: unknown): unknown {
+function unwrapDefault(defaultExport: unknown): unknown {
   const { __esModule: isCompiled, default: inner } = (defaultExport ?? {}) as Record<
     string,
     unknown

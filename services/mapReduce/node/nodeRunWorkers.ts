@@ -4,7 +4,7 @@
  */
 import { randomUUID } from 'node:crypto';
 import { setMaxListeners } from 'node:events';
-import { setTimeout as pause } from 'node:timers/promises';
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { ActorConnection } from '../../replicated/changes/followChanges.js';
 import type { Assignment } from '../job/assignment.js';
 import { JobRefused } from '../job/jobRefused.js';
@@ -122,7 +122,7 @@ class WorkerPool {
       }
       if (signal.aborted) return;
       this.#reportLost(await process.ended, await process.started);
-      await pause(restartDelayMs, undefined, { signal }).catch(() => {});
+      await sleep(restartDelayMs, undefined, { signal }).catch(() => {});
     }
   }
 

@@ -1,6 +1,6 @@
 /** A worker for all jobs of a cluster. It works on the first queued job with an unassigned task. */
 import { randomUUID } from 'node:crypto';
-import { setTimeout as pause } from 'node:timers/promises';
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { SnapshotFrom } from 'xstate';
 import { RaftError } from '../../../actors/raftError.js';
 import type { ActorConnection } from '../../replicated/changes/followChanges.js';
@@ -71,7 +71,7 @@ export async function runWorkerLoop(worker: WorkerLoopOptions): Promise<void> {
     } catch (error) {
       if (signal.aborted) return;
       if (!(error instanceof RaftError) || error.code === 'RAFT_STOPPED') throw error;
-      await pause(delaysMs.retry, undefined, { signal }).catch(() => {});
+      await sleep(delaysMs.retry, undefined, { signal }).catch(() => {});
     }
   }
 }

@@ -22,7 +22,7 @@ const memoryFlags = ['--expose-gc', '--max-semi-space-size=8', '--single-threade
  * thresholds, the allocator keeps enough memory to hold one input split both as bytes and as a
  * string. `GLIBC_TUNABLES` requests 2 MiB pages if available.
  */
-const memoryVariables = {
+const allocatorEnv = {
   MALLOC_MMAP_THRESHOLD_: `${24 * 1024 * 1024}`,
   MALLOC_TRIM_THRESHOLD_: `${40 * 1024 * 1024}`,
   GLIBC_TUNABLES: 'glibc.malloc.hugetlb=1',
@@ -66,7 +66,7 @@ export class WorkerProcess {
   constructor() {
     this.#child = fork(programPath, [String(process.pid)], {
       execArgv: [...inheritedFlags(process.execArgv), ...memoryFlags],
-      env: { ...memoryVariables, ...process.env },
+      env: { ...allocatorEnv, ...process.env },
       stdio: ['inherit', 'inherit', 'inherit', 'ipc', this.#crashNote.descriptor],
     });
     this.ended = new Promise((resolve) => {

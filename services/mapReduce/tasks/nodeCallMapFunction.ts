@@ -10,14 +10,14 @@
  */
 
 import { AsyncLocalStorage, createHook } from 'node:async_hooks';
-import { setTimeout as pause } from 'node:timers/promises';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import type { Emit, Json, MapAnswer } from '../job/app.js';
 import { collectGarbage } from './nodeGarbageCollection.js';
 
 /** The maximum backoff between checks for unfinished map calls, in ms. */
-const pauseMsMax = 100;
+const backoffMsMax = 100;
 /** A task fails if a map call's asynchronous work could still emit pairs after this many ms. */
 const settleTimeoutMs = 60_000;
 
@@ -62,8 +62,8 @@ export class MapCalls {
 
   /** Resolves when no map call can emit any more. Rejects if one emitted after returning. */
   async settle(): Promise<void> {
-    for (let pauseMs = 0, waitedMs = 0; ; pauseMs = Math.min(2 * pauseMs + 1, pauseMsMax)) {
-      if (this.#pendingCalls.length > 0) await pause(pauseMs);
+    for (let pauseMs = 0, waitedMs = 0; ; pauseMs = Math.min(2 * pauseMs + 1, backoffMsMax)) {
+      if (this.#pendingCalls.length > 0) await sleep(pauseMs);
       this.assertNoLateEmit();
       if (this.#pendingCalls.length === 0) return;
       forceCollection();

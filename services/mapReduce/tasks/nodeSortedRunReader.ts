@@ -9,7 +9,7 @@ import { type KeyValues, parsePairLine } from './pairLine.js';
 const bufferBytes = 64 * 1024;
 const lineBytesMax = 256 * 1024 * 1024;
 
-const [newlineByte, tab] = [10, 9];
+const [newlineByte, tabByte] = [10, 9];
 
 /** A file or pipe from which the bytes of sorted key-value pairs are read synchronously. */
 export interface ByteSource {
@@ -50,7 +50,7 @@ export function* readPairs(open: () => ByteSource): Generator<KeyValues> {
         from = end + 1;
       }
       if (text !== '' || !buffer.isFull) continue;
-      if (buffer.has(tab)) yield* readLongLine(buffer);
+      if (buffer.has(tabByte)) yield* readLongLine(buffer);
       else buffer.grow();
     }
     buffer.assertEmpty();
@@ -61,7 +61,7 @@ export function* readPairs(open: () => ByteSource): Generator<KeyValues> {
 
 /** Yields the entry for a line that is longer than the buffer. The key must already be buffered. */
 function* readLongLine(buffer: ReadBuffer): Generator<KeyValues> {
-  const { key } = parsePairLine(buffer.takeThroughFirst(tab));
+  const { key } = parsePairLine(buffer.takeThroughFirst(tabByte));
   let values: string | undefined;
   yield {
     key,

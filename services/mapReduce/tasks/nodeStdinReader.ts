@@ -18,7 +18,7 @@ export function pipeSource(descriptor = 0): ByteSource {
   return {
     name: 'the input',
     read(bytes, offset) {
-      const count = readSome(descriptor, bytes, offset);
+      const count = readBlocking(descriptor, bytes, offset);
       if (count > 0) lastByte = bytes[offset + count - 1]!;
       if (count > 0 || lastByte === newlineByte) return count;
       // The input ended without a final newline, so add one.
@@ -30,7 +30,7 @@ export function pipeSource(descriptor = 0): ByteSource {
   };
 }
 
-function readSome(descriptor: number, bytes: Buffer, offset: number): number {
+function readBlocking(descriptor: number, bytes: Buffer, offset: number): number {
   for (;;) {
     try {
       return readSync(descriptor, bytes, offset, bytes.length - offset, null);

@@ -34,9 +34,9 @@ async function runTask(
   const folder = new JobFolder(plan.outFolder, jobName);
   if (stage === 'publishing') return publish(assignment, folder);
   const app = await loadApp(plan.app, plan.parameters);
-  const task = stage === 'mapping' ? mapTask : reduceTask;
+  const runStage = stage === 'mapping' ? mapTask : reduceTask;
   try {
-    await task(assignment, { app, folder, bytesMax, crashNote });
+    await runStage(assignment, { app, folder, bytesMax, crashNote });
   } finally {
     collectGarbage();
   }

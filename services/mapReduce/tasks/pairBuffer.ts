@@ -95,7 +95,7 @@ export class PairBuffer {
       const value = values.get(key)!;
       if (isCombining) yield { key, values: stringifyValue(key, value) };
       else
-        for (const texts of this.#chains.jsonBatches(value as number)) yield { key, values: texts };
+        for (const batch of this.#chains.jsonBatches(value as number)) yield { key, values: batch };
     }
   }
 

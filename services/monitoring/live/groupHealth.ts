@@ -5,7 +5,7 @@ import { hasLostQuorum } from '../../../machines/rules/election.js';
 import { followerTimer } from '../../../machines/rules/timeouts.js';
 import type { LiveGroup, LiveMember } from './liveFrame.js';
 
-export interface GroupEvidence {
+export interface GroupHealthInput {
   /** The group's server in this process that has the most current view of the group. */
   readonly actor: ServerActor;
   readonly status: Status;
@@ -16,7 +16,7 @@ export interface GroupEvidence {
 }
 
 export function groupHealth(
-  evidence: GroupEvidence,
+  evidence: GroupHealthInput,
 ): Pick<LiveGroup, 'problem' | 'canLose' | 'members'> {
   const { actor, status } = evidence;
   const { id, role, leaderId } = status;
@@ -40,41 +40,45 @@ export function groupHealth(
   );
   if (problem !== undefined || followers === undefined)
     return { problem, canLose: undefined, members };
-  const present = new Set(members.flatMap((member) => (member.absence ? [] : member.id)));
+  const presentIds = new Set(members.flatMap((member) => (member.absence ? [] : member.id)));
   // During a membership change, each of two sets of voters needs its majority (§6).
-  const canLose = context.configuration.voters.reduce((least, voters) => {
-    const spare = voters.filter((voter) => present.has(voter)).length - (voters.length >> 1) - 1;
-    return Math.max(0, Math.min(least, spare));
+  const canLose = context.configuration.voters.reduce((minimum, voters) => {
+    const spareCount =
+      voters.filter((voter) => presentIds.has(voter)).length - (voters.length >> 1) - 1;
+    return Math.max(0, Math.min(minimum, spareCount));
   }, members.length);
   return { problem, canLose, members };
 }
 
 function describeMember(
   { id, role: membership }: MemberStatus,
-  { status, local, followers }: GroupEvidence,
+  { status, local, followers }: GroupHealthInput,
   leaderSilentMs: number,
   timeoutMs: number,
 ): LiveMember {
-  const own = local.find((candidate) => candidate.id === id);
+  const localStatus = local.find((candidate) => candidate.id === id);
   const isLeader = id === status.leaderId;
   const member: LiveMember = {
     id,
     membership,
-    role: own?.role ?? (isLeader ? 'leader' : 'follower'),
-    term: (own ?? status).term,
-    warning: own === undefined || own.disk === 'ok' ? undefined : `disk ${own.disk}`,
+    role: localStatus?.role ?? (isLeader ? 'leader' : 'follower'),
+    term: (localStatus ?? status).term,
+    warning:
+      localStatus === undefined || localStatus.disk === 'ok'
+        ? undefined
+        : `disk ${localStatus.disk}`,
   };
-  if (own?.role === 'stopped') return { ...member, absence: 'stopped' };
+  if (localStatus?.role === 'stopped') return { ...member, absence: 'stopped' };
   if (isLeader && leaderSilentMs > timeoutMs)
     return { ...member, absence: 'silent', silentMs: leaderSilentMs };
   if (isLeader) return { ...member, lagEntries: 0, lagMs: 0 };
   const progress = followers && Object.hasOwn(followers, id) ? followers[id] : undefined;
-  if (progress === undefined) return own ? member : { ...member, absence: 'unknown' };
+  if (progress === undefined) return localStatus ? member : { ...member, absence: 'unknown' };
   const { silentMs, lagEntries, lagMs, matchIndex, snapshotOffset } = progress;
   if (snapshotOffset !== undefined && silentMs <= timeoutMs)
     return { ...member, lagEntries, lagMs, warning: 'installs a snapshot' };
   // A new leader learns a follower's lag from its first response. Silence counts from election.
   const lag = matchIndex > 0 && { lagEntries, lagMs };
   if (silentMs > timeoutMs) return { ...member, ...lag, absence: 'silent', silentMs };
-  return lag || own ? { ...member, ...lag } : { ...member, absence: 'unknown' };
+  return lag || localStatus ? { ...member, ...lag } : { ...member, absence: 'unknown' };
 }

@@ -113,9 +113,9 @@ export class LiveFeed {
       // A failed server's state machine may throw. Inside a timer, that would crash the process.
       return this.close();
     }
-    for (const [viewer, missed] of this.#missedByViewer) {
+    for (const [viewer, missedCount] of this.#missedByViewer) {
       if (viewer.offer(json)) this.#missedByViewer.set(viewer, 0);
-      else if (missed < missedFramesMax) this.#missedByViewer.set(viewer, missed + 1);
+      else if (missedCount < missedFramesMax) this.#missedByViewer.set(viewer, missedCount + 1);
       else this.#end(viewer, 'stalled');
     }
   }
@@ -128,7 +128,9 @@ export class LiveFeed {
     this.#reports = new Map();
     const groups = [...names].map((name) => this.#group(name, observation, unusedReports));
     for (const report of unusedReports.values()) report.close();
-    const planned = servers.flatMap(({ shards }) => Object.keys(shards?.status.plan.groups ?? {}));
+    const plannedGroups = servers.flatMap(({ shards }) =>
+      Object.keys(shards?.status.plan.groups ?? {}),
+    );
     this.peerViews.poll(() => this.#broadcastSoon());
     return {
       atMs: this.#clock.monotonicMs(),
@@ -137,7 +139,7 @@ export class LiveFeed {
       peers: this.#options.peers,
       foundPeers: this.peerViews.urls,
       groups,
-      otherGroups: [...new Set(planned)].filter((name) => !names.has(name)),
+      otherGroups: [...new Set(plannedGroups)].filter((name) => !names.has(name)),
       latencies: {
         write: sumOfBuckets(commands.map(({ write }) => write)),
         read: sumOfBuckets(commands.map(({ read }) => read)),
@@ -159,7 +161,7 @@ export class LiveFeed {
   ): LiveGroup {
     const local = servers.filter(({ group }) => group === name);
     const { status, shards, knownCommitIndex } = local.reduce((a, b) =>
-      rankOf(b) > rankOf(a) ? b : a,
+      freshnessOf(b) > freshnessOf(a) ? b : a,
     );
     const { actor, stateMachine } = this.#monitor
       .servers()
@@ -186,7 +188,7 @@ export class LiveFeed {
 }
 
 /** Ranks a group's servers: the higher the rank, the more current the server's view. */
-function rankOf({ status: { role, term, leaderId } }: ServerObservation): number {
+function freshnessOf({ status: { role, term, leaderId } }: ServerObservation): number {
   if (role === 'stopped') return -1;
   return 3 * term + Number(leaderId !== undefined) + Number(role === 'leader');
 }

@@ -59,8 +59,8 @@ export class LiveAccess {
       return { status: 403, body: `beyond loopback the live view needs a token; ${remedy}\n` };
     }
     const bearer = /^Bearer (.+)$/iu.exec(request.header('authorization') ?? '')?.[1];
-    const presented = query.get('token') ?? bearer ?? '';
-    if (timingSafeEqual(digestOf(presented), this.#tokenDigest)) return undefined;
+    const presentedToken = query.get('token') ?? bearer ?? '';
+    if (timingSafeEqual(digestOf(presentedToken), this.#tokenDigest)) return undefined;
     const body = 'the token is missing or wrong; add ?token=... to the address\n';
     return { status: 401, headers: { 'www-authenticate': 'Bearer' }, body };
   }

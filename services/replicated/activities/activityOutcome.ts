@@ -1,7 +1,7 @@
 /** Converts the results, events and errors of an activity to JSON, for storage in the log. */
 
 import { type Extension, type Packed, pack } from '../packing/pack.js';
-import { asData, withErrors } from '../packing/packExtensions.js';
+import { plainDataExtension, withErrors } from '../packing/packExtensions.js';
 import { packError } from '../packing/packedState.js';
 import { limits } from '../sandbox/limits.js';
 
@@ -21,7 +21,7 @@ export function packWithSizeLimit(value: unknown, path: string, extension?: Exte
  */
 export function packThrown(thrown: unknown, keepsErrors: boolean): Packed {
   const packValue = (value: unknown) =>
-    packWithSizeLimit(value, 'error', keepsErrors ? withErrors : asData);
+    packWithSizeLimit(value, 'error', keepsErrors ? withErrors : plainDataExtension);
   const isSerializable = (value: unknown) => tryPack(() => packValue(value)) !== undefined;
   const packedError = tryPack(() => packValue(thrown));
   if (packedError !== undefined) return packedError;

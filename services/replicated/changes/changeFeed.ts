@@ -108,8 +108,8 @@ export class ChangeFeed {
     const current = this.read(address, after);
     // If instances have migrated to this group since version `after`, respond at once. The watcher
     // needs a version number from this group, in case its instance migrates again.
-    const hasMoved = this.#source.watchers.recent.hasArrivalAfter(after ?? 0);
-    if ('compacted' in current || current.changes.length > 0 || hasMoved) {
+    const hasNewShards = this.#source.watchers.recent.hasArrivalAfter(after ?? 0);
+    if ('compacted' in current || current.changes.length > 0 || hasNewShards) {
       done(current);
       return () => {};
     }

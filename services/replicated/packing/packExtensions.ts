@@ -20,7 +20,7 @@ export const withErrors: Extension = {
  * A `pack` extension for values that are sent out of their instance. It turns errors into plain
  * objects, and throws for actor references.
  */
-export const asData: Extension = {
+export const plainDataExtension: Extension = {
   pack(value, path, packPart) {
     if (value instanceof Error) return errorFields(value, path, packPart);
     if (!('sessionId' in value && 'getSnapshot' in value)) return undefined;
@@ -73,8 +73,8 @@ const builtInErrors = [TypeError, RangeError, SyntaxError, ReferenceError, URIEr
 
 /** Builds an error. Its stack has no frames, because they would differ between servers. */
 function reviveError({ name, message, cause, ...fields }: Record<string, unknown>): Error {
-  const Class = builtInErrors.find((builtIn) => builtIn.name === name) ?? Error;
-  const error = new Class(String(message), cause === undefined ? undefined : { cause });
+  const ErrorClass = builtInErrors.find((builtIn) => builtIn.name === name) ?? Error;
+  const error = new ErrorClass(String(message), cause === undefined ? undefined : { cause });
   if (error.name !== name) error.name = String(name);
   error.stack = `${error.name}: ${error.message}`;
   return Object.assign(error, fields);

@@ -9,7 +9,7 @@ import {
 import { limits } from '../sandbox/limits.js';
 import { childLogicsOf, isMachine } from './childLogic.js';
 import { type Extension, type Packed, pack, unpack } from './pack.js';
-import { asData, withActors, withErrors } from './packExtensions.js';
+import { plainDataExtension, withActors, withErrors } from './packExtensions.js';
 
 /** The state of one actor that runs a machine. */
 export interface PackedMachineState {
@@ -261,7 +261,7 @@ export function describeEvent(event: Packed): EventObject {
     (number) => ({ sessionId: sessionIdOf(number) }),
   );
   return unpack(
-    pack(unpack(event, 'event', withActorIds), 'event', asData),
+    pack(unpack(event, 'event', withActorIds), 'event', plainDataExtension),
     'event',
   ) as EventObject;
 }

@@ -219,14 +219,14 @@ function replacementsFor(holder: unknown, byName: GlobalObject): Replacement[] {
 // ---- log time
 
 /** The clock value and random number generator of the step that is running. */
-interface LogTime {
+interface SandboxedStep {
   readonly at: number;
   readonly bits: SeededBits;
   readonly isUtc: boolean;
   undoUtc: (() => void) | undefined;
 }
 
-let currentStep: LogTime | undefined;
+let currentStep: SandboxedStep | undefined;
 
 /**
  * Runs `step` with the clock frozen at `source.at`, and with random values that derive from
@@ -234,7 +234,7 @@ let currentStep: LogTime | undefined;
  */
 export function withLogTime<T>(source: SeedSource, isUtc: boolean, step: () => T): T {
   const outerStep = currentStep;
-  const context: LogTime = {
+  const context: SandboxedStep = {
     at: source.at,
     bits: new SeededBits(source),
     isUtc,
@@ -247,8 +247,8 @@ export function withLogTime<T>(source: SeedSource, isUtc: boolean, step: () => T
   const clock = definingObjectOf(performanceObject, 'now');
   const cryptoHolder = definingObjectOf(cryptoObject, 'getRandomValues');
   const { now } = clock;
-  const { getRandomValues: realFill, randomUUID: uuid } = cryptoHolder;
-  const { hrtime: highResolutionTime, uptime: processTime } = processObject;
+  const { getRandomValues: savedGetRandomValues, randomUUID: savedUuid } = cryptoHolder;
+  const { hrtime: savedHrtime, uptime: savedUptime } = processObject;
   currentStep = context;
   platform['Date'] = logTimeDate;
   Math.random = seededRandom;
@@ -267,10 +267,10 @@ export function withLogTime<T>(source: SeedSource, isUtc: boolean, step: () => T
     Math.random = random;
     Intl.DateTimeFormat = DateTimeFormat;
     clock['now'] = now;
-    cryptoHolder['getRandomValues'] = realFill;
-    cryptoHolder['randomUUID'] = uuid;
-    processObject['hrtime'] = highResolutionTime;
-    processObject['uptime'] = processTime;
+    cryptoHolder['getRandomValues'] = savedGetRandomValues;
+    cryptoHolder['randomUUID'] = savedUuid;
+    processObject['hrtime'] = savedHrtime;
+    processObject['uptime'] = savedUptime;
   }
 }
 

@@ -73,7 +73,7 @@ export class InstanceIndex {
   readonly addresses = new SortedAddresses();
   /** The instance counts by machine, then by state label, with one bucket per machine version. */
   readonly #buckets = new Map<string, Map<string, StateBucket[]>>();
-  #createdSinceCleanup = 0;
+  #newBucketCount = 0;
   #bucketCountAtCleanup = 0;
 
   buckets(): Readonly<StateBucket>[] {
@@ -103,8 +103,7 @@ export class InstanceIndex {
     const byLabel = this.#buckets.get(machine) ?? new Map<string, StateBucket[]>();
     this.#buckets.set(machine, byLabel);
     // Empty buckets are usually needed again soon, so they are removed only now and then.
-    if (++this.#createdSinceCleanup > this.#bucketCountAtCleanup + 1_024)
-      this.#removeEmptyBuckets();
+    if (++this.#newBucketCount > this.#bucketCountAtCleanup + 1_024) this.#removeEmptyBuckets();
     // Copy the label, because a slice would keep the whole state in memory.
     const bucket = {
       machine,
@@ -117,7 +116,7 @@ export class InstanceIndex {
   }
 
   #removeEmptyBuckets(): void {
-    this.#createdSinceCleanup = 0;
+    this.#newBucketCount = 0;
     this.#bucketCountAtCleanup = 0;
     for (const byLabel of this.#buckets.values()) {
       for (const [label, buckets] of byLabel) {

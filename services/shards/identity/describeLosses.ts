@@ -11,15 +11,15 @@ export function describeLosses(reconciled: Reconciliation, noun: string): readon
     const writes = `writes that ${group} acknowledged after ${new Date(asOfMs).toISOString()}`;
     return `${writes} are lost, also where they were part of a transaction`;
   });
-  const perGroup = (ranges: readonly ShardRange[], text: (group: string) => string) =>
+  const describeByGroup = (ranges: readonly ShardRange[], text: (group: string) => string) =>
     [...new Set(ranges.map(({ group }) => group))].map((name) => {
-      const own = ranges.filter(({ group }) => group === name);
-      return `${noun} ${rangesText(own)} ${text(name)}`;
+      const groupRanges = ranges.filter(({ group }) => group === name);
+      return `${noun} ${rangesText(groupRanges)} ${text(name)}`;
     });
   return [
     ...rollbacks,
-    ...perGroup(reconciled.emptied, (group) => `lost all data, and start empty in ${group}`),
-    ...perGroup(
+    ...describeByGroup(reconciled.emptied, (group) => `lost all data, and start empty in ${group}`),
+    ...describeByGroup(
       reconciled.discarded,
       (group) => `belong to other groups; ${group} has dropped its outdated copy`,
     ),
@@ -28,9 +28,9 @@ export function describeLosses(reconciled: Reconciliation, noun: string): readon
 
 /** Formats ranges as `0-99, 200`, and abbreviates a long list. */
 export function rangesText(ranges: readonly Shards[]): string {
-  const listed = ranges
+  const listedRanges = ranges
     .slice(0, listedRangesMax)
     .map(({ first, last }) => (first === last ? `${first}` : `${first}-${last}`));
-  const restCount = ranges.length - listed.length;
-  return listed.join(', ') + (restCount > 0 ? ` and ${restCount} more ranges` : '');
+  const restCount = ranges.length - listedRanges.length;
+  return listedRanges.join(', ') + (restCount > 0 ? ` and ${restCount} more ranges` : '');
 }

@@ -24,7 +24,7 @@ export interface GroupPeers {
 }
 
 /** Runs `request` for all groups concurrently. Calls `done` with the results in group order. */
-export function askGroups<T>(
+export function requestFromAll<T>(
   groups: readonly string[],
   request: (group: string, done: (result: T) => void) => void,
   done: (results: ReadonlyMap<string, T>) => void,

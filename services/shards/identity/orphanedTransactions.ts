@@ -11,10 +11,10 @@
 import type { ShardConfiguration } from '../shardConfiguration.js';
 import type { ShardStatus } from '../shardStatus.js';
 import { incarnationOf } from './groupIdentity.js';
-import { askGroups, type GroupPeers } from './groupPeers.js';
+import { type GroupPeers, requestFromAll } from './groupPeers.js';
 
 /** A transaction's locks in the group `holder`. `from` is the transaction's first participant. */
-export interface PlacedLock {
+export interface GroupLock {
   readonly holder: string;
   readonly from: string;
   readonly transaction: number;
@@ -26,7 +26,7 @@ export interface OrphansOptions {
   /** The status of every group. */
   readonly statuses: ReadonlyMap<string, ShardStatus>;
   /** The locks seen before `statuses` was read. One that lacks a record there is an orphan. */
-  readonly earlierLocks: readonly PlacedLock[];
+  readonly earlierLocks: readonly GroupLock[];
   readonly log: (line: string) => void;
 }
 
@@ -34,7 +34,7 @@ export interface OrphansOptions {
 export function locksInvolving(
   group: string,
   statuses: ReadonlyMap<string, ShardStatus>,
-): readonly PlacedLock[] {
+): readonly GroupLock[] {
   return [...statuses].flatMap(([holder, { transactions = [] }]) =>
     transactions
       .filter(({ from }) => holder === group || from === group)
@@ -45,7 +45,7 @@ export function locksInvolving(
 /** Whether a group holds locks of a transaction. The first participant releases its locks last. */
 export function holdsLocksOf(
   status: ShardStatus | undefined,
-  { from, transaction }: Omit<PlacedLock, 'holder'>,
+  { from, transaction }: Omit<GroupLock, 'holder'>,
 ): boolean {
   const { transactions = [] } = status ?? {};
   return transactions.some((lock) => lock.from === from && lock.transaction === transaction);
@@ -59,18 +59,18 @@ export function finishOrphans(options: OrphansOptions, done: () => void): void {
       holdsLocksOf(statuses.get(lock.holder), lock) && !holdsLocksOf(statuses.get(lock.from), lock),
   );
   const byTransaction = new Map(orphans.map((lock) => [`${lock.transaction} ${lock.from}`, lock]));
-  askGroups<void>(
+  requestFromAll<void>(
     [...byTransaction.keys()],
     (key, onFinished) => finishOrphan(options, byTransaction.get(key)!, onFinished),
     done,
   );
 }
 
-function finishOrphan(options: OrphansOptions, lock: PlacedLock, done: () => void): void {
+function finishOrphan(options: OrphansOptions, lock: GroupLock, done: () => void): void {
   const { peers, plan, statuses, log } = options;
   const { from, transaction } = lock;
   const life = incarnationOf(plan, from);
-  const end = (isDone: boolean) =>
+  const endCommand = (isDone: boolean) =>
     ({ order: 'end', from, transaction, life, floor: 0, isDone }) as const;
   const laterGroups = [...statuses.keys()].filter((name) => name > from).sort();
   const holders = laterGroups.filter((name) => holdsLocksOf(statuses.get(name), lock));
@@ -78,18 +78,18 @@ function finishOrphan(options: OrphansOptions, lock: PlacedLock, done: () => voi
     const outcome = isCommitted ? 'commits' : 'aborts';
     const result = `it ${outcome} in ${holders.join()}`;
     log(`transaction ${transaction} of ${from} was interrupted; ${result}`);
-    askGroups(
+    requestFromAll(
       holders,
-      (name, onEnded) => peers.endTransaction(name, end(isCommitted), onEnded),
+      (name, onEnded) => peers.endTransaction(name, endCommand(isCommitted), onEnded),
       done,
     );
   };
   // The last participant decides, so it is asked before any abort can reach another participant.
-  const witnesses = laterGroups.filter((name) => !holders.includes(name));
+  const groupsToAsk = laterGroups.filter((name) => !holders.includes(name));
   const askNext = (): void => {
-    const witness = witnesses.pop();
-    if (witness === undefined) return finish(false);
-    peers.endTransaction(witness, end(false), (result) => {
+    const nextGroup = groupsToAsk.pop();
+    if (nextGroup === undefined) return finish(false);
+    peers.endTransaction(nextGroup, endCommand(false), (result) => {
       if (result === undefined) done();
       else if (result.verdict === 'ended' && result.answers !== undefined) finish(true);
       else askNext();

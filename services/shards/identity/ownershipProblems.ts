@@ -13,7 +13,7 @@ import { holdsLocksOf } from './orphanedTransactions.js';
 import { servedShards } from './peerMonitor.js';
 
 /** The status of every group of the plan; undefined for a group that did not answer. */
-export type Survey = ReadonlyMap<string, ShardStatus | undefined>;
+export type GroupStatuses = ReadonlyMap<string, ShardStatus | undefined>;
 
 export interface OwnershipProblem {
   readonly type: 'noOwner' | 'twoOwners' | 'stuckMove' | 'stuckTransaction';
@@ -33,7 +33,7 @@ export interface OwnershipProblem {
 }
 
 /** After this many ms, a move or transaction counts as stuck if its groups are responding. */
-const stuckMs = 10_000;
+const stuckAfterMs = 10_000;
 
 /**
  * Returns the problems that appear in two successive surveys of the groups' statuses. One survey is
@@ -42,20 +42,20 @@ const stuckMs = 10_000;
  */
 export function ownershipProblems(
   plan: ShardConfiguration,
-  [earlier, later]: readonly [Survey, Survey],
+  [earlier, later]: readonly [GroupStatuses, GroupStatuses],
   nowMs: number,
 ): readonly OwnershipProblem[] {
   const unowned = intersect(unownedShards(plan, earlier), unownedShards(plan, later));
   const noOwner = [...new Set(unowned.map(({ group }) => group))].map(
     (group): OwnershipProblem => ({
       type: 'noOwner',
-      shards: bare(unowned.filter((range) => range.group === group)),
+      shards: boundsOnly(unowned.filter((range) => range.group === group)),
       groups: [group],
       suspect: group,
     }),
   );
   return [
-    ...doubleOwners(plan, earlier, later),
+    ...ownerConflicts(plan, earlier, later),
     ...noOwner,
     ...stuckMoves(earlier, later, nowMs),
     ...stuckTransactions(earlier, later, nowMs),
@@ -63,7 +63,7 @@ export function ownershipProblems(
 }
 
 /** Whether the groups' statuses show a possible problem, which a second poll must confirm. */
-export function isSuspicious(plan: ShardConfiguration, survey: Survey): boolean {
+export function isSuspicious(plan: ShardConfiguration, survey: GroupStatuses): boolean {
   return ownershipProblems(plan, [survey, survey], Number.POSITIVE_INFINITY).length > 0;
 }
 
@@ -71,52 +71,62 @@ function isUnavailable(status: ShardStatus | undefined): boolean {
   return status === undefined || isRecovering(status);
 }
 
-function unownedShards(plan: ShardConfiguration, survey: Survey): readonly ShardRange[] {
+function unownedShards(plan: ShardConfiguration, survey: GroupStatuses): readonly ShardRange[] {
   const statuses = [...survey.values()];
   if (statuses.some(isUnavailable) || plan.seeking !== undefined) return [];
   return statuses.flatMap((status) => status!.owned).reduce(subtractRange, plan.ranges);
 }
 
-function doubleOwners(plan: ShardConfiguration, earlier: Survey, later: Survey) {
-  const servedIn = (status: ShardStatus | undefined) =>
+function ownerConflicts(plan: ShardConfiguration, earlier: GroupStatuses, later: GroupStatuses) {
+  const shardsServedBy = (status: ShardStatus | undefined) =>
     isUnavailable(status) ? [] : servedShards(status!);
-  const served = [...later].map(
-    ([name, status]) => [name, intersect(servedIn(earlier.get(name)), servedIn(status))] as const,
+  const servedByGroup = [...later].map(
+    ([name, status]) =>
+      [name, intersect(shardsServedBy(earlier.get(name)), shardsServedBy(status))] as const,
   );
   const planNumber = (name: string) => later.get(name)!.plan.number;
-  return served.flatMap(([a, ofA], index) =>
-    served.slice(index + 1).flatMap(([b, ofB]): OwnershipProblem | [] => {
-      const shards = intersect(ofA, ofB);
+  return servedByGroup.flatMap(([a, shardsOfA], index) =>
+    servedByGroup.slice(index + 1).flatMap(([b, shardsOfB]): OwnershipProblem | [] => {
+      const shards = intersect(shardsOfA, shardsOfB);
       if (shards.length === 0) return [];
       const planned = intersect(plan.ranges, shards);
-      const plannedCount = (name: string) => countOf(planned.filter(({ group }) => group === name));
-      const lead = plannedCount(a) - plannedCount(b) || planNumber(a) - planNumber(b);
-      const groups = lead < 0 ? [b, a] : [a, b];
-      return { type: 'twoOwners', shards: bare(shards), groups, suspect: groups[1]! };
+      const plannedCount = (name: string) =>
+        countShards(planned.filter(({ group }) => group === name));
+      const comparison = plannedCount(a) - plannedCount(b) || planNumber(a) - planNumber(b);
+      const groups = comparison < 0 ? [b, a] : [a, b];
+      return { type: 'twoOwners', shards: boundsOnly(shards), groups, suspect: groups[1]! };
     }),
   );
 }
 
-function stuckMoves(earlier: Survey, later: Survey, nowMs: number): OwnershipProblem[] {
+function stuckMoves(
+  earlier: GroupStatuses,
+  later: GroupStatuses,
+  nowMs: number,
+): OwnershipProblem[] {
   return [...later].flatMap(([source, status]) =>
     (isUnavailable(status) ? [] : status!.open).flatMap((open): OwnershipProblem | [] => {
       if (!earlier.get(source)?.open.some(({ move }) => move === open.move)) return [];
       const waitsFor = isUnavailable(later.get(open.to)) ? open.to : undefined;
-      if (waitsFor === undefined && nowMs - open.at < stuckMs) return [];
+      if (waitsFor === undefined && nowMs - open.at < stuckAfterMs) return [];
       const groups = [source, open.to];
-      return { type: 'stuckMove', shards: bare([open]), groups, suspect: source, waitsFor };
+      return { type: 'stuckMove', shards: boundsOnly([open]), groups, suspect: source, waitsFor };
     }),
   );
 }
 
-function stuckTransactions(earlier: Survey, later: Survey, nowMs: number): OwnershipProblem[] {
+function stuckTransactions(
+  earlier: GroupStatuses,
+  later: GroupStatuses,
+  nowMs: number,
+): OwnershipProblem[] {
   return [...later].flatMap(([holder, status]) =>
     (status?.transactions ?? []).flatMap((lock): OwnershipProblem | [] => {
       if (!holdsLocksOf(earlier.get(holder), lock)) return [];
       const { from, groups: participants = [from], at } = lock;
       const waitsFor = participants.find((name) => isUnavailable(later.get(name)));
       const isOrphan = !holdsLocksOf(later.get(from), lock);
-      if (waitsFor === undefined && !isOrphan && nowMs - at < stuckMs) return [];
+      if (waitsFor === undefined && !isOrphan && nowMs - at < stuckAfterMs) return [];
       const shards = coalesceRanges(lock.shards.map((shard) => ({ first: shard, last: shard })));
       const suspect = later.has(from) ? from : holder;
       return { type: 'stuckTransaction', shards, groups: [from, holder], suspect, waitsFor };
@@ -128,10 +138,10 @@ function intersect<T extends Shards>(left: readonly T[], right: readonly Shards[
   return right.flatMap((shards) => clipRanges(left, shards));
 }
 
-function bare(ranges: readonly Shards[]): readonly Shards[] {
+function boundsOnly(ranges: readonly Shards[]): readonly Shards[] {
   return coalesceRanges(ranges.map(({ first, last }) => ({ first, last })));
 }
 
-function countOf(ranges: readonly Shards[]): number {
+function countShards(ranges: readonly Shards[]): number {
   return ranges.reduce((sum, { first, last }) => sum + last - first + 1, 0);
 }

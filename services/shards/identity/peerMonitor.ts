@@ -15,8 +15,8 @@ import type { ShardStatus } from '../shardStatus.js';
 import { upgradeAdvice } from '../shardTable.js';
 import { describeLosses } from './describeLosses.js';
 import { isRecovering, memberNames } from './groupIdentity.js';
-import { askGroups, type GroupPeers } from './groupPeers.js';
-import { finishOrphans, locksInvolving, type PlacedLock } from './orphanedTransactions.js';
+import { type GroupPeers, requestFromAll } from './groupPeers.js';
+import { finishOrphans, type GroupLock, locksInvolving } from './orphanedTransactions.js';
 import { hasProvisionalPlan, mustAdopt, uncomparedGroups } from './provisionalPlan.js';
 
 export interface PeerMonitorOptions {
@@ -39,19 +39,19 @@ const recoveryIntervalMs = 100;
  * How long a recovered group that knows no other group waits to be polled by one, in ms. Other
  * groups may exist even so, because the entries in which they joined may have been lost.
  */
-const discoveryMs = 2_500;
+const discoveryWaitMs = 2_500;
 
 export class PeerMonitor {
   readonly #options: PeerMonitorOptions;
   readonly #electedMs: number;
   /** The number of the plan that the group knew when this leader was elected. */
-  readonly #electedPlan: number;
+  readonly #planAtElection: number;
   readonly #pollsInFlight = new Set<string>();
   readonly #polledGroups = new Set<string>();
   #nextPollMs = 0;
   #isRoundInFlight = false;
   /** The transaction locks that were seen in the previous polling round of the recovery. */
-  #knownLocks: readonly PlacedLock[] = [];
+  #knownLocks: readonly GroupLock[] = [];
   #lastObstacle = '';
   #wasRecovering = false;
   #cancelTimer: Cancel;
@@ -60,7 +60,7 @@ export class PeerMonitor {
   constructor(options: PeerMonitorOptions) {
     this.#options = options;
     this.#electedMs = options.clock.monotonicMs();
-    this.#electedPlan = options.status().plan.number;
+    this.#planAtElection = options.status().plan.number;
     this.#cancelTimer = options.clock.schedule(0, () => this.#run());
   }
 
@@ -141,7 +141,7 @@ export class PeerMonitor {
     const { identity, nextMove, recovery } = status();
     const isComparable = identity !== undefined && nextMove === before.nextMove;
     if (!isComparable || recovery !== undefined || theirs.recovery !== undefined) return;
-    if (this.#electedPlan >= theirs.plan.number) return;
+    if (this.#planAtElection >= theirs.plan.number) return;
     const assignedElsewhere = theirs.plan.ranges.filter((range) => range.group !== group);
     const [disputed] = servedShards(before)
       .flatMap((shards) => clipRanges(servedShards(theirs), shards))
@@ -158,9 +158,9 @@ export class PeerMonitor {
     const { plan } = status;
     const { clock, group } = this.#options;
     const names = plan.number === 0 ? [group] : memberNames(plan);
-    if (names.length === 1 && clock.monotonicMs() < this.#electedMs + discoveryMs) return;
+    if (names.length === 1 && clock.monotonicMs() < this.#electedMs + discoveryWaitMs) return;
     this.#isRoundInFlight = true;
-    askGroups<ShardStatus | undefined>(
+    requestFromAll<ShardStatus | undefined>(
       names,
       (name, done) => this.#exchangePlans(name, done),
       (responses) =>
@@ -189,7 +189,7 @@ export class PeerMonitor {
     if ([...statuses].some((peer) => mustAdopt([group, { ...before, recovery }], peer)))
       return done();
     if (recovery?.id !== id) return done();
-    if (recovery.isSettled !== true) return this.#settle(id, plan, statuses, done);
+    if (recovery.isSettled !== true) return this.#finishTransactions(id, plan, statuses, done);
     const planner = statuses.get(plan.planner!);
     if (planner === undefined || hasProvisionalPlan(plan.planner!, planner)) return done();
     const mustTakeOver = isRecovering(planner) && planner.recovery!.hasTakenOver !== true;
@@ -198,7 +198,7 @@ export class PeerMonitor {
     peers.control(plan.planner!, { order: 'amend', amendment }, done);
   }
 
-  #settle(
+  #finishTransactions(
     id: string,
     plan: ShardConfiguration,
     statuses: ReadonlyMap<string, ShardStatus>,

@@ -52,7 +52,11 @@ export function uncomparedGroups(group: string, holder: PlanHolder): readonly st
 }
 
 /** Whether `group`, whose state is `holder`, adopts `candidate` in place of its own plan. */
-export function adopts(group: string, holder: PlanHolder, candidate: ShardConfiguration): boolean {
+export function shouldAdopt(
+  group: string,
+  holder: PlanHolder,
+  candidate: ShardConfiguration,
+): boolean {
   if (supersedes(candidate, holder.plan)) return true;
   return hasProvisionalPlan(group, holder) && hasForked(holder, candidate, group);
 }
@@ -62,7 +66,7 @@ export function mustAdopt(
   [group, ours]: NamedPlanHolder,
   [peer, theirs]: NamedPlanHolder,
 ): boolean {
-  return !hasProvisionalPlan(peer, theirs) && adopts(group, ours, theirs.plan);
+  return !hasProvisionalPlan(peer, theirs) && shouldAdopt(group, ours, theirs.plan);
 }
 
 /** Returns the newest of `known` and the groups' plans, except for plans that must be given up. */

@@ -60,22 +60,25 @@ export function reconcileOwners(
 ): { readonly ranges: readonly ShardRange[]; readonly reconciled: Reconciliation } {
   // The sort is stable, so the planned owner's claim wins among claims of the same age.
   const allClaims = Object.keys(reports).flatMap((group) => claimsOf(group, reports));
-  const partsOf = (isPlanned: boolean) =>
+  const clippedClaims = (isPlanned: boolean) =>
     allClaims.flatMap((claim) =>
       clipRanges(planned, claim)
         .filter(({ group }) => (group === claim.group) === isPlanned)
         .map(({ first, last }) => ({ ...claim, first, last })),
     );
-  const claims = [...partsOf(true), ...partsOf(false)];
+  const claims = [...clippedClaims(true), ...clippedClaims(false)];
   const owners: ShardRange[] = [];
   const discarded: ShardRange[] = [];
   let unclaimed = planned;
   for (const { age: _, ...claim } of claims.sort(newestFirst)) {
-    const won = clipRanges(unclaimed, claim).map((shards) => ({ ...shards, group: claim.group }));
-    pushAll(owners, won);
+    const wonRanges = clipRanges(unclaimed, claim).map((shards) => ({
+      ...shards,
+      group: claim.group,
+    }));
+    pushAll(owners, wonRanges);
     unclaimed = subtractRange(unclaimed, claim);
     if (reports[claim.group]!.recovery !== undefined)
-      pushAll(discarded, won.reduce<readonly ShardRange[]>(subtractRange, [claim]));
+      pushAll(discarded, wonRanges.reduce<readonly ShardRange[]>(subtractRange, [claim]));
   }
   const groups: Record<string, Reconciliation['groups'][string]> = {};
   const floors: Record<string, number> = {};
@@ -93,16 +96,16 @@ function claimsOf(group: string, reports: Readonly<Record<string, OwnershipRepor
   const { owned, open, recovery } = reports[group]!;
   const plan = recovery?.plan ?? 0;
   const claim = ({ first, last }: Shards, age: Claim['age']) => ({ first, last, group, age });
-  const settledRank = recovery === undefined ? rank.served : rank.recovered;
-  const settled = open
+  const ownedRank = recovery === undefined ? rank.served : rank.recovered;
+  const ownedClaims = open
     .reduce<readonly Shards[]>(subtractRange, owned)
-    .map((shards) => claim(shards, [settledRank, plan, recovery?.asOfMs ?? 0]));
-  const moving = open.map((move) => {
+    .map((shards) => claim(shards, [ownedRank, plan, recovery?.asOfMs ?? 0]));
+  const movingClaims = open.map((move) => {
     const isTaken = reports[move.to]?.recovery?.taken[group]?.includes(move.move) === true;
     const movingRank = recovery === undefined ? rank.frozen : rank.recovered;
     return claim(move, isTaken ? [rank.superseded, 0, move.at] : [movingRank, plan, move.at]);
   });
-  return [...settled, ...moving];
+  return [...ownedClaims, ...movingClaims];
 }
 
 function newestFirst({ age: a }: Claim, { age: b }: Claim): number {

@@ -39,7 +39,7 @@ const clockToleranceMs = 20;
  */
 const memoryPerByte = 2;
 /** The fraction of the free memory that one source may use, since others may be sending too. */
-const roomFraction = 1 / 4;
+const freeMemoryFraction = 1 / 4;
 
 interface Destination {
   receivedMs: number;
@@ -103,7 +103,7 @@ export class Destinations {
     }
     destination.blockedReason = destination.obstacleFor?.(shards);
     if (destination.blockedReason !== undefined) return 'blocked';
-    const shareBytes = (room?.bytes ?? Number.POSITIVE_INFINITY) * roomFraction;
+    const shareBytes = (room?.bytes ?? Number.POSITIVE_INFINITY) * freeMemoryFraction;
     if (reservedBytes > 0 && reservedBytes + neededBytes > shareBytes) {
       this.#refresh(group);
       return 'unknown';

@@ -33,7 +33,7 @@ export interface PackedArrivals {
   }[];
 }
 
-export class ShardArrivals {
+export class IncomingMoves {
   readonly #sources = new Map<string, SourceState>();
 
   constructor(packed: readonly PackedArrivals[]) {

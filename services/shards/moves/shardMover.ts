@@ -69,13 +69,13 @@ export class ShardMover<C> {
     const { open: moves, plan } = this.#options.table();
     // Moves to a lost group stay open until recovery has determined the shards' owner.
     const activeMoves = moves.filter(({ to }) => !isGroupLost(plan, to));
-    const open = new Map(activeMoves.map((move) => [move.move, move]));
+    const movesById = new Map(activeMoves.map((move) => [move.move, move]));
     for (const [moveId, transfer] of this.#transfers) {
-      if (open.has(moveId)) continue;
+      if (movesById.has(moveId)) continue;
       transfer.onEnded();
       this.#transfers.delete(moveId);
     }
-    for (const [moveId, move] of open) {
+    for (const [moveId, move] of movesById) {
       if (!this.#transfers.has(moveId))
         this.#transfers.set(moveId, new Transfer(this.#options, move));
     }

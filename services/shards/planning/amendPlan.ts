@@ -59,15 +59,15 @@ function applyIdentify(latest: ShardConfiguration, { ids }: AmendmentOf<'identif
 }
 
 function applyRelocate(latest: ShardConfiguration, amendment: AmendmentOf<'relocate'>): Change {
-  const relocated = (groups: ShardGroups) =>
+  const withNewAddresses = (groups: ShardGroups) =>
     Object.fromEntries(
       Object.entries(groups).map(([name, servers]) => [name, amendment.groups[name] ?? servers]),
     );
   const { groups, leaving, lost } = latest;
   return {
-    groups: relocated(groups),
-    leaving: leaving && relocated(leaving),
-    lost: lost && relocated(lost),
+    groups: withNewAddresses(groups),
+    leaving: leaving && withNewAddresses(leaving),
+    lost: lost && withNewAddresses(lost),
     epoch: amendment.epoch,
   };
 }
@@ -75,8 +75,8 @@ function applyRelocate(latest: ShardConfiguration, amendment: AmendmentOf<'reloc
 function applyReconciled(latest: ShardConfiguration, amendment: AmendmentOf<'reconciled'>): Change {
   const { seeking, reports } = amendment;
   if (seeking !== latest.seeking) return 'no such reconciliation is in progress';
-  const unreported = memberNames(latest).find((name) => !Object.hasOwn(reports, name));
-  if (unreported !== undefined) return `${unreported} has not reported its shards`;
+  const missingGroup = memberNames(latest).find((name) => !Object.hasOwn(reports, name));
+  if (missingGroup !== undefined) return `${missingGroup} has not reported its shards`;
   const { ranges, reconciled } = reconcileOwners(latest.ranges, reports);
   const [emptied, identities] = [{ ...latest.emptied }, { ...latest.identities }];
   for (const group of Object.keys(reconciled.groups)) {

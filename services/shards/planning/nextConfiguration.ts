@@ -156,12 +156,14 @@ function applyLeave(
   if (isPlannerLeaving && successor === undefined) {
     throw new Error(`${planner} cannot leave: no group would be left`);
   }
-  const departing = Object.entries(latest.groups).filter(([name]) => !Object.hasOwn(groups, name));
+  const departingGroups = Object.entries(latest.groups).filter(
+    ([name]) => !Object.hasOwn(groups, name),
+  );
   // Cap the list of leaving groups if a standalone controller holds the plan. Such a controller
   // never learns that a group has given away all its shards.
   const leavingMax = planner === undefined ? groupsMax : Number.POSITIVE_INFINITY;
   const leaving = Object.fromEntries(
-    [...Object.entries(latest.leaving ?? {}), ...departing].slice(-leavingMax),
+    [...Object.entries(latest.leaving ?? {}), ...departingGroups].slice(-leavingMax),
   );
   const ranges = balanceShards(latest.ranges, Object.keys(groups), shardCount);
   return { groups, leaving, ranges, ...(isPlannerLeaving ? handOver(latest, successor!) : {}) };
@@ -213,7 +215,7 @@ function applyLose(
   shardCount: number,
 ): ConfigurationChange {
   assertKnownGroups('lose', event.groups, { ...latest.leaving, ...latest.groups });
-  const members = reinstated(latest, event.reinstate ?? []);
+  const members = withReinstated(latest, event.reinstate ?? []);
   const groups = withoutGroups(members.groups, event.groups);
   const names = Object.keys(groups);
   if (names.length === 0) throw new Error('lose: no group would be left');
@@ -249,17 +251,17 @@ function applyCancel(
     (assigned, { first, last, group }) => reassignRange(assigned, { first, last, group }),
     latest.ranges,
   );
-  return { ...reinstated(latest, names), ranges, cancelled: latest.number + 1 };
+  return { ...withReinstated(latest, names), ranges, cancelled: latest.number + 1 };
 }
 
 /** The error of a `cancel` event that was made for an earlier configuration. */
 export const planChangedMessage = 'cancel: the plan has changed meanwhile';
 
 /** Returns the plan's active groups, plus the leaving groups that `names` lists. */
-function reinstated({ groups, leaving = {} }: ShardConfiguration, names: readonly string[]) {
-  const returning = Object.entries(leaving).filter(([name]) => names.includes(name));
+function withReinstated({ groups, leaving = {} }: ShardConfiguration, names: readonly string[]) {
+  const returningGroups = Object.entries(leaving).filter(([name]) => names.includes(name));
   return {
-    groups: { ...groups, ...Object.fromEntries(returning) },
+    groups: { ...groups, ...Object.fromEntries(returningGroups) },
     leaving: withoutGroups(leaving, names),
   };
 }
@@ -274,10 +276,11 @@ function applyFound(latest: ShardConfiguration, event: EventOf<'found'>): Config
   const { seeking, groups, leaving } = latest;
   if (seeking === undefined || seeking !== event.seeking)
     throw new Error('found: no such recovery is in progress');
-  const unreported = Object.keys({ ...groups, ...leaving }).find(
+  const missingGroup = Object.keys({ ...groups, ...leaving }).find(
     (name) => !Object.hasOwn(event.has, name),
   );
-  if (unreported !== undefined) throw new Error(`found: ${unreported} has not reported its shards`);
+  if (missingGroup !== undefined)
+    throw new Error(`found: ${missingGroup} has not reported its shards`);
   return {
     seeking: undefined,
     anew: { number: latest.number + 1, ranges: recoverOwners(latest, event.has) },
@@ -316,12 +319,12 @@ function applyLearn(
     throw new Error('learn: the configuration is already known');
   const isNew = ([name]: readonly [string, unknown]) =>
     !isMember(latest, name) && !isGroupLost(latest, name);
-  const onlyNew = (candidates: ShardGroups = {}) =>
+  const filterNew = (candidates: ShardGroups = {}) =>
     Object.fromEntries(Object.entries(candidates).filter(isNew));
-  const allGroups = { ...groups, ...onlyNew(missedPlan.groups) };
+  const allGroups = { ...groups, ...filterNew(missedPlan.groups) };
   return {
     groups: allGroups,
-    leaving: { ...leaving, ...onlyNew(missedPlan.leaving) },
+    leaving: { ...leaving, ...filterNew(missedPlan.leaving) },
     lost: { ...lost, ...missedPlan.lost },
     emptied: { ...latest.emptied, ...missedPlan.emptied },
     takeovers: takeovers.with(takeoverIndex, missedPlan.number),
@@ -339,10 +342,10 @@ function withoutGroups(groups: ShardGroups = {}, names: readonly string[]): Shar
 
 function assertKnownGroups(eventType: string, names: readonly string[], groups: ShardGroups): void {
   if (names.length === 0) throw new TypeError(`${eventType}: name a group at least`);
-  const unknown = names.find((name) => !Object.hasOwn(groups, name));
-  if (unknown === undefined) return;
+  const unknownName = names.find((name) => !Object.hasOwn(groups, name));
+  if (unknownName === undefined) return;
   const knownNames = Object.keys(groups).join(', ') || 'none';
-  throw new Error(`${unknown} is no group here; these are: ${knownNames}`);
+  throw new Error(`${unknownName} is no group here; these are: ${knownNames}`);
 }
 
 /**

@@ -158,7 +158,7 @@ export class PlanBroadcaster<C> {
       [group, status()],
       ...(reports as (readonly [string, ShardStatus])[]),
     ]);
-    const command = dueChange(this.#plan!, statuses);
+    const command = nextPlanChange(this.#plan!, statuses);
     if (command !== undefined) office.propose(codec.order(command));
     this.#isPollScheduled = true;
     this.#schedule(this.#pollMs, () => {
@@ -172,7 +172,7 @@ export class PlanBroadcaster<C> {
 }
 
 /** Returns the change of the plan that the groups' reports allow, if there is one. */
-function dueChange(
+function nextPlanChange(
   plan: ShardConfiguration,
   statuses: ReadonlyMap<string, ShardStatus>,
 ): ShardOrder | undefined {

@@ -40,7 +40,7 @@ import type { Batching } from './shardSequencer.js';
 /** A result, or the error with which a call fails. */
 export type Settled<T = unknown> = { readonly value: T } | { readonly error: unknown };
 
-type Kind = ShardRequest<unknown, unknown>['kind'];
+type RequestKind = ShardRequest<unknown, unknown>['kind'];
 
 export interface MachineRouterOptions<C, R, Q> {
   readonly machine: Pick<Shardable<C, R, Q, unknown>, 'shardsOf' | 'refuses'>;
@@ -54,7 +54,7 @@ export interface MachineRouterOptions<C, R, Q> {
   /** Sends a request to one group. A failure is a `RaftError` if its outcome is known. */
   readonly send: (
     group: string,
-    kind: Kind,
+    kind: RequestKind,
     request: unknown,
     done: (outcome: Settled) => void,
     options?: ReadOptions,
@@ -83,7 +83,7 @@ interface Call {
   bytes?: number;
   isInFlight?: boolean;
   /** Set when the caller has given up. The command is then never sent again. */
-  isWithdrawn?: boolean;
+  isCancelled?: boolean;
 }
 
 /** The outcome of a batch that a group has applied, or has rejected without any effect. */
@@ -92,7 +92,7 @@ type CallOutcome = Settled | { readonly results: readonly Settled[] };
 const rejectedBatch: CallOutcome = { results: [] };
 
 /** Pause before a read that failed validation starts over, in ms. */
-const rereadDelayMs = 5;
+const readRetryDelayMs = 5;
 
 export class MachineRouter<C, R, Q = never, A = never> {
   readonly #options: MachineRouterOptions<C, R, Q>;
@@ -130,7 +130,7 @@ export class MachineRouter<C, R, Q = never, A = never> {
     options?.signal?.throwIfAborted();
     const shards = this.#shardsOf(command);
     const call: Call = { request: command };
-    const settle = options === undefined ? done : this.#withdrawable(call, options, done);
+    const settle = options === undefined ? done : this.#makeCancellable(call, options, done);
     this.#router.execute(call, shards, settle as (outcome: CallOutcome) => void);
   }
 
@@ -186,7 +186,7 @@ export class MachineRouter<C, R, Q = never, A = never> {
         if (mayFallBack && fallback !== undefined) return fallback();
         if (outcome.type === 'silent')
           return done({ error: error ?? timeoutError(`group ${outcome.group} does not answer`) });
-        if (clock.monotonicMs() < deadlineMs) clock.schedule(rereadDelayMs, attempt);
+        if (clock.monotonicMs() < deadlineMs) clock.schedule(readRetryDelayMs, attempt);
         else done({ error: timeoutError('the shards kept changing during the read') });
       });
     attempt();
@@ -251,7 +251,7 @@ export class MachineRouter<C, R, Q = never, A = never> {
   }
 
   #route<T>(
-    kind: Kind,
+    kind: RequestKind,
     request: C | Q,
     done: (outcome: Settled<T>) => void,
     options: ReadOptions | undefined,
@@ -273,14 +273,14 @@ export class MachineRouter<C, R, Q = never, A = never> {
   }
 
   /** Makes a queued or batched command cancellable by an abort signal and a timeout. */
-  #withdrawable(
+  #makeCancellable(
     call: Call,
     { signal, timeoutMs }: ReadOptions,
     done: (outcome: Settled<R>) => void,
   ): (outcome: Settled<R>) => void {
     const settle = (outcome: Settled<R>) => {
-      if (call.isWithdrawn === true) return;
-      call.isWithdrawn = true;
+      if (call.isCancelled === true) return;
+      call.isCancelled = true;
       cancelTimeout?.();
       signal?.removeEventListener('abort', abort);
       done(outcome);
@@ -318,9 +318,15 @@ export class MachineRouter<C, R, Q = never, A = never> {
     };
   }
 
-  #sendCall(group: string, kind: Kind, call: Call, done: (outcome: CallOutcome) => void): void {
+  #sendCall(
+    group: string,
+    kind: RequestKind,
+    call: Call,
+    done: (outcome: CallOutcome) => void,
+  ): void {
     const calls = call.members ?? [call];
-    if (calls.some(({ isWithdrawn }) => isWithdrawn === true)) return done(rejectedBatch);
+    if (calls.some(({ isCancelled: isWithdrawn }) => isWithdrawn === true))
+      return done(rejectedBatch);
     for (const member of calls) member.isInFlight = true;
     const onOutcome = (outcome: Settled) => {
       for (const member of calls) member.isInFlight = false;

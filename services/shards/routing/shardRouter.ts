@@ -36,7 +36,7 @@ const backoffMaxMs = 50;
  * shows the migration. That status may be out of date, because the local server may lag behind its
  * leader.
  */
-const localStatusTrustMs = 20;
+const localStatusTtlMs = 20;
 
 /**
  * Requests are sent straight to a move's destination during this many ms after the move began. If a
@@ -203,7 +203,7 @@ export class ShardRouter<M, O> {
     const [due, notDue]: [RoutedRequest<M, O>[], RoutedRequest<M, O>[]] = [[], []];
     for (const routed of this.#retryQueue) {
       const isStillMigrating =
-        nowMs - routed.rejectedMs < localStatusTrustMs &&
+        nowMs - routed.rejectedMs < localStatusTtlMs &&
         this.#destinationOf(routed.request) === undefined &&
         routed.request.shards.some((shard) => routingTable.isMoving(shard));
       (isStillMigrating || nowMs < routed.retryAtMs ? notDue : due).push(routed);

@@ -67,15 +67,15 @@ export class SendQueue {
   send(address: Address, event: Packed, onSettled: (error?: unknown) => void): void {
     const { length } = JSON.stringify(event);
     const currentBatch = this.#queues.get(idOf(address))?.openBatch;
-    const fits =
+    const fitsInBatch =
       currentBatch &&
       currentBatch.events.length < eventsMax &&
       currentBatch.length + length <= batchLengthMax;
-    const batch = fits ? currentBatch : { events: [], callbacks: [], length: 0 };
+    const batch = fitsInBatch ? currentBatch : { events: [], callbacks: [], length: 0 };
     batch.events.push(event);
     batch.callbacks.push(onSettled);
     batch.length += length;
-    if (fits) return;
+    if (fitsInBatch) return;
     this.submit(address, { events: batch.events }, { timeoutMs: timeoutMsMax }, batch).then(
       ({ outcomes }) =>
         batch.callbacks.forEach((settle, index) => {

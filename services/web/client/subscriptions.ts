@@ -53,9 +53,9 @@ export class Subscriptions {
   /** The subscriptions by address, in the order of the next poll. */
   readonly #subscriptions = new Map<string, Subscription>();
   #status: WebClientStatus = 'idle';
-  #failures = 0;
+  #failureCount = 0;
   /** Cancels the poll in flight, or the pause before the next one. */
-  #cancel: Cancel = () => {};
+  #cancelPoll: Cancel = () => {};
   #isPausing = false;
   #isRefreshScheduled = false;
   #closedError: RaftError | undefined;
@@ -156,11 +156,11 @@ export class Subscriptions {
 
   #pause(ms: number): void {
     this.#isPausing = true;
-    this.#cancel = this.#channel.clock.schedule(ms, () => this.#poll());
+    this.#cancelPoll = this.#channel.clock.schedule(ms, () => this.#poll());
   }
 
   #poll(): void {
-    this.#cancel();
+    this.#cancelPoll();
     this.#isPausing = false;
     if (this.#subscriptions.size === 0) return this.#setStatus('idle');
     if (this.#status === 'idle') this.#setStatus('connecting');
@@ -168,11 +168,11 @@ export class Subscriptions {
     if (polled.length === 0) return;
     const controller = new AbortController();
     const { signal } = controller;
-    this.#cancel = () => controller.abort();
+    this.#cancelPoll = () => controller.abort();
     const { epoch, url } = this.#channel;
     const cursors = polled.map(({ address, after }) => ({ ...address, after }));
     // After a failure, ask for an immediate response, to learn at once if the server is back.
-    const isRetry = this.#failures > 0 || polled.some(({ failures }) => failures > 0);
+    const isRetry = this.#failureCount > 0 || polled.some(({ failures }) => failures > 0);
     const poll = async (mayWait: boolean) => {
       signal.throwIfAborted();
       const isLongPoll = mayWait && !isRetry;
@@ -201,14 +201,14 @@ export class Subscriptions {
       for (const subscription of isTooLarge ? [latest] : polled) this.#fail(subscription, error);
       return this.#restartPoll();
     }
-    this.#pause(this.#channel.backoffMs(++this.#failures));
+    this.#pause(this.#channel.backoffMs(++this.#failureCount));
     this.#channel.failOver(epoch);
     this.#setStatus('reconnecting');
   }
 
   /** Delivers the results of a poll. Returns whether any instance has changed. */
   #receive(polled: readonly Subscription[], results: PollResponse['results'], epoch: number) {
-    this.#failures = 0;
+    this.#failureCount = 0;
     let hasChanges = false;
     polled.forEach((subscription, index) => {
       const result = results[index];

@@ -81,14 +81,14 @@ export class ChangePoll {
 
   async #wait(): Promise<void> {
     const { service, request, signal } = this.#options;
-    const completed = await this.#watchAll();
+    const outcomes = await this.#watchAll();
     signal.throwIfAborted();
     // Sessions and permissions may have changed during the wait, so both are checked again.
     const caller = await service.identify(request);
     // A server that is cut off from its cluster sees no changes. A linearizable read fails there,
     // which sends the client to another server.
-    if (completed.size === 0) return this.#deliver(caller, 0, () => this.#query(0, true));
-    for (const [index, outcome] of completed) {
+    if (outcomes.size === 0) return this.#deliver(caller, 0, () => this.#query(0, true));
+    for (const [index, outcome] of outcomes) {
       await this.#deliver(caller, index, async () => {
         if ('error' in outcome) throw outcome.error;
         return outcome.changes;
@@ -101,18 +101,18 @@ export class ChangePoll {
     const { service, clock, signal } = this.#options;
     signal.throwIfAborted();
     return new Promise((resolve) => {
-      const completed = new Map<number, WatchOutcome>();
+      const outcomes = new Map<number, WatchOutcome>();
       const finish = () => {
         cancelTimer();
         signal.removeEventListener('abort', finish);
         for (const cancel of cancelWatches) cancel();
-        resolve(completed);
+        resolve(outcomes);
       };
       const cancelTimer = clock.schedule(this.#waitMs, finish);
       signal.addEventListener('abort', finish);
       const cancelWatches = this.#cursors.map((cursor, index) =>
         service.watches.wait({ ...cursor, after: cursor.after! }, (outcome) => {
-          if (completed.set(index, outcome).size === 1) clock.defer(finish);
+          if (outcomes.set(index, outcome).size === 1) clock.defer(finish);
         }),
       );
     });
@@ -149,13 +149,13 @@ export class ChangePoll {
   async #recordChanges(index: number, instance: InstanceHandle, response: InstanceChanges) {
     const { access } = instance;
     const after = response.version;
-    const stored: readonly InstanceChange[] =
+    const rawChanges: readonly InstanceChange[] =
       'compacted' in response ? [response] : response.changes;
-    const snapshots = stored.map(({ snapshot }) => instance.resolve(snapshot, response));
+    const snapshots = rawChanges.map(({ snapshot }) => instance.resolve(snapshot, response));
     if (!(await access.mayRead(snapshots))) throw access.refusal({ action: 'read' });
     if (this.#isFull) return;
     const changes = snapshots.map((snapshot, position): VisibleChange => {
-      const { emitted = [] } = stored[position]!;
+      const { emitted = [] } = rawChanges[position]!;
       const events = emitted.map((event) => unpack(event, 'event') as EventObject);
       const state = snapshot && access.visibleState(snapshot);
       return { state, emitted: access.visibleEvents(events) };

@@ -40,8 +40,8 @@ export class Connection {
   #follow(url: string): void {
     const source = new EventSource(url);
     let emptyChecks = 0;
-    const timer = setInterval(() => ++emptyChecks >= emptyChecksMax && giveUp(), checkIntervalMs);
-    const giveUp = () => {
+    const timer = setInterval(() => ++emptyChecks >= emptyChecksMax && failOver(), checkIntervalMs);
+    const failOver = () => {
       source.close();
       clearInterval(timer);
       this.history.interrupt();
@@ -51,7 +51,7 @@ export class Connection {
       const isRoundOver = ++this.#failureCount % this.#urls.length === 0;
       setTimeout(() => this.#follow(next), isRoundOver ? retryDelayMs : 0);
     };
-    source.addEventListener('error', giveUp);
+    source.addEventListener('error', failOver);
     source.addEventListener('message', ({ data }: MessageEvent<string>) => {
       emptyChecks = 0;
       this.#receive(JSON.parse(data) as LiveFrame, url);

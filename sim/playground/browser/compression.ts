@@ -1,7 +1,7 @@
 /** Compresses a schedule for a shareable URL, and decompresses it with a size limit. */
 import { linkErrors, scheduleBytesMax } from '../link.js';
 
-export async function deflated(text: string): Promise<string> {
+export async function compress(text: string): Promise<string> {
   const stream = new Blob([text]).stream().pipeThrough(new CompressionStream('deflate-raw'));
   const bytes = new Uint8Array(await new Response(stream).arrayBuffer());
   const binary = Array.from(bytes, (byte) => String.fromCharCode(byte)).join('');
@@ -9,7 +9,7 @@ export async function deflated(text: string): Promise<string> {
 }
 
 /** Decompresses a schedule. Rejects with a message for the user if it is damaged or too large. */
-export async function inflated(encoded: string): Promise<string> {
+export async function decompress(encoded: string): Promise<string> {
   const chunks: Uint8Array<ArrayBuffer>[] = [];
   let length = 0;
   try {

@@ -27,10 +27,10 @@ export class Player {
   /** While true, playback waits for a new recording. */
   isWaiting = false;
   /** The part of the run that the timeline shows. */
-  range = firstRange();
+  range = initialRange();
   /** The target of `playTo`: the position at which playback stops, and the speed until then. */
-  #goal: { readonly ms: number; readonly index: number; readonly slowdown: number } | undefined;
-  #frame = 0;
+  #target: { readonly ms: number; readonly index: number; readonly slowdown: number } | undefined;
+  #animationFrameId = 0;
   readonly #onChange: () => void;
 
   constructor(recording: Recording, onChange: () => void) {
@@ -45,7 +45,7 @@ export class Player {
   /** The index of the latest event that `foldsHeartbeats` does not hide. */
   get shownIndex(): number {
     let { index } = this;
-    while (this.#isFolded(this.recording.events[index]!)) index--;
+    while (this.#isHidden(this.recording.events[index]!)) index--;
     return index;
   }
 
@@ -65,7 +65,8 @@ export class Player {
     const { events, endMs } = this.recording;
     this.ms = Math.min(endMs, Math.max(0, ms));
     this.index = index >= 0 ? index : countBefore(events, ({ at }) => at <= this.ms) - 1;
-    if (!keepsRange) this.#frameCursor(this.range.fromMs, this.range.toMs - this.range.fromMs);
+    if (!keepsRange)
+      this.#keepCursorVisible(this.range.fromMs, this.range.toMs - this.range.fromMs);
     this.#onChange();
   }
 
@@ -75,7 +76,7 @@ export class Player {
     const { events } = this.recording;
     const isBetweenEvents = direction < 0 && events[this.index]!.at < this.ms;
     let index = isBetweenEvents ? this.index : this.index + direction;
-    while (events[index] !== undefined && this.#isFolded(events[index]!)) index += direction;
+    while (events[index] !== undefined && this.#isHidden(events[index]!)) index += direction;
     this.seek(events[index]?.at ?? direction * Number.POSITIVE_INFINITY, {
       index: events[index] === undefined ? -1 : index,
     });
@@ -83,9 +84,9 @@ export class Player {
 
   zoom(factor: number): void {
     const { fromMs, toMs } = this.range;
-    const widestMs = Math.max(firstRange().toMs, this.recording.endMs);
+    const widestMs = Math.max(initialRange().toMs, this.recording.endMs);
     const spanMs = Math.min(widestMs, Math.max(20, (toMs - fromMs) * factor));
-    this.#frameCursor(this.ms - ((this.ms - fromMs) * spanMs) / (toMs - fromMs), spanMs);
+    this.#keepCursorVisible(this.ms - ((this.ms - fromMs) * spanMs) / (toMs - fromMs), spanMs);
     this.#onChange();
   }
 
@@ -94,56 +95,59 @@ export class Player {
     this.isPlaying = true;
     let lastMs: number | undefined;
     const onFrame = (nowMs: number) => {
-      this.#frame = requestAnimationFrame(onFrame);
+      this.#animationFrameId = requestAnimationFrame(onFrame);
       const elapsedMs = Math.min(frameMsMax, nowMs - (lastMs ?? nowMs));
       lastMs = nowMs;
       if (!this.isWaiting) this.#advance(elapsedMs);
     };
-    this.#frame = requestAnimationFrame(onFrame);
+    this.#animationFrameId = requestAnimationFrame(onFrame);
     this.#onChange();
   }
 
   /** Plays up to `ms` within a few seconds, and pauses there. Jumps if `ms` has already passed. */
   playTo(ms: number, index: number): void {
     this.pause();
-    if (ms <= this.ms || prefersStillness()) return this.seek(ms, { index });
+    if (ms <= this.ms || prefersReducedMotion()) return this.seek(ms, { index });
     this.play();
-    this.#goal = { ms, index, slowdown: Math.min(60, 2_500 / (ms - this.ms)) };
+    this.#target = { ms, index, slowdown: Math.min(60, 2_500 / (ms - this.ms)) };
   }
 
   pause(): void {
-    cancelAnimationFrame(this.#frame);
+    cancelAnimationFrame(this.#animationFrameId);
     this.isPlaying = false;
-    this.#goal = undefined;
+    this.#target = undefined;
     this.#onChange();
   }
 
   #advance(elapsedMs: number): void {
-    const goal = this.#goal ?? { ms: this.recording.endMs, index: -1, slowdown: this.slowdown };
-    const ms = this.ms + elapsedMs / goal.slowdown;
-    if (ms < goal.ms) return this.seek(ms);
-    this.seek(goal.ms, { index: goal.index });
+    const target = this.#target ?? { ms: this.recording.endMs, index: -1, slowdown: this.slowdown };
+    const ms = this.ms + elapsedMs / target.slowdown;
+    if (ms < target.ms) return this.seek(ms);
+    this.seek(target.ms, { index: target.index });
     // At the end of the run, keep playing if the listener has requested a longer run.
     if (!this.isWaiting) this.pause();
   }
 
-  #isFolded({ isIdle }: RecordedEvent): boolean {
+  #isHidden({ isIdle }: RecordedEvent): boolean {
     return isIdle && this.foldsHeartbeats;
   }
 
   /** Shifts the visible range as little as possible to keep the cursor away from its edges. */
-  #frameCursor(wantedFromMs: number, spanMs: number): void {
-    const framed = Math.min(this.ms - spanMs * 0.1, Math.max(this.ms - spanMs * 0.7, wantedFromMs));
-    const fromMs = Math.max(0, Math.min(framed, this.recording.endMs - spanMs * 0.97));
+  #keepCursorVisible(wantedFromMs: number, spanMs: number): void {
+    const clampedFromMs = Math.min(
+      this.ms - spanMs * 0.1,
+      Math.max(this.ms - spanMs * 0.7, wantedFromMs),
+    );
+    const fromMs = Math.max(0, Math.min(clampedFromMs, this.recording.endMs - spanMs * 0.97));
     this.range = { fromMs, toMs: fromMs + spanMs };
   }
 }
 
-export function prefersStillness(): boolean {
+export function prefersReducedMotion(): boolean {
   return matchMedia('(prefers-reduced-motion: reduce)').matches;
 }
 
 /** Returns the initial visible range: about 1 ms per pixel, so that arrows visibly slant. */
-export function firstRange(): Interval {
+export function initialRange(): Interval {
   return { fromMs: 0, toMs: Math.min(1_000, innerWidth * 1.2) };
 }

@@ -1,5 +1,5 @@
 /** The playground's state, and the user's actions on it. UI components only read this state. */
-import { editTime, extended, firstScenario, runMsMax, withoutLaterFaults } from '../edits.js';
+import { editTime, extendRun, initialScenario, runMsMax, withoutLaterFaults } from '../edits.js';
 import { lostWriteLaw } from '../knownBugs.js';
 import { eventOfStep, type Lesson, lessons } from '../lessons.js';
 import {
@@ -10,10 +10,10 @@ import {
   scheduleBytesMax,
 } from '../link.js';
 import { leaderAmong, type RecordedMessage, type Recording, type Scenario } from '../recording.js';
-import { type Edit, type Mode, type Moment, type Tool, tools } from '../tools.js';
+import { type Edit, type EditContext, type Mode, type Tool, tools } from '../tools.js';
 import type { WorkerResponse } from '../workerProtocol.js';
-import { deflated, inflated } from './compression.js';
-import { firstRange, Player, prefersStillness } from './player.js';
+import { compress, decompress } from './compression.js';
+import { initialRange, Player, prefersReducedMotion } from './player.js';
 import { SimulatorWorker } from './simulatorWorker.js';
 
 /** One version of the run. `seenMs` is how far it was played; an earlier edit starts a new fork. */
@@ -32,10 +32,10 @@ interface LessonState {
 }
 
 /** The number of random schedules that one search for a lost write tries. */
-const searchCount = 1_000;
+const schedulesPerSearch = 1_000;
 
 /** The cursor's initial time, in ms. A leader has been elected by then, and a write is due. */
-const arrivalMs = 720;
+const initialCursorMs = 720;
 
 export function fileOf({ seed, schedule }: Scenario): string {
   return JSON.stringify({ seed, ...schedule });
@@ -90,7 +90,7 @@ export class Session {
     if (fragment === '') return this.reset();
     try {
       const { schedule, bug, atMs, digest } = parseFragment(fragment);
-      await this.#open(await inflated(schedule), bug, atMs);
+      await this.#open(await decompress(schedule), bug, atMs);
       if (digest === undefined || digest === this.recording.digest) return;
       this.update({
         notice: 'This run differs from the shared one: the link is of another version.',
@@ -112,16 +112,16 @@ export class Session {
   }
 
   async reset(): Promise<void> {
-    await this.#open(fileOf(firstScenario), undefined, arrivalMs, 0);
+    await this.#open(fileOf(initialScenario), undefined, initialCursorMs, 0);
     history.replaceState(null, '', location.href.split('#', 1)[0]);
-    if (!prefersStillness()) this.player.play();
+    if (!prefersReducedMotion()) this.player.play();
   }
 
   /** Returns a URL for this run and cursor position, or undefined if it would be too long. */
   async link(): Promise<string | undefined> {
     const { scenario, digest } = this.recording;
     const atMs = Math.ceil(this.player.ms * 16) / 16;
-    const schedule = await deflated(fileOf(scenario));
+    const schedule = await compress(fileOf(scenario));
     const fragment = fragmentOf({ digest, atMs, bug: scenario.bug, schedule });
     if (fragment.length > fragmentLengthMax) return undefined;
     return `${location.href.split('#', 1)[0]}#${fragment}`;
@@ -157,20 +157,20 @@ export class Session {
   }
 
   /** Edits the schedule just after the cursor. Editing a part already played creates a fork. */
-  edit(change: (moment: Moment) => Edit, forks = false): void {
+  edit(change: (moment: EditContext) => Edit, forks = false): void {
     const { player } = this;
     const at = editTime(player.ms);
     const { servers, activeFaults } = player;
-    const old = this.fork.scenario;
-    const edited = change({ scenario: old, at, servers, activeFaults });
+    const oldScenario = this.fork.scenario;
+    const edited = change({ scenario: oldScenario, at, servers, activeFaults });
     if (typeof edited === 'string') return this.update({ notice: edited });
-    const { forMs } = old.schedule;
+    const { forMs } = oldScenario.schedule;
     if (at > runMsMax) return this.update({ notice: 'The run has reached its longest duration.' });
     if (forks || at < this.fork.seenMs || this.lesson !== undefined) this.#addFork(at);
-    const added = edited.schedule.windows[old.schedule.windows.length];
+    const addedWindow = edited.schedule.windows[oldScenario.schedule.windows.length];
     this.notice = undefined;
-    void this.#rerun(at + 1_000 > forMs ? extended(edited) : edited, at).then((isDone) => {
-      if (!isDone || added === undefined) return;
+    void this.#rerun(at + 1_000 > forMs ? extendRun(edited) : edited, at).then((isDone) => {
+      if (!isDone || addedWindow === undefined) return;
       if (this.recording.faults.some((fault) => fault.at === at)) return;
       const notice = 'Skipped: losing the disks of a majority is outside Raft’s fault model.';
       if (at <= this.recording.endMs) this.update({ notice });
@@ -212,12 +212,15 @@ export class Session {
     const { bug } = this.fork.scenario;
     const first = this.tried.get(bug) ?? 0;
     this.search = { type: 'searching', tried: first };
-    this.#searcher.request({ type: 'search', bug, first, count: searchCount }, (response) => {
-      if ('tried' in response) this.tried.set(bug, response.tried);
-      if (response.type === 'found') void this.#showLoss(response);
-      else this.search = response;
-      this.update();
-    });
+    this.#searcher.request(
+      { type: 'search', bug, first, count: schedulesPerSearch },
+      (response) => {
+        if ('tried' in response) this.tried.set(bug, response.tried);
+        if (response.type === 'found') void this.#showLostWrite(response);
+        else this.search = response;
+        this.update();
+      },
+    );
     this.update();
   }
 
@@ -227,7 +230,7 @@ export class Session {
     this.update();
   }
 
-  async #showLoss(found: Extract<WorkerResponse, { type: 'found' }>): Promise<void> {
+  async #showLostWrite(found: Extract<WorkerResponse, { type: 'found' }>): Promise<void> {
     await this.#open(fileOf(found.scenario), found.scenario.bug, 0);
     const { violations, endMs } = this.recording;
     this.search = found;
@@ -257,9 +260,9 @@ export class Session {
     this.fork = { scenario: recording.scenario, seenMs: seenMs ?? recording.endMs, forkedMs: 0 };
     this.forks = [this.fork];
     this.lesson = this.notice = this.linkStart = this.#selected = undefined;
-    this.player ??= new Player(recording, () => this.#onCursor());
+    this.player ??= new Player(recording, () => this.#onCursorMoved());
     this.player.recording = recording;
-    this.player.range = firstRange();
+    this.player.range = initialRange();
     this.player.seek(atMs);
     this.player.pause();
   }
@@ -301,13 +304,13 @@ export class Session {
     history.replaceState(null, '', link ?? location.href.split('#', 1)[0]);
   }
 
-  #onCursor(): void {
+  #onCursorMoved(): void {
     const { player, fork } = this;
     fork.seenMs = Math.max(fork.seenMs, player.ms);
     const { forMs } = fork.scenario.schedule;
     const isAtEnd = player.isPlaying && player.ms >= forMs && player.ms >= this.recording.endMs;
     if (isAtEnd && !player.isWaiting && forMs < runMsMax && this.lesson === undefined) {
-      void this.#rerun(extended(fork.scenario), player.ms);
+      void this.#rerun(extendRun(fork.scenario), player.ms);
     }
     this.#onChange();
   }

@@ -4,14 +4,16 @@ import { clientName, faultText, operationText } from '../faultText.js';
 import { type Recording, roleIn, serverName } from '../recording.js';
 
 /** The kinds of fault that need no label, because a hatched span or a new lane shows them. */
-const evidentKinds = new Set(['kill', 'crash', 'pause', 'change']);
+const unlabelledKinds = new Set(['kill', 'crash', 'pause', 'change']);
 
 export function timelineModel(recording: Recording, foldsHeartbeats: boolean): TimelineModel {
   const { events, messages, operations, violations, verdict, endMs } = recording;
-  const shown = events.at(-1)!.servers.flatMap(({ status }, n) => (status === 'spare' ? [] : n));
+  const shownServers = events
+    .at(-1)!
+    .servers.flatMap(({ status }, n) => (status === 'spare' ? [] : n));
   const arrows = messages.flatMap((message): Arrow | [] => {
     const { kind, sentAt, dueAt, term, lostAfter } = message;
-    const [from, to] = [shown.indexOf(message.from), shown.indexOf(message.to)];
+    const [from, to] = [shownServers.indexOf(message.from), shownServers.indexOf(message.to)];
     if ((kind === 'heartbeat' && foldsHeartbeats) || from < 0 || to < 0) return [];
     const style = ({ vote: 'dashed', entries: 'solid', heartbeat: 'faint' } as const)[kind];
     return { from, to, fromMs: sentAt, toMs: dueAt, term, style, lostAfter };
@@ -19,7 +21,7 @@ export function timelineModel(recording: Recording, foldsHeartbeats: boolean): T
   const clients = [...new Set(operations.map(({ client }) => client))].sort((a, b) => a - b);
   return {
     extent: { fromMs: 0, toMs: endMs },
-    lanes: shown.map((server) => laneOf(recording, server, foldsHeartbeats)),
+    lanes: shownServers.map((server) => laneOf(recording, server, foldsHeartbeats)),
     arrows,
     clients: clients.map((client) => ({
       name: clientName(client),
@@ -66,7 +68,7 @@ function laneOf(recording: Recording, server: number, foldsHeartbeats: boolean):
       .map((fault) => ({
         fromMs: fault.at,
         toMs: Math.min(endMs, fault.healedAt),
-        label: evidentKinds.has(fault.fault.kind) ? '' : faultText(fault),
+        label: unlabelledKinds.has(fault.fault.kind) ? '' : faultText(fault),
       })),
   };
 }

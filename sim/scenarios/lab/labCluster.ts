@@ -51,8 +51,8 @@ export class AppliedCommands implements Watch {
   readonly #lastAppliedByServer = new Map<ServerId, number>();
   #snapshotCount = 0;
 
-  constructor(isCounting: boolean, onCommand: (server: ServerId, count: number) => void) {
-    this.#returnsCommandCount = isCounting;
+  constructor(returnsCount: boolean, onCommand: (server: ServerId, count: number) => void) {
+    this.#returnsCommandCount = returnsCount;
     this.#onCommand = onCommand;
   }
 

@@ -14,13 +14,13 @@ function bitsAt(args: readonly Value[], index: number): number {
   return scratch.getInt32(4);
 }
 
-const folding = (combine: (a: number, b: number) => number) => (args: Value[]) => {
+const variadicOperation = (combine: (a: number, b: number) => number) => (args: Value[]) => {
   let result = bitsAt(args, 0);
   for (let i = args.length - 1; i > 0; i--) result = combine(result, bitsAt(args, i));
   return result;
 };
 
-const shifting = (shift: (bits: number, count: number) => number) => (args: Value[]) =>
+const shiftOperation = (shift: (bits: number, count: number) => number) => (args: Value[]) =>
   shift(bitsAt(args, 0), bitsAt(args, 1) & 31) | 0;
 
 function tohex(args: Value[]): string {
@@ -33,19 +33,19 @@ function tohex(args: Value[]): string {
 
 export const bitLibrary = (): Table =>
   library({
-    arshift: shifting((bits, count) => bits >> count),
-    band: folding((a, b) => a & b),
+    arshift: shiftOperation((bits, count) => bits >> count),
+    band: variadicOperation((a, b) => a & b),
     bnot: (args) => ~bitsAt(args, 0),
-    bor: folding((a, b) => a | b),
+    bor: variadicOperation((a, b) => a | b),
     bswap(args) {
       scratch.setInt32(0, bitsAt(args, 0));
       return scratch.getInt32(0, true);
     },
-    bxor: folding((a, b) => a ^ b),
-    lshift: shifting((bits, count) => bits << count),
-    rol: shifting((bits, count) => (bits << count) | (bits >>> (32 - count))),
-    ror: shifting((bits, count) => (bits >>> count) | (bits << (32 - count))),
-    rshift: shifting((bits, count) => bits >>> count),
+    bxor: variadicOperation((a, b) => a ^ b),
+    lshift: shiftOperation((bits, count) => bits << count),
+    rol: shiftOperation((bits, count) => (bits << count) | (bits >>> (32 - count))),
+    ror: shiftOperation((bits, count) => (bits >>> count) | (bits << (32 - count))),
+    rshift: shiftOperation((bits, count) => bits >>> count),
     tobit: (args) => bitsAt(args, 0),
     tohex,
   });

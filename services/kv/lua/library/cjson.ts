@@ -62,12 +62,16 @@ class JsonEncoder {
   #addObject(table: Table, nesting: number): void {
     let separator = '';
     this.output.add('{');
-    for (let at = table.seek(0); at >= 0; at = table.seek(at + 1), separator = ',') {
-      const key = table.keyAt(at);
+    for (
+      let position = table.seek(0);
+      position >= 0;
+      position = table.seek(position + 1), separator = ','
+    ) {
+      const key = table.keyAt(position);
       const name = typeof key === 'number' ? this.#number(key) : key;
       if (typeof name !== 'string') failOnValue(key, 'table key must be a number or string');
       this.output.add(`${separator}${quote(name)}:`);
-      this.add(table.valueAt(at), nesting + 1);
+      this.add(table.valueAt(position), nesting + 1);
     }
     this.output.add('}');
   }
@@ -84,8 +88,12 @@ class JsonEncoder {
   #arrayLength(table: Table): number {
     let length = 0;
     let count = 0;
-    for (let at = table.seek(0); at >= 0; at = table.seek(at + 1), count++) {
-      const key = table.keyAt(at);
+    for (
+      let position = table.seek(0);
+      position >= 0;
+      position = table.seek(position + 1), count++
+    ) {
+      const key = table.keyAt(position);
       if (typeof key !== 'number' || !Number.isInteger(key) || key < 1) return 0;
       length = Math.max(length, key);
     }
@@ -133,7 +141,7 @@ function onlyArgument(args: Value[]): Value[] {
 
 /** `settings` returns the settings of the current run. */
 export function cjsonLibrary(settings: () => JsonSettings): Table {
-  const configuring =
+  const configFunction =
     (options: readonly Option[]): Implementation =>
     (args) => {
       if (args.length > options.length) failOnArgument(options.length, 'found too many arguments');
@@ -147,26 +155,26 @@ export function cjsonLibrary(settings: () => JsonSettings): Table {
       const text = stringAt(onlyArgument(args), 0);
       return new JsonDecoder(text, decodeNestingMax, decodesInvalidNumbers === true).decode();
     },
-    decode_invalid_numbers: configuring([switchOption('decodesInvalidNumbers')]),
-    decode_max_depth: configuring([integerOption('decodeNestingMax', 1)]),
+    decode_invalid_numbers: configFunction([switchOption('decodesInvalidNumbers')]),
+    decode_max_depth: configFunction([integerOption('decodeNestingMax', 1)]),
     encode(args) {
       const encoder = new JsonEncoder(settings());
       encoder.add(onlyArgument(args)[0], 1);
       return encoder.output.build();
     },
-    encode_invalid_numbers: configuring([switchOption('encodesInvalidNumbers', true)]),
-    encode_keep_buffer: configuring([switchOption('keepsBuffer')]),
-    encode_max_depth: configuring([integerOption('encodeNestingMax', 1)]),
-    encode_number_precision: configuring([integerOption('precision', 1, 14)]),
-    encode_sparse_array: configuring([
+    encode_invalid_numbers: configFunction([switchOption('encodesInvalidNumbers', true)]),
+    encode_keep_buffer: configFunction([switchOption('keepsBuffer')]),
+    encode_max_depth: configFunction([integerOption('encodeNestingMax', 1)]),
+    encode_number_precision: configFunction([integerOption('precision', 1, 14)]),
+    encode_sparse_array: configFunction([
       switchOption('convertsSparseArrays'),
       integerOption('sparseRatio', 0),
       integerOption('sparseLengthMin', 0),
     ]),
     new() {
-      const own = new JsonSettings();
+      const ownSettings = new JsonSettings();
       charge(500);
-      return cjsonLibrary(() => own);
+      return cjsonLibrary(() => ownSettings);
     },
     null: jsonNull,
   });

@@ -41,8 +41,8 @@ function packValue(output: StringBuilder, value: Value, nesting: number): void {
   if (!(value instanceof Table) || nesting === nestingMax) return output.add('\xc0');
   let count = 0;
   let largestKey = 0;
-  for (let at = value.seek(0); at >= 0; at = value.seek(at + 1)) {
-    const key = value.keyAt(at);
+  for (let position = value.seek(0); position >= 0; position = value.seek(position + 1)) {
+    const key = value.keyAt(position);
     const isIndex = typeof key === 'number' && Number.isInteger(key) && key > 0;
     largestKey = Math.max(largestKey, isIndex ? key : Infinity);
     count++;
@@ -53,9 +53,9 @@ function packValue(output: StringBuilder, value: Value, nesting: number): void {
     return;
   }
   output.add(count < 16 ? byte(0x80 | count) : longHeader(0xde, count));
-  for (let at = value.seek(0); at >= 0; at = value.seek(at + 1)) {
-    packValue(output, value.keyAt(at), nesting + 1);
-    packValue(output, value.valueAt(at), nesting + 1);
+  for (let position = value.seek(0); position >= 0; position = value.seek(position + 1)) {
+    packValue(output, value.keyAt(position), nesting + 1);
+    packValue(output, value.valueAt(position), nesting + 1);
   }
 }
 
@@ -135,15 +135,15 @@ function unpack(data: string, limit: number, offset: number): Results {
     fail(`Invalid request to unpack with offset of ${offset} and limit of ${length}.`);
   }
   if (offset > length) fail(`Start offset ${offset} greater than input length ${length}.`);
-  const isAll = limit === 0 && offset === 0;
+  const unpacksAll = limit === 0 && offset === 0;
   const unpacker = new Unpacker(data, offset);
   const values: Value[] = [];
-  while (unpacker.offset < length && (isAll || values.length < limit)) {
+  while (unpacker.offset < length && (unpacksAll || values.length < limit)) {
     if (values.push(unpacker.value()) < stackSlotsMax) continue;
     const advice = 'use unpack_one or unpack_limit instead.';
     fail(`stack overflow (too many return values at once; ${advice})`);
   }
-  return isAll ? values : [unpacker.offset === length ? -1 : unpacker.offset, ...values];
+  return unpacksAll ? values : [unpacker.offset === length ? -1 : unpacker.offset, ...values];
 }
 
 export const cmsgpackLibrary = (): Table =>

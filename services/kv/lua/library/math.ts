@@ -52,7 +52,7 @@ function modf(args: Value[]): Results {
   return [Math.trunc(value), Math.abs(value) === Infinity ? 1 / value : value % 1];
 }
 
-function extreme(args: Value[], sign: 1 | -1): number {
+function minOrMax(args: Value[], sign: 1 | -1): number {
   let best = numberAt(args, 0);
   for (let i = 1; i < args.length; i++) {
     const value = numberAt(args, i);
@@ -92,8 +92,8 @@ export function mathLibrary(generator: () => RandomNumbers): Table {
     ldexp: (args) => scaleByPowerOfTwo(numberAt(args, 0), int32At(args, 1)),
     log: unary(real.log),
     log10: unary((x) => real.log(x, 10)),
-    max: (args) => extreme(args, 1),
-    min: (args) => extreme(args, -1),
+    max: (args) => minOrMax(args, 1),
+    min: (args) => minOrMax(args, -1),
     mod: remainder,
     modf,
     pi: Math.PI,

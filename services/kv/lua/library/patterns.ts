@@ -6,8 +6,8 @@ import type { Value } from '../values.js';
 
 const capturesMax = 32;
 /** Special values that are stored instead of a capture's length. */
-const unfinished = -1;
-const positionOnly = -2;
+const unfinishedCapture = -1;
+const positionCapture = -2;
 const noMatch = -1;
 
 const isBetween = (code: number, low: number, high: number): boolean => code >= low && code <= high;
@@ -58,8 +58,8 @@ export class Matcher {
       return index === 0 ? this.#slice(start, end) : fail('invalid capture index');
     }
     const [from, length] = [this.#starts[index]!, this.#lengths[index]!];
-    if (length === unfinished) fail('unfinished capture');
-    return length === positionOnly ? from + 1 : this.#slice(from, from + length);
+    if (length === unfinishedCapture) fail('unfinished capture');
+    return length === positionCapture ? from + 1 : this.#slice(from, from + length);
   }
 
   /** Returns the captures of the last match. Without any, `countMin` = 1 yields the whole match. */
@@ -95,7 +95,7 @@ export class Matcher {
       if (item === ')') return this.#closeCapture(position, offset + 1);
       if (item === '$' && next === '') return position === subject.length ? position : noMatch;
       if (item === '%' && next === 'b') {
-        position = this.#balanced(position, offset + 2);
+        position = this.#matchBalanced(position, offset + 2);
         offset += 4;
       } else if (item === '%' && next === 'f') {
         if (pattern[offset + 2] !== '[') fail("missing '[' after '%f' in pattern");
@@ -110,9 +110,9 @@ export class Matcher {
         const end = this.#itemEnd(offset);
         const suffix = pattern[end];
         if (suffix === '*' || suffix === '+') {
-          return this.#longest(position, offset, end, suffix === '+' ? 1 : 0);
+          return this.#matchGreedy(position, offset, end, suffix === '+' ? 1 : 0);
         }
-        if (suffix === '-') return this.#shortest(position, offset, end);
+        if (suffix === '-') return this.#matchLazy(position, offset, end);
         const isMatch = this.#isMatch(position, offset, end);
         if (suffix === '?') {
           const matchEnd = isMatch ? this.#match(position + 1, end + 1) : noMatch;
@@ -170,7 +170,7 @@ export class Matcher {
     return isNegated;
   }
 
-  #longest(position: number, offset: number, end: number, countMin: number): number {
+  #matchGreedy(position: number, offset: number, end: number, countMin: number): number {
     let count = 0;
     while (this.#isMatch(position + count, offset, end)) count++;
     for (; count >= countMin; count--) {
@@ -180,14 +180,14 @@ export class Matcher {
     return noMatch;
   }
 
-  #shortest(start: number, offset: number, end: number): number {
+  #matchLazy(start: number, offset: number, end: number): number {
     for (let position = start; ; position++) {
       const matchEnd = this.#match(position, end + 1);
       if (matchEnd !== noMatch || !this.#isMatch(position, offset, end)) return matchEnd;
     }
   }
 
-  #balanced(start: number, offset: number): number {
+  #matchBalanced(start: number, offset: number): number {
     const { subject, pattern } = this;
     if (offset + 2 > pattern.length) fail('unbalanced pattern');
     if (subject[start] !== pattern[offset]) return noMatch;
@@ -201,9 +201,10 @@ export class Matcher {
   }
 
   #backReference(position: number, index: number): number {
-    const length = index < this.#captureCount ? (this.#lengths[index] ?? unfinished) : unfinished;
-    if (length === unfinished) fail('invalid capture index');
-    if (length === positionOnly) return noMatch;
+    const length =
+      index < this.#captureCount ? (this.#lengths[index] ?? unfinishedCapture) : unfinishedCapture;
+    if (length === unfinishedCapture) fail('invalid capture index');
+    if (length === positionCapture) return noMatch;
     const start = this.#starts[index]!;
     charge(length);
     const isSame = this.subject.startsWith(this.subject.slice(start, start + length), position);
@@ -214,7 +215,7 @@ export class Matcher {
     if (this.#captureCount >= capturesMax) fail('too many captures');
     const isEmpty = this.pattern[offset] === ')';
     this.#starts[this.#captureCount] = position;
-    this.#lengths[this.#captureCount++] = isEmpty ? positionOnly : unfinished;
+    this.#lengths[this.#captureCount++] = isEmpty ? positionCapture : unfinishedCapture;
     const end = this.#match(position, isEmpty ? offset + 1 : offset);
     if (end === noMatch) this.#captureCount--;
     return end;
@@ -222,11 +223,11 @@ export class Matcher {
 
   #closeCapture(position: number, offset: number): number {
     let index = this.#captureCount - 1;
-    while (index >= 0 && this.#lengths[index] !== unfinished) index--;
+    while (index >= 0 && this.#lengths[index] !== unfinishedCapture) index--;
     if (index < 0) fail('invalid pattern capture');
     this.#lengths[index] = position - this.#starts[index]!;
     const end = this.#match(position, offset);
-    if (end === noMatch) this.#lengths[index] = unfinished;
+    if (end === noMatch) this.#lengths[index] = unfinishedCapture;
     return end;
   }
 }

@@ -52,16 +52,16 @@ function commandOf(args: readonly Value[]): string[] | Table {
   return words;
 }
 
-function runCommand({ host, version }: ScriptClient, args: Value[], raises: boolean): Value {
+function runCommand({ host, version }: ScriptClient, args: Value[], shouldRaise: boolean): Value {
   const command = commandOf(args);
   if (command instanceof Table) {
-    if (raises) throw new LuaError(command);
+    if (shouldRaise) throw new LuaError(command);
     return command;
   }
   charge(callSteps);
   const reply = host.call(command, charge);
   const value = toValue(version, reply);
-  if (raises && reply[0] === replyType.error) throw new LuaError(value);
+  if (shouldRaise && reply[0] === replyType.error) throw new LuaError(value);
   return value;
 }
 

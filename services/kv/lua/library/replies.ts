@@ -128,9 +128,9 @@ export function toReply(version: RespVersion, value: Value, nesting = 0): Reply 
   let type: number = replyType.array;
   if (members instanceof Table) {
     type = map instanceof Table ? replyType.map : replyType.set;
-    for (let at = members.seek(0); at >= 0; at = members.seek(at + 1)) {
-      add(members.keyAt(at));
-      if (type === replyType.map) add(members.valueAt(at));
+    for (let position = members.seek(0); position >= 0; position = members.seek(position + 1)) {
+      add(members.keyAt(position));
+      if (type === replyType.map) add(members.valueAt(position));
     }
   } else {
     for (let i = 1; value.get(i) !== undefined; i++) add(value.get(i));

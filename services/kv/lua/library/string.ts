@@ -27,8 +27,13 @@ import { format } from './format.js';
 import { Matcher } from './patterns.js';
 
 /** Returns an argument as a position from 1. Negative positions count from the end. */
-function positionAt(args: Value[], at: number, { length }: string, fallback?: number): number {
-  const position = integerAt(args, at, fallback);
+function positionAt(
+  args: Value[],
+  argumentIndex: number,
+  { length }: string,
+  fallback?: number,
+): number {
+  const position = integerAt(args, argumentIndex, fallback);
   return position < 0 ? Math.max(length + position + 1, 0) : position;
 }
 
@@ -39,7 +44,7 @@ function transformBytes(text: string, transform: (bytes: Uint8Array) => Uint8Arr
 }
 
 /** Returns a function that changes the case of the 26 letters whose codes start at `first`. */
-const changingCase = (first: number) => (args: Value[]) =>
+const caseConverter = (first: number) => (args: Value[]) =>
   transformBytes(stringAt(args, 0), (bytes) =>
     bytes.map((code) => (code >= first && code < first + 26 ? code ^ 32 : code)),
   );
@@ -156,20 +161,20 @@ function gsub(args: Value[]): Results {
     );
   };
   const output = new StringBuilder();
-  let copied = 0;
+  let copiedEnd = 0;
   let count = 0;
   for (let start = 0; count < countMax && start <= (isAnchored ? 0 : subject.length); ) {
     const end = matcher.matchAt(start);
     const value = end < 0 ? undefined : replacement(start, end);
     if (end >= 0) count++;
     if (isTrue(value)) {
-      output.add(subject.slice(copied, start));
+      output.add(subject.slice(copiedEnd, start));
       output.add(toText(value) ?? fail(`invalid replacement value (a ${typeOf(value)})`));
-      copied = end;
+      copiedEnd = end;
     }
     start = Math.max(end, start + 1);
   }
-  output.add(subject.slice(copied));
+  output.add(subject.slice(copiedEnd));
   return [output.build(), count];
 }
 
@@ -186,7 +191,7 @@ export function stringLibrary(): Table {
     gmatch: iterate,
     gsub,
     len: (args) => stringAt(args, 0).length,
-    lower: changingCase(65),
+    lower: caseConverter(65),
     match: (args) => search(args, false),
     rep(args) {
       const text = stringAt(args, 0);
@@ -204,6 +209,6 @@ export function stringLibrary(): Table {
       allocateString(Math.min(part.length, 16));
       return part;
     },
-    upper: changingCase(97),
+    upper: caseConverter(97),
   });
 }

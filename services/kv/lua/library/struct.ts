@@ -63,7 +63,7 @@ const paddingAt = (offset: number, { alignment }: Field): number =>
 const isFloat = ({ letter }: Field): boolean => letter === 'f' || letter === 'd';
 
 /** Converts between big-endian bytes and the field's byte order. */
-const ordered = (text: string, { isLittleEndian }: Field): string =>
+const inFieldByteOrder = (text: string, { isLittleEndian }: Field): string =>
   isLittleEndian ? text.split('').toReversed().join('') : text;
 
 function pack(args: Value[]): string {
@@ -82,7 +82,7 @@ function pack(args: Value[]): string {
       output.add(letter === 's' ? `${text}\0` : text.slice(0, size || undefined));
     } else {
       const value = numberAt(values, index++);
-      output.add(ordered((isFloat(field) ? packFloat : packInteger)(value, size), field));
+      output.add(inFieldByteOrder((isFloat(field) ? packFloat : packInteger)(value, size), field));
     }
   }
   return output.build();
@@ -117,7 +117,7 @@ function unpack(args: Value[]): Results {
     } else if (letter === 'c') {
       values.push(text);
     } else if (letter !== 'x') {
-      const bytes = ordered(text, field);
+      const bytes = inFieldByteOrder(text, field);
       values.push(isFloat(field) ? unpackFloat(bytes) : unpackInteger(bytes, letter >= 'a'));
     }
   }

@@ -73,7 +73,7 @@ export class AccessControl {
   logIn(address: string, name: string, password: Uint8Array): LoginResult {
     const user = this.#users.get(name);
     const isValid = this.#matches(user, password) && user!.isEnabled;
-    const source = sourceOf(address, name);
+    const source = failureKeyOf(address, name);
     const count = this.#failureCountOf(source) + (isValid ? 0 : 1);
     if (!isValid) {
       this.#failures.delete(source);
@@ -86,7 +86,7 @@ export class AccessControl {
   }
 
   hasRecentFailure(address: string, name: string): boolean {
-    return this.#failureCountOf(sourceOf(address, name)) > 0;
+    return this.#failureCountOf(failureKeyOf(address, name)) > 0;
   }
 
   after(delayMs: number, run: () => void): void {
@@ -124,7 +124,7 @@ export const hostOf = (address: string): string => address.slice(0, address.last
  * Returns the key under which failed logins are counted. Unknown user names are counted too, so
  * that the delays do not reveal which users exist.
  */
-function sourceOf(address: string, name: string): string {
+function failureKeyOf(address: string, name: string): string {
   return `${hostOf(address)} ${name.slice(0, 64)}`;
 }
 

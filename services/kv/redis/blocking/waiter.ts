@@ -125,17 +125,17 @@ export class Waiter {
     const { request } = this;
     this.#submit(request.commandFor(), (outcome) => {
       const spansGroups = outcome.type === 'done' && outcome.value === crossSlot;
-      if (spansGroups && request.isDivisible) this.#attemptInTurn(0);
+      if (spansGroups && request.isDivisible) this.#attemptEachKey(0);
       else this.#settle(outcome);
     });
   }
 
-  #attemptInTurn(index: number): void {
+  #attemptEachKey(index: number): void {
     const { keys } = this.request;
     this.#submit(this.request.commandFor(keys[index]), (outcome) => {
       const hasNext = index + 1 < keys.length && !this.#isClientGone;
       if (hasNext && outcome.type === 'done' && isEmpty(outcome.value))
-        this.#attemptInTurn(index + 1);
+        this.#attemptEachKey(index + 1);
       else this.#settle(outcome);
     });
   }

@@ -65,15 +65,15 @@ const getUser: CommandHandler = (request, session) => {
   const user = access.users.get(latin1(argument(request, 2)));
   if (user === undefined) return session.reply(nil);
   const rules = user.permissions.rules.split(' ');
-  const rulesLike = (pattern: RegExp): Reply =>
+  const rulesMatching = (pattern: RegExp): Reply =>
     bytewiseReply(rules.filter((rule) => pattern.test(rule)).join(' '));
   session.reply(
     mapReply([
       ['flags', setReply(flagsOf(user).map(bulkText))],
       ['passwords', array(access.hashesOf(user).map(bulkText))],
-      ['commands', rulesLike(/^[+-]/u)],
-      ['keys', rulesLike(/^[~%]/u)],
-      ['channels', rulesLike(/^&/u)],
+      ['commands', rulesMatching(/^[+-]/u)],
+      ['keys', rulesMatching(/^[~%]/u)],
+      ['channels', rulesMatching(/^&/u)],
       ['selectors', emptyArray],
     ]),
   );
@@ -121,16 +121,16 @@ export function aclCommands(table: () => readonly RedisCommand[]): readonly Redi
     const user = session.frontEnd.access.users.get(name);
     if (user === undefined)
       return session.reply(errorReply(`ERR User '${fromBytewise(name.slice(0, 128))}' not found`));
-    const quoted = skipArguments(request, 3);
-    const commandName = keyword(quoted, 0);
+    const nestedRequest = skipArguments(request, 3);
+    const commandName = keyword(nestedRequest, 0);
     const parent = table().find((entry) => entry.name === commandName);
-    const target = parent && subcommandOf(parent, quoted);
+    const target = parent && subcommandOf(parent, nestedRequest);
     if (target === undefined)
       return session.reply(
-        errorReply(`ERR Command '${argumentText(quoted, 0).slice(0, 128)}' not found`),
+        errorReply(`ERR Command '${argumentText(nestedRequest, 0).slice(0, 128)}' not found`),
       );
-    if (!hasArity(target, quoted.count)) return session.reply(wrongArity(target.name));
-    const denial = user.permissions.denialOf(target, quoted);
+    if (!hasArity(target, nestedRequest.count)) return session.reply(wrongArity(target.name));
+    const denial = user.permissions.denialOf(target, nestedRequest);
     session.reply(denial === undefined ? ok : bulkText(denialText(denial, target.name)));
   };
   const flags = 'noscript loading stale';

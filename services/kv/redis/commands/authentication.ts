@@ -43,7 +43,7 @@ export const badClientName = errorReply(
 );
 
 /** Whether a text is printable ASCII without spaces, as CLIENT LIST requires. */
-export const isListable = (text: string) => /^[!-~]*$/u.test(text);
+export const isPrintableWord = (text: string) => /^[!-~]*$/u.test(text);
 
 export const auth: CommandHandler = (request, session) => {
   if (request.count > 3) return session.reply(syntaxError);
@@ -60,13 +60,13 @@ export const hello: CommandHandler = (request, session) => {
   const options = parseHelloOptions(request);
   if ('error' in options) return session.reply(options.error);
   const { user, password, name } = options;
-  const greet = () => greeting(session, version, name);
+  const greet = () => applyHello(session, version, name);
   if (user !== undefined && password !== undefined) logIn(session, user, password, greet);
   else session.reply(session.client.user === undefined ? notAuthenticated : greet());
 };
 
 /** Applies the settings of a HELLO, and returns its reply. */
-function greeting(session: RedisSession, version: 2 | 3, name: string | undefined): Reply {
+function applyHello(session: RedisSession, version: 2 | 3, name: string | undefined): Reply {
   const { client } = session;
   client.name = name ?? client.name;
   client.protocol = version;
@@ -98,7 +98,7 @@ function parseHelloOptions(request: Request): HelloOptions | { error: Reply } {
       index += 2;
     } else if (word === 'setname' && remaining >= 1) {
       options.name = argumentText(request, ++index);
-      if (!isListable(options.name)) return { error: badClientName };
+      if (!isPrintableWord(options.name)) return { error: badClientName };
     } else {
       const option = argumentText(request, index);
       return { error: errorReply(`ERR Syntax error in HELLO option '${option}'`) };

@@ -19,7 +19,7 @@ import { argumentText, integerArgument, keyword, type Request } from '../../prot
 import { selectCommand } from '../../store/commands/utilityCommands.js';
 import { defaultUserName, fromBytewise, toBytewise } from '../access/aclFile.js';
 import type { ClientState, RedisSession } from '../session.js';
-import { auth, badClientName, hello, isListable } from './authentication.js';
+import { auth, badClientName, hello, isPrintableWord } from './authentication.js';
 import {
   type CommandHandler,
   command,
@@ -194,7 +194,7 @@ const reset: CommandHandler = (_request, session) => {
 
 const setName: CommandHandler = (request, session) => {
   const name = argumentText(request, 2);
-  if (!isListable(name)) return session.reply(badClientName);
+  if (!isPrintableWord(name)) return session.reply(badClientName);
   session.client.name = name;
   session.reply(ok);
 };
@@ -206,7 +206,7 @@ const setLibrary: CommandHandler = (request, session) => {
   if (field !== 'lib-name' && field !== 'lib-ver') {
     return session.reply(errorReply(`ERR Unrecognized option '${attribute}'`));
   }
-  if (!isListable(value)) {
+  if (!isPrintableWord(value)) {
     const message = 'cannot contain spaces, newlines or special characters.';
     return session.reply(errorReply(`ERR ${attribute} ${message}`));
   }

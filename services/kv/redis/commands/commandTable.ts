@@ -191,10 +191,10 @@ const commandsByHash: ReadonlyMap<number, RedisCommand> = (() => {
   for (const entry of redisCommands) {
     let hash = entry.name.length;
     for (const character of entry.name) hash = nextHash(hash, character.charCodeAt(0) | 0x20);
-    const colliding = table.get(hash);
-    if (colliding !== undefined) {
+    const collidingCommand = table.get(hash);
+    if (collidingCommand !== undefined) {
       throw new Error(
-        `'${entry.name}' and '${colliding.name}' have the same hash: change nextHash.`,
+        `'${entry.name}' and '${collidingCommand.name}' have the same hash: change nextHash.`,
       );
     }
     table.set(hash, entry);

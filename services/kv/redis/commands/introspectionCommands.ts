@@ -92,12 +92,12 @@ function namedCommands(
  */
 function describeCommand(entry: RedisCommand): Reply {
   const { keys, flags, categories } = entry;
-  const isMovable = typeof keys === 'function';
+  const hasMovableKeys = typeof keys === 'function';
   return array([
     bulkText(entry.name),
     integer(entry.arity),
-    setReply((isMovable ? [...flags, 'movablekeys'] : flags).map(statusReply)),
-    ...(isMovable ? noKeys : keys).map(integer),
+    setReply((hasMovableKeys ? [...flags, 'movablekeys'] : flags).map(statusReply)),
+    ...(hasMovableKeys ? noKeys : keys).map(integer),
     setReply(categories.map((category) => statusReply(`@${category}`))),
     emptyArray,
     emptyArray,
@@ -146,16 +146,16 @@ function listReply(table: readonly RedisCommand[], request: Request): Reply {
 }
 
 function getKeysReply(table: readonly RedisCommand[], request: Request): Reply {
-  const quoted = skipArguments(request, 2);
-  const name = keyword(quoted, 0);
+  const nestedRequest = skipArguments(request, 2);
+  const name = keyword(nestedRequest, 0);
   const parent = table.find((entry) => entry.name === name);
-  const target = parent && subcommandOf(parent, quoted);
+  const target = parent && subcommandOf(parent, nestedRequest);
   if (target === undefined) return errorReply('ERR Invalid command specified');
   if (target.keys === noKeys) return errorReply('ERR The command has no key arguments');
-  if (!hasArity(target, quoted.count))
+  if (!hasArity(target, nestedRequest.count))
     return errorReply('ERR Invalid number of arguments specified for command');
-  const indexes = keyIndexes(target.keys, quoted);
+  const indexes = keyIndexes(target.keys, nestedRequest);
   if (indexes.length === 0 && target.group !== 'scripting')
     return errorReply('ERR Invalid arguments specified for command');
-  return array(indexes.map((index) => bulk(argument(quoted, index))));
+  return array(indexes.map((index) => bulk(argument(nestedRequest, index))));
 }

@@ -30,19 +30,26 @@ import {
   type RedisCommand,
 } from './command.js';
 
-const unsupported = errorReply('ERR this server does not support subscriptions');
+const unsupportedError = errorReply('ERR this server does not support subscriptions');
 
 /** Returns the subscription count for a (un)subscribe reply. Shard channels have their own. */
-function countOf({ active: [channels, patterns, shardChannels] }: Subscriber, kind: TopicKind) {
+function subscriptionCount(
+  { active: [channels, patterns, shardChannels] }: Subscriber,
+  kind: TopicKind,
+) {
   return kind === topicKind.shardChannel ? shardChannels.size : channels.size + patterns.size;
 }
 
-function changing(name: string, kind: TopicKind, isSubscribing: boolean): CommandHandler {
+function subscriptionHandler(
+  name: string,
+  kind: TopicKind,
+  isSubscribing: boolean,
+): CommandHandler {
   const word = bulkText(name);
   return (request, session) => {
     const { client, frontEnd } = session;
     const { pubSub } = frontEnd;
-    if (pubSub === undefined) return session.reply(unsupported);
+    if (pubSub === undefined) return session.reply(unsupportedError);
     const subscriber = (client.subscriber ??= new Subscriber(pubSub, {
       pushMessage: (message) => session.pushMessage(message),
       kill: () => client.kill(),
@@ -54,7 +61,7 @@ function changing(name: string, kind: TopicKind, isSubscribing: boolean): Comman
       topics.push(topicOf(kind, latin1(topicName)));
     }
     const confirm = (topic: Reply) =>
-      session.pushMessage(pushReply([word, topic, integer(countOf(subscriber, kind))]));
+      session.pushMessage(pushReply([word, topic, integer(subscriptionCount(subscriber, kind))]));
     if (topics.length === 0) return confirm(nil);
     // Suspend parsing, because later commands depend on whether the connection is a subscriber.
     const resume = session.suspend();
@@ -80,7 +87,7 @@ function commandPair(prefix: string, kind: TopicKind, noun: string): RedisComman
         flags,
         noKeys,
         `Receives the messages of ${noun}.`,
-        changing(subscribe, kind, true),
+        subscriptionHandler(subscribe, kind, true),
       ),
       channels: allArgumentsKeys,
     },
@@ -90,7 +97,7 @@ function commandPair(prefix: string, kind: TopicKind, noun: string): RedisComman
       flags,
       noKeys,
       `Ends the subscriptions to some or all ${noun}.`,
-      changing(unsubscribe, kind, false),
+      subscriptionHandler(unsubscribe, kind, false),
     ),
   ];
 }
@@ -114,8 +121,10 @@ export function subscriberModeReply(
   if (protocol === 3 || subscriber?.isSubscribed !== true) return undefined;
   if (name.endsWith('subscribe') || name === 'quit' || name === 'reset') return undefined;
   if (name !== 'ping') {
-    const allowed = '(P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET';
-    return errorReply(`ERR Can't execute '${name}': only ${allowed} are allowed in this context`);
+    const allowedCommands = '(P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET';
+    return errorReply(
+      `ERR Can't execute '${name}': only ${allowedCommands} are allowed in this context`,
+    );
   }
   if (request.count > 2) return wrongArity(name);
   return array([bulkText('pong'), request.count === 2 ? bulk(argument(request, 1)) : bulkText('')]);

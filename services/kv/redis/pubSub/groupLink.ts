@@ -36,11 +36,11 @@ const updateBytesMax = 256 * 1024;
 export class GroupLink {
   readonly #options: GroupLinkOptions;
   /** The topics whose subscriber counts have changed, and may not have reached the group yet. */
-  readonly #changed: Set<string>;
+  readonly #changedTopics: Set<string>;
   /**
    * Maps each pending `confirm` callback to its update's sequence number (undefined until sent).
    */
-  readonly #waiting = new Map<OnConfirmed, number | undefined>();
+  readonly #pendingConfirms = new Map<OnConfirmed, number | undefined>();
   #sequence = 0;
   /** How far the group's messages have been read. Undefined while idle or not yet registered. */
   #position: FeedPosition | undefined;
@@ -50,12 +50,12 @@ export class GroupLink {
 
   constructor(options: GroupLinkOptions) {
     this.#options = options;
-    this.#changed = new Set(options.counts.keys());
+    this.#changedTopics = new Set(options.counts.keys());
   }
 
   /** Notes that a topic's subscriber count has changed. The next `update` sends it to the group. */
   markChanged(topic: string): void {
-    this.#changed.add(topic);
+    this.#changedTopics.add(topic);
   }
 
   /**
@@ -63,9 +63,9 @@ export class GroupLink {
    * messages have been delivered. Returns a function that cancels the callback.
    */
   confirm(onConfirmed: OnConfirmed): Cancel {
-    this.#waiting.set(onConfirmed, undefined);
+    this.#pendingConfirms.set(onConfirmed, undefined);
     this.update();
-    return () => void this.#waiting.delete(onConfirmed);
+    return () => void this.#pendingConfirms.delete(onConfirmed);
   }
 
   /** Sends the changed counts and renews the registration. At most one update is in flight. */
@@ -73,20 +73,22 @@ export class GroupLink {
     if (this.#isUpdating || this.#isStopped) return;
     const { group, id, groupLogs, counts } = this.#options;
     this.#cancelUpdate?.();
-    if (counts.size + this.#changed.size + this.#waiting.size === 0) {
+    if (counts.size + this.#changedTopics.size + this.#pendingConfirms.size === 0) {
       this.#position = undefined;
       return;
     }
     const changes: TopicCount[] = [];
     let bytes = 0;
-    for (const topic of this.#changed) {
+    for (const topic of this.#changedTopics) {
       if ((bytes += topic.length + 32) > updateBytesMax) break;
       changes.push([topic, counts.get(topic) ?? 0]);
-      this.#changed.delete(topic);
+      this.#changedTopics.delete(topic);
     }
     const sequence = ++this.#sequence;
-    for (const [callback, awaited] of this.#changed.size === 0 ? this.#waiting : [])
-      this.#waiting.set(callback, awaited ?? sequence);
+    for (const [callback, awaitedSequence] of this.#changedTopics.size === 0
+      ? this.#pendingConfirms
+      : [])
+      this.#pendingConfirms.set(callback, awaitedSequence ?? sequence);
     const position = this.#position;
     const isFirst = position === undefined;
     const receivedIndex = position?.index ?? 0;
@@ -113,8 +115,9 @@ export class GroupLink {
     if (this.#isStopped) return;
     let delayMs = retryMs;
     if (outcome.type !== 'done' || outcome.value[0] !== replyType.integer) {
-      for (const [topic] of changes) this.#changed.add(topic);
-      for (const callback of this.#waiting.keys()) this.#waiting.set(callback, undefined);
+      for (const [topic] of changes) this.#changedTopics.add(topic);
+      for (const callback of this.#pendingConfirms.keys())
+        this.#pendingConfirms.set(callback, undefined);
       if (outcome.type === 'done') {
         delayMs = renewalMs;
         this.#release(() => true, outcome.value);
@@ -125,7 +128,8 @@ export class GroupLink {
       this.#restart('has lost log entries');
     } else {
       if (position === undefined) this.#poll(endOfEntry(outcome.index - 1));
-      const isDue = this.#changed.size > 0 || [...this.#waiting.values()].includes(undefined);
+      const isDue =
+        this.#changedTopics.size > 0 || [...this.#pendingConfirms.values()].includes(undefined);
       delayMs = isDue ? 0 : renewalMs;
     }
     this.#isUpdating = false;
@@ -159,13 +163,18 @@ export class GroupLink {
     this.#poll(end);
     for (const item of items) {
       if ('topic' in item) this.#options.onMessage(item.topic, item.message);
-      else this.#release((awaited) => awaited !== undefined && awaited <= item.sequence);
+      else
+        this.#release(
+          (awaitedSequence) => awaitedSequence !== undefined && awaitedSequence <= item.sequence,
+        );
     }
   }
 
-  #release(isReleased: (awaited: number | undefined) => boolean, error?: Reply): void {
-    const released = [...this.#waiting].filter(([, awaited]) => isReleased(awaited));
-    for (const [callback] of released) if (this.#waiting.delete(callback)) callback(error);
+  #release(isReleased: (awaitedSequence: number | undefined) => boolean, error?: Reply): void {
+    const released = [...this.#pendingConfirms].filter(([, awaitedSequence]) =>
+      isReleased(awaitedSequence),
+    );
+    for (const [callback] of released) if (this.#pendingConfirms.delete(callback)) callback(error);
   }
 
   #restart(reason: string): void {

@@ -170,14 +170,17 @@ export class PubSub {
   }
 
   #activate(subscriber: Subscriber, topic: string, isActive: boolean): void {
-    const [own, all] = [subscriber.active[kindOf(topic)], this.#receivers[kindOf(topic)]!];
-    const receivers = all.get(topic) ?? new Set();
+    const [activeTopics, receiversByTopic] = [
+      subscriber.active[kindOf(topic)],
+      this.#receivers[kindOf(topic)]!,
+    ];
+    const receivers = receiversByTopic.get(topic) ?? new Set();
     if (isActive) {
-      own.add(topic);
-      all.set(topic, receivers.add(subscriber));
+      activeTopics.add(topic);
+      receiversByTopic.set(topic, receivers.add(subscriber));
     } else {
-      own.delete(topic);
-      if (receivers.delete(subscriber) && receivers.size === 0) all.delete(topic);
+      activeTopics.delete(topic);
+      if (receivers.delete(subscriber) && receivers.size === 0) receiversByTopic.delete(topic);
     }
   }
 
@@ -188,12 +191,12 @@ export class PubSub {
     const pending = new Set([first!, ...others]);
     const cancels = [clock.schedule(confirmTimeoutMs, onTimeout)];
     const cancel = () => cancels.forEach((cancelOne) => cancelOne());
-    let refusal: Reply | undefined;
+    let firstError: Reply | undefined;
     const settle = (link: GroupLink, error?: Reply) => {
-      if (link === first) refusal = error;
+      if (link === first) firstError = error;
       if (!pending.delete(link) || pending.size > 0) return;
       cancel();
-      done(refusal);
+      done(firstError);
     };
     if (others.length > 0)
       cancels.push(clock.schedule(otherGroupsTimeoutMs, () => others.forEach((l) => settle(l))));
@@ -251,11 +254,11 @@ export class PubSub {
   }
 
   #closeAll(reason: string): void {
-    const affected = [...this.#subscribers].filter(
+    const affectedSubscribers = [...this.#subscribers].filter(
       ({ isSubscribed, cancelChange }) => isSubscribed || cancelChange !== undefined,
     );
-    if (affected.length > 0)
-      this.#options.report(`closed ${affected.length} subscribers, because ${reason}`);
-    for (const { connection } of affected) connection.kill();
+    if (affectedSubscribers.length > 0)
+      this.#options.report(`closed ${affectedSubscribers.length} subscribers, because ${reason}`);
+    for (const { connection } of affectedSubscribers) connection.kill();
   }
 }

@@ -149,19 +149,20 @@ export class Block {
   #splitAndInsert(editor: Editor, rank: number, entry: ByteSpan): TreeNode[] {
     if (rank === 0 || rank === this.size) {
       // Copy a borrowed buffer, so that the tree does not keep a keyspace record's memory alive.
-      const kept = this.editor === undefined ? Block.copyOf(editor, this, this.size) : this;
-      const added = emptyBlock.insert(editor, 0, entry) as Block;
-      return rank === 0 ? [added, kept] : [kept, added];
+      const existingBlock =
+        this.editor === undefined ? Block.copyOf(editor, this, this.size) : this;
+      const newBlock = emptyBlock.insert(editor, 0, entry) as Block;
+      return rank === 0 ? [newBlock, existingBlock] : [existingBlock, newBlock];
     }
     const isLong = entry.end - entry.start > blockBytesMax / 2;
-    const cut = isLong ? rank : this.size >>> 1;
+    const splitRank = isLong ? rank : this.size >>> 1;
     const { bytes, start, end } = this;
-    const middle = this.offsetOf(cut);
-    const left = Block.copyOf(editor, { bytes, start, end: middle }, cut);
-    const right = Block.copyOf(editor, { bytes, start: middle, end }, this.size - cut);
+    const middle = this.offsetOf(splitRank);
+    const left = Block.copyOf(editor, { bytes, start, end: middle }, splitRank);
+    const right = Block.copyOf(editor, { bytes, start: middle, end }, this.size - splitRank);
     this.release(editor);
-    if (rank <= cut) return [left.insert(editor, rank, entry), right].flat();
-    return [left, right.insert(editor, rank - cut, entry)].flat();
+    if (rank <= splitRank) return [left.insert(editor, rank, entry), right].flat();
+    return [left, right.insert(editor, rank - splitRank, entry)].flat();
   }
 
   /** Returns this block or a copy, which `editor` owns and which can grow by `addedBytes`. */
@@ -237,7 +238,7 @@ export class Branch {
     let childRank = rank;
     while (childRank > sizes[index]!) childRank -= sizes[index++]!;
     const child = children[index]!;
-    branch.#count(child, -1);
+    branch.#addToTotals(child, -1);
     return branch.#replaceChild(index, child.insert(editor, childRank, entry));
   }
 
@@ -246,7 +247,7 @@ export class Branch {
     const branch = this.#writable(editor);
     const index = branch.children.length - 1;
     const child = branch.children[index]!;
-    branch.#count(child, -1);
+    branch.#addToTotals(child, -1);
     return branch.#replaceChild(index, child.append(editor, block));
   }
 
@@ -261,7 +262,7 @@ export class Branch {
     while (first < to) {
       const child = children[index]!;
       const { size } = child;
-      branch.#count(child, -1);
+      branch.#addToTotals(child, -1);
       if (from <= first && first + size <= to) {
         child.release(editor);
         children.splice(index, 1);
@@ -329,10 +330,10 @@ export class Branch {
     this.children[index] = child;
     this.sizes[index] = child.size;
     this.prefixes[index] = child.prefix;
-    this.#count(child, 1);
+    this.#addToTotals(child, 1);
   }
 
-  #count(child: TreeNode, sign: 1 | -1): void {
+  #addToTotals(child: TreeNode, sign: 1 | -1): void {
     this.size += sign * child.size;
     this.contentBytes += sign * child.contentBytes;
     this.heldBytes += sign * child.heldBytes;
@@ -344,6 +345,6 @@ export class Branch {
     this.size = 0;
     this.contentBytes = 0;
     this.heldBytes = nodeOverheadBytes;
-    for (const child of this.children) this.#count(child, 1);
+    for (const child of this.children) this.#addToTotals(child, 1);
   }
 }

@@ -106,7 +106,7 @@ export interface ScriptCaller {
 export type Work = (args: Arguments, keyspace: Keyspace) => number;
 
 export const constantWork: Work = () => 0;
-export const perArgument: Work = (args) => args.count - 1;
+export const perArgumentWork: Work = (args) => args.count - 1;
 /** The work of a command that may copy a value of several megabytes. */
 export const valueCopyWork: Work = () => 256;
 
@@ -219,7 +219,7 @@ export function encodedCommand(
 }
 
 /** An encoder that passes the arguments to an operation unchanged. */
-export function passTo(opcode: number, flags = 0): Encoder {
+export function passThroughEncoder(opcode: number, flags = 0): Encoder {
   return (request) => commandFromRequest(opcode, flags, request);
 }
 

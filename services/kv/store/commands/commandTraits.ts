@@ -16,7 +16,7 @@ import { Arguments } from './arguments.js';
 import {
   constantWork,
   type Operation,
-  perArgument,
+  perArgumentWork,
   rawArguments,
   type SlotScope,
 } from './command.js';
@@ -161,12 +161,13 @@ export function isExclusive(command: Uint8Array): boolean {
 
 /** Estimates a command's work; see `Work`. Returns 0 for a malformed command. */
 export function workOf(keyspace: Keyspace, command: Uint8Array): number {
-  const known = operationsByOpcode[command[0] ?? 0];
-  if (known === undefined ? !isContainer(command[0]) : known.work === constantWork) return 0;
+  const definition = operationsByOpcode[command[0] ?? 0];
+  if (definition === undefined ? !isContainer(command[0]) : definition.work === constantWork)
+    return 0;
   return unlessMalformed(0, () => {
-    if (known === undefined) return workOfContainer(keyspace, command);
-    if (known.work === perArgument) return countArguments(new CommandReader(command));
-    return known.work(argumentsOf(known, command), keyspace);
+    if (definition === undefined) return workOfContainer(keyspace, command);
+    if (definition.work === perArgumentWork) return countArguments(new CommandReader(command));
+    return definition.work(argumentsOf(definition, command), keyspace);
   });
 }
 

@@ -39,9 +39,9 @@ export function parseDecimal(
  */
 export function addDecimals(left: Decimal, right: Decimal): string | undefined {
   const places = Math.max(left.places, right.places);
-  const scaled = ({ digits, places: ownPlaces }: Decimal) =>
+  const scaledDigits = ({ digits, places: ownPlaces }: Decimal) =>
     digits * 10n ** BigInt(places - ownPlaces);
-  const sum = roundDigits(scaled(left) + scaled(right), places);
+  const sum = roundDigits(scaledDigits(left) + scaledDigits(right), places);
   const shownPlaces = Math.min(places, placesMax);
   const text = String(sum < 0n ? -sum : sum).padStart(shownPlaces + 1, '0');
   const pointIndex = text.length - shownPlaces;

@@ -64,19 +64,21 @@ export class Execution implements CommandContext {
 
   /** Executes a command. A malformed command returns an error and changes nothing. */
   run(command: Uint8Array): Reply {
-    const started = this.start(command);
-    return started instanceof Uint8Array ? started : finishSteps(started);
+    const replyOrSteps = this.start(command);
+    return replyOrSteps instanceof Uint8Array ? replyOrSteps : finishSteps(replyOrSteps);
   }
 
   /** Like `run`, but returns the steps of a command that may take long. */
   start(command: Uint8Array): Result {
-    let started: Result;
+    let replyOrSteps: Result;
     try {
-      started = this.#dispatch(command);
+      replyOrSteps = this.#dispatch(command);
     } catch (error) {
       return replyToError(error);
     }
-    return started instanceof Uint8Array ? markFinal(started) : guardSteps(started);
+    return replyOrSteps instanceof Uint8Array
+      ? markFinal(replyOrSteps)
+      : catchStepErrors(replyOrSteps);
   }
 
   random(): number {
@@ -117,9 +119,9 @@ export class Execution implements CommandContext {
     const operation = operationsByOpcode[opcode];
     if (operation !== undefined) {
       const reader = new CommandReader(command);
-      const namesCaller = operation.hasRawArguments && reader.flags !== 0;
+      const hasCallerFields = operation.hasRawArguments && reader.flags !== 0;
       this.#opcode = opcode;
-      this.#caller = namesCaller ? readCallerFields(command) : noCallerFields;
+      this.#caller = hasCallerFields ? readCallerFields(command) : noCallerFields;
       return operation.run(reader, this);
     }
     if (isContainer(opcode)) {
@@ -144,7 +146,7 @@ export function startQuery(keyspace: Keyspace, query: Uint8Array, servesAllSlots
   );
 }
 
-function* guardSteps(steps: Steps<Reply>): Steps<Reply> {
+function* catchStepErrors(steps: Steps<Reply>): Steps<Reply> {
   try {
     return markFinal(yield* steps);
   } catch (error) {

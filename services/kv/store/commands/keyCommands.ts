@@ -18,7 +18,7 @@ import {
   type Encoder,
   encodedCommand,
   oneKey,
-  passTo,
+  passThroughEncoder,
   type StoreCommand,
   twoKeys,
 } from './command.js';
@@ -125,7 +125,7 @@ export const keyCommands: readonly StoreCommand[] = [
     keys: allArgumentsKeys,
     syntax: 'key...',
     summary: 'Removes keys.',
-    encode: passTo(operation.remove),
+    encode: passThroughEncoder(operation.remove),
   }),
   encodedCommand({
     name: 'unlink',
@@ -135,7 +135,7 @@ export const keyCommands: readonly StoreCommand[] = [
     keys: allArgumentsKeys,
     syntax: 'key...',
     summary: 'Removes keys.',
-    encode: passTo(operation.remove),
+    encode: passThroughEncoder(operation.remove),
   }),
   encodedCommand({
     name: 'exists',
@@ -145,7 +145,7 @@ export const keyCommands: readonly StoreCommand[] = [
     keys: allArgumentsKeys,
     syntax: 'key...',
     summary: 'Counts the keys that exist.',
-    encode: passTo(operation.exists),
+    encode: passThroughEncoder(operation.exists),
   }),
   encodedCommand({
     name: 'touch',
@@ -155,7 +155,7 @@ export const keyCommands: readonly StoreCommand[] = [
     keys: allArgumentsKeys,
     syntax: 'key...',
     summary: 'Counts the keys that exist.',
-    encode: passTo(operation.exists),
+    encode: passThroughEncoder(operation.exists),
   }),
   encodedCommand({
     name: 'type',
@@ -165,7 +165,7 @@ export const keyCommands: readonly StoreCommand[] = [
     keys: oneKey,
     syntax: 'key',
     summary: 'Returns the type of a key.',
-    encode: passTo(operation.type),
+    encode: passThroughEncoder(operation.type),
   }),
   encodedCommand({
     name: 'expire',
@@ -215,7 +215,7 @@ export const keyCommands: readonly StoreCommand[] = [
     keys: oneKey,
     syntax: 'key',
     summary: 'Removes the expiry of a key.',
-    encode: passTo(operation.persist),
+    encode: passThroughEncoder(operation.persist),
   }),
   encodedCommand({
     name: 'ttl',
@@ -275,7 +275,7 @@ export const keyCommands: readonly StoreCommand[] = [
     keys: twoKeys,
     syntax: 'key newkey',
     summary: 'Renames a key unless the new name exists.',
-    encode: passTo(operation.rename, renameFlag.ifAbsent),
+    encode: passThroughEncoder(operation.rename, renameFlag.ifAbsent),
   }),
   encodedCommand({
     name: 'copy',

@@ -11,7 +11,7 @@ import {
   renameFlag,
 } from '../kvCommand.js';
 import { type ByteSpan, duplicateValue, noExpiry, typeName } from '../record.js';
-import { perElementOfTree } from './collections/access.js';
+import { renameOrCopyWork } from './collections/access.js';
 import {
   allArgumentsKeys,
   constantWork,
@@ -19,7 +19,7 @@ import {
   type Operation,
   oneKey,
   oneReply,
-  perArgument,
+  perArgumentWork,
   type Run,
   twoKeys,
   valueCopyWork,
@@ -126,7 +126,7 @@ export const keyOperations: readonly Operation[] = [
     level: 1,
     keys: allArgumentsKeys,
     reply: 'short',
-    work: perArgument,
+    work: perArgumentWork,
     acrossGroups: 'sum',
     run: remove,
   },
@@ -151,7 +151,7 @@ export const keyOperations: readonly Operation[] = [
     level: 2,
     keys: twoKeys,
     reply: 'short',
-    work: perElementOfTree,
+    work: renameOrCopyWork,
     run: rename,
   },
   {
@@ -159,7 +159,7 @@ export const keyOperations: readonly Operation[] = [
     level: 2,
     keys: twoKeys,
     reply: 'short',
-    work: (args, keyspace) => valueCopyWork(args, keyspace) + perElementOfTree(args, keyspace),
+    work: (args, keyspace) => valueCopyWork(args, keyspace) + renameOrCopyWork(args, keyspace),
     run: copy,
   },
   {
@@ -167,7 +167,7 @@ export const keyOperations: readonly Operation[] = [
     level: 1,
     keys: allArgumentsKeys,
     reply: 'short',
-    work: perArgument,
+    work: perArgumentWork,
     acrossGroups: 'sum',
     run: exists,
   },
@@ -185,7 +185,7 @@ export const keyOperations: readonly Operation[] = [
     level: 1,
     keys: allArgumentsKeys,
     reply: 'short',
-    work: perArgument,
+    work: perArgumentWork,
     acrossGroups: 'list',
     run: versions,
   },

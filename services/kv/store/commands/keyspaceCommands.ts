@@ -47,10 +47,10 @@ const scan: Encoder = (request, caller) => {
     return { reply: emptyScanReply };
   }
   const cursorAndCount = [BigInt(cursor), count].map((number) => latin1Bytes(String(number)));
-  const ledSlots = caller.ownSlots();
-  if (ledSlots?.length === 0) return { reply: emptyScanReply };
-  const flags = (ledSlots === undefined ? 0 : scanFlag.ranges) | (typeFlags ?? 0);
-  const ranges = rangeArguments(ledSlots ?? []);
+  const ownSlots = caller.ownSlots();
+  if (ownSlots?.length === 0) return { reply: emptyScanReply };
+  const flags = (ownSlots === undefined ? 0 : scanFlag.ranges) | (typeFlags ?? 0);
+  const ranges = rangeArguments(ownSlots ?? []);
   return commandFromFields(operation.scan, flags, [...cursorAndCount, pattern, ...ranges]);
 };
 
@@ -82,33 +82,33 @@ function parseScanOptions(request: Request): ScanOptions | { reply: Reply } {
 }
 
 const keys: Encoder = (request, caller) => {
-  const ledSlots = caller.ownSlots();
-  if (ledSlots?.length === 0) return { reply: emptyArray };
+  const ownSlots = caller.ownSlots();
+  if (ownSlots?.length === 0) return { reply: emptyArray };
   const pattern = argument(request, 1);
-  return commandFromFields(operation.keys, 0, [pattern, ...rangeArguments(ledSlots ?? [])]);
+  return commandFromFields(operation.keys, 0, [pattern, ...rangeArguments(ownSlots ?? [])]);
 };
 
 const randomKey: Encoder = (_request, caller) => {
-  const ledSlots = caller.ownSlots();
-  if (ledSlots?.length === 0) return { reply: nil };
+  const ownSlots = caller.ownSlots();
+  if (ownSlots?.length === 0) return { reply: nil };
   const position = latin1Bytes(String(Math.floor(caller.random() * 2 ** 32)));
-  return commandFromFields(operation.randomKey, 0, [position, ...rangeArguments(ledSlots ?? [])]);
+  return commandFromFields(operation.randomKey, 0, [position, ...rangeArguments(ownSlots ?? [])]);
 };
 
 const countKeys: Encoder = (_request, caller) => {
-  const ledSlots = caller.ownSlots();
-  if (ledSlots?.length === 0) return { reply: integer(0) };
-  const opcode = ledSlots === undefined ? operation.count : operation.countSlots;
-  return commandFromFields(opcode, 0, rangeArguments(ledSlots ?? []));
+  const ownSlots = caller.ownSlots();
+  if (ownSlots?.length === 0) return { reply: integer(0) };
+  const opcode = ownSlots === undefined ? operation.count : operation.countSlots;
+  return commandFromFields(opcode, 0, rangeArguments(ownSlots ?? []));
 };
 
 const flushAll: Encoder = (request, caller) => {
   const isValidMode = request.count === 1 || ['sync', 'async'].includes(keyword(request, 1));
   if (request.count > 2 || !isValidMode) return { reply: syntaxError };
-  const ledSlots = caller.ownSlots();
-  if (ledSlots?.length === 0) return { reply: ok };
-  const opcode = ledSlots === undefined ? operation.clear : operation.clearSlots;
-  return commandFromFields(opcode, 0, rangeArguments(ledSlots ?? []));
+  const ownSlots = caller.ownSlots();
+  if (ownSlots?.length === 0) return { reply: ok };
+  const opcode = ownSlots === undefined ? operation.clear : operation.clearSlots;
+  return commandFromFields(opcode, 0, rangeArguments(ownSlots ?? []));
 };
 
 const flushModes = '[ASYNC|SYNC]';

@@ -171,7 +171,7 @@ function slotsIn(ranges: readonly Shards[]): readonly number[] {
 }
 
 /** Creates the scope of an operation with optional slot ranges after `skippedCount` arguments. */
-const rangesAfter = (skippedCount: number): SlotScope => ({
+const rangeScopeAfter = (skippedCount: number): SlotScope => ({
   coversKeyspace: true,
   slotsOf(command) {
     for (let remaining = skippedCount; remaining > 0; remaining--) command.next();
@@ -179,7 +179,7 @@ const rangesAfter = (skippedCount: number): SlotScope => ({
   },
 });
 
-const scannedSlots: SlotScope = {
+const scanScope: SlotScope = {
   coversKeyspace: true,
   slotsOf(command) {
     const first = slotOfHash(Number(command.integer()));
@@ -190,31 +190,38 @@ const scannedSlots: SlotScope = {
   },
 };
 
-const everySlot: SlotScope = { coversKeyspace: true, slotsOf: () => 'all' };
-const ownedSlots: SlotScope = { coversKeyspace: true, slotsOf: () => [] };
+const allSlotsScope: SlotScope = { coversKeyspace: true, slotsOf: () => 'all' };
+const ownedSlotsScope: SlotScope = { coversKeyspace: true, slotsOf: () => [] };
 /** The scope of an operation that any group can serve, whichever slots that group owns. */
-const anyGroup: SlotScope = { coversKeyspace: false, slotsOf: () => [] };
+const anyGroupScope: SlotScope = { coversKeyspace: false, slotsOf: () => [] };
 
 const keysPerLeafVisit = 64;
-const oneLeaf: Work = () => keysPerLeafVisit;
-const perLeaf: Work = (_args, keyspace) => keyspace.size / keysPerLeafVisit;
-const perKey: Work = (_args, keyspace) => keyspace.size;
-const perCount: Work = (args, keyspace) => Math.min(Number(args.integer(2) ?? 0), keyspace.size);
+const oneLeafWork: Work = () => keysPerLeafVisit;
+const perLeafWork: Work = (_args, keyspace) => keyspace.size / keysPerLeafVisit;
+const perKeyWork: Work = (_args, keyspace) => keyspace.size;
+const scanWork: Work = (args, keyspace) => Math.min(Number(args.integer(2) ?? 0), keyspace.size);
 
 export const keyspaceOperations: readonly Operation[] = [
-  { opcode: operation.clear, level: 1, keys: everySlot, reply: 'short', work: oneLeaf, run: clear },
+  {
+    opcode: operation.clear,
+    level: 1,
+    keys: allSlotsScope,
+    reply: 'short',
+    work: oneLeafWork,
+    run: clear,
+  },
   {
     opcode: operation.clearSlots,
     level: 2,
-    keys: rangesAfter(0),
+    keys: rangeScopeAfter(0),
     reply: 'short',
-    work: perLeaf,
+    work: perLeafWork,
     run: clearSlots,
   },
   {
     opcode: operation.trackCreations,
     level: 4,
-    keys: anyGroup,
+    keys: anyGroupScope,
     reply: 'short',
     work: constantWork,
     run: trackCreations,
@@ -222,7 +229,7 @@ export const keyspaceOperations: readonly Operation[] = [
   {
     opcode: operation.count,
     level: 1,
-    keys: ownedSlots,
+    keys: ownedSlotsScope,
     reply: 'short',
     work: constantWork,
     run: count,
@@ -230,41 +237,41 @@ export const keyspaceOperations: readonly Operation[] = [
   {
     opcode: operation.scan,
     level: 1,
-    keys: scannedSlots,
+    keys: scanScope,
     reply: 'long',
-    work: perCount,
+    work: scanWork,
     run: scan,
   },
   {
     opcode: operation.keys,
     level: 1,
-    keys: rangesAfter(1),
+    keys: rangeScopeAfter(1),
     reply: 'long',
-    work: perKey,
+    work: perKeyWork,
     run: keys,
   },
   {
     opcode: operation.randomKey,
     level: 1,
-    keys: rangesAfter(1),
+    keys: rangeScopeAfter(1),
     reply: 'long',
-    work: perLeaf,
+    work: perLeafWork,
     run: randomKey,
   },
   {
     opcode: operation.countSlots,
     level: 1,
-    keys: rangesAfter(0),
+    keys: rangeScopeAfter(0),
     reply: 'short',
-    work: perLeaf,
+    work: perLeafWork,
     run: countSlots,
   },
   {
     opcode: operation.slotSizes,
     level: 1,
-    keys: anyGroup,
+    keys: anyGroupScope,
     reply: 'short',
-    work: perLeaf,
+    work: perLeafWork,
     run: slotSizes,
   },
 ];

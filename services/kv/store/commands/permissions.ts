@@ -24,8 +24,8 @@ export class Permissions {
   readonly #channelPatterns: readonly string[];
   readonly #isReadable: Filter;
   readonly #isWritable: Filter;
-  readonly #isOpenChannel: Filter;
-  readonly #verdicts = new Map<string, boolean>();
+  readonly #isChannelAllowed: Filter;
+  readonly #mayRunCache = new Map<string, boolean>();
 
   constructor(rules: string) {
     const words = rules.split(' ');
@@ -36,7 +36,7 @@ export class Permissions {
     this.#channelPatterns = patternsAfter('&');
     this.#isWritable = matchesAny(patternsAfter('~'));
     this.#isReadable = matchesAny([...patternsAfter('~'), ...patternsAfter('%R~')]);
-    this.#isOpenChannel = matchesAny(this.#channelPatterns);
+    this.#isChannelAllowed = matchesAny(this.#channelPatterns);
     this.isUnrestricted =
       words.includes('~*') && words.includes('&*') && this.#commandRules.at(-1) === '+@all';
   }
@@ -52,26 +52,31 @@ export class Permissions {
     const mayWrite =
       flags.includes('write') || (flags.includes('may_replicate') && !name.endsWith('_ro'));
     // The key of a pub/sub command is a channel, which only selects a slot.
-    if (group !== 'pubsub' && !every(keys, request, mayWrite ? this.#isWritable : this.#isReadable))
+    if (
+      group !== 'pubsub' &&
+      !areAllAllowed(keys, request, mayWrite ? this.#isWritable : this.#isReadable)
+    )
       return 'key';
-    const isOpen = name === 'psubscribe' ? this.#isOpenPattern : this.#isOpenChannel;
-    return channels === undefined || every(channels, request, isOpen) ? undefined : 'channel';
+    const isPermitted = name === 'psubscribe' ? this.#isPatternAllowed : this.#isChannelAllowed;
+    return channels === undefined || areAllAllowed(channels, request, isPermitted)
+      ? undefined
+      : 'channel';
   }
 
   /** Whether the ACL lists this exact pattern, or `*`. Others might match forbidden channels. */
-  readonly #isOpenPattern: Filter = (pattern) =>
+  readonly #isPatternAllowed: Filter = (pattern) =>
     this.#channelPatterns.includes('*') || this.#channelPatterns.includes(pattern);
 
   /** Whether the user may run a command. The last rule for its name, parent or category decides. */
   #mayRun({ name, categories }: CommandInfo): boolean {
-    let verdict = this.#verdicts.get(name);
-    if (verdict === undefined) {
+    let mayRun = this.#mayRunCache.get(name);
+    if (mayRun === undefined) {
       const targets = ['@all', name, name.split('|')[0], ...categories.map((word) => `@${word}`)];
       const rule = this.#commandRules.findLast((word) => targets.includes(word.slice(1)));
-      verdict = rule?.startsWith('+') === true;
-      this.#verdicts.set(name, verdict);
+      mayRun = rule?.startsWith('+') === true;
+      this.#mayRunCache.set(name, mayRun);
     }
-    return verdict;
+    return mayRun;
   }
 }
 
@@ -80,7 +85,7 @@ function matchesAny(patterns: readonly string[]): Filter {
   return (text) => filters.some((matches) => matches(text));
 }
 
-function every(positions: Keys, request: Request, isAllowed: Filter): boolean {
+function areAllAllowed(positions: Keys, request: Request, isAllowed: Filter): boolean {
   const { bytes, starts, ends } = request;
   return keyIndexes(positions, request).every((index) =>
     isAllowed(latin1(bytes, starts[index], ends[index])),

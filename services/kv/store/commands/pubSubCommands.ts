@@ -25,7 +25,7 @@ import {
   type Operation,
   oneKey,
   oneReply,
-  perArgument,
+  perArgumentWork,
   replyTooLong,
   type StoreCommand,
   zeroReply,
@@ -43,9 +43,9 @@ export const pubSubOpcode = {
 } as const;
 
 /** PUBLISH and PUBSUB count a process's subscribers this long after its last update (log time). */
-const countedMs = 4_000;
+const subscriberTtlMs = 4_000;
 /** A process receives messages for this long after its latest update, in ms of log time. */
-const registeredMs = 30_000;
+const registrationTtlMs = 30_000;
 
 export const topicTooLong = errorReply(
   `ERR the name of a channel or pattern may have at most ${topicBytesMax} bytes`,
@@ -94,7 +94,7 @@ function register(command: CommandReader, context: CommandContext): Reply {
 function removeExpired(context: CommandContext): void {
   const { keyspace } = context;
   for (const [id, { renewedAt }] of keyspace.groupState.registrations) {
-    if (renewedAt + registeredMs > keyspace.now) continue;
+    if (renewedAt + registrationTtlMs > keyspace.now) continue;
     const registrations = new Map(keyspace.groupState.registrations);
     registrations.delete(id);
     keyspace.groupState = { ...keyspace.groupState, registrations };
@@ -103,7 +103,7 @@ function removeExpired(context: CommandContext): void {
 }
 
 const isCounted = ({ renewedAt }: Registration, { now }: Keyspace): boolean =>
-  renewedAt + countedMs > now;
+  renewedAt + subscriberTtlMs > now;
 
 function countedTopics(keyspace: Keyspace): TopicCounts[] {
   const registrations = [...keyspace.groupState.registrations.values()];
@@ -141,17 +141,17 @@ function* publish(kind: TopicKind, args: Arguments, context: CommandContext): St
 function* activeNames(kind: TopicKind, keyspace: Keyspace, pattern = '*'): Steps<Set<string>> {
   const [prefix, isMatch] = [topicOf(kind, ''), globFilter(pattern)];
   const names = new Set<string>();
-  let visited = 0;
+  let visitedCount = 0;
   for (const counts of countedTopics(keyspace)) {
     for (const [topic] of kind === topicKind.pattern ? counts.patterns : counts) {
       if (topic.startsWith(prefix) && isMatch(topic.slice(1))) names.add(topic.slice(1));
-      if (++visited % keysPerStep === 0) yield;
+      if (++visitedCount % keysPerStep === 0) yield;
     }
   }
   return names;
 }
 
-function withinLimit(reply: Reply, { replyBytesMax }: CommandContext): Reply {
+function limitReplySize(reply: Reply, { replyBytesMax }: CommandContext): Reply {
   return reply.length > replyBytesMax ? replyTooLong : reply;
 }
 
@@ -162,11 +162,15 @@ const topicWork = (_args: Arguments, { groupState }: Keyspace): number =>
   );
 
 // PUBSUB goes through the log, because a query would not advance log time to expire subscribers.
-const common = { group: 'pubsub', keys: noKeys, flags: 'may_replicate pubsub stale' } as const;
+const commonFields = {
+  group: 'pubsub',
+  keys: noKeys,
+  flags: 'may_replicate pubsub stale',
+} as const;
 
-const publishing = (kind: TopicKind) =>
+const publishDefinition = (kind: TopicKind) =>
   ({
-    ...common,
+    ...commonFields,
     arity: 3,
     flags: 'may_replicate pubsub stale fast',
     channels: oneKey,
@@ -181,9 +185,9 @@ const tooManyPatterns = (subcommand: string): Reply =>
     `ERR unknown subcommand or wrong number of arguments for '${subcommand}'. Try PUBSUB HELP.`,
   );
 
-const listing = (kind: TopicKind) =>
+const channelsDefinition = (kind: TopicKind) =>
   ({
-    ...common,
+    ...commonFields,
     arity: -2,
     reply: 'long',
     work: topicWork,
@@ -193,69 +197,69 @@ const listing = (kind: TopicKind) =>
       if (args.count === 3 && isTooLong(args, 2)) return topicTooLong;
       const pattern = args.count === 3 ? args.text(2) : undefined;
       const names = yield* activeNames(kind, context.keyspace, pattern);
-      return withinLimit(array(Array.from(names, (name) => bulk(latin1Bytes(name)))), context);
+      return limitReplySize(array(Array.from(names, (name) => bulk(latin1Bytes(name)))), context);
     },
   }) satisfies Partial<CommandDefinition>;
 
-const counting = (kind: TopicKind) =>
+const numSubDefinition = (kind: TopicKind) =>
   ({
-    ...common,
+    ...commonFields,
     arity: -2,
     reply: 'long',
-    work: perArgument,
+    work: perArgumentWork,
     syntax: '[channel]...',
     *run(args, context) {
-      const all = countedTopics(context.keyspace);
+      const topicCounts = countedTopics(context.keyspace);
       const replies: Reply[] = [];
       for (let index = 2; index < args.count; index++) {
         const topic = topicOf(kind, args.text(index));
-        const total = all.reduce((sum, counts) => sum + counts.get(topic), 0);
+        const total = topicCounts.reduce((sum, counts) => sum + counts.get(topic), 0);
         replies.push(bulk(args.view(index)), integer(total));
         if (index % keysPerStep === 0) yield;
       }
-      return withinLimit(array(replies), context);
+      return limitReplySize(array(replies), context);
     },
   }) satisfies Partial<CommandDefinition>;
 
 export const pubSubCommands: readonly StoreCommand[] = [
   defineCommand({
-    ...publishing(topicKind.channel),
+    ...publishDefinition(topicKind.channel),
     name: 'publish',
     opcode: pubSubOpcode.publish,
     summary: 'Sends a message to the subscribers of a channel, in all processes.',
   }),
   defineCommand({
-    ...publishing(topicKind.shardChannel),
+    ...publishDefinition(topicKind.shardChannel),
     name: 'spublish',
     opcode: pubSubOpcode.shardPublish,
     summary: 'Sends a message to the subscribers of a shard channel, in all processes.',
   }),
   defineCommand({
-    ...listing(topicKind.channel),
+    ...channelsDefinition(topicKind.channel),
     name: 'pubsub|channels',
     opcode: pubSubOpcode.channels,
     summary: 'Lists the channels that have subscribers.',
   }),
   defineCommand({
-    ...listing(topicKind.shardChannel),
+    ...channelsDefinition(topicKind.shardChannel),
     name: 'pubsub|shardchannels',
     opcode: pubSubOpcode.shardChannels,
     summary: 'Lists the shard channels that have subscribers.',
   }),
   defineCommand({
-    ...counting(topicKind.channel),
+    ...numSubDefinition(topicKind.channel),
     name: 'pubsub|numsub',
     opcode: pubSubOpcode.subscriberCounts,
     summary: 'Counts the subscribers of channels, in all processes.',
   }),
   defineCommand({
-    ...counting(topicKind.shardChannel),
+    ...numSubDefinition(topicKind.shardChannel),
     name: 'pubsub|shardnumsub',
     opcode: pubSubOpcode.shardSubscriberCounts,
     summary: 'Counts the subscribers of shard channels, in all processes.',
   }),
   defineCommand({
-    ...common,
+    ...commonFields,
     name: 'pubsub|numpat',
     opcode: pubSubOpcode.patternCount,
     arity: 2,

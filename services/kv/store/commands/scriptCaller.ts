@@ -39,12 +39,12 @@ const undeclaredSlot = errorReply(
     'with several groups, a script may use only the slots of its KEYS',
 );
 
-const denied = (action: string): Reply =>
+const deniedError = (action: string): Reply =>
   errorReply(`ERR The user executing the script can't ${action}`);
 const denials: Readonly<Record<Denial, Reply>> = {
-  command: denied('run this command or subcommand'),
-  key: denied('access at least one of the keys mentioned in the command arguments'),
-  channel: denied('publish to the channel mentioned in the command'),
+  command: deniedError('run this command or subcommand'),
+  key: deniedError('access at least one of the keys mentioned in the command arguments'),
+  channel: deniedError('publish to the channel mentioned in the command'),
 };
 
 /** The maximum length of a command's name. */
@@ -98,18 +98,18 @@ export class StoreScriptCaller implements ScriptCaller {
     const command = findCommand(words);
     if (command === undefined) return unknownCommand;
     const args = Arguments.fromWords(words);
-    const refusal = this.#refusalOf(command, args);
-    if (refusal !== undefined) return refusal;
+    const rejection = this.#rejectionOf(command, args);
+    if (rejection !== undefined) return rejection;
     if (command.flags.includes('write')) this.#checkpoint ??= this.#options.context.keyspace.view();
     try {
-      const started = this.#start(command, args);
-      return started instanceof Uint8Array ? started : catchReplyError(started);
+      const replyOrSteps = this.#start(command, args);
+      return replyOrSteps instanceof Uint8Array ? replyOrSteps : catchReplyError(replyOrSteps);
     } catch (error) {
       return replyOf(error);
     }
   }
 
-  #refusalOf(command: StoreCommand, args: Arguments): Reply | undefined {
+  #rejectionOf(command: StoreCommand, args: Arguments): Reply | undefined {
     const { flags } = command;
     const { isReadOnly, isMemoryFull } = this.#options;
     if (!hasArity(command, args.count)) return wrongArgumentCount;
@@ -142,9 +142,9 @@ export class StoreScriptCaller implements ScriptCaller {
     const encoded = command.encode(args, this.#caller);
     if (encoded instanceof Uint8Array) return this.#startOperation(encoded);
     if ('reply' in encoded) return encoded.reply;
-    const started = this.#startOperation(encoded.command);
-    if (started instanceof Uint8Array) return encoded.transformReply(started);
-    return transformSteps(started, encoded.transformReply);
+    const replyOrSteps = this.#startOperation(encoded.command);
+    if (replyOrSteps instanceof Uint8Array) return encoded.transformReply(replyOrSteps);
+    return transformSteps(replyOrSteps, encoded.transformReply);
   }
 
   #startOperation(command: Uint8Array): Result {

@@ -64,11 +64,13 @@ const rollBackSteps = 500_000;
 const earlierRepliesBytesMax = 1024 * 1024;
 
 const tooManyKeys = errorReply("ERR Number of keys can't be greater than number of args");
-const negativeKeys = errorReply("ERR Number of keys can't be negative");
+const negativeKeyCount = errorReply("ERR Number of keys can't be negative");
 const sourceTooLong = errorReply(`ERR a script may have at most ${sourceBytesMax} bytes`);
-const writeFlag = errorReply('ERR Can not execute a script with write flag using *_ro command.');
+const writeFlagError = errorReply(
+  'ERR Can not execute a script with write flag using *_ro command.',
+);
 const badFlushOption = errorReply('ERR SCRIPT FLUSH only support SYNC|ASYNC option');
-const entryExhausted = errorReply(
+const stepLimitError = errorReply(
   'ERR the scripts of this transaction have exceeded the limit of steps; this one was not run',
 );
 const scriptReplyTooLong = errorReply('ERR the reply of the script is too long; nothing was done');
@@ -79,7 +81,7 @@ export function shaArgument(args: Arguments, index: number): string {
 }
 
 /** Returns the compiled script, and compiles it on first use. Throws `ReplyError`. */
-function codeOf(script: StoredScript): CompiledScript {
+function compiledCodeOf(script: StoredScript): CompiledScript {
   const { source } = script;
   const code = script.code ?? loadEngine().compileScript(source.slice(readShebang(source)?.length));
   if (code instanceof Uint8Array) throw new ReplyError(code);
@@ -101,7 +103,7 @@ function storeSource(source: Uint8Array, isKept: boolean, context: CommandContex
   if (script === undefined) {
     context.scriptSteps += storeSteps + loadEngine().compileStepsPerByte * source.length;
     script = { sha, source: latin1(source) };
-    codeOf(script);
+    compiledCodeOf(script);
   }
   setScripts(context.keyspace, scripts.with(script, isKept));
   return script;
@@ -124,10 +126,11 @@ function availableSteps({
 }: CommandContext): number {
   // The commands of a batch come from different clients, so one must not use up another's budget.
   // `replyTooLong` ends the batch, and the remaining commands go into the next entry.
-  const isUsed = scriptSteps > batchStepsMax || bytesLeft < replyBytesMax - earlierRepliesBytesMax;
-  if (isBatch && isUsed) throw new ReplyError(replyTooLong);
+  const isBudgetSpent =
+    scriptSteps > batchStepsMax || bytesLeft < replyBytesMax - earlierRepliesBytesMax;
+  if (isBatch && isBudgetSpent) throw new ReplyError(replyTooLong);
   const steps = Math.min(scriptStepsMax, scriptStepsMax + batchStepsMax - scriptSteps);
-  if (steps <= 0) throw new ReplyError(entryExhausted);
+  if (steps <= 0) throw new ReplyError(stepLimitError);
   return steps;
 }
 
@@ -137,10 +140,10 @@ function callCommand(
   charge: (steps: number) => void,
 ): Reply {
   const { hasWritten } = caller;
-  const started = caller.call(words);
+  const replyOrSteps = caller.call(words);
   if (caller.hasWritten !== hasWritten) charge(checkpointSteps);
-  if (started instanceof Uint8Array) return started;
-  for (let step = started.next(); ; step = started.next()) {
+  if (replyOrSteps instanceof Uint8Array) return replyOrSteps;
+  for (let step = replyOrSteps.next(); ; step = replyOrSteps.next()) {
     if (step.done === true) return step.value;
     charge(stepsPerPause);
   }
@@ -155,14 +158,14 @@ function evaluate(
   const keyCount = args.integer(2);
   if (keyCount === undefined) return notAnInteger;
   if (keyCount > args.count - 3) return tooManyKeys;
-  if (keyCount < 0) return negativeKeys;
+  if (keyCount < 0) return negativeKeyCount;
   const stepsMax = availableSteps(context);
   const script = isBySha
     ? findScript(shaArgument(args, 1), context)
     : storeSource(args.view(1), false, context);
   const flags = readShebang(script.source)?.flags;
   const declaresWrites = flags?.includes('no-writes') === false;
-  if (declaresWrites && isReadOnly) return writeFlag;
+  if (declaresWrites && isReadOnly) return writeFlagError;
   const words = Array.from({ length: args.count - 3 }, (_, i) => args.text(3 + i));
   const keys = words.splice(0, Number(keyCount));
   const caller = context.beginScript({
@@ -172,7 +175,7 @@ function evaluate(
   });
   if (declaresWrites && caller.isMemoryFull) return outOfMemoryError;
   const { reply, steps, isAborted } = loadEngine().runScript(
-    codeOf(script),
+    compiledCodeOf(script),
     { sha: script.sha, keys, args: words, stepsMax },
     {
       call: (command, charge) => callCommand(caller, command, charge),

@@ -17,7 +17,7 @@ export interface Shebang {
   readonly length: number;
 }
 
-function refuse(message: string): never {
+function throwReplyError(message: string): never {
   throw new ReplyError(errorReply(`ERR ${message}`));
 }
 
@@ -25,14 +25,15 @@ function refuse(message: string): never {
 export function readShebang(source: string): Shebang | undefined {
   if (!source.startsWith('#!')) return undefined;
   const length = source.indexOf('\n');
-  if (length < 0 || length > shebangBytesMax) refuse('Invalid script shebang');
+  if (length < 0 || length > shebangBytesMax) throwReplyError('Invalid script shebang');
   const [engine, ...options] = source.slice(0, length).match(/[^ \t\r]+/gu)!;
-  if (engine !== '#!lua') refuse(`Unexpected engine in script shebang: ${engine}`);
+  if (engine !== '#!lua') throwReplyError(`Unexpected engine in script shebang: ${engine}`);
   const flags = options.flatMap((option) => {
-    if (!option.startsWith('flags=')) refuse(`Unknown lua shebang option: ${option}`);
+    if (!option.startsWith('flags=')) throwReplyError(`Unknown lua shebang option: ${option}`);
     return option === 'flags=' ? [] : option.slice('flags='.length).split(',');
   });
-  const unknown = flags.find((flag) => !knownFlags.has(flag));
-  if (unknown !== undefined) refuse(`Unexpected flag in script shebang: ${unknown}`);
+  const unknownFlag = flags.find((flag) => !knownFlags.has(flag));
+  if (unknownFlag !== undefined)
+    throwReplyError(`Unexpected flag in script shebang: ${unknownFlag}`);
   return { flags, length };
 }

@@ -25,7 +25,7 @@ import {
   encodedCommand,
   keysAndValues,
   oneKey,
-  passTo,
+  passThroughEncoder,
   type StoreCommand,
 } from './command.js';
 import { parseDecimal, roundedIncrement } from './decimal.js';
@@ -110,7 +110,7 @@ const set: Encoder = (request, caller) => {
 };
 
 /** Creates the encoder of SETEX or PSETEX, whose expiry argument precedes the value. */
-const setExpiring =
+const setExEncoder =
   (name: string, unitMs: 1 | 1000): Encoder =>
   (request, caller) => {
     const originMs = caller.nowMs();
@@ -128,7 +128,7 @@ const setAll =
   };
 
 /** Encodes GETEX. Without an option, it is a plain read. */
-const getExpiring: Encoder = (request, caller) => {
+const getExEncoder: Encoder = (request, caller) => {
   if (request.count === 2) return commandFromRequest(operation.get, 0, request);
   return encodeGetEx(request, caller.nowMs());
 };
@@ -216,7 +216,7 @@ export const stringCommands: readonly StoreCommand[] = [
     keys: oneKey,
     syntax: 'key',
     summary: 'Returns the value of a key.',
-    encode: passTo(operation.get),
+    encode: passThroughEncoder(operation.get),
   }),
   encodedCommand({
     name: 'append',
@@ -226,7 +226,7 @@ export const stringCommands: readonly StoreCommand[] = [
     keys: oneKey,
     syntax: 'key value',
     summary: 'Appends to a string.',
-    encode: passTo(operation.append),
+    encode: passThroughEncoder(operation.append),
   }),
   encodedCommand({
     name: 'strlen',
@@ -236,7 +236,7 @@ export const stringCommands: readonly StoreCommand[] = [
     keys: oneKey,
     syntax: 'key',
     summary: 'Returns the length of a string.',
-    encode: passTo(operation.length),
+    encode: passThroughEncoder(operation.length),
   }),
   encodedCommand({
     name: 'mget',
@@ -246,7 +246,7 @@ export const stringCommands: readonly StoreCommand[] = [
     keys: allArgumentsKeys,
     syntax: 'key...',
     summary: 'Returns several values.',
-    encode: passTo(operation.getAll),
+    encode: passThroughEncoder(operation.getAll),
   }),
   encodedCommand({
     name: 'mset',
@@ -276,7 +276,7 @@ export const stringCommands: readonly StoreCommand[] = [
     keys: oneKey,
     syntax: `key [${expirySyntax}|PERSIST]`,
     summary: 'Returns the value of a key, and sets or removes its expiry.',
-    encode: getExpiring,
+    encode: getExEncoder,
   }),
   encodedCommand({
     name: 'getrange',
@@ -316,7 +316,7 @@ export const stringCommands: readonly StoreCommand[] = [
     keys: oneKey,
     syntax: 'key value',
     summary: 'Sets a key that does not exist.',
-    encode: passTo(operation.set, setNxFlags),
+    encode: passThroughEncoder(operation.set, setNxFlags),
   }),
   encodedCommand({
     name: 'setex',
@@ -326,7 +326,7 @@ export const stringCommands: readonly StoreCommand[] = [
     keys: oneKey,
     syntax: 'key seconds value',
     summary: 'Sets a key with a time to live in seconds.',
-    encode: setExpiring('setex', 1000),
+    encode: setExEncoder('setex', 1000),
   }),
   encodedCommand({
     name: 'psetex',
@@ -336,7 +336,7 @@ export const stringCommands: readonly StoreCommand[] = [
     keys: oneKey,
     syntax: 'key milliseconds value',
     summary: 'Sets a key with a time to live in ms.',
-    encode: setExpiring('psetex', 1),
+    encode: setExEncoder('psetex', 1),
   }),
   encodedCommand({
     name: 'getset',
@@ -346,7 +346,7 @@ export const stringCommands: readonly StoreCommand[] = [
     keys: oneKey,
     syntax: 'key value',
     summary: 'Sets a key and returns its old value.',
-    encode: passTo(operation.set, setFlag.returnOld),
+    encode: passThroughEncoder(operation.set, setFlag.returnOld),
   }),
   encodedCommand({
     name: 'getdel',
@@ -356,7 +356,7 @@ export const stringCommands: readonly StoreCommand[] = [
     keys: oneKey,
     syntax: 'key',
     summary: 'Returns a value and deletes its key.',
-    encode: passTo(operation.getAndRemove),
+    encode: passThroughEncoder(operation.getAndRemove),
   }),
   encodedCommand({
     name: 'incr',

@@ -35,7 +35,7 @@ import {
   type Operation,
   oneKey,
   oneReply,
-  perArgument,
+  perArgumentWork,
   type Run,
   replyBytesMax,
   replyTooLong,
@@ -58,7 +58,7 @@ function stringAt(keyspace: Keyspace, key: ByteSpan): StoredValue | undefined {
 }
 
 /** Like `stringAt`, for a write that replies with the value. */
-function returnedString(context: CommandContext, key: ByteSpan): StoredValue | undefined {
+function stringForReply(context: CommandContext, key: ByteSpan): StoredValue | undefined {
   const item = stringAt(context.keyspace, key);
   if (item !== undefined && item.end - item.start > context.replyBytesMax)
     throw new ReplyError(replyTooLong);
@@ -74,7 +74,7 @@ const set: Run = (command, context) => {
     return ok;
   }
   const returnsOld = command.hasFlag(setFlag.returnOld);
-  const existing = returnsOld ? returnedString(context, key) : keyspace.get(key);
+  const existing = returnsOld ? stringForReply(context, key) : keyspace.get(key);
   let expiresAt = noExpiry;
   if (command.hasFlag(setFlag.expiresAt)) expiresAt = readExpiry(command, 0);
   else if (command.hasFlag(setFlag.expiresIn)) expiresAt = readExpiry(command, keyspace.now);
@@ -201,7 +201,7 @@ const setRange: Run = (command, { keyspace, version }) => {
 
 const getAndRemove: Run = (command, context) => {
   const key = readArgument(command);
-  const item = returnedString(context, key);
+  const item = stringForReply(context, key);
   if (item === undefined) return nil;
   context.keyspace.remove(key);
   return item.detachedValue;
@@ -214,7 +214,7 @@ const getAndExpire: Run = (command, context) => {
   let expiresAt = noExpiry;
   if (command.hasFlag(setFlag.expiresAt)) expiresAt = readExpiry(command, 0);
   else if (command.hasFlag(setFlag.expiresIn)) expiresAt = readExpiry(command, keyspace.now);
-  const item = returnedString(context, key);
+  const item = stringForReply(context, key);
   if (item === undefined) return nil;
   if (item.expiresAt !== expiresAt) keyspace.put(key, item, version, expiresAt);
   return item.detachedValue;
@@ -262,7 +262,7 @@ const emptyString: Reply = bulk(new Uint8Array(0));
 
 const decimalOf = ({ bytes, start, end }: ByteSpan) => parseDecimal(bytes, start, end);
 
-const replyOfSet: Operation['reply'] = (flags) => (flags & setFlag.returnOld ? 'long' : 'short');
+const setReplySize: Operation['reply'] = (flags) => (flags & setFlag.returnOld ? 'long' : 'short');
 const getAllWork: Work = (args, keyspace) => valueCopyWork(args, keyspace) + args.count - 1;
 
 export const stringOperations: readonly Operation[] = [
@@ -270,7 +270,7 @@ export const stringOperations: readonly Operation[] = [
     opcode: operation.set,
     level: 1,
     keys: oneKey,
-    reply: replyOfSet,
+    reply: setReplySize,
     work: constantWork,
     run: set,
   },
@@ -295,7 +295,7 @@ export const stringOperations: readonly Operation[] = [
     level: 1,
     keys: keysAndValues,
     reply: 'short',
-    work: perArgument,
+    work: perArgumentWork,
     acrossGroups: ok,
     run: setAll,
   },
@@ -312,7 +312,7 @@ export const stringOperations: readonly Operation[] = [
     level: 2,
     keys: keysAndValues,
     reply: 'short',
-    work: perArgument,
+    work: perArgumentWork,
     acrossGroups: oneReply,
     run: setAllIfAbsent,
   },

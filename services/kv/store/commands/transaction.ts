@@ -58,10 +58,13 @@ function* runCommands(commands: CommandReader, start: StartCommand): Steps<Reply
     } else if (bytesLeft >= 0) {
       // A write checks the size of its reply before it runs. A read can be checked afterwards.
       const isRead = opcode >= firstQueryOpcode;
-      const started = start(command, isRead ? replyBytesMax : Math.min(bytesLeft, replyBytesMax));
-      reply = started instanceof Uint8Array ? started : yield* started;
-      const isRefused = reply === replyTooLong && bytesLeft !== Number.POSITIVE_INFINITY;
-      if (isRead ? reply.length > bytesLeft : isRefused) reply = undefined;
+      const replyOrSteps = start(
+        command,
+        isRead ? replyBytesMax : Math.min(bytesLeft, replyBytesMax),
+      );
+      reply = replyOrSteps instanceof Uint8Array ? replyOrSteps : yield* replyOrSteps;
+      const isOverLimit = reply === replyTooLong && bytesLeft !== Number.POSITIVE_INFINITY;
+      if (isRead ? reply.length > bytesLeft : isOverLimit) reply = undefined;
     }
     if (reply === undefined && isBatch) break;
     replies.push(reply ?? repliesTooLongError);

@@ -97,7 +97,7 @@ export function storeSequence(
 }
 
 /** The bytes that count as one unit of work. One unit is the cost of visiting one element. */
-const bytesPerWork = 256;
+const bytesPerWorkUnit = 256;
 
 /** Decides when a long loop should yield. It counts elements, not time, so it is deterministic. */
 export class Pacer {
@@ -105,7 +105,7 @@ export class Pacer {
 
   /** Counts an element, and returns whether the loop should yield. */
   isDueAfter({ start, end }: ByteSpan): boolean {
-    this.#work += 1 + (end - start) / bytesPerWork;
+    this.#work += 1 + (end - start) / bytesPerWorkUnit;
     if (this.#work < keysPerStep) return false;
     this.#work = 0;
     return true;
@@ -126,7 +126,7 @@ export function workOnKey(keyspace: Keyspace, key: ByteSpan, countMax = Infinity
 }
 
 function workOnEntries({ size, contentBytes }: Sequence, countMax: number): number {
-  return unknownKeyWork + Math.min(size, countMax) * (1 + contentBytes / size / bytesPerWork);
+  return unknownKeyWork + Math.min(size, countMax) * (1 + contentBytes / size / bytesPerWorkUnit);
 }
 
 /** Estimates the cost of visiting a range of a key. If `ranksIn` rejects the arguments, it is 0. */
@@ -166,11 +166,11 @@ export const perElement: Work = (args, keyspace) => workOnKey(keyspace, args.spa
  * Estimates the cost of RENAME and COPY. They take constant time, but a later command in the same
  * transaction may scan the collection under its new name. That command's estimate would miss it.
  */
-export const perElementOfTree: Work = (args, keyspace) =>
+export const renameOrCopyWork: Work = (args, keyspace) =>
   searchWork * (keyspace.get(args.span(1))?.tree?.sequence.size ?? 0);
 
 export const searchPerArgument: Work = ({ count, starts, ends }) =>
-  searchWork * (count - 2) + (ends[count - 1]! - starts[1]!) / bytesPerWork;
+  searchWork * (count - 2) + (ends[count - 1]! - starts[1]!) / bytesPerWorkUnit;
 
 /** Builds the cost estimator for a command whose argument at `index` is a count of elements. */
 export function perCount(index: number, workPerElement: number): Work {

@@ -7,10 +7,16 @@ import type { Steps } from '../../../../../actors/applying/slicing.js';
 import { FieldReader } from '../../../protocol/fields.js';
 import { array, errorReply, type Reply, replyType } from '../../../protocol/reply.js';
 import type { Arguments } from '../arguments.js';
-import { constantWork, countedKeys, perArgument, type StoreCommand, twoKeys } from '../command.js';
+import {
+  constantWork,
+  countedKeys,
+  perArgumentWork,
+  type StoreCommand,
+  twoKeys,
+} from '../command.js';
 import { type CollectionDefinition, defineCommands, multiPopWork, searchWork } from './access.js';
 import { listSides, moveElement, popFirstList } from './lists.js';
-import { doubleAt, fail, isSecondOf, parseMultiPop } from './parsing.js';
+import { doubleAt, fail, isSecondKeyword, parseMultiPop } from './parsing.js';
 import { popFirstSortedSet, sortedSetSides } from './sortedSets.js';
 
 const invalidTimeout = errorReply('ERR timeout is not a float or out of range');
@@ -33,14 +39,14 @@ export function flatten(reply: Reply, leaves: Reply[] = []): Reply[] {
 }
 
 type PopFirst = typeof popFirstList;
-type Shape = Omit<CollectionDefinition, 'name' | 'opcode' | 'summary'>;
+type CommandTraits = Omit<CollectionDefinition, 'name' | 'opcode' | 'summary'>;
 
-const popOne = (popFirst: PopFirst, isFromEnd: boolean, flags: string): Shape => ({
+const popOne = (popFirst: PopFirst, isFromEnd: boolean, flags: string): CommandTraits => ({
   arity: -3,
   flags,
   keys: [1, -2, 1],
   reply: 'long',
-  work: perArgument,
+  work: perArgumentWork,
   syntax: 'key... timeout',
   *run(args, context): Steps<Reply> {
     const keysEnd = args.count - 1;
@@ -50,7 +56,11 @@ const popOne = (popFirst: PopFirst, isFromEnd: boolean, flags: string): Shape =>
   },
 });
 
-const popMany = (popFirst: PopFirst, sides: readonly string[], workPerElement: number): Shape => ({
+const popMany = (
+  popFirst: PopFirst,
+  sides: readonly string[],
+  workPerElement: number,
+): CommandTraits => ({
   arity: -5,
   flags: 'write blocking',
   keys: countedKeys(2),
@@ -64,7 +74,7 @@ const popMany = (popFirst: PopFirst, sides: readonly string[], workPerElement: n
   },
 });
 
-const moving = {
+const moveTraits = {
   flags: 'write denyoom blocking',
   keys: twoKeys,
   reply: 'long',
@@ -95,13 +105,13 @@ export const blockingPopCommands: readonly StoreCommand[] = [
       name: 'blmove',
       opcode: 91,
       arity: 6,
-      ...moving,
+      ...moveTraits,
       syntax: 'source destination {LEFT|RIGHT} {LEFT|RIGHT} timeout',
       summary: 'Waits until a list has elements, and moves one to another list.',
       run(args, context) {
         const [isFromEnd, isToEnd] = [
-          isSecondOf(listSides, args, 3),
-          isSecondOf(listSides, args, 4),
+          isSecondKeyword(listSides, args, 3),
+          isSecondKeyword(listSides, args, 4),
         ];
         timeoutAt(args, 5);
         return moveElement(args, context, isFromEnd, isToEnd);
@@ -111,7 +121,7 @@ export const blockingPopCommands: readonly StoreCommand[] = [
       name: 'brpoplpush',
       opcode: 92,
       arity: 4,
-      ...moving,
+      ...moveTraits,
       syntax: 'source destination timeout',
       summary: 'Waits until a list has elements, and moves its last to the start of another.',
       run(args, context) {

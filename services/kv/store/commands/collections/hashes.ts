@@ -90,8 +90,9 @@ function increment(args: Arguments, context: CommandContext): Reply {
   if (amount === undefined) return notAnInteger;
   const key = openHash(args, context);
   const hash = new MemberTable(key.sequence);
-  const old = hash.get(args.span(2));
-  const value = old === undefined ? 0 : parseInteger(old.bytes, old.start, old.end);
+  const oldValue = hash.get(args.span(2));
+  const value =
+    oldValue === undefined ? 0 : parseInteger(oldValue.bytes, oldValue.start, oldValue.end);
   if (value === undefined) return valueNotAnInteger;
   const sum = addIntegers(value, amount);
   if (sum === undefined) return wouldOverflow;
@@ -108,9 +109,9 @@ function incrementDecimal(args: Arguments, context: CommandContext): Reply {
   if (amount === undefined) return isInfinity(args.span(3)) ? incrementNotFinite : notAFloat;
   const key = openHash(args, context);
   const hash = new MemberTable(key.sequence);
-  const old = hash.get(args.span(2)) ?? spanOf(latin1Bytes('0'));
-  const value = parseDecimal(old.bytes, old.start, old.end);
-  if (value === undefined) return isInfinity(old) ? wouldBeInfinite : valueNotAFloat;
+  const oldValue = hash.get(args.span(2)) ?? spanOf(latin1Bytes('0'));
+  const value = parseDecimal(oldValue.bytes, oldValue.start, oldValue.end);
+  if (value === undefined) return isInfinity(oldValue) ? wouldBeInfinite : valueNotAFloat;
   const sum = addDecimals(value, roundedIncrement(amount));
   if (sum === undefined) return wouldBeInfinite;
   const text = latin1Bytes(sum);
@@ -142,16 +143,16 @@ function scanSource({ sequence, size, isSmall }: MemberTable): SmallScan | Large
   return fields;
 }
 
-const update = { flags: 'write denyoom fast', keys: oneKey, reply: 'short' } as const;
-const lookup = { flags: 'readonly fast', keys: oneKey, work: constantWork } as const;
-const listing = { flags: 'readonly', keys: oneKey, reply: 'long', work: perElement } as const;
+const updateTraits = { flags: 'write denyoom fast', keys: oneKey, reply: 'short' } as const;
+const lookupTraits = { flags: 'readonly fast', keys: oneKey, work: constantWork } as const;
+const listingTraits = { flags: 'readonly', keys: oneKey, reply: 'long', work: perElement } as const;
 
 export const hashCommands: readonly StoreCommand[] = defineCommands('hash', [
   {
     name: 'hset',
     opcode: 32,
     arity: -4,
-    ...update,
+    ...updateTraits,
     work: searchPerArgument,
     syntax: 'key {field value}...',
     summary: 'Sets fields of a hash, and returns how many are new.',
@@ -161,7 +162,7 @@ export const hashCommands: readonly StoreCommand[] = defineCommands('hash', [
     name: 'hmset',
     opcode: 33,
     arity: -4,
-    ...update,
+    ...updateTraits,
     work: searchPerArgument,
     syntax: 'key {field value}...',
     summary: 'Sets fields of a hash.',
@@ -175,7 +176,7 @@ export const hashCommands: readonly StoreCommand[] = defineCommands('hash', [
     name: 'hsetnx',
     opcode: 34,
     arity: 4,
-    ...update,
+    ...updateTraits,
     work: constantWork,
     syntax: 'key field value',
     summary: 'Sets a field of a hash unless it exists.',
@@ -186,7 +187,7 @@ export const hashCommands: readonly StoreCommand[] = defineCommands('hash', [
     name: 'hdel',
     opcode: 35,
     arity: -3,
-    ...update,
+    ...updateTraits,
     flags: 'write fast',
     work: searchPerArgument,
     syntax: 'key field...',
@@ -197,7 +198,7 @@ export const hashCommands: readonly StoreCommand[] = defineCommands('hash', [
     name: 'hincrby',
     opcode: 36,
     arity: 4,
-    ...update,
+    ...updateTraits,
     work: constantWork,
     syntax: 'key field increment',
     summary: 'Adds an integer to a field of a hash.',
@@ -207,7 +208,7 @@ export const hashCommands: readonly StoreCommand[] = defineCommands('hash', [
     name: 'hincrbyfloat',
     opcode: 37,
     arity: 4,
-    ...update,
+    ...updateTraits,
     work: constantWork,
     syntax: 'key field increment',
     summary: 'Adds a decimal number to a field of a hash.',
@@ -217,7 +218,7 @@ export const hashCommands: readonly StoreCommand[] = defineCommands('hash', [
     name: 'hget',
     opcode: 162,
     arity: 3,
-    ...lookup,
+    ...lookupTraits,
     reply: 'long',
     syntax: 'key field',
     summary: 'Returns the value of a field of a hash.',
@@ -227,7 +228,7 @@ export const hashCommands: readonly StoreCommand[] = defineCommands('hash', [
     name: 'hmget',
     opcode: 163,
     arity: -3,
-    ...lookup,
+    ...lookupTraits,
     reply: 'long',
     work: searchPerArgument,
     syntax: 'key field...',
@@ -241,7 +242,7 @@ export const hashCommands: readonly StoreCommand[] = defineCommands('hash', [
     name: 'hexists',
     opcode: 164,
     arity: 3,
-    ...lookup,
+    ...lookupTraits,
     reply: 'short',
     syntax: 'key field',
     summary: 'Returns whether a hash has a field.',
@@ -251,7 +252,7 @@ export const hashCommands: readonly StoreCommand[] = defineCommands('hash', [
     name: 'hlen',
     opcode: 165,
     arity: 2,
-    ...lookup,
+    ...lookupTraits,
     reply: 'short',
     syntax: 'key',
     summary: 'Returns the number of fields of a hash.',
@@ -261,7 +262,7 @@ export const hashCommands: readonly StoreCommand[] = defineCommands('hash', [
     name: 'hstrlen',
     opcode: 166,
     arity: 3,
-    ...lookup,
+    ...lookupTraits,
     reply: 'short',
     syntax: 'key field',
     summary: 'Returns the length of the value of a field of a hash.',
@@ -274,7 +275,7 @@ export const hashCommands: readonly StoreCommand[] = defineCommands('hash', [
     name: 'hgetall',
     opcode: 167,
     arity: 2,
-    ...listing,
+    ...listingTraits,
     syntax: 'key',
     summary: 'Returns all fields and values of a hash.',
     run: listAll(pairFormat, replyType.map),
@@ -283,7 +284,7 @@ export const hashCommands: readonly StoreCommand[] = defineCommands('hash', [
     name: 'hkeys',
     opcode: 168,
     arity: 2,
-    ...listing,
+    ...listingTraits,
     syntax: 'key',
     summary: 'Returns all fields of a hash.',
     run: listAll(fieldFormat, replyType.array),
@@ -292,7 +293,7 @@ export const hashCommands: readonly StoreCommand[] = defineCommands('hash', [
     name: 'hvals',
     opcode: 169,
     arity: 2,
-    ...listing,
+    ...listingTraits,
     syntax: 'key',
     summary: 'Returns all values of a hash.',
     run: listAll(valueFormat, replyType.array),
@@ -301,7 +302,7 @@ export const hashCommands: readonly StoreCommand[] = defineCommands('hash', [
     name: 'hrandfield',
     opcode: 170,
     arity: -2,
-    ...listing,
+    ...listingTraits,
     work: perCount(2, searchWork),
     isRandom: true,
     syntax: 'key [count [WITHVALUES]]',
@@ -317,7 +318,7 @@ export const hashCommands: readonly StoreCommand[] = defineCommands('hash', [
     name: 'hscan',
     opcode: 171,
     arity: -3,
-    ...listing,
+    ...listingTraits,
     work: scanWork,
     syntax: scanSyntax,
     summary: 'Iterates over the fields and values of a hash.',

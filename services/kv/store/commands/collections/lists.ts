@@ -42,10 +42,10 @@ import {
   countAt,
   fail,
   integerAt,
-  integerFrom,
-  isSecondOf,
+  integerAtLeast,
+  isSecondKeyword,
   type MultiPop,
-  negatableAt,
+  negatableIntegerAt,
   parseMultiPop,
   rankRange,
 } from './parsing.js';
@@ -177,7 +177,7 @@ function* findElements(
 }
 
 function* insert(args: Arguments, context: CommandContext): Steps<Reply> {
-  const isAfter = isSecondOf(['before', 'after'], args, 2);
+  const isAfter = isSecondKeyword(['before', 'after'], args, 2);
   const key = openList(context, args.span(1));
   const { sequence: list } = key;
   if (list.size === 0) return zeroReply;
@@ -198,8 +198,8 @@ function* removeEqual(args: Arguments, context: CommandContext): Steps<Reply> {
   const ranks: number[] = [];
   const isFromEnd = count < 0;
   const element = args.span(3);
-  const isIncomplete = (rank: number): boolean => ranks.push(rank) !== Math.abs(count);
-  yield* findElements(key.sequence, element, { isFromEnd }, isIncomplete);
+  const recordMatch = (rank: number): boolean => ranks.push(rank) !== Math.abs(count);
+  yield* findElements(key.sequence, element, { isFromEnd }, recordMatch);
   const pacer = new Pacer();
   for (let index = 0; index < ranks.length; index++) {
     // Each removal from the start lowers the remaining ranks by one.
@@ -217,18 +217,18 @@ const zeroRankError = errorReply(
 const negativeCountError = errorReply("ERR COUNT can't be negative");
 const negativeLengthError = errorReply("ERR MAXLEN can't be negative");
 
-function* positions(args: Arguments, context: CommandContext): Steps<Reply> {
+function* findPositions(args: Arguments, context: CommandContext): Steps<Reply> {
   let [firstMatch, comparisonsMax] = [1, Infinity];
   let count: number | undefined;
   for (let index = 3; index < args.count; index += 2) {
     const option = index + 1 < args.count ? args.keyword(index) : '';
-    if (option === 'rank') firstMatch = negatableAt(args, index + 1) || fail(zeroRankError);
-    else if (option === 'count') count = integerFrom(0, args, index + 1, negativeCountError);
+    if (option === 'rank') firstMatch = negatableIntegerAt(args, index + 1) || fail(zeroRankError);
+    else if (option === 'count') count = integerAtLeast(0, args, index + 1, negativeCountError);
     else if (option === 'maxlen')
-      comparisonsMax = integerFrom(0, args, index + 1, negativeLengthError) || Infinity;
+      comparisonsMax = integerAtLeast(0, args, index + 1, negativeLengthError) || Infinity;
     else return syntaxError;
   }
-  const all = new BoundedReply(context);
+  const matchesReply = new BoundedReply(context);
   let first = nil;
   /** Counts the matches. It starts low enough that the matches that RANK skips stay below 1. */
   let matchNumber = 1 - Math.abs(firstMatch);
@@ -236,10 +236,10 @@ function* positions(args: Arguments, context: CommandContext): Steps<Reply> {
   yield* findElements(readList(args, context), args.span(2), search, (rank) => {
     if (++matchNumber < 1) return true;
     if (count === undefined) first = integer(rank);
-    else all.push(integer(rank));
+    else matchesReply.push(integer(rank));
     return matchNumber !== (count ?? 1);
   });
-  return count === undefined ? first : all.finish();
+  return count === undefined ? first : matchesReply.finish();
 }
 
 const indexOutOfRange = errorReply('ERR index out of range');
@@ -287,7 +287,7 @@ const removalWork: Work = (args, keyspace) => {
   return comparisonWork * perElement(args, keyspace) + workOnKey(keyspace, args.span(1), count);
 };
 
-const pushing = {
+const pushTraits = {
   arity: -3,
   flags: 'write denyoom fast',
   keys: oneKey,
@@ -295,7 +295,7 @@ const pushing = {
   work: searchPerArgument,
   syntax: 'key element...',
 } as const;
-const popping = {
+const popTraits = {
   arity: -2,
   flags: 'write fast',
   keys: oneKey,
@@ -303,55 +303,55 @@ const popping = {
   work: perCount(2, 1),
   syntax: 'key [count]',
 } as const;
-const moving = {
+const moveTraits = {
   flags: 'write denyoom',
   keys: twoKeys,
   reply: 'long',
   work: constantWork,
 } as const;
-const update = { keys: oneKey, reply: 'short' } as const;
-const reading = { flags: 'readonly', keys: oneKey, reply: 'long' } as const;
+const updateTraits = { keys: oneKey, reply: 'short' } as const;
+const readTraits = { flags: 'readonly', keys: oneKey, reply: 'long' } as const;
 
 export const listCommands: readonly StoreCommand[] = defineCommands('list', [
   {
     name: 'lpush',
     opcode: 40,
-    ...pushing,
+    ...pushTraits,
     summary: 'Adds elements at the start of a list.',
     run: push(false, false),
   },
   {
     name: 'rpush',
     opcode: 41,
-    ...pushing,
+    ...pushTraits,
     summary: 'Adds elements at the end of a list.',
     run: push(true, false),
   },
   {
     name: 'lpushx',
     opcode: 42,
-    ...pushing,
+    ...pushTraits,
     summary: 'Adds elements at the start of a list that exists.',
     run: push(false, true),
   },
   {
     name: 'rpushx',
     opcode: 43,
-    ...pushing,
+    ...pushTraits,
     summary: 'Adds elements at the end of a list that exists.',
     run: push(true, true),
   },
   {
     name: 'lpop',
     opcode: 44,
-    ...popping,
+    ...popTraits,
     summary: 'Removes and returns the first elements of a list.',
     run: pop('lpop', false),
   },
   {
     name: 'rpop',
     opcode: 45,
-    ...popping,
+    ...popTraits,
     summary: 'Removes and returns the last elements of a list.',
     run: pop('rpop', true),
   },
@@ -371,17 +371,22 @@ export const listCommands: readonly StoreCommand[] = defineCommands('list', [
     name: 'lmove',
     opcode: 47,
     arity: 5,
-    ...moving,
+    ...moveTraits,
     syntax: 'source destination {LEFT|RIGHT} {LEFT|RIGHT}',
     summary: 'Moves an element from an end of one list to an end of another.',
     run: (args, context) =>
-      moveElement(args, context, isSecondOf(listSides, args, 3), isSecondOf(listSides, args, 4)),
+      moveElement(
+        args,
+        context,
+        isSecondKeyword(listSides, args, 3),
+        isSecondKeyword(listSides, args, 4),
+      ),
   },
   {
     name: 'rpoplpush',
     opcode: 48,
     arity: 3,
-    ...moving,
+    ...moveTraits,
     syntax: 'source destination',
     summary: 'Moves the last element of one list to the start of another.',
     run: (args, context) => moveElement(args, context, true, false),
@@ -391,7 +396,7 @@ export const listCommands: readonly StoreCommand[] = defineCommands('list', [
     opcode: 49,
     arity: 5,
     flags: 'write denyoom',
-    ...update,
+    ...updateTraits,
     work: (args, keyspace) => comparisonWork * perElement(args, keyspace),
     syntax: 'key {BEFORE|AFTER} pivot element',
     summary: 'Inserts an element next to the first one that equals the pivot.',
@@ -402,7 +407,7 @@ export const listCommands: readonly StoreCommand[] = defineCommands('list', [
     opcode: 50,
     arity: 4,
     flags: 'write denyoom',
-    ...update,
+    ...updateTraits,
     work: constantWork,
     syntax: 'key index element',
     summary: 'Replaces the element at an index of a list.',
@@ -413,7 +418,7 @@ export const listCommands: readonly StoreCommand[] = defineCommands('list', [
     opcode: 51,
     arity: 4,
     flags: 'write',
-    ...update,
+    ...updateTraits,
     work: removalWork,
     syntax: 'key count element',
     summary: 'Removes occurrences of an element from a list.',
@@ -424,7 +429,7 @@ export const listCommands: readonly StoreCommand[] = defineCommands('list', [
     opcode: 52,
     arity: 4,
     flags: 'write',
-    ...update,
+    ...updateTraits,
     work: constantWork,
     syntax: 'key start stop',
     summary: 'Removes all elements of a list outside a range of indexes.',
@@ -446,7 +451,7 @@ export const listCommands: readonly StoreCommand[] = defineCommands('list', [
     name: 'lindex',
     opcode: 175,
     arity: 3,
-    ...reading,
+    ...readTraits,
     work: constantWork,
     syntax: 'key index',
     summary: 'Returns the element at an index of a list.',
@@ -460,7 +465,7 @@ export const listCommands: readonly StoreCommand[] = defineCommands('list', [
     name: 'lrange',
     opcode: 176,
     arity: 4,
-    ...reading,
+    ...readTraits,
     work: (args, keyspace) =>
       workOnRange(keyspace, args.span(1), valueType.list, ({ size }) =>
         rankRange(integerAt(args, 2), integerAt(args, 3), size),
@@ -473,10 +478,10 @@ export const listCommands: readonly StoreCommand[] = defineCommands('list', [
     name: 'lpos',
     opcode: 177,
     arity: -3,
-    ...reading,
+    ...readTraits,
     work: (args, keyspace) => (args.count > 3 ? 1 : comparisonWork) * perElement(args, keyspace),
     syntax: 'key element [RANK rank] [COUNT num-matches] [MAXLEN len]',
     summary: 'Returns the indexes at which a list has an element.',
-    run: positions,
+    run: findPositions,
   },
 ]);

@@ -14,7 +14,7 @@ export function integerAt(args: Arguments, index: number): number {
 }
 
 /** Reads an integer of at least `min`. Throws `error` if the argument is anything else. */
-export function integerFrom(min: number, args: Arguments, index: number, error: Reply): number {
+export function integerAtLeast(min: number, args: Arguments, index: number, error: Reply): number {
   const value = args.integer(index);
   return value === undefined || value < min ? fail(error) : Number(value);
 }
@@ -22,19 +22,23 @@ export function integerFrom(min: number, args: Arguments, index: number, error: 
 const notPositive = errorReply('ERR value is out of range, must be positive');
 
 export const countAt = (args: Arguments, index: number): number =>
-  integerFrom(0, args, index, notPositive);
+  integerAtLeast(0, args, index, notPositive);
 
 const notNegatable = errorReply(
   `ERR value is out of range, value must between ${-integerMax} and ${integerMax}`,
 );
 
 /** Reads an integer whose negation also fits in 64 bits. */
-export function negatableAt(args: Arguments, index: number): number {
+export function negatableIntegerAt(args: Arguments, index: number): number {
   return args.integer(index) === integerMin ? fail(notNegatable) : integerAt(args, index);
 }
 
 /** Parses one of two `keywords`, and returns true for the second. Throws on any other word. */
-export function isSecondOf(keywords: readonly string[], args: Arguments, index: number): boolean {
+export function isSecondKeyword(
+  keywords: readonly string[],
+  args: Arguments,
+  index: number,
+): boolean {
   const position = keywords.indexOf(args.keyword(index));
   return position < 0 ? fail(syntaxError) : position === 1;
 }
@@ -65,14 +69,14 @@ export interface MultiPop {
 
 /** Parses LMPOP or ZMPOP, starting at the key count. `sides` are the keywords for the two ends. */
 export function parseMultiPop(args: Arguments, index: number, sides: readonly string[]): MultiPop {
-  const keysEnd = index + 1 + integerFrom(1, args, index, noKeysError);
+  const keysEnd = index + 1 + integerAtLeast(1, args, index, noKeysError);
   if (keysEnd >= args.count) fail(syntaxError);
-  const isFromEnd = isSecondOf(sides, args, keysEnd);
+  const isFromEnd = isSecondKeyword(sides, args, keysEnd);
   let count: number | undefined;
   for (let option = keysEnd + 1; option < args.count; option += 2) {
     if (count !== undefined || args.keyword(option) !== 'count' || option + 1 === args.count)
       fail(syntaxError);
-    count = integerFrom(1, args, option + 1, noCountError);
+    count = integerAtLeast(1, args, option + 1, noCountError);
   }
   return { firstKey: index + 1, keysEnd, isFromEnd, count: count ?? 1 };
 }

@@ -7,7 +7,7 @@ import type { ByteSpan } from '../../byteSpan.js';
 import type { Arguments } from '../arguments.js';
 import { type CommandContext, keysPerStep, replyTooLong } from '../command.js';
 import { Pacer } from './access.js';
-import { fail, negatableAt } from './parsing.js';
+import { fail, negatableIntegerAt } from './parsing.js';
 import { BoundedReply, bulkOf, type EntryFormat } from './replies.js';
 
 export interface Population {
@@ -37,7 +37,7 @@ export function* randomMembers(
     return bulkOf(memberOf(population.at(randomRank(context, population.size))));
   }
   if (args.count > 3 && pairs === undefined) return syntaxError;
-  const count = negatableAt(args, 2);
+  const count = negatableIntegerAt(args, 2);
   const hasPairs = args.count > 3;
   if (args.count > 4 || (hasPairs && args.keyword(3) !== pairs?.keyword)) return syntaxError;
   const exactCount = args.integer(2)!;
@@ -87,16 +87,16 @@ function* sampleRanks(
   if (count < 0) {
     for (let remaining = -count; remaining > 0; remaining--) yield randomRank(context, size);
   } else if (count < size * sparseFraction) {
-    for (const drawn = new Set<number>(); drawn.size < count; ) {
+    for (const drawnRanks = new Set<number>(); drawnRanks.size < count; ) {
       const rank = randomRank(context, size);
-      if (!drawn.has(rank)) yield rank;
-      drawn.add(rank);
+      if (!drawnRanks.has(rank)) yield rank;
+      drawnRanks.add(rank);
     }
   } else {
     // Selection sampling (Knuth, Algorithm 3.4.2 S).
-    for (let rank = 0, missing = count; rank < size && missing > 0; rank++) {
-      if (randomRank(context, size - rank) < missing) {
-        missing--;
+    for (let rank = 0, neededCount = count; rank < size && neededCount > 0; rank++) {
+      if (randomRank(context, size - rank) < neededCount) {
+        neededCount--;
         yield rank;
       } else if (rank % keysPerStep === 0) yield;
     }

@@ -34,7 +34,7 @@ import {
   storeSequence,
 } from './access.js';
 import { removeMembers } from './hashes.js';
-import { countAt, integerFrom, negativeLimitError, noKeysError } from './parsing.js';
+import { countAt, integerAtLeast, negativeLimitError, noKeysError } from './parsing.js';
 import { BoundedReply, bulkOf, checkLength, listEntries, mapMembers } from './replies.js';
 import { randomMembers, randomRank, visitSample } from './sampling.js';
 import { type LargeScan, type SmallScan, scanMembers, scanSyntax, scanWork } from './scanning.js';
@@ -203,12 +203,12 @@ function combine(operation: SetOperation, isStored: boolean): CollectionDefiniti
 const tooManyKeysError = errorReply("ERR Number of keys can't be greater than number of args");
 
 function* countIntersection(args: Arguments, context: CommandContext): Steps<Reply> {
-  const keysEnd = 2 + integerFrom(1, args, 1, noKeysError);
+  const keysEnd = 2 + integerAtLeast(1, args, 1, noKeysError);
   if (keysEnd > args.count) return tooManyKeysError;
   let limit = 0;
   for (let index = keysEnd; index < args.count; index += 2) {
     if (args.keyword(index) !== 'limit' || index + 1 === args.count) return syntaxError;
-    limit = integerFrom(0, args, index + 1, negativeLimitError);
+    limit = integerAtLeast(0, args, index + 1, negativeLimitError);
   }
   let count = 0;
   yield* intersection(yield* readSets(args, context, 2, keysEnd), () => ++count !== limit);
@@ -219,9 +219,9 @@ function scanSource(set: MemberTable): SmallScan | LargeScan {
   return set.isSmall ? membersOfSmallSet(set).map((member) => [member] as const) : set;
 }
 
-const lookup = { flags: 'readonly fast', keys: oneKey } as const;
-const listing = { flags: 'readonly', keys: oneKey, reply: 'long' } as const;
-const combining = {
+const lookupTraits = { flags: 'readonly fast', keys: oneKey } as const;
+const listingTraits = { flags: 'readonly', keys: oneKey, reply: 'long' } as const;
+const combineTraits = {
   arity: -2,
   flags: 'readonly',
   keys: allArgumentsKeys,
@@ -229,8 +229,8 @@ const combining = {
   work: perElementOfAllKeys,
   syntax: 'key...',
 } as const;
-const storing = {
-  ...combining,
+const storeTraits = {
+  ...combineTraits,
   arity: -3,
   flags: 'write denyoom',
   reply: 'short',
@@ -289,21 +289,21 @@ export const setCommands: readonly StoreCommand[] = defineCommands('set', [
   {
     name: 'sunionstore',
     opcode: 60,
-    ...storing,
+    ...storeTraits,
     summary: 'Stores the union of sets.',
     run: combine(union, true),
   },
   {
     name: 'sinterstore',
     opcode: 61,
-    ...storing,
+    ...storeTraits,
     summary: 'Stores the intersection of sets.',
     run: combine(intersection, true),
   },
   {
     name: 'sdiffstore',
     opcode: 62,
-    ...storing,
+    ...storeTraits,
     summary: 'Stores the members of the first set that no other set has.',
     run: combine(difference, true),
   },
@@ -311,7 +311,7 @@ export const setCommands: readonly StoreCommand[] = defineCommands('set', [
     name: 'scard',
     opcode: 180,
     arity: 2,
-    ...lookup,
+    ...lookupTraits,
     reply: 'short',
     work: constantWork,
     syntax: 'key',
@@ -322,7 +322,7 @@ export const setCommands: readonly StoreCommand[] = defineCommands('set', [
     name: 'sismember',
     opcode: 181,
     arity: 3,
-    ...lookup,
+    ...lookupTraits,
     reply: 'short',
     work: constantWork,
     syntax: 'key member',
@@ -334,7 +334,7 @@ export const setCommands: readonly StoreCommand[] = defineCommands('set', [
     name: 'smismember',
     opcode: 182,
     arity: -3,
-    ...lookup,
+    ...lookupTraits,
     reply: 'long',
     work: searchPerArgument,
     syntax: 'key member...',
@@ -348,7 +348,7 @@ export const setCommands: readonly StoreCommand[] = defineCommands('set', [
     name: 'smembers',
     opcode: 183,
     arity: 2,
-    ...listing,
+    ...listingTraits,
     work: perElement,
     syntax: 'key',
     summary: 'Returns all members of a set.',
@@ -358,7 +358,7 @@ export const setCommands: readonly StoreCommand[] = defineCommands('set', [
     name: 'srandmember',
     opcode: 184,
     arity: -2,
-    ...listing,
+    ...listingTraits,
     work: perCount(2, searchWork),
     isRandom: true,
     syntax: 'key [count]',
@@ -373,7 +373,7 @@ export const setCommands: readonly StoreCommand[] = defineCommands('set', [
     name: 'sscan',
     opcode: 185,
     arity: -3,
-    ...listing,
+    ...listingTraits,
     work: scanWork,
     syntax: scanSyntax,
     summary: 'Iterates over the members of a set.',
@@ -383,28 +383,28 @@ export const setCommands: readonly StoreCommand[] = defineCommands('set', [
   {
     name: 'sunion',
     opcode: 186,
-    ...combining,
+    ...combineTraits,
     summary: 'Returns the union of sets.',
     run: combine(union, false),
   },
   {
     name: 'sinter',
     opcode: 187,
-    ...combining,
+    ...combineTraits,
     summary: 'Returns the intersection of sets.',
     run: combine(intersection, false),
   },
   {
     name: 'sdiff',
     opcode: 188,
-    ...combining,
+    ...combineTraits,
     summary: 'Returns the members of the first set that no other set has.',
     run: combine(difference, false),
   },
   {
     name: 'sintercard',
     opcode: 189,
-    ...combining,
+    ...combineTraits,
     arity: -3,
     keys: countedKeys(1),
     reply: 'short',

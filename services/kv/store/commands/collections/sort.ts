@@ -235,7 +235,7 @@ function* sort(args: Arguments, context: CommandContext, mayStore: boolean): Ste
   return integer(list.size);
 }
 
-const sorting = {
+const sortTraits = {
   arity: -2,
   categories: 'set sortedset list dangerous',
   reply: 'long',
@@ -250,7 +250,7 @@ export const sortCommands: readonly StoreCommand[] = defineCommands('generic', [
     opcode: 84,
     flags: 'write denyoom',
     keys: sortKeys,
-    ...sorting,
+    ...sortTraits,
     syntax: `${syntax} [STORE destination]`,
     summary: 'Sorts a list, set or sorted set, and returns or stores the result.',
     run: (args, context) => sort(args, context, true),
@@ -260,7 +260,7 @@ export const sortCommands: readonly StoreCommand[] = defineCommands('generic', [
     opcode: 220,
     flags: 'readonly',
     keys: oneKey,
-    ...sorting,
+    ...sortTraits,
     syntax,
     summary: 'Sorts a list, set or sorted set, and returns the result.',
     run: (args, context) => sort(args, context, false),

@@ -16,7 +16,7 @@ import {
   readSequence,
   storeSequence,
 } from './access.js';
-import { doubleAt, fail, integerAt, integerFrom, negativeLimitError } from './parsing.js';
+import { doubleAt, fail, integerAt, integerAtLeast, negativeLimitError } from './parsing.js';
 import { listRange } from './sortedSetRanges.js';
 
 interface Operand {
@@ -143,7 +143,7 @@ function parseOptions(
     } else if (option === 'withscores' && output === 'reply') {
       options.withScores = true;
     } else if (option === 'limit' && output === 'count' && valueCount > 0) {
-      options.limit = integerFrom(0, args, ++index, negativeLimitError);
+      options.limit = integerAtLeast(0, args, ++index, negativeLimitError);
     } else fail(syntaxError);
   }
   return options;
@@ -154,12 +154,12 @@ export function combine(
   operation: Operation,
   output: Output,
 ): CollectionDefinition['run'] {
-  const noKeys = errorReply(`ERR at least 1 input key is needed for '${name}' command`);
+  const noKeysError = errorReply(`ERR at least 1 input key is needed for '${name}' command`);
   const firstKey = output === 'store' ? 3 : 2;
   const hasWeights = operation !== difference && output !== 'count';
   return function* (args, context) {
     const keysEnd = firstKey + integerAt(args, firstKey - 1);
-    if (keysEnd <= firstKey) return noKeys;
+    if (keysEnd <= firstKey) return noKeysError;
     if (keysEnd > args.count) return syntaxError;
     const operands: Operand[] = [];
     const pacer = new Pacer();
@@ -182,15 +182,15 @@ export function combine(
     const result = new SortedSet(newSequence(context));
     let bytesLeft = output === 'store' ? Infinity : context.replyBytesMax;
     yield* operation(operands, aggregate, (member, score) => {
-      const old = operation === union ? result.score(member) : undefined;
-      result.set(member, old === undefined ? score : aggregate(old, score), old);
-      if (old === undefined) bytesLeft -= member.end - member.start;
+      const oldScore = operation === union ? result.score(member) : undefined;
+      result.set(member, oldScore === undefined ? score : aggregate(oldScore, score), oldScore);
+      if (oldScore === undefined) bytesLeft -= member.end - member.start;
       return bytesLeft >= 0;
     });
     if (bytesLeft < 0) return replyTooLong;
-    const all = { from: 0, to: result.size };
+    const wholeRange = { from: 0, to: result.size };
     if (output === 'reply')
-      return yield* listRange(context, result, all, { isReversed: false, withScores });
+      return yield* listRange(context, result, wholeRange, { isReversed: false, withScores });
     storeSequence(context, args.span(1), valueType.sortedSet, result.sequence);
     return integer(result.size);
   };

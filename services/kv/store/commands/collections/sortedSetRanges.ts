@@ -73,10 +73,10 @@ export interface RangeQuery {
   readonly ranksIn: (set: SortedSet) => RankRange;
 }
 
-const limitWithRanks = errorReply(
+const limitWithRanksError = errorReply(
   'ERR syntax error, LIMIT is only supported in combination with either BYSCORE or BYLEX',
 );
-const scoresWithLex = errorReply(
+const scoresWithLexError = errorReply(
   'ERR syntax error, WITHSCORES not supported in combination with BYLEX',
 );
 
@@ -95,15 +95,15 @@ export function parseRangeQuery(args: Arguments, form: RangeForm): RangeQuery {
     else fail(syntaxError);
   }
   kind ??= 'rank';
-  if (kind === 'rank' && limit !== -1) fail(limitWithRanks);
-  if (kind === 'lex' && withScores) fail(scoresWithLex);
-  const boundsIn = parseBounds(args, boundsIndex, kind, isReversed);
-  if (kind === 'rank') return { isReversed, withScores, ranksIn: boundsIn };
+  if (kind === 'rank' && limit !== -1) fail(limitWithRanksError);
+  if (kind === 'lex' && withScores) fail(scoresWithLexError);
+  const findBounds = parseBounds(args, boundsIndex, kind, isReversed);
+  if (kind === 'rank') return { isReversed, withScores, ranksIn: findBounds };
   const ranksIn = (set: SortedSet): RankRange => {
-    const { from, to } = boundsIn(set);
-    const skipped = offset < 0 ? to - from : Math.min(offset, to - from);
-    const count = Math.min(limit < 0 ? Infinity : limit, to - from - skipped);
-    const first = isReversed ? to - skipped - count : from + skipped;
+    const { from, to } = findBounds(set);
+    const skippedCount = offset < 0 ? to - from : Math.min(offset, to - from);
+    const count = Math.min(limit < 0 ? Infinity : limit, to - from - skippedCount);
+    const first = isReversed ? to - skippedCount - count : from + skippedCount;
     return { from: first, to: first + count };
   };
   return { isReversed, withScores, ranksIn };

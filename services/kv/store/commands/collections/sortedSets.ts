@@ -94,8 +94,10 @@ const existenceConflict = errorReply('ERR XX and NX options at the same time are
 const comparisonConflict = errorReply(
   'ERR GT, LT, and/or NX options at the same time are not compatible',
 );
-const severalIncrements = errorReply('ERR INCR option supports a single increment-element pair');
-const scoreIsNaN = errorReply('ERR resulting score is not a number (NaN)');
+const severalIncrementsError = errorReply(
+  'ERR INCR option supports a single increment-element pair',
+);
+const nanScoreError = errorReply('ERR resulting score is not a number (NaN)');
 
 /** Returns the flags of ZADD, and the index of its first score. */
 function parseAddFlags(args: Arguments, isIncrement: boolean): [AddFlags, number] {
@@ -111,17 +113,21 @@ function parseAddFlags(args: Arguments, isIncrement: boolean): [AddFlags, number
   if (remaining === 0 || remaining % 2 !== 0) fail(syntaxError);
   if (flags.nx && flags.xx) fail(existenceConflict);
   if (Number(flags.gt) + Number(flags.lt) + Number(flags.nx) > 1) fail(comparisonConflict);
-  if (flags.incr && remaining > 2) fail(severalIncrements);
+  if (flags.incr && remaining > 2) fail(severalIncrementsError);
   return [flags, index];
 }
 
 /** Returns the score to give a member, or undefined if a flag forbids the update. */
-function nextScore(flags: AddFlags, old: number | undefined, value: number): number | undefined {
-  if (old === undefined) return flags.xx ? undefined : value;
+function nextScore(
+  flags: AddFlags,
+  oldScore: number | undefined,
+  value: number,
+): number | undefined {
+  if (oldScore === undefined) return flags.xx ? undefined : value;
   if (flags.nx) return undefined;
-  const score = flags.incr ? old + value : value;
-  if (Number.isNaN(score)) fail(scoreIsNaN);
-  return (flags.gt && score <= old) || (flags.lt && score >= old) ? undefined : score;
+  const score = flags.incr ? oldScore + value : value;
+  if (Number.isNaN(score)) fail(nanScoreError);
+  return (flags.gt && score <= oldScore) || (flags.lt && score >= oldScore) ? undefined : score;
 }
 
 function* add(args: Arguments, context: CommandContext, isIncrement: boolean): Steps<Reply> {
@@ -137,10 +143,10 @@ function* add(args: Arguments, context: CommandContext, isIncrement: boolean): S
   let score: number | undefined;
   for (let pair = 0; pair < values.length; pair++) {
     const member = args.span(first + 2 * pair + 1);
-    const old = set.score(member);
-    score = nextScore(flags, old, values[pair]!);
-    if (score !== undefined && score !== old) {
-      set.set(member, score, old);
+    const oldScore = set.score(member);
+    score = nextScore(flags, oldScore, values[pair]!);
+    if (score !== undefined && score !== oldScore) {
+      set.set(member, score, oldScore);
       changedCount++;
     }
     if (pacer.isDueAfter(member)) yield;
@@ -170,9 +176,9 @@ function* removeRanks(key: OpenKey, set: SortedSet, { from, to }: RankRange): St
   if (to - from === set.size) key.sequence.remove(0, key.sequence.size);
   else {
     for (let rank = to - 1; rank >= from; rank--) {
-      const isDue = pacer.isDueAfter(set.at(rank));
+      const shouldPause = pacer.isDueAfter(set.at(rank));
       set.removeAt(rank);
-      if (isDue) yield;
+      if (shouldPause) yield;
     }
   }
   key.save();
@@ -260,7 +266,7 @@ function* storeRange(args: Arguments, context: CommandContext): Steps<Reply> {
 }
 
 /** Creates the work estimate of a range command, whose key is the argument at `keyIndex`. */
-function perMemberOfRange(
+function rangeWork(
   keyIndex: number,
   workPerMember: number,
   parse: (args: Arguments) => (set: SortedSet) => RankRange,
@@ -274,7 +280,7 @@ function perMemberOfRange(
 
 function range(form: RangeForm): Pick<CollectionDefinition, 'run' | 'work'> {
   return {
-    work: perMemberOfRange(1, 2, (args) => parseRangeQuery(args, form).ranksIn),
+    work: rangeWork(1, 2, (args) => parseRangeQuery(args, form).ranksIn),
     run(args, context) {
       const query = parseRangeQuery(args, form);
       const set = readSet(context, args.span(1));
@@ -284,7 +290,7 @@ function range(form: RangeForm): Pick<CollectionDefinition, 'run' | 'work'> {
 }
 
 const rangeRemoval = (kind: RangeKind): Pick<CollectionDefinition, 'run' | 'work'> => ({
-  work: perMemberOfRange(1, searchWork, (args) => parseBounds(args, 2, kind)),
+  work: rangeWork(1, searchWork, (args) => parseBounds(args, 2, kind)),
   run: removeRange(kind),
 });
 
@@ -300,8 +306,8 @@ function rank(isReversed: boolean): CollectionDefinition['run'] {
     const set = readSet(context, args.span(1));
     const score = set.score(args.span(2));
     if (score === undefined) return nil;
-    const ascending = set.rank(args.span(2), score);
-    return integer(isReversed ? set.size - 1 - ascending : ascending);
+    const ascendingRank = set.rank(args.span(2), score);
+    return integer(isReversed ? set.size - 1 - ascendingRank : ascendingRank);
   };
 }
 
@@ -316,8 +322,8 @@ function scanSource(set: SortedSet): SmallScan | LargeScan {
   return members;
 }
 
-const update = { flags: 'write denyoom fast', keys: oneKey, reply: 'short' } as const;
-const popping = {
+const updateDefaults = { flags: 'write denyoom fast', keys: oneKey, reply: 'short' } as const;
+const popDefaults = {
   arity: -2,
   flags: 'write fast',
   keys: oneKey,
@@ -325,29 +331,29 @@ const popping = {
   work: perCount(2, searchWork),
   syntax: 'key [count]',
 } as const;
-const removing = { arity: 4, flags: 'write', keys: oneKey, reply: 'short' } as const;
-const lookup = {
+const removalDefaults = { arity: 4, flags: 'write', keys: oneKey, reply: 'short' } as const;
+const lookupDefaults = {
   flags: 'readonly fast',
   keys: oneKey,
   reply: 'short',
   work: constantWork,
 } as const;
-const listing = { flags: 'readonly', keys: oneKey, reply: 'long' } as const;
-const combining = {
+const listingDefaults = { flags: 'readonly', keys: oneKey, reply: 'long' } as const;
+const combineDefaults = {
   arity: -3,
   flags: 'readonly',
   keys: countedKeys(1),
   reply: 'long',
   work: perElementOfAllKeys,
 } as const;
-const storing = {
+const storeDefaults = {
   arity: -4,
   flags: 'write denyoom',
   keys: countedKeys(2, 1),
   reply: 'short',
   work: perElementOfAllKeys,
 } as const;
-const weighted = 'numkeys key... [WEIGHTS weight...] [AGGREGATE {SUM|MIN|MAX}]';
+const weightedSyntax = 'numkeys key... [WEIGHTS weight...] [AGGREGATE {SUM|MIN|MAX}]';
 const limit = '[LIMIT offset count]';
 
 export const sortedSetCommands: readonly StoreCommand[] = defineCommands('sorted-set', [
@@ -355,7 +361,7 @@ export const sortedSetCommands: readonly StoreCommand[] = defineCommands('sorted
     name: 'zadd',
     opcode: 64,
     arity: -4,
-    ...update,
+    ...updateDefaults,
     work: searchPerArgument,
     syntax: 'key [NX|XX] [GT|LT] [CH] [INCR] {score member}...',
     summary: 'Adds members to a sorted set, or changes their scores.',
@@ -365,7 +371,7 @@ export const sortedSetCommands: readonly StoreCommand[] = defineCommands('sorted
     name: 'zincrby',
     opcode: 65,
     arity: 4,
-    ...update,
+    ...updateDefaults,
     work: constantWork,
     syntax: 'key increment member',
     summary: 'Adds a number to the score of a member.',
@@ -375,7 +381,7 @@ export const sortedSetCommands: readonly StoreCommand[] = defineCommands('sorted
     name: 'zrem',
     opcode: 66,
     arity: -3,
-    ...update,
+    ...updateDefaults,
     flags: 'write fast',
     work: searchPerArgument,
     syntax: 'key member...',
@@ -385,14 +391,14 @@ export const sortedSetCommands: readonly StoreCommand[] = defineCommands('sorted
   {
     name: 'zpopmin',
     opcode: 67,
-    ...popping,
+    ...popDefaults,
     summary: 'Removes and returns the members with the lowest scores.',
     run: pop(false),
   },
   {
     name: 'zpopmax',
     opcode: 68,
-    ...popping,
+    ...popDefaults,
     summary: 'Removes and returns the members with the highest scores.',
     run: pop(true),
   },
@@ -412,7 +418,7 @@ export const sortedSetCommands: readonly StoreCommand[] = defineCommands('sorted
   {
     name: 'zremrangebyrank',
     opcode: 70,
-    ...removing,
+    ...removalDefaults,
     ...rangeRemoval('rank'),
     syntax: 'key start stop',
     summary: 'Removes the members in a range of ranks.',
@@ -420,7 +426,7 @@ export const sortedSetCommands: readonly StoreCommand[] = defineCommands('sorted
   {
     name: 'zremrangebyscore',
     opcode: 71,
-    ...removing,
+    ...removalDefaults,
     ...rangeRemoval('score'),
     syntax: 'key min max',
     summary: 'Removes the members in a range of scores.',
@@ -428,7 +434,7 @@ export const sortedSetCommands: readonly StoreCommand[] = defineCommands('sorted
   {
     name: 'zremrangebylex',
     opcode: 72,
-    ...removing,
+    ...removalDefaults,
     ...rangeRemoval('lex'),
     syntax: 'key min max',
     summary: 'Removes the members in a lexicographic range.',
@@ -440,11 +446,7 @@ export const sortedSetCommands: readonly StoreCommand[] = defineCommands('sorted
     flags: 'write denyoom',
     keys: twoKeys,
     reply: 'short',
-    work: perMemberOfRange(
-      2,
-      searchWork,
-      (args) => parseRangeQuery(args, { isStored: true }).ranksIn,
-    ),
+    work: rangeWork(2, searchWork, (args) => parseRangeQuery(args, { isStored: true }).ranksIn),
     syntax: `dst src min max [BYSCORE|BYLEX] [REV] ${limit}`,
     summary: 'Stores a range of a sorted set.',
     run: storeRange,
@@ -452,23 +454,23 @@ export const sortedSetCommands: readonly StoreCommand[] = defineCommands('sorted
   {
     name: 'zunionstore',
     opcode: 74,
-    ...storing,
-    syntax: `destination ${weighted}`,
+    ...storeDefaults,
+    syntax: `destination ${weightedSyntax}`,
     summary: 'Stores the union of sorted sets.',
     run: combine('zunionstore', union, 'store'),
   },
   {
     name: 'zinterstore',
     opcode: 75,
-    ...storing,
-    syntax: `destination ${weighted}`,
+    ...storeDefaults,
+    syntax: `destination ${weightedSyntax}`,
     summary: 'Stores the intersection of sorted sets.',
     run: combine('zinterstore', intersection, 'store'),
   },
   {
     name: 'zdiffstore',
     opcode: 76,
-    ...storing,
+    ...storeDefaults,
     syntax: 'destination numkeys key...',
     summary: 'Stores the members of the first sorted set that no other one has.',
     run: combine('zdiffstore', difference, 'store'),
@@ -477,7 +479,7 @@ export const sortedSetCommands: readonly StoreCommand[] = defineCommands('sorted
     name: 'zcard',
     opcode: 192,
     arity: 2,
-    ...lookup,
+    ...lookupDefaults,
     syntax: 'key',
     summary: 'Returns the number of members of a sorted set.',
     run: (args, context) => integer(readSet(context, args.span(1)).size),
@@ -486,7 +488,7 @@ export const sortedSetCommands: readonly StoreCommand[] = defineCommands('sorted
     name: 'zscore',
     opcode: 193,
     arity: 3,
-    ...lookup,
+    ...lookupDefaults,
     syntax: 'key member',
     summary: 'Returns the score of a member.',
     run: (args, context) => doubleOrNil(readSet(context, args.span(1)).score(args.span(2))),
@@ -495,7 +497,7 @@ export const sortedSetCommands: readonly StoreCommand[] = defineCommands('sorted
     name: 'zmscore',
     opcode: 194,
     arity: -3,
-    ...lookup,
+    ...lookupDefaults,
     reply: 'long',
     work: searchPerArgument,
     syntax: 'key member...',
@@ -509,7 +511,7 @@ export const sortedSetCommands: readonly StoreCommand[] = defineCommands('sorted
     name: 'zrank',
     opcode: 195,
     arity: 3,
-    ...lookup,
+    ...lookupDefaults,
     syntax: 'key member',
     summary: 'Returns the rank of a member, counted from the lowest score.',
     run: rank(false),
@@ -518,7 +520,7 @@ export const sortedSetCommands: readonly StoreCommand[] = defineCommands('sorted
     name: 'zrevrank',
     opcode: 196,
     arity: 3,
-    ...lookup,
+    ...lookupDefaults,
     syntax: 'key member',
     summary: 'Returns the rank of a member, counted from the highest score.',
     run: rank(true),
@@ -527,7 +529,7 @@ export const sortedSetCommands: readonly StoreCommand[] = defineCommands('sorted
     name: 'zcount',
     opcode: 197,
     arity: 4,
-    ...lookup,
+    ...lookupDefaults,
     syntax: 'key min max',
     summary: 'Counts the members in a range of scores.',
     run: count('score'),
@@ -536,7 +538,7 @@ export const sortedSetCommands: readonly StoreCommand[] = defineCommands('sorted
     name: 'zlexcount',
     opcode: 198,
     arity: 4,
-    ...lookup,
+    ...lookupDefaults,
     syntax: 'key min max',
     summary: 'Counts the members in a lexicographic range.',
     run: count('lex'),
@@ -545,7 +547,7 @@ export const sortedSetCommands: readonly StoreCommand[] = defineCommands('sorted
     name: 'zrange',
     opcode: 199,
     arity: -4,
-    ...listing,
+    ...listingDefaults,
     ...range({}),
     syntax: `key start stop [BYSCORE|BYLEX] [REV] ${limit} [WITHSCORES]`,
     summary: 'Returns the members in a range of ranks, scores or members.',
@@ -554,7 +556,7 @@ export const sortedSetCommands: readonly StoreCommand[] = defineCommands('sorted
     name: 'zrevrange',
     opcode: 200,
     arity: -4,
-    ...listing,
+    ...listingDefaults,
     ...range({ kind: 'rank', isReversed: true }),
     syntax: 'key start stop [WITHSCORES]',
     summary: 'Returns the members in a range of ranks, from the highest score down.',
@@ -563,7 +565,7 @@ export const sortedSetCommands: readonly StoreCommand[] = defineCommands('sorted
     name: 'zrangebyscore',
     opcode: 201,
     arity: -4,
-    ...listing,
+    ...listingDefaults,
     ...range({ kind: 'score' }),
     syntax: `key min max [WITHSCORES] ${limit}`,
     summary: 'Returns the members in a range of scores.',
@@ -572,7 +574,7 @@ export const sortedSetCommands: readonly StoreCommand[] = defineCommands('sorted
     name: 'zrevrangebyscore',
     opcode: 202,
     arity: -4,
-    ...listing,
+    ...listingDefaults,
     ...range({ kind: 'score', isReversed: true }),
     syntax: `key max min [WITHSCORES] ${limit}`,
     summary: 'Returns the members in a range of scores, from the highest down.',
@@ -581,7 +583,7 @@ export const sortedSetCommands: readonly StoreCommand[] = defineCommands('sorted
     name: 'zrangebylex',
     opcode: 203,
     arity: -4,
-    ...listing,
+    ...listingDefaults,
     ...range({ kind: 'lex' }),
     syntax: `key min max ${limit}`,
     summary: 'Returns the members in a lexicographic range.',
@@ -590,7 +592,7 @@ export const sortedSetCommands: readonly StoreCommand[] = defineCommands('sorted
     name: 'zrevrangebylex',
     opcode: 204,
     arity: -4,
-    ...listing,
+    ...listingDefaults,
     ...range({ kind: 'lex', isReversed: true }),
     syntax: `key max min ${limit}`,
     summary: 'Returns the members in a lexicographic range, from the highest down.',
@@ -599,7 +601,7 @@ export const sortedSetCommands: readonly StoreCommand[] = defineCommands('sorted
     name: 'zrandmember',
     opcode: 205,
     arity: -2,
-    ...listing,
+    ...listingDefaults,
     work: perCount(2, searchWork),
     isRandom: true,
     syntax: 'key [count [WITHSCORES]]',
@@ -615,7 +617,7 @@ export const sortedSetCommands: readonly StoreCommand[] = defineCommands('sorted
     name: 'zscan',
     opcode: 206,
     arity: -3,
-    ...listing,
+    ...listingDefaults,
     work: scanWork,
     syntax: scanSyntax,
     summary: 'Iterates over the members and scores of a sorted set.',
@@ -625,23 +627,23 @@ export const sortedSetCommands: readonly StoreCommand[] = defineCommands('sorted
   {
     name: 'zunion',
     opcode: 207,
-    ...combining,
-    syntax: `${weighted} [WITHSCORES]`,
+    ...combineDefaults,
+    syntax: `${weightedSyntax} [WITHSCORES]`,
     summary: 'Returns the union of sorted sets.',
     run: combine('zunion', union, 'reply'),
   },
   {
     name: 'zinter',
     opcode: 208,
-    ...combining,
-    syntax: `${weighted} [WITHSCORES]`,
+    ...combineDefaults,
+    syntax: `${weightedSyntax} [WITHSCORES]`,
     summary: 'Returns the intersection of sorted sets.',
     run: combine('zinter', intersection, 'reply'),
   },
   {
     name: 'zdiff',
     opcode: 209,
-    ...combining,
+    ...combineDefaults,
     syntax: 'numkeys key... [WITHSCORES]',
     summary: 'Returns the members of the first sorted set that no other one has.',
     run: combine('zdiff', difference, 'reply'),
@@ -649,7 +651,7 @@ export const sortedSetCommands: readonly StoreCommand[] = defineCommands('sorted
   {
     name: 'zintercard',
     opcode: 210,
-    ...combining,
+    ...combineDefaults,
     reply: 'short',
     syntax: 'numkeys key... [LIMIT limit]',
     summary: 'Returns the size of the intersection of sorted sets.',

@@ -18,9 +18,9 @@ function parseIdPart(text: string): bigint {
 
 /** Parses a stream id, `<ms>-<number>`. If the number is omitted, it is `defaultNumber`. */
 export function parseId(text: string, defaultNumber = 0n): StreamId {
-  const dash = text.indexOf('-');
-  if (dash < 0) return streamId(parseIdPart(text), defaultNumber);
-  return streamId(parseIdPart(text.slice(0, dash)), parseIdPart(text.slice(dash + 1)));
+  const dashIndex = text.indexOf('-');
+  if (dashIndex < 0) return streamId(parseIdPart(text), defaultNumber);
+  return streamId(parseIdPart(text.slice(0, dashIndex)), parseIdPart(text.slice(dashIndex + 1)));
 }
 
 const invalidStart = errorReply('ERR invalid start ID for the interval');
@@ -46,7 +46,7 @@ export interface Trimming {
 }
 
 /** The id that XADD requests: an exact id, only the time part, or neither (fully automatic). */
-export interface WantedId {
+export interface RequestedId {
   readonly exact?: StreamId;
   readonly timeMs?: bigint;
 }
@@ -54,18 +54,20 @@ export interface WantedId {
 export interface AddOptions {
   readonly trimming: Trimming;
   readonly mustExist: boolean;
-  readonly id: WantedId;
+  readonly id: RequestedId;
   /** The index of the first argument after the id. */
   readonly fieldsIndex: number;
 }
 
 const syntaxErrorWith = (reason: string) => errorReply(`ERR syntax error, ${reason}`);
-const twoStrategies = syntaxErrorWith(
+const twoStrategiesError = syntaxErrorWith(
   'MAXLEN and MINID options at the same time are not compatible',
 );
-const limitAlone = syntaxErrorWith('LIMIT cannot be used without specifying a trimming strategy');
+const limitWithoutStrategy = syntaxErrorWith(
+  'LIMIT cannot be used without specifying a trimming strategy',
+);
 const noStrategy = syntaxErrorWith('XTRIM must be called with a trimming strategy');
-const exactLimit = syntaxErrorWith('LIMIT cannot be used without the special ~ option');
+const limitWithExactTrim = syntaxErrorWith('LIMIT cannot be used without the special ~ option');
 
 function nonNegativeAt(args: Arguments, index: number, option: string): number {
   const value = integerAt(args, index);
@@ -77,7 +79,7 @@ const hasStrategy = ({ lengthMax, idMin }: Trimming): boolean =>
 
 /** Parses the MAXLEN or MINID option at argument `from`. Returns the index of its threshold. */
 function parseStrategy(args: Arguments, from: number, trimming: Trimming): number {
-  if (hasStrategy(trimming)) fail(twoStrategies);
+  if (hasStrategy(trimming)) fail(twoStrategiesError);
   const precision = from + 2 < args.count ? args.text(from + 1) : '';
   const index = precision === '~' || precision === '=' ? from + 2 : from + 1;
   trimming.isApproximate = precision === '~';
@@ -86,7 +88,7 @@ function parseStrategy(args: Arguments, from: number, trimming: Trimming): numbe
   return index;
 }
 
-function parseWantedId(text: string): WantedId {
+function parseRequestedId(text: string): RequestedId {
   if (text === '*') return {};
   return text.endsWith('-*')
     ? { timeMs: parseIdPart(text.slice(0, -2)) }
@@ -97,7 +99,7 @@ function parseWantedId(text: string): WantedId {
 export function parseAddOptions(args: Arguments, isAdd: boolean): AddOptions {
   const trimming: Trimming = { isApproximate: false };
   let mustExist = false;
-  let id: WantedId | undefined;
+  let id: RequestedId | undefined;
   let index = 2;
   for (; index < args.count && id === undefined; index++) {
     const option = args.keyword(index);
@@ -107,13 +109,13 @@ export function parseAddOptions(args: Arguments, isAdd: boolean): AddOptions {
     else if (option === 'limit' && hasValue) trimming.limit = nonNegativeAt(args, ++index, 'LIMIT');
     else if (!isAdd) fail(syntaxError);
     else if (option === 'nomkstream') mustExist = true;
-    else id = parseWantedId(option);
+    else id = parseRequestedId(option);
   }
   if (!hasStrategy(trimming)) {
-    if ((trimming.limit ?? 0) > 0) fail(limitAlone);
+    if ((trimming.limit ?? 0) > 0) fail(limitWithoutStrategy);
     if (!isAdd) fail(noStrategy);
   }
-  if (trimming.limit !== undefined && !trimming.isApproximate) fail(exactLimit);
+  if (trimming.limit !== undefined && !trimming.isApproximate) fail(limitWithExactTrim);
   return { trimming, mustExist, id: id ?? {}, fieldsIndex: index };
 }
 
@@ -158,7 +160,7 @@ export function parseReadOptions(args: Arguments): ReadOptions {
 }
 
 /** Returns the argument indexes of XREAD's keys. Assumes that each option takes one value. */
-export function readKeys({ bytes, starts, ends, count }: Request): readonly number[] {
+export function xreadKeyIndexes({ bytes, starts, ends, count }: Request): readonly number[] {
   for (let index = 1; index < count; index += 2) {
     if (latin1(bytes, starts[index], ends[index]).toLowerCase() !== 'streams') continue;
     return Array.from({ length: (count - index - 1) >>> 1 }, (_, key) => index + 1 + key);

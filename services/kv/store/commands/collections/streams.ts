@@ -57,8 +57,8 @@ import {
   parseId,
   parseReadOptions,
   type ReadOptions,
-  readKeys,
   type Trimming,
+  xreadKeyIndexes,
 } from './streamOptions.js';
 
 const readStream = (context: CommandContext, key: ByteSpan): Stream =>
@@ -119,19 +119,19 @@ const exhaustedError = errorReply(
 );
 
 function add(args: Arguments, context: CommandContext): Reply {
-  const { trimming, mustExist, id: wanted, fieldsIndex } = parseAddOptions(args, true);
+  const { trimming, mustExist, id: requestedId, fieldsIndex } = parseAddOptions(args, true);
   const valueCount = args.count - fieldsIndex;
   if (valueCount < 2 || valueCount % 2 !== 0) return wrongArity('xadd');
-  if (wanted.exact === 0n) return zeroIdError;
+  if (requestedId.exact === 0n) return zeroIdError;
   const key = openStream(context, args.span(1));
   if (mustExist && key.sequence.size === 0) return nil;
   const stream = new Stream(key.sequence);
   const { header } = stream;
   const { lastId } = header;
   if (lastId === idMax) return exhaustedError;
-  const earliest = streamId(wanted.timeMs ?? BigInt(context.keyspace.now), 0n);
-  const id = wanted.exact ?? (earliest > lastId ? earliest : lastId + 1n);
-  if (id <= lastId || (wanted.timeMs !== undefined && id >> 64n !== wanted.timeMs))
+  const earliestId = streamId(requestedId.timeMs ?? BigInt(context.keyspace.now), 0n);
+  const id = requestedId.exact ?? (earliestId > lastId ? earliestId : lastId + 1n);
+  if (id <= lastId || (requestedId.timeMs !== undefined && id >> 64n !== requestedId.timeMs))
     return idTooLowError;
   stream.header = { ...header, lastId: id, addedCount: header.addedCount + 1n };
   const entry = entryWithId(id);
@@ -175,13 +175,13 @@ function* removeEntries(args: Arguments, context: CommandContext): Steps<Reply> 
 
 const setIdError = (text: string): Reply => errorReply(`ERR The ${text}`);
 const negativeAddedCount = errorReply('ERR entries_added must be positive');
-const belowGivenDeletedId = setIdError(
+const idBelowDeletedId = setIdError(
   'ID specified in XSETID is smaller than the provided max_deleted_entry_id',
 );
-const belowLastEntry = setIdError(
+const idBelowLastEntry = setIdError(
   'ID specified in XSETID is smaller than the target stream top item',
 );
-const belowLength = setIdError(
+const addedCountTooLow = setIdError(
   'entries_added specified in XSETID is smaller than the target stream length',
 );
 
@@ -196,15 +196,15 @@ function setId(args: Arguments, context: CommandContext): Reply {
       if (addedCount < 0n) return negativeAddedCount;
     } else if (option === 'maxdeletedid') {
       deletedIdMax = parseId(args.text(index + 1));
-      if (lastId < deletedIdMax) return belowGivenDeletedId;
+      if (lastId < deletedIdMax) return idBelowDeletedId;
     } else return syntaxError;
   }
   const key = openStream(context, args.span(1));
   if (key.sequence.size === 0) return noSuchKey;
   const stream = new Stream(key.sequence);
   const { header, size } = stream;
-  if (size > 0 && lastId < stream.idAt(size - 1)) return belowLastEntry;
-  if (addedCount !== undefined && addedCount < size) return belowLength;
+  if (size > 0 && lastId < stream.idAt(size - 1)) return idBelowLastEntry;
+  if (addedCount !== undefined && addedCount < size) return addedCountTooLow;
   stream.header = {
     lastId,
     deletedIdMax: deletedIdMax || header.deletedIdMax,
@@ -255,14 +255,14 @@ function range(isReversed: boolean): Pick<CollectionDefinition, 'run' | 'work'> 
   };
 }
 
-const groupsOnlyId = errorReply(
+const groupsOnlyIdError = errorReply(
   'ERR The > ID can be specified only when calling XREADGROUP using the GROUP <group> ' +
     '<consumer> option.',
 );
 
 /** Returns the ranks of the first `count` entries whose ids are greater than `idText`. */
 function ranksAfter(stream: Stream, idText: string, count: number): RankRange {
-  if (idText === '>') fail(groupsOnlyId);
+  if (idText === '>') fail(groupsOnlyIdError);
   const from = idText === '$' ? stream.size : stream.countBefore(parseId(idText) + 1n);
   return { from, to: Math.min(stream.size, from + count) };
 }
@@ -270,18 +270,18 @@ function ranksAfter(stream: Stream, idText: string, count: number): RankRange {
 /** Implements XREAD. The store never blocks, so the timeout of BLOCK is only validated here. */
 function* read(args: Arguments, context: CommandContext): Steps<Reply> {
   const { count, firstKey, keyCount } = parseReadOptions(args);
-  const found: (readonly [ByteSpan, Stream, RankRange])[] = [];
+  const matches: (readonly [ByteSpan, Stream, RankRange])[] = [];
   const pacer = new Pacer();
   for (let index = firstKey; index < firstKey + keyCount; index++) {
     const key = args.span(index);
     const stream = readStream(context, key);
     const ranks = ranksAfter(stream, args.text(index + keyCount), count);
-    if (ranks.from < ranks.to) found.push([key, stream, ranks]);
+    if (ranks.from < ranks.to) matches.push([key, stream, ranks]);
     if (pacer.isDueAfter(key)) yield;
   }
-  if (found.length === 0) return nilArray;
+  if (matches.length === 0) return nilArray;
   const reply = new BoundedReply(context, replyType.nestedMap);
-  for (const [key, stream, ranks] of found) {
+  for (const [key, stream, ranks] of matches) {
     reply.push(bulkOf(key));
     const entries = yield* listRange(context, stream, ranks);
     reply.push(entries);
@@ -291,7 +291,7 @@ function* read(args: Arguments, context: CommandContext): Steps<Reply> {
 }
 
 const readWork: Work = (args, keyspace) => {
-  const keys = readKeys(args);
+  const keys = xreadKeyIndexes(args);
   let work = args.count;
   let options: ReadOptions | undefined;
   for (const index of keys.slice(0, keysPerStep)) {
@@ -317,7 +317,7 @@ const invalidInfoOptions = (subcommand: string): Reply =>
   );
 const fullInfoCountDefault = 10;
 
-function* describe(args: Arguments, context: CommandContext): Steps<Reply> {
+function* streamInfo(args: Arguments, context: CommandContext): Steps<Reply> {
   const stream = readExisting(args, context);
   const isFull = args.count > 3;
   const isValid = args.count === 4 || (args.count === 6 && args.keyword(4) === 'count');
@@ -352,8 +352,8 @@ function* describe(args: Arguments, context: CommandContext): Steps<Reply> {
 }
 
 const trimSyntax = '{MAXLEN|MINID} [=|~] threshold [LIMIT count]';
-const update = { keys: oneKey, reply: 'short' } as const;
-const listing = { flags: 'readonly', reply: 'long' } as const;
+const updateDefaults = { keys: oneKey, reply: 'short' } as const;
+const listingDefaults = { flags: 'readonly', reply: 'long' } as const;
 
 export const streamCommands: readonly StoreCommand[] = defineCommands('stream', [
   {
@@ -361,7 +361,7 @@ export const streamCommands: readonly StoreCommand[] = defineCommands('stream', 
     opcode: 80,
     arity: -5,
     flags: 'write denyoom fast',
-    ...update,
+    ...updateDefaults,
     work: searchPerArgument,
     syntax: `key [NOMKSTREAM] [${trimSyntax}] {*|id} {field value}...`,
     summary: 'Appends an entry to a stream.',
@@ -372,7 +372,7 @@ export const streamCommands: readonly StoreCommand[] = defineCommands('stream', 
     opcode: 81,
     arity: -4,
     flags: 'write',
-    ...update,
+    ...updateDefaults,
     work: constantWork,
     syntax: `key ${trimSyntax}`,
     summary: 'Removes the oldest entries of a stream.',
@@ -383,7 +383,7 @@ export const streamCommands: readonly StoreCommand[] = defineCommands('stream', 
     opcode: 82,
     arity: -3,
     flags: 'write fast',
-    ...update,
+    ...updateDefaults,
     work: searchPerArgument,
     syntax: 'key id...',
     summary: 'Removes entries of a stream.',
@@ -394,7 +394,7 @@ export const streamCommands: readonly StoreCommand[] = defineCommands('stream', 
     opcode: 83,
     arity: -3,
     flags: 'write denyoom fast',
-    ...update,
+    ...updateDefaults,
     work: constantWork,
     syntax: 'key last-id [ENTRIESADDED entries-added] [MAXDELETEDID max-deleted-id]',
     summary: 'Sets the last id and the counters of a stream.',
@@ -416,7 +416,7 @@ export const streamCommands: readonly StoreCommand[] = defineCommands('stream', 
     name: 'xrange',
     opcode: 215,
     arity: -4,
-    ...listing,
+    ...listingDefaults,
     keys: oneKey,
     ...range(false),
     syntax: 'key start end [COUNT count]',
@@ -426,7 +426,7 @@ export const streamCommands: readonly StoreCommand[] = defineCommands('stream', 
     name: 'xrevrange',
     opcode: 216,
     arity: -4,
-    ...listing,
+    ...listingDefaults,
     keys: oneKey,
     ...range(true),
     syntax: 'key end start [COUNT count]',
@@ -436,9 +436,9 @@ export const streamCommands: readonly StoreCommand[] = defineCommands('stream', 
     name: 'xread',
     opcode: 217,
     arity: -4,
-    ...listing,
+    ...listingDefaults,
     flags: 'readonly blocking',
-    keys: readKeys,
+    keys: xreadKeyIndexes,
     work: readWork,
     syntax: '[COUNT count] [BLOCK milliseconds] STREAMS key... id...',
     summary: 'Returns the entries of several streams that follow the given ids.',
@@ -448,14 +448,14 @@ export const streamCommands: readonly StoreCommand[] = defineCommands('stream', 
     name: 'xinfo|stream',
     opcode: 218,
     arity: -3,
-    ...listing,
+    ...listingDefaults,
     keys: [2, 2, 1],
     work: (args, keyspace) =>
       entryWork *
       workOnKey(keyspace, args.span(2), args.count > 4 ? Infinity : fullInfoCountDefault),
     syntax: 'key [FULL [COUNT count]]',
     summary: 'Describes a stream.',
-    run: describe,
+    run: streamInfo,
   },
   {
     name: 'xinfo|groups',
