@@ -35,7 +35,7 @@ export interface PipelineOptions {
 }
 
 /** Matches the error replies that mean that the command had no effect. */
-const rejectionPattern = /^(?:CLUSTERDOWN|TRYAGAIN|CROSSSLOT|MOVED|OOM|EXECABORT) /u;
+const rejection = /^(?:CLUSTERDOWN|TRYAGAIN|CROSSSLOT|MOVED|OOM|EXECABORT) /u;
 
 /** The COUNT argument of SCAN: how many keys one call examines. */
 const scanCount = '3';
@@ -149,7 +149,7 @@ export class KvClients {
       };
       const socket = target.connect({ onData, onClose });
       if (socket === undefined) {
-        this.#advanceProcess(client);
+        this.#passOver(client);
         continue;
       }
       const connection: Connection = {
@@ -220,14 +220,14 @@ function scanStep(cursor: string): Words {
 /** Returns the handler of a SCAN reply. It requests the next page, or reports all keys found. */
 function continueScan(
   connection: Connection,
-  foundKeys: readonly RespValue[],
+  found: readonly RespValue[],
   done: (reply: RespValue | undefined) => void,
 ): (reply: RespValue | undefined) => void {
   return (reply) => {
     if (!Array.isArray(reply)) return done(reply);
     const [cursor, keys] = reply as [string, readonly RespValue[]];
-    if (cursor === '0') return done([...foundKeys, ...keys]);
-    connection.pending.push(continueScan(connection, [...foundKeys, ...keys], done));
+    if (cursor === '0') return done([...found, ...keys]);
+    connection.pending.push(continueScan(connection, [...found, ...keys], done));
     connection.socket.send(encodeRequests([scanStep(cursor)]));
   };
 }

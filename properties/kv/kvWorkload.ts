@@ -14,7 +14,7 @@ import { KvClients, type KvOperation } from './kvClients.js';
 import { isKeyAt, isWrite, keysOf, kvCommands, parseRequest } from './kvCommands.js';
 import { checkKvHistory, slotOfKey } from './kvHistory.js';
 import { KvOperator } from './kvOperator.js';
-import { joinOf, type KvSchedule } from './kvSchedules.js';
+import { joinEventFor, type KvSchedule } from './kvSchedules.js';
 import { countKvSituations, kvSituations } from './kvSituations.js';
 import { appendOnlyKeysOf, appendsAcrossSlots, findListAnomaly } from './listAppends.js';
 import type { Pipeline } from './loadWriter.js';
@@ -35,7 +35,7 @@ const retryDelayMs = 100;
 /** The final reads are repeated at this interval while an element is undelivered, in ms. */
 const deliveryPollMs = 1_000;
 /** The operator adds the groups of other sites at this time, in ms. */
-const joinMs = 600;
+const joinAtMs = 600;
 /** The delay from the end of the faults to the final reads, in ms. It lets pending TTLs run out. */
 const finalReadDelayMs = 1_500;
 

@@ -115,7 +115,7 @@ const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text' | 
   },
   'unknown-reported-as-rejected': {
     bug: 'The hosting reports a write whose outcome is unknown as not done.',
-    breaks: [serializability],
+    breaks: [serializabilityLaw],
     pinned: writeOnStalledDisk as never,
     text: [
       {

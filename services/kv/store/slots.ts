@@ -105,12 +105,12 @@ function slotsOfCommand(command: Uint8Array): readonly number[] | 'all' {
   const opcode = command[0]!;
   if (opcode === operation.transaction) return slotsOfTransaction(command);
   if (opcode === operation.batch) return slotsOfCommands(new CommandReader(command));
-  const known = operationsByOpcode[opcode]!;
-  if ('slotsOf' in known.keys) return known.keys.slotsOf(new CommandReader(command));
-  const { keys } = known;
-  if (!known.hasRawArguments && (keys === allArgumentsKeys || keys === keysAndValues))
+  const definition = operationsByOpcode[opcode]!;
+  if ('slotsOf' in definition.keys) return definition.keys.slotsOf(new CommandReader(command));
+  const { keys } = definition;
+  if (!definition.hasRawArguments && (keys === allArgumentsKeys || keys === keysAndValues))
     return slotsOfEveryNthField(command, keys[2]);
-  const args = argumentsOf(known, command);
+  const args = argumentsOf(definition, command);
   const { starts, ends } = args;
   return keyIndexes(definition.keys, args).map((index) =>
     keySlot(command, starts[index], ends[index]),
