@@ -56,8 +56,8 @@ export function findGuidedOrder<S, I extends GuidedStep, O>(
   stateLimits: readonly number[],
 ): readonly number[] | undefined {
   const points: { readonly index: number; readonly ms: number }[] = [];
-  for (const component of componentsOf(observableSteps(steps))) {
-    const order = orderOf(component, model, stateLimits);
+  for (const component of independentComponents(observableSteps(steps))) {
+    const order = findComponentOrder(component, model, stateLimits);
     if (order === undefined) return undefined;
     let ms = 0;
     for (const step of order) {
@@ -68,27 +68,29 @@ export function findGuidedOrder<S, I extends GuidedStep, O>(
   return points.sort((a, b) => a.ms - b.ms).map(({ index }) => index);
 }
 
-function orderOf<S, I extends GuidedStep, O>(
+function findComponentOrder<S, I extends GuidedStep, O>(
   steps: Steps<I, O>,
   model: Model<S, I, O>,
   stateLimits: readonly number[],
 ): Steps<I, O> | undefined {
-  const certain = observableSteps(steps.filter(({ input }) => !input.isDoubtful));
-  const candidates: { kept: Steps<I, O>; model: Model<any, I, O> }[] = [{ kept: certain, model }];
-  if (certain.length < steps.length)
+  const certainSteps = observableSteps(steps.filter(({ input }) => !input.isDoubtful));
+  const candidates: { kept: Steps<I, O>; model: Model<any, I, O> }[] = [
+    { kept: certainSteps, model },
+  ];
+  if (certainSteps.length < steps.length)
     candidates.push({ kept: steps, model: withDeadlines(model) }, { kept: steps, model });
   const attempts = candidates.flatMap((item) =>
     estimates.map((estimate) => ({ ...item, estimate })),
   );
-  const exhausted = new Set<(typeof attempts)[number]>();
+  const failedAttempts = new Set<(typeof attempts)[number]>();
   for (const states of stateLimits) {
     for (const attempt of attempts) {
-      if (exhausted.has(attempt)) continue;
+      if (failedAttempts.has(attempt)) continue;
       const { kept, estimate } = attempt;
-      const narrowed = kept.map((step) => narrow(step, estimate));
+      const narrowed = kept.map((step) => narrowInterval(step, estimate));
       const verdict = checkLinearizable(narrowed, attempt.model, { states });
       if (verdict.verdict === 'linearizable') return verdict.order.map((index) => kept[index]!);
-      if (verdict.verdict === 'violated') exhausted.add(attempt);
+      if (verdict.verdict === 'violated') failedAttempts.add(attempt);
     }
   }
   return undefined;
@@ -119,19 +121,19 @@ function withDeadlines<S, I extends GuidedStep, O>(
   };
 }
 
-function narrow<I extends GuidedStep, O>(step: Operation<I, O>, estimate: Estimate) {
+function narrowInterval<I extends GuidedStep, O>(step: Operation<I, O>, estimate: Estimate) {
   const { input, called, returned } = step;
-  if (returned === undefined) return { ...step, called: calledMsOf(step) };
+  if (returned === undefined) return { ...step, called: earliestEffectMs(step) };
   return { ...step, called: Math.min(returned, Math.max(called, estimate(input))) };
 }
 
-function calledMsOf({ input, called }: Operation<GuidedStep>): number {
+function earliestEffectMs({ input, called }: Operation<GuidedStep>): number {
   return Math.max(called, input.loggedMs ?? 0);
 }
 
 /** Returns the completed steps, plus the steps of unknown outcome that could have affected them. */
 function observableSteps<I extends GuidedStep, O>(steps: Steps<I, O>): Steps<I, O> {
-  const unknown = steps.filter(({ outcome }) => outcome !== 'done');
+  const unknownSteps = steps.filter(({ outcome }) => outcome !== 'done');
   const observable = new Set<Operation<I, O>>();
   const completed = steps.filter(({ outcome }) => outcome === 'done');
   // Visit the latest steps first, so that a step of unknown outcome is first reached from the
@@ -140,8 +142,8 @@ function observableSteps<I extends GuidedStep, O>(steps: Steps<I, O>): Steps<I, 
     const chain = [step];
     observable.add(step);
     for (const { input } of chain) {
-      for (const other of unknown) {
-        if (observable.has(other) || calledMsOf(other) > step.returned!) continue;
+      for (const other of unknownSteps) {
+        if (observable.has(other) || earliestEffectMs(other) > step.returned!) continue;
         if (!other.input.keys.some((key) => input.keys.includes(key))) continue;
         observable.add(other);
         chain.push(other);
@@ -152,12 +154,14 @@ function observableSteps<I extends GuidedStep, O>(steps: Steps<I, O>): Steps<I, 
 }
 
 /** Partitions the steps into independent sets, such that no two sets share a slot. */
-function componentsOf<I extends GuidedStep, O>(steps: Steps<I, O>): readonly Steps<I, O>[] {
+function independentComponents<I extends GuidedStep, O>(
+  steps: Steps<I, O>,
+): readonly Steps<I, O>[] {
   let slotSets: (readonly number[])[] = [];
   for (const { slots } of steps.map(({ input }) => input)) {
-    const isTied = (set: readonly number[]) => slots.some((slot) => set.includes(slot));
-    const merged = new Set([...slotSets.filter(isTied).flat(), ...slots]);
-    slotSets = [...slotSets.filter((set) => !isTied(set)), [...merged]];
+    const sharesSlot = (set: readonly number[]) => slots.some((slot) => set.includes(slot));
+    const merged = new Set([...slotSets.filter(sharesSlot).flat(), ...slots]);
+    slotSets = [...slotSets.filter((set) => !sharesSlot(set)), [...merged]];
   }
   return slotSets.map((set) => steps.filter(({ input }) => set.includes(input.slots[0]!)));
 }
@@ -167,18 +171,18 @@ export function replyTimesOf(
   history: readonly KvOperation[],
 ): ReadonlyMap<KvOperation, ReplyTimes> {
   const times = new Map<KvOperation, ReplyTimes>();
-  const latest = new Map<number, KvOperation>();
+  const latestByConnection = new Map<number, KvOperation>();
   for (const operation of history) {
     const { connection, called, returned = called } = operation;
     // Skip SCAN, because its later pages are requested after subsequent operations were sent.
     if (operation.commands[0]![0] === 'SCAN') continue;
-    const previous = latest.get(connection);
+    const previous = latestByConnection.get(connection);
     const turnMs = previous?.returned ?? 0;
     times.set(
       operation,
       returned === turnMs ? times.get(previous!)! : { readyMs: returned, turnMs },
     );
-    latest.set(connection, operation);
+    latestByConnection.set(connection, operation);
   }
   return times;
 }

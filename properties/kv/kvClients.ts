@@ -35,7 +35,7 @@ export interface PipelineOptions {
 }
 
 /** Matches the error replies that mean that the command had no effect. */
-const rejection = /^(?:CLUSTERDOWN|TRYAGAIN|CROSSSLOT|MOVED|OOM|EXECABORT) /u;
+const rejectionPattern = /^(?:CLUSTERDOWN|TRYAGAIN|CROSSSLOT|MOVED|OOM|EXECABORT) /u;
 
 /** The COUNT argument of SCAN: how many keys one call examines. */
 const scanCount = '3';
@@ -56,7 +56,7 @@ export class KvClients {
   readonly #context: WorkloadContext;
   readonly #connections = new Map<number, Connection>();
   /** For each client, how many times it has moved on to the next process. */
-  readonly #failovers = new Map<number, number>();
+  readonly #failoverCounts = new Map<number, number>();
   /** The names of the scripts that have run on any connection. */
   readonly #knownScripts = new Set<string>();
   #connectionCount = 0;
@@ -86,7 +86,7 @@ export class KvClients {
   /** Makes a client use the next process for its next request. */
   failOver(client: number): void {
     close(this.#connections.get(client));
-    if (this.#connections.delete(client)) this.#passOver(client);
+    if (this.#connections.delete(client)) this.#advanceProcess(client);
   }
 
   /** Returns the commands as they are sent. A script that has run before is sent by its SHA-1. */
@@ -107,7 +107,9 @@ export class KvClients {
     if (!isError(reply)) return false;
     // With several groups, those that have a script's source may be unreachable.
     const mayLackScript = this.#context.groups.size > 1;
-    return rejection.test(reply.error) || (mayLackScript && reply.error.startsWith('NOSCRIPT '));
+    return (
+      rejectionPattern.test(reply.error) || (mayLackScript && reply.error.startsWith('NOSCRIPT '))
+    );
   }
 
   #noteScripts({ commands, sentNames }: KvOperation, connection: Connection): void {
@@ -118,8 +120,8 @@ export class KvClients {
     }
   }
 
-  #passOver(client: number): void {
-    this.#failovers.set(client, (this.#failovers.get(client) ?? 0) + 1);
+  #advanceProcess(client: number): void {
+    this.#failoverCounts.set(client, (this.#failoverCounts.get(client) ?? 0) + 1);
   }
 
   /** Connects a client to the first process that is listening. Returns undefined if none is. */
@@ -135,7 +137,8 @@ export class KvClients {
       }
     };
     for (let attempt = 0; attempt < processes.length; attempt++) {
-      const target = processes[(client + (this.#failovers.get(client) ?? 0)) % processes.length]!;
+      const target =
+        processes[(client + (this.#failoverCounts.get(client) ?? 0)) % processes.length]!;
       const { listeningIncarnation } = target;
       const onClose = () => {
         const isDropped =
@@ -149,7 +152,7 @@ export class KvClients {
       };
       const socket = target.connect({ onData, onClose });
       if (socket === undefined) {
-        this.#passOver(client);
+        this.#advanceProcess(client);
         continue;
       }
       const connection: Connection = {
@@ -220,14 +223,14 @@ function scanStep(cursor: string): Words {
 /** Returns the handler of a SCAN reply. It requests the next page, or reports all keys found. */
 function continueScan(
   connection: Connection,
-  found: readonly RespValue[],
+  foundKeys: readonly RespValue[],
   done: (reply: RespValue | undefined) => void,
 ): (reply: RespValue | undefined) => void {
   return (reply) => {
     if (!Array.isArray(reply)) return done(reply);
     const [cursor, keys] = reply as [string, readonly RespValue[]];
-    if (cursor === '0') return done([...found, ...keys]);
-    connection.pending.push(continueScan(connection, [...found, ...keys], done));
+    if (cursor === '0') return done([...foundKeys, ...keys]);
+    connection.pending.push(continueScan(connection, [...foundKeys, ...keys], done));
     connection.socket.send(encodeRequests([scanStep(cursor)]));
   };
 }

@@ -51,8 +51,8 @@ const evalOpcodes: Readonly<Record<number, number>> = {
   [scriptOpcode.evalShaReadOnly]: scriptOpcode.evalReadOnly,
 };
 /** The outcome if a script's source cannot be fetched. Running anyway could apply half an EXEC. */
-const unreachable: PortOutcome = { type: 'notDone', reason: 'a script could not be loaded' };
-const none: readonly never[] = [];
+const unreachableOutcome: PortOutcome = { type: 'notDone', reason: 'a script could not be loaded' };
+const noItems: readonly never[] = [];
 
 /** Whether a command's result depends on the scripts of every group. */
 export function coversAllScripts(command: Uint8Array): boolean {
@@ -67,9 +67,11 @@ export class SentScripts {
   /** Remembers the script sources in a command. Returns a wrapper to call in place of `done`. */
   track(command: Uint8Array, done: OnOutcome): OnOutcome {
     if (command[0] === scriptOpcode.flush) this.#shrinkTo(0);
-    const carriers = commandsIn(command, carriesSource);
-    if (carriers.length === 0) return done;
-    const sources = carriers.map(scriptField).filter(({ length }) => length <= sourceBytesMax);
+    const sourceCommands = commandsIn(command, carriesSource);
+    if (sourceCommands.length === 0) return done;
+    const sources = sourceCommands
+      .map(scriptField)
+      .filter(({ length }) => length <= sourceBytesMax);
     const items = sources.map((source) => {
       const sha = sha1Hex(source);
       const item = this.#bySha.get(sha) ?? { source: new Uint8Array(source), inFlightCount: 0 };
@@ -107,18 +109,18 @@ export class SentScripts {
  * The result of looking up a script: its source, `absent` if no group has it, or `unreachable` if
  * some group did not respond.
  */
-type Found = Uint8Array | 'absent' | 'unreachable';
+type SourceLookup = Uint8Array | 'absent' | 'unreachable';
 /** A load's result. `failed` means that the group that needs the source is unavailable. */
-type Loaded = Found | 'failed';
+type Loaded = SourceLookup | 'failed';
 
 export class ScriptRouting {
   readonly #options: ScriptRoutingOptions;
   /** For each group, the SHA-1s of the scripts that the group is known to have. */
-  readonly #known = new Map<string, Set<string>>();
+  readonly #knownShas = new Map<string, Set<string>>();
   /** The callbacks that wait for a script to be loaded into a group, by group and SHA-1. */
-  readonly #loading = new Map<string, ((loaded: Loaded) => void)[]>();
+  readonly #loadCallbacks = new Map<string, ((loaded: Loaded) => void)[]>();
   /** Unsent commands without keys. They queue here, as the shard router does not order them. */
-  readonly #keyless: ((onSent: () => void) => void)[] = [];
+  readonly #keylessQueue: ((onSent: () => void) => void)[] = [];
   #isKeylessWaiting = false;
 
   constructor(options: ScriptRoutingOptions) {
@@ -147,10 +149,10 @@ export class ScriptRouting {
       if (outcome.type === 'done' && hasNoScript(outcome.value)) known.clear();
       done(outcome);
     };
-    const missing = shas.filter((sha) => !known.has(sha));
-    forEachThen(missing, load, () => {
+    const missingShas = shas.filter((sha) => !known.has(sha));
+    forEachConcurrently(missingShas, load, () => {
       if (mayRun) access(group).execute(command, onOutcome);
-      else done(unreachable);
+      else done(unreachableOutcome);
       onSent?.();
     });
   }
@@ -160,23 +162,23 @@ export class ScriptRouting {
    * coordinator may change, and the new coordinator would not load the scripts.
    */
   withSources(command: Uint8Array, run: (command: Uint8Array) => void, fail: OnOutcome): void {
-    const shas = isContainer(command[0]) ? shasIn(command) : none;
+    const shas = isContainer(command[0]) ? shasIn(command) : noItems;
     if (shas.length === 0) return run(command);
-    const sources = new Map<string, Found>();
+    const sources = new Map<string, SourceLookup>();
     const find = (sha: string, next: () => void) =>
       this.#findSource(sha, true, (found) => {
         sources.set(sha, found);
         next();
       });
-    forEachThen(shas, find, () => {
-      if ([...sources.values()].includes('unreachable')) fail(unreachable);
+    forEachConcurrently(shas, find, () => {
+      if ([...sources.values()].includes('unreachable')) fail(unreachableOutcome);
       else run(inlineSources(command, sources));
     });
   }
 
   /** Runs commands without keys in order. SCRIPT goes to all groups, any other only to `group`. */
   executeWithoutKeys(group: string, command: Uint8Array, done: OnOutcome): void {
-    this.#keyless.push((onSent) => {
+    this.#keylessQueue.push((onSent) => {
       if (this.runInAllGroups('execute', command, done)) onSent();
       else this.execute(group, command, done, onSent);
     });
@@ -184,10 +186,10 @@ export class ScriptRouting {
   }
 
   #sendKeyless(): void {
-    while (!this.#isKeylessWaiting && this.#keyless.length > 0) {
+    while (!this.#isKeylessWaiting && this.#keylessQueue.length > 0) {
       let hasReturned = false;
       this.#isKeylessWaiting = true;
-      this.#keyless.shift()!(() => {
+      this.#keylessQueue.shift()!(() => {
         this.#isKeylessWaiting = false;
         if (hasReturned) this.#sendKeyless();
       });
@@ -200,40 +202,42 @@ export class ScriptRouting {
     const opcode = command[0];
     const { load, exists, flush } = scriptOpcode;
     if (opcode !== load && opcode !== exists && opcode !== flush) return false;
-    if (opcode === flush) this.#known.clear();
+    if (opcode === flush) this.#knownShas.clear();
     const outcomes: PortOutcome[] = [];
     let isDone = false;
     const finish = (outcome: PortOutcome) => {
       if (!isDone) done(outcome.type === 'done' ? outcomeWithReply(outcome.value) : outcome);
       isDone = true;
     };
-    const send = (group: string, answered: () => void) =>
+    const send = (group: string, onResponse: () => void) =>
       this.#options.access(group)[kind](command, (outcome) => {
         // A load succeeds as soon as one group has stored the script.
         if (opcode === load && isSuccess(outcome)) finish(outcome);
         outcomes.push(outcome);
-        answered();
+        onResponse();
       });
-    forEachThen(this.#options.groups(), send, () => finish(mergeOutcomes(opcode, outcomes)));
+    forEachConcurrently(this.#options.groups(), send, () =>
+      finish(mergeOutcomes(opcode, outcomes)),
+    );
     return true;
   }
 
   #knownIn(group: string): Set<string> {
-    const known = this.#known.get(group) ?? new Set();
+    const known = this.#knownShas.get(group) ?? new Set();
     if (known.size > knownScriptsMax) known.clear();
-    this.#known.set(group, known);
+    this.#knownShas.set(group, known);
     return known;
   }
 
   /** Loads a script into a group, if any group has it. */
   #load(group: string, sha: string, mayBeStale: boolean, done: (loaded: Loaded) => void): void {
     const key = `${sha} ${mayBeStale} ${group}`;
-    const waiting = this.#loading.get(key);
+    const waiting = this.#loadCallbacks.get(key);
     if (waiting !== undefined) return void waiting.push(done);
     const callbacks = [done];
-    this.#loading.set(key, callbacks);
+    this.#loadCallbacks.set(key, callbacks);
     const finish = (loaded: Loaded) => {
-      this.#loading.delete(key);
+      this.#loadCallbacks.delete(key);
       for (const callback of callbacks) callback(loaded);
     };
     const send = (source: Uint8Array, mayRetry: boolean): void => {
@@ -249,13 +253,13 @@ export class ScriptRouting {
     );
   }
 
-  #findSource(sha: string, mayBeStale: boolean, done: (found: Found) => void): void {
+  #findSource(sha: string, mayBeStale: boolean, done: (found: SourceLookup) => void): void {
     const { groups, access, sent, clock } = this.#options;
     const source = sent.get(sha, mayBeStale);
     if (source !== undefined) return done(source);
     let isDone = false;
     let haveAllAnswered = true;
-    const finish = (found: Found) => {
+    const finish = (found: SourceLookup) => {
       if (isDone) return;
       isDone = true;
       cancelTimeout();
@@ -269,12 +273,12 @@ export class ScriptRouting {
         else if (outcome.value[0] === replyType.bulk) finish(outcome.value.subarray(1));
         next();
       });
-    forEachThen(groups(), search, () => finish(haveAllAnswered ? 'absent' : 'unreachable'));
+    forEachConcurrently(groups(), search, () => finish(haveAllAnswered ? 'absent' : 'unreachable'));
   }
 }
 
 /** Starts an action for each item, and calls `done` when all have ended. */
-function forEachThen<T>(
+function forEachConcurrently<T>(
   items: readonly T[],
   start: (item: T, done: () => void) => void,
   done: () => void,
@@ -319,7 +323,7 @@ function hasNoScript(reply: Reply, isNested = false): boolean {
   return elementsOf(reply).some((element) => hasNoScript(element, true));
 }
 
-const namesSha = (opcode: number): boolean => evalOpcodes[opcode] !== undefined;
+const isEvalSha = (opcode: number): boolean => evalOpcodes[opcode] !== undefined;
 const carriesSource = (opcode: number): boolean =>
   opcode === scriptOpcode.eval ||
   opcode === scriptOpcode.evalReadOnly ||
@@ -330,8 +334,8 @@ function commandsIn(
   command: Uint8Array,
   isMatch: (opcode: number) => boolean,
 ): readonly Uint8Array[] {
-  if (!isContainer(command[0])) return isMatch(command[0]!) ? [command] : none;
-  return unlessMalformed(none, () => {
+  if (!isContainer(command[0])) return isMatch(command[0]!) ? [command] : noItems;
+  return unlessMalformed(noItems, () => {
     const found: Uint8Array[] = [];
     for (const reader = nestedCommandReader(command); reader.hasMore; ) {
       reader.next();
@@ -354,28 +358,33 @@ function shaOf(command: Uint8Array): string {
 }
 
 function shasIn(command: Uint8Array): readonly string[] {
-  const callers = commandsIn(command, namesSha);
-  return callers.length === 0 ? none : [...new Set(callers.map(shaOf))].filter((sha) => sha !== '');
+  const evalShaCommands = commandsIn(command, isEvalSha);
+  return evalShaCommands.length === 0
+    ? noItems
+    : [...new Set(evalShaCommands.map(shaOf))].filter((sha) => sha !== '');
 }
 
-function inlineSources(transaction: Uint8Array, sources: ReadonlyMap<string, Found>): Uint8Array {
+function inlineSources(
+  transaction: Uint8Array,
+  sources: ReadonlyMap<string, SourceLookup>,
+): Uint8Array {
   const reader = nestedCommandReader(transaction);
   const watched = transaction.subarray(0, reader.offset);
   const commands: Uint8Array[] = [];
-  const uses = new Set<string | undefined>();
+  const inlinedKeys = new Set<string | undefined>();
   let bytesLeft = inlinedBytesMax;
   while (reader.hasMore) {
     const command = reader.field();
-    const sha = namesSha(command[0]!) ? shaOf(command) : '';
+    const sha = isEvalSha(command[0]!) ? shaOf(command) : '';
     const found = sources.get(sha);
     const source = found instanceof Uint8Array ? found : undefined;
     // Inline the source only once per slot. That EVAL stores the script in the slot's group.
-    const use = source && `${sha} ${slotsOf(command)[0]}`;
-    if (source === undefined || uses.has(use) || source.length > bytesLeft) {
+    const inlinedKey = source && `${sha} ${slotsOf(command)[0]}`;
+    if (source === undefined || inlinedKeys.has(inlinedKey) || source.length > bytesLeft) {
       commands.push(command);
       continue;
     }
-    uses.add(use);
+    inlinedKeys.add(inlinedKey);
     bytesLeft -= source.length;
     const fields = elementsOf(command.subarray(commandHeaderBytes - 1)).with(0, source);
     commands.push(commandFromFields(evalOpcodes[command[0]!]!, command[1]!, fields));
