@@ -11,7 +11,7 @@ import {
   type ServerState,
   serverName,
 } from '../recording.js';
-import { linkToggled } from '../tools.js';
+import { toggleLink } from '../tools.js';
 import type { Session } from './session.js';
 
 const keyOf = ({ from, to, number, dueAt }: RecordedMessage) => `${from} ${to} ${number} ${dueAt}`;
@@ -49,7 +49,7 @@ export function ClusterPanel({ session }: { readonly session: Session }): JSX.El
         onSwipe={(links) =>
           session.edit((moment) =>
             links.reduce(
-              (scenario, [a, b]) => linkToggled({ ...moment, scenario }, a, b),
+              (scenario, [a, b]) => toggleLink({ ...moment, scenario }, a, b),
               moment.scenario,
             ),
           )

@@ -3,7 +3,7 @@ import type { JSX } from 'preact';
 import { knownBugs, lostWriteLaw } from '../knownBugs.js';
 import { lessons } from '../lessons.js';
 import { leaderAmong } from '../recording.js';
-import { killed } from '../tools.js';
+import { killServer } from '../tools.js';
 import type { Session } from './session.js';
 import { seconds } from './TimePanel.js';
 
@@ -16,7 +16,7 @@ export function killLeader(session: Session): void {
     const leader = leaderAmong(moment.servers);
     return leader === undefined
       ? 'There is no leader at the moment.'
-      : killed(moment, leader, 'kill');
+      : killServer(moment, leader, 'kill');
   });
 }
 
