@@ -116,7 +116,7 @@ function withDeadlines<S, I extends GuidedStep, O>(
     },
     footprint: (input) => input.slots,
     isReadOnly: (input, output) => model.isReadOnly!(input, output),
-    canonical: ({ state, nowMs }) => `${nowMs} ${model.canonical!(state)}`,
+    canonical: ({ state, nowMs }) => `${nowMs} ${String(model.canonical!(state))}`,
     answer: ({ state }, input) => model.answer!(state, input),
   };
 }

@@ -191,7 +191,8 @@ export class LoadWriter {
         const transactions = harmless.map((): Shape => 'transaction');
         return { ...common, shapes: [...harmless, ...transactions], forms: ownForms };
       }
-      case 'queues':
+      default:
+        theme satisfies 'queues';
         return { ...common, shapes: [...harmless, ...harmless.flatMap(() => consumers)], forms };
     }
   }

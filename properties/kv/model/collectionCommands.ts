@@ -52,7 +52,7 @@ export function push(store: ModelStore, key: string, side: string, elements: Arg
 /** Removes and returns up to `count` elements from the side `LEFT` or `RIGHT` of a list. */
 export function pop(store: ModelStore, key: string, side: string, count = 1): string[] {
   const items = listAt(store, key);
-  const popped = side === 'LEFT' ? items.splice(0, count) : items.splice(-count).reverse();
+  const popped = side === 'LEFT' ? items.splice(0, count) : items.splice(-count).toReversed();
   putItems(store, key, 'list', items);
   return popped;
 }
@@ -76,8 +76,12 @@ const popAt = (side: string): KvCommand =>
 
 const lists: KvCommands = {
   RPUSH: pushAt('RIGHT', [
-    ...['list element', 'list element element', 'volatileList element'],
-    ...['queue element', 'queue element element', 'journal element'],
+    'list element',
+    'list element element',
+    'volatileList element',
+    'queue element',
+    'queue element element',
+    'journal element',
   ]),
   LPUSH: pushAt('LEFT', ['list element', 'queue element']),
   LPOP: popAt('LEFT'),

@@ -19,7 +19,7 @@ const onStrings: KvCommands = {
   EVAL_APPEND: write(
     ['key value', 'volatile value'],
     first,
-    stringCommands.APPEND!.run,
+    (...args) => stringCommands.APPEND!.run(...args),
     sentAs(
       "local value = (redis.call('GET', KEYS[1]) or '') .. ARGV[1] " +
         "redis.call('SET', KEYS[1], value, 'KEEPTTL') return #value",

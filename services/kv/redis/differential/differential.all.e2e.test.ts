@@ -93,7 +93,7 @@ describe.skipIf(!hasRedis70 || !triesAll)('the Redis front end and redis-server 
   });
   afterAll(() => server.stop());
 
-  it('agree on random sequences of all data commands', { timeout: 0 }, async () => {
+  it('agree on random sequences of all data commands', async () => {
     let comparedCount = 0;
     const succeeded = new Set<string>();
     const property = fc.asyncProperty(fc.constantFrom('2', '3'), sequences, async (resp, steps) => {
