@@ -45,6 +45,7 @@ const sampleArguments: Readonly<Record<string, string>> = {
   'xinfo|groups': '{k}s',
   xread: 'streams {k}c 0',
   eval_ro: '"return 1" 1 k',
+  lcs: 'k {k}c',
   getrange: 'k 0 -1',
   substr: 'k 1 2',
   keys: '*',
