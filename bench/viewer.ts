@@ -41,7 +41,7 @@ export async function run(print: Print): Promise<boolean> {
   await cluster.enableHttp();
   return withCluster(cluster, async () => {
     const leader = serverIndexOf((await cluster.leader()).id);
-    // A viewer of the leader, the busiest server, and one of a follower, which asks the leader.
+    // Viewers: none, on the leader (the busiest server), and on a follower (it asks the leader).
     const viewed = [undefined, leader, cluster.otherMembers(leader)[0]!];
     const ports = viewed.map((server) => cluster.httpPorts[server ?? -1]);
     const load = await respGenerator(connections).open(cluster.clientPorts[leader]!, 'set', 64);
@@ -57,7 +57,7 @@ export async function run(print: Print): Promise<boolean> {
   });
 }
 
-/** Measures with a viewer on each port in turn, in rotating order. Returns the rounds by port. */
+/** Measures with a viewer on each port in rotation. Returns each port's measurements. */
 async function alternate(
   ports: readonly (number | undefined)[],
   measure: () => Promise<Round>,

@@ -31,8 +31,8 @@ export interface ForwardedCommandsOptions {
   readonly encodeValue: (value: unknown) => Uint8Array;
   readonly queries: QueryEvaluator;
   /**
-   * Returns a number in [0, 1). With it, tags start at a random number of 52 bits, so they differ
-   * from those of other servers and of earlier runs of this one. Without it, a tag does not
+   * Returns a random number in [0, 1). It picks the first tag (52 bits), so that tags differ from
+   * those of other servers and of this server's earlier runs. If it is omitted, a tag does not
    * identify an entry, and a lost response cannot be recovered.
    */
   readonly random?: (() => number) | undefined;
@@ -59,7 +59,7 @@ interface ForwardedCommand {
   onRecovered: Respond | undefined;
 }
 
-/** While responses are lost, the interval of the checks whether their leader is alive, in ms. */
+/** While a lost response is being recovered, the leader is checked at this interval, in ms. */
 const leaderCheckMs = 300;
 
 /** Random tags start above this number, which the tags of earlier releases never reach. */
@@ -70,11 +70,11 @@ export class ForwardedCommands {
   /** A command's tag is its id plus this number. */
   readonly #tagBase: number;
   readonly #commands = new SequenceMap<ForwardedCommand>();
-  /** The subscription to applied entries, while a forwarded command awaits its result. */
+  /** The subscription to applied entries. It exists while a forwarded command is pending. */
   #subscription: Subscription | undefined;
   #appliedIndex = 0;
   #appliedTerm = 0;
-  /** How often this server has skipped entries, for example by installing a snapshot. */
+  /** How many times this server has skipped entries, for example by installing a snapshot. */
   #gapCount = 0;
   #cancelLeaderCheck: Cancel | undefined;
 
@@ -114,7 +114,6 @@ export class ForwardedCommands {
     });
   }
 
-  /** Whether `recover` can be used for this request. */
   isRecoverable(id: number): boolean {
     return this.#tagBase !== 0 && this.#commands.get(id) !== undefined;
   }
@@ -130,7 +129,7 @@ export class ForwardedCommands {
     this.#settleIfDecided(command);
   }
 
-  /** Ends all recoveries as `unknown`. */
+  /** Stops recovering lost responses, and reports each of those commands as `unknown`. */
   abandonRecoveries(reason: string): void {
     this.#cancelLeaderCheck?.();
     this.#cancelLeaderCheck = undefined;
@@ -144,8 +143,8 @@ export class ForwardedCommands {
   }
 
   /**
-   * Gives up if only the connection failed. The leader's term then continues, so a command that
-   * never arrived would stay undecided, and would delay all later requests.
+   * Abandons the recoveries if the leader is alive and only the connection failed. The term then
+   * continues, so a command that never arrived would stay undecided and delay all later requests.
    */
   #scheduleLeaderCheck(previousContactMs: number | undefined): void {
     const { actor, clock } = this.#options;

@@ -29,7 +29,6 @@ export function settledGroups(cluster: RaftchartCluster): Promise<readonly Shard
   });
 }
 
-/** Fetches a report on each Raft group from the process with this Redis port. */
 export async function fetchGroups(port: number): Promise<readonly ShardGroupReport[]> {
   return (await fetchShardsReport(port)).groups;
 }
@@ -82,7 +81,7 @@ export async function applyPlanChange(
   });
 }
 
-/** Polls until the process serves the key's slot. Until then it only replies `MOVED`. */
+/** Polls until the process serves the key's slot, that is, stops replying `MOVED`. */
 function waitUntilServed(port: number, key: string): Promise<void> {
   return withClient(port, async (client) => {
     await client.command('READONLY');

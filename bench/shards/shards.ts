@@ -115,7 +115,6 @@ async function measureRates(clusters: readonly RaftchartCluster[], outstanding: 
   }
 }
 
-/** Returns the benchmark keys that hash to a group's slots. */
 function keysInGroup({ ranges }: Pick<ShardGroupReport, 'ranges'>): readonly string[] {
   return benchKeys.filter((key) => {
     const slot = keySlot(new TextEncoder().encode(key));
@@ -147,8 +146,7 @@ function combineResults(results: readonly LoadResult[]): LoadResult {
   return {
     operations: results.reduce((sum, { operations }) => sum + operations, 0),
     seconds: largest('seconds'),
-    // All loads run in this process, so each one reports the same total CPU time. Do not add them
-    // up.
+    // All loads run in this process and report the same CPU time, so take it only once.
     cpuSeconds: largest('cpuSeconds'),
     p50Ms: largest('p50Ms'),
     p99Ms: largest('p99Ms'),
@@ -163,12 +161,12 @@ const outstanding = 16;
 const baselineMs = 1_000;
 
 /**
- * Targets for a move, relative to the time it took to write its keys: how many times faster the
- * move must be, and the longest allowed downtime, in percent.
+ * The targets for a move. It must be `speedupMin` times as fast as writing the same keys, and its
+ * downtime must be at most `downtimePercentMax` percent of the time that the writing took.
  */
 const [speedupMin, downtimePercentMax] = [1.8, 5];
 
-/** The number of timed moves after the warm-up. As many further moves measure the downtime. */
+/** The number of timed moves after the warm-up. The downtime is measured on this many more. */
 const moveCount = 4;
 
 /** Performs a move, and resolves with its duration in ms. */

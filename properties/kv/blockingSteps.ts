@@ -1,9 +1,9 @@
 /**
- * Specifies a blocking command as atomic steps of the model. The command tries its sources one by
- * one, so each source is a step of its own:
- * - With a result, the source of the result gave it, and each source before that one was empty.
- * - After a timeout, each source was empty.
- * - Without a reply, at most one source may have given elements, which may have been put back.
+ * Specifies a blocking command as atomic steps of the model. The command tries its source keys one
+ * by one, so each key is a step of its own:
+ * - If the command got a result, one key supplied it, and all earlier keys were empty.
+ * - If the command timed out, every key was empty.
+ * - If the command got no reply, it popped from at most one key, and may have undone that pop.
  *
  * An element that a pop has removed therefore reaches its client, unless the pop has no reply.
  */
@@ -13,7 +13,7 @@ import type { Blocking } from './model/command.js';
 import type { ModelStore } from './model/values.js';
 import { isError, type RespValue } from './respClient.js';
 
-/** The model's store, with the marks that steps leave for each other. */
+/** The model's store, plus its raw state, in which steps set flags ("marks") for later steps. */
 type MarkedStore = ModelStore & { readonly state: Map<string, string> };
 
 export interface BlockingStep {
@@ -22,7 +22,7 @@ export interface BlockingStep {
   readonly output: RespValue | undefined;
 }
 
-/** Returns the steps of the blocking operation that has this index in the history. */
+/** Returns the model steps of a blocking operation. `index` is its position in the history. */
 export function blockingStepsOf(
   operation: KvOperation,
   index: number,
@@ -40,7 +40,7 @@ export function blockingStepsOf(
     };
     return [{ text: input!, run, output }];
   }
-  // A command with several sources names the source of its result first.
+  // If a command has several source keys, its reply starts with the key that gave the result.
   const resultIndex = Array.isArray(output) ? Math.max(0, sources.indexOf(output[0])) : 0;
   const tried = output === null ? sources : sources.slice(0, resultIndex + 1);
   return tried.map((source) => ({
@@ -52,7 +52,7 @@ export function blockingStepsOf(
 
 const noWrites = { update() {}, delete: () => false, expire() {}, persist: () => false };
 
-/** The state has the mark once the command has popped. Its value is the pending put-back. */
+/** The steps of a pop with no reply. Once it has popped, the state maps `mark` to its undo. */
 function unansweredStepsOf(
   { input, returned }: KvOperation,
   mark: string,

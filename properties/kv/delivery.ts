@@ -1,6 +1,6 @@
 /**
- * Checks that pops deliver each element once. The check counts elements, so it is never undecided.
- * It covers the queues: the keys that only pushes, moves and pops change.
+ * Checks that pops neither lose nor duplicate an element. The check only counts elements, so it
+ * always reaches a verdict. It covers the keys that only pushes, moves and pops change (queues).
  */
 import { withCoWrittenParts } from '../shards/lostData.js';
 import type { KvOperation } from './kvClients.js';
@@ -66,8 +66,8 @@ export class Deliveries {
   }
 
   /**
-   * Describes the acknowledged elements that were neither delivered nor found by the final reads,
-   * if there are more of them than the pops without a reply can have removed.
+   * Describes lost elements: those whose push was acknowledged, but that no pop or final read
+   * returned. Tolerates as many lost elements as the pops without a reply could have removed.
    */
   findLoss(finalReads: readonly KvOperation[], mayPopsHang: boolean): string | undefined {
     const pops = this.#pops();
@@ -120,7 +120,7 @@ export class Deliveries {
   }
 }
 
-/** Whether the operation is a blocking command without a timeout that has not ended. */
+/** Whether the operation is a blocking command that has no timeout and is still waiting. */
 export function isEndlessWait({ commands, returned }: KvOperation): boolean {
   return returned === undefined && blockingOf(commands)?.hasTimeout === false;
 }

@@ -48,7 +48,7 @@ type Steps<I, O> = readonly Operation<I, O>[];
 
 /**
  * Returns the indexes of the steps in a valid order, or undefined if no order is found. Each value
- * of `stateLimits` caps the states of a search. The limits are tried in turn, with every estimate.
+ * of `stateLimits` caps how many states one search visits. Each limit is tried with every estimate.
  */
 export function findGuidedOrder<S, I extends GuidedStep, O>(
   steps: Steps<I, O>,
@@ -97,8 +97,8 @@ function findComponentOrder<S, I extends GuidedStep, O>(
 }
 
 /**
- * Forbids a step with an unknown outcome once a much later step has run. Otherwise the search would
- * try the step again at every later dead end.
+ * Wraps a model so that a step of unknown outcome may not run after a much later step. Otherwise
+ * the search would try that step again at every later dead end.
  */
 function withDeadlines<S, I extends GuidedStep, O>(
   model: Model<S, I, O>,
@@ -136,8 +136,8 @@ function observableSteps<I extends GuidedStep, O>(steps: Steps<I, O>): Steps<I, 
   const unknownSteps = steps.filter(({ outcome }) => outcome !== 'done');
   const observable = new Set<Operation<I, O>>();
   const completed = steps.filter(({ outcome }) => outcome === 'done');
-  // Visit the latest steps first, so that a step of unknown outcome is first reached from the
-  // completed step that allows it the most time to take effect.
+  // Visit the latest completed steps first. Each step of unknown outcome is then first reached with
+  // its latest possible deadline for taking effect.
   for (const step of completed.toSorted((a, b) => b.returned! - a.returned!)) {
     const chain = [step];
     observable.add(step);

@@ -25,7 +25,7 @@ export const backupRequest = 'BACKUP';
 export class KvBackups {
   readonly law: GroupsLaw;
   readonly #context: WorkloadContext;
-  /** Numbers the entries of all groups in the order they were applied. Keyed by group and index. */
+  /** For each group and log index, the entry's position in the cluster-wide order of applying. */
   readonly #moments = new Map<string, Map<number, number>>();
   #lastMoment = 0;
   #lossCount = 0;
@@ -174,9 +174,7 @@ function restoreAll(backup: VerifiedBackup, bytes: Uint8Array): readonly ShardSt
   });
 }
 
-/**
- * Checks that the restored cluster has each slot exactly once, and no name from the old cluster.
- */
+/** Checks that the restored cluster owns each slot once, and mentions no old cluster's name. */
 function checkRestored(
   { starts }: VerifiedBackup,
   statuses: readonly ShardStatus[],

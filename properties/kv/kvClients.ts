@@ -11,7 +11,7 @@ import { isWrite, keysOf, kvCommands } from './kvCommands.js';
 import type { Words } from './model/command.js';
 import { encodeRequests, isError, ReplyParser, type RespValue } from './respClient.js';
 
-/** One command, one transaction or one whole SCAN, with its reply. */
+/** One command, one transaction or one complete SCAN iteration, with its reply. */
 export interface KvOperation extends Operation<string, RespValue> {
   /** The commands that were sent, including MULTI and EXEC. */
   readonly commands: readonly Words[];
@@ -19,9 +19,9 @@ export interface KvOperation extends Operation<string, RespValue> {
   readonly connection: number;
   /** For a transaction, the WATCH operations that guard it. */
   readonly watches: readonly KvOperation[];
-  /** For each command, the name under which it was sent. A script is EVAL or EVALSHA. */
+  /** The name with which each command was sent. For a script, that is EVAL or EVALSHA. */
   readonly sentNames?: readonly string[];
-  /** Set if this was the oldest unanswered request when a running process closed the connection. */
+  /** Set if a running server closed the connection while this was its oldest pending request. */
   wasDropped?: true;
 }
 
@@ -55,7 +55,7 @@ export class KvClients {
   readonly history: KvOperation[] = [];
   readonly #context: WorkloadContext;
   readonly #connections = new Map<number, Connection>();
-  /** For each client, how many times it has moved on to the next process. */
+  /** For each client, how many times it has failed over to the next process. */
   readonly #failoverCounts = new Map<number, number>();
   /** The names of the scripts that have run on any connection. */
   readonly #knownScripts = new Set<string>();
@@ -83,7 +83,6 @@ export class KvClients {
       clock.schedule(abortAfterMs, () => pendingCount > 0 && close(connection));
   }
 
-  /** Makes a client use the next process for its next request. */
   failOver(client: number): void {
     close(this.#connections.get(client));
     if (this.#connections.delete(client)) this.#advanceProcess(client);
@@ -91,7 +90,7 @@ export class KvClients {
 
   /** Returns the commands as they are sent. A script that has run before is sent by its SHA-1. */
   #wireFormOf(commands: readonly Words[], connection: Connection): readonly Words[] {
-    // Inside MULTI, a missing script would fail alone. The connection's own process has its source.
+    // Inside MULTI, NOSCRIPT would fail just one command, so trust only this connection's scripts.
     const known = commands.length > 1 ? connection.knownScripts : this.#knownScripts;
     return commands.map((words) => {
       const [name, ...args] = words;
@@ -105,7 +104,7 @@ export class KvClients {
   /** Whether a reply says that the request had no effect. */
   #isRejection(reply: RespValue): boolean {
     if (!isError(reply)) return false;
-    // With several groups, those that have a script's source may be unreachable.
+    // With several groups, NOSCRIPT can mean that the groups that have the script are unreachable.
     const mayLackScript = this.#context.groups.size > 1;
     return (
       rejectionPattern.test(reply.error) || (mayLackScript && reply.error.startsWith('NOSCRIPT '))

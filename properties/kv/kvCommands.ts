@@ -1,7 +1,7 @@
 /**
- * The Redis commands of the search, with their meaning on a single, sequential store. The
- * specification shares no code with the store. To add a command to the workload and the checks, add
- * an entry to one of the tables in `model/`.
+ * The Redis commands that simulated clients send, each specified on a single, sequential store. The
+ * specification shares no code with the real store. To add a command to the workload and the
+ * checks, add an entry to one of the tables in `model/`.
  */
 import { blockingCommands } from './model/blockingCommands.js';
 import { collectionCommands } from './model/collectionCommands.js';
@@ -11,7 +11,7 @@ import { stringCommands } from './model/stringCommands.js';
 import { type ModelStore, WrongType } from './model/values.js';
 import type { RespValue } from './respClient.js';
 
-/** The commands that name their keys. Each takes effect atomically, also inside MULTI. */
+/** The commands that take keys as arguments. Each takes effect atomically, also inside MULTI. */
 export const kvCommands: KvCommands = {
   ...stringCommands,
   ...collectionCommands,
@@ -55,7 +55,6 @@ export function validateRequest(request: string): string | undefined {
     : `"${unsupportedName}" is not one of ${supportedNames.join(', ')}`;
 }
 
-/** Whether the word at `index` of a command is a key. */
 export function isKeyAt([name, ...args]: Words, index: number): boolean {
   return index > 0 && (name === 'WATCH' || kvCommands[name!]?.isKey(index - 1, args) === true);
 }

@@ -37,11 +37,11 @@ export interface KvCheckOptions {
    * not see a key that expired long ago.
    */
   readonly settledMs: number;
-  /** Maps each key that a lost group may have held to the time at which the group was lost. */
+  /** Maps each key whose group may have been lost to the time of that loss. */
   readonly lostKeys: ReadonlyMap<string, number>;
   /**
-   * The tokens (unique values) in applied entries, each with the time it first appeared, if known.
-   * A write that has neither a reply nor a token in this map never took effect.
+   * Maps each unique test value ("token") in an applied entry to when it first appeared, if known.
+   * A write never took effect if it has no reply and none of its values is in this map.
    */
   readonly loggedTokens: ReadonlyMap<string, number | undefined>;
   /**
@@ -58,7 +58,6 @@ export interface KvCheckOptions {
 type State = ReadonlyMap<string, string>;
 
 interface Step extends GuidedStep {
-  /** The index of the step's operation in the history. */
   readonly index: number;
   readonly isReadOnly: boolean;
   /** The marks (flags in the model's state) that must be set before the step can run. */
@@ -73,11 +72,11 @@ interface Step extends GuidedStep {
 
 type StepOperation = Operation<Step, RespValue>;
 
-/** The fraction of its time to live by which a key may expire early, because clocks drift. */
+/** Because clocks drift, a key may expire early by this fraction of its time to live. */
 const clockDriftFraction = 0.1;
 /** A key may expire this many ms early, because a shard move only estimates the clock skew. */
 const skewErrorMs = 20;
-/** Once the cluster has settled, reads must not see a key that expired this many ms earlier. */
+/** Once the cluster has settled, a key must be gone at most this many ms after it expires. */
 const overdueMs = 1_000;
 /** The most states that one search may visit. A typical history needs a few hundred. */
 const statesMax = 3_000;
@@ -250,9 +249,9 @@ class StepBuilder {
   readonly #replyTimes: ReturnType<typeof replyTimesOf>;
   /** The latest completed step of each connection on each slot. */
   readonly #latestSteps = new Map<string, StepOperation>();
-  /** Maps the id of a command that set an expiry to the latest time that it can be due, in ms. */
+  /** For each command that set an expiry (by id), the latest time at which it is due, in ms. */
   readonly #dueMs = new Map<string, number>();
-  /** The WATCH operations that guard a transaction which may have committed. */
+  /** The WATCH operations whose transaction may have committed. */
   readonly #relevantWatches: ReadonlySet<KvOperation>;
 
   constructor(history: readonly KvOperation[], keys: readonly string[], options: KvCheckOptions) {
@@ -283,7 +282,7 @@ class StepBuilder {
     return tokens.length > 0 && !tokens.some((token) => this.#options.loggedTokens.has(token));
   }
 
-  /** Returns when the last of an operation's tokens first appeared in an applied entry. */
+  /** Returns the time by which all of an operation's written values had appeared in a log. */
   #loggedMsOf({ input = '' }: KvOperation): number | undefined {
     const times = tokenNamesIn(input).flatMap((name) => this.#options.loggedTokens.get(name) ?? []);
     return times.length === 0 ? undefined : maxOf(times);

@@ -21,7 +21,7 @@ import { redisPortOf } from './simulatedProcess.js';
 const connectionTimeoutMs = 5_000;
 const retryDelayMs = 100;
 
-/** Matches the errors that mean that a requested plan change was made obsolete by another one. */
+/** Matches the errors that say that a requested plan change has become obsolete. */
 const obsoleteChangePattern = /is no group here|joined already|a later change has replaced/u;
 
 export class KvOperator {
@@ -34,7 +34,6 @@ export class KvOperator {
     this.#context = context;
   }
 
-  /** The number of plan changes that have completed successfully. */
   get doneCount(): number {
     return this.#doneCount;
   }

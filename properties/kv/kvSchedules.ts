@@ -36,7 +36,6 @@ export interface KvScheduleOptions {
   readonly faults?: readonly FaultKind[] | undefined;
 }
 
-/** The operator's client number. */
 const operatorClient = 9;
 
 const themes: readonly Theme[] = [
@@ -44,7 +43,7 @@ const themes: readonly Theme[] = [
   ...(['collections', 'collections', 'queues', 'queues'] as const),
 ];
 
-/** Draws the seed for the further random choices of `LoadWriter`. */
+/** Generates a seed for the random choices that `LoadWriter` makes. */
 const arbitraryChoices = () => fc.noBias(fc.integer({ min: 1, max: 2 ** 31 - 2 }));
 
 function arbitraryRequest() {
@@ -65,14 +64,14 @@ function arbitraryWorkload() {
     fillerBytes: fc.constantFrom(0, 0, 0, 0, 0, 5_000, 5_000, 70_000, 300_000),
     buffers: fc.constantFrom({}, { bufferBytes: 16 }, { bufferBytes: 1_024 }),
     slices: fc.constantFrom({}, { sliceKeys: 2 }),
-    /** How many groups share the first group's processes, itself included. The rest run apart. */
+    /** How many groups run in the first group's processes. The others get separate processes. */
     together: fc.constantFrom(99, 99, 1, 2),
     requests: fc.array(arbitraryRequest(), { minLength: 20, maxLength: 70, size: 'max' }),
     theme: fc.noBias(fc.constantFrom(...themes)),
     choices: arbitraryChoices(),
     /**
-     * The size of most elements. A collection becomes a tree at 2 KiB, is split into records at
-     * 32 KiB, and moves in several chunks from 256 KiB on.
+     * The size of most elements, in bytes. The store turns a collection into a tree at 2 KiB,
+     * splits it into records at 32 KiB, and migrates it in several chunks from 256 KiB on.
      */
     elementBytes: fc.noBias(fc.constantFrom(0, 0, 700, 700, 1_500, 20_000, 90_000)),
   });

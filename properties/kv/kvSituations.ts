@@ -28,7 +28,7 @@ const observesExpiry: SituationDetector = (read, history) => {
   return ttlMs !== undefined && read.called < write.returned! + ttlMs + 50;
 };
 
-/** Returns a detector of a command that has read elements of this many bytes from a collection. */
+/** Returns a detector for commands that read at least `bytesMin` bytes from a collection. */
 const readsCollection =
   (type: string | undefined, bytesMin: number): SituationDetector =>
   ({ commands, output }) =>
@@ -42,7 +42,7 @@ const readsCollection =
       );
     });
 
-/** Returns a detector of a blocking command that got an element which was sent after its call. */
+/** Returns a detector for blocking commands that were woken by a later push. */
 const isWoken =
   (kind: KvOperation['kind']): SituationDetector =>
   (item, history) => {
@@ -105,7 +105,6 @@ const detectors: Readonly<Record<string, SituationDetector>> = {
 
 export const kvSituations: readonly string[] = Object.keys(detectors);
 
-/** Adds the situations of a history to the counters. */
 export function countKvSituations(
   history: readonly KvOperation[],
   counters: Record<string, number>,

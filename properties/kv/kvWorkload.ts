@@ -34,7 +34,7 @@ const attemptTimeoutMs = 1_500;
 const retryDelayMs = 100;
 /** The final reads are repeated at this interval while an element is undelivered, in ms. */
 const deliveryPollMs = 1_000;
-/** The operator adds the groups of other sites at this time, in ms. */
+/** When the operator adds the groups that run in separate processes, in ms. */
 const joinAtMs = 600;
 /** The delay from the end of the faults to the final reads, in ms. It lets pending TTLs run out. */
 const finalReadDelayMs = 1_500;
@@ -50,12 +50,11 @@ export class KvWorkload implements Workload<Pipeline> {
   readonly #operator: KvOperator;
   readonly #states = new NewestShardStatuses(slotView);
   /**
-   * Maps each key that a lost group may have held to the time of the loss. Clients then switch to a
+   * Maps each key whose group may have been lost to the time of that loss. Clients then switch to a
    * replacement key in the same slot, for which the checks tolerate no data loss.
    */
   readonly #lostKeys = new Map<string, number>();
   readonly #loggedTokens = new Map<string, number | undefined>();
-  /** The highest index that each group has applied. */
   readonly #appliedIndexes = new Map<string, number>();
   #settledMs = Number.POSITIVE_INFINITY;
   /** The violation, if any, found when the history was checked with pipeline order enforced. */
@@ -182,7 +181,7 @@ export class KvWorkload implements Workload<Pipeline> {
       this.#context.clock.schedule(deliveryPollMs, () => this.#readAllKeys());
   }
 
-  /** Sends a pipeline to one process after another, until every reply is good. */
+  /** Sends a pipeline to one process after another, until every reply passes `isGood`. */
   #repeat(
     pipeline: () => Pipeline,
     isGood: (operation: KvOperation) => boolean,
@@ -212,7 +211,7 @@ export class KvWorkload implements Workload<Pipeline> {
       allLeftAlone: () => this.#deliveryProblem,
       ended: () => {
         const deliveries = new Deliveries(this.history, this.#lostKeys);
-        // The result of a pop is lost with its group.
+        // If a group is lost, so are the results of its pops, and their clients may be dropped.
         const hasLosses = (this.#schedule.losses?.length ?? 0) > 0;
         return (
           deliveries.findDuplicate() ?? (hasLosses ? undefined : deliveries.findDroppedClient())

@@ -10,7 +10,7 @@ import { bodyOf, isWrite, keysOf, repliesOf } from './kvCommands.js';
 import { slotOfKey } from './kvHistory.js';
 import type { Words } from './model/command.js';
 
-/** Returns the lists that only get unique elements appended, and whose group was not lost. */
+/** Returns the lists whose only writes append unique elements, and whose group was not lost. */
 export function appendOnlyKeysOf(
   history: readonly KvOperation[],
   lostKeys: ReadonlyMap<string, number>,
@@ -27,7 +27,7 @@ export function appendOnlyKeysOf(
   return new Set(keys.filter((key) => !lostKeys.has(key) && isAppendOnly(key)));
 }
 
-/** Whether the operation has committed appends to lists of several slots. */
+/** Whether the operation committed, and appended to lists in more than one slot. */
 export function appendsAcrossSlots(
   { commands, outcome }: KvOperation,
   keys: ReadonlySet<string>,
@@ -36,7 +36,7 @@ export function appendsAcrossSlots(
   return outcome === 'done' && new Set(lists.map(slotOfKey)).size > 1;
 }
 
-/** Describes an anomaly of the transactions on these keys, if they have one. */
+/** Describes an isolation anomaly among the transactions on these keys, if there is one. */
 export function findListAnomaly(
   history: readonly KvOperation[],
   keys: ReadonlySet<string>,

@@ -1,6 +1,6 @@
 /**
- * Turns the requests that a schedule has drawn into command lines, by filling the placeholders in
- * the forms of `kvCommands.ts`:
+ * Turns the randomly generated requests of a schedule into command lines, by filling these
+ * placeholders in the command templates ("forms") of `kvCommands.ts`:
  *
  * - `key`, `volatile`, `counter`: a key with a string, one that may expire, and one with a number.
  * - The names in `families`: a key with a collection. `collection` stands for each type in use.
@@ -15,30 +15,30 @@ import { kvCommands } from './kvCommands.js';
 
 export type Pipeline = readonly string[];
 
-/** The keys that may replace each placeholder for a string. */
+/** For each placeholder of a string key, the keys that may be substituted for it. */
 export const keyPools: Readonly<Record<string, readonly string[]>> = {
   key: ['a', 'b', '{b}2', 'c', 'd', '{a}2'],
-  // WATCH uses none of these, because a watched key may expire between its check and EXEC.
+  // WATCH never uses these keys, since one could expire between the WATCH check and EXEC.
   volatile: ['t', '{b}t'],
   counter: ['n', '{a}n'],
 };
 
-/** The hash tags of collections. They select the slots of `keyPools`, which the operator moves. */
+/** Hash tags for collection keys. They hash to the slots of `keyPools`, which get migrated. */
 const tags = ['a', 'b', 'c', 'd'];
 
 const types = ['list', 'hash', 'set', 'zset', 'stream'] as const;
 
 /**
- * The placeholders for keys of collections. Any command may change a key that is named by its type.
+ * The placeholders for keys of collections. Any command may change a key such as `list` or `hash`.
  * Only pushes, moves and pops change a `queue` or `priorityQueue`, and only RPUSH a `journal`.
  */
 const families = [...types, 'volatileList', 'queue', 'priorityQueue', 'journal'] as const;
 type Family = (typeof families)[number];
 
-/** What a run concentrates on. */
+/** The kind of commands on which a simulated run focuses. */
 export type Theme = 'strings' | 'scripts' | 'collections' | 'listAppend' | 'queues';
 
-/** The families from which a run of each theme picks one set. */
+/** For each theme, the sets of key placeholders. A run picks one of these sets. */
 const familySets: Readonly<Record<Theme, readonly (readonly Family[])[]>> = {
   strings: [[]],
   scripts: [[], ['list'], ['list', 'hash']],
@@ -53,10 +53,10 @@ const familySets: Readonly<Record<Theme, readonly (readonly Family[])[]>> = {
 };
 
 export const clientCount = 6;
-/** A consumer sends one pipeline, because it may wait forever. Their numbers start here. */
+/** The first client number for blocking pops. Each client sends one pipeline, as it may hang. */
 const firstConsumer = 10;
 
-/** The limit on the filler of all elements of a run, which keeps the run fast. */
+/** The most padding bytes in all elements of a run together. The limit keeps the run fast. */
 const elementBytesMax = 900_000;
 
 const commandOf = (form: string) => kvCommands[form.split(' ')[0]!]!;
@@ -70,7 +70,7 @@ const allForms = Object.entries(kvCommands).flatMap(([name, command]) =>
   command.forms.map((form) => `${name} ${form}`),
 );
 
-/** Returns the forms that use no other collections than these. */
+/** Returns the command templates whose collection placeholders are all in `chosen`. */
 function formsWithin(chosen: readonly Family[]): string[] {
   const chosenTypes = types.filter((type) => chosen.includes(type));
   return allForms
@@ -91,7 +91,7 @@ export const shapes = [
 ];
 type Shape = (typeof shapes)[number] | 'consumer';
 
-/** What the requests of one run choose from. An item that is listed twice is twice as likely. */
+/** The command templates and request kinds of a run. Listing an item twice doubles its odds. */
 interface Repertoire {
   readonly forms: readonly string[];
   readonly readForms: readonly string[];
@@ -108,12 +108,12 @@ interface DraftRequest {
   readonly length: number;
 }
 
-/** What `kvSchedules.ts` draws for the requests of a run. */
+/** The random parameters that `kvSchedules.ts` generates for the requests of a run. */
 interface WorkloadDraft {
   readonly theme: Theme;
-  /** The seed for the choice of the repertoire. */
+  /** The seed for choosing the run's command templates and request kinds. */
   readonly choices: number;
-  /** The forms of commands on strings that the run may use. */
+  /** The templates of the string commands that the run may use. */
   readonly forms: readonly string[];
   readonly shapes: readonly Shape[];
   readonly keyCount: number;
@@ -147,7 +147,7 @@ export class LoadWriter {
     return this.#consumerCount === 0 ? items : [...items, this.#lastPushes()];
   }
 
-  /** Adds elements after all other requests, so that only the wait can serve a blocked client. */
+  /** Pushes elements at the very end, so that blocked clients depend on being woken up. */
   #lastPushes(): GroupLoadItem<Pipeline> {
     const pushes = this.#repertoire.forms.filter(addsElements);
     const command = Array.from({ length: 6 }, () => this.#fill(this.#pick(pushes), []));
@@ -166,7 +166,7 @@ export class LoadWriter {
       readForms: readForms.filter((form) => !isBlocking(form)),
       watchForms: [`WATCH ${watched}`, `WATCH ${watched} ${watched}`],
     };
-    // WATCH adds its filter to every snapshot, and large elements make snapshots frequent.
+    // WATCH makes every snapshot bigger, so avoid it when large elements make snapshots frequent.
     const mayWatch = chosen.length === 0 || this.#draft.elementBytes === 0;
     const drawnShapes = this.#draft.shapes.filter((shape) => mayWatch || shape !== 'watch');
     const shapes: Shape[] = [...drawnShapes, 'pipeline', 'pipeline', 'reads'];
@@ -197,7 +197,7 @@ export class LoadWriter {
     }
   }
 
-  /** Starts a backup along with some requests, so that it meets the same faults and moves. */
+  /** Sometimes starts a backup at a request's time, so that it meets the same faults and moves. */
   #backupsAt({ time, client }: DraftRequest): GroupLoadItem<Pipeline>[] {
     if (this.#below(12) > 0) return [];
     const abort = this.#below(5) === 0 && { abortAfterMs: this.#pick([2, 10, 30]) };
@@ -249,7 +249,7 @@ export class LoadWriter {
     let suffix = '';
     const fillWord = (word: string): string => {
       if (isFamily(word)) {
-        // Most commands on several collections need them in one group.
+        // Use few hash tags, since most multi-key collection commands need their keys in one group.
         const tagCount = theme === 'listAppend' ? keyCount : Math.ceil(keyCount / 2);
         const otherSuffix = suffix === '' ? '2' : '';
         suffix = this.#pick(tag === undefined ? ['', '', '2'] : [suffix, otherSuffix, otherSuffix]);
@@ -298,7 +298,7 @@ export class LoadWriter {
     return items[this.#below(items.length)]!;
   }
 
-  /** Returns the next number of a Lehmer generator, reduced to below `bound`. */
+  /** Returns a pseudo-random integer in [0, `bound`), from a Lehmer generator. */
   #below(bound: number): number {
     this.#choices = (this.#choices * 48_271) % 2_147_483_647;
     return this.#choices % bound;

@@ -1,13 +1,13 @@
 /**
- * Prunes the search for a serial order. The workload writes unique tokens, such as `v12.`, so a
- * value that a client has read reveals which writes built it, and in which order. An order is
- * hopeless once it builds such a value differently, or destroys it before all its readers have run.
+ * Prunes the search for a serial order. Each write uses a unique string (a "token"), such as
+ * `v12.`, so a value that a client has read reveals which writes built it, and in which order. An
+ * order is rejected once it builds such a value differently, or destroys it before it is read.
  */
 import type { KvOperation } from './kvClients.js';
 import { kvCommands } from './kvCommands.js';
 import type { RespValue } from './respClient.js';
 
-/** Returns the names of the tokens in a text, such as `v12.`. */
+/** Returns the tokens in a text. A token is the unique string of one write, such as `v12.`. */
 export function tokenNamesIn(text: string): readonly string[] {
   return text.match(/v\d+\./gu) ?? [];
 }
@@ -19,7 +19,7 @@ type State = ReadonlyMap<string, string>;
 export class ObservedValues {
   /** For each value that was read, the number of steps that read it. */
   readonly #readerCounts = new Map<string, number>();
-  /** For each token that was read, the value that its write must have produced. */
+  /** For each written string that a client read, the key's value right after that write. */
   readonly #valuesByLastToken = new Map<string, string>();
   /** The proper prefixes of the values that were read. An append must extend each of them. */
   readonly #extendedValues = new Set<string>();
@@ -30,7 +30,7 @@ export class ObservedValues {
     const tokens = history.flatMap(({ input = '' }) => input.match(tokenPattern) ?? []);
     for (const token of tokens)
       if (tokens.indexOf(token) === tokens.lastIndexOf(token)) this.#uniqueTokens.add(token);
-    // The rules below hold only for strings.
+    // Pruning is valid only for strings, so ignore the values written to collections.
     for (const words of history.flatMap(({ commands }) => commands)) {
       if (kvCommands[words[0]!]?.type === undefined) continue;
       for (const token of words.join(' ').match(tokenPattern) ?? [])
@@ -85,7 +85,7 @@ export class ObservedValues {
     return this.#extendedValues.has(value) && !survivors.some((other) => other.startsWith(value));
   }
 
-  /** Returns the distinct values in a reply that consist only of unique tokens. */
+  /** Returns the distinct values in a reply that consist only of strings written exactly once. */
   #valuesIn(output: RespValue | undefined): string[] {
     if (Array.isArray(output)) return [...new Set(output.flatMap((item) => this.#valuesIn(item)))];
     const tokens = typeof output === 'string' ? output.match(tokenPattern) : null;

@@ -40,7 +40,6 @@ export interface KvCase {
   readonly seed: number;
 }
 
-/** Returns the options with which `SimulatedGroups` runs a case. */
 export function kvSimulation({ schedule, seed }: KvCase): SimulatedGroupsOptions<Pipeline> {
   return {
     schedule,

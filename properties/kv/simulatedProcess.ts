@@ -15,7 +15,6 @@ const idleStepCount = 200;
 /** Matches the line that the Redis front end logs when an exception has closed a connection. */
 const exceptionPattern = /unexpected error/iu;
 
-/** The Redis port of the process with this number. */
 export const redisPortOf = (index: number): number => 7_001 + index;
 
 /**
@@ -83,7 +82,7 @@ function observeSlicing<C, R>(slicing: Slicing<C, R>, onSliced: (work: SlicedWor
   };
 }
 
-/** Stretches a small read over several ticks, like a large read, so that writes overtake it. */
+/** Stretches a small read over several ticks, as if it were large, so that writes overtake it. */
 function* afterIdleSteps<T>(steps: Steps<T>): Steps<T> {
   for (let count = 0; count < idleStepCount; count++) yield;
   return yield* steps;

@@ -11,7 +11,6 @@ import { singleClusterSpace } from './searchSpace.js';
 
 export interface MutantSearchOptions {
   readonly seeds: readonly number[];
-  /** Maximum number of runs per seed. */
   readonly runsMax: number;
   /** Time budget per seed, in ms. No new run starts once it is used up. */
   readonly msMax: number;
@@ -35,7 +34,6 @@ export interface MutantSearchResult {
 
 /** The invariant name under which an exception in the simulation is reported. */
 const exceptionLawName = 'Whole Runs';
-/** The number of seeds to try with a mutant's hand-written schedule. */
 const pinnedSeedCount = 40;
 
 /** Searches at random with each seed, and falls back to the mutant's hand-written schedule. */

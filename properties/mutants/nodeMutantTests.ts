@@ -5,7 +5,6 @@
 import process from 'node:process';
 import { applyTextChange, type TextChange } from './sourceReplacement.js';
 
-/** The name of the environment variable that holds the mutant's text changes. */
 export const mutantVariable = 'RAFTCHART_MUTANT';
 
 const changes = JSON.parse(process.env[mutantVariable] ?? '[]') as readonly TextChange[];

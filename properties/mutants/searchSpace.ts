@@ -13,11 +13,11 @@ import { transactionSchedules } from '../transactions/transactionSchedules.js';
 
 export interface SearchSpace {
   readonly schedules: Schedules;
-  /** The minimum search time per seed, in ms of CPU time. Set where simulated runs are slow. */
+  /** The minimum search time per seed, in ms of CPU time. Set if the simulated runs are slow. */
   readonly msMin?: number;
-  /** The most runs to spend on shrinking a failure. Set where simulated runs are slow. */
+  /** The most runs to spend on shrinking a failure. Set if the simulated runs are slow. */
   readonly shrinkRunsMax?: number;
-  /** Plays a case to its end or first violation. Each server runs the chart `machine`. */
+  /** Plays a case to its end or first violation. `machine` is the servers' statechart. */
   play(testCase: Case, machine?: typeof serverMachine): Run;
 }
 

@@ -12,7 +12,6 @@ import { minimize } from '../search/minimize.js';
 import { play } from '../search/play.js';
 import { machineWith } from './recordFile.js';
 
-/** Returns a random integer from `min` to `max`. */
 type RandomInteger = (min: number, max: number) => number;
 
 type Pattern = (between: RandomInteger) => Partial<Schedule<number>>;
@@ -94,7 +93,7 @@ export function lostWriteIn(testCase: Case, bug: string | undefined): Violation 
   return run.violations.find(({ law }) => law === nothingAcknowledgedIsLost.name);
 }
 
-/** How long a shrunk run continues after the loss, in ms. */
+/** How long a shrunk run continues after the write is lost, in ms. */
 const aftermathMs = 300;
 
 /** Returns a minimal version of a case that loses a write. */

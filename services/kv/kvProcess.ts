@@ -89,8 +89,9 @@ export interface KvServer {
    */
   onFailure(listener: (error: Error) => void): void;
   /**
-   * Registers a listener that is called when this server hosts no more groups, because it was
-   * removed from them, or they from the cluster. The listener should call `stop`.
+   * Registers a listener that is called once this server hosts no groups. Either the server was
+   * removed from its groups, or they were removed from the cluster. The listener should call
+   * `stop`.
    */
   onRemoval(listener: () => void): void;
   /**
@@ -465,7 +466,6 @@ export class KvProcess implements KvServer, HasMonitoredSource {
   }
 }
 
-/** Returns the newest plan that one of the groups knows. */
 function newestPlan(groups: readonly KvGroupServer[]): ShardConfiguration {
   let newest = groups[0]!.shardStatus().plan;
   for (let index = 1; index < groups.length; index++) {

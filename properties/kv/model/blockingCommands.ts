@@ -1,6 +1,6 @@
 /**
- * The specification of the blocking commands. `run` is one attempt, which is all that happens
- * inside MULTI. `../blockingSteps.ts` specifies the wait.
+ * The specification of the blocking commands. Here, `run` makes a single attempt without waiting,
+ * as the command does inside MULTI. `../blockingSteps.ts` specifies the wait.
  */
 import type { RespValue } from '../respClient.js';
 import { entriesAt, move, pop, popLowest } from './collectionCommands.js';
@@ -16,7 +16,7 @@ import {
 } from './command.js';
 import type { ModelStore } from './values.js';
 
-/** Returns the first key from which `popFrom` takes anything, and what it takes. */
+/** Tries `popFrom` on each key in turn. Returns the first nonempty key and its popped items. */
 function popFirst(keys: Arguments, popFrom: (key: string) => string[]): [string, string[]] | null {
   for (const key of keys) {
     const popped = popFrom(key);
@@ -25,7 +25,7 @@ function popFirst(keys: Arguments, popFrom: (key: string) => string[]): [string,
   return null;
 }
 
-/** Specifies a pop whose arguments are its keys and a timeout. */
+/** Specifies a blocking pop of the form `COMMAND key... timeout`. */
 function singlePop(
   name: string,
   forms: readonly string[],
@@ -99,7 +99,7 @@ const blockingMove: KvCommand = write(['queue queue LEFT RIGHT seconds'], firstT
 
 const sequenceOf = (id: string) => Number(id.slice('1-'.length));
 
-/** Returns the id before the first entry in a reply of XREAD. */
+/** Returns the stream id that precedes the first entry of an XREAD reply. */
 function idBefore(reply: RespValue | undefined): string {
   const firstId = Array.isArray(reply) ? (reply.flat(3)[1] as string) : undefined;
   return firstId === undefined ? '$' : `1-${sequenceOf(firstId) - 1}`;

@@ -41,7 +41,7 @@ function rangeOf<T>(items: readonly T[], start: string, stop: string): T[] {
 
 const listAt = (store: ModelStore, key: string) => itemsAt(store, key, 'list');
 
-/** Adds elements at the side `LEFT` or `RIGHT` of a list, and returns its length. */
+/** Adds elements to the `LEFT` or `RIGHT` end of a list, and returns the list's new length. */
 export function push(store: ModelStore, key: string, side: string, elements: Arguments): number {
   const old = listAt(store, key);
   const items = side === 'LEFT' ? [...elements.toReversed(), ...old] : [...old, ...elements];
@@ -49,7 +49,7 @@ export function push(store: ModelStore, key: string, side: string, elements: Arg
   return items.length;
 }
 
-/** Removes and returns up to `count` elements from the side `LEFT` or `RIGHT` of a list. */
+/** Removes and returns up to `count` elements from the `LEFT` or `RIGHT` end of a list. */
 export function pop(store: ModelStore, key: string, side: string, count = 1): string[] {
   const items = listAt(store, key);
   const popped = side === 'LEFT' ? items.splice(0, count) : items.splice(-count).toReversed();
@@ -61,7 +61,7 @@ export function pop(store: ModelStore, key: string, side: string, count = 1): st
 export function move(store: ModelStore, [source, destination, from, to]: Arguments): RespValue {
   const element = listAt(store, source!).at(from === 'LEFT' ? 0 : -1);
   if (element === undefined) return null;
-  // The push comes first, because it may throw, and so that a rotated list keeps its expiry.
+  // Push before popping: the push may throw, and a rotated list must keep its expiry.
   if (source !== destination || from !== to) {
     push(store, destination!, to!, [element]);
     pop(store, source!, from!);
@@ -192,7 +192,7 @@ const sets: KvCommands = {
   }),
 };
 
-/** Removes the lowest member of a sorted set. Returns it with its score, or nothing. */
+/** Removes the lowest member of a sorted set. Returns [member, score], or [] if it is empty. */
 export function popLowest(store: ModelStore, key: string): string[] {
   const items = itemsAt(store, key, 'zset');
   putItems(store, key, 'zset', items.slice(2));
@@ -235,7 +235,7 @@ const sortedSets: KvCommands = {
 
 /**
  * Returns the entries of a stream. Ids are `1-0`, `1-1` and so on, because the model cannot predict
- * an id that contains the time. The first item of a stream is the number of trimmed entries.
+ * time-based ids. The model stores the number of trimmed entries as the stream's first item.
  */
 export function entriesAt(store: ModelStore, key: string): [id: string, entry: Pair][] {
   const [trimmedCount, ...items] = itemsAt(store, key, 'stream');

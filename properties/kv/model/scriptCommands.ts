@@ -1,6 +1,6 @@
 /**
- * The Lua scripts of the search. A schedule names a script like a command, and clients send it with
- * EVAL or EVALSHA. The specification of a script is ordinary code, which uses no Lua engine.
+ * The Lua scripts that simulated clients run. A schedule names a script like a command, and clients
+ * send it with EVAL or EVALSHA. Each script is specified in TypeScript, without a Lua engine.
  */
 import { isError } from '../respClient.js';
 import { collectionCommands, pop, push } from './collectionCommands.js';
@@ -8,10 +8,10 @@ import { first, firstTwo, type KvCommand, type KvCommands, ofType, write } from 
 import { stringCommands } from './stringCommands.js';
 import { itemsAt } from './values.js';
 
-/** Returns the traits of a command that is sent as this script. */
+/** Returns the `KvCommand` fields that make clients send a command as this Lua script. */
 const sentAs = (script: string): Partial<KvCommand> => ({
   script,
-  // An error ends with the script's SHA-1 and a line number.
+  // Strip the script's SHA-1 and the line number from the end of an error message.
   normalize: (reply) => (isError(reply) ? { error: reply.error.split(' script: ')[0]! } : reply),
 });
 

@@ -18,7 +18,7 @@ function replaceAll(store: ModelStore, args: Arguments): 'OK' {
 
 const exists = (store: ModelStore, key: string) => store.get(key) !== undefined;
 
-/** Gives the value of `source` to `destination`. No schedule does that with a key that expires. */
+/** Copies the value of `source` to `destination`. Schedules never copy a key that has a TTL. */
 function copy(store: ModelStore, source: string, destination: string): void {
   replace(store, destination, store.get(source)!);
 }

@@ -1,7 +1,7 @@
 /**
- * The values of the sequential model. Every value is one text, which makes states cheap to copy and
- * compare. A collection is its type and its items, separated by spaces. No argument of a schedule
- * contains a space, so a text without one is a string.
+ * The values of the sequential model. Every value is encoded as text, which makes states cheap to
+ * copy and compare. A collection is its type and its items, separated by spaces. No argument in a
+ * schedule contains a space, so a value without spaces is a Redis string.
  */
 
 /** The sequential store on which the commands are specified. */
@@ -23,7 +23,7 @@ export class WrongType {
   readonly message = 'WRONGTYPE Operation against a key holding the wrong kind of value';
 }
 
-/** Returns the type of a key as the command TYPE names it. */
+/** Returns the type of a key, as Redis's TYPE command would report it. */
 export function typeAt(store: ModelStore, key: string): string {
   const value = store.get(key);
   if (value === undefined) return 'none';
@@ -35,12 +35,12 @@ function valueOfType(store: ModelStore, key: string, type: string): string | und
   return store.get(key);
 }
 
-/** Returns the string at a key. Throws `WrongType`. */
+/** Returns the string at a key. Throws `WrongType` if the key holds a collection. */
 export function stringAt(store: ModelStore, key: string): string | undefined {
   return valueOfType(store, key, 'string');
 }
 
-/** Returns the items of a collection, which are none if the key is missing. Throws `WrongType`. */
+/** Returns a collection's items, or [] for a missing key. Throws `WrongType` for other types. */
 export function itemsAt(store: ModelStore, key: string, type: CollectionType): string[] {
   return valueOfType(store, key, type)?.split(' ').slice(1) ?? [];
 }
@@ -59,7 +59,7 @@ export function putItems(
 
 export type Pair = [string, string];
 
-/** Groups alternating items, such as fields and values. */
+/** Turns a flat list into pairs, such as [field, value]. */
 export function pairsOf(items: readonly string[]): Pair[] {
   return items.flatMap((item, index): Pair[] => (index % 2 ? [[items[index - 1]!, item]] : []));
 }

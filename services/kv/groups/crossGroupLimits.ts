@@ -5,10 +5,9 @@ import { CommandReader, operation } from '../store/kvCommand.js';
 import { argumentsPerKey } from './splitCommand.js';
 
 const keysMax = 200_000;
-/** The most commands plus watched keys in one EXEC. Splitting one costs as much as several keys. */
+/** Limit on commands plus watched keys per EXEC. A command is slower to split than a key. */
 const transactionCommandsMax = 50_000;
 
-/** Returns an error reply if a command exceeds the limits, and undefined otherwise. */
 export function crossGroupLimitError(command: Uint8Array): Reply | undefined {
   if (command.length <= transactionCommandsMax) return undefined;
   if (command[0] !== operation.transaction)

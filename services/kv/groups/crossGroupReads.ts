@@ -25,7 +25,6 @@ export interface CrossGroupReadsOptions {
   readonly access: (group: string) => GroupAccess;
   /** Returns the group that is believed to own a slot. */
   readonly groupOf: SlotOwnerLookup;
-  /** Called when a group redirects a request. */
   readonly onRedirect: (redirect: ShardObjection) => void;
   readonly clock: Clock;
   /** The fallback if the optimistic read fails: runs the read as a two-phase commit transaction. */
@@ -56,7 +55,6 @@ export class CrossGroupReads {
     }, options.clock);
   }
 
-  /** Runs a read-only command. */
   run(command: Uint8Array, done: OnOutcome): void {
     const split = splitCommand(command, this.#options.groupOf);
     if (split === undefined) return this.#options.transact(command, done);
@@ -85,7 +83,7 @@ export class CrossGroupReads {
 class CrossGroupRead implements ReadTransactionOptions<Uint8Array, Reply, Reply> {
   /** Size of the results so far, in bytes. */
   bytes = 0;
-  /** For each group, the log indexes between which the data that was read did not change. */
+  /** For each group, the range of log indexes over which the data that was read is unchanged. */
   states: ReadState[] = [];
   readonly #command: Uint8Array;
   readonly #options: CrossGroupReadsOptions;

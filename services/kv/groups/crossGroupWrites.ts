@@ -39,7 +39,6 @@ export interface CrossGroupWritesOptions {
   readonly access: (group: string) => GroupAccess;
   /** Returns the group that is believed to own a slot. */
   readonly groupOf: SlotOwnerLookup;
-  /** Called when a group redirects a request. */
   readonly onRedirect: (redirect: ShardObjection) => void;
   /** Asks the groups which of them owns a slot, and updates the routing table if they respond. */
   readonly refreshOwner: (slot: number, done: () => void) => void;
@@ -65,7 +64,7 @@ const { transactions } = slotCodec;
 export class CrossGroupWrites {
   readonly #options: CrossGroupWritesOptions;
   readonly #livenessProbe: LivenessProbe<Uint8Array, Reply>;
-  /** The groups whose logs are known to require feature level 4, so older servers reject them. */
+  /** The groups whose logs are known to require feature level 4, which older servers lack. */
   readonly #level4Groups = new Set<string>();
   readonly #batcher = new TransactionBatcher<Uint8Array, Reply>();
 
@@ -114,7 +113,7 @@ export class CrossGroupWrites {
       if (split === undefined) return this.#confirmCrossSlot(command, attempt, done);
       if (this.#uncheckedGroupOf(command, split) !== undefined)
         return this.run(command, done, attempt);
-      // Report it as redirected: a transaction has no log index to order concurrent reads against.
+      // Mark it as redirected, since a transaction has no log index by which to order reads.
       const result = outcomeOf(outcome, split);
       done(result.type === 'done' ? { ...result, wasRedirected: true } : result);
     };

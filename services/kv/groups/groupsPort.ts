@@ -87,7 +87,7 @@ export class GroupsPort implements CommandPort {
    * The router for GET. It needs no `RoutingSupervisor`, as a GET never waits in a shared queue.
    */
   readonly #getRouter: SlotRouter;
-  /** Routes the commands of `executeOnce`, which may be overtaken if they are redirected. */
+  /** The router for `executeOnce`. Later commands may overtake one that it has to redirect. */
   readonly #sessionRouter: SlotRouter;
 
   constructor(options: GroupsPortOptions) {
@@ -139,7 +139,7 @@ export class GroupsPort implements CommandPort {
   }
 
   executeOnce(command: Uint8Array, done: OnOutcome): void {
-    // The command is not queued behind others of its slot, so that no later write overtakes it.
+    // This router skips the per-slot queue, since later writes could overtake a queued command.
     const shards = slotsOf(command) as readonly number[];
     this.#sessionRouter.route({ kind: 'execute', message: command, shards, done });
   }
@@ -247,7 +247,7 @@ function isClusterWideResult(request: Uint8Array, outcome: PortOutcome): outcome
   return coversAllKeys(request) || coversAllScripts(request);
 }
 
-/** How much of the keyspace, or of the scripts, a group held when it ran a request. */
+/** Whether a group held all or only part of the keys (or scripts) when it ran a request. */
 type Coverage = 'all' | 'part' | 'unknown';
 
 const allSlots: readonly Shards[] = [{ first: 0, last: slotCount - 1 }];
@@ -318,7 +318,7 @@ class SingleGroupPath {
       if (isRedirect(outcome)) return this.#finish(command, done, undefined);
       if (!isClusterWideResult(command, outcome)) return this.#finish(command, done, outcome);
       this.checkCoverage(command, outcome, (coverage) => {
-        // Only a flush can run again. A logged read would see the writes that have followed it.
+        // Only a flush may be repeated. A repeated read would see writes that were sent after it.
         const isFlush = command[0] === operation.clear || command[0] === scriptOpcode.flush;
         const mustRepeat = coverage === 'part' && isFlush;
         const failure = command[0]! < firstQueryOpcode ? unconfirmedWrite : unconfirmedRead;
@@ -329,9 +329,9 @@ class SingleGroupPath {
   }
 
   /**
-   * Finds out whether a result covers the whole cluster. No group redirects a request that names
-   * no slot, and a server that has just restarted or lags may not know of the other groups yet.
-   * A script's calls need no such check: the store refuses them unless its group has all slots.
+   * Finds out whether the group held all keys or scripts when it produced a result. A request
+   * without slots is never redirected, and a restarted or lagging server may not know of other
+   * groups yet. Calls from scripts need no check: the store rejects them unless it has all slots.
    */
   checkCoverage(request: Uint8Array, { index }: PortResult, done: (coverage: Coverage) => void) {
     const group = this.#hosted[0]!;
@@ -341,7 +341,7 @@ class SingleGroupPath {
       const status = statusOf(outcome);
       if (status === undefined || status.plan.number === 0) return done('all');
       this.#hasOtherGroups = true;
-      // The routing can reach the scripts of the other groups only once it knows the plan.
+      // A retry can reach the other groups' scripts only once this server has the shard plan.
       if (coversAllScripts(request))
         return done(group.shardStatus().plan.number > 0 ? 'part' : 'unknown');
       const unownedRanges = status.owned.reduce(subtractRange, allSlots);
@@ -369,7 +369,6 @@ class SingleGroupPath {
   }
 }
 
-/** Whether a group rejected a request because its slots have moved or are migrating. */
 function isRedirect(outcome: PortOutcome): boolean {
   return redirectOf(outcome) !== undefined;
 }

@@ -130,7 +130,7 @@ export class GroupsSlotMap implements SlotMap {
     return this.#hostedGroup(name)?.shardStatus() ?? this.#remoteStatuses.latest(name);
   }
 
-  /** The address that this process has recorded in its groups' logs; undefined until then. */
+  /** This process's Redis address, as recorded in its groups' logs. Undefined until recorded. */
   get #ownAddress(): string | undefined {
     for (const group of this.#options.hosted) {
       const address = group.shardStatus().fronts[group.serverId];
@@ -201,7 +201,7 @@ export class GroupsSlotMap implements SlotMap {
     return hostedGroup.leaderId() !== undefined;
   }
 
-  /** Returns the addresses of the processes that have recently answered the leader of a group. */
+  /** Returns the addresses of the processes that have recently responded to a group's leader. */
   #liveAddresses(statuses: ReadonlyMap<string, ShardStatus>): ReadonlySet<string> {
     const addresses = new Set<string>();
     for (const [name, { fronts }] of statuses) {

@@ -18,9 +18,7 @@ export interface HostedGroup extends LocalGroup {
   readonly port: GroupAccess;
 }
 
-/**
- * Returns the names of all groups. The planner comes first, so all processes agree on the first.
- */
+/** Returns the names of all groups. The group that holds the plan is first on every process. */
 export function groupNamesOf(plan: ShardConfiguration, hosted: readonly HostedGroup[]): string[] {
   const { planner = hosted[0]!.name, groups, leaving } = plan;
   return [...new Set([planner, ...Object.keys({ ...groups, ...leaving })])];

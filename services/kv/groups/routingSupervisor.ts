@@ -23,7 +23,7 @@ type StartRequest<T> = (routing: T, done: OnOutcome) => void;
 
 interface Recovery<T> {
   readonly error: unknown;
-  /** Whether a request has already ended with the error. */
+  /** Whether the error has already been reported, as the outcome of a request. */
   readonly isReported: boolean;
   readonly cancelTimer: Cancel;
   readonly waiting: (readonly [StartRequest<T>, OnOutcome])[];
@@ -41,7 +41,7 @@ export class RoutingSupervisor<T> {
   #lastId = 0;
   #recovery: Recovery<T> | undefined;
 
-  /** `create` builds a routing. That must use only the groups and clock in its `environment`. */
+  /** `create` builds the router, which may use only the groups and clock of `environment`. */
   constructor(environment: RoutingEnvironment, create: (environment: RoutingEnvironment) => T) {
     this.#environment = environment;
     this.#create = create;

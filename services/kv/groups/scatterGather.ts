@@ -63,7 +63,6 @@ export class ScatterGather {
     this.#routingTable = routingTable;
   }
 
-  /** Whether `run` supports the command. */
   static supports(command: Uint8Array): boolean {
     return scatteredOpcodes.has(command[0]!);
   }
@@ -137,7 +136,6 @@ export class ScatterGather {
   }
 }
 
-/** Returns the plan of a command that {@link ScatterGather} supports. */
 export function scatterPlanOf(command: Uint8Array): ScatterPlan {
   const reader = new CommandReader(command);
   const planOf = (

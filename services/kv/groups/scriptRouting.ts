@@ -31,7 +31,6 @@ import type { GroupAccess } from './hostedGroup.js';
 import { outcomeWithReply } from './slotRouter.js';
 
 export interface ScriptRoutingOptions {
-  /** The names of all groups. */
   readonly groups: () => readonly string[];
   readonly access: (group: string) => GroupAccess;
   readonly sent: SentScripts;
@@ -50,7 +49,7 @@ const evalOpcodes: Readonly<Record<number, number>> = {
   [scriptOpcode.evalSha]: scriptOpcode.eval,
   [scriptOpcode.evalShaReadOnly]: scriptOpcode.evalReadOnly,
 };
-/** The outcome if a script's source cannot be fetched. Running anyway could apply half an EXEC. */
+/** The outcome if a script cannot be fetched. Running without it could apply half an EXEC. */
 const unreachableOutcome: PortOutcome = { type: 'notDone', reason: 'a script could not be loaded' };
 const noItems: readonly never[] = [];
 
@@ -88,8 +87,8 @@ export class SentScripts {
   }
 
   /**
-   * Returns a remembered source. Unless `mayBeStale` is set, a command in flight must carry it,
-   * since the script could otherwise have been flushed through another process.
+   * Returns a cached script source. Unless `mayBeStale` is set, it does so only while a command
+   * with that source is in flight. Otherwise another process could have flushed the script.
    */
   get(sha: string, mayBeStale: boolean): Uint8Array | undefined {
     const item = this.#bySha.get(sha);
@@ -110,7 +109,7 @@ export class SentScripts {
  * some group did not respond.
  */
 type SourceLookup = Uint8Array | 'absent' | 'unreachable';
-/** A load's result. `failed` means that the group that needs the source is unavailable. */
+/** The result of loading a script into a group. `failed` means that this group is unavailable. */
 type Loaded = SourceLookup | 'failed';
 
 export class ScriptRouting {
@@ -140,12 +139,12 @@ export class ScriptRouting {
     let mayRun = true;
     const load = (sha: string, next: () => void) =>
       this.#load(group, sha, isTransaction, (loaded) => {
-        // After a failed load, the command would block its slots for a second timeout.
+        // Give up if the load failed, or the command would block its slots for another timeout.
         if (loaded === 'failed' || (loaded === 'unreachable' && isTransaction)) mayRun = false;
         next();
       });
     const onOutcome: OnOutcome = (outcome) => {
-      // After NOSCRIPT, clear our record of the group's scripts: it has flushed or evicted some.
+      // NOSCRIPT means that the group has flushed or evicted scripts, so forget which ones it has.
       if (outcome.type === 'done' && hasNoScript(outcome.value)) known.clear();
       done(outcome);
     };
@@ -176,7 +175,7 @@ export class ScriptRouting {
     });
   }
 
-  /** Runs commands without keys in order. SCRIPT goes to all groups, any other only to `group`. */
+  /** Runs keyless commands in order. SCRIPT goes to all groups, and other commands to `group`. */
   executeWithoutKeys(group: string, command: Uint8Array, done: OnOutcome): void {
     this.#keylessQueue.push((onSent) => {
       if (this.runInAllGroups('execute', command, done)) onSent();
@@ -211,7 +210,7 @@ export class ScriptRouting {
     };
     const send = (group: string, onResponse: () => void) =>
       this.#options.access(group)[kind](command, (outcome) => {
-        // A load succeeds as soon as one group has stored the script.
+        // SCRIPT LOAD succeeds as soon as one group has stored the script.
         if (opcode === load && isSuccess(outcome)) finish(outcome);
         outcomes.push(outcome);
         onResponse();
@@ -277,7 +276,6 @@ export class ScriptRouting {
   }
 }
 
-/** Starts an action for each item, and calls `done` when all have ended. */
 function forEachConcurrently<T>(
   items: readonly T[],
   start: (item: T, done: () => void) => void,

@@ -87,9 +87,9 @@ const isOlderReleaseError = (reply: Reply): boolean =>
 
 export const storeBatching: Batching<Uint8Array, PortOutcome> = {
   sizeOf: (command) => command.length,
-  // Reads can be batched, because a batch stops before its replies get too long. So can the writes
-  // of feature level 4, such as scripts, which limit their own replies. WATCH cannot be batched: a
-  // later write in the same entry would leave the key's version unchanged.
+  // Reads can be batched, because a batch stops before its replies get too long. Writes of feature
+  // level 4, such as scripts, can too, because they limit their own replies. WATCH cannot be
+  // batched: a later write in the same entry would leave the key's version unchanged.
   mayBatch: (command) =>
     (command[0]! >= firstQueryOpcode && command[0] !== operation.versions) ||
     (command[0]! < firstQueryOpcode && !mayHaveLongReply(command)) ||
@@ -98,7 +98,7 @@ export const storeBatching: Batching<Uint8Array, PortOutcome> = {
   mayMixShards: (command) => command[0]! < firstQueryOpcode && !mayHaveLongReply(command),
   join: (commands) => commandFromFields(operation.batch, 0, commands),
   split(outcome, length) {
-    // Unbatch the commands, so that one that is too new for a server does not fail the rest.
+    // Unbatch, so that a command that is too new for a server does not fail the other commands.
     if (outcome.type === 'done' && isOlderReleaseError(outcome.value)) return [];
     // If the batch failed, every command gets that failure.
     if (outcome.type !== 'done' || outcome.value[0] !== replyType.array) {

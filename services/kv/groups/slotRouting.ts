@@ -1,4 +1,4 @@
-/** Sends each command or query to the part of the routing that handles that kind of request. */
+/** Dispatches each command or query to the routing component that handles its kind. */
 import type { ShardObjection } from '../../shardable/shardable.js';
 import type { RoutingTable } from '../../shards/routing/routingTable.js';
 import type { ShardRequest } from '../../shards/routing/shardRequest.js';
@@ -26,7 +26,7 @@ export interface SlotRoutingOptions extends RoutingEnvironment {
   readonly timeoutMs: number;
 }
 
-/** A command of at least this many bytes is split in an event-loop tick of its own. */
+/** From this size on, in bytes, a command is split by group in a separate event-loop tick. */
 const largeCommandBytesMin = 256 * 1024;
 
 export class SlotRouting {
@@ -53,7 +53,7 @@ export class SlotRouting {
       flush: () => hosted.forEach(({ port }) => port.flush?.()),
       runAcrossGroups: (request, tableVersion) => {
         const run = () => this.#runAcrossGroups(request, tableVersion);
-        // Parsing a large command and splitting it each take long, so timers and I/O run between.
+        // Parsing and splitting a large command are both slow, so let timers and I/O run between.
         if (request.message.length < largeCommandBytesMin) run();
         else clock.schedule(0, () => clock.defer(run));
       },

@@ -142,7 +142,7 @@ function pageQueryOf(
   return commandFromFields(operation.scan, typeFlags, fields);
 }
 
-/** Adds a page's keys to `matches`, and returns its cursor. */
+/** Adds a page's keys to `matches`, and returns the page's cursor. */
 function readPage(page: Reply, matches: Reply[]): number {
   const reader = new FieldReader(page, 1);
   const nextCursor = Number(latin1(reader.field(), 1));

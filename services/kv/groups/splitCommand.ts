@@ -19,7 +19,6 @@ import {
 import { coversAllKeys, slotsOf, transactionCommands } from '../store/slots.js';
 import { TransactionEncoder, type WatchedKey } from '../store/transactionEncoder.js';
 
-/** Returns the group that owns a slot. */
 export type SlotOwnerLookup = (slot: number) => string;
 
 export interface SplitCommand {

@@ -11,7 +11,7 @@ import { firstQueryOpcode } from '../store/kvCommand.js';
 import type { GroupAccess } from './hostedGroup.js';
 import { storeBatching } from './slotRouter.js';
 
-/** The first this many commands of a tick are not batched, so that a light load is not delayed. */
+/** How many commands of each tick are sent unbatched, so that a light load is not delayed. */
 const immediateCountMax = 4;
 const batchLengthMax = 256;
 const batchedCommandBytesMax = 1024;

@@ -1,6 +1,6 @@
 /**
- * Sends the RAFTCHART commands about the whole cluster to any process that responds. It starts with
- * the addresses that the operator gave, and learns those of the other processes from their reports.
+ * Sends cluster-wide RAFTCHART commands to any process that responds. The client starts with the
+ * addresses that the operator gave, and learns the other processes' addresses from their reports.
  */
 import { isLoopback, parseAddress } from '../../../actors/transport/address.js';
 import type { ShardsReport } from './shardsReport.js';
@@ -94,8 +94,8 @@ export class AdminClient {
 }
 
 /**
- * Whether a client that reached a process at `via` can use an address that this process reports. A
- * loopback address on another machine would name an unrelated program on the client's machine.
+ * Whether a client can use the address `reported`, which it got from the process at `via`. A
+ * loopback address from another machine would name an unrelated program on the client's machine.
  */
 export function isUsableFrom(via: string, reported: string): boolean {
   const [viaAddress, address] = [parseAddress(via), parseAddress(reported)];
@@ -104,8 +104,8 @@ export function isUsableFrom(via: string, reported: string): boolean {
 }
 
 /**
- * Whether a report describes the cluster. It does not if its process reaches no group, or if that
- * process's group has not joined yet.
+ * Whether a report describes the cluster. That is not so if the reporting process can reach no
+ * group, or if its own group has not joined the cluster yet.
  */
 function describesCluster({ plan, groups }: ShardsReport): boolean {
   return groups.some(({ slots }) => slots !== null && (plan > 0 || slots > 0));

@@ -26,7 +26,7 @@ export interface GroupClient extends Pick<CommandPort, 'execute' | 'query'> {
 export interface ClusterAccess {
   /** The newest plan known to this process. */
   readonly plan: () => ShardConfiguration;
-  /** The name of this process's first group. It is the only known group until a plan exists. */
+  /** The name of this process's first group. No other group is known until a shard plan exists. */
   readonly ownGroup: string;
   readonly connectionTo: (group: string) => GroupClient;
   /** Connects to a group at the given addresses. The caller must close the client. */
@@ -42,7 +42,7 @@ export type GroupResponse =
 export interface ClusterSurvey {
   /** The newest plan that this process or any responding group knows. */
   readonly plan: ShardConfiguration;
-  /** The response of each group of that plan, including the leaving groups. */
+  /** The response of each group in `plan`, including the groups that are being removed. */
   readonly responses: ReadonlyMap<string, GroupResponse>;
 }
 
@@ -132,7 +132,7 @@ export function fetchGroupState(
   });
 }
 
-/** Returns a callback that calls `done` once: with its argument, or on timeout with `fallback`. */
+/** Wraps `done` so that it is called once: with the result, or with `fallback` on timeout. */
 export function withTimeout<T>(
   clock: Clock,
   timeoutMs: number,

@@ -30,7 +30,6 @@ export interface DirectoryGroup {
 export interface DirectoryServer {
   /** The server's id, or null if no server of the group has responded. */
   readonly id: ServerId | null;
-  /** The server's Raft address. */
   readonly address: string;
   /** The server's Redis address, or null if it is unknown. */
   readonly front: string | null;

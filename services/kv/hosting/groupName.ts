@@ -1,6 +1,5 @@
 /** Builds and parses group names: the cluster's name, such as `main`, then `main/2` and so on. */
 
-/** Maximum number of groups in a cluster. */
 export const groupNumberMax = 100;
 
 const numberedGroupPattern = /^(.+)\/([2-9]|[1-9]\d|100)$/su;

@@ -31,14 +31,12 @@ export interface GroupReconcilerOptions {
   readonly clock: Clock;
   /** Returns the newest plan (assignment of slots to groups) known to this process. */
   readonly plan: () => ShardConfiguration;
-  /** Requests a change of the plan. */
   readonly changePlan: (event: ShardsEvent, done: (error: string | undefined) => void) => void;
-  /** Whether a hosted group runs at new addresses. It may be a copy, so they are not recorded. */
+  /** Whether a hosted group runs at new addresses, which are not recorded as it may be a copy. */
   readonly isDisplaced?: () => boolean;
   readonly log: (line: string) => void;
 }
 
-/** Interval between reconciliation passes, in ms. */
 const passIntervalMs = 250;
 
 /**
@@ -48,7 +46,6 @@ const passIntervalMs = 250;
  */
 const joinWaitMs = 10_000;
 
-/** Delay before a failed action is retried, in ms. */
 const retryDelayMs = 2_000;
 /** Number of consecutive failures after which an action is logged. */
 const failuresBeforeLogging = 3;
@@ -104,7 +101,7 @@ export class GroupReconciler {
     }
   }
 
-  /** Adds the hosted groups that were never in a plan. Acts only if we lead our first group. */
+  /** Adds the new hosted groups to the plan, if this process leads its first group. */
   #joinNewGroups(plan: ShardConfiguration): void {
     const { groups, clock } = this.#options;
     const [first] = groups;
@@ -128,7 +125,7 @@ export class GroupReconciler {
     );
   }
 
-  /** Writes this process's Redis address to the group's log, and whether it is the leader. */
+  /** Records in the group's log this process's Redis address, and whether it is the leader. */
   #announce(group: ReconciledGroup): void {
     const { id: server, redisAddress } = this.#options;
     const { isLeader } = group;

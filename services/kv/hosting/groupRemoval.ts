@@ -88,8 +88,8 @@ export class GroupRemoval<G extends RemovableGroup> {
   }
 
   /**
-   * Returns the matching groups that may be stopped. The process's first group may stop only if all
-   * others do, because new servers use its address to join the other groups.
+   * Returns the groups that satisfy `matches` and may be stopped. The process's first group must
+   * stop last, because new servers use its address to join the other groups.
    */
   #stoppableGroups(matches: (group: G) => boolean): readonly G[] {
     const groups = this.#options.groups();
@@ -106,9 +106,9 @@ function isRemoved(plan: ShardConfiguration, group: RemovableGroup): boolean {
 }
 
 /**
- * Whether a group has never been in a plan. It may then just reuse the name of a removed group. A
- * restarted server may not know its plan either, as it cannot apply its log without a leader. It is
- * told apart by its log, which has more than the bootstrap entry.
+ * Whether a group has never been in a plan. Such a group may merely reuse a removed group's name. A
+ * restarted server may also lack a plan, because it cannot apply its log without a leader. Unlike a
+ * new server, it has more than the bootstrap entry in its log.
  */
 function isNew(group: RemovableGroup): boolean {
   if (group.shardStatus().plan.number > 0) return false;

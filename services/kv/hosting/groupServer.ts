@@ -62,7 +62,7 @@ export interface GroupHost {
   readonly platform: KvPlatform;
   /** Whether the process hosts several groups, which share a CPU and use smaller batches. */
   readonly hasSeveralGroups: boolean;
-  /** The memory limit for the data of all hosted groups. `heldBytes` returns the usage. */
+  /** The memory limit for the data of all hosted groups. `heldBytes` returns the current usage. */
   readonly dataBytesMax: number;
   readonly heldBytes: () => number;
   readonly hostedGroups: () => readonly string[];
@@ -81,7 +81,7 @@ export class KvGroupServer implements HostedGroup, ReconciledGroup, IdentifiedGr
   readonly name: string;
   readonly serverId: ServerId;
   readonly startup: IdentifiedGroup['startup'];
-  /** The port to which routing sends this group's commands and queries. It is this object. */
+  /** The `CommandPort` for this group's commands and queries, which is this object itself. */
   readonly port = this;
   readonly #shardedStore: ReturnType<typeof shardedStore>;
   readonly actor: ServerActor;
@@ -364,7 +364,7 @@ function shardedStore(
     neighbours.connectionTo(destination).query(encodeHealthQuery(group), (outcome) => {
       if (outcome.type !== 'done') return done(undefined);
       const health = decodeHealth(outcome.value);
-      // A move that the destination cannot finish would leave its slots unavailable.
+      // Refuse a move that the destination cannot finish: it would leave the slots unavailable.
       const obstacleFor = (slots: Shards) =>
         health.storesCollections !== true && store.holdsCollections(slots)
           ? `${destination} has a server that is too old to store collections; upgrade it`

@@ -18,8 +18,8 @@ export interface GroupSessionsOptions {
 /** A command is retried for this long, in ms. */
 const timeoutMs = 30_000;
 /**
- * `patienceMs` is the timeout of one attempt, and exceeds the transport's own 6 s. The limit on
- * pending commands allows one for each Redis connection.
+ * `patienceMs` is the timeout of one attempt, and exceeds the transport's own 6 s timeout.
+ * `unansweredMax` is high enough for one pending command per Redis connection.
  */
 const settings = { patienceMs: 7_000, unansweredMax: 100_000 } as const;
 
@@ -52,10 +52,10 @@ export class GroupSessions {
     const clients = this.#clients;
     const port: RequestPort = {
       request(request, done) {
-        // Sessions close only at shutdown, when the servers that would handle this have stopped.
+        // Sessions are closed only at shutdown, when the servers have already stopped.
         if (request.kind === 'closeSession') return done({ type: 'notDone', reason: 'stopped' });
         if (isGroupLost(plan(), group)) {
-          // A group that was given up never answers, so its commands end before their timeout.
+          // A group that was declared lost never responds, so fail its commands immediately.
           clients.delete(identity);
           client.stop(() => {});
           return done({ type: 'notDone', reason: `${group} was given up` });

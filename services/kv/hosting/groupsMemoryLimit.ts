@@ -36,7 +36,7 @@ export class GroupsMemory implements DataMemory {
     return this.#groups[0]!.memory.maxBytes;
   }
 
-  /** Whether any server is over its limit. All groups count, as a client may write to any. */
+  /** Whether a server of any group is over its limit. A client may write to any group. */
   get isFull(): boolean {
     return this.#groups.some(({ memory }) => memory.isFull) || this.#remoteFullServers().length > 0;
   }
@@ -84,8 +84,8 @@ export class RemoteMemory {
       if (!names.includes(cachedGroup)) this.#fullByGroup.delete(cachedGroup);
     this.#updateFullServers();
     for (const group of names) {
-      // The query normally also reports whether its sender is full. Use an empty sender id, so that
-      // the group does not record this for a real server.
+      // This query also tells the group whether the sender is full. Use an empty sender id, so that
+      // the group does not record that for a real server.
       connectionTo(group).query(encodeFullServersQuery('', false), (outcome) => {
         // If the query fails, assume that no server is full: a group without a leader accepts no
         // writes anyway.

@@ -50,10 +50,10 @@ export interface HostedIdentitiesOptions<G> {
 
 const passIntervalMs = 100;
 
-/** How many consecutive checks must see a condition before it is acted on, or logged. */
+/** How many consecutive passes must see a condition before relocating, or before logging. */
 const passesBeforeRelocation = 10;
 const passesBeforeLogging = 30;
-/** How many passes are skipped while nothing is pending and the identities and plans stay. */
+/** The most passes to skip in a row while nothing is pending and no identity or plan changes. */
 const skippedPassesMax = 9;
 
 export class HostedIdentities<G extends IdentifiedGroup> {
@@ -64,11 +64,11 @@ export class HostedIdentities<G extends IdentifiedGroup> {
   readonly genuineGroups: G[];
   readonly #options: HostedIdentitiesOptions<G>;
   readonly #actionsInFlight = new Set<string>();
-  /** For each condition, the number of consecutive checks that have seen it. */
+  /** For each condition, the number of consecutive passes that have seen it. */
   readonly #passCounts = new Map<string, number>();
   /** Caches `#isDisplaced` for each group, along with the status from which it was computed. */
   readonly #displacements = new Map<G, readonly [ShardStatus, boolean]>();
-  /** What the latest pass has seen, if it left nothing pending, and how many were skipped since. */
+  /** The last pass's inputs, and the number of passes skipped since. Unset if work is pending. */
   #settled: { readonly inputs: readonly unknown[]; skippedCount: number } | undefined;
   #cancelNextPass: Cancel | undefined;
   #isStopped = false;
@@ -93,7 +93,7 @@ export class HostedIdentities<G extends IdentifiedGroup> {
     this.#settled = this.#hasPendingWork(plan) ? undefined : { inputs, skippedCount: 0 };
   }
 
-  /** A pass is costly because it reads every server's members. Only they can change unnoticed. */
+  /** Skips a few costly passes if `inputs` are unchanged. Only member changes are noticed late. */
   #trySkipPass(inputs: readonly unknown[]): boolean {
     const settled = this.#settled;
     return (
@@ -213,7 +213,7 @@ export class HostedIdentities<G extends IdentifiedGroup> {
     const { peers } = this.#options;
     const ids = unregisteredGroups.map((group) => [group.name, group.shardStatus().identity!.id]);
     const amendment = { type: 'identify', ids: Object.fromEntries(ids) } as const;
-    // Check the planner's status first: an older release would log each attempt but ignore it.
+    // Check the planner's release first: an older one would append each attempt but ignore it.
     this.#attempt('register', (done) =>
       peers.status(plan.planner!, (status) => {
         if (status?.identity === undefined || status.recovery !== undefined) return done();
@@ -245,7 +245,6 @@ export function displacementMessage(group: string): string {
   return `${displacementCause(group)}; ${remedy}`;
 }
 
-/** The addresses of a group's voters. */
 export function voterAddressesIn({ members }: Pick<MembersReport, 'members'>): readonly string[] {
   return members.filter(({ role }) => role === 'voter').map(({ address }) => address);
 }

@@ -49,7 +49,7 @@ export function isStampMismatch(result: Uint8Array): boolean {
   return result.length === 1 && result[0] === mismatchType;
 }
 
-/** Whether a group has lost the log entries that confirm its id, in a disaster recovery. */
+/** Whether a disaster recovery has removed the log entries that confirm a group's id. */
 function hasForgottenId(group: string, { recovery, plan }: ShardStatus): boolean {
   return recovery !== undefined && plannedIdOf(plan, group) === undefined;
 }

@@ -18,7 +18,6 @@ export interface BalancedGroup {
   leaderId(): ServerId | undefined;
   status(): Status;
   readonly events$: Observable<RaftEvent>;
-  /** Starts a leadership transfer. */
   transfer(to: ServerId): void;
 }
 
@@ -30,7 +29,7 @@ interface LeaderBalancerOptions {
 
 /** A follower that has been silent for this long counts as down, in ms. */
 const silenceMaxMs = 1_000;
-/** A follower that lags this far is not made leader, since the transfer would stall clients. */
+/** A follower that lags by this many entries is not made leader, as clients would stall. */
 const lagEntriesMax = 1_000;
 /** How long to wait after an election, in ms, so that failed followers can be recognized. */
 const settleDelayMs = 1_500;
@@ -91,9 +90,7 @@ export class LeaderBalancer {
   }
 }
 
-/**
- * Returns the servers that are responsive and caught up in each of `ledGroups` that they vote in.
- */
+/** Returns the servers that are responsive and caught up in every led group in which they vote. */
 function availableFollowers(ledGroups: readonly BalancedGroup[]): ReadonlySet<ServerId> {
   const [available, unavailable] = [new Set<ServerId>(), new Set<ServerId>()];
   for (const group of ledGroups) {

@@ -22,11 +22,11 @@ export interface KvPlatform extends RedisPlatform {
     target: ConnectionTarget,
     onRejected: (peer: string, reason: string) => void,
   ): GroupConnection;
-  /** Creates a promise. The simulator's promises call their handlers synchronously. */
+  /** Creates a promise. The simulator supplies its own kind, which calls handlers synchronously. */
   createPromise<T>(
     executor: (resolve: (value: T) => void, reject: (reason: unknown) => void) => void,
   ): Promise<T>;
-  /** Overrides limits of the Redis front end. The simulator lowers them to reach backpressure. */
+  /** Overrides limits of the Redis front end. The simulator lowers them to cause backpressure. */
   readonly redisLimits?: Partial<RedisLimits> | undefined;
   /** Overrides the threshold at which the store splits long work into slices. */
   readonly longWorkMin?: number | undefined;
@@ -43,10 +43,8 @@ export type PortableServerOptions = Omit<
 >;
 
 export interface ConnectionTarget {
-  /** The name of the group. */
   readonly cluster: string;
   /** The addresses of the group's servers. */
   readonly servers: readonly string[];
-  /** Limit on pending requests. */
   readonly requestsMax: number;
 }

@@ -25,7 +25,6 @@ export interface ProcessBackupsOptions {
   readonly randomId: () => string;
 }
 
-/** A Redis connection. */
 interface BackupClient {
   readonly id: number;
   isConnected(): boolean;

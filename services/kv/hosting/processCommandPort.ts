@@ -20,9 +20,8 @@ export interface ProcessPortOptions {
   readonly groups: readonly KvGroupServer[];
   /** The hosted groups that receive commands: those whose identity matches the plan. */
   readonly routed: readonly KvGroupServer[];
-  /** How checks, repairs and relocations reach the groups. */
+  /** The connections to the groups that are used for checks, repairs and relocations. */
   readonly access: ShardsCheckOptions;
-  /** Returns the connection to any group. */
   readonly connectionTo: (group: string) => GroupClient;
   readonly watch?: GroupsPortOptions['watch'];
   readonly executeOnce?: GroupsPortOptions['executeOnce'];
@@ -66,7 +65,7 @@ function redirectingIfLost(group: GroupAccess, isLost: () => boolean): GroupAcce
   };
 }
 
-/** Returns INFO's fields: the first group's status, a line per other group, and key totals. */
+/** Returns the INFO fields: the first group's status, a line for each other group, key totals. */
 function infoFieldsOf(groups: readonly KvGroupServer[], memory: GroupsMemory) {
   const [first, ...otherGroups] = groups.map((group) => group.statusLines());
   const counts = groups.map((group) => group.counts());
@@ -90,7 +89,7 @@ function createProcessAdmin(
   access: ShardsCheckOptions,
   backups: ProcessBackups,
 ): ProcessAdmin {
-  // Look it up each time, because a group is removed from `groups` when its server stops for good.
+  // Look up the first group each time, because permanently stopped groups leave `groups`.
   const first = () => groups[0]!;
   return {
     transfer: (to) => first().admin.transfer(to),

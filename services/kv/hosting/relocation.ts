@@ -156,7 +156,7 @@ class Relocation {
         return this.#done(this.#identityMismatchText(name));
       holders.push([name, found.status]);
     }
-    // The groups may be copies of different ages, so the newest plan says who the members are.
+    // The groups may be copies of different ages, so trust the newest plan's list of groups.
     const plan = newestValidPlan(ownPlan, holders);
     const error = this.#validate(plan, responses);
     if (error !== undefined) return this.#done(error);
@@ -262,7 +262,7 @@ class Relocation {
       const advice = 'it needs a majority of its servers, of release 0.3.0 or later';
       this.#done(isRejected ? verdict.reason : `${planner} has not changed the plan: ${advice}`);
     };
-    // The planner must have the newest plan first, or it would amend an older or an invalid one.
+    // Send the planner the newest plan first, or it would amend an outdated or invalid plan.
     this.#peers.control(planner, { order: 'follow', configuration: newestPlan }, (verdict) => {
       if (verdict?.verdict !== 'followed') onAmended(undefined);
       else this.#peers.control(planner, { order: 'amend', amendment }, onAmended);

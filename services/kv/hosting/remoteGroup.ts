@@ -40,7 +40,7 @@ export interface RemoteGroupOptions {
   readonly timeoutMs?: number;
   /** Whether `execute` sends the writes of clients in a session. Default false. */
   readonly usesSession?: boolean;
-  /** Whether the operator has given the group up. Writes in a session then fail without a retry. */
+  /** Whether the operator has declared the group lost. Writes in a session are then not retried. */
   readonly isGivenUp?: () => boolean;
 }
 
@@ -51,11 +51,11 @@ interface RemoteRequest {
   readonly done: (response: ForwardAnswer) => void;
   readonly needsSession: boolean;
   ticket: SessionTicket | undefined;
-  /** The number of attempts in a session that may have taken effect. */
+  /** How many times this write was sent in a session and ended with an unknown outcome. */
   uncertainCount: number;
 }
 
-/** A write is given up after this many unknown outcomes: its result may be too long to send. */
+/** A write fails after this many unknown outcomes, since its result may be too long to send. */
 const uncertainCountMax = 4;
 
 const openSessionRequest: ForwardRequest = proposal('openSession') as ForwardRequest;
@@ -161,7 +161,7 @@ export class RemoteGroup implements Pick<CommandPort, 'execute' | 'query'>, Requ
     if (this.#queuedRequests.length === 0) return;
     const obstacle = this.#options.obstacle?.();
     if (obstacle !== undefined) {
-      // The session may have been opened in another group of the same name.
+      // Drop the session, since it may have been opened in another group of the same name.
       this.#session = undefined;
       return this.#failUnsent(obstacle);
     }
@@ -185,10 +185,10 @@ export class RemoteGroup implements Pick<CommandPort, 'execute' | 'query'>, Requ
       this.#openSession(connection);
   }
 
-  /** Gives tickets to the queued writes. Returns the number of requests that can be sent. */
+  /** Assigns session sequence numbers to queued writes. Returns how many requests can be sent. */
   #countSendable(): number {
     const index = this.#queuedRequests.findIndex((request) => {
-      // An uncertain write must stay in its session, even if that session has been replaced.
+      // A write that may have taken effect must stay in its session, even if that was replaced.
       if (!request.needsSession || request.uncertainCount > 0) return false;
       if (request.ticket?.session !== this.#session) request.ticket = this.#session?.issueTicket();
       return request.ticket === undefined;
@@ -213,7 +213,7 @@ export class RemoteGroup implements Pick<CommandPort, 'execute' | 'query'>, Requ
     const { ticket } = request;
     const nowMs = this.#options.clock.monotonicMs();
     if (ticket !== undefined) {
-      // A silent server uses up the whole timeout, so the first retry gets a new one.
+      // An unresponsive server uses up the whole timeout, so restart it for the first retry.
       if (response.type === 'unknown' && request.uncertainCount++ === 0)
         request.deadlineMs = nowMs + this.#timeoutMs;
       if (response.type === 'expired' && ticket.session === this.#session)
@@ -226,7 +226,7 @@ export class RemoteGroup implements Pick<CommandPort, 'execute' | 'query'>, Requ
     else finish(request, response);
     if (this.#rejectedRequests.length === 0 && ticket !== undefined) return this.#sendQueued();
     if (this.#rejectedRequests.length === 0 || this.#inFlight.size > 0 || this.#isClosed) return;
-    // A retry of an uncertain write must not take effect after a write that was submitted later.
+    // If a write's outcome is unknown, do not retry it once a later write has taken effect.
     const isOvertaken = ({ uncertainCount, sequence }: RemoteRequest) =>
       uncertainCount > 0 && sequence < this.#lastAppliedSequence;
     const rejected = this.#rejectedRequests.splice(0);
@@ -301,7 +301,7 @@ function isSafeToRetry(request: RemoteRequest, { type }: ForwardAnswer): boolean
   return type === 'unknown' && uncertainCount < uncertainCountMax;
 }
 
-/** Ends a request. A rejection is not definite if an earlier attempt may have taken effect. */
+/** Ends a request. A failure becomes `unknown` if an earlier attempt may have taken effect. */
 function finish({ ticket, uncertainCount, done }: RemoteRequest, response: ForwardAnswer): void {
   ticket?.session.finish(ticket);
   if (uncertainCount === 0 || response.type === 'done') return done(response);

@@ -6,7 +6,7 @@ import { sessionLimits } from '../../../actors/applying/sessions.js';
 import { SequenceMap } from '../../../actors/pending/sequenceMap.js';
 import type { ForwardRequest } from '../../../actors/transport/transport.js';
 
-/** The place of a write in a session. */
+/** Identifies a write by its session and its sequence number in that session. */
 export interface SessionTicket {
   readonly session: RemoteSession;
   readonly sequence: number;
@@ -31,13 +31,13 @@ export class RemoteSession {
     return ticket;
   }
 
-  /** Returns the request with the session's fields. */
+  /** Returns the request with the session id and sequence numbers filled in. */
   number({ kind, bytes }: ForwardRequest, { sequence }: SessionTicket): ForwardRequest {
     const firstUnacknowledged = this.#firstUnacknowledged;
     return { kind, sessionId: this.#id, sequence, firstUnacknowledged, bytes };
   }
 
-  /** Notes that a write will not be sent again. The next request lets the group drop its result. */
+  /** Records that a write will not be resent, so that the group may discard its cached result. */
   finish({ sequence }: SessionTicket): void {
     this.#unfinished.take(sequence);
     while (

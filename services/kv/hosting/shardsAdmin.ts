@@ -104,9 +104,7 @@ export class ShardsAdmin {
     return shardsReport(plan, responses, this.#options.clock.wallMs());
   }
 
-  /**
-   * Submits a join, with the first group's addresses if the plan lacks them. New groups need them.
-   */
+  /** Submits a join. Adds the first group's addresses to the plan if missing, for new groups. */
   #submitJoin(
     event: Extract<ShardsEvent, { type: 'join' }>,
     { plan, responses }: ClusterSurvey,
@@ -226,8 +224,8 @@ export class ShardsAdmin {
   }
 
   /**
-   * Fails if a group's leader is too old to obey a rate limit. The test is a query for slot sizes,
-   * which such a leader does not support either.
+   * Fails if a group's leader runs a release too old to obey a rate limit. This is detected with a
+   * query for slot sizes, which such a release does not support either.
    */
   #checkRelease(
     name: string,

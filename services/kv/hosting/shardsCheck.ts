@@ -154,8 +154,8 @@ function describeProblems(
     const repair = silence?.repair ?? `raftchart shards repair ${name}`;
     return { type: 'recovering', groups: [name], slots: [], text, repair };
   });
-  // A repaired group gives up every slot that another group also claims. So while such slots exist,
-  // always suggest repairing the outdated owners. Repairing others could keep stale data.
+  // Repairing a group makes it give up every slot that another group also claims. While a slot has
+  // two owners, suggest repairing the outdated one. Repairing the other could keep stale data.
   const outdatedOwners = problems.filter(({ type }) => type === 'twoOwners').map((p) => p.suspect);
   const repairOf = ({ suspect, waitsFor = '', type }: OwnershipProblem) => {
     const suspects = [...new Set(outdatedOwners.length > 0 ? outdatedOwners : [suspect])].join(' ');

@@ -31,7 +31,7 @@ export interface ProcedureOptions {
 
 const pollIntervalMs = 200;
 
-/** How long the procedure waits without progress, by cause, in ms. */
+/** How long the procedure waits without progress before it gives up, in ms, for each cause. */
 export const procedureTimeoutsMs = {
   /** No process responds, or the planner does not accept the change. */
   unreachable: 10_000,
@@ -43,7 +43,7 @@ export const procedureTimeoutsMs = {
   unexplained: 60_000,
 } as const;
 
-/** Errors of RAFTCHART PLAN that an election or a handover of the plan can cause. */
+/** Matches the transient errors of RAFTCHART PLAN, caused by an election or a change of planner. */
 const transientErrorPattern = /^cannot reach |has the plan: ask there|knows no plan/u;
 /** How long a new group may need to detect that all its servers are upgraded, in ms. */
 const upgradeWaitMs = 3_000;
@@ -57,7 +57,7 @@ export class ShardsProcedure {
   readonly #done: (outcome: ProcedureOutcome) => void;
   #submissionCount = 0;
   #firstSubmissionMs = 0;
-  /** Whether the planner may have accepted the change: it is in flight, or its outcome unknown. */
+  /** Whether the planner may have accepted the change: it is in flight or its outcome unknown. */
   #mayBeAccepted = false;
   /** The error to fail with, unless the next report shows that the plan contains the change. */
   #finalError: string | undefined;

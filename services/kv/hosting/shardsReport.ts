@@ -13,7 +13,7 @@ export interface ShardsReport {
   readonly groups: readonly ShardGroupReport[];
   /** The names of the groups that have left the cluster and hold no slots. */
   readonly left: readonly string[];
-  /** The groups in `left` that were declared lost. Release 0.2.0 omits this and later fields. */
+  /** The groups in `left` that were declared lost. Release 0.2.0 omits the fields from here on. */
   readonly lost?: readonly string[];
   /** Whether the groups are still reporting their slots after a loss. No slot moves meanwhile. */
   readonly isRecovering?: boolean;
@@ -194,7 +194,6 @@ function outgoingSlots(
   });
 }
 
-/** The intersection of two lists of ranges. */
 function intersect(left: readonly Shards[], right: readonly Shards[]): readonly Shards[] {
   return left.flatMap((a) =>
     right.flatMap((b) => {
@@ -205,7 +204,6 @@ function intersect(left: readonly Shards[], right: readonly Shards[]): readonly 
   );
 }
 
-/** The number of slots in the ranges. */
 export function slotCountOf(shards: readonly Shards[]): number {
   return shards.reduce((sum, { first, last }) => sum + last - first + 1, 0);
 }

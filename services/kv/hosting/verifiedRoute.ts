@@ -31,7 +31,7 @@ export class VerifiedRoute {
     | { readonly servers: readonly string[]; readonly epoch?: string | undefined }
     | undefined;
   #isOutdated = false;
-  /** When a request last reached the wrong group, unless the plan has changed since. */
+  /** When a request last reached the wrong group, in monotonic ms. A plan change clears it. */
   #mismatchMs: number | undefined;
 
   constructor(options: VerifiedRouteOptions) {

@@ -28,7 +28,7 @@ export class Frame {
   /** The results of `return`, or the arguments of a tail call. */
   results: Results = undefined;
   tailCallee: Value = undefined;
-  /** Whether this frame replaced that of its caller. */
+  /** Whether a tail call created this frame, in place of the caller's frame. */
   isTailCall = false;
 
   constructor(

@@ -30,7 +30,7 @@ import { isTrue, listOf, Table, type Value } from './values.js';
 
 type Store = (frame: Frame, value: Value) => void;
 
-/** An assignment's target. `object` and `key` are evaluated before the values are. */
+/** An assignment's target. `object` and `key` are evaluated before the assigned values. */
 interface Destination {
   readonly object: Evaluate;
   readonly key: Evaluate;
