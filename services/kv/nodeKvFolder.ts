@@ -9,7 +9,7 @@ import { walStore } from '../../actors/store/wal/walStore.js';
 import type { ServerId } from '../../machines/entry.js';
 import { groupNumberMax } from './hosting/groupName.js';
 
-/** What a folder holds: nothing, or a bootstrapped server (`founded`). */
+/** The content of a data folder: either nothing (`empty`) or a bootstrapped server (`founded`). */
 export type FolderContent =
   | { readonly type: 'empty' }
   | {
@@ -65,7 +65,7 @@ export function groupFolder(folder: string, groupNumber: number): string {
   return groupNumber === 1 ? folder : join(folder, 'groups', String(groupNumber));
 }
 
-/** Lists the additional groups in `folder` by number, without changing anything. */
+/** Lists the additional groups in `folder`, sorted by group number. Only reads the folder. */
 export function inspectGroups(
   folder: string,
   done: (error: Error | undefined, groups: readonly GroupFolder[]) => void,
@@ -96,7 +96,6 @@ export function inspectGroups(
 /** The options for bootstrapping a server: its id, its cluster and its data folder. */
 export interface KvFounding {
   readonly id: ServerId;
-  /** Name of the cluster. */
   readonly cluster: string;
   /** The addresses (`host:port`) of all initial servers, by server id. */
   readonly servers: Readonly<Record<ServerId, string>>;

@@ -1,7 +1,7 @@
 /** Reads the process's limit on open files, and derives the limit on Redis clients from it. */
 import { readFileSync } from 'node:fs';
 
-/** File descriptors reserved for the log, peers and native clients. Capped at half the limit. */
+/** File descriptors reserved for the log, peers and native clients (at most half of all). */
 const reservedFilesMax = 1_200;
 
 /** Returns the process's limit on open files, or undefined if it is unknown or there is none. */

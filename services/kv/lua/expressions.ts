@@ -1,4 +1,4 @@
-/** Compiles the expressions of one function to closures that take the function's frame. */
+/** Compiles each expression of a Lua function to a closure that takes the function's frame. */
 import { type Cell, type Frame, type Site, thread } from './callStack.js';
 import { Closure, type Prototype } from './closure.js';
 import { LuaSyntaxError } from './lexer.js';
@@ -19,7 +19,7 @@ import { firstOf, isTrue, type Results, Table, type Value } from './values.js';
 
 export type Evaluate<T = Value> = (frame: Frame) => T;
 
-/** Limits the depth of chains such as `a + b + …`, which the parser's nesting limit misses. */
+/** The maximum depth of the syntax tree. The parser does not limit chains such as `a + b + …`. */
 const nestingMax = 500;
 /** JavaScript stack frames per Lua call: `callForValue`, `call`, `Closure.call` and a block. */
 export const callFrames = 4;
@@ -27,15 +27,15 @@ export const callFrames = 4;
 export abstract class ExpressionCompiler {
   /** The cost, in metered steps, of the nodes that were compiled since the current block began. */
   protected steps = 0;
-  /** The captured variables of enclosing functions, with their indexes in `Frame.upvalues`. */
+  /** Maps each captured variable of an enclosing function to its index in `Frame.upvalues`. */
   readonly upvalues = new Map<Variable, number>();
   protected readonly locals = new Set<Variable>();
   protected slotCount: number;
-  /** The depth of the current node in this function. */
+  /** The nesting depth of the current syntax node within this function. */
   protected nesting = 0;
   readonly #debtSlots = new Map<number, number>();
 
-  /** `outerNesting` is the depth of the function's definition in the chunk. */
+  /** `outerNesting` is the nesting depth at which this function is defined in the chunk. */
   constructor(
     protected readonly chunk: string,
     protected readonly body: FunctionBody,
@@ -89,7 +89,7 @@ export abstract class ExpressionCompiler {
     return (frame) => frame.upvalues[position]!;
   }
 
-  /** Compiles an expression in a context that takes exactly one value. */
+  /** Compiles an expression whose result is truncated to exactly one value. */
   protected value(node: Expression): Evaluate {
     this.enter(node.line);
     const evaluate = this.#value(node);
@@ -97,9 +97,7 @@ export abstract class ExpressionCompiler {
     return evaluate;
   }
 
-  /**
-   * Compiles an expression in a context that takes all its values, as a call may return several.
-   */
+  /** Compiles an expression and keeps all its values. A call, for example, may return several. */
   protected results(node: Expression): Evaluate<Results> {
     if (node.kind === 'varargs') return (frame) => appendAll([], frame.varargs);
     if (node.kind !== 'call') return this.value(node);
@@ -109,7 +107,10 @@ export abstract class ExpressionCompiler {
     return evaluate;
   }
 
-  /** Compiles a list whose last expression yields all its values. Each result is a new array. */
+  /**
+   * Compiles an expression list. Only its last expression may yield several values. Each evaluation
+   * returns a new array.
+   */
   protected list(nodes: readonly Expression[]): Evaluate<Value[]> {
     const last = nodes.at(-1);
     if (last === undefined) return () => [];
@@ -131,7 +132,7 @@ export abstract class ExpressionCompiler {
     };
   }
 
-  /** Compiles the operands of a call, and passes them to `invoke`. */
+  /** Compiles a call. At run time, `invoke` receives the evaluated callee and arguments. */
   protected call<T>(
     { callee, method, args, line }: Call,
     invoke: (callee: Value, args: Value[], frames: number, name: string | undefined) => T,
@@ -264,7 +265,7 @@ export abstract class ExpressionCompiler {
     let operand = this.value(node);
     if (operator === 'not') return (frame) => !isTrue(operand(frame));
     if (operator === '#' && node.kind === 'variable' && !node.variable.isCaptured) {
-      // `#x` does not make JavaScript join a lazy string, so skip its deferred memory charge.
+      // `#x` reads the length without flattening the string, so skip the deferred memory charge.
       const { slot } = node.variable;
       operand = (frame) => frame.slots[slot] as Value;
     }

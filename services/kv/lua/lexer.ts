@@ -41,7 +41,6 @@ export class Lexer {
     private readonly chunk: string,
   ) {}
 
-  /** Throws a syntax error at the current line. */
   fail(message: string, near?: string): never {
     const suffix = near === undefined ? '' : ` near '${near.split('\0', 1)[0]}'`;
     throw new LuaSyntaxError(`${this.chunk}:${this.#line}: ${message}${suffix}`);
@@ -70,7 +69,7 @@ export class Lexer {
     return { kind, text, value, line: this.#line };
   }
 
-  /** Consumes and returns the match of a sticky pattern, or ''. */
+  /** Consumes and returns the match of a sticky pattern. Returns '' if it does not match. */
   #take(pattern: RegExp): string {
     const start = this.#offset;
     pattern.lastIndex = start;

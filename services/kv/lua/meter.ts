@@ -6,11 +6,11 @@
  * feature level.
  */
 
-/** Bytes that a run may allocate in total. Garbage is not subtracted. */
+/** The total number of bytes that a script may allocate, including those that it later frees. */
 export const allocatedBytesMax = 128 * 1024 * 1024;
 /**
- * The maximum call depth, in JavaScript stack frames. At this depth, plus the most deeply nested
- * expression, a script uses about half of V8's default stack, even in unoptimized code.
+ * The maximum call depth, in JavaScript stack frames. Even with the most deeply nested expression
+ * on top, and in unoptimized code, a script then uses only about half of V8's default stack.
  */
 export const depthMax = 3200;
 
@@ -48,7 +48,7 @@ export function allocateString(length: number): void {
   allocate(length + 32);
 }
 
-/** Increases the call depth. The caller must restore it on return; `pcall` does so on errors. */
+/** Increases the call depth. The caller must restore it on return. After an error, `pcall` does. */
 export function descend(frames: number): void {
   if ((meter.depth += frames) > depthMax) throw new LimitExceeded('depth');
 }

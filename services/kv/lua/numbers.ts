@@ -14,7 +14,7 @@ export function decompose(value: number): [bigint, number] {
 /** Returns `value * 2^exponent`. */
 export function scaleByPowerOfTwo(value: number, exponent: number): number {
   let result = value;
-  // Scale in steps of at most 1,000, the smallest first, so that only the last step can round.
+  // Apply the exponent in parts of at most 1,000, smallest first, so that only the last can round.
   for (let remaining = Math.max(-2200, Math.min(2200, exponent)); remaining !== 0; ) {
     const part = remaining % 1000 || Math.sign(remaining) * 1000;
     scratch.setUint32(0, (part + 1023) << 20);
@@ -37,7 +37,7 @@ function scaledDigits(value: number, decimals: number): string {
   return String(excess > 0n || (excess === 0n && quotient % 2n === 1n) ? quotient + 1n : quotient);
 }
 
-/** Returns the first `count` significant digits, rounded, and the decimal exponent of the first. */
+/** Rounds to `count` significant digits. Returns the digits and the number's decimal exponent. */
 function significantDigits(value: number, count: number): [string, number] {
   if (value === 0) return ['0'.repeat(count), 0];
   const text = value.toExponential(30);
@@ -82,7 +82,7 @@ export function formatFloat(
   return sign + withPoint(padded.slice(0, point), fraction, isAlternate) + suffix;
 }
 
-/** Formats a number with 14 significant digits, as `tostring` does, or with up to 17. */
+/** Formats a number with `precision` significant digits (at most 17). `tostring` uses 14. */
 export function numberToString(value: number, precision = 14): string {
   charge(12);
   const isShort = Number.isSafeInteger(value) && !Object.is(value, -0);
@@ -99,7 +99,7 @@ function matchAt(pattern: RegExp, text: string, offset: number): RegExpExecArray
   return pattern.exec(text);
 }
 
-/** Reads the longest number at `offset`. Returns it with its end, or undefined if there is none. */
+/** Parses the longest number at `offset`. Returns `[value, endOffset]`, or undefined if none. */
 export function readNumber(text: string, offset: number): [number, number] | undefined {
   const hex = matchAt(hexPattern, text, offset);
   if (hex !== null) {

@@ -42,7 +42,7 @@ export function call(callee: Value, args: Value[], frames: number, calleeName?: 
   return results;
 }
 
-/** Calls a Lua value from a library function, which counts as one level of Lua's call stack. */
+/** Calls a Lua value from a library function. That function takes one level of Lua's call stack. */
 export function callFromLibrary(callee: Value, args: Value[]): Results {
   const caller = thread.frame;
   charge(10);
@@ -103,7 +103,7 @@ export function toNumber(value: Value): number | undefined {
   return typeof value === 'string' ? stringToNumber(value) : undefined;
 }
 
-/** Returns a string as it is, a number as text, and undefined for any other value. */
+/** Applies Lua's string coercion. Returns undefined unless the value is a string or a number. */
 export function toText(value: Value): string | undefined {
   if (typeof value === 'string') return value;
   return typeof value === 'number' ? numberToString(value) : undefined;
@@ -177,7 +177,7 @@ export function equals(left: Value, right: Value): boolean {
   return compareByMetamethod(left, right, '__eq') ?? false;
 }
 
-/** The operator `<`, or `<=`. Strings are ordered by their bytes. */
+/** Implements `<`, or `<=` if `orEqual` is set. Strings are ordered by their bytes. */
 export function isLess(left: Value, right: Value, orEqual: boolean, raise = fail): boolean {
   if (typeof left === 'number' && typeof right === 'number') {
     return orEqual ? left <= right : left < right;

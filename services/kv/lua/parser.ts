@@ -1,4 +1,4 @@
-/** A recursive-descent parser for Lua 5.1, with the messages of the reference implementation. */
+/** A recursive-descent parser for Lua 5.1, with the same error messages as the original. */
 import { Lexer, type Token } from './lexer.js';
 import {
   type Assignment,
@@ -28,7 +28,7 @@ const priorities = new Map<string, readonly [number, number]>([
 ]);
 const blockEnds = new Set(['else', 'elseif', 'end', 'until', '<eof>']);
 
-/** The function that is being parsed. */
+/** The parser's state for one Lua function. */
 interface Scope {
   readonly line: number;
   /** The index of this function's first variable in the parser's list of variables in scope. */
@@ -53,7 +53,7 @@ class Parser {
   #scope = newScope(0, 0);
   /** The visible variables of all enclosing functions, innermost last. */
   readonly #visibleVariables: Variable[] = [];
-  /** For each name, the offsets in `#visible` of its declarations. */
+  /** For each name, the indexes of its declarations in `#visibleVariables`. */
   readonly #offsetsByName = new Map<string, number[]>();
 
   constructor(private readonly lexer: Lexer) {
@@ -126,7 +126,7 @@ class Parser {
     return variable;
   }
 
-  /** Ends the scope of all variables but the first `count`. */
+  /** Removes all but the first `count` variables from scope. */
   #keepVariables(count: number): void {
     while (this.#visibleVariables.length > count)
       this.#offsetsByName.get(this.#visibleVariables.pop()!.name)!.pop();

@@ -8,12 +8,12 @@
 import { charge } from './meter.js';
 import { decompose, scaleByPowerOfTwo } from './numbers.js';
 
-/** A fixed-point number is an integer that counts units of 2^-bits. */
+/** The number of fractional bits in a fixed-point number. */
 const bits = 160n;
 const fixedOne = 1n << bits;
 /** The precision of π, in bits, that is needed to reduce the largest double modulo π. */
 const wideBits = 1280n;
-/** Below this magnitude, sin x, tan x and similar functions round to x. */
+/** For an x below this magnitude, sin x, tan x and similar functions round to x itself. */
 const smallAngleMax = 1e-9;
 const seriesSteps = 4000;
 
@@ -29,7 +29,7 @@ function toFixed(value: number, precision = bits): bigint {
 const toDouble = (value: bigint, exponent = 0): number =>
   scaleByPowerOfTwo(Number(value), exponent - Number(bits));
 
-/** Sums x + s x³/3 + x⁵/5 + s x⁷/7 …: atanh x for the sign s = 1, and atan x for s = -1. */
+/** Sums the Taylor series of atanh x if `sign` is 1, or of atan x if `sign` is -1. */
 function oddSeries(x: bigint, sign: bigint, unit = fixedOne): bigint {
   const factor = (sign * x * x) / unit;
   let sum = 0n;
@@ -77,7 +77,7 @@ export function exp(x: number): number {
   return x < 0 ? 0 : x;
 }
 
-/** The natural logarithm, or the one to `base`. */
+/** Returns the logarithm to `base`, or the natural logarithm if `base` is omitted. */
 export function log(x: number, base?: number): number {
   if (x === 0) return -Infinity;
   if (x < 0 || !Number.isFinite(x)) return x < 0 ? Number.NaN : x;
@@ -105,7 +105,7 @@ export function pow(x: number, y: number): number {
   return sign * roundedExp(multiply(fixedLog(base), toFixed(y)));
 }
 
-/** Builds a trigonometric function, which `combine` computes from sin x and cos x. */
+/** Builds a trigonometric function. `combine` computes its result from sin x and cos x. */
 function trigFunction(
   combine: (sine: bigint, cosine: bigint) => bigint,
   nearZero: (x: number) => number,
@@ -139,7 +139,7 @@ function fixedSqrt(x: bigint): bigint {
   return root;
 }
 
-/** Returns the angle of the point (x, y). Requires y >= 0, and |x| and y of about 1 or less. */
+/** Computes atan2(y, x) in fixed point. Requires y >= 0, and |x| and y of at most about 1. */
 function fixedAngle(y: bigint, x: bigint): bigint {
   charge(2 * seriesSteps);
   if (x < 0n) return pi() - fixedAngle(y, -x);
@@ -176,7 +176,7 @@ export function acos(x: number): number {
   return Math.abs(x) <= 1 ? toDouble(fixedAngle(sqrtOneMinusSquare(x), toFixed(x))) : Number.NaN;
 }
 
-/** Returns `[sinh, cosh, k]` of abs(x). Both values are to be multiplied by 2^k. */
+/** Returns `[s, c, k]` such that sinh |x| = s * 2^k and cosh |x| = c * 2^k. */
 function hyperbolic(x: number): [bigint, bigint, number] {
   const [mantissa, exponent] = fixedExp(toFixed(Math.min(Math.abs(x), 1000)));
   const inverse = divide(fixedOne, mantissa) >> BigInt(2 * exponent);

@@ -25,7 +25,7 @@ export type BinaryOperator = ArithmeticOperator | ComparisonOperator | '..' | 'a
 
 interface Node<Kind extends string> {
   readonly kind: Kind;
-  /** The line that an error in this node reports. */
+  /** The source line that is reported if this node raises an error. */
   readonly line: number;
 }
 
@@ -41,7 +41,7 @@ export interface Unary extends Node<'unary'> {
 }
 
 export interface Call extends Node<'call'> {
-  /** The function, or the object of a method call. */
+  /** The function to call, or for a method call the object that has the method. */
   readonly callee: Expression;
   readonly method: string | undefined;
   readonly args: readonly Expression[];

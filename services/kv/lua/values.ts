@@ -26,7 +26,7 @@ export function typeOf(value: Value): string {
   return value instanceof LuaFunction ? 'function' : 'userdata';
 }
 
-/** V8 hashes longer strings by their length alone, so such keys collide. */
+/** The longest string that V8 hashes by content. Longer strings of equal length all collide. */
 const hashedLengthMax = 16_383;
 
 /**
@@ -36,7 +36,7 @@ const hashedLengthMax = 16_383;
 export class Table {
   metatable: Table | undefined = undefined;
   isReadOnly = false;
-  /** The size that the array part would have in the reference implementation; see `length`. */
+  /** The capacity that the array part would have in Lua's C implementation. `length` needs it. */
   #capacity: number;
   /** Maps a key to its offset in `#entries`. */
   #offsets: Map<Value, number> | undefined = undefined;
@@ -70,7 +70,7 @@ export class Table {
     const { array } = this;
     if (typeof key === 'number' && key >= 1 && (key | 0) === key) {
       if (key <= array.length) return void (array[key - 1] = value);
-      // An existing key stays where it is, because a traversal may be in progress.
+      // Append only a new key. Moving an existing key would disturb a traversal in progress.
       if (key === array.length + 1 && value !== undefined && this.get(key) === undefined) {
         return this.#append(value);
       }

@@ -1,15 +1,15 @@
-/** Builds an array, set or map reply incrementally, so that a long reply needs no long pause. */
+/** Builds an array, set or map reply in steps, so that a long reply does not stall the server. */
 import { aggregate, array, type Reply, replyType } from './reply.js';
 
 const elementsPerSegment = 256;
 
 export class ArrayBuilder {
-  /** The earlier elements, already encoded. They precede `#elements`, and omit the type byte. */
+  /** The encoded elements that precede `#elements`. The reply's type byte is not included. */
   readonly #segments: Uint8Array[] = [];
   #elements: Reply[] = [];
   readonly #type: number;
 
-  /** `type` is one of those that `aggregate` accepts. */
+  /** `type` is the `replyType` of an aggregate, such as an array, set or map. */
   constructor(type: number = replyType.array) {
     this.#type = type;
   }

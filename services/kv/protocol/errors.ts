@@ -4,7 +4,7 @@
  */
 import { errorReply, type Reply } from './reply.js';
 
-/** Ends a command of the store with an error reply. The command must not have changed anything. */
+/** Thrown to end a store command with an error reply, before the command has changed anything. */
 export class ReplyError extends Error {
   readonly reply: Reply;
 

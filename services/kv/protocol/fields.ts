@@ -28,7 +28,7 @@ export function putVarint(target: Uint8Array, offset: number, value: number): nu
   return position;
 }
 
-/** Returns the end offset of the varint at `offset`. If it is truncated, that is out of bounds. */
+/** Returns the end offset of the varint at `offset`, which is out of bounds if it is truncated. */
 export function varintEnd(bytes: Uint8Array, offset: number): number {
   let last = offset;
   while (bytes[last]! >= 0x80) last++;

@@ -30,7 +30,7 @@ function matchesTokens(tokens: readonly Token[], characters: string): boolean {
       tokenIndex++;
       index++;
     } else if (starTokenIndex >= 0) {
-      // Backtrack: the last star consumes one more character. Earlier stars need no retry.
+      // Backtrack: let the last `*` consume one more character. Earlier stars need no backtracking.
       tokenIndex = starTokenIndex + 1;
       index = ++starTextIndex;
     } else {

@@ -20,7 +20,7 @@ export class IncomingBytes {
   /** The number of collected bytes that lie beyond `end`. */
   #collectedByteCount = 0;
 
-  /** End offset of all received bytes, including the collected ones. */
+  /** End offset of all received bytes, including those that are still in `#collectedChunks`. */
   get receivedEnd(): number {
     return this.end + this.#collectedByteCount;
   }
@@ -58,7 +58,6 @@ export class IncomingBytes {
     return keepFrom;
   }
 
-  /** Releases the buffer and resets offsets to 0. */
   clear(): void {
     this.bytes = emptyBuffer;
     this.end = 0;

@@ -7,8 +7,8 @@
 export function latin1(bytes: Uint8Array, start = 0, end = bytes.length): string {
   let text = '';
   let offset = start;
-  // Convert 16, then 4 bytes per call. Typical keys then become flat strings, which a Map hashes
-  // two to three times as fast as strings concatenated from single characters.
+  // Convert 16 bytes per call, and the rest 4 at a time. Typical keys then become flat strings in
+  // V8, which a Map hashes two to three times as fast as strings built character by character.
   for (; offset + 16 <= end; offset += 16) text += decodeSixteenBytes(bytes, offset);
   for (; offset + 4 <= end; offset += 4) {
     text += String.fromCharCode(

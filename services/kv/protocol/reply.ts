@@ -93,7 +93,7 @@ export function booleanReply(value: boolean): Reply {
   return withTypeByte(replyType.boolean, latin1Bytes(value ? 't' : 'f'));
 }
 
-/** Returns an integer of any size. `digits` must have no line break. */
+/** Returns a reply that holds an integer of any size. `digits` must have no line break. */
 export function bigNumber(digits: string): Reply {
   return withTypeByte(replyType.bigNumber, latin1Bytes(digits));
 }
@@ -146,7 +146,7 @@ function withTypeByte(type: number, content: Uint8Array): Reply {
   return reply;
 }
 
-/** Returns an array, set, push, map or list of pairs. Maps and pairs take a flat list. */
+/** Builds an aggregate reply, such as an array or map. For maps and pairs, `elements` is flat. */
 export function aggregate(type: number, elements: readonly Reply[]): Reply {
   let size = 1;
   for (const element of elements) size += fieldSize(element.length);

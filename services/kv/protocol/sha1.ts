@@ -1,4 +1,4 @@
-/** SHA-1 (FIPS 180-4), by which Redis names scripts. */
+/** Computes SHA-1 (FIPS 180-4). Redis identifies a script by its SHA-1 digest. */
 
 const blockBytes = 64;
 const schedule = new Int32Array(80);

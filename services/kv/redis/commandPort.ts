@@ -12,8 +12,8 @@ export interface CommandPort {
    */
   execute(command: Uint8Array, done: (outcome: PortOutcome) => void): void;
   /**
-   * Like `execute`, but learns the result even if the leader changes. The command must name keys,
-   * gets `crossSlot` itself unless one group has them all, and may overtake earlier commands.
+   * Like `execute`, but the result survives a change of leader, and the command may overtake
+   * earlier ones. It must have keys, all in one group. Keys in several groups yield `crossSlot`.
    */
   executeOnce?(command: Uint8Array, done: (outcome: PortOutcome) => void): void;
   /**
@@ -27,8 +27,8 @@ export interface CommandPort {
     whenRoom?: (run: () => void) => void,
   ): void;
   /**
-   * Evaluates a query on this process's state, which may be stale. Returns undefined unless one
-   * hosted group has all its keys.
+   * Evaluates a query on this process's state, which may be stale. Returns undefined unless all of
+   * the query's keys belong to a single group that this process hosts.
    */
   peek?(query: Uint8Array): Uint8Array | undefined;
   /**
@@ -51,7 +51,7 @@ export interface CommandPort {
    * order.
    */
   readonly isSharded?: boolean;
-  /** Keeps keyspace-wide reads in order with a pipeline's writes, if there are several groups. */
+  /** Batches keyspace-wide reads with pipelined writes to keep their order across groups. */
   readonly runs?: CommandRuns | undefined;
   /** Tells which processes serve which slots. If absent, this port serves all slots. */
   readonly slots?: SlotMap | undefined;
@@ -61,7 +61,7 @@ export interface CommandPort {
 
 /** Direct access to each group, for state that belongs to no slot. */
 export interface GroupLogs {
-  /** The names of all groups. The first one runs the commands that have no keys. */
+  /** The names of all groups. The first group runs the commands that have no keys. */
   names(): readonly string[];
   execute(group: string, command: Uint8Array, done: OnOutcome): void;
   /** Sends a long-polling query, which any server of the group answers from its own state. */
@@ -69,12 +69,12 @@ export interface GroupLogs {
 }
 
 /**
- * How a command can join a batch of `CommandRuns`: as a command on one slot (`keyed`), as a read of
- * the whole keyspace, or not at all.
+ * A command's role in a batch (see `CommandRuns`). `keyed` is a command on one slot, `keyspaceRead`
+ * reads the whole keyspace, and `none` cannot be batched.
  */
 export type RunRole = 'keyed' | 'keyspaceRead' | 'none';
 
-/** Executes a run, which is a batch of consecutive commands from one connection. */
+/** Executes batches ("runs") of consecutive commands from one connection. */
 export interface CommandRuns {
   roleOf(command: Uint8Array): RunRole;
   /**
@@ -129,15 +129,15 @@ export interface ProcessAdmin extends ServerAdmin {
   /** Reports slot ownership and migrations in progress, as a JSON-serializable object. */
   shards?(done: (error: string | undefined, report?: object) => void): void;
   /**
-   * Applies an event, given as JSON, to the shard plan. `done` receives the new plan. The
+   * Changes the shard plan by applying `event`, which is JSON. `done` receives the new plan. The
    * migrations happen afterwards, and `shards` shows their progress.
    */
   plan?(event: string, done: (error: string | undefined, plan?: object) => void): void;
-  /** Reports the moves that `plan` would cause with the same event. Changes nothing. */
+  /** A dry run of `plan`: reports the slot moves that the event would cause. */
   preview?(event: string, done: (error: string | undefined, moves?: object) => void): void;
   /** Lists the servers of all groups, with their Raft and Redis addresses. */
   groups?(done: (error: string | undefined, directory?: object) => void): void;
-  /** Reports faults of slot ownership and how to repair them, as a JSON-serializable object. */
+  /** Reports slot ownership problems and how to repair them, as a JSON-serializable object. */
   check?(done: (error: string | undefined, report?: object) => void): void;
   /**
    * Returns the next chunk of the client's backup, from `offset` on. An empty chunk marks the end,
@@ -168,12 +168,12 @@ export type OnOutcome = (outcome: PortOutcome) => void;
 
 export interface PortResult {
   readonly type: 'done';
-  /** Log index of the entry, or of the state that was read; 0 if no single index applies. */
+  /** The log index of the command, or of the state that was read; 0 if no single index applies. */
   readonly index: number;
   readonly value: Uint8Array;
-  /** The group whose log `index` refers to, if there are several groups. */
+  /** The name of the group whose log contains `index`. Set only if there are several groups. */
   readonly logName?: string;
-  /** For a read across groups, the state that it saw in each group. `index` is then 0. */
+  /** For a read across groups, the state that was read in each group. `index` is then 0. */
   readonly readStates?: readonly ReadState[] | undefined;
   /**
    * Set if the command was redirected, ran as a transaction, or had its slots moved while it ran.

@@ -36,13 +36,10 @@ export interface ConnectionOutput {
   write(bytes: Uint8Array): void;
   /** Bytes that were written but are still buffered. */
   unsentBytes(): number;
-  /**
-   * `pause` stops the calls to the connection's `push`, and `resume` restarts them. They provide
-   * backpressure.
-   */
+  /** Backpressure: `pause` stops the delivery of received bytes, and `resume` restarts it. */
   pause(): void;
   resume(): void;
-  /** Requests one call of `flush` for all replies of this event-loop tick. */
+  /** Schedules a single call of `flush`, which writes all replies of this event-loop tick. */
   scheduleFlush(): void;
   /** Closes after the buffered bytes have been sent. */
   close(): void;
@@ -71,10 +68,7 @@ export class RedisConnection implements RedisSession {
   #isSuspended = false;
   #isFlushScheduled = false;
   #isInputEnded = false;
-  /**
-   * Whether the connection has stopped reading requests. It closes once the pending replies are
-   * sent.
-   */
+  /** Whether the connection reads no more requests, and will close after its pending replies. */
   #isEnding = false;
   #isClosed = false;
   #isAborted = false;
@@ -137,7 +131,6 @@ export class RedisConnection implements RedisSession {
     }
   }
 
-  /** Called when the socket's write buffer has drained. */
   onDrain(): void {
     this.#runGuarded(() => this.#continue());
   }
@@ -271,7 +264,7 @@ export class RedisConnection implements RedisSession {
   }
 
   /**
-   * Whether to keep reading from a blocked client. A paused socket would not report its closing.
+   * Whether to keep reading from a blocked client, since a paused socket would hide a disconnect.
    */
   #mustKeepReading(): boolean {
     const { unansweredBytesMax } = this.frontEnd.limits;

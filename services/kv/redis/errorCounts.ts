@@ -1,7 +1,7 @@
 /** Counts the error replies that a front end has sent, for INFO. */
 import { latin1 } from '../protocol/latin1.js';
 
-/** Scripts can invent error codes, so only this many are counted separately. */
+/** The maximum number of error codes that are counted separately. Scripts can invent codes. */
 const codesMax = 128;
 const codeLengthMax = 32;
 

@@ -48,7 +48,7 @@ export function nodeRedisPlatform(): RedisPlatform {
 function createListener(handlers: ListenerHandlers, tlsSource?: RedisTlsSource): ClientListener {
   const onSocket = (socket: Socket): void => handlers.onSocket(toClientSocket(socket));
   const onPlainSocket = (socket: Socket): void => {
-    // Detect a TLS client. It would wait forever, as its hello parses as an incomplete request.
+    // Detect a TLS client. Its handshake parses as an incomplete request, so it would hang.
     socket.once('data', ([type, version]: Uint8Array) => {
       if (type !== tlsHandshakeType || version !== tlsMajorVersion) return;
       handlers.onFailedHandshake(socket.remoteAddress, 'it uses TLS, and this port does not');

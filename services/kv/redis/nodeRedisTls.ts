@@ -11,7 +11,7 @@ import { describePart, findDefects } from '../../../actors/transport/tcp/nodeTls
 import type { ListenerHandlers, RedisTlsSource } from './platform.js';
 
 const handshakeTimeoutMs = 10_000;
-/** Beyond this many unfinished handshakes, the oldest is closed. */
+/** The maximum number of unfinished TLS handshakes. Beyond it, the oldest connection is closed. */
 const handshakesMax = 4_096;
 const serverAuthUsage = '1.3.6.1.5.5.7.3.1';
 
@@ -42,7 +42,7 @@ export function loadRedisTls(
   return tls;
 }
 
-/** Returns a server that passes on the sockets whose handshake has succeeded. */
+/** Creates a TLS server, which hands over each socket once its handshake has succeeded. */
 export function createRedisTlsServer(
   tls: ReloadingTls,
   socketOptions: ServerOpts,
@@ -51,7 +51,7 @@ export function createRedisTlsServer(
 ): { readonly server: Server; readonly closeHandshakes: () => void } {
   const contextOptions = () => {
     const { cert, key, clientCa: ca } = tls.material.options;
-    // Disable session tickets if clients need certificates, as a resumed session skips that check.
+    // Disable session tickets if client certificates are required: resumption would skip the check.
     const secureOptions = ca === undefined ? 0 : constants.SSL_OP_NO_TICKET;
     return { cert, key, ca, secureOptions, minVersion: 'TLSv1.2' } as const;
   };

@@ -38,8 +38,8 @@ const loggedReadsMax = 16;
 const runLengthMax = 128;
 
 /**
- * KEYS and a long SCAN are batched with writes only while this process has at most this many keys.
- * Every server executes the batch, so with more keys that costs more than the saved round trip.
+ * KEYS and long SCANs are batched with writes only if this process holds at most this many keys.
+ * Every server executes the batch, so a larger scan would cost more than the round trip it saves.
  */
 const runKeysMax = 4_096;
 
@@ -52,10 +52,10 @@ export class Pipeline {
   #tail: PendingRequest | undefined = undefined;
   /** The oldest request that has not been submitted to the port. */
   #nextToSubmit: PendingRequest | undefined = undefined;
-  /** The remaining steps of writing the oldest reply, if that is long and partly written. */
+  /** The iterator that writes the rest of the oldest reply, if it is only partly written. */
   #unwrittenParts: Iterator<undefined> | undefined;
   #inFlightCount = 0;
-  /** Whether the requests in flight go through the log: writes, and reads that joined them. */
+  /** Whether the requests in flight go through the log, as writes and the reads behind them do. */
   #isWriting = false;
   /** Whether the request in flight must complete before any other is submitted. */
   #isExclusive = false;
@@ -89,7 +89,7 @@ export class Pipeline {
   });
   readonly #replyWindow: ReplyWindow;
   readonly #watchPlacement: WatchPlacement;
-  /** The number of WATCH commands in flight that go through the log. */
+  /** The number of WATCH commands that were sent through the log and have not completed. */
   #loggedWatchCount = 0;
 
   /**
@@ -168,8 +168,7 @@ export class Pipeline {
       this.#requestCount--;
       this.#byteCount -= request.size;
       const { next }: PendingRequest = request;
-      // Unlink the request, so that garbage in V8's old generation does not keep later requests
-      // alive.
+      // Unlink the request. As garbage in V8's old generation, it would keep later requests alive.
       request.next = undefined;
       request = next;
     }
@@ -304,9 +303,7 @@ export class Pipeline {
     });
   }
 
-  /**
-   * Submits a batch that starts with `first`, if it reads the whole keyspace and a write follows.
-   */
+  /** Submits a batch that starts at `first`, if `first` is a keyspace-wide read before a write. */
   #trySubmitRun(first: PendingRequest): boolean {
     const runs = this.#inFlightCount === 0 && first.next !== undefined && this.#port.runs;
     if (!runs || runs.roleOf(first.command!) !== 'keyspaceRead' || !this.#hasCapacityFor(first))
@@ -345,8 +342,8 @@ export class Pipeline {
   }
 
   /**
-   * Whether the queue has room for the reply to `request`. The oldest request always gets room, or
-   * the pipeline would deadlock.
+   * Whether the queue has room for the reply to `request`. Always true for the oldest request,
+   * since the pipeline would otherwise deadlock.
    */
   #hasCapacityFor(request: PendingRequest): boolean {
     return request === this.#head || this.#byteCount < this.#bytesMax;
@@ -398,7 +395,6 @@ export class Pipeline {
       this.#submitQueued();
   }
 
-  /** Drops `first` and all requests after it. */
   #truncateFrom(first: PendingRequest): void {
     this.#nextToSubmit = undefined;
     let last: PendingRequest | undefined;

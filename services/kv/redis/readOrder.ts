@@ -11,7 +11,7 @@
 import { replyType } from '../protocol/reply.js';
 import type { PortOutcome, PortResult, ReadState } from './commandPort.js';
 
-/** The fields that `ReadOrder` keeps in each read. Its clock ticks once per completed read. */
+/** The state that `ReadOrder` keeps for a read. Times are logical: they count completed reads. */
 export interface OrderedRead<T> {
   submittedAt: number;
   completedAt: number;
@@ -29,7 +29,7 @@ export interface ReadOrderOptions<T> {
   readonly onHeldBytes: (change: number) => void;
 }
 
-/** After this many retries, a read is repeated only once all earlier reads are accepted. */
+/** From this many retries on, a read is not retried until all earlier reads have been accepted. */
 const earlyRetriesMax = 2;
 
 export class ReadOrder<T extends OrderedRead<T>> {
@@ -42,9 +42,9 @@ export class ReadOrder<T extends OrderedRead<T>> {
   #acceptedAt = 0;
   /** The latest completion time among the accepted reads that were redirected. */
   #redirectedAt = 0;
-  /** The latest submission time among the accepted reads that were repeated. */
+  /** The latest submission time among the accepted reads that were retried. */
   #retriedAt = 0;
-  /** The groups that served the accepted, repeated reads. Null means a read across groups. */
+  /** The groups that served the accepted retries. Null stands for a read across groups. */
   readonly #retriedGroups = new Set<string | undefined | null>();
   /** For each group, the highest log index that an accepted read has seen. */
   readonly #seenIndexes = new Map<string | undefined, number>();
@@ -54,7 +54,7 @@ export class ReadOrder<T extends OrderedRead<T>> {
     this.#options = options;
   }
 
-  /** Submits a read that follows all earlier ones. */
+  /** Submits a read, and orders it after all reads that were added before. */
   add(read: T): void {
     if (this.#tail === undefined) this.#head = read;
     else this.#tail.nextRead = read;
@@ -94,10 +94,10 @@ export class ReadOrder<T extends OrderedRead<T>> {
   /** Whether a completed read may have seen an older state than an accepted read. */
   #isStale({ submittedAt, heldOutcome: outcome }: T): boolean {
     if (submittedAt >= this.#acceptedAt || !hasSeenState(outcome)) return false;
-    // A redirected read may have been served by another group than a concurrent read of its slot.
+    // A slot may have moved: an accepted read was redirected while this read was in flight.
     if (submittedAt < this.#redirectedAt) return true;
     const { index, logName, readStates, wasRedirected } = outcome;
-    // A repeated read can reach a slot's new group without a redirect, and overtake this read.
+    // A retried read can reach a slot's new group without a redirect, and overtake this read.
     if (submittedAt < this.#retriedAt) {
       const isSameGroup =
         index > 0 && this.#retriedGroups.size === 1 && this.#retriedGroups.has(logName);
@@ -108,7 +108,7 @@ export class ReadOrder<T extends OrderedRead<T>> {
     return index === 0 ? wasRedirected === true : index < this.#seenIndexOf(logName);
   }
 
-  /** Repeats the oldest read, and the later reads that are already known to be stale. */
+  /** Retries the oldest read, and the later reads that are already known to be stale. */
   #retryFrom(head: T): void {
     for (let read: T | undefined = head; read !== undefined; read = read.nextRead) {
       if (read !== head && (read.retryCount >= earlyRetriesMax || !this.#isStale(read))) continue;
@@ -131,7 +131,7 @@ export class ReadOrder<T extends OrderedRead<T>> {
         this.#retriedAt = Math.max(this.#retriedAt, read.submittedAt);
         this.#retriedGroups.add(index > 0 ? logName : null);
       }
-      // Overwrite the index: it can only decrease if the group was recovered or recreated.
+      // Do not take the maximum: the index decreases only if the group was recovered or recreated.
       if (index > 0) this.#seenIndexes.set(logName, index);
       else for (const state of readStates ?? []) this.#recordState(state);
     }

@@ -50,13 +50,13 @@ export interface RedisServerOptions {
   readonly tcpPort?: number;
   /** Password that clients must send with AUTH or HELLO. Default: none. */
   readonly password?: string;
-  /** Reads the users, at the start and for ACL LOAD. Default: one user with `password`. */
+  /** Loads the users at startup and on ACL LOAD. Default: one user with `password`. */
   readonly loadUsers?: (() => AclUsers) | undefined;
   /** Serves TLS only, with these certificates. Default: plain text. */
   readonly tls?: RedisTlsSource | undefined;
   /** Treats every client as cluster-aware, as Redis Cluster does. Default false. */
   readonly isForClusters?: boolean | undefined;
-  /** The `host:port` that cluster clients are given. Default: the one that they connected to. */
+  /** The `host:port` announced to cluster clients. Default: the address that they connected to. */
   readonly announce?: string | undefined;
   readonly limits?: Partial<RedisLimits>;
   /** How long `close` and a closing connection wait for the client, in ms. Default 2,000. */
@@ -208,10 +208,7 @@ class SocketSet {
   readonly #clock: Clock;
   readonly #lingerMs: number;
   readonly #report: (line: string) => void;
-  /**
-   * Whether reaching the client limit has been logged. This flag is reset when the number of
-   * clients falls below 90% of the limit.
-   */
+  /** Whether hitting the client limit was logged. Reset once usage is below 90% of the limit. */
   #hasReportedFull = false;
   readonly #closeCallbacks: (() => void)[] = [];
   #connectionsToFlush: RedisConnection[] = [];

@@ -40,10 +40,7 @@ export class RequestParser implements Request {
   /** Start offset of the current request, and the read offset. */
   #requestStart = 0;
   #offset = 0;
-  /**
-   * The offset up to which the input has been searched for a line end, so that no byte is scanned
-   * twice.
-   */
+  /** The offset at which the search for a line end resumes, so that no byte is scanned twice. */
   #searchedEnd = 0;
   /** Number of arguments still to read. If 0, a request starts at `#offset`. */
   #remainingArguments = 0;
@@ -91,7 +88,6 @@ export class RequestParser implements Request {
     return false;
   }
 
-  /** Releases the buffer and resets the offsets. */
   #releaseBuffer(): false {
     this.#incoming.clear();
     this.#requestStart = 0;

@@ -23,7 +23,7 @@ const asciiZero = 0x30;
 const asciiT = 0x74;
 const minusOne = [0x2d, 0x31] as const;
 const textPrefix = [0x74, 0x78, 0x74, 0x3a] as const; // txt:
-/** Maximum nesting depth of a reply. This release produces no deeper replies. */
+/** The maximum nesting depth of a reply. No command of this release exceeds it. */
 const depthMax = 256;
 /** An aggregate of more bytes than this is written in parts of about this size. */
 const partBytes = 512 * 1024;
@@ -35,14 +35,14 @@ const aggregateTypes: readonly (number | undefined)[] = [
   replyType.nestedMap,
 ];
 
-/** Whether a reply should be written with `writeInParts`, because it would block the event loop. */
+/** Whether a reply is so long that it should be written with `writeInParts`, to avoid a stall. */
 export function isLongAggregate(reply: Reply): boolean {
   return reply.length > partBytes && aggregateTypes.includes(reply[0]);
 }
 
 export class ReplyWriter {
   #slab = new Uint8Array(slabBytes);
-  /** The range of the slab that has been written but not yet taken. */
+  /** `[#start, #end)` is the part of the output buffer that `take` has not returned yet. */
   #start = 0;
   #offset = 0;
   /** Completed buffers that precede the slab's current range and have not been taken yet. */
@@ -74,7 +74,7 @@ export class ReplyWriter {
     }
   }
 
-  /** Writes an aggregate, one part in each step. Throws `MalformedDataError`. */
+  /** Writes an aggregate reply, and yields after each part. Throws `MalformedDataError`. */
   *writeInParts(reply: Reply, version: RespVersion): Generator<undefined, void> {
     const nestsPairs = this.#writeAggregateHeader(reply, reply[0]!, version);
     const elements = new FieldReader(reply, 1);
@@ -207,7 +207,7 @@ export class ReplyWriter {
     }
   }
 
-  /** Returns whether each pair of elements must be wrapped in an array. */
+  /** Writes the header. Returns whether each pair of elements must be wrapped in an array. */
   #writeAggregateHeader(reply: Uint8Array, type: number, version: RespVersion): boolean {
     const countingReader = new FieldReader(reply, 1);
     let count = 0;
@@ -244,8 +244,8 @@ export class ReplyWriter {
   }
 
   /**
-   * Ensures space for `bytes` more bytes. If a new slab is needed, only the bytes that have not
-   * been taken yet move to it.
+   * Ensures space for `bytes` more bytes. If that needs a new buffer, only the bytes that `take`
+   * has not returned yet are copied to it.
    */
   #reserve(bytes: number): void {
     if (this.#offset + bytes <= this.#slab.length) return;

@@ -38,7 +38,7 @@ export interface RedisSession {
   readonly isInTransaction?: boolean;
   /** Queues a reply behind those of earlier requests. */
   reply(reply: Reply): void;
-  /** Queues a push message, such as from pub/sub. Closes the connection if it is too far behind. */
+  /** Queues a push message, as for pub/sub. Closes the connection if too many bytes are unread. */
   pushMessage(message: Reply): void;
   /** Submits a store command to the log, and replies with its result. */
   execute(command: Uint8Array, hooks?: CommandHooks): void;
@@ -49,8 +49,8 @@ export interface RedisSession {
   /** Stops parsing requests until the returned function is called. */
   suspend(): () => void;
   /**
-   * Wraps a callback that a handler passes on. An exception in the callback closes this connection
-   * and is logged, instead of reaching the caller.
+   * Wraps an asynchronous callback of a handler. An exception in the callback is logged and closes
+   * this connection, instead of reaching the caller.
    */
   guard<A, B>(callback: (first: A, second?: B) => void): (first: A, second?: B) => void;
   /** Stops reading, and closes once all pending replies have been sent. */
@@ -75,10 +75,7 @@ export interface ClientState {
   protocol: RespVersion;
   /** The connection's user. Undefined if a login is required and has not happened yet. */
   user: AclUser | undefined;
-  /**
-   * Whether the latest SELECT named something other than database 0. If so, data commands are
-   * rejected.
-   */
+  /** Whether the latest SELECT named a database other than 0. Data commands then fail. */
   wantsOtherDatabase: boolean;
   /** CLIENT REPLY mode. `skip` suppresses only the next command's reply. */
   replyMode: 'on' | 'off' | 'skip';
@@ -106,7 +103,7 @@ export interface ClientState {
 export interface FrontEnd {
   readonly port: CommandPort;
   readonly limits: RedisLimits;
-  /** Undefined if the port does not support subscriptions. */
+  /** The pub/sub service. Undefined if the `CommandPort` does not support subscriptions. */
   readonly pubSub?: PubSub | undefined;
   readonly waiters: WaiterHost;
   /** Whether every client is treated as cluster-aware, as in Redis Cluster. */
@@ -116,7 +113,7 @@ export interface FrontEnd {
   readonly settings: ConfigSettings;
   readonly clients: ReadonlyMap<number, ClientState>;
   readonly tcpPort: number;
-  /** The `host:port` that cluster clients are given for this process, if the operator chose one. */
+  /** The `host:port` to announce to cluster clients, if the operator configured one. */
   readonly announce?: string | undefined;
   /** Logs a one-line notice for the operator. */
   report(line: string): void;
@@ -134,7 +131,7 @@ export interface FrontEnd {
 export interface RedisTotals {
   connections: number;
   commands: number;
-  /** The connections that were rejected at `maxclients`. */
+  /** The number of connections that were rejected because `maxclients` was reached. */
   rejectedConnections: number;
   failedLogins: number;
   failedHandshakes: number;

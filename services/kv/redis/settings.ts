@@ -8,7 +8,7 @@ import { globMatch } from '../protocol/globMatch.js';
 const addedSettingsMax = 1000;
 /** Maximum length of a name or value, in characters. */
 const textLengthMax = 4096;
-/** A client that sets this would wait forever for its messages, so it is told at once. */
+/** This setting is rejected, since the client would wait for notifications that never come. */
 const notificationSetting = 'notify-keyspace-events';
 
 export class ConfigSettings {
@@ -32,7 +32,6 @@ export class ConfigSettings {
     this.#settingCountMax = this.#values.size + addedSettingsMax;
   }
 
-  /** Returns the settings whose names match any of the patterns. */
   matching(patterns: readonly string[]): [string, string][] {
     const settings = [...this.#readOnlySettings, ...this.#values];
     return settings.filter(([name]) => patterns.some((pattern) => globMatch(pattern, name)));

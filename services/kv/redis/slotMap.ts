@@ -10,7 +10,7 @@ import { slotCount } from '../store/keySlot.js';
 export interface SlotMap {
   /** This process's id; see {@link SlotProcess}. */
   readonly id: string;
-  /** Number of the current shard plan; 0 if the cluster is a single group. */
+  /** The version number of the current shard plan; 0 if the cluster is a single group. */
   readonly planNumber: number;
   /**
    * Calls `done` with the groups in creation order. Takes about a second at most, even if some
@@ -19,13 +19,13 @@ export interface SlotMap {
    */
   groups(done: (groups: readonly SlotGroup[]) => void, client?: ClientLocation): void;
   /**
-   * Returns the slots that are listed under this process. Returns undefined if the cluster is a
-   * single group, because any process then serves all slots.
+   * Returns the slots that CLUSTER SLOTS assigns to this process. Returns undefined if the cluster
+   * is a single group, because any process then serves all slots.
    */
   ownSlots(client?: ClientLocation): readonly Shards[] | undefined;
   /**
-   * Returns the `MOVED` reply for a command whose slot another process leads. Returns undefined if
-   * no other leader is known that the client can reach.
+   * Returns the `MOVED` reply for a command whose slot is led by another process. Returns undefined
+   * if there is no such leader, or if the client cannot reach it.
    */
   redirectFor(command: Uint8Array, client?: ClientLocation): Reply | undefined;
 }
@@ -69,10 +69,7 @@ export interface SlotGroup {
 
 /** A process, as shown to clients. */
 export interface SlotProcess {
-  /**
-   * The process's id: 40 hexadecimal digits. All processes agree on this id, and it survives
-   * restarts.
-   */
+  /** The process's id: 40 hexadecimal digits, the same on all processes and across restarts. */
   readonly id: string;
   /**
    * The `host:port` of the process's Redis front end. Undefined means the address that the client

@@ -36,15 +36,11 @@ export class QueuedTransaction {
   mayGrow = false;
   /** Whether the latest queued SELECT names database 0. */
   selectsDatabaseZero = false;
-  /** Number of queued commands. */
   count = 0;
   #encoder = new TransactionEncoder();
   #deferredCommands: DeferredCommand[] = [];
   #deferredBytes = 0;
-  /**
-   * The functions that convert store replies to client replies, by the command's position in the
-   * transaction. Not every command has one.
-   */
+  /** Maps a command's position in the transaction to the function that converts its reply. */
   #transforms: Map<number, ReplyTransform> | undefined;
 
   /** Memory held by the queued commands, in bytes. */
@@ -113,12 +109,9 @@ export class QueuedTransaction {
   }
 }
 
-/**
- * Stands in for a key version that is not known. It equals no real version, so the key counts as
- * changed.
- */
+/** The placeholder for a key version that is not known yet. It makes the key count as changed. */
 const unknownVersion = Number.MAX_SAFE_INTEGER;
-/** Like `unknownVersion`, but no later WATCH replaces it. */
+/** A placeholder that makes a key count as changed for good. No later WATCH replaces it. */
 const changedVersion = unknownVersion - 1;
 
 /** The keys that a client watches. */

@@ -11,14 +11,14 @@ import { integer } from '../protocol/reply.js';
 import { commandHeaderBytes, operation, setFlag, versionsFlag } from '../store/kvCommand.js';
 import type { CommandPort } from './commandPort.js';
 
-/** The possible replies to a probe (the `outlook` flag) that asks how a WATCH would fare now. */
+/** The replies to a WATCH probe, which asks if the keys exist or if key creations are tracked. */
 export const watchOutlook = {
   keyMissing: integer(0),
   keysExist: integer(1),
   creationsRecorded: integer(2),
 } as const;
 
-/** After a write that may remove keys, the local state is not trusted for this long, in ms. */
+/** How long a key's local existence is not trusted after a write that may remove keys, in ms. */
 const removalLagMs = 1_000;
 
 const writesThatKeepKeys = new Set<number>([
@@ -29,7 +29,7 @@ const writesThatKeepKeys = new Set<number>([
 
 export class WatchPlacement {
   readonly #port: Pick<CommandPort, 'peek' | 'wallMs'>;
-  /** The connection's latest write, if that is a SET that certainly creates its key. */
+  /** The connection's latest write, if it is a SET after which the key is certain to exist. */
   #lastSet: Uint8Array | undefined;
   #lastRemovalMs = Number.NEGATIVE_INFINITY;
 

@@ -14,7 +14,6 @@ type CommandState = undefined | 'done' | Error;
 export class AdminCommands {
   readonly #actor: ServerActor;
   readonly #clock: Clock;
-  /** Timeout for a leadership transfer, in ms. */
   readonly #transferTimeoutMs: number;
   #snapshotError: string | undefined;
   #isSnapshotPending = false;
@@ -41,7 +40,7 @@ export class AdminCommands {
     return this.#snapshotError;
   }
 
-  /** Whether a snapshot that a command started is still being written. */
+  /** Whether a snapshot that an operator requested is still being written. */
   get isSnapshotPending(): boolean {
     return this.#isSnapshotPending;
   }
@@ -136,7 +135,7 @@ export class AdminCommands {
   }
 }
 
-/** Completes a command at most once. `failAfter` fails the command after a timeout. */
+/** A callback that completes a command at most once. `failAfter` sets the command's timeout. */
 interface Completion {
   (error: Error | undefined): void;
   failAfter(ms: number, reason: string): void;

@@ -12,7 +12,7 @@ export function instrumentPort(port: CommandPort, clock: Clock): RequestTimer {
   const timer = new RequestTimer(clock);
   const [execute, query] = [port.execute.bind(port), port.query.bind(port)];
   port.execute = (command, done) => {
-    // `execute` also receives reads: those that follow a write in a pipeline.
+    // A read that follows a write in a pipeline also goes through `execute`.
     const kind = command[0]! < firstQueryOpcode ? 'write' : 'read';
     execute(command, timer.time(kind, done));
   };

@@ -26,11 +26,11 @@ export interface GroupStateMachine extends StateMachine<Uint8Array, Reply, Uint8
 export interface CreationTrackingOptions {
   readonly group: string;
   readonly store: Pick<KvStateMachine, 'needsCreationTracking' | 'recordsCreations'>;
-  /** Appends an entry, or returns false. Calls `onSettled` only for an appended entry. */
+  /** Proposes a log entry. Returns false, without calling `onSettled`, if it was not appended. */
   readonly propose: (entry: ProposedEntry, onSettled: () => void) => boolean;
 }
 
-/** Wraps a group's machine, so that the first WATCH of a missing key enables the tracking. */
+/** Wraps a group's state machine, so that the first WATCH of a missing key enables tracking. */
 export function withCreationTracking<M extends GroupStateMachine>(
   stateMachine: M,
   { group, store, propose }: CreationTrackingOptions,

@@ -6,7 +6,7 @@ import { reservedOpcodes } from '../store/kvCommand.js';
 import type { GroupStateMachine } from './creationTracking.js';
 import type { MemoryLimit } from './memoryLimit.js';
 
-/** A server that has not answered its leader for this long counts as failed, in ms. */
+/** A follower counts as failed once it has not responded to the leader for this many ms. */
 const silentMsMin = 2_000;
 
 export interface HealthQueryOptions {
@@ -31,7 +31,7 @@ export function withHealthQuery<M extends GroupStateMachine>(
       .map(([id]) => id)
       .filter((id) => !silentServers.includes(id));
     const room = memory.roomFor(sourceOfHealthQuery(query), responsiveServers);
-    // The level is 0 while a server has not connected. That must not block moves.
+    // The feature level is 0 until all servers have connected. That must not block slot moves.
     const level = server().lowestFeatureLevel();
     const storesCollections = level === 0 || level >= creationTrackingLevel;
     return encodeHealth({ wallMs: server().wallMs(), room, silentServers, storesCollections });

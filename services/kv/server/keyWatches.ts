@@ -18,9 +18,9 @@ import {
 } from '../store/commands/keyState.js';
 import type { GroupStateMachine } from './creationTracking.js';
 
-/** A watch ends after this long, in ms, because this server may be cut off from the leader. */
+/** The timeout of a watch, in ms, in case this server is cut off from the leader. */
 const watchTimeoutMs = 1_500;
-/** Rechecking is delayed by 1 ms per this many watches, to bound its share of the CPU time. */
+/** The recheck is delayed by `watchCount / watchesPerMs` ms, to bound its share of CPU time. */
 const watchesPerMs = 100;
 /** After this many ms without applying an entry, the leader sends followers its commit index. */
 const quietMs = 2;
@@ -34,7 +34,7 @@ class KeyWatches {
   /** Whether any client has blocked on a key since this server became leader. */
   hasWaiters = false;
   readonly #options: KeyWatchesOptions;
-  /** One callback per watch. Each ends its watch if the key has changed. */
+  /** For each watch, a callback that ends the watch if its key has changed. */
   readonly #checks = new Set<() => void>();
   #isCheckScheduled = false;
   #isAnnouncementScheduled = false;
@@ -89,7 +89,7 @@ class KeyWatches {
   }
 }
 
-/** Wraps a group's state machine to serve key watches. A response only means "check again". */
+/** Wraps a group's state machine to serve key watches. A response tells the client to reread. */
 export function withKeyWatches<M extends GroupStateMachine>(
   machine: M,
   options: KeyWatchesOptions,

@@ -15,11 +15,11 @@ export interface KvReport extends Omit<Status, 'leaderId' | 'transferTo'> {
   /** Memory used by the data and its limit, in bytes. A limit of 0 means none. */
   readonly dataBytes: number;
   readonly dataBytesMax: number;
-  /** The servers over their memory limit. While there are any, growing writes are rejected. */
+  /** The servers over their memory limit. If there are any, writes that add data are rejected. */
   readonly fullServers: readonly ServerId[];
   readonly keys: number;
   readonly expires: number;
-  /** Each group's report, if there are several. The other fields describe the first group. */
+  /** A report for each group, if there are several. The other fields describe the first group. */
   readonly groups?: Readonly<Record<string, KvReport>>;
 }
 

@@ -28,12 +28,11 @@ import { CommandReader, commandFromFields, reservedOpcodes } from '../store/kvCo
 const pollIntervalMs = 1_000;
 /** How long the leader remembers a server's report, in ms. */
 const reportTtlMs = 5_000;
-/** Moves may fill this fraction of the limit. The rest is left for the writes of clients. */
-const moveFraction = 0.9;
 /**
- * After logging that it is full, a server logs that again only once its memory use has dropped this
- * fraction below the limit.
+ * Incoming slots may fill this fraction of the memory limit. The rest is left for client writes.
  */
+const moveFraction = 0.9;
+/** A full server logs that state again only after usage drops this fraction below the limit. */
 const logHysteresis = 0.1;
 
 export interface MemoryLimitOptions {
@@ -120,7 +119,7 @@ export class MemoryLimit implements DataMemory {
     this.#cancelNextPoll?.();
   }
 
-  /** Wraps a state machine so that this object answers the query for full servers. */
+  /** Wraps a state machine to answer queries about which servers exceed their memory limit. */
   wrap<M extends Pick<StateMachine<Uint8Array, Reply, Uint8Array, Reply>, 'query'>>(
     stateMachine: M,
   ): M {

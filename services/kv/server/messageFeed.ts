@@ -24,10 +24,10 @@ import {
 } from '../store/messagePoll.js';
 import type { GroupStateMachine } from './creationTracking.js';
 
-/** The memory limit for one process's queued messages. Queues share the bytes of a message. */
+/** The memory limit for one process's queued messages, including those shared with other queues. */
 const queueBytesMax = 64 * 1024 * 1024;
 const itemOverheadBytes = 256;
-/** The soft size limit for a response. The item that crosses it is the last one included. */
+/** The soft size limit for a response. A response ends with the first item that exceeds it. */
 const responseBytesMax = 1024 * 1024;
 
 interface QueuedItem extends FeedPosition {

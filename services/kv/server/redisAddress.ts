@@ -11,8 +11,8 @@ type AddressOptions = Pick<
 const wildcard = /^(?:::ffff:)?[0.:]*$/iu;
 
 /**
- * Returns `announce`, or else the address that the front end listens on. For a wildcard it returns
- * the host of the Raft address, or loopback if the front end cannot be reached at that host.
+ * Returns `announce`, or else the address that the front end listens on. A wildcard host is
+ * replaced by the Raft address's host, or by loopback if the front end is not reachable there.
  */
 export function redisAddressOf(options: AddressOptions): string {
   const { announce, redisHost = '127.0.0.1', redisPort } = options;

@@ -1,4 +1,4 @@
-/** Lua's basic functions, without those that reach files, environments or the garbage collector. */
+/** Lua's basic functions, except those that access files, environments or the garbage collector. */
 import { fail, failInLibrary, LuaError, positionPrefix, thread } from '../callStack.js';
 import { Closure } from '../closure.js';
 import { compile, compileStepsPerByte } from '../compiler.js';
@@ -31,7 +31,7 @@ import {
 /** The number of JavaScript stack frames needed to compile the most deeply nested chunk. */
 const compilerFrames = 2000;
 
-/** Calls a function. Returns true and its results, or false and what `onError` returns. */
+/** Calls a function as `pcall` does. Returns `[true, ...results]` or `[false, onError(error)]`. */
 function protectedCall(callee: Value, args: Value[], onError: (error: Value) => Value): Value[] {
   const { frame } = thread;
   const { depth } = meter;

@@ -6,7 +6,7 @@ import { toUint64 } from '../numbers.js';
 const bytes = new Uint8Array(8);
 const view = new DataView(bytes.buffer);
 
-/** Returns the low `size` bytes of a 64-bit integer. Further bytes are zero. */
+/** Encodes an integer in `size` big-endian bytes. Sizes above 8 are padded with zeros. */
 export function packInteger(value: number, size: number): string {
   charge(10);
   if ((value | 0) === value && size <= 4) view.setInt32(4, value);
@@ -14,7 +14,7 @@ export function packInteger(value: number, size: number): string {
   return latin1(bytes, Math.max(8 - size, 0)).padStart(size, '\0');
 }
 
-/** Reads an integer of any size from its low eight bytes. */
+/** Decodes a big-endian integer. If it has more than eight bytes, only the low eight count. */
 export function unpackInteger(text: string, isSigned: boolean): number {
   charge(4 + text.length);
   bytes.fill(isSigned && text.charCodeAt(0) >= 128 ? 255 : 0);
@@ -24,7 +24,7 @@ export function unpackInteger(text: string, isSigned: boolean): number {
 
 export function packFloat(value: number, size: number): string {
   charge(10);
-  // Engines differ in the bits of NaN. These are the bits of 0/0 on x86.
+  // JavaScript engines encode NaN differently, so always write the bits that 0/0 has on x86.
   if (Number.isNaN(value)) return (size === 4 ? '\xff\xc0' : '\xff\xf8').padEnd(size, '\0');
   if (size === 4) view.setFloat32(0, value);
   else view.setFloat64(0, value);

@@ -4,7 +4,7 @@ import type { Table, Value } from '../values.js';
 import { library, numberAt } from './builtin.js';
 
 const scratch = new DataView(new ArrayBuffer(8));
-/** 2^52 + 2^51. Adding it rounds a number, and leaves the integer in the low bits of the sum. */
+/** 2^52 + 2^51. Adding this to a double leaves the rounded integer in the low bits of the sum. */
 const roundingBias = 6_755_399_441_055_744;
 
 function bitsAt(args: readonly Value[], index: number): number {

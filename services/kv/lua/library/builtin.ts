@@ -1,4 +1,4 @@
-/** Library functions, and the checks of their arguments. Argument indexes start at 0. */
+/** Helpers to define Lua library functions and check their arguments, which are indexed from 0. */
 import { fail, thread } from '../callStack.js';
 import { charge } from '../meter.js';
 import { toInt64 } from '../numbers.js';
@@ -21,7 +21,7 @@ export class Builtin extends LuaFunction {
   }
 }
 
-/** Returns a read-only table of functions and constants. All runs share it. */
+/** Builds a library: a read-only table of functions and constants that all scripts share. */
 export function library(members: Readonly<Record<string, Implementation | Value>>): Table {
   const table = new Table();
   for (const [name, member] of Object.entries(members)) {

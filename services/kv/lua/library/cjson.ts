@@ -1,4 +1,4 @@
-/** The `cjson` library: its encoder and its settings. A run starts with the default settings. */
+/** The `cjson` library: its encoder and its settings. Each script starts with default settings. */
 import { fail } from '../callStack.js';
 import { charge, descend, meter, StringBuilder } from '../meter.js';
 import { numberToString } from '../numbers.js';
@@ -84,7 +84,7 @@ class JsonEncoder {
     return Number.isNaN(value) ? 'nan' : numberToString(value);
   }
 
-  /** Returns the array length if the table is encoded as a JSON array, or 0 if as an object. */
+  /** Returns the length of a table that is to be encoded as a JSON array, or 0 for an object. */
   #arrayLength(table: Table): number {
     let length = 0;
     let count = 0;
@@ -139,7 +139,7 @@ function onlyArgument(args: Value[]): Value[] {
   return args.length === 1 ? args : failOnArgument(0, 'expected 1 argument');
 }
 
-/** `settings` returns the settings of the current run. */
+/** Builds the `cjson` table. `settings` returns the running script's JSON settings. */
 export function cjsonLibrary(settings: () => JsonSettings): Table {
   const configFunction =
     (options: readonly Option[]): Implementation =>

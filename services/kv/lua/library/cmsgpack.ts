@@ -7,7 +7,7 @@ import { type Results, Table, type Value } from '../values.js';
 import { packFloat, packInteger, unpackFloat, unpackInteger } from './binary.js';
 import { failOnArgument, int32At, library, stackSlotsMax, stringAt } from './builtin.js';
 
-/** Tables that are nested more deeply are packed as nil. */
+/** The maximum nesting depth of tables. A deeper table is packed as nil. */
 const nestingMax = 16;
 const byte = (code: number): string => String.fromCharCode(code);
 

@@ -1,4 +1,4 @@
-/** Parses JSON as `cjson.decode` does, with its extensions and its messages. */
+/** Parses JSON as `cjson.decode` does, with the same syntax extensions and error messages. */
 import { latin1 } from '../../protocol/latin1.js';
 import { fail } from '../callStack.js';
 import { allocateString, charge, descend, meter, StringBuilder } from '../meter.js';
@@ -105,7 +105,7 @@ export class JsonDecoder {
     return (this.#type = type ?? (first === '"' ? this.#string() : this.#word(first)));
   }
 
-  /** Returns the end of the match of a sticky pattern at the current offset, or -1. */
+  /** Returns the end offset of a sticky pattern's match at the current offset, or -1 if none. */
   #endOf(pattern: RegExp): number {
     pattern.lastIndex = this.#offset;
     return pattern.test(this.text) ? pattern.lastIndex : -1;

@@ -9,18 +9,17 @@ import { Builtin, failOnArgument, int32At, library, numberAt } from './builtin.j
 const radiansPerDegree = Math.PI / 180;
 const randomMax = 0x7fff_ffff;
 
-/** POSIX's `lrand48`, which Redis uses too, so a seed gives the same numbers as in Redis. */
+/** The `lrand48` generator of POSIX. Redis uses it too, so equal seeds give equal numbers. */
 export class RandomNumbers {
   #state: bigint | undefined;
 
-  /** `entropy` provides the seed of a script that sets none. */
+  /** `entropy` provides the seed if the script does not call `math.randomseed`. */
   constructor(private readonly entropy: () => number) {}
 
   seed(seed: number): void {
     this.#state = (BigInt(seed >>> 0) << 16n) | 0x330en;
   }
 
-  /** Returns a number in [0, 1). */
   next(): number {
     charge(30);
     if (this.#state === undefined) this.seed(this.entropy() * 0x1_0000_0000);

@@ -1,4 +1,4 @@
-/** Matches Lua's string patterns by backtracking. Each character tried counts as script work. */
+/** Matches Lua's string patterns by backtracking, at the expense of the script's step budget. */
 import { fail } from '../callStack.js';
 import { allocateString, charge, descend, meter } from '../meter.js';
 import { isSpace } from '../numbers.js';
@@ -52,7 +52,7 @@ export class Matcher {
     return this.#match(start, 0);
   }
 
-  /** Returns a capture of the latest match. If the pattern has none, capture 0 is the match. */
+  /** Returns a capture of the latest match. Without captures, index 0 gives the whole match. */
   capture(index: number, start: number, end: number): string | number {
     if (index >= this.#captureCount) {
       return index === 0 ? this.#slice(start, end) : fail('invalid capture index');
@@ -62,7 +62,7 @@ export class Matcher {
     return length === positionCapture ? from + 1 : this.#slice(from, from + length);
   }
 
-  /** Returns the captures of the last match. Without any, `countMin` = 1 yields the whole match. */
+  /** Returns all captures. If there are none, returns the whole match, unless `countMin` is 0. */
   captures(start: number, end: number, countMin = 1): Value[] {
     const values: Value[] = [];
     const count = Math.max(this.#captureCount, countMin);
@@ -127,7 +127,7 @@ export class Matcher {
     return noMatch;
   }
 
-  /** Returns the end of the character, class or set at `offset`. */
+  /** Returns the end offset of the pattern item (a character, class or set) at `offset`. */
   #itemEnd(offset: number): number {
     const { pattern } = this;
     if (pattern[offset] === '%') {
@@ -143,7 +143,7 @@ export class Matcher {
     return end + 1;
   }
 
-  /** Whether the subject's character at `position` matches the item from `offset` to `end`. */
+  /** Whether the subject's character at `position` matches the pattern item `[offset, end)`. */
   #isMatch(position: number, offset: number, end: number): boolean {
     charge(end - offset);
     if (position >= this.subject.length) return false;

@@ -14,7 +14,7 @@ import { errorTable, type RespVersion, toValue } from './replies.js';
  * A script's interface to the store. A command is a list of strings with one byte per character.
  */
 export interface ScriptHost {
-  /** Runs a command, and passes its cost in steps to `charge`, which throws at the limit. */
+  /** Runs a command and passes its cost to `charge`, which throws if the step budget runs out. */
   call(command: readonly string[], charge: (steps: number) => void): Reply;
   /** Whether the script's user may run a command. Returns undefined for an unknown command. */
   isPermitted(command: readonly string[]): boolean | undefined;
@@ -77,14 +77,14 @@ function sha1hex(args: Value[]): string {
   return sha1Hex(latin1Bytes(text));
 }
 
-/** `redis.log` only checks its arguments. Otherwise every server would log on every replay. */
+/** Validates the arguments of `redis.log` but logs nothing, as every replay would log again. */
 function log(args: Value[]): Results {
   if (args.length < 2) raise('redis.log() requires two arguments or more.');
   const level = toNumber(args[0]) ?? raise('First argument must be a number (log level).');
   return level > -1 && level < 4 ? [] : raise('Invalid debug level.');
 }
 
-/** `redis.set_repl` only checks its argument, because every write is replicated. */
+/** Validates the argument of `redis.set_repl` and ignores it, as every write is replicated. */
 function setRepl(args: Value[]): Results {
   if (args.length !== 1) raise('redis.set_repl() requires one argument.');
   if (((toNumber(args[0]) ?? 0) & ~3) === 0) return [];

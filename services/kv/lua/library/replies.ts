@@ -17,10 +17,10 @@ import { untilZero } from './builtin.js';
 
 export type RespVersion = 2 | 3;
 
-/** A table that is nested more deeply becomes an error within the reply. */
+/** The maximum nesting depth of a reply. A deeper table is replaced by an error element. */
 const replyNestingMax = 128;
 
-/** Returns the table for an error message. A message of one word gets the code `ERR`. */
+/** Converts a message to a Lua error table. A one-word message gets the error code `ERR`. */
 export function errorTable(message: string): Table {
   const text = untilZero(message);
   const space = text.indexOf(' ');

@@ -26,7 +26,7 @@ import {
 import { format } from './format.js';
 import { Matcher } from './patterns.js';
 
-/** Returns an argument as a position from 1. Negative positions count from the end. */
+/** Returns an argument as a 1-based string position. Negative positions count from the end. */
 function positionAt(
   args: Value[],
   argumentIndex: number,
@@ -74,7 +74,7 @@ function char(args: Value[]): string {
   return text;
 }
 
-/** Searches for plain text. The built-in search could take quadratic time, and charges no steps. */
+/** Searches for plain text. JavaScript's own search is unmetered, and may take quadratic time. */
 function findText(subject: string, text: string, start: number): number {
   if (text === '') return start;
   for (let from = start; ; ) {
@@ -183,7 +183,7 @@ export function stringLibrary(): Table {
   return library({
     byte,
     char,
-    // Return only a bytecode header. That suffices, as Redis cannot load a dump either.
+    // Return only a bytecode header. The rest is not needed, as Redis cannot load bytecode either.
     dump: (args) => functionAt(args, 0) && '\x1bLuaQ',
     find: (args) => search(args, true),
     format,

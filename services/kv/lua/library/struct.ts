@@ -23,7 +23,7 @@ interface Field {
 }
 
 const integerBytesMax = 32;
-/** The size in bytes for each format letter. A number after `c`, `i` or `I` overrides it. */
+/** The size in bytes of each format letter. A number after `c`, `i` or `I` overrides the size. */
 const sizes = new Map(
   Object.entries({ b: 1, B: 1, h: 2, H: 2, i: 4, I: 4, l: 8, L: 8, T: 8, f: 4, d: 8, x: 1, c: 1 }),
 ).set('s', 0);

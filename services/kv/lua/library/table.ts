@@ -1,4 +1,4 @@
-/** Lua's `table` library. It ignores metatables. */
+/** Lua's `table` library. Its functions ignore metatables. */
 import { fail, failInLibrary } from '../callStack.js';
 import { charge, StringBuilder } from '../meter.js';
 import { assertWritable, callFromLibrary, isLess, toText } from '../operators.js';
@@ -46,8 +46,8 @@ function remove(args: Value[]): Results {
 }
 
 /**
- * Quicksort with the median of three as pivot. It is not stable, and scripts can observe how it
- * orders equal elements, so it makes the same exchanges as Lua 5.1.
+ * Sorts with median-of-three quicksort, making exactly the same swaps as Lua 5.1. The sort is not
+ * stable, so a script could otherwise see equal elements in a different order than in Redis.
  */
 function sort(args: Value[]): Results {
   const table = tableAt(args, 0);
@@ -88,7 +88,7 @@ function sort(args: Value[]): Results {
       swap(i, j);
     }
     swap(high - 1, i);
-    // The smaller side is sorted first.
+    // Push the smaller partition last, so that it is sorted first.
     if (i - low < high - i) ranges.push([i + 1, high], [low, i - 1]);
     else ranges.push([low, i - 1], [i + 1, high]);
   }

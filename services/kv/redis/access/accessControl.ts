@@ -40,7 +40,7 @@ export class AccessControl {
   /** The recent failed logins by host and user, ordered from oldest to newest. */
   readonly #failures = new Map<string, { readonly count: number; readonly atMs: number }>();
 
-  /** There is no user until `reload` has been called. */
+  /** The user list is empty until `reload` is called. */
   constructor(options: AccessControlOptions) {
     this.#options = options;
   }
@@ -53,13 +53,13 @@ export class AccessControl {
     return this.#options.hasAclFile;
   }
 
-  /** The user of a connection that has not logged in, if `default` needs no password. */
+  /** The user that applies before a login: `default`, provided that it needs no password. */
   get anonymousUser(): AclUser | undefined {
     const user = this.#users.get(defaultUserName);
     return user?.isEnabled && user.isOpen ? user : undefined;
   }
 
-  /** Loads the users. Returns an error, and keeps the previous users, if that fails. */
+  /** Loads the users. On failure, keeps the previous users and returns the error. */
   reload(): Error | undefined {
     try {
       this.#users = this.#options.loadUsers();
@@ -69,7 +69,7 @@ export class AccessControl {
     }
   }
 
-  /** `address` is the client's `host:port`. */
+  /** Checks a user name and password. `address` is the client's `host:port`. */
   logIn(address: string, name: string, password: Uint8Array): LoginResult {
     const user = this.#users.get(name);
     const isValid = this.#matches(user, password) && user!.isEnabled;
@@ -93,7 +93,6 @@ export class AccessControl {
     this.#options.clock.schedule(delayMs, run);
   }
 
-  /** Returns the hashes of all passwords of a user. */
   hashesOf({ passwords, passwordHashes }: AclUser): readonly string[] {
     const { sha256 } = this.#options;
     const hashes = sha256 ? passwords.map((password) => sha256(latin1Bytes(password))) : [];
@@ -128,7 +127,7 @@ function failureKeyOf(address: string, name: string): string {
   return `${hostOf(address)} ${name.slice(0, 64)}`;
 }
 
-/** Always reads all of `candidate`, so that the time does not reveal how much of it is correct. */
+/** Compares in constant time, so that timing does not reveal how much of `candidate` is correct. */
 function constantTimeEquals(secret: string, candidate: Uint8Array): boolean {
   let difference = secret.length ^ candidate.length;
   for (let index = 0; index < candidate.length; index++)

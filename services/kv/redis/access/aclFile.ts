@@ -10,7 +10,7 @@ export interface AclUser {
   /** Whether any password is accepted (`nopass`). */
   readonly isOpen: boolean;
   readonly passwords: readonly string[];
-  /** SHA-256 digests of further passwords, in hexadecimal. */
+  /** The passwords that were given as SHA-256 digests, in hexadecimal. */
   readonly passwordHashes: readonly string[];
   readonly permissions: Permissions;
 }
@@ -25,7 +25,7 @@ const rulesBytesMax = 16 * 1024;
 export const toBytewise = (text: string): string => latin1(new TextEncoder().encode(text));
 export const fromBytewise = (text: string): string => new TextDecoder().decode(latin1Bytes(text));
 
-/** Returns the users of a server without an ACL file: `default`, who may do everything. */
+/** Returns the users of a server without an ACL file: only `default`, who has all permissions. */
 export function usersWithPassword(password: string | undefined): AclUsers {
   const user: AclUser = {
     name: defaultUserName,

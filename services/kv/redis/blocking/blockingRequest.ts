@@ -19,7 +19,7 @@ export interface BlockingRequest {
   readonly command: Uint8Array;
   /** How long the client is willing to wait, in ms. 0 means forever. */
   readonly timeoutMs: number;
-  /** The keys that can end the wait, with one character for each byte. */
+  /** The keys that the command waits on, as Latin-1 strings. */
   readonly keys: readonly string[];
   /** Whether the command may be tried on each key separately, if its keys are in several groups. */
   readonly isDivisible: boolean;
@@ -29,7 +29,7 @@ export interface BlockingRequest {
   isReady(key: string, state: KeyState): boolean;
   /** Returns the command restricted to `key`, or the whole command if `key` is omitted. */
   commandFor(key?: string): Uint8Array;
-  /** Returns the command that puts back what `reply` has popped. */
+  /** Returns a command that puts the popped elements in `reply` back into their key. */
   undo?(reply: Reply): Uint8Array;
 }
 
@@ -106,7 +106,7 @@ function streamRead(command: Uint8Array, args: Arguments): BlockingRequest | und
   const { blockMs, firstKey, keyCount } = parseReadOptions(args);
   if (blockMs === undefined) return undefined;
   const keys = textsOf(args, firstKey, firstKey + keyCount);
-  /** For each key, the id after which to read. Undefined for `$`, until `onStart` resolves it. */
+  /** The id after which to read each stream. An id given as `$` is undefined until `onStart`. */
   const ids = textsOf(args, firstKey + keyCount).map((id) =>
     id === '$' ? undefined : parseId(id),
   );

@@ -22,7 +22,7 @@ type Guard = (callback: OnOutcome) => OnOutcome;
 
 /** The longest delay for one timer, in ms. JavaScript timers overflow at 2^31. */
 const timerMaxMs = 2 ** 30;
-/** A client that half-closes within this many ms of its command is assumed to await the reply. */
+/** Input that ends within this many ms of the command counts as a half-close, not a disconnect. */
 const halfCloseMs = 250;
 
 const isEmpty = ([type]: Reply): boolean => type === replyType.nil || type === replyType.nilArray;
@@ -37,13 +37,13 @@ export class Waiter {
   readonly #guard: Guard;
   readonly #done: (reply: Reply | undefined) => void;
   #state: 'new' | 'attempting' | 'idle' | 'ended' = 'new';
-  /** Set if the wait must end as soon as no attempt is in flight. */
+  /** The pending interruption. It ends the wait as soon as no attempt is in flight. */
   #interruption: { readonly reply: Reply | undefined } | undefined;
   #isClientGone = false;
   #startedMs = 0;
   #cancelTimeout: Cancel | undefined;
 
-  /** `done` is called once. If it receives no reply, the caller must close the connection. */
+  /** `done` is called once. If its reply is undefined, the caller must close the connection. */
   constructor(
     request: BlockingRequest,
     host: WaiterHost,
@@ -60,7 +60,7 @@ export class Waiter {
     return this.#state === 'idle';
   }
 
-  /** Makes the first attempt, unless it has been made. */
+  /** Makes the first attempt to run the command. Later calls do nothing. */
   start(): void {
     if (this.#state !== 'new') return;
     const { timeoutMs, startKeys = [] } = this.request;
@@ -85,8 +85,8 @@ export class Waiter {
   }
 
   /**
-   * Handles the end of the client's input. TCP does not say whether that is a close or a
-   * half-close, so it counts as a half-close only if it closely follows the command.
+   * Handles the end of the client's input. TCP cannot tell a disconnect from a half-close, so the
+   * client is assumed to await its reply only if the input ends soon after the command.
    */
   onInputEnd(): void {
     const isRecent = this.#host.clock.monotonicMs() < this.#startedMs + halfCloseMs;
@@ -94,7 +94,7 @@ export class Waiter {
     else this.onClose();
   }
 
-  /** Ends the wait without a reply, but delivers the result of an attempt in flight. */
+  /** Ends the wait on shutdown. The client gets a reply only if an attempt in flight succeeds. */
   shutDown(): void {
     if (this.#state === 'new') this.#end(undefined);
     else this.interrupt(undefined);

@@ -33,7 +33,7 @@ import {
 import type { CommandPort, PortResult } from '../commandPort.js';
 import type { Waiter, WaiterHost } from './waiter.js';
 
-/** The delay before a key is read again after a failure, or if watches are unsupported, in ms. */
+/** The poll interval for a key after a failed read, or if watches are unsupported, in ms. */
 const retryMs = 100;
 
 /** The blocked clients of a process, indexed by the keys that they wait for. */
@@ -73,7 +73,7 @@ class KeyQueue {
   readonly #host: WaiterHost;
   readonly #onUnused: () => void;
   #isReading = false;
-  /** Whether the key must be read again after the read in flight. */
+  /** Whether the key must be read again once the current read completes. */
   #isStale = false;
   /** Whether a watch or a retry timer is pending. Either one calls `refresh` when it ends. */
   #isWatching = false;
@@ -116,7 +116,7 @@ class KeyQueue {
     }
   }
 
-  /** Waits for the key to change from `seen`, the latest read's result (undefined if it failed). */
+  /** Waits for the key to change. `seen` is the latest read's result, or undefined if it failed. */
   #watch(seen: PortResult | undefined): void {
     const { port, clock } = this.#host;
     const onEnd = (): void => {

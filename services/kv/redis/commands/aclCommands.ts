@@ -80,8 +80,8 @@ const getUser: CommandHandler = (request, session) => {
 };
 
 /**
- * ACL LOAD. It closes the connections of every user whose line has changed, because they may have
- * queued commands or subscriptions that the new rules forbid.
+ * Handles ACL LOAD. Closes the connections of every user whose rules have changed, because they may
+ * have queued commands or subscriptions that the new rules forbid.
  */
 const load: CommandHandler = (_request, session) => {
   const { access, clients } = session.frontEnd;
@@ -106,7 +106,7 @@ const refuseChange: CommandHandler = (_request, session) =>
     errorReply('ERR users are defined by the ACL file of each process: edit it, and send ACL LOAD'),
   );
 
-/** Defines ACL. `table` is a function because the table contains ACL itself. */
+/** Defines the ACL command. `table` is lazy because the command table contains ACL itself. */
 export function aclCommands(table: () => readonly RedisCommand[]): readonly RedisCommand[] {
   const listCategories: CommandHandler = (request, session) => {
     if (request.count === 2) return session.reply(array(aclCategories.map(bulkText)));

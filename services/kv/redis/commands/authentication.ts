@@ -116,7 +116,7 @@ function logIn(
 ): void {
   const { client, frontEnd } = session;
   const { access } = frontEnd;
-  // EXEC cannot delay a reply, so a client could otherwise try many passwords at once.
+  // EXEC cannot delay a reply, so a transaction would let a client guess passwords at full speed.
   if (session.isInTransaction && access.hasRecentFailure(client.address, name))
     return session.reply(loginMustWait);
   const { user, delayMs } = access.logIn(client.address, name, password);

@@ -5,7 +5,7 @@ import { firstQueryOpcode } from '../../store/kvCommand.js';
 import { blockingRequestOf } from '../blocking/blockingRequest.js';
 import { encodeFor, type RedisCommand, withHandler } from './command.js';
 
-/** The most keys that a blocking command may have. Each key costs its own read and watch. */
+/** The maximum number of keys in a blocking command. Each key needs its own read and watch. */
 const keysMax = 1_024;
 const bytesMax = 1024 * 1024;
 const tooLarge = errorReply(

@@ -157,8 +157,8 @@ function killMatchingClients(
 }
 
 /**
- * Records the database that a SELECT asks for, even if the command is then rejected or only queued.
- * Some clients ignore the error, and would otherwise use database 0 without noticing.
+ * Records that a SELECT names a database other than 0, even if it is then rejected or only queued.
+ * Some clients ignore SELECT's error, and would otherwise use database 0 without noticing.
  */
 export function recordSelect(request: Request, client: ClientState): void {
   const isZero = request.count === 2 && integerArgument(request, 1) === 0;
@@ -341,7 +341,7 @@ export const clientCommands: readonly RedisCommand[] = [
 
 type Field = readonly [name: string, value: string | number];
 
-/** Formats a connection for CLIENT LIST and CLIENT INFO. `nowMs` is the wall clock. */
+/** Formats a line of CLIENT LIST or CLIENT INFO. `nowMs` is the current wall-clock time. */
 function formatClientLine(client: ClientState, nowMs: number): string {
   const secondsSince = (sinceMs: number) => Math.max(0, Math.floor((nowMs - sinceMs) / 1000));
   const { transaction, watchedKeys, subscriber } = client;

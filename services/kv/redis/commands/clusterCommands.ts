@@ -30,7 +30,7 @@ import { type CommandHandler, command, container, noKeys, type RedisCommand } fr
 /** The cluster as one connection sees it. */
 export interface ClusterView {
   readonly groups: readonly SlotGroup[];
-  /** Number of the current shard plan. */
+  /** The version number of the current shard plan. */
   readonly planNumber: number;
   /**
    * This process's node id. `ownAddress` is its announced address, or else the one the client used.
@@ -40,7 +40,6 @@ export interface ClusterView {
   readonly usesTls?: boolean;
 }
 
-/** Builds the reply to CLUSTER SLOTS, which lists the bounds and the live nodes of each range. */
 function slotsReply(view: ClusterView): Reply {
   const nodes = nodesOf(view);
   const ranges = view.groups.flatMap((group) =>
@@ -59,7 +58,6 @@ function slotsReply(view: ClusterView): Reply {
   );
 }
 
-/** Builds the reply to CLUSTER SHARDS, which lists the slots and the nodes of each group. */
 function shardsReply(view: ClusterView): Reply {
   const nodes = nodesOf(view);
   return array(
@@ -244,8 +242,7 @@ const getKeys: CommandHandler = (request, session) => {
 };
 
 /**
- * Extracts at most `countMax` keys from a SCAN reply. The reply may contain more keys than that
- * because of hash collisions.
+ * Extracts at most `countMax` keys from a SCAN reply. Hash collisions can make the reply longer.
  */
 function keysFromScan(scanReply: Reply, slot: number, countMax: number): Reply {
   if (scanReply[0] !== replyType.array) return scanReply;

@@ -1,4 +1,4 @@
-/** Defines commands for the front end. Each has a description, and a handler for its requests. */
+/** Helpers for defining the front end's commands. A command consists of metadata and a handler. */
 import { keyword, type Request } from '../../protocol/request.js';
 import type { Caller, StoreCommand } from '../../store/commands/command.js';
 import {
@@ -21,7 +21,7 @@ export { allArgumentsKeys, noKeys, oneKey } from '../../store/commands/keyPositi
 export type CommandHandler = (request: Request, session: RedisSession) => void;
 
 export interface RedisCommand extends CommandInfo {
-  /** The handler. Undefined if the second argument must name one of `subcommands`. */
+  /** The command's handler. Undefined if the command can only be called with a subcommand. */
   readonly run: CommandHandler | undefined;
   readonly subcommands: readonly RedisCommand[];
 }
@@ -65,14 +65,14 @@ export function container(
   return { ...command(name, arity, flags, noKeys, summary, run), subcommands };
 }
 
-/** Returns a command of the store's table with `run` as its handler in the front end. */
+/** Builds a front-end command from the metadata of a store command and the handler `run`. */
 export function withHandler(record: StoreCommand, run: CommandHandler): RedisCommand {
   const { name, arity, flags, group, categories, keys, channels, syntax, summary } = record;
   const info = { name, arity, flags, group, categories, keys, channels, syntax, summary };
   return { ...info, run, subcommands: [] };
 }
 
-/** Moves commands and their subcommands to a documentation group, and to its ACL category. */
+/** Assigns a documentation group and its ACL category to commands and their subcommands. */
 export function inGroup(group: CommandGroup, commands: readonly RedisCommand[]): RedisCommand[] {
   return commands.map((entry) => {
     const categories = aclCategories.filter(
@@ -103,14 +103,14 @@ export function withSubcommands(commands: readonly RedisCommand[]): readonly Red
   return commands.flatMap((entry) => [entry, ...entry.subcommands]);
 }
 
-/** Returns the requested subcommand, or `parent` if it has none or the request names none. */
+/** Returns the subcommand that the request names, or `parent` if no subcommand is involved. */
 export function subcommandOf(parent: RedisCommand, request: Request): RedisCommand | undefined {
   if (parent.subcommands.length === 0 || request.count === 1) return parent;
   const name = `${parent.name}|${keyword(request, 1)}`;
   return parent.subcommands.find((entry) => entry.name === name);
 }
 
-/** Encodes a request for a command of the store's table, and submits it. */
+/** Encodes a request as a store command or query, and submits it. */
 export function submit(record: StoreCommand, request: Request, session: RedisSession): void {
   const encoded = record.encode(request, new SessionCaller(session));
   if (encoded instanceof Uint8Array) {
@@ -121,7 +121,7 @@ export function submit(record: StoreCommand, request: Request, session: RedisSes
   else session.query(encoded.command, encoded);
 }
 
-/** Encodes a request as a store command. A long request may be overwritten, to avoid a copy. */
+/** Encodes a request as a store command. To avoid a copy, it may overwrite a long request. */
 export function encodeFor(
   record: StoreCommand,
   request: Request,
@@ -147,7 +147,7 @@ class SessionCaller implements Caller {
 
   /**
    * Returns the slots that keyspace commands should cover, or undefined for all. A cluster-aware
-   * client queries every process and merges the results, so it gets only the slots led here.
+   * client merges the results of all processes, so it gets only the slots that this process leads.
    */
   ownSlots(): ReturnType<Caller['ownSlots']> {
     const { client, frontEnd } = this.#session;

@@ -55,7 +55,6 @@ export function commandArguments(syntax: string): readonly ArgumentSpec[] {
   return new SyntaxReader(syntax.match(tokenPattern) ?? []).parseAlternatives();
 }
 
-/** Formats arguments for COMMAND DOCS. */
 export function documentedArguments(specs: readonly ArgumentSpec[]): Reply {
   return array(
     specs.map((spec) => {

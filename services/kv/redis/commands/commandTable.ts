@@ -33,7 +33,7 @@ import { serverCommands } from './serverCommands.js';
 import { subscribeCommands, subscriberModeReply } from './subscribeCommands.js';
 import { endTransaction, transactionCommands, tryQueue } from './transactionCommands.js';
 
-/** All top-level commands. A command of the front end replaces the store's of the same name. */
+/** All top-level commands. A front-end command overrides a store command of the same name. */
 export const redisCommands: readonly RedisCommand[] = mergeCommands([
   ...storeCommands.map((record) =>
     withHandler(record, (request, session) => submit(record, request, session)),
@@ -104,7 +104,7 @@ function rejectCommand({ name }: RedisCommand, error: Reply, session: RedisSessi
   session.reply(errorReply(`EXECABORT Transaction discarded because of: ${reason}`));
 }
 
-/** Whether a command would read or write keys that the client expects in another database. */
+/** Whether a command accesses keys although the client has asked for a database other than 0. */
 function usesOtherDatabase(command: RedisCommand, client: ClientState): boolean {
   if (!client.wantsOtherDatabase || client.transaction?.selectsDatabaseZero === true) return false;
   return (runsInStore(command) && command.group !== 'pubsub') || command.name === 'watch';

@@ -35,7 +35,7 @@ import {
 } from './command.js';
 import { commandArguments, documentedArguments } from './commandSyntax.js';
 
-/** Defines COMMAND. `table` is a function because the table contains COMMAND itself. */
+/** Defines COMMAND. `table` is lazy because the command table contains COMMAND itself. */
 export function introspectionCommands(
   table: () => readonly RedisCommand[],
 ): readonly RedisCommand[] {
@@ -74,7 +74,7 @@ export function introspectionCommands(
   return [container('command', -1, 'The commands of this server.', subcommands, describeAll)];
 }
 
-/** Looks up the commands named from the third argument on. Unknown names yield undefined. */
+/** Looks up each command name that follows the subcommand. Unknown names yield undefined. */
 function namedCommands(
   table: readonly RedisCommand[],
   request: Request,

@@ -55,7 +55,7 @@ function clusterReport(name: 'shards' | 'groups' | 'check'): CommandHandler {
   };
 }
 
-/** Returns the handler of a command whose argument is a change of the plan, as JSON. */
+/** Returns the handler of a command whose argument is a change to the shard plan, as JSON. */
 function planRequest(name: 'plan' | 'preview'): CommandHandler {
   return (request, session) => {
     const handle = session.frontEnd.port.admin?.[name];
@@ -82,7 +82,7 @@ const backup: CommandHandler = (request, session) => {
   );
 };
 
-/** Suspends the connection. Returns a callback that replies and resumes it. */
+/** Suspends the connection. Returns a callback that sends the reply and resumes the connection. */
 function replyLater(session: RedisSession): (error: string | undefined, result?: object) => void {
   const resume = session.suspend();
   return session.guard((error, result = {}) => {

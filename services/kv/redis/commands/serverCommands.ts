@@ -22,8 +22,8 @@ type InfoLine = readonly [name: string, value: string | number];
 const allSectionsKeywords = new Set(['default', 'all', 'everything']);
 
 /**
- * Builds the text of INFO: the requested sections (lower case), or all by default. Clients ignore
- * section titles when they parse the lines, so a duplicate name is prefixed with its section.
+ * Builds the text of INFO from the `requested` sections (in lower case), or from all sections.
+ * Clients ignore section titles, so a duplicate field name is prefixed with its section's name.
  */
 function infoText(frontEnd: FrontEnd, requested: readonly string[]): string {
   const isRequested = (section: string) =>
@@ -145,7 +145,6 @@ function formatSize(bytes: number): string {
 
 const toSingleLine = (value: string | number) => String(value).replaceAll(/[\r\n]+/gu, ' ');
 
-/** Handles ROLE. It always reports a master without replicas. */
 const role: CommandHandler = (_request, session) =>
   session.reply(array([bulkText('master'), integer(0), emptyArray]));
 

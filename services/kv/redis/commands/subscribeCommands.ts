@@ -32,7 +32,7 @@ import {
 
 const unsupportedError = errorReply('ERR this server does not support subscriptions');
 
-/** Returns the subscription count for a (un)subscribe reply. Shard channels have their own. */
+/** Returns the count for a subscription reply. Shard channels are counted apart from the rest. */
 function subscriptionCount(
   { active: [channels, patterns, shardChannels] }: Subscriber,
   kind: TopicKind,
@@ -110,7 +110,7 @@ export const subscribeCommands: readonly RedisCommand[] = [
 ];
 
 /**
- * Restricts a RESP2 subscriber to a few commands, since it cannot tell messages from replies.
+ * Restricts a RESP2 subscriber to a few commands, since RESP2 cannot tell messages from replies.
  * Returns the reply to send instead of running the command, or undefined to run it as usual.
  */
 export function subscriberModeReply(

@@ -32,7 +32,7 @@ const nestedMulti = errorReply('ERR MULTI calls can not be nested');
 const watchInsideMulti = errorReply('ERR WATCH inside MULTI is not allowed');
 const tooManyWatched = errorReply('ERR too many keys are watched: UNWATCH, and begin again');
 
-/** Limit on a connection's watched keys. Their versions are compared in one uninterrupted step. */
+/** The most keys that a connection may watch. EXEC checks all their versions without yielding. */
 const watchedKeysMax = 50_000;
 
 /** Commands that run immediately even inside MULTI. */
@@ -117,7 +117,6 @@ function interceptedSession(
   };
 }
 
-/** Clears the client's MULTI and WATCH state. */
 export function endTransaction(client: ClientState): void {
   client.transaction = undefined;
   client.watchedKeys = undefined;

@@ -1,4 +1,4 @@
-/** Keeps the subscriptions of this process registered in one group, and fetches its messages. */
+/** Registers this process's subscriptions in one group, and fetches that group's messages. */
 import type { Cancel, Clock } from '../../../../actors/time/clock.js';
 import { latin1 } from '../../protocol/latin1.js';
 import { type Reply, replyType } from '../../protocol/reply.js';
@@ -15,18 +15,18 @@ import type { GroupLogs, PortOutcome } from '../commandPort.js';
 
 export interface GroupLinkOptions {
   readonly group: string;
-  /** The id of this process's registration. */
+  /** The id under which this process registers its subscriptions in the group. */
   readonly id: string;
   readonly groupLogs: GroupLogs;
   readonly clock: Clock;
-  /** The number of subscribers of each topic that has any. */
+  /** The number of subscribers for each topic. Topics without subscribers are omitted. */
   readonly counts: ReadonlyMap<string, number>;
   readonly onMessage: (topic: string, message: Uint8Array) => void;
   /** Called when messages may have been lost. */
   readonly onGap: (reason: string) => void;
 }
 
-/** Receives the group's error if it refuses the registration. */
+/** Called once the group has confirmed the subscriptions, or with an error if it rejects them. */
 export type OnConfirmed = (error?: Reply) => void;
 
 const renewalMs = 1_000;
@@ -37,9 +37,7 @@ export class GroupLink {
   readonly #options: GroupLinkOptions;
   /** The topics whose subscriber counts have changed, and may not have reached the group yet. */
   readonly #changedTopics: Set<string>;
-  /**
-   * Maps each pending `confirm` callback to its update's sequence number (undefined until sent).
-   */
+  /** Maps each pending `confirm` callback to the number of the update that it awaits, once sent. */
   readonly #pendingConfirms = new Map<OnConfirmed, number | undefined>();
   #sequence = 0;
   /** How far the group's messages have been read. Undefined while idle or not yet registered. */
@@ -141,7 +139,7 @@ export class GroupLink {
     const { group, id, groupLogs, clock } = this.#options;
     const unlessSuperseded = (run: () => void) => () => void (this.#position === after && run());
     this.#position = after;
-    // Defer: a local group may respond synchronously, so a backlog could starve the sockets.
+    // Defer the response. A local group may respond synchronously, which could starve socket I/O.
     groupLogs.watch(group, encodePoll({ id, after }), (outcome) =>
       clock.defer(
         unlessSuperseded(() => {

@@ -45,12 +45,12 @@ export interface SubscriberConnection {
   kill(): void;
 }
 
-/** How long a subscription change waits for the groups other than the first, in ms. */
+/** How long a subscription change waits for the groups after the first to confirm it, in ms. */
 const otherGroupsTimeoutMs = 1_000;
 /** A connection is closed if the first group takes this many ms to confirm its subscriptions. */
 const confirmTimeoutMs = 10_000;
 const groupCheckMs = 100;
-/** Limits on one process's distinct topics. Every message must be tested against every pattern. */
+/** Limits on the topics of one process. Each message is matched against every pattern. */
 const patternsMax = 10_000;
 const topicBytesMax = 64 * 1024 * 1024;
 const bytesOf = (topic: string): number => topic.length + 96;
@@ -65,12 +65,9 @@ export const nameReplyOf = (topic: string): Reply => bulk(latin1Bytes(topic.slic
 
 /** The subscriptions of one connection. */
 export class Subscriber {
-  /**
-   * The topics that the connection receives: one set each for channels, patterns and shard
-   * channels.
-   */
+  /** The confirmed subscriptions: one set each for channels, patterns and shard channels. */
   readonly active = [new Set<string>(), new Set<string>(), new Set<string>()] as const;
-  /** The topics reported to the groups. `active` catches up once the groups have confirmed them. */
+  /** The topics that were reported to the groups. They are added to `active` once confirmed. */
   readonly registered = new Set<string>();
   cancelChange: Cancel | undefined;
 
@@ -107,8 +104,8 @@ export class PubSub {
   }
 
   /**
-   * Subscribes to topics, or unsubscribes from them. Once that is confirmed, calls `onChanged`
-   * after each topic, and then `done`. A subscriber may have one change in progress.
+   * Subscribes to topics, or unsubscribes from them. Once the groups confirm the change, calls
+   * `onChanged` for each topic, and then `done`. Allows one change at a time for each subscriber.
    */
   change(
     subscriber: Subscriber,
@@ -152,7 +149,7 @@ export class PubSub {
     for (const link of this.#links.values()) link.stop();
   }
 
-  /** Adds or removes a subscriber's topic, and updates its count. Returns whether it changed. */
+  /** Registers or unregisters a subscriber for a topic. Returns whether anything changed. */
   #register({ registered }: Subscriber, topic: string, isRegistered: boolean): boolean {
     if (registered.has(topic) === isRegistered) return false;
     const sign = isRegistered ? 1 : -1;
@@ -184,7 +181,7 @@ export class PubSub {
     }
   }
 
-  /** Calls `done` when the groups have confirmed the current counts. */
+  /** Calls `done` when the groups have confirmed the current subscriber counts. */
   #confirm(done: OnConfirmed, onTimeout: () => void): Cancel {
     const { clock } = this.#options;
     const [first, ...others] = this.#refreshLinks();

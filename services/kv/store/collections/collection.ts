@@ -11,15 +11,13 @@ export function sequenceOf(item: StoredValue): Sequence {
   return item.tree?.sequence ?? Sequence.ofPacked(-1, item);
 }
 
-/**
- * Returns a collection's entries for writing. They are copy-on-write if older than `generation`.
- */
+/** Returns a collection's entries for writing. Data of an older generation is copied on write. */
 export function writableSequenceOf(item: StoredValue | undefined, generation: number): Sequence {
   if (item === undefined) return new Sequence(generation);
   return item.tree?.sequence.writable(generation) ?? Sequence.ofPacked(generation, item);
 }
 
-/** Returns the value to store for a sequence that is not empty. */
+/** Converts a non-empty sequence to the value that is stored under its key. */
 export function collectionValue(type: number, sequence: Sequence): Value {
   if (sequence.contentBytes > blockBytesMax) return new TreeValue(type, sequence);
   const { runs } = sequence.packedRuns(0, blockBytesMax);

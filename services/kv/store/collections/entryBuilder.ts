@@ -1,4 +1,4 @@
-/** Encodes entries and search keys. Numbers are big-endian, so that their bytes sort as they do. */
+/** Encodes collection entries and search keys. Numbers are big-endian, so they sort bytewise. */
 import { fieldSize, putBytes, putField } from '../../protocol/fields.js';
 import type { ByteSpan } from '../byteSpan.js';
 

@@ -22,11 +22,11 @@ import { Sequence } from './sequence.js';
 
 const fragmentBytesMin = 32 * 1024;
 
-/** One part of a large collection, as a record. Write it out before the collection changes. */
+/** A record that holds part of a large collection. It is valid until the collection changes. */
 export class Fragment {
   /** The size of the record, in bytes. */
   readonly size: number;
-  /** The rank at which the next fragment starts. Undefined in the last fragment. */
+  /** The index of the entry that starts the next fragment. Undefined in the last fragment. */
   readonly nextRank: number | undefined;
   readonly #key: ByteSpan;
   readonly #item: StoredValue;
@@ -58,7 +58,7 @@ export class Fragment {
   }
 }
 
-/** A collection that is being reassembled from fragments, and still lacks its last one. */
+/** A collection that is being reassembled from fragments. Its last fragment has not arrived yet. */
 export class PartialCollection {
   readonly key: ByteSpan;
   readonly version: number;

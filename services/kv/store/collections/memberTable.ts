@@ -62,7 +62,7 @@ export class MemberTable {
     return found < 0;
   }
 
-  /** Adds a member to a set. Returns false, and changes nothing, if the set has it. */
+  /** Adds a member to a set. Returns false if it was already present. */
   add(member: ByteSpan): boolean {
     if (this.isSmall) return !this.has(member) && this.set(member, noValue);
     const entry = keyOf(member);
@@ -71,7 +71,7 @@ export class MemberTable {
     return found < 0;
   }
 
-  /** Returns whether the member existed. */
+  /** Removes a member. Returns whether it existed. */
   remove(member: ByteSpan): boolean {
     const rank = this.#find(keyOf(member));
     if (rank >= 0) this.sequence.remove(rank);
@@ -117,7 +117,7 @@ export function valueOfEntry({ bytes, start, end }: ByteSpan): ByteSpan {
   return { bytes, start: fieldEnd(bytes, start + memberHashBytes), end };
 }
 
-/** FNV-1a of a member. It is stored, so it must never change. Collisions only slow comparisons. */
+/** Returns a member's FNV-1a hash. Hashes are stored, so this function must never change. */
 export function memberHash({ bytes, start, end }: ByteSpan): number {
   let hash = 0x811c9dc5;
   for (let offset = start; offset < end; offset++)

@@ -39,7 +39,7 @@ import {
 export class Sequence {
   /** The copy-on-write generation that owns this sequence. Later generations must copy it first. */
   readonly generation: number;
-  /** An identity that all versions of one key's sequence share. */
+  /** An object that all copy-on-write versions of one key's sequence share, to identify them. */
   readonly lineage: object;
   #root: TreeNode;
   #editor: Editor = { releasedBytes: 0 };
@@ -61,7 +61,6 @@ export class Sequence {
     return new Sequence(generation, new Block(undefined, entries, size));
   }
 
-  /** Number of entries. */
   get size(): number {
     return this.#root.size;
   }
@@ -81,7 +80,7 @@ export class Sequence {
     return Math.max(0, this.#inheritedBytes - this.#editor.releasedBytes);
   }
 
-  /** Returns the bytes that this version dropped since the last call, but older ones still hold. */
+  /** Returns the size of the nodes dropped since the last call, which older versions retain. */
   takeReleasedBytes(): number {
     const bytes = this.#editor.releasedBytes - this.#reportedBytes;
     this.#reportedBytes += bytes;
@@ -98,7 +97,7 @@ export class Sequence {
 
   /** Returns an independent sequence with the same entries. Takes constant time. */
   copy(): Sequence {
-    // Switch to a new editor, so that the nodes that are now shared are copied before a write.
+    // Take a new copy-on-write token, so that the shared nodes are copied before the next write.
     this.#editor = { releasedBytes: this.#editor.releasedBytes };
     return new Sequence(-1, this.#root);
   }
@@ -110,7 +109,7 @@ export class Sequence {
     return cursor;
   }
 
-  /** Returns a cursor whose first entry is that at `rank`. A `step` of -1 moves backwards. */
+  /** Returns a cursor that starts at the entry at `rank`. A `step` of -1 moves backwards. */
   from(rank: number, step: 1 | -1 = 1): Cursor {
     return new Cursor(this.#root, rank, step);
   }
@@ -143,7 +142,7 @@ export class Sequence {
     this.#root = root;
   }
 
-  /** Appends a copy of entries that are encoded as fields. Throws `MalformedDataError`. */
+  /** Appends a copy of length-prefixed entries. Throws `MalformedDataError`. */
   appendPacked({ bytes, start: first, end: last }: ByteSpan): void {
     for (let start = first; start < last; ) {
       let end = fieldEnd(bytes, start);
@@ -158,8 +157,8 @@ export class Sequence {
   }
 
   /**
-   * Returns consecutive encoded entries from `rank` on, until they total at least `bytesMin` bytes.
-   * Each run is a view into one block, and is valid until the sequence changes.
+   * Returns encoded entries from `rank` on, until they total at least `bytesMin` bytes. Each of the
+   * `runs` is a view into one block, and is valid until the sequence changes.
    */
   packedRuns(rank: number, bytesMin: number): { runs: ByteSpan[]; nextRank: number } {
     const runs: ByteSpan[] = [];

@@ -67,7 +67,7 @@ export class SortedSet {
   countBelow(score: number, includesEqual: boolean): number {
     const key = newEntry().byte(scoreTag).score(score);
     if (includesEqual) {
-      // Add 1 to the score's bytes, which gives the next higher number.
+      // Increment the encoded score, which gives the next higher double.
       let offset = key.end - 1;
       while (key.bytes[offset] === 0xff) key.bytes[offset--] = 0;
       key.bytes[offset]!++;
@@ -75,9 +75,7 @@ export class SortedSet {
     return this.sequence.countBefore(key) - this.#indexSize;
   }
 
-  /**
-   * Like `countBelow`, but compares member names. Requires that they are in lexicographic order.
-   */
+  /** Like `countBelow`, but compares member names. The members must be in lexicographic order. */
   countBelowMember(member: ByteSpan, includesEqual: boolean): number {
     let low = 0;
     for (let high = this.size; low < high; ) {
@@ -105,7 +103,7 @@ export class SortedSet {
     else sequence.replace(rank, entry.score(score));
   }
 
-  /** Removes a member that has this score. */
+  /** Removes a member. `score` must be its current score. */
   remove(member: ByteSpan, score: number): void {
     const { sequence } = this;
     sequence.remove(sequence.countBefore(scoreEntry(member, score)));

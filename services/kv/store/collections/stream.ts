@@ -32,7 +32,7 @@ export class Stream {
     this.sequence = sequence;
   }
 
-  /** Number of entries. */
+  /** The number of stream entries, not counting the header. */
   get size(): number {
     return Math.max(0, this.sequence.size - 1);
   }
@@ -72,12 +72,11 @@ export class Stream {
     return Math.max(0, this.sequence.countBefore(entryWithId(id)) - 1);
   }
 
-  /** Appends an entry from `entryWithId`. The stream must have a header. */
+  /** Appends an entry that was built with `entryWithId`. The stream must already have a header. */
   append(entry: ByteSpan): void {
     this.sequence.insert(this.sequence.size, entry);
   }
 
-  /** Removes the entries `[from, to)`. */
   remove(from: number, to: number): void {
     this.sequence.remove(1 + from, 1 + to);
   }

@@ -21,7 +21,7 @@ const nodeOverheadBytes = 256;
 
 /** A copy-on-write token. A version of a tree may modify only the nodes that its editor created. */
 export interface Editor {
-  /** The bytes of the nodes that this version has dropped, but older versions still hold. */
+  /** The size of the nodes that this version has dropped but older versions retain, in bytes. */
   releasedBytes: number;
 }
 
@@ -29,11 +29,11 @@ export type TreeNode = Block | Branch;
 
 export class Block {
   readonly editor: Editor | undefined;
-  /** The entries are `bytes[start, end)`. `start` is 0 unless the buffer is borrowed. */
+  /** The entries are `bytes[start, end)`. `start` is 0 unless the buffer belongs to a record. */
   bytes: Uint8Array;
   readonly start: number;
   end: number;
-  /** Number of entries. */
+  /** The number of entries in this block. */
   size: number;
 
   constructor(editor: Editor | undefined, { bytes, start, end }: ByteSpan, size: number) {
@@ -60,12 +60,12 @@ export class Block {
     return this.bytes.length + nodeOverheadBytes;
   }
 
-  /** Returns the offset of the field of the entry at `rank`. */
+  /** Returns the byte offset at which the length prefix of the entry at `rank` starts. */
   offsetOf(rank: number): number {
     return rank === this.size ? this.end : skipFields(this.bytes, this.start, rank);
   }
 
-  /** The prefix of the first entry; see `prefixOf`. */
+  /** The first six bytes of the first entry, as a number; see `prefixOf`. */
   get prefix(): number {
     const { bytes, start } = this;
     return prefixOf(bytes, varintEnd(bytes, start), fieldEnd(bytes, start));
@@ -78,8 +78,7 @@ export class Block {
 
   countBefore(key: ByteSpan): number {
     const { bytes } = this;
-    // Binary search. Finding the middle takes a linear skip, but skipping is cheaper than
-    // comparing.
+    // Binary search. Reaching the middle entry takes linear time, but is cheaper than comparing.
     let low = 0;
     let lowOffset = this.start;
     for (let high = this.size; low < high; ) {
@@ -107,7 +106,6 @@ export class Block {
     return block;
   }
 
-  /** Removes the entries `[from, to)`. */
   remove(editor: Editor, from: number, to: number): Block {
     const offset = this.offsetOf(from);
     const begin = offset - this.start;
@@ -124,7 +122,7 @@ export class Block {
     return this.size === 0 ? block : [this, block];
   }
 
-  /** Returns one block for this block and its right neighbour, if they are small enough. */
+  /** Merges this block with its right neighbour. Returns undefined if the result is too large. */
   merge(editor: Editor, node: TreeNode): Block | undefined {
     const right = node as Block;
     if (this.contentBytes + right.contentBytes > blockBytesMax * mergedFractionMax)
@@ -148,7 +146,7 @@ export class Block {
    */
   #splitAndInsert(editor: Editor, rank: number, entry: ByteSpan): TreeNode[] {
     if (rank === 0 || rank === this.size) {
-      // Copy a borrowed buffer, so that the tree does not keep a keyspace record's memory alive.
+      // Copy the buffer if a keyspace record owns it, so that the tree does not keep it alive.
       const existingBlock =
         this.editor === undefined ? Block.copyOf(editor, this, this.size) : this;
       const newBlock = emptyBlock.insert(editor, 0, entry) as Block;
@@ -165,7 +163,7 @@ export class Block {
     return [left, right.insert(editor, rank - splitRank, entry)].flat();
   }
 
-  /** Returns this block or a copy, which `editor` owns and which can grow by `addedBytes`. */
+  /** Returns a block that `editor` may modify and grow by `addedBytes`: this block, or a copy. */
   #writable(editor: Editor, addedBytes: number): Block {
     if (this.editor === editor && this.end + addedBytes <= this.bytes.length) return this;
     this.release(editor);
@@ -194,7 +192,7 @@ export const emptyBlock = new Block(undefined, { bytes: new Uint8Array(0), start
 export class Branch {
   readonly editor: Editor;
   children: TreeNode[];
-  /** The size and the prefix of each child, so that a descent need not load the children. */
+  /** The entry count and the `prefix` of each child, cached so that a search need not load it. */
   sizes: number[] = [];
   prefixes: number[] = [];
   /** Number of entries below this node. */
@@ -242,7 +240,6 @@ export class Branch {
     return branch.#replaceChild(index, child.insert(editor, childRank, entry));
   }
 
-  /** Adds a block after the last entry. */
   append(editor: Editor, block: Block): TreeNode | TreeNode[] {
     const branch = this.#writable(editor);
     const index = branch.children.length - 1;
@@ -292,7 +289,7 @@ export class Branch {
     else for (const child of this.children) child.release(editor);
   }
 
-  /** Replaces a child and splits this node if needed. The old child must be out of the totals. */
+  /** Replaces a child, and splits this node if needed. First subtract the old child's totals. */
   #replaceChild(index: number, replacement: TreeNode | TreeNode[]): TreeNode | TreeNode[] {
     if (!Array.isArray(replacement)) {
       this.#setChild(index, replacement);

@@ -5,7 +5,7 @@ import { latin1, putLatin1 } from '../../protocol/latin1.js';
 import type { Request } from '../../protocol/request.js';
 import type { ByteSpan } from '../record.js';
 
-/** Bytes left free before each word, so that `commandFromRequest` can add a length in place. */
+/** Bytes left free before each argument, where `commandFromRequest` can write its length prefix. */
 const gapBytes = 6;
 
 /**
@@ -26,7 +26,7 @@ export class Arguments implements Request {
     this.ends = ends;
   }
 
-  /** Reads the fields from `offset` on, except the last `skippedCount`. Throws if malformed. */
+  /** Parses length-prefixed arguments, and omits the last `skippedCount`. Throws if malformed. */
   static fromFields(bytes: Uint8Array, offset: number, skippedCount = 0): Arguments {
     const [starts, ends] = [[0], [0]];
     for (const reader = new FieldReader(bytes, offset); reader.hasMore; ) {
@@ -62,7 +62,7 @@ export class Arguments implements Request {
     return this.bytes.subarray(this.starts[index], this.ends[index]);
   }
 
-  /** The argument with one character for each byte. */
+  /** The argument as a Latin-1 string, which has one character for each byte. */
   text(index: number): string {
     return latin1(this.bytes, this.starts[index], this.ends[index]);
   }

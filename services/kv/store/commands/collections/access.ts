@@ -1,4 +1,4 @@
-/** Helpers for commands on collections: defining them, opening keys, and slicing long work. */
+/** Helpers to define commands on collections, open their keys, and split long work into slices. */
 import { ReplyError, stringTooLong, wrongType } from '../../../protocol/errors.js';
 import type { ByteSpan } from '../../byteSpan.js';
 import { collectionValue, sequenceOf, writableSequenceOf } from '../../collections/collection.js';
@@ -35,7 +35,7 @@ export function defineCommands(
   );
 }
 
-/** Whether the arguments are too large for one chunk of a slot move. A script can cause this. */
+/** Whether the arguments exceed the chunk size of a slot migration, as a script's arguments can. */
 function isTooLong({ starts, ends, count }: Arguments): boolean {
   if (ends[count - 1]! - starts[1]! <= stringBytesMax) return false;
   let bytes = 0;
@@ -96,7 +96,7 @@ export function storeSequence(
   else keyspace.put(key, collectionValue(type, sequence), version, expiresAt);
 }
 
-/** The bytes that count as one unit of work. One unit is the cost of visiting one element. */
+/** Processing this many bytes counts as one unit of work, the same as visiting one element. */
 const bytesPerWorkUnit = 256;
 
 /** Decides when a long loop should yield. It counts elements, not time, so it is deterministic. */
@@ -112,7 +112,7 @@ export class Pacer {
   }
 }
 
-/** The cost of searching for or inserting an element, where merely visiting one costs 1. */
+/** The units of work for searching for or inserting an element. Visiting one takes 1 unit. */
 export const searchWork = 8;
 
 /** Extra work assumed for any key, because earlier commands of a transaction may add elements. */
@@ -129,7 +129,7 @@ function workOnEntries({ size, contentBytes }: Sequence, countMax: number): numb
   return unknownKeyWork + Math.min(size, countMax) * (1 + contentBytes / size / bytesPerWorkUnit);
 }
 
-/** Estimates the cost of visiting a range of a key. If `ranksIn` rejects the arguments, it is 0. */
+/** Estimates the cost of visiting a range of a collection. Returns 0 if the range is invalid. */
 export function workOnRange(
   keyspace: Keyspace,
   key: ByteSpan,
@@ -191,5 +191,5 @@ export const perElementOfAllKeys: Work = (args, keyspace) => {
   return work;
 };
 
-/** An estimate stops counting at this much work, because estimating must itself be fast. */
+/** The cap on a work estimate. Counting stops there, because estimating must itself be fast. */
 const workEstimateMax = 16_384;

@@ -23,7 +23,7 @@ const invalidTimeout = errorReply('ERR timeout is not a float or out of range');
 const negativeTimeout = errorReply('ERR timeout is negative');
 const timeoutOutOfRange = errorReply('ERR timeout is out of range');
 
-/** Reads a timeout in seconds, and returns it in ms. 0 means none. Throws Redis's error. */
+/** Parses a timeout in seconds, and returns it in ms (0 for none). Throws if it is invalid. */
 export function timeoutAt(args: Arguments, index: number): number {
   const timeoutMs = Math.ceil(doubleAt(args, index, invalidTimeout) * 1000);
   if (timeoutMs >= 2 ** 63) fail(timeoutOutOfRange);

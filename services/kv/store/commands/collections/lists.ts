@@ -87,7 +87,7 @@ function removeFromSide(list: Sequence, isFromEnd: boolean, count: number): void
   else list.remove(0, Math.min(count, list.size));
 }
 
-/** Pops up to `count` elements of a non-empty list. `wrap` turns their array into the reply. */
+/** Pops up to `count` elements from a non-empty list. `wrap` builds the reply from them. */
 function* popMany(
   context: CommandContext,
   key: OpenKey,
@@ -135,7 +135,7 @@ export function* popFirstList(
   return nilArray;
 }
 
-/** Moves an element from the list of argument 1 to that of argument 2. */
+/** Moves an element from the source list (argument 1) to the destination list (argument 2). */
 export function moveElement(
   args: Arguments,
   context: CommandContext,
@@ -157,11 +157,10 @@ export function moveElement(
 
 interface Search {
   readonly isFromEnd: boolean;
-  /** The most elements to compare. */
   readonly comparisonsMax?: number;
 }
 
-/** Calls `onMatch` with the rank of each element that equals `element`, until it returns false. */
+/** Calls `onMatch` with the rank of each match of `element`. Stops if `onMatch` returns false. */
 function* findElements(
   list: Sequence,
   element: ByteSpan,
@@ -230,7 +229,7 @@ function* findPositions(args: Arguments, context: CommandContext): Steps<Reply> 
   }
   const matchesReply = new BoundedReply(context);
   let first = nil;
-  /** Counts the matches. It starts low enough that the matches that RANK skips stay below 1. */
+  /** The ordinal of the current match. It is below 1 for matches that the RANK option skips. */
   let matchNumber = 1 - Math.abs(firstMatch);
   const search = { isFromEnd: firstMatch < 0, comparisonsMax };
   yield* findElements(readList(args, context), args.span(2), search, (rank) => {
@@ -244,7 +243,7 @@ function* findPositions(args: Arguments, context: CommandContext): Steps<Reply> 
 
 const indexOutOfRange = errorReply('ERR index out of range');
 
-/** Returns the rank for the index in argument 2, or undefined if the list has no such element. */
+/** Converts the index in argument 2 to an offset from the head. Undefined if out of range. */
 function rankOfIndex(args: Arguments, { size }: Sequence): number | undefined {
   const index = integerAt(args, 2);
   const rank = index < 0 ? size + index : index;
@@ -279,7 +278,7 @@ function range(args: Arguments, context: CommandContext): Result {
   return listEntries(new BoundedReply(context), list.from(from), to - from, elementFormat);
 }
 
-/** The cost of comparing an element, where copying one into a reply costs 1. */
+/** The units of work for comparing an element. Copying one into a reply takes 1 unit. */
 const comparisonWork = 1 / 16;
 
 const removalWork: Work = (args, keyspace) => {

@@ -1,4 +1,4 @@
-/** Parses the arguments of commands on collections. Each function throws Redis's error. */
+/** Parses the arguments of commands on collections, and throws the same errors as Redis. */
 import { notAFloat, notAnInteger, ReplyError, syntaxError } from '../../../protocol/errors.js';
 import { integerMax, integerMin } from '../../../protocol/integer.js';
 import { errorReply, type Reply } from '../../../protocol/reply.js';

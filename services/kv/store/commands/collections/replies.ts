@@ -38,10 +38,10 @@ export function checkLength(context: CommandContext, reply: Reply): Reply {
   return reply.length > context.replyBytesMax ? fail(replyTooLong) : reply;
 }
 
-/** Adds the reply elements for one entry. */
+/** A function that appends the reply elements for one collection entry to `reply`. */
 export type EntryFormat = (reply: ArrayBuilder, entry: ByteSpan) => void;
 
-/** Completes `reply` with the cursor's next `count` entries. */
+/** Appends the cursor's next `count` entries to `reply`, and returns the finished reply. */
 export function* listEntries(
   reply: ArrayBuilder,
   cursor: Cursor,
@@ -56,7 +56,7 @@ export function* listEntries(
   return reply.finish();
 }
 
-/** Replies with one element for each argument after the key. */
+/** Builds an array reply by calling `replyFor` on each argument after the key. */
 export function* mapMembers(
   args: Arguments,
   context: CommandContext,

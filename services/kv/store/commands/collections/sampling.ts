@@ -16,16 +16,16 @@ export interface Population {
 }
 
 export interface SamplingOptions {
-  /** Opens the key. It is called once the arguments have been checked. */
+  /** Opens the collection to sample from. Called only after the arguments have been validated. */
   readonly open: () => Population;
   readonly memberOf: (entry: ByteSpan) => ByteSpan;
-  /** The option that adds each member's value to the reply, such as WITHSCORES, and its format. */
+  /** The keyword that requests member-value pairs, such as WITHSCORES, and the pair's format. */
   readonly pairs?: { readonly keyword: string; readonly format: EntryFormat };
 }
 
 const outOfRange = errorReply('ERR value is out of range');
 
-/** Implements `key [count [keyword]]`. A negative count allows repetitions. */
+/** Implements HRANDFIELD, SRANDMEMBER and ZRANDMEMBER. A negative count allows repetitions. */
 export function* randomMembers(
   args: Arguments,
   context: CommandContext,
@@ -54,9 +54,7 @@ export function* randomMembers(
 export const randomRank = (context: CommandContext, size: number): number =>
   Math.floor(context.random() * size);
 
-/**
- * Visits up to `count` distinct random entries. A negative count visits that many, with repeats.
- */
+/** Visits up to `count` distinct random entries, or `-count` entries with repeats if negative. */
 export function* visitSample(
   context: CommandContext,
   population: Population,
@@ -75,7 +73,7 @@ export function* visitSample(
   }
 }
 
-/** For a sample below this fraction of all entries, redrawing duplicates beats a full pass. */
+/** A sample below this fraction of the entries is drawn by rejection sampling, not a full pass. */
 const sparseFraction = 1 / 16;
 
 /** Yields the sampled ranks, and undefined wherever the caller should pause. */

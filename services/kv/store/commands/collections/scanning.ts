@@ -18,7 +18,7 @@ import { Pacer, workOnKey } from './access.js';
 import { fail, integerAt } from './parsing.js';
 import { BoundedReply, bulkOf } from './replies.js';
 
-/** One call examines at most this many members, and about this many bytes, whatever its COUNT. */
+/** Limits on the members and bytes that one scan call examines, regardless of its COUNT option. */
 const scanCountMax = 50_000;
 const scanBytesMax = 1024 * 1024;
 

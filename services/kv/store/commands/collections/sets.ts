@@ -127,7 +127,7 @@ function* pop(args: Arguments, context: CommandContext): Steps<Reply> {
   return reply;
 }
 
-/** Reads the sets of the arguments `[from, to)`. Throws WRONGTYPE. */
+/** Reads the sets whose keys are the arguments `[from, to)`. Throws WRONGTYPE. */
 function* readSets(
   args: Arguments,
   context: CommandContext,
@@ -143,12 +143,10 @@ function* readSets(
   return sets;
 }
 
-/**
- * A set operation. It calls `visit` for each result, maybe repeatedly, until that returns false.
- */
+/** A set operation. Calls `visit` for each result (duplicates possible) until it returns false. */
 type SetOperation = (sets: MemberTable[], visit: (member: ByteSpan) => boolean) => Steps<void>;
 
-/** Visits the intersection of the sets if `isRequired`, or else `sets[0]` minus all the others. */
+/** Visits either the intersection of the sets, or their difference (`sets[0]` minus the rest). */
 function* filterMembers(
   sets: readonly MemberTable[],
   isRequired: boolean,
@@ -191,7 +189,7 @@ function combine(operation: SetOperation, isStored: boolean): CollectionDefiniti
     let memberBytes = 0;
     yield* operation(sets, (member) => {
       if (result.add(member)) memberBytes += member.end - member.start;
-      // Stop once `listMembers` is certain to reject the reply.
+      // Stop early once the reply is so long that `listMembers` will reject it.
       return isStored || memberBytes <= context.replyBytesMax;
     });
     if (!isStored) return yield* listMembers(context, result);
