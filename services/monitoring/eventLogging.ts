@@ -9,7 +9,6 @@ import type { LogLevel, LogRecord } from './logger.js';
 /** Minimum interval between two lines of the same kind, in ms. */
 export const noticeIntervalMs = 10_000;
 
-/** Rate-limiting state of one kind of line. */
 interface RateLimitState {
   loggedMs: number;
   /** Number of lines suppressed since `loggedMs`. */

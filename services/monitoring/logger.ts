@@ -17,7 +17,7 @@ export interface LogRecord {
   /** The peer or component that the message concerns. Absent if it concerns the server itself. */
   readonly about?: string | undefined;
   readonly message: string;
-  /** Whether the message reports a state. If so, the rate limiter does not ignore its numbers. */
+  /** Whether the message reports a state. If so, the rate limiter also compares its numbers. */
   readonly isState?: boolean | undefined;
 }
 

@@ -37,7 +37,7 @@ import {
   sourceOf,
 } from './source.js';
 
-/** How long `measureDisks` waits for a disk to report its free space, in ms. */
+/** The timeout for a disk to report its free space to `measureDisks`, in ms. */
 export const diskTimeoutMs = 500;
 
 export class Monitor {
@@ -156,7 +156,7 @@ class SourceMonitor {
   #record(kind: RequestKind, outcome: string, ms: number): void {
     (kind === 'read' ? this.#latencies.read : this.#latencies.write).record(ms);
     if (outcome === 'done' || outcome === 'threw') return;
-    // A failed read counts as `notDone` even if its outcome is unknown, since it has no effect.
+    // A read has no effect, so a failed read counts as `notDone` even if its outcome is unknown.
     this.#failures[outcome === 'notDone' || kind === 'read' ? 'notDone' : 'unknown']++;
   }
 }

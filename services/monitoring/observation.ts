@@ -26,7 +26,7 @@ export interface ServerObservation {
   readonly notReady: string | undefined;
   /** The cluster's time according to this server, in ms since 1970. */
   readonly clusterTimeMs: number;
-  /** The highest commit index that this server has heard of. It may lack those entries. */
+  /** The highest commit index that this server knows of. Its own log may not reach that index. */
   readonly knownCommitIndex: number;
   readonly isInstallingSnapshot: boolean;
   readonly counts: EventCounts;

@@ -36,7 +36,7 @@ export class ServerMonitor {
     stalls: 0,
     instanceFailures: 0,
   };
-  /** The term of the latest leader change that was counted. */
+  /** The term in which the most recently counted leader change happened. */
   #leaderTerm: number;
   #knownCommitIndex: number;
   /** The commit index that the server must catch up to. It became known at `#targetSinceMs`. */

@@ -12,7 +12,7 @@ export interface MonitoredSource {
   servers(): readonly MonitoredServer[];
   /** Returns the timer for client commands. Calling this turns timing on, at a small cost. */
   commandTimer(): RequestTimer;
-  /** The phase of the service while it accepts no clients; otherwise undefined. */
+  /** Returns why the service accepts no clients, or undefined if it does accept them. */
   phase?(): 'starting' | 'draining' | undefined;
   keyValue?(): KvObservation;
   /** Registers a listener for log records, if the service writes its own log messages. */
@@ -45,7 +45,7 @@ type Target = { status(): unknown } | { readonly servers: ReadonlyMap<string, un
  */
 export type Monitorable = Target | readonly Target[] | ReadonlyMap<string, Target>;
 
-/** Maps each server to its name, if `targets` gives one. A cluster's servers may change. */
+/** Maps each server to its name, if `targets` gives one. The result can differ between calls. */
 export function serversOf(targets: Monitorable): ReadonlyMap<object, string | undefined> {
   const entries: (readonly [string | undefined, any])[] =
     targets instanceof Map ? [...targets] : [targets].flat().map((target) => [undefined, target]);

@@ -58,11 +58,11 @@ export type IdentityCommand =
   /** Gives the group its id, unless it has one. Needs feature level 4. */
   | { readonly order: 'identify'; readonly id: string }
   | (SiteReport & { readonly order: 'site' })
-  /** Starts a recovery. If `disputed` is set, the group must still serve those shards. */
+  /** Starts a recovery. Ignored if the group no longer serves the `disputed` shards. */
   | { readonly order: 'recover'; readonly id: string; readonly disputed?: Shards }
   /** Starts a recovery. It represents the log entry that `raftchart recover` appended. */
   | { readonly order: 'recovered'; readonly id: string }
-  /** Records that the plan of `group` gives no reason to give up this group's provisional plan. */
+  /** Records that the provisional plan was compared with the plan of `group` and remains valid. */
   | { readonly order: 'compared'; readonly id: string; readonly group: string }
   /** Records that the transactions which the rollback interrupted are finished. */
   | { readonly order: 'settle'; readonly id: string };
@@ -86,7 +86,7 @@ export type ShardVerdict =
   | { readonly verdict: 'planned'; readonly configuration: ShardConfiguration }
   /** The plan is unchanged. `planner` is set if another group holds the plan. */
   | { readonly verdict: 'notPlanned'; readonly reason: string; readonly planner?: string }
-  /** The response to `follow`: the group's status. Its plan may be newer than the sent one. */
+  /** The response to `follow`, with the group's status. The group may already have a newer plan. */
   | { readonly verdict: 'followed'; readonly status: ShardStatus }
   | { readonly verdict: 'announced' | 'recorded' }
   /** The command had no effect. A move that gets this result is retried. */

@@ -118,7 +118,7 @@ function stateOf(latest: ShardConfiguration): PackedState {
   return { status: 'active', value, context };
 }
 
-/** Removes the first group from the first `join` event, because it is already a member. */
+/** Removes the cluster's first group from the initial `join` event, as it is already a member. */
 function withoutFirstGroup(
   event: ShardsEvent,
   { number, planner }: ShardConfiguration,
@@ -146,7 +146,7 @@ function successorOf(
 /** The plan changes that are allowed while the planner recovers from a rollback of its log. */
 const changesDuringRecovery = new Set(['reconcile', 'relocate', 'lose']);
 
-/** Part of the error of a change that succeeds once the named groups have answered the planner. */
+/** Part of the error for a plan change that must wait until other groups have responded. */
 export const uncomparedPlanText = 'was recovered, and has not yet compared its plan with';
 
 export interface PackedGroupShards extends PackedShardTable {
@@ -260,7 +260,7 @@ export class GroupShards {
     return verdict;
   }
 
-  /** Rejects a successor of a provisional plan while a remaining group may know a better plan. */
+  /** Rejects changing a provisional plan before it has been compared with all remaining groups. */
   #rejectIfUncompared(verdict: ShardVerdict): ShardVerdict | undefined {
     if (verdict.verdict !== 'planned') return undefined;
     const names = uncomparedGroups(this.#group, this.#status).filter((name) =>

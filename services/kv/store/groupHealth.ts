@@ -7,14 +7,14 @@ import { CommandReader, encodeCommand, reservedOpcodes } from './kvCommand.js';
 export interface GroupHealth extends DestinationReport {
   /** The servers that have not answered the leader for some seconds. */
   readonly silentServers?: readonly ServerId[];
-  /** False if a server of the group is known to run a release without collections. */
+  /** Whether the group supports collections. False if a server is known to be too old for them. */
   readonly storesCollections?: boolean;
 }
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
-/** Encodes the query. `source` is the group that wants to move slots to the queried one, if any. */
+/** Encodes the query. `source` is the group, if any, that wants to move slots to the recipient. */
 export function encodeHealthQuery(source = ''): Uint8Array {
   return encodeCommand(reservedOpcodes.health, 0, encoder.encode(source));
 }

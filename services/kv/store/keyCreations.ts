@@ -24,7 +24,7 @@ const cellsPerKey = 3;
 export const creationCellCount = keyCellCount + slotCount;
 
 export class KeyCreations {
-  /** The version of a missing key at time 0. No stored key has this version or a higher one. */
+  /** The version of missing keys at logical time 0. All stored keys have lower versions. */
   readonly firstVersion: number;
   /** The current time of the logical clock, which counts key creations. */
   time: number;

@@ -25,10 +25,7 @@ import {
 import { emptyRegions, Region, regionCount, regionFirstHash, regionOf } from './region.js';
 
 export class Keyspace {
-  /**
-   * The record of when keys were created, which WATCH needs. Undefined until the operation
-   * `trackCreations` has been applied.
-   */
+  /** Records when keys were created, for WATCH. Undefined until `trackCreations` is applied. */
   creations: KeyCreations | undefined;
   /** The group's scripts and subscriptions. The value is immutable, so a change replaces it. */
   groupState = emptyGroupState;
@@ -39,13 +36,10 @@ export class Keyspace {
   #size = 0;
   #expiringCount = 0;
   #leafBytes = 0;
-  /**
-   * The number of bytes that the keyspace has released but that snapshot views from `freeze` still
-   * retain. These bytes are counted only while a view is being read.
-   */
+  /** The bytes that the keyspace has released but a snapshot that is being read still retains. */
   #viewBytes = 0;
   #readerCount = 0;
-  /** For a view, the earliest expiry time when it was taken. A view has no expiry queue. */
+  /** Set only in a view, which has no expiry queue: the earliest expiry when the view was taken. */
   #viewDueMs: number | undefined;
   /** The collection that `joinRecord` is assembling from fragments. It is stored once complete. */
   #partialCollection: PartialCollection | undefined;
@@ -69,12 +63,10 @@ export class Keyspace {
     return this.#partialCollection !== undefined;
   }
 
-  /** Number of keys. */
   get size(): number {
     return this.#size;
   }
 
-  /** Number of keys with an expiry. */
   get expiringCount(): number {
     return this.#expiringCount;
   }
@@ -263,8 +255,8 @@ export class Keyspace {
 
   /**
    * Advances log time, which never goes back, and removes expired keys. `onExpired` receives each
-   * hash range that lost keys. Returns false if it has stopped after `leavesMax` leaves, and must
-   * be called again.
+   * hash range that lost keys. Stops after `leavesMax` leaves and returns false; call it again
+   * then.
    */
   advance(
     timeMs: number,
@@ -312,10 +304,7 @@ export class Keyspace {
     });
   }
 
-  /**
-   * Returns a read-only view of the keyspace. Later writes do not affect the view. Takes constant
-   * time.
-   */
+  /** Returns a read-only view of the keyspace in constant time. Later writes do not affect it. */
   freeze(): FrozenKeyspace {
     this.#generation++;
     const creations = this.creations?.copy();
@@ -352,10 +341,7 @@ export class Keyspace {
     this.groupState = other.groupState;
   }
 
-  /**
-   * Adds a leaf's key count and size back to the keyspace's totals after an insertion, and splits
-   * the leaf if it is full.
-   */
+  /** Adds a leaf to the keyspace's totals after an insertion, and splits the leaf if it is full. */
   #addToTotalsAndSplit(region: Region, leafIndex: number, leaf: Leaf): void {
     const upperHalf = leaf.isFull ? leaf.split() : undefined;
     this.#addToTotals(leaf);
@@ -374,7 +360,6 @@ export class Keyspace {
     if (leaf.size === 0) this.#removeLeaf(regionIndex, leafIndex);
   }
 
-  /** Removes a leaf and all its keys. */
   #removeLeaf(regionIndex: number, leafIndex: number): void {
     const region = this.#writableRegion(regionIndex);
     const leaf = region.leaves[leafIndex]!;
@@ -411,20 +396,14 @@ export class Keyspace {
     return writable;
   }
 
-  /**
-   * Subtracts a leaf's key count and size from the keyspace's totals. Called before the leaf is
-   * modified.
-   */
+  /** Subtracts a leaf's key count and size from the totals, before the leaf is modified. */
   #subtractFromTotals(leaf: Leaf): void {
     this.#size -= leaf.size;
     this.#expiringCount -= leaf.expiringCount;
     this.#leafBytes -= leaf.heldBytes;
   }
 
-  /**
-   * Adds a modified leaf's key count and size back to the keyspace's totals, and updates the expiry
-   * queue.
-   */
+  /** Adds a modified leaf's key count and size back to the totals, and updates the expiry queue. */
   #addToTotals(leaf: Leaf): void {
     this.#size += leaf.size;
     this.#expiringCount += leaf.expiringCount;
@@ -433,10 +412,7 @@ export class Keyspace {
     this.#expiringLeaves.update(leaf);
   }
 
-  /**
-   * Counts released memory as still retained by the views from `freeze`, if any such view is being
-   * read.
-   */
+  /** If a snapshot is being read, keeps counting released memory, since the snapshot retains it. */
   countReleasedBytes(bytes: number): void {
     if (this.#readerCount > 0) this.#viewBytes += bytes;
   }
@@ -448,7 +424,6 @@ const hashOf = (key: ByteSpan) => keyHash(key.bytes, key.start, key.end);
 export interface FrozenKeyspace {
   /** The log time at which the view was taken, in ms. */
   readonly now: number;
-  /** Number of keys. */
   readonly size: number;
   /** The regions, in hash order. Empty regions are undefined. */
   readonly regions: readonly (Region | undefined)[];

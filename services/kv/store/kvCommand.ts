@@ -107,7 +107,7 @@ export const setFlag = {
  */
 export const scanFlag = { ranges: 1 } as const;
 
-/** The types that SCAN can filter by. The flag bits above `ranges` hold index + 1, or 0 for any. */
+/** The types that SCAN can filter by. Flag bits 1 and up hold the index + 1, or 0 for any type. */
 const scannedTypes = ['string', 'hash', 'list', 'set', 'zset', 'stream'];
 
 /** Returns the flags of a `scan` for a type's name, or 0 if there is no such type. */
@@ -117,7 +117,7 @@ export const scannedTypeOf = (flags: number): string | undefined => scannedTypes
 /** Flag of `get` when it reads one key of an MGET: a value of another type yields nil. */
 export const getFlag = { nilIfWrongType: 1 } as const;
 
-/** Flag of `versions`: instead of the versions, report whether WATCH could go through the log. */
+/** Flag of `versions`: return whether the WATCH could go through the log, not the versions. */
 export const versionsFlag = { outlook: 1 } as const;
 
 /** Flags of `expire`. */
@@ -266,7 +266,7 @@ export class CommandReader extends FieldReader {
 }
 
 const slabBytes = 32 * 1024;
-/** V8 allocates arrays up to this size on its heap, which is faster than slab allocation. */
+/** V8 keeps typed arrays up to this size on its heap, which is faster than using the slab. */
 const onHeapBytesMax = 64;
 /**
  * Buffers above this size are not taken from the slab, because allocating them costs little

@@ -108,7 +108,7 @@ function putHeader(target: Uint8Array, view: FrozenKeyspace): number {
     creations === undefined
       ? [plainFormat + offset, now, size]
       : [creationsFormat + offset, now, size, creations.firstVersion, creations.time];
-  // Numbers below 128 encode as themselves, so the magic bytes can be written as varints.
+  // The magic bytes are below 128, so writing them as varints does not change them.
   return putFrame(target, 0, [...magic, ...headerNumbers]);
 }
 

@@ -74,7 +74,7 @@ export interface KvStateMachine
   /** Whether a query is a WATCH of a missing key, while the store does not track key creations. */
   needsCreationTracking(query: Uint8Array): boolean;
   recordsCreations(): boolean;
-  /** @internal Whether these slots have keys that a server of 0.2.0 cannot store. */
+  /** @internal Whether these slots hold collections, which release 0.2.0 cannot store. */
   holdsCollections(slots: Shards): boolean;
   /** @internal Sets the listener for the events of applied commands, such as PUBLISH. */
   whenEmitted(listener: (event: StoreEvent) => void): void;

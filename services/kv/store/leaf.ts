@@ -29,14 +29,13 @@ export class Leaf implements Expiring {
    * shares the existing leaves, so a later generation must copy this leaf before modifying it.
    */
   readonly generation: number;
-  /** Priority in the expiry queue, maintained by `ExpiringLeaves`; `noExpiry` if not queued. */
+  /** The leaf's sort key in the `ExpiringLeaves` queue, or `noExpiry` if it is not queued. */
   expiresAt = noExpiry;
   heapIndex = 0;
   /** Lower bound on the expiry times of the keys; `noExpiry` if no key expires. */
   earliestExpiry = noExpiry;
   /** Whether some key expires exactly at `earliestExpiry`. */
   isExpiryExact = true;
-  /** Number of keys with an expiry. */
   expiringCount = 0;
   #recordLog = new RecordLog();
   #keys = new LeafKeys();
@@ -46,7 +45,6 @@ export class Leaf implements Expiring {
     this.generation = generation;
   }
 
-  /** Number of keys. */
   get size(): number {
     return this.#keys.size;
   }
@@ -65,15 +63,11 @@ export class Leaf implements Expiring {
     return this.#recordLog.heldBytes + this.#keys.heldBytes;
   }
 
-  /**
-   * Returns the number of bytes that this leaf has freed but that a snapshot still retains. Resets
-   * that count.
-   */
+  /** Returns and resets the number of bytes that this leaf has freed but a snapshot retains. */
   takeReleasedBytes(): number {
     return this.#recordLog.takeReleasedBytes();
   }
 
-  /** Hash of the first key. */
   get firstHash(): number {
     return this.#keys.hashAt(0);
   }
@@ -186,10 +180,7 @@ export class Leaf implements Expiring {
     this.#recordLog.compactIfSparse(this.#keys);
   }
 
-  /**
-   * Marks the record at `offset` as overwritten or removed, and updates the leaf's
-   * `earliestExpiry`.
-   */
+  /** Marks the record at `offset` as overwritten or removed, and updates `earliestExpiry`. */
   #markDead(offset: number, successor?: Value): void {
     const expiresAt = this.expiringCount === 0 ? noExpiry : this.#recordLog.expiresAt(offset);
     this.#recordLog.markDead(offset, successor);
@@ -245,9 +236,8 @@ export class Leaf implements Expiring {
   }
 
   /**
-   * Returns the index at which to split the leaf. This is the first index, from the middle on, at
-   * which the hash changes. If there is none, returns the last such index before the middle.
-   * Returns 0 if all hashes are equal.
+   * Returns the first index from the middle on at which the hash changes, or else the last such
+   * index before the middle. Returns 0 if all hashes are equal.
    */
   #splitIndex(): number {
     const keys = this.#keys;

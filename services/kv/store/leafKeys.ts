@@ -18,7 +18,6 @@ export class LeafKeys {
   #hashOffsetPairs = emptyPairs;
   #size = 0;
 
-  /** Number of keys. */
   get size(): number {
     return this.#size;
   }
@@ -50,7 +49,6 @@ export class LeafKeys {
     if (2 * (this.#size + count) > this.#hashOffsetPairs.length) this.#grow(count);
   }
 
-  /** Inserts a key at `index`. */
   insert(index: number, hash: number, offset: number): void {
     this.reserve(1);
     const pairs = this.#hashOffsetPairs;
@@ -66,7 +64,6 @@ export class LeafKeys {
     this.#size -= end - index;
   }
 
-  /** Keeps only the keys whose offset satisfies `isKept`. */
   retain(isKept: (offset: number) => boolean): void {
     const pairs = this.#hashOffsetPairs;
     let keptCount = 0;
@@ -81,7 +78,6 @@ export class LeafKeys {
     this.#size = keptCount;
   }
 
-  /** Returns an independent copy. */
   copy(): LeafKeys {
     return this.#slice(0, this.#size);
   }

@@ -17,7 +17,7 @@ import { blockBytesMax } from './collections/treeNodes.js';
 import { keyHash } from './keySlot.js';
 import { type ByteSpan, isRecordType, RecordReader, readValue, valueType } from './record.js';
 
-/** What a leaf can still accept: hashes below `end`, and at most `keys` keys and `bytes` bytes. */
+/** A leaf has room for `keys` more keys and `bytes` more bytes. Hashes must be below `end`. */
 interface LeafCapacity {
   readonly end: number;
   readonly keys: number;
@@ -32,17 +32,13 @@ const scratchBytesMax = 1024 * 1024;
 /** The records of one chunk. Use them immediately: the next instance may reuse the buffer. */
 export class MigratedRecords {
   readonly version: number;
-  /** Whether any record has an expiry. */
   hasExpiry = false;
   readonly #bytes: Uint8Array;
   readonly #hashes: number[] = [];
   /** Start offset of each record, followed by the end offset of the last. */
   readonly #offsets = [0];
 
-  /**
-   * Decodes a chunk and gives all its records the key version `version`. Throws
-   * `MalformedDataError` if the chunk is invalid.
-   */
+  /** Decodes a chunk and sets every key's version to `version`. Throws `MalformedDataError`. */
   constructor(chunk: Uint8Array, version: number) {
     this.version = version;
     const encodedVersion = new Uint8Array(varintSize(version));
@@ -126,7 +122,6 @@ export class MigratedRecords {
     return this.offsetAt(index + 1) - this.offsetAt(index) <= blockBytesMax;
   }
 
-  /** Decodes a single record. */
   read(index: number): { readonly key: ByteSpan; readonly value: RecordReader } {
     const value = new RecordReader(this.#bytes, this.offsetAt(index));
     readValue(value);

@@ -40,7 +40,7 @@ interface PreparedTime {
 
 type OnExpired = (begin: number, end: number) => void;
 
-/** The number of leaves whose expired keys one step removes. */
+/** How many leaves are cleared of expired keys in one step. */
 const leavesPerStep = 4;
 
 export class PreparedKeyspace {
@@ -49,7 +49,7 @@ export class PreparedKeyspace {
   /** Receives the events of each command when the command takes effect. */
   onEvent: ((event: StoreEvent) => void) | undefined;
   readonly #onExpired: OnExpired | undefined;
-  /** The prepared advance of log time, until it is applied. It takes effect before `#writes`. */
+  /** The advance of log time that is prepared but not yet applied. It precedes `#writes`. */
   #preparedTime: PreparedTime | undefined;
   #writes: PreparedWrite[] = [];
 
@@ -144,7 +144,7 @@ export class PreparedKeyspace {
     return result;
   }
 
-  /** Returns the next prepared write if it matches. Otherwise reverts all prepared writes. */
+  /** Takes the next prepared write if it is the one being applied. Otherwise reverts them all. */
   #takePrepared(
     kind: KeyspaceWrite['kind'],
     bytes: Uint8Array,

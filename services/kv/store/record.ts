@@ -76,10 +76,7 @@ export interface Value extends ByteSpan {
 
 /** Values of at least this size are borrowed from their command's buffer instead of copied. */
 const borrowedBytesMin = 64 * 1024;
-/**
- * A value is copied out of its command's buffer if more than this fraction of that buffer is other
- * data.
- */
+/** Copy a value instead of borrowing it if other data exceeds this fraction of the buffer. */
 const wastedFractionMax = 1 / 8;
 
 /** Prepares a command's argument for storage. The command's bytes must not change afterwards. */
@@ -156,8 +153,8 @@ export class TreeValue implements Value {
 
 /**
  * Copies a value for use under another key, so that a write to one key does not affect the other. A
- * tree is shared, in constant time. A long string is copied when it is stored, because APPEND would
- * otherwise extend a buffer that both keys share.
+ * tree is copied lazily (copy-on-write). A long string is copied when it is stored, because APPEND
+ * would otherwise extend a buffer that both keys share.
  */
 export function duplicateValue({ bytes, start, end, type, tree }: StoredValue): Value {
   return tree === undefined

@@ -52,7 +52,6 @@ export class RecordLog {
   #sharedVersion = -1;
   #releasedBytes = 0;
 
-  /** Size of the live records, in bytes. */
   get liveBytes(): number {
     return this.#usedBytes - this.#deadBytes;
   }
@@ -67,10 +66,7 @@ export class RecordLog {
     return this.#buffer.length + this.#outOfLineBytes;
   }
 
-  /**
-   * Returns the number of bytes that this log has freed but that a snapshot still retains. Resets
-   * that count.
-   */
+  /** Returns and resets the number of bytes that this log has freed but a snapshot retains. */
   takeReleasedBytes(): number {
     const releasedBytes = this.#releasedBytes;
     this.#releasedBytes = 0;
@@ -87,7 +83,7 @@ export class RecordLog {
     const targetOffset = putRecordHeader(this.#buffer, offset, key, version, expiresAt);
     if (outOfLine === undefined) putValue(this.#buffer, targetOffset, value);
     else {
-      // The value's field is empty. The buffer may hold bytes of writes that were rolled back.
+      // Write the empty value field explicitly: a rolled-back write may have left bytes here.
       this.#buffer[targetOffset] = 0;
       this.#storeOutOfLine(offset, outOfLine);
     }
@@ -109,10 +105,7 @@ export class RecordLog {
     return offset;
   }
 
-  /**
-   * Ensures capacity for `size` more bytes. This may move the records, and then updates their
-   * offsets in `keys`.
-   */
+  /** Ensures capacity for `size` more bytes. If records move, updates their offsets in `keys`. */
   #reserve(keys: LeafKeys, size: number): void {
     if (this.#usedBytes + size > this.#buffer.length) this.#reallocate(keys, size);
   }
@@ -153,7 +146,7 @@ export class RecordLog {
   /** Returns a new log with only the records in `keys`, and updates their offsets. */
   extract(keys: LeafKeys): RecordLog {
     const extracted = this.#clone();
-    // Hand this log's released bytes to the first extracted log, so that they are counted once.
+    // Transfer the released bytes to the new log, so that they are counted only once.
     extracted.#isShared = this.#isShared;
     extracted.#releasedBytes = this.takeReleasedBytes();
     extracted.#sharedVersion = this.#sharedVersion;

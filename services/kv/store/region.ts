@@ -8,9 +8,7 @@ import type { Leaf } from './leaf.js';
 export const regionCount = 1024;
 const hashesPerRegion = hashCount / regionCount;
 
-/** Returns the index of the region that covers a hash. */
 export const regionOf = (hash: number) => Math.floor(hash / hashesPerRegion);
-/** Returns the lowest hash that a region covers. */
 export const regionFirstHash = (regionIndex: number) => regionIndex * hashesPerRegion;
 
 export const emptyRegions = () => Array.from<Region | undefined>({ length: regionCount });

@@ -15,7 +15,6 @@ export const hashRangeOf = ({ first, last }: Shards) => ({
   end: (last + 1) * hashesPerSlot,
 });
 
-/** The slot that a hash belongs to. */
 export const slotOfHash = (hash: number) => Math.floor(hash / hashesPerSlot);
 
 /** Encodes ranges as the trailing arguments of a command. */
@@ -32,7 +31,6 @@ export function readRanges(command: CommandReader): readonly Shards[] | undefine
   return ranges;
 }
 
-/** Counts the keys that belong to the given slot ranges. */
 export function countKeysIn(keyspace: Keyspace, ranges: readonly Shards[]): number {
   let count = 0;
   for (const range of ranges) {
@@ -66,7 +64,6 @@ export function keyAtRank(
   return undefined;
 }
 
-/** Counts the keys of a leaf whose hash is below `end`. */
 function countKeysBelow(leaf: Leaf, end: number): number {
   return leaf.size === 0 || leaf.hashAt(leaf.size - 1) < end ? leaf.size : leaf.indexOf(end);
 }

@@ -27,7 +27,7 @@ export function measureSlots(keyspace: Keyspace, slots: Shards): SlotsSize {
   return { keys, bytes };
 }
 
-/** Encodes the query for the data that one group holds in each range. It is never redirected. */
+/** Encodes a query for the size of a group's data in each range. The query is never redirected. */
 export function encodeSizesQuery(ranges: readonly Shards[]): Uint8Array {
   return commandFromFields(operation.slotSizes, 0, rangeArguments(ranges));
 }

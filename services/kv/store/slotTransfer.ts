@@ -10,7 +10,7 @@ import { MigratedRecords } from './migratedRecords.js';
 import { type ByteSpan, valueType } from './record.js';
 import { hashRangeOf, slotOfHash } from './slotRanges.js';
 
-/** The start of the next chunk: a key hash, and a position if a collection is partly exported. */
+/** Where the next chunk starts: a key hash, plus a position inside a partly exported collection. */
 interface ExportCursor {
   readonly hash: number;
   readonly within?: { readonly key: ByteSpan; readonly rank: number };
@@ -136,7 +136,6 @@ export function importSlots(keyspace: Keyspace, chunk: Uint8Array, version: numb
   keyspace.putRecords(new MigratedRecords(chunk, version));
 }
 
-/** Removes all keys in these slots. */
 export function dropSlots(keyspace: Keyspace, slots: Shards): void {
   const { begin, end } = hashRangeOf(slots);
   keyspace.removeHashRange(begin, end);

@@ -30,7 +30,7 @@ import {
 
 /** First byte of the result of a transaction control command. No reply type uses it. */
 const transactionResultType = 0;
-/** First byte of the result of a read validation. No reply type uses it. */
+/** First byte of the result of validating a cross-group read. No reply type uses it. */
 const readingsResultType = 1;
 
 /**
@@ -51,7 +51,6 @@ const cachedBytesMin = 64 * 1024;
 /** Scratch space in which `distinctSlots` marks the slots that it has seen. */
 const isSlotSeen = new Uint8Array(slotCount);
 
-/** Returns each slot once, in the order of first occurrence. */
 function distinctSlots(slots: readonly number[]): readonly number[] {
   const distinct: number[] = [];
   for (const slot of slots) {
@@ -65,7 +64,7 @@ function distinctSlots(slots: readonly number[]): readonly number[] {
 function slotsOfSpan(bytes: Uint8Array, start: number, end: number): readonly number[] | 'all' {
   const opcode = bytes[start]!;
   try {
-    // Earlier releases route an unknown opcode by its first field, and old entries depend on that.
+    // Route an unknown opcode by its first field, as old releases did, so that old logs replay.
     const hasOneKey = (operationsByOpcode[opcode]?.keys ?? oneKey) === oneKey;
     if (hasOneKey && !isContainer(opcode)) return [slotOfKey(bytes, start, end)];
     const slots = slotsOfCommand(end - start === bytes.length ? bytes : bytes.subarray(start, end));
@@ -117,7 +116,7 @@ function slotsOfCommand(command: Uint8Array): readonly number[] | 'all' {
   );
 }
 
-/** Finds the slots of MSET, MGET or DEL, which may have too many fields to list them first. */
+/** Finds the slots of MSET, MGET or DEL without first building a possibly huge list of fields. */
 function slotsOfEveryNthField(command: Uint8Array, step: number): readonly number[] {
   const slots: number[] = [];
   const reader = new CommandReader(command);
@@ -140,7 +139,7 @@ function slotsOfTransaction(command: Uint8Array): readonly number[] {
   return slotsOfCommands(reader, watchedSlots);
 }
 
-/** Returns a deduplication key for a read of slot ranges: equal keys mean equal slots. */
+/** For a read of slot ranges, returns a string that is equal only for reads of the same slots. */
 function rangesKeyOf(bytes: Uint8Array, start: number, end: number): string | undefined {
   const opcode = bytes[start];
   if (opcode === operation.countSlots || opcode === operation.scan)

@@ -17,16 +17,16 @@ import type { KeyspaceWrite, PreparedKeyspace } from './preparedKeyspace.js';
 export const longWorkMinDefault = 8_192;
 
 /**
- * A read of the whole keyspace already runs in slices at this fraction of the usual threshold. Its
- * request is so short that a thousand such reads can arrive in one tick.
+ * A read of the whole keyspace is sliced once its work reaches this fraction of the usual
+ * threshold. Such requests are so short that a thousand of them can arrive in one tick.
  */
 const keyspaceReadFraction = 1 / 32;
 
 /** The work of removing the expired keys of one leaf. */
 const expiryWorkPerLeaf = 32;
-/** The minimum size of an argument, in bytes, for each unit of work that it can cause. */
+/** A command needs at least this many bytes of arguments to cause one unit of `Work`. */
 const bytesPerWork = 2;
-/** Limit on the prepared commands of one entry, since each may copy the `KeyCreations` filter. */
+/** The most commands of one entry that run in advance. Each may copy the `KeyCreations` filter. */
 const preparedCommandsMax = 8;
 
 export function storeSlicing(

@@ -20,7 +20,7 @@ const pooledBufferBytes = 1024;
 let pooledBuffer: Uint8Array | undefined;
 const emptyBuffer: Uint8Array = new Uint8Array(0);
 
-/** A key under WATCH, with its version at that time. */
+/** A watched key, with the version that it had when WATCH ran. */
 export interface WatchedKey {
   readonly key: Uint8Array;
   /** The key's version, as returned by the operation `versions`. */
@@ -30,10 +30,7 @@ export interface WatchedKey {
 export class TransactionEncoder {
   #bytes = emptyBuffer;
   #length = 0;
-  /**
-   * Whether `#bytes` may be returned to the buffer pool. False once `#bytes` points into an encoded
-   * command.
-   */
+  /** Whether `#bytes` may go back to the pool. False once it is part of an encoded command. */
   #ownsBuffer = false;
 
   /** Encoded size of the commands, in bytes. */

@@ -6,7 +6,7 @@ import { followerTimer } from '../../../machines/rules/timeouts.js';
 import type { LiveGroup, LiveMember } from './liveFrame.js';
 
 export interface GroupHealthInput {
-  /** The group's server in this process that has the most current view of the group. */
+  /** Of the group's servers in this process, the one with the most up-to-date view. */
   readonly actor: ServerActor;
   readonly status: Status;
   /** The statuses of all the group's servers in this process. */
@@ -77,7 +77,7 @@ function describeMember(
   const { silentMs, lagEntries, lagMs, matchIndex, snapshotOffset } = progress;
   if (snapshotOffset !== undefined && silentMs <= timeoutMs)
     return { ...member, lagEntries, lagMs, warning: 'installs a snapshot' };
-  // A new leader learns a follower's lag from its first response. Silence counts from election.
+  // The lag is unknown until the follower responds. `silentMs` counts from the leader's election.
   const lag = matchIndex > 0 && { lagEntries, lagMs };
   if (silentMs > timeoutMs) return { ...member, ...lag, absence: 'silent', silentMs };
   return lag || localStatus ? { ...member, ...lag } : { ...member, absence: 'unknown' };

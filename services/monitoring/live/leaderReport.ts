@@ -8,10 +8,10 @@ import type {
   ForwardStream,
 } from '../../../actors/transport/transport.js';
 
-/** The maximum age of a report that is shown, and the timeout of a request for one, in ms. */
+/** Older reports are not shown. This is also the timeout for requesting a report. */
 const reportAgeMsMax = 2_000;
 
-/** Returns a `members` request that is answered at once. */
+/** Builds a `members` request that gets an immediate response. */
 export function membersRequest(bytes: Uint8Array): ForwardRequest {
   return { kind: 'members', sessionId: 0, sequence: 0, firstUnacknowledged: 0, bytes };
 }

@@ -98,7 +98,7 @@ export class LiveFeed {
     viewer.end(reason);
   }
 
-  /** Brings the next frame forward, so that viewers learn a new peer before this process dies. */
+  /** Sends the next frame early, so that viewers learn of a new peer in case this process dies. */
   #broadcastSoon(): void {
     this.#cancelTimer?.();
     this.#cancelTimer = this.#clock.schedule(0, () => this.#broadcast());
@@ -110,7 +110,7 @@ export class LiveFeed {
     try {
       json = JSON.stringify(this.#frame());
     } catch {
-      // A failed server's state machine may throw. Inside a timer, that would crash the process.
+      // A failed server's state machine may throw. Uncaught in a timer, that crashes the process.
       return this.close();
     }
     for (const [viewer, missedCount] of this.#missedByViewer) {

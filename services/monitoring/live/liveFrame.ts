@@ -31,7 +31,7 @@ export interface LiveGroup {
   readonly term: number;
   /** Why the group is unavailable, as far as this process knows. Undefined if it is available. */
   readonly problem: string | undefined;
-  /** How many more voters may fail without losing the quorum. Needs the leader's report. */
+  /** How many more voters may fail without losing the quorum. Unknown without a leader's report. */
   readonly canLose: number | undefined;
   readonly commitIndex: number;
   readonly members: readonly LiveMember[];
@@ -52,7 +52,7 @@ export interface LiveMember {
   /** The Raft role. It means nothing if `absence` is set. */
   readonly role: string;
   readonly term: number;
-  /** Why the member is absent. `unknown` means that neither this process nor a leader knows. */
+  /** Why the member is absent. `unknown`: neither this process nor a leader has its status. */
   readonly absence?: 'silent' | 'stopped' | 'unknown' | undefined;
   readonly silentMs?: number | undefined;
   readonly lagEntries?: number | undefined;
@@ -61,7 +61,7 @@ export interface LiveMember {
   readonly warning?: string | undefined;
 }
 
-/** Whether the host name of a URL, which has brackets for IPv6, is on loopback. */
+/** Whether a URL's host name is a loopback address. An IPv6 address may be in brackets. */
 export function isLoopbackName(hostname: string): boolean {
   return isLoopback({ host: hostname.replaceAll(/^\[|\]$/gu, ''), port: 0 });
 }

@@ -15,8 +15,8 @@ export interface AccessOptions {
   /** The URLs of the other processes' live views. The page fails over to them. */
   readonly peers?: readonly string[] | undefined;
   /**
-   * The URL of this process's page. Members that have one tell it to each other, which makes
-   * `peers` unnecessary. The host `0.0.0.0` or `[::]` stands for the host of the server's address.
+   * The URL of this process's page. Members exchange these URLs, which makes `peers` unnecessary.
+   * The host `0.0.0.0` or `[::]` is replaced with the host of the server's address.
    */
   readonly url?: string | undefined;
 }

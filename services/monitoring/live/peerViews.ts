@@ -14,7 +14,7 @@ import type { Monitor } from '../monitor.js';
 import { membersRequest } from './leaderReport.js';
 import { isLoopbackName } from './liveFrame.js';
 
-/** The time between two requests to a member. One that has no response by then is given up. */
+/** The interval between requests to a member. It is also the timeout of each request. */
 export const askIntervalMs = 2_000;
 
 export class PeerViews {
@@ -50,17 +50,17 @@ export class PeerViews {
     return url.href;
   }
 
-  /** The URLs of the members' pages that a viewer of this process may be able to reach. */
+  /** The URLs of other members' pages, to which this process's viewers can try to fail over. */
   get urls(): readonly string[] {
     return [...this.#urlsFromResponses.values()];
   }
 
-  /** The URLs of the members' pages whose viewers may continue with this process. */
+  /** The URLs of other members' pages, whose viewers may fail over to this process. */
   get viewerUrls(): readonly string[] {
     return [...this.#urlsFromRequests.values()];
   }
 
-  /** Asks all members, unless that was done less than `askIntervalMs` ago. */
+  /** Requests every member's URL, at most once per `askIntervalMs`. */
   poll(onNewUrl: () => void): void {
     const actor = this.#actor;
     const nowMs = actor?.dependencies.clock.monotonicMs() ?? 0;
@@ -98,7 +98,7 @@ export class PeerViews {
     this.#askedMs = Number.NEGATIVE_INFINITY;
   }
 
-  /** The server that asks. One is enough, because the groups of a process share their hosts. */
+  /** The server that sends the requests. Any will do, since all local groups share their hosts. */
   get #actor(): ServerActor | undefined {
     return this.#monitor.servers().find(({ actor }) => !actor.isStopped)?.actor;
   }
@@ -120,7 +120,7 @@ export function isHttpUrl(text: unknown): boolean {
   return typeof text === 'string' && /^https?:\/\//u.test(text) && URL.canParse(text);
 }
 
-/** Returns the URL in a member's response, unless it is on the loopback of another machine. */
+/** Returns the URL in a member's response, unless it is a loopback URL of another machine. */
 function usableUrl(
   actor: ServerActor,
   id: string,

@@ -35,7 +35,7 @@ export const identityLevel = 4;
 export interface SiteReport {
   readonly server: ServerId;
   readonly site: string;
-  /** Whether this is the expected address. Used only if none is recorded for the server yet. */
+  /** Whether `site` is the expected address. Used only if the server has no recorded site yet. */
   readonly isExpected: boolean;
   /** The plan's epoch as the server knew it. A report from before a relocation is ignored. */
   readonly epoch?: string | undefined;
@@ -50,7 +50,7 @@ export function isRecovering({ recovery, plan }: Pick<ShardStatus, 'recovery' | 
   return recovery !== undefined && !(recovery.isSettled === true && plan.number === 0);
 }
 
-/** Whether one of the group's servers runs at a new address that no other server confirmed. */
+/** Whether a server has moved to a new address, and no unmoved server has confirmed the move. */
 export function isDisplaced({ identity }: Pick<ShardStatus, 'identity'>): boolean {
   return Object.keys(identity?.displaced ?? {}).length > 0;
 }
@@ -83,7 +83,7 @@ export function isForeignPlan(theirs: ShardConfiguration, ours: ShardConfigurati
   return theirs.epoch !== ours.epoch || !theirIds.some((id) => ourIds.includes(id));
 }
 
-/** Returns a copy with a new id. The id stays first, so that all servers encode the same JSON. */
+/** Returns a copy with a new id. `id` stays the first field, so all servers write equal JSON. */
 export function withId(identity: GroupIdentity, id: string | undefined): GroupIdentity {
   const { id: _, ...rest } = identity;
   return { id, ...rest };

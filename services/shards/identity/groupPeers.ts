@@ -6,7 +6,7 @@ import type {
 import type { ShardOrder, ShardVerdict } from '../controlCommands.js';
 import type { ShardStatus } from '../shardStatus.js';
 
-/** Requests to other groups. Each calls `done` once, asynchronously; undefined means no result. */
+/** Requests to other groups. Each calls `done` once, asynchronously, with undefined on failure. */
 export interface GroupPeers {
   /** Reads a group's status linearizably. */
   status(group: string, done: (status: ShardStatus | undefined) => void): void;

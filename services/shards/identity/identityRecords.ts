@@ -20,10 +20,10 @@ export interface GroupRecovery {
   readonly plan: number;
   /** Whether the transactions that the rollback has interrupted are finished. */
   readonly isSettled?: boolean;
-  /** The groups whose plans this group, as the planner, has compared with its provisional one. */
+  /** Planner only: the groups with which the provisional plan has been compared. */
   readonly comparedWith?: readonly string[];
-  /** Whether this group, as the planner, has superseded the plans that it may have lost. */
+  /** Planner only: whether it has issued a plan that supersedes any that the rollback erased. */
   readonly hasTakenOver?: boolean;
-  /** The ids of the incoming moves that the surviving log accepted, by source group. */
+  /** For each source group, the ids of the moves that were accepted in the surviving log. */
   readonly taken: Readonly<Record<string, readonly number[]>>;
 }

@@ -25,12 +25,12 @@ export interface OrphansOptions {
   readonly plan: ShardConfiguration;
   /** The status of every group. */
   readonly statuses: ReadonlyMap<string, ShardStatus>;
-  /** The locks seen before `statuses` was read. One that lacks a record there is an orphan. */
+  /** The locks seen before `statuses` was read. Only these locks can be declared orphans. */
   readonly earlierLocks: readonly GroupLock[];
   readonly log: (line: string) => void;
 }
 
-/** Returns the locks that `group` holds, and those of the transactions that it has begun. */
+/** Returns the locks that `group` holds, and all locks of the transactions that `group` began. */
 export function locksInvolving(
   group: string,
   statuses: ReadonlyMap<string, ShardStatus>,

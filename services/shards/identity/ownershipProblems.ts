@@ -28,7 +28,7 @@ export interface OwnershipProblem {
   readonly groups: readonly string[];
   /** The group whose log seems to be rolled back. */
   readonly suspect: string;
-  /** The unresponsive or recovering group that is the problem's only cause, if there is one. */
+  /** The unresponsive or recovering group, if any, that alone causes the problem. */
   readonly waitsFor?: string | undefined;
 }
 

@@ -126,7 +126,7 @@ export class PeerMonitor {
     });
   }
 
-  /** Lets a recovered planner give up silent groups once it has heard from all other groups. */
+  /** Records that a provisional plan was compared with a peer's plan and remains valid. */
   #recordComparison(peer: string, theirs: ShardStatus): void {
     const { group, peers, status } = this.#options;
     const ours = status();
@@ -135,7 +135,7 @@ export class PeerMonitor {
     peers.control(group, { order: 'compared', id: ours.recovery!.id, group: peer }, () => {});
   }
 
-  /** `before` is this group's status from before `theirs` was read. */
+  /** Starts a recovery if a peer serves our shards. Our status `before` predates `theirs`. */
   #checkForRollback(before: ShardStatus, peer: string, theirs: ShardStatus): void {
     const { group, peers, status, randomId, noun, log } = this.#options;
     const { identity, nextMove, recovery } = status();
@@ -170,7 +170,7 @@ export class PeerMonitor {
     );
   }
 
-  /** Takes the next step of the recovery, given this group's status before a round. */
+  /** Takes the next recovery step. `before` is this group's status before the polling round. */
   #advance(
     before: ShardStatus,
     responses: ReadonlyMap<string, ShardStatus | undefined>,

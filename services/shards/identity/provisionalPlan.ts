@@ -20,13 +20,13 @@ import { incarnationOf, memberNames } from './groupIdentity.js';
 
 type PlanHolder = Pick<ShardStatus, 'plan' | 'recovery' | 'ancestors'>;
 
-/** A group's name, and the part of its status that says how far its plan can be trusted. */
+/** A group's name, with the status fields that describe its plan. */
 export type NamedPlanHolder = readonly [group: string, holder: PlanHolder];
 
-/** How many checksums a planner keeps. A fork of more plans than this may go unnoticed. */
+/** How many checksums of earlier plans a planner keeps. A longer fork may go unnoticed. */
 const ancestorsMax = 32;
 
-/** Returns the ancestors of the successor of `plan`, given the ancestors of `plan`. */
+/** Prepends the checksum of `plan` to its ancestors, which gives the next plan's ancestors. */
 export function withAncestor(
   ancestors: readonly number[],
   plan: ShardConfiguration,
@@ -38,7 +38,7 @@ function checksumOf(plan: ShardConfiguration): number {
   return crc32(new TextEncoder().encode(JSON.stringify(plan)));
 }
 
-/** Whether a group's plan may stem from an entry that was uncommitted before its recovery. */
+/** Whether a group's plan may come from a log entry that only its recovery has committed. */
 export function hasProvisionalPlan(group: string, { plan, recovery }: PlanHolder): boolean {
   const isAuthor = plan.planner === group || plan.passedOnBy === group;
   return isAuthor && recovery !== undefined && !recovery.isSettled && !recovery.hasTakenOver;
@@ -51,7 +51,7 @@ export function uncomparedGroups(group: string, holder: PlanHolder): readonly st
   return memberNames(holder.plan).filter((name) => name !== group && !comparedWith.includes(name));
 }
 
-/** Whether `group`, whose state is `holder`, adopts `candidate` in place of its own plan. */
+/** Whether `group` should replace its plan with `candidate`. `holder` is the group's status. */
 export function shouldAdopt(
   group: string,
   holder: PlanHolder,
@@ -69,7 +69,7 @@ export function mustAdopt(
   return !hasProvisionalPlan(peer, theirs) && shouldAdopt(group, ours, theirs.plan);
 }
 
-/** Returns the newest of `known` and the groups' plans, except for plans that must be given up. */
+/** Returns the newest plan among `known` and the groups' plans, ignoring outdated ones. */
 export function newestValidPlan(
   known: ShardConfiguration,
   groups: readonly NamedPlanHolder[],
@@ -82,15 +82,16 @@ export function newestValidPlan(
   return others.reduce((newest, plan) => (supersedes(plan, newest) ? plan : newest), first);
 }
 
-/** Whether the plan that `author` has made is evidently neither `other` nor a successor of it. */
+/** Whether the plan of group `author` has provably diverged from the history of `other`. */
 function hasForked(holder: PlanHolder, other: ShardConfiguration, author: string): boolean {
   const { plan: own, ancestors = [] } = holder;
   if (other.number === 0) return false;
   const [ownTakeovers, otherTakeovers] = [own.takeovers?.length ?? 0, other.takeovers?.length ?? 0];
   const takeoversBeforeAuthor = ownTakeovers - (own.passedOnBy === author ? 1 : 0);
   if (otherTakeovers < takeoversBeforeAuthor) {
-    // The former planner has continued after the takeover. The takeover may be uncommitted only if
-    // it is still waiting for the other groups, and if the author did not get it from one of them.
+    // The former planner may have made more plans after the takeover. The takeover can be
+    // uncommitted only if it still awaits the other groups' reports, and `author` did not learn it
+    // from a peer.
     const mayBeUncommitted = own.seeking !== undefined && ancestors.length > 0;
     return mayBeUncommitted && own.takeovers![otherTakeovers]! < other.number;
   }
@@ -100,7 +101,7 @@ function hasForked(holder: PlanHolder, other: ShardConfiguration, author: string
   return ancestor === undefined ? lacksFactsOf(own, other) : ancestor !== checksumOf(other);
 }
 
-/** Whether `own` lacks a group or a recovery that every successor of `other` would know. */
+/** Whether `own` omits a group or a recovery that any plan derived from `other` would record. */
 function lacksFactsOf(own: ShardConfiguration, other: ShardConfiguration): boolean {
   const isForgotten = (group: string) =>
     !isMember(own, group) &&

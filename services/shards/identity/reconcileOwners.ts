@@ -29,7 +29,7 @@ export interface Reconciliation {
   >;
   /** For each group that lost no entries, a low watermark: all moves with lower ids have ended. */
   readonly floors: Readonly<Record<string, number>>;
-  /** The shards of which no group had a copy, with the groups in which they restart empty. */
+  /** The shards that no group had a copy of. Each restarts empty in the group that is given. */
   readonly emptied: readonly ShardRange[];
   /** The outdated copies that recovered groups have dropped in favour of newer ones. */
   readonly discarded: readonly ShardRange[];
@@ -40,7 +40,7 @@ const rank = {
   /** The source's copy of shards that have since moved to a group that was then recovered. */
   superseded: 0,
   recovered: 1,
-  /** A source that lost no entries froze the shards for a move that the destination forgot. */
+  /** The frozen copy at a source that lost no entries, for a move that the destination forgot. */
   frozen: 2,
   served: 3,
 } as const;

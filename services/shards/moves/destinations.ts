@@ -8,9 +8,9 @@ import type { BlockedMoves } from '../shardStatus.js';
 
 /** A destination's answer to a probe. A field is absent if it is unknown or does not apply. */
 export interface DestinationReport {
-  /** The time with which the destination stamps its entries, in ms since 1970. */
+  /** The destination's wall clock, with which it stamps its log entries, in ms since 1970. */
   readonly wallMs?: number | undefined;
-  /** The free memory of the destination's server that has the least. */
+  /** The lowest amount of free memory among the destination's servers. */
   readonly room?: DestinationRoom | undefined;
   /** Returns why the destination could not store the data of these shards, if there is a reason. */
   readonly obstacleFor?: ((shards: Shards) => string | undefined) | undefined;
@@ -31,7 +31,7 @@ export type ProbeDestination = (
 
 /** How long a report stays valid, in ms. It is refreshed after half of that time. */
 const reportAgeMaxMs = 1_000;
-/** Clocks that differ by less than this, plus the probe's round trip, count as equal. In ms. */
+/** Clocks count as equal if they differ by less than this many ms plus the probe's round trip. */
 const clockToleranceMs = 20;
 /**
  * The memory that a destination needs for each byte of a move. It holds the chunks until it has
@@ -64,7 +64,7 @@ export class Destinations {
     this.#probe = probe;
   }
 
-  /** The destinations that could not take the latest move that was due. */
+  /** The destinations that were unable to accept the most recently attempted move. */
   get blocked(): readonly BlockedMoves[] {
     return [...this.#byName].flatMap(([to, { blockedReason: reason }]) =>
       reason === undefined ? [] : [{ to, reason }],

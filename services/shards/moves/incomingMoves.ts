@@ -6,7 +6,7 @@
 import type { ShardOrderOf, ShardVerdict } from '../controlCommands.js';
 
 interface SourceState {
-  /** The source's incarnation number. A higher one may be a new group with the same name. */
+  /** The source's incarnation number. A higher number may mean a new group with the same name. */
   life: number;
   /** The source's low watermark: all of its moves with lower ids have ended. */
   floor: number;
@@ -75,7 +75,7 @@ export class IncomingMoves {
     return { verdict: 'staged' };
   }
 
-  /** Accepts or rejects a move, at most once. `tryInstall` returns whether it accepted. */
+  /** Decides a move, at most once. The move is accepted if `tryInstall` returns true. */
   decide(
     command: ShardOrderOf<'decide'>,
     tryInstall: (pieces: Iterable<Uint8Array>) => boolean,

@@ -16,7 +16,7 @@ export class MoveRateLimit {
     this.#bytesPerSecond = bytesPerSecond;
   }
 
-  /** The size limit for one move, in bytes: a quarter second's worth, which avoids bursts. */
+  /** The size limit for one move, in bytes. It is 250 ms of the rate, which avoids bursts. */
   get moveBytesMax(): number {
     return (this.#bytesPerSecond() ?? Number.POSITIVE_INFINITY) / 4;
   }

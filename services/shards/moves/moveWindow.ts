@@ -26,7 +26,7 @@ interface SizeLimits {
   readonly max: number;
 }
 
-/** The size of a full move. It is just under one chunk, since a second costs a round trip. */
+/** The size of a full move. It fits in one chunk, because a second chunk costs a round trip. */
 const moveBytes = chunkBytesMax * (7 / 8);
 const byteLimits: SizeLimits = { initial: moveBytes, min: moveBytes, max: moveBytes };
 const countLimits: SizeLimits = { initial: 16, min: 1, max: 1_024 };
@@ -52,7 +52,7 @@ export class MoveWindow {
   #minCommitMs = Number.POSITIVE_INFINITY;
   #minResponseMs = Number.POSITIVE_INFINITY;
 
-  /** `fit` measures shards in bytes. Without it, the size of a move is its number of shards. */
+  /** `fit` sizes moves in bytes. Without it, the size of a move is its number of shards. */
   constructor(fit: FitShards | undefined) {
     this.#fitShards = fit;
     this.#limits = fit === undefined ? countLimits : byteLimits;

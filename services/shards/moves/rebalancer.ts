@@ -56,7 +56,7 @@ export class Rebalancer<C> {
     this.reconcile();
   }
 
-  /** Starts the moves that are due. Call after applying a control command or a snapshot. */
+  /** Starts the planned moves. Call after applying a control command or a snapshot. */
   reconcile(): void {
     for (const stream of this.#streams.values()) stream.reconcile();
     const destinations = new Set(this.#shardsToMove().map(({ group }) => group));
@@ -65,7 +65,7 @@ export class Rebalancer<C> {
     if (this.#streams.size === 0) this.#windows.clear();
   }
 
-  /** Starts as many streams of moves to a destination as its flow-control window allows. */
+  /** Starts as many parallel sequences of moves to a destination as its window allows. */
   #startStreams(destination: string): void {
     const { machine } = this.#options;
     const moveWindow = this.#windows.get(destination) ?? new MoveWindow(machine.fit?.bind(machine));
@@ -94,8 +94,8 @@ export class Rebalancer<C> {
   }
 
   /**
-   * Returns this group's share of the cluster's rate limit. It is shared with all groups that are
-   * not destinations of this group, since they may be sending too.
+   * Returns this group's share of the cluster's rate limit. The limit is divided among all groups
+   * except this group's destinations, since any of those groups may be sending too.
    */
   #bytesPerSecond(): number | undefined {
     const { moveBytesPerSecond, groups, leaving } = this.#options.status().plan;
@@ -234,7 +234,7 @@ class MoveStream<C> {
     });
   }
 
-  /** Returns how long a move must wait, in ms. If that is 0, charges it against the limits. */
+  /** Returns how long a move must wait, in ms. If that is 0, reserves bandwidth and memory. */
   #admit(shards: Shards): number {
     const { rateLimit, machine, destinations, destination } = this.#options;
     const delayMs = rateLimit.delayMs();

@@ -45,7 +45,7 @@ const attemptsPerTerm = 2 ** 20;
 
 const transferOf = ({ self }: { readonly self: object }) => getActorOwner(self) as Transfer<any>;
 
-/** The statechart, shared by all moves because calling `provide` costs more than running it. */
+/** All moves share this statechart, because `provide` costs more than running a whole move. */
 const machine = moveMachine.provide({
   actions: {
     stage: (step) => transferOf(step).stageChunk(step.context.pieces),

@@ -7,7 +7,7 @@ import { type OwnershipReport, reconcileOwners } from '../identity/reconcileOwne
 import { isMember, type ShardConfiguration, type ShardGroups } from '../shardConfiguration.js';
 
 export type PlanAmendment =
-  /** Records the ids of groups. The first id of a group is final. */
+  /** Records the ids of groups. An id that is already recorded is never replaced. */
   | { readonly type: 'identify'; readonly ids: Readonly<Record<string, string>> }
   /** Replaces the addresses of groups, and starts a new epoch. */
   | { readonly type: 'relocate'; readonly groups: ShardGroups; readonly epoch: string }

@@ -169,7 +169,7 @@ function applyLeave(
   return { groups, leaving, ranges, ...(isPlannerLeaving ? handOver(latest, successor!) : {}) };
 }
 
-/** Hands the planner role to a successor. No configuration is lost, unlike in a takeover. */
+/** Hands the planner role to a successor. Unlike a takeover, a handover loses no configuration. */
 function handOver(
   { planner, takeovers = [], number }: ShardConfiguration,
   successor: string,
@@ -254,7 +254,7 @@ function applyCancel(
   return { ...withReinstated(latest, names), ranges, cancelled: latest.number + 1 };
 }
 
-/** The error of a `cancel` event that was made for an earlier configuration. */
+/** The error for a `cancel` event that refers to an outdated configuration. */
 export const planChangedMessage = 'cancel: the plan has changed meanwhile';
 
 /** Returns the plan's active groups, plus the leaving groups that `names` lists. */

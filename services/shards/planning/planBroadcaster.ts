@@ -110,7 +110,7 @@ export class PlanBroadcaster<C> {
     return names.filter((name) => name !== this.#options.group);
   }
 
-  /** Includes lost groups, so that a returning group learns that it was declared lost. */
+  /** Returns the groups to send the plan to. Lost groups are included, in case they come back. */
   #recipients(): readonly string[] {
     return [...this.#otherMembers(), ...Object.keys(this.#plan?.lost ?? {})];
   }
@@ -185,7 +185,7 @@ function nextPlanChange(
   }
   if (!hasRecoveringGroup || statuses.get(planner!)!.identity === undefined)
     return { order: 'plan', event: recoveryEvent(statuses, seeking) };
-  // Wait for moves between healthy groups to end. The plan can end other moves only at level 4.
+  // Wait for moves between healthy groups. Ending any other move by a plan needs feature level 4.
   const isIntact = (group: string) => isMember(plan, group) && !isRecovering(statuses.get(group)!);
   const isReady = ({ recovery, identity, open }: ShardStatus) =>
     recovery === undefined

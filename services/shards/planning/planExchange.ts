@@ -54,8 +54,8 @@ export class PlanExchange<C> {
   }
 
   /**
-   * Whether another group rejects our takeover as planner. It keeps the old planner's plan if that
-   * has changes which ours lacks.
+   * Whether another group rejects our takeover as planner. A group does so if the old planner's
+   * plan has changes that our plan lacks.
    */
   #rejectsTakeover(theirs: ShardConfiguration, ours: ShardConfiguration): boolean {
     return (theirs.takeovers?.length ?? 0) < (ours.takeovers?.length ?? 0);

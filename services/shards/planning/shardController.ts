@@ -13,7 +13,6 @@ export interface ShardsContext {
   readonly earlier: readonly ShardConfiguration[];
 }
 
-/** How many previous configurations are kept. */
 export const earlierConfigurationsMax = 100;
 
 function setupFor(count: number) {

@@ -39,7 +39,7 @@ export function leaderRouter<C>(
         if (parseRedirect(error ?? {}) === undefined) routingTable.learnOwner(shards[0]!, group);
         done({ error });
       };
-      // Use the returned promise directly, because the simulator cannot run native promises.
+      // Do not use `await`: the simulator passes a thenable, and cannot schedule native promises.
       try {
         neighbours.execute(target, message).then((value) => done({ value }), onError);
       } catch (error) {

@@ -49,7 +49,7 @@ export interface MachineRouterOptions<C, R, Q> {
   readonly clock: Clock;
   /** How long a request is retried, in ms. */
   readonly timeoutMs: number;
-  /** Whether commands may share a log entry. Without that, a shard move may reorder them. */
+  /** Whether commands may share a log entry. If they may not, a shard move can reorder them. */
   readonly batching: boolean;
   /** Sends a request to one group. A failure is a `RaftError` if its outcome is known. */
   readonly send: (
@@ -381,7 +381,7 @@ function redirectOf(outcome: CallOutcome): ShardObjection | undefined {
   return 'error' in outcome ? parseRedirect(outcome.error ?? {}) : undefined;
 }
 
-/** Estimates a command's size. An invalid command is infinitely large, so it is never batched. */
+/** Estimates a command's size. Returns infinity for an invalid command, so it is never batched. */
 function batchedSizeOf<C>(command: C, machine: Pick<Shardable<C, unknown>, 'refuses'>): number {
   try {
     machine.refuses?.(command);
@@ -391,7 +391,7 @@ function batchedSizeOf<C>(command: C, machine: Pick<Shardable<C, unknown>, 'refu
   }
 }
 
-/** Converts a command's result. It tests for `error`, because JSON drops an undefined `result`. */
+/** Converts a command's result. Checks for `error`, because JSON omits an undefined `result`. */
 function settledResultOf<R>(result: CommandResult<R>): Settled<R> {
   if (!('error' in result)) return { value: result.result };
   return { error: new RaftError('RAFT_APPLY_THREW', 'done', result.error) };

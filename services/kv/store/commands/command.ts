@@ -1,9 +1,9 @@
 /**
- * The record that defines a data command, and what its implementation receives.
+ * Declares the record that defines a data command, and the context in which the command runs.
  *
- * `defineCommand` is the way to add a command: the log holds its opcode and raw arguments, and the
- * store parses them. The commands of releases 0.1.0 and 0.2.0 have parsed encodings, which several
- * names share. Each of those is an `Operation`, and `encodedCommand` defines the names.
+ * Add new commands with `defineCommand`: the log holds their opcode and raw arguments, and the
+ * store parses them. The commands of releases 0.1.0 and 0.2.0 are parsed before they are logged.
+ * Each of their encodings is an `Operation`, and `encodedCommand` maps command names to it.
  */
 import type { Steps } from '../../../../actors/applying/slicing.js';
 import type { Shards } from '../../../shardable/shardRanges.js';
@@ -48,7 +48,7 @@ export const keysPerStep = 256;
 
 export const zeroReply = integer(0);
 export const oneReply = integer(1);
-/** The reply of a command that changed nothing because its result would be too long. */
+/** The error for a command that was not run because its reply would be too long. */
 export const replyTooLong = errorReply(
   `ERR the reply is longer than ${replyBytesMax} bytes; ask for fewer keys`,
 );
@@ -65,7 +65,7 @@ export interface CommandContext {
   readonly keyspace: Keyspace;
   /** The version that written keys get. It is 0 in a query. */
   readonly version: number;
-  /** The reply size limit. A write that would exceed it only returns `replyTooLong`. */
+  /** The reply size limit. A write that would exceed it has no effect and gets `replyTooLong`. */
   readonly replyBytesMax: number;
   /** The number of execution steps that the scripts of this log entry have used so far. */
   scriptSteps: number;
@@ -77,7 +77,7 @@ export interface CommandContext {
   random(): number;
   /** Reports an event to this server's listener, once the entry has been applied. */
   emit(event: StoreEvent): void;
-  /** Returns the interface by which a script runs commands. The command must set `runsCommands`. */
+  /** Returns the interface by which a script runs commands. Requires `runsCommands` to be set. */
   beginScript(script: ScriptOptions): ScriptCaller;
 }
 
@@ -116,7 +116,7 @@ export interface Operation {
   readonly opcode: number;
   /** The feature level that every server of a group needs before its log may hold the opcode. */
   readonly level: 1 | 2 | 4;
-  /** The keys among the command's fields, or the slots that it covers if it names no keys. */
+  /** Which of the command's fields are keys. A command without keys gives its slots instead. */
   readonly keys: Keys | SlotScope;
   /** Whether the reply can contain stored data of any length. May depend on the command's flags. */
   readonly reply: 'short' | 'long' | ((flags: number) => 'short' | 'long');
@@ -132,11 +132,11 @@ export interface Operation {
   readonly run: Run;
 }
 
-/** Must be deterministic, and must read all its arguments before it changes anything. */
+/** Executes an operation. It must be deterministic, and read all its arguments before any write. */
 export type Run = (command: CommandReader, context: CommandContext) => Result;
 
 export interface SlotScope {
-  /** Returns the slots that the command is restricted to; none if it has no restriction. */
+  /** Returns the slots that the command is restricted to, or [] if it is unrestricted. */
   readonly slotsOf: (command: CommandReader) => readonly number[] | 'all';
   /** Whether an unrestricted command concerns the keys of all groups. */
   readonly coversKeyspace: boolean;
@@ -147,7 +147,7 @@ export interface Caller {
   /** The wall clock of a connection, or the log time of a script, in ms. */
   nowMs(): number;
   random(): number;
-  /** The slots that a command on the whole keyspace covers, or undefined for all. */
+  /** The slots to which commands such as KEYS are limited, or undefined if there is no limit. */
   ownSlots(): readonly Shards[] | undefined;
   /** The rules that restrict the caller's user, or undefined if the user may do everything. */
   aclRules(): string | undefined;
@@ -176,7 +176,7 @@ export interface CommandDefinition extends CommandDescription, Pick<Operation, '
   readonly isRandom?: boolean;
   /** Set for a command that calls `context.beginScript`. */
   readonly runsCommands?: boolean;
-  /** Must be deterministic, and must parse all its arguments before it changes anything. */
+  /** Executes the command. It must be deterministic, and parse all arguments before any write. */
   readonly run: (args: Arguments, context: CommandContext) => Result;
 }
 
@@ -250,7 +250,7 @@ export function rawArguments(command: Uint8Array): Arguments {
   return Arguments.fromFields(command, commandHeaderBytes, trailingFieldCount(command[1]!));
 }
 
-/** The information about its caller that a command with raw arguments carries. */
+/** The caller's settings, which are logged together with a command's raw arguments. */
 export interface CallerFields {
   readonly seed: number | undefined;
   readonly aclRules: string | undefined;

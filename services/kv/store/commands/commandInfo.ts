@@ -1,7 +1,7 @@
 /** The metadata of a Redis command, which COMMAND, the ACL checks and the manual use. */
 import type { Keys } from './keyPositions.js';
 
-/** Redis's documentation groups, each with the ACL category of its commands, if it has one. */
+/** Maps each group of commands in Redis's documentation to its ACL category, if it has one. */
 const categoryByGroup = {
   string: 'string',
   generic: 'keyspace',
@@ -18,7 +18,7 @@ const categoryByGroup = {
   server: undefined,
 } as const;
 
-/** Redis's ACL categories, in its order. */
+/** The ACL categories, in the order in which Redis lists them. */
 export const aclCategories: readonly string[] = (
   'keyspace read write set sortedset list hash string bitmap hyperloglog geo stream pubsub admin ' +
   'fast slow blocking dangerous connection transaction scripting'

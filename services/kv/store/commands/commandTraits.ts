@@ -23,7 +23,7 @@ import {
 import { operationsByOpcode } from './commandTable.js';
 import { countArguments } from './encodedFields.js';
 
-/** Returns `fallback` if `read` finds malformed data. Such a command fails when it is executed. */
+/** Calls `read`. Returns `fallback` if the command is malformed; executing it reports the error. */
 export function unlessMalformed<T>(fallback: T, read: () => T): T {
   try {
     return read();
@@ -89,9 +89,9 @@ const isLevel4Opcode = (opcode: number): boolean => operationsByOpcode[opcode]?.
 const isUnknownOpcode = (opcode: number): boolean => operationsByOpcode[opcode] === undefined;
 
 /**
- * Whether a command needs feature level 4, because release 0.2.0 would apply it differently. This
- * is false if a client's command has an unknown opcode, so that the command gets an error reply and
- * cannot stop the servers.
+ * Whether a command needs feature level 4, because release 0.2.0 would apply it differently. A
+ * command that contains an unknown opcode never does. It then gets an error reply, whereas at level
+ * 4 it would stop the servers.
  */
 export function needsLevel4(command: Uint8Array): boolean {
   const opcode = command[0] ?? 0;
@@ -118,14 +118,14 @@ export function isNewerCommand(command: Uint8Array): boolean {
   return (operationsByOpcode[opcode]?.level ?? (opcode < firstQueryOpcode ? 2 : 1)) > 1;
 }
 
-/** Returns the request and entry kind for a command. Releases that are too old reject that kind. */
+/** Returns the kind of request and log entry for a command. Older releases reject newer kinds. */
 export function requestKindOf(command: Uint8Array): 'command' | 'newerCommand' | 'level4Command' {
   return commandKindOf(featureLevelTests, command);
 }
 
 export const featureLevelTests = { isNewer: isNewerCommand, needsLevel4 };
 
-/** The maximum size of a query that goes through the log, and so to every disk, in bytes. */
+/** The size limit for a query that goes through the log, and is thus written to every disk. */
 export const loggedQueryBytesMax = 4 * 1024;
 /** The highest COUNT of a SCAN that is cheap enough for every server to run. */
 const cheapScanCountMax = 1000;

@@ -52,8 +52,8 @@ export function addDecimals(left: Decimal, right: Decimal): string | undefined {
 }
 
 /**
- * Rounds an increment to the places that a sum keeps. Adding and then subtracting it therefore
- * restores the old value.
+ * Rounds an increment to as many decimal places as a sum has. Adding the increment and then
+ * subtracting it therefore restores the old value.
  */
 export function roundedIncrement({ digits, places }: Decimal): Decimal {
   return { digits: roundDigits(digits, places), places: Math.min(places, placesMax) };

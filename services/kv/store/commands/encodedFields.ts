@@ -2,7 +2,6 @@
 import type { CommandReader } from '../kvCommand.js';
 import type { ByteSpan } from '../record.js';
 
-/** Reads the next argument. */
 export function readArgument(command: CommandReader): ByteSpan {
   command.next();
   return { bytes: command.bytes, start: command.start, end: command.end };
@@ -20,7 +19,6 @@ export function countArguments(command: CommandReader): number {
   return count;
 }
 
-/** Reads all remaining arguments. */
 export function readArguments(command: CommandReader): ByteSpan[] {
   const args: ByteSpan[] = [];
   while (command.hasMore) args.push(readArgument(command));

@@ -34,7 +34,7 @@ export interface ExecutionOptions {
   readonly servesAllSlots: boolean;
   /**
    * Whether an unknown opcode gets an error reply instead of stopping the server. True for queries,
-   * and for entries of the kinds that release 0.2.0 can read.
+   * and for the kinds of log entry that release 0.2.0 can read.
    */
   readonly toleratesUnknown: boolean;
 }
@@ -68,7 +68,7 @@ export class Execution implements CommandContext {
     return replyOrSteps instanceof Uint8Array ? replyOrSteps : finishSteps(replyOrSteps);
   }
 
-  /** Like `run`, but returns the steps of a command that may take long. */
+  /** Like `run`, but a slow command returns a generator, so that it can run in steps. */
   start(command: Uint8Array): Result {
     let replyOrSteps: Result;
     try {

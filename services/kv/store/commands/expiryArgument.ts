@@ -20,7 +20,7 @@ export interface ExpiryRules {
 export const expirySyntax =
   'EX seconds|PX milliseconds|EXAT unix-time-seconds|PXAT unix-time-milliseconds';
 
-/** A later expiry is stored as this one, which is in the year 287,396. */
+/** The latest expiry time that can be stored (the year 287,396). Later times are clamped to it. */
 const expiryMaxMs = Number.MAX_SAFE_INTEGER;
 /** The lowest expiry in seconds. Lower values overflow 64 bits when converted to ms. */
 const expiryMinSeconds = integerMin / 1000n;

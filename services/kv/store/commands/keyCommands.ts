@@ -50,7 +50,7 @@ function parseExpireConditions(request: Request): { flags: number } | { reply: R
   for (let index = 3; index < request.count; index++) {
     const word = keyword(request, index);
     if (!Object.hasOwn(conditionFlags, word)) {
-      // The error repeats the option's bytes, which need not be UTF-8.
+      // The error message quotes the option byte for byte, and the bytes may not be valid UTF-8.
       const option = latin1(argument(request, index)).replaceAll(/[\r\n]/gu, ' ');
       return { reply: latin1Bytes(`-ERR Unsupported option ${option}`) };
     }

@@ -1,7 +1,7 @@
 /** Describes which arguments of a command are keys. */
 import { integerArgument, type Request } from '../../protocol/request.js';
 
-/** The argument positions of the keys. A negative `last` counts from the end; all 0: no keys. */
+/** The argument positions of the keys (all 0 if none). A negative `last` counts from the end. */
 export type KeyPositions = readonly [first: number, last: number, step: number];
 
 /**

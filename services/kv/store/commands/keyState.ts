@@ -18,7 +18,7 @@ export interface KeyState {
   readonly type: number;
   /** The number of elements of a list or sorted set. */
   readonly size: number;
-  /** For a stream, the id of its newest entry, and the last id that it has assigned. */
+  /** The id of a stream's newest entry. `lastId` is the last id that the stream has assigned. */
   readonly newestId: StreamId;
   readonly lastId: StreamId;
 }

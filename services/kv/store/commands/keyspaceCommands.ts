@@ -29,7 +29,7 @@ import { type Encoder, encodedCommand, noKeys, type StoreCommand } from './comma
 const cursorMax = 2n ** 64n - 1n;
 const countDefault = 10;
 
-/** The final, empty reply of a scan. */
+/** The reply to a SCAN that is complete and has found no keys. */
 const emptyScanReply = array([bulkText('0'), emptyArray]);
 
 /** SCAN cursor [MATCH pattern] [COUNT count] [TYPE type]. */

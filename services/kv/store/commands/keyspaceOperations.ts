@@ -98,7 +98,6 @@ const scan: Run = function* (command, { keyspace }) {
   return array([bulkText(isFinished ? '0' : String(nextCursor)), matches.finish()]);
 };
 
-/** KEYS: returns all keys that match a pattern. */
 const keys: Run = function* (command, { keyspace }) {
   const isMatch = globFilter(spanText(readArgument(command)));
   const ranges = readRanges(command) ?? [allSlots];
@@ -118,7 +117,7 @@ const keys: Run = function* (command, { keyspace }) {
   return matches.finish();
 };
 
-/** Like `Keyspace.visit`, but pauses between two hashes after every `keysPerStep` keys or so. */
+/** Like `Keyspace.visit`, but yields about every `keysPerStep` keys, where the hash changes. */
 function* visitInSteps(
   keyspace: Keyspace,
   from: number,
@@ -170,7 +169,7 @@ function slotsIn(ranges: readonly Shards[]): readonly number[] {
   return slots;
 }
 
-/** Creates the scope of an operation with optional slot ranges after `skippedCount` arguments. */
+/** Creates the `SlotScope` of an operation whose slot ranges follow `skippedCount` arguments. */
 const rangeScopeAfter = (skippedCount: number): SlotScope => ({
   coversKeyspace: true,
   slotsOf(command) {

@@ -13,9 +13,9 @@ import {
   twoKeys,
 } from './command.js';
 
-/** The table has two bytes for each pair of prefixes, so this limit keeps it below 50 MiB. */
+/** The size limit of the LCS table. A cell takes two bytes, so the table stays below 50 MiB. */
 const cellsMax = 2 ** 24;
-/** This many cells of the table take about as long as one key. */
+/** Computing this many table cells counts as one unit of `Work`, like accessing one key. */
 const cellsPerWork = 64;
 
 const notAString = errorReply('ERR The specified keys must contain string values');
@@ -59,7 +59,7 @@ function stringAt(args: Arguments, index: number, keyspace: Keyspace): Uint8Arra
   return item.isString ? item.bytes.subarray(item.start, item.end) : undefined;
 }
 
-/** A range that both strings contain, with its offset in each of them. */
+/** A substring that both strings contain, with its offset in each of them. */
 interface Match {
   firstStart: number;
   secondStart: number;
@@ -68,7 +68,7 @@ interface Match {
 
 /** Returns the ranges of a longest common subsequence, from the last to the first. */
 function* findMatches(first: Uint8Array, second: Uint8Array): Steps<Match[]> {
-  // Cell `i * width + j` holds the result's length for the first i and the first j bytes.
+  // Cell `i * width + j` holds the LCS length of the two prefixes with i and j bytes.
   const width = second.length + 1;
   const lengths = new Uint16Array((first.length + 1) * width);
   let cellsUntilPause = keysPerStep * cellsPerWork;
@@ -137,7 +137,7 @@ export const lcsCommand: StoreCommand = defineCommand({
   group: 'string',
   keys: twoKeys,
   reply: 'long',
-  // An earlier command of a transaction may lengthen the strings, so assume the limit.
+  // Assume the worst case, since an earlier command in a transaction may lengthen the strings.
   work: () => cellsMax / cellsPerWork,
   syntax: 'key1 key2 [LEN] [IDX] [MINMATCHLEN min-match-len] [WITHMATCHLEN]',
   summary: 'Returns the longest common subsequence of two strings.',

@@ -21,7 +21,7 @@ import {
   type StoreCommand,
 } from './command.js';
 
-/** Redis's names for the large forms of collections. Here each of them is a B-tree. */
+/** The encoding names that Redis reports for large collections. This store uses B-trees for all. */
 const treeEncodings: ReadonlyMap<number, string> = new Map([
   [valueType.hash, 'hashtable'],
   [valueType.set, 'hashtable'],
@@ -29,7 +29,7 @@ const treeEncodings: ReadonlyMap<number, string> = new Map([
   [valueType.sortedSet, 'skiplist'],
 ]);
 
-/** Returns Redis's name for the closest form: packed into the key's record, or held beside it. */
+/** Returns the name of the Redis encoding that is most similar to how the value is stored. */
 function encodingOf({ isString, type, tree, start, end }: StoredValue): string {
   if (isString) return end - start < outOfLineBytesMin ? 'embstr' : 'raw';
   if (type === valueType.stream) return 'stream';

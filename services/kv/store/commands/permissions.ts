@@ -51,7 +51,7 @@ export class Permissions {
     if (!this.#mayRun(command)) return 'command';
     const mayWrite =
       flags.includes('write') || (flags.includes('may_replicate') && !name.endsWith('_ro'));
-    // The key of a pub/sub command is a channel, which only selects a slot.
+    // Skip pub/sub commands: their "key" is a channel name, which is used only for routing.
     if (
       group !== 'pubsub' &&
       !areAllAllowed(keys, request, mayWrite ? this.#isWritable : this.#isReadable)
@@ -63,7 +63,7 @@ export class Permissions {
       : 'channel';
   }
 
-  /** Whether the ACL lists this exact pattern, or `*`. Others might match forbidden channels. */
+  /** Allows only patterns that the ACL lists verbatim, or any pattern if the ACL lists `*`. */
   readonly #isPatternAllowed: Filter = (pattern) =>
     this.#channelPatterns.includes('*') || this.#channelPatterns.includes(pattern);
 

@@ -42,9 +42,9 @@ export const pubSubOpcode = {
   patternCount: 113,
 } as const;
 
-/** PUBLISH and PUBSUB count a process's subscribers this long after its last update (log time). */
+/** How long after a process's last update PUBLISH and PUBSUB still count its subscribers. */
 const subscriberTtlMs = 4_000;
-/** A process receives messages for this long after its latest update, in ms of log time. */
+/** How long after its last update a process still receives messages. Both TTLs use log time. */
 const registrationTtlMs = 30_000;
 
 export const topicTooLong = errorReply(
@@ -161,7 +161,7 @@ const topicWork = (_args: Arguments, { groupState }: Keyspace): number =>
     0,
   );
 
-// PUBSUB goes through the log, because a query would not advance log time to expire subscribers.
+// PUBSUB goes through the log to advance log time, so that stale subscribers expire.
 const commonFields = {
   group: 'pubsub',
   keys: noKeys,

@@ -23,7 +23,7 @@ import { type Denial, type Permissions, permissionsOf } from './permissions.js';
 
 export interface StoreScriptCallerOptions extends CallerFields {
   readonly context: CommandContext;
-  /** The keys whose slots the script may access, or undefined if it may access any. */
+  /** The keys whose slots the script may access, or undefined if it may access all slots. */
   readonly declaredKeys: readonly ByteSpan[] | undefined;
   readonly isReadOnly: boolean;
   /** Drops the events that have been emitted since the script began. */
@@ -47,14 +47,13 @@ const denials: Readonly<Record<Denial, Reply>> = {
   channel: deniedError('publish to the channel mentioned in the command'),
 };
 
-/** The maximum length of a command's name. */
 const nameLengthMax = 32;
 
 export class StoreScriptCaller implements ScriptCaller {
   readonly #options: StoreScriptCallerOptions;
   readonly #caller: Caller;
   readonly #slots: ReadonlySet<number> | undefined;
-  /** A view of the keyspace from before the script's first write, for a rollback. */
+  /** A view of the keyspace from before the script's first write. A rollback restores it. */
   #checkpoint: Keyspace | undefined;
   readonly #permissions: Permissions | undefined;
 
@@ -119,14 +118,14 @@ export class StoreScriptCaller implements ScriptCaller {
     // A command that names channels publishes a message, which counts as a write.
     if (isReadOnly && (flags.includes('write') || command.channels !== undefined))
       return writeNotAllowed;
-    // As in Redis, a script that has begun to write may finish.
+    // As in Redis, a script that has already written may keep writing when memory is full.
     if (isMemoryFull && !this.hasWritten && flags.includes('denyoom')) return outOfMemoryError;
     return this.#isWithinSlots(command, args) ? undefined : undeclaredSlot;
   }
 
   /**
-   * Whether a command stays within the slots of the script's declared keys. Another slot may be
-   * migrating or locked, and a cross-group read would not notice a change to it.
+   * Whether a command stays within the slots of the script's declared keys. Other slots are off
+   * limits: they may be migrating or locked, and a cross-group read would miss changes to them.
    */
   #isWithinSlots({ keys, flags }: StoreCommand, args: Arguments): boolean {
     const slots = this.#slots;

@@ -38,7 +38,7 @@ export const scriptOpcode = {
   load: 104,
   flush: 105,
   exists: 240,
-  /** An internal query for the routing. It returns the script source for a SHA-1, or null. */
+  /** An internal query that the router uses. It returns the script source for a SHA-1, or null. */
   source: 241,
 } as const;
 
@@ -52,15 +52,15 @@ const scriptStepsMax = 20_000_000;
  * may use this many steps plus `scriptStepsMax`.
  */
 const batchStepsMax = 2_000_000;
-/** The fixed cost of running a script, in steps. Storing costs `storeSteps` plus compilation. */
+/** The fixed cost of running a script, in interpreter steps. */
 const runSteps = 200;
 const storeSteps = 2_000;
 /** The steps charged each time that a command pauses, which it does after about 256 elements. */
 const stepsPerPause = 5_000;
-/** The cost in steps of the checkpoint before a script's first write, including its copying. */
+/** The steps charged for the rollback checkpoint, which is taken before a script's first write. */
 const checkpointSteps = 400;
 const rollBackSteps = 500_000;
-/** A script's reply always fits if the earlier replies of its log entry total at most this size. */
+/** A batch starts no further script once its replies exceed this size, so a script's reply fits. */
 const earlierRepliesBytesMax = 1024 * 1024;
 
 const tooManyKeys = errorReply("ERR Number of keys can't be greater than number of args");
@@ -75,7 +75,7 @@ const stepLimitError = errorReply(
 );
 const scriptReplyTooLong = errorReply('ERR the reply of the script is too long; nothing was done');
 
-/** Returns an argument as a SHA-1 in lower case. */
+/** Returns an argument as a lower-case SHA-1, or '' if it has the wrong length. */
 export function shaArgument(args: Arguments, index: number): string {
   return args.view(index).length === shaLength ? args.keyword(index) : '';
 }
@@ -93,7 +93,7 @@ function setScripts(keyspace: Keyspace, scripts: ScriptSources): void {
     keyspace.groupState = { ...keyspace.groupState, scripts };
 }
 
-/** Stores a source if it compiles. Throws `ReplyError`. */
+/** Compiles and stores a script. Throws `ReplyError` if it is too long or does not compile. */
 function storeSource(source: Uint8Array, isKept: boolean, context: CommandContext): StoredScript {
   if (source.length > sourceBytesMax) throw new ReplyError(sourceTooLong);
   const { scripts } = context.keyspace.groupState;
@@ -109,7 +109,7 @@ function storeSource(source: Uint8Array, isKept: boolean, context: CommandContex
   return script;
 }
 
-/** Returns a stored script and marks it as kept. Throws `ReplyError` if it is unknown. */
+/** Returns a stored script and marks it as non-transient. Throws `ReplyError` if it is unknown. */
 function findScript(sha: string, { keyspace }: CommandContext): StoredScript {
   const { scripts } = keyspace.groupState;
   const script = scripts.get(sha);
@@ -118,7 +118,7 @@ function findScript(sha: string, { keyspace }: CommandContext): StoredScript {
   return script;
 }
 
-/** Returns the steps that the next script of the entry may use. Throws `ReplyError`. */
+/** Returns the step budget of the next script in this log entry. Throws `ReplyError`. */
 function availableSteps({
   isBatch,
   scriptSteps,

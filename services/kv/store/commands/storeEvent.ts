@@ -6,7 +6,7 @@ export interface Published {
   readonly type: 'published';
   readonly topic: string;
   readonly message: Uint8Array;
-  /** The ids of the processes' registrations that subscribe to the topic or a matching pattern. */
+  /** The registration ids of the processes that subscribe to the topic or to a matching pattern. */
   readonly recipients: readonly string[];
 }
 

@@ -31,10 +31,7 @@ import {
 import { parseDecimal, roundedIncrement } from './decimal.js';
 import { type ExpiryRules, expirySyntax, parseExpiry } from './expiryArgument.js';
 
-/**
- * Maps each option of SET that takes no argument to its flag, and to the flags that conflict with
- * it.
- */
+/** The options of SET that take no argument, each with its flag and the flags it conflicts with. */
 const setOptions: Readonly<Record<string, { flag: number; conflicts: number }>> = {
   nx: { flag: setFlag.ifAbsent, conflicts: setFlag.ifPresent },
   xx: { flag: setFlag.ifPresent, conflicts: setFlag.ifAbsent },
@@ -169,7 +166,7 @@ function increment(request: Request, amount: string): Encoded {
   return encodeCommand(operation.increment, 0, key, latin1Bytes(amount));
 }
 
-/** Encodes INCRBYFLOAT. The logged operation knows no infinity, and rounds only the sum. */
+/** Encodes INCRBYFLOAT. Handles infinity and rounds the increment, since the store does neither. */
 const incrementByDecimal: Encoder = (request) => {
   const key = argument(request, 1);
   const amount = parseDecimal(argument(request, 2));
@@ -186,7 +183,7 @@ const incrementByDecimal: Encoder = (request) => {
   return encodeCommand(operation.incrementDecimal, 0, key, text);
 };
 
-/** Encodes a command that cannot succeed, but whose reply depends on the key's string, if any. */
+/** Encodes a command that is certain to fail as a GET. `replyFor` picks the error for the value. */
 function readThen(key: Uint8Array, replyFor: (value: Reply) => Reply): Encoded {
   return {
     command: encodeCommand(operation.get, 0, key),

@@ -57,7 +57,7 @@ function stringAt(keyspace: Keyspace, key: ByteSpan): StoredValue | undefined {
   return item;
 }
 
-/** Like `stringAt`, for a write that replies with the value. */
+/** Like `stringAt`, for a write command whose reply contains the key's value. */
 function stringForReply(context: CommandContext, key: ByteSpan): StoredValue | undefined {
   const item = stringAt(context.keyspace, key);
   if (item !== undefined && item.end - item.start > context.replyBytesMax)
@@ -340,7 +340,7 @@ export const stringOperations: readonly Operation[] = [
     work: constantWork,
     run: getAndExpire,
   },
-  // The reply to GET shares its bytes with the store, so it takes no memory.
+  // GET counts as short: its reply shares the store's bytes, so it takes no extra memory.
   { opcode: operation.get, level: 1, keys: oneKey, reply: 'short', work: constantWork, run: get },
   {
     opcode: operation.length,

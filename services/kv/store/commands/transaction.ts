@@ -15,7 +15,7 @@ import type { ByteSpan } from '../record.js';
 import { type Result, replyBytesMax, replyTooLong, zeroReply } from './command.js';
 import { countArguments, readArgument, readArguments } from './encodedFields.js';
 
-/** Starts a command. A write whose reply would exceed `replyBytesMax` changes nothing. */
+/** Starts a command. A write is skipped if its reply would exceed `replyBytesMax`. */
 type StartCommand = (command: Uint8Array, replyBytesMax: number) => Result;
 
 /** A transaction or batch pauses after this many commands, since each one may copy megabytes. */
@@ -110,7 +110,7 @@ function isUnchanged(keyspace: Keyspace, key: ByteSpan, version: number): boolea
   return version === 0 || keyspace.creations?.isUnchangedSince(key, version) === true;
 }
 
-/** Whether a query is a WATCH of a missing key whose creation would go unnoticed. */
+/** Whether a query is a WATCH of a missing key while key creations are not yet tracked. */
 export function needsCreationTracking(keyspace: Keyspace, query: Uint8Array): boolean {
   if (query[0] !== operation.versions || keyspace.creations !== undefined) return false;
   try {

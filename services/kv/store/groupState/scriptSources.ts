@@ -1,9 +1,9 @@
 /**
- * The scripts that a group has stored, by SHA-1. An instance is immutable.
+ * Holds the scripts that a group has stored, by SHA-1. An instance is immutable.
  *
- * A script that only EVAL has sent is *transient*, and one that SCRIPT LOAD or EVALSHA has named is
- * *kept*. At a limit the oldest transient scripts are evicted first, so a client that generates
- * scripts does not displace those of other clients.
+ * A script is *transient* if it was only used with EVAL, and *kept* if it was used with SCRIPT LOAD
+ * or EVALSHA. When a limit is reached, the oldest transient scripts are evicted first. So a client
+ * that generates scripts does not displace those of other clients.
  */
 import type { CompiledScript } from '../../lua/engine.js';
 
@@ -29,7 +29,7 @@ export class ScriptSources {
   static readonly empty = new ScriptSources(new Map(), new Map(), 0);
 
   private constructor(
-    /** The scripts that only EVAL has sent, oldest first. `kept` holds all others. */
+    /** The scripts that were only used with EVAL, oldest first. `kept` holds all others. */
     readonly transient: Scripts,
     readonly kept: Scripts,
     private readonly sourceBytes: number,

@@ -76,5 +76,5 @@ export interface Registration {
   readonly counts: TopicCounts;
 }
 
-/** Each process's registered subscriptions, by their random id, in order of arrival. */
+/** The subscriptions of each process, keyed by a random registration id, oldest first. */
 export type Registrations = ReadonlyMap<string, Registration>;

@@ -38,7 +38,7 @@ import { membersOfSmallSet } from './sets.js';
 interface SortOptions {
   isDescending: boolean;
   isAlphabetic: boolean;
-  /** Whether a BY pattern without `*` asks for the stored order. */
+  /** Whether to skip sorting, which a BY pattern without `*` requests. */
   keepsOrder: boolean;
   by?: string;
   readonly gets: string[];
@@ -123,7 +123,7 @@ function* lookUp(
   return isAbsent ? undefined : fail(reply);
 }
 
-/** Patterns can repeat a long value for every element, so the memory of SORT needs a limit. */
+/** The memory limit of SORT. A BY or GET pattern can repeat a long value for every element. */
 const sortBytesMax = 256 * 1024 * 1024;
 const tooMuchData = errorReply(`ERR SORT would sort or store more than ${sortBytesMax} bytes`);
 
@@ -142,8 +142,8 @@ function scoreOf(weight: ByteSpan | undefined): number {
 }
 
 /**
- * Encodes an element so that the bytes sort as SORT requires. Equal scores are ordered by their
- * elements. Equal texts keep the order of `position`, and a missing text comes first.
+ * Encodes an element so that byte order is SORT's order. In a numeric sort, the element breaks
+ * ties. In an alphabetic sort, `position` breaks ties, and a missing weight sorts first.
  */
 function sortEntry(
   { isAlphabetic, by, isDescending }: SortOptions,

@@ -63,7 +63,10 @@ const aggregates = new Map<string, Aggregate>([
   ['max', (total, score) => (score > total ? score : total)],
 ]);
 
-/** Passes members with scores to `visit`, until it returns false. Only a union repeats a member. */
+/**
+ * A set operation. It calls `visit` with each member and score of its result, until `visit` returns
+ * false. Only a union can visit the same member more than once.
+ */
 type Operation = (
   operands: Operand[],
   aggregate: Aggregate,
@@ -113,7 +116,6 @@ export const difference: Operation = function* (operands, _aggregate, visit) {
   }
 };
 
-/** Whether the command replies with the result, stores it, or counts its members. */
 type Output = 'reply' | 'store' | 'count';
 
 interface Options {
@@ -124,7 +126,7 @@ interface Options {
 
 const invalidWeight = errorReply('ERR weight value is not a float');
 
-/** Parses the arguments from `from` on, and sets the weights of the operands. */
+/** Parses the options that start at argument `from`, and sets the weights of the operands. */
 function parseOptions(
   args: Arguments,
   from: number,

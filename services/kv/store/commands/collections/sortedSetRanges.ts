@@ -10,7 +10,7 @@ import { BoundedReply, bulkOf, type EntryFormat, listEntries } from './replies.j
 
 export type RangeKind = 'rank' | 'score' | 'lex';
 
-/** Returns the number of members that lie below a bound. */
+/** One end of a range, as a function that counts the set's members below that end. */
 type Bound = (set: SortedSet) => number;
 
 const invalidScoreRange = errorReply('ERR min or max is not a float');

@@ -122,7 +122,7 @@ export function parseAddOptions(args: Arguments, isAdd: boolean): AddOptions {
 export interface ReadOptions {
   /** The maximum number of entries to return from each stream. */
   readonly count: number;
-  /** The timeout of BLOCK, where 0 means none. Undefined without that option. */
+  /** The timeout of the BLOCK option. 0 means no timeout, and undefined means no BLOCK. */
   readonly blockMs: number | undefined;
   /** The argument index of the first key. The stream ids follow the keys. */
   readonly firstKey: number;

@@ -236,7 +236,7 @@ function parseRange(args: Arguments, isReversed: boolean): StreamRange {
   return { count, ranksIn };
 }
 
-/** The estimated work of putting one stream entry into a reply; see `Work`. */
+/** The estimated cost of adding one stream entry to a reply, in the units of `Work`. */
 const entryWork = 8;
 
 function range(isReversed: boolean): Pick<CollectionDefinition, 'run' | 'work'> {
