@@ -1,4 +1,4 @@
-/** Makes vitest run the compiled modules in `dist`, which ship and also load faster. */
+/** Makes vitest run the compiled modules in `dist`. They are the shipped code, and load faster. */
 import { existsSync } from 'node:fs';
 import path from 'node:path';
 

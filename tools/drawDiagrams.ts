@@ -16,7 +16,6 @@ import { withCoverage } from '../diagram/withCoverage.js';
 /** Charts that get no picture. The whole server is too large, so each role is drawn separately. */
 const skippedCharts = new Set(['server']);
 
-/** The path of the layouts file, relative to the project folder. */
 export const layoutsPath = path.join('diagram', 'drawing', 'ownLayouts.ts');
 
 /** Returns the SVG of every picture in `docs/diagrams`, by file name. */
@@ -30,7 +29,7 @@ export async function drawDiagrams(): Promise<ReadonlyMap<string, string>> {
   return pictures;
 }
 
-/** Returns the source of `ownLayouts.ts`: the layout of each chart, with and without coverage. */
+/** Returns the source of `ownLayouts.ts`: each chart's layout, with and without coverage counts. */
 export async function ownLayoutsText(): Promise<string> {
   const layouts = new Map<string, readonly [string, PackedLayout]>();
   for (const [name, { chart, isOverview }] of Object.entries(builtInCharts)) {

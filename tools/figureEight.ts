@@ -19,7 +19,6 @@ import { triggerDescriptions } from '../sim/faults/trigger.js';
 import type { Law } from '../sim/law.js';
 import { type LogMark, toSvg } from '../sim/page/toSvg.js';
 
-/** The path of the picture, relative to the project folder. */
 export const figureEightPath = path.join('docs', 'pictures', 'figure-eight.svg');
 
 const searchOptions = {

@@ -13,7 +13,7 @@ export interface PageParts {
   readonly allow?: string;
 }
 
-/** Escapes the sequences that would end a script element early. Assumes they are in literals. */
+/** Escapes text that would close a script element. Assumes that it occurs only inside literals. */
 export function inlineScript(code: string): string {
   return code.replaceAll(/<(?=\/script|!--)/giu, '\\x3c');
 }

@@ -1,4 +1,4 @@
-/** Encodes a screenshot as a PNG with a small palette, which takes a third of the bytes. */
+/** Encodes a screenshot as a PNG with a small palette, which cuts the file size to a third. */
 import { crc32, deflateSync } from 'node:zlib';
 
 const coloursMax = 32;
@@ -41,7 +41,7 @@ export function indexedPng(rgba: Buffer, width: number): Buffer {
   const rows = Buffer.alloc(pixels.length + height);
   for (const [n, pixel] of pixels.entries())
     rows[n + Math.floor(n / width) + 1] = indexes.get(pixel)!;
-  // Width and height, then 8 bits for each pixel, and colour type 3 (indexed).
+  // The PNG header: width and height, bit depth 8, and colour type 3 (indexed).
   const header = Buffer.from([0, 0, 0, 0, 0, 0, 0, 0, 8, 3, 0, 0, 0]);
   header.writeUInt32BE(width, 0);
   header.writeUInt32BE(height, 4);

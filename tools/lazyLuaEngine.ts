@@ -10,7 +10,7 @@ import { bundleCommonJs } from './bundle.js';
 
 const folder = 'services/kv/lua';
 
-/** For each path in `dist`, the function that produces the file from the project's folder. */
+/** Maps each path in `dist` to a function that generates the file, given the project folder. */
 export const lazyLuaEngineFiles: Readonly<Record<string, (project: string) => Promise<string>>> = {
   [`${folder}/engine.cjs`]: (project) => bundleCommonJs(path.join(project, folder, 'engine.ts')),
   [`${folder}/requireEngine.cjs`]: async () =>

@@ -7,7 +7,6 @@ import { register } from 'node:module';
 import process from 'node:process';
 import type { MutantSearchOptions } from '../properties/mutants/mutantSearch.js';
 
-/** The request that the parent sends to a mutant's process. */
 export interface MutantSearchRequest {
   readonly id: string;
   /** The mutated contents of built files, by URL. */

@@ -7,7 +7,6 @@ import { type MutantVerdict, removalTests, type ScheduleSize } from './mutantVer
 
 type Verdicts = ReadonlyMap<string, MutantVerdict>;
 
-/** The search budget for each mutant. */
 export interface SearchBudget {
   readonly seeds: number;
   readonly runs: number;
@@ -90,7 +89,6 @@ function summary(verdicts: Verdicts): string {
 
 const columnsMax = 120;
 
-/** Wraps a paragraph at `columnsMax`. */
 function wrapParagraph(text: string): string {
   const lines = [''];
   for (const word of text.split(/\s+/u)) {

@@ -19,7 +19,7 @@ import type { MutantSearchRequest } from './mutantProcess.js';
 
 /** Says how a mutant was killed (its bug was detected), or that it survived. */
 export type MutantVerdict =
-  /** Killed by random search with `caught` of `seeds` seeds. `runs` and `seconds` are medians. */
+  /** Killed by `caught` out of `seeds` random searches. `runs` and `seconds` are medians. */
   | {
       readonly by: 'search';
       readonly laws: readonly string[];
@@ -31,7 +31,7 @@ export type MutantVerdict =
     }
   /** Killed by the schedule that is stored with the mutant (its pinned schedule). */
   | { readonly by: 'pinned'; readonly laws: readonly string[]; readonly size: ScheduleSize }
-  /** Killed by a unit test file, in which `failed` tests failed. */
+  /** Killed by a unit test file. `failed` is the number of failed tests. */
   | { readonly by: 'unitTest'; readonly file: string; readonly failed: number }
   /** The mutant survived. */
   | { readonly by: undefined; readonly why: string };
@@ -50,7 +50,7 @@ const shrinkTimeMs = 120_000;
 const slowdownMax = 4;
 const testTimeoutMs = 600_000;
 
-/** Returns the mutated built files by URL. Throws unless each change matches exactly once. */
+/** Returns the mutated contents of built files, by URL. Each mutation must match exactly once. */
 export function mutantSources({ id, text = [] }: Mutant): Record<string, string> {
   const sources: Record<string, string> = {};
   for (const change of text) {
@@ -65,7 +65,6 @@ export function mutantSources({ id, text = [] }: Mutant): Record<string, string>
   return sources;
 }
 
-/** The search budget for one mutant. */
 export type SearchLimits = Omit<MutantSearchOptions, 'nowMs'>;
 
 /** Tries to detect a mutant by random search, then by its stored schedule, then by unit test. */
@@ -77,7 +76,7 @@ export async function judgeMutant(mutant: Mutant, limits: SearchLimits): Promise
     : testVerdict(unitTest, mutant);
 }
 
-/** The limits of a quick search. They count runs, not time; `msMax` only catches hangs. */
+/** The limits of a quick search, which is bounded by its run count. `msMax` only catches hangs. */
 const quickLimits: SearchLimits = { seeds: [1], runsMax: 300, msMax: 600_000, shrinkRunsMax: 0 };
 
 /** A fast `judgeMutant`: uses the pinned schedule or unit test, or else a short search. */
@@ -127,7 +126,7 @@ function summarizeDetections(mutant: Mutant, found: Detection[], seeds: number):
   };
 }
 
-/** Replays the case without the mutation. If it still fails, the mutant counts as surviving. */
+/** Replays the schedule on the original code. If it fails there too, the mutant is not killed. */
 function checkBaseline(mutant: Mutant, found: Found): MutantVerdict | undefined {
   const [violation] = (mutant.searchSpace ?? singleClusterSpace).play(found.case).violations;
   if (violation === undefined) return undefined;
@@ -172,7 +171,7 @@ function searchInChildProcess(
   });
 }
 
-/** The tests that remove each part of each statechart in turn, and expect a test to notice. */
+/** The test files that remove each statechart part in turn, and expect a unit test to fail. */
 export const removalTests = [
   'properties/removal.all.test.ts',
   'machines/progress.test.ts',

@@ -38,7 +38,7 @@ export interface MutantsOptions {
   readonly isFast: boolean;
   readonly isCheck: boolean;
   readonly shouldWrite: boolean;
-  /** True if all mutants are selected. A full search then runs the removal tests too. */
+  /** True if all mutants are selected. Unless `--fast` is set, the removal tests then run too. */
   readonly isAllMutants: boolean;
 }
 
@@ -109,7 +109,6 @@ function describeVerdict(verdict: MutantVerdict): string {
   }
 }
 
-/** Parses the arguments. Throws for invalid ones. */
 function parseOptions(args: string[]): MutantsOptions {
   const stringOption = { type: 'string' } as const;
   const flag = { type: 'boolean', default: false } as const;

@@ -18,7 +18,7 @@ export const pageSources: Readonly<Record<string, { entry: string; styles: reado
   },
 };
 
-/** Returns the source of a module of `pageSources`. */
+/** Generates the source code of one of the modules that `pageSources` lists. */
 export async function pageParts(project: string, module: string): Promise<string> {
   const { entry, styles } = pageSources[module]!;
   const script = inlineScript(await bundle(path.join(project, entry), 'browser'));

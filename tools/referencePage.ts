@@ -1,6 +1,6 @@
 /** Formats one page of the API reference: an entry point's exports, with their doc comments. */
 
-/** The parts of API Extractor's description of an export or member that this file uses. */
+/** The fields that this file reads from API Extractor's description of an export or member. */
 export interface ApiItem {
   readonly kind: string;
   readonly name?: string;

@@ -34,7 +34,7 @@ interface SearchOptions {
 
 const counterexamplesFolder = join('properties', 'counterexamples');
 
-/** A search of at least this many runs fails if a required event never occurred. */
+/** A search of at least this many runs fails if it never covered one of the required events. */
 const coverageRunsMin = 3_000;
 
 const failuresMax = 3;

@@ -1,7 +1,6 @@
 /**
- * Draws the README's picture of the candidate's chart next to its source. Run `node
- * dist/tools/sourcePicture.js` in the project folder. A test fails if the committed picture is out
- * of date.
+ * Draws the README's picture of the candidate statechart next to its source code. Run `node
+ * dist/tools/sourcePicture.js` in the project folder. A test fails if the picture is out of date.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
@@ -14,7 +13,6 @@ import { svgOf } from '../diagram/drawing/svg.js';
 import { partOf } from '../diagram/topLevelState.js';
 import { roleMachine } from '../machines/server.js';
 
-/** The path of the picture, relative to the project folder. */
 export const sourcePicturePath = path.join('docs', 'pictures', 'source.svg');
 
 /** Draws the picture from the sources under `root`. */

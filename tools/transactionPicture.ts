@@ -15,10 +15,8 @@ import { benignGroups } from '../sim/groups/groupsSchedule.js';
 import { svgStyle } from '../sim/page/svgStyle.js';
 import { escapeXml } from '../sim/page/svgText.js';
 
-/** The path of the picture, relative to the project folder. */
 export const transactionPicturePath = path.join('docs', 'pictures', 'transaction.svg');
 
-/** One event on the timeline. */
 interface TimelineEvent {
   readonly atMs: number;
   readonly group: string;
@@ -110,7 +108,6 @@ const svgText = (cssClass: string, x: number, y: number, content: string, attrib
   `<text class="${cssClass}" x="${x}" y="${y}"${attributes}>${escapeXml(content)}</text>`;
 const centred = ' text-anchor="middle"';
 
-/** Returns the picture as SVG. */
 export function transactionPicture(): string {
   const events = simulateTransaction();
   const columnWidth = (width - leftMargin - 20) / events.length;

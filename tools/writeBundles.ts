@@ -10,7 +10,7 @@ import { playgroundPage } from './playgroundPage.js';
 
 const dist = fileURLToPath(new URL('..', import.meta.url));
 
-/** For each path in `dist`, the function that produces the file from the project's folder. */
+/** Maps each path in `dist` to a function that generates the file, given the project folder. */
 const bundles: Readonly<Record<string, (project: string) => Promise<string | Uint8Array>>> = {
   'services/monitoring/live/page.html.gz': async (project) => gzipSync(await livePage(project)),
   'sim/playground/page.html.gz': async (project) => gzipSync(await playgroundPage(project)),

@@ -17,7 +17,7 @@ const root = fileURLToPath(new URL('../..', import.meta.url));
 interface EntryPoint {
   /** The import specifier. */
   readonly name: string;
-  /** The path of its declaration file. */
+  /** The path of the entry point's declaration file. */
   readonly types: string;
 }
 

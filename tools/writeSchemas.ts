@@ -14,7 +14,6 @@ import { groupsScheduleSchema, scheduleSchema } from '../sim/format/scheduleForm
 import type { Schema } from '../sim/format/schema.js';
 import { traceSchema } from '../sim/format/traceFormat.js';
 
-/** The schemas by file name. */
 export const publishedSchemas: ReadonlyMap<string, Schema> = new Map([
   ['schedule.json', scheduleSchema],
   ['schedule-groups.json', groupsScheduleSchema],

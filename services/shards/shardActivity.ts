@@ -1,8 +1,11 @@
-/** What one server of a group reports about moves and transactions, for monitoring. */
+/** Monitoring data that one server reports about its group's shard moves and transactions. */
 import type { LockHolder } from '../transactions/lockTable.js';
 import type { BlockedMoves } from './shardStatus.js';
 
-/** Counts moves or transactions by outcome. Only leaders count, so servers' counts add up. */
+/**
+ * Counts moves or transactions by outcome. Only the leader counts an outcome, so the counts of all
+ * servers can be summed.
+ */
 export interface OutcomeCounts {
   readonly committed: number;
   readonly aborted: number;
@@ -14,6 +17,6 @@ export interface ShardActivity {
   /** The outcomes of the cross-group transactions whose first participant is this group. */
   readonly transactions: OutcomeCounts;
   readonly lockHolders: readonly LockHolder[];
-  /** The destinations to which moves are blocked for now. Empty except on the leader. */
+  /** The groups to which shard moves are temporarily blocked. Empty except on the leader. */
   readonly blocked: readonly BlockedMoves[];
 }

@@ -26,7 +26,7 @@ export interface ShardCodec<C, R> {
   readAnswer(result: unknown): ShardVerdict | ShardStatus | undefined;
   /** The codec for cross-group transactions. Without it, they are disabled. */
   readonly transactions?: TransactionCodec<C, R> | undefined;
-  /** The codec for the validation step of read-only transactions. They fail without it. */
+  /** The codec for validating read-only transactions. Without it, those transactions fail. */
   readonly readings?: ReadingsCodec<C, R> | undefined;
 }
 

@@ -12,13 +12,13 @@ export interface ShardConfiguration {
   readonly groups: ShardGroups;
   /** The assignment of all shards, in ascending order. Empty while there is no group. */
   readonly ranges: readonly ShardRange[];
-  /** The group whose log holds the plan. Absent if a standalone controller holds it. */
+  /** The planner: the group whose log holds the plan. Absent if a separate controller holds it. */
   readonly planner?: string;
-  /** The previous planner, if it left in this configuration. That group announces the handover. */
+  /** The previous planner, if this configuration removed it. That group announces its successor. */
   readonly passedOnBy?: string;
-  /** Groups that have left but may still own shards that have not migrated yet. */
+  /** Groups that were removed from the plan, but may still own shards that have yet to migrate. */
   readonly leaving?: ShardGroups;
-  /** Permanently lost groups. If one returns, it serves no shards and receives none. */
+  /** Groups that were declared permanently lost. Such a group never serves or receives shards. */
   readonly lost?: ShardGroups;
   /**
    * The number of the configuration that started the current recovery from a lost group. Set only
@@ -33,12 +33,15 @@ export interface ShardConfiguration {
   readonly anew?: {
     readonly number: number;
     readonly ranges: readonly ShardRange[];
-    /** The report of a recovery with rolled-back groups. If set, `ranges` covers every shard. */
+    /**
+     * The report of the recovery, if it involved groups whose logs were rolled back. If it is set,
+     * `ranges` covers every shard.
+     */
     readonly reconciled?: Reconciliation;
   };
   /**
-   * Each group's incarnation number: how many times a group of this name has left and been drained,
-   * or has been recovered. In both cases its log indexes may be used a second time.
+   * Each group's incarnation number. It increases when the group has left and given up all its
+   * shards, or has been recovered after data loss. In both cases, log indexes may be reused.
    */
   readonly emptied?: Readonly<Record<string, number>>;
   /**
@@ -46,13 +49,13 @@ export interface ShardConfiguration {
    * element is the number of the last configuration that is known from that planner.
    */
   readonly takeovers?: readonly number[];
-  /** The rate limit on the moves of all groups together. Absent if there is no limit. */
+  /** The limit on the combined transfer rate of all shard moves. Absent if there is no limit. */
   readonly moveBytesPerSecond?: number;
   /** The number of the latest configuration that cancelled moves. */
   readonly cancelled?: number;
-  /** Each group's id, and the incarnation number (`life`) that it belongs to. */
+  /** Each group's id, and the group's incarnation number (`life`) for which that id is valid. */
   readonly identities?: Readonly<Record<string, { readonly id: string; readonly life: number }>>;
-  /** The plan's epoch: a random id that changes when groups are relocated. Absent until then. */
+  /** A random id that changes whenever groups are relocated. Absent before the first relocation. */
   readonly epoch?: string;
 }
 

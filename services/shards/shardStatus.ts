@@ -19,22 +19,22 @@ export interface ShardStatus {
   readonly fronts: Readonly<Record<ServerId, string>>;
   /** The server that most recently announced itself as leader. */
   readonly leader?: ServerId | undefined;
-  /** The group's id and addresses. Set once all its servers are known to have feature level 4. */
+  /** The group's id and addresses. Set once all its servers support protocol feature level 4. */
   readonly identity?: GroupIdentity | undefined;
   /** The state of the recovery after a log rollback. Absent once shard ownership is reconciled. */
   readonly recovery?: GroupRecovery | undefined;
   /**
-   * The checksums of the plans from which this group has derived `plan`, newest first. Set only
-   * together with `recovery` (`identity/provisionalPlan.ts`).
+   * The checksums of the earlier plans from which this group derived `plan`, newest first. Present
+   * only if `recovery` is set (see `identity/provisionalPlan.ts`).
    */
   readonly ancestors?: readonly number[] | undefined;
-  /** A number above the ids of all moves that the group has begun. Set together with `identity`. */
+  /** A number greater than the id of every move that the group has begun. Set if `identity` is. */
   readonly nextMove?: number | undefined;
   /** The transactions that hold locks in this group. Set only in the result of a status query. */
   readonly transactions?: readonly LockHolder[];
   /**
-   * The destinations to which this group does not move shards for now. The moves resume by
-   * themselves. Set only in the result of a status query that the group's leader evaluates.
+   * The groups to which shard moves are temporarily blocked. The moves resume automatically. Set
+   * only when the group's leader answers a status query.
    */
   readonly blocked?: readonly BlockedMoves[];
 }

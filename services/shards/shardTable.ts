@@ -43,8 +43,7 @@ import type { OpenMove, ShardStatus } from './shardStatus.js';
 
 /**
  * The shard table as stored in snapshots. `gone` holds the last known owners of other groups'
- * shards, and `anew` holds the configuration number of the last lost-group recovery that was
- * applied.
+ * shards. `anew` is the configuration number of the latest applied recovery from a lost group.
  */
 export interface PackedShardTable {
   readonly owned: readonly Shards[];
@@ -65,7 +64,6 @@ export function initialShardTable(owned: readonly Shards[]): PackedShardTable {
 
 export class ShardTable {
   readonly #holder: ShardHolder;
-  /** The name of this group. */
   readonly #group: string;
   /** The owned shards, including migrating ones, as sorted and coalesced ranges. */
   #ownedRanges: readonly Shards[];
@@ -74,7 +72,7 @@ export class ShardTable {
   #incomingMoves: IncomingMoves;
   /** The last known owners of the shards that this group does not own. */
   #redirectHints: readonly ShardRange[];
-  /** A lower bound for the id of the next move. `floor` returns it while no move is open. */
+  /** A lower bound for the id of the next move. It is the low watermark while no move is open. */
   #nextMove: number;
   #plan: ShardConfiguration;
   #isExcluded: boolean;
@@ -120,7 +118,6 @@ export class ShardTable {
     return { owned, open, gone, nextMove, sources, ...planFields, ...level4Fields };
   }
 
-  /** The table's part of the group's status. */
   get status(): Omit<ShardStatus, 'fronts'> {
     const status = { owned: this.#ownedRanges, open: this.#openMoves, plan: this.#plan };
     const [identity, recovery, nextMove] = [this.#identity, this.#recovery, this.#nextMove];
@@ -132,7 +129,7 @@ export class ShardTable {
     return this.#ownedRanges;
   }
 
-  /** The open moves to carry out. Empty during a recovery: a lost entry may have ended them. */
+  /** The unfinished moves. Empty during a recovery, since lost log entries may have ended them. */
   get open(): readonly OpenMove[] {
     return this.#isRecovering ? [] : this.#openMoves;
   }
@@ -146,7 +143,7 @@ export class ShardTable {
     return this.#plan;
   }
 
-  /** Whether the group serves no shards: it is lost, not listed in the plan, or recovering. */
+  /** Whether the group serves no shards because it is lost, not in the plan, or recovering. */
   get isExcluded(): boolean {
     return this.#isExcluded || this.#isRecovering;
   }
@@ -209,7 +206,7 @@ export class ShardTable {
     return { verdict: 'recorded' };
   }
 
-  /** Merges `change` into the recovery state, if any. Without `change`, clears that state. */
+  /** Merges `change` into the recovery state, if a recovery is running. No argument ends it. */
   updateRecovery(change?: Partial<GroupRecovery>): void {
     this.#recovery = this.#recovery && change && { ...this.#recovery, ...change };
   }
@@ -227,7 +224,7 @@ export class ShardTable {
         group,
         decided.filter(([, verdict]) => verdict === 'taken').map(([move]) => move),
       ]);
-    // If the group is already recovering, keep the data's age from the earlier recovery.
+    // If the group is already recovering, keep the recovery point of that earlier recovery.
     const recoveryPoint = this.#isRecovering
       ? this.#recovery!
       : { asOfMs, plan: this.#plan.number };
@@ -247,13 +244,13 @@ export class ShardTable {
     if (this.#plan === plan) this.#ancestors = ancestors;
   }
 
-  /** Adopts a plan if it supersedes the current one, or shows a provisional one to be invalid. */
+  /** Adopts `plan` if it supersedes the current plan, or if it invalidates a provisional plan. */
   adoptPlanIfNewer(plan: ShardConfiguration): void {
     if (!shouldAdopt(this.#group, this.status, plan)) return;
     const previousPlan = this.#plan;
     this.#plan = plan;
     this.#ancestors = undefined;
-    // A plan that is given up may have had a higher number than the coming reconciliation will.
+    // The discarded plan may have had a higher number than the upcoming reconciliation will have.
     if (this.#recovery !== undefined)
       this.#recoveryNumber = Math.min(this.#recoveryNumber, plan.number);
     this.#isExcluded = isExcludedBy(plan, this.#group);
@@ -278,7 +275,7 @@ export class ShardTable {
     if (identity === undefined) return;
     if (this.#plan.epoch !== previousPlan.epoch) this.#identity = { id: identity.id };
     if (this.#recovery === undefined) return;
-    // Take the group's id from the plan, because the entry that chose it may have been lost.
+    // Take the group's id from the plan, because the log entry that set the id may have been lost.
     this.#identity = withId(this.#identity!, plannedIdOf(this.#plan, this.#group) ?? identity.id);
     if (previousPlan.number === 0) this.updateRecovery({ isSettled: false });
   }
@@ -293,7 +290,7 @@ export class ShardTable {
   ): void {
     this.#recoveryNumber = number;
     const wasRecovering = this.#recovery !== undefined;
-    // Ignore a result from before this group's rollback. It does not describe the current shards.
+    // Ignore a recovery result that predates this group's rollback, because it is out of date.
     if (wasRecovering && this.#recovery!.id !== reconciled?.groups[this.#group]?.id) return;
     const recovered: readonly Shards[] = ranges
       .filter(({ group }) => group === this.#group)
@@ -316,7 +313,7 @@ export class ShardTable {
     if (reconciled !== undefined) this.#fenceOldMoves(reconciled, wasRecovering);
   }
 
-  /** Fencing: makes the group ignore late commands of moves that the reconciliation ended. */
+  /** Fencing: makes the group ignore delayed commands of moves that the recovery has ended. */
   #fenceOldMoves({ groups, floors }: Reconciliation, wasRecovering: boolean): void {
     const sources = new Map(this.#incomingMoves.pack().map((source) => [source.group, source]));
     for (const group of Object.keys(wasRecovering ? { ...groups, ...floors } : groups)) {
@@ -384,7 +381,7 @@ export class ShardTable {
   }
 }
 
-/** The error for a command that needs feature level 4 in a group that has no identity yet. */
+/** Returns the error message for a command that needs a group identity (feature level 4). */
 export function upgradeAdvice(group: string): string {
   return `${group} has a server that is down or older than 0.3.0; start and upgrade all of them`;
 }
@@ -395,7 +392,6 @@ function isExcludedBy(plan: ShardConfiguration, group: string): boolean {
 
 export interface RedirectContext {
   readonly previousHints: readonly ShardRange[];
-  /** The plan that was in force before `plan`. */
   readonly previousPlan: ShardConfiguration;
   readonly plan: ShardConfiguration;
   readonly group: string;
@@ -422,7 +418,7 @@ function computeRedirectHints(
   return coalesceRanges(hints.filter((range) => range.group !== '' && range.group !== group));
 }
 
-/** Splits `range`, replacing its parts with the overlapping parts of `overrides`. */
+/** Splits `range` into parts, so that `overrides` takes precedence wherever it overlaps `range`. */
 function overlayRanges(range: ShardRange, overrides: readonly ShardRange[]): readonly ShardRange[] {
   const overridden = clipRanges(overrides, range);
   const rest = overridden.reduce<readonly ShardRange[]>(

@@ -88,7 +88,10 @@ export interface ShardLeaderOptions<C> {
   readonly isLocked: (shards: Shards) => boolean;
 }
 
-/** Sends the plan to another group, so that a new leader learns if its group was declared lost. */
+/**
+ * Sends the plan to the first group that responds. From the response, a new leader learns whether
+ * its own group has been declared lost.
+ */
 function refreshPlan<C>(exchange: PlanExchange<C>, [group, ...others]: readonly string[]): void {
   if (group === undefined) return;
   exchange.sendPlan(group, (status) => status ?? refreshPlan(exchange, others));
@@ -131,7 +134,10 @@ export class ShardLeader<C> {
     refreshPlan(exchange, groupsToAsk(status().plan, options.group));
   }
 
-  /** Updates moves and broadcasts from the state. Call after a control command or snapshot. */
+  /**
+   * Starts or stops moves and plan broadcasts to match the replicated state. Call it after applying
+   * a control command or restoring a snapshot.
+   */
   reconcile(): void {
     this.#mover.reconcile();
     this.#broadcaster.reconcile();
@@ -154,15 +160,15 @@ export interface ShardedOptions<C, R> {
   /** The encoding of control commands. Default: JSON. */
   readonly codec?: ShardCodec<C, R> | undefined;
   /**
-   * Asks another group for its time and its free memory before shards move there. Default: every
-   * group has room, and the same time as this one.
+   * Asks a destination group for its clock time and free memory before shards move there. By
+   * default, every group is assumed to have enough memory and a synchronized clock.
    */
   readonly probe?: ProbeDestination | undefined;
 }
 
 /** A state machine that owns a subset of the shards. */
 export interface ShardedStateMachine<C, R, Q = never, A = never> extends StateMachine<C, R, Q, A> {
-  /** Returns the local, possibly stale shard status: the same object until it changes. */
+  /** Returns the local shard status, which may be stale. The object is reused until it changes. */
   shardStatus(): ShardStatus;
   /** Returns what this server knows of moves and transactions, for monitoring. */
   shardActivity?(): ShardActivity;
@@ -197,11 +203,11 @@ class Sharded<C, R, Q, A> {
   #metadata: GroupShards;
   readonly #transactions: ShardTransactions<C, R>;
   readonly #watches: ShardedWatches<Q, A>;
-  /** Whether the group owns every shard and none is moving or locked, so checks are skipped. */
+  /** Whether the group owns all shards and none is moving or locked. Checks are then skipped. */
   #servesAllShards: boolean;
   #leader: ShardLeader<C> | undefined;
   readonly #moveOutcomes = { committed: 0, aborted: 0 };
-  /** When each shard last changed. Undefined if no read can span groups (`#servesAllShards`). */
+  /** When each shard last changed. Undefined while no read can span several groups. */
   #shardChanges: ShardChanges | undefined;
 
   constructor(machine: Shardable<C, R, Q, A>, options: ShardedOptions<C, R>) {
@@ -234,7 +240,7 @@ class Sharded<C, R, Q, A> {
 
   readonly #servesShard = (shard: number): boolean => this.#ownershipRedirect(shard) === undefined;
 
-  /** Returns the sharded machine. Members that sharding does not affect come from the inner one. */
+  /** Returns the sharded machine. It reuses the inner methods that sharding does not affect. */
   asMachine(): ShardedStateMachine<C, R, Q, A> {
     const machine = this.#machine;
     return {
@@ -351,7 +357,7 @@ class Sharded<C, R, Q, A> {
     if (hasMoveEnded && this.#leader !== undefined)
       this.#moveOutcomes[command.isTaken ? 'committed' : 'aborted']++;
     this.#onMetadataChanged();
-    // Add the lock holders to a status, so that the planner keeps a leaving group that they need.
+    // Report the lock holders, so that the planner keeps a leaving group that a transaction needs.
     if (result.verdict !== 'followed' || result.status.identity === undefined)
       return this.#codec.answer(result);
     return this.#codec.answer({ ...result, status: this.#withLockHolders(result.status) });
@@ -362,7 +368,7 @@ class Sharded<C, R, Q, A> {
     return transactions.length === 0 ? status : { ...status, transactions };
   }
 
-  /** Rejects a move of shards that a seemingly stuck transaction has locked. */
+  /** Rejects a move if a transaction has held a lock on one of its shards for too long. */
   #rejectLockedMove(command: ShardOrder, { at }: AppliedEntry): ShardVerdict | undefined {
     if (command.order !== 'begin') return undefined;
     const shard = this.#transactions.findLongLockedShard(command, at);
@@ -438,7 +444,7 @@ class Sharded<C, R, Q, A> {
     return redirect === undefined ? run(shards) : (this.#rejectWithRedirect(redirect) as T);
   }
 
-  /** Returns the machine's result for a redirect, or throws it if the machine defines none. */
+  /** Encodes a redirect as a result of the machine. Throws if the machine has no such encoding. */
   #rejectWithRedirect(redirect: ShardObjection): R & A {
     if (this.#machine.refusal === undefined) throw new ShardElsewhere(redirect);
     return this.#machine.refusal(redirect);
@@ -470,8 +476,8 @@ class Sharded<C, R, Q, A> {
       return redirect && { ...redirect, shard };
     }
     // The owner is unknown, and a leader's router has no list of groups to try. So redirect to the
-    // group that gave this one its first shards. That chain of redirects ends at the first group,
-    // which knows where each shard went.
+    // group from which this group received its first shards. Such redirects lead back to the
+    // cluster's first group, which knows where each shard went.
     return { ...redirect, shard, to: this.#metadata.pack().sources[0]?.group ?? '' };
   }
 

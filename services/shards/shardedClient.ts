@@ -27,14 +27,14 @@ export interface ShardedClientOptions<C, Q = never> {
   /** How long to retry a request, in ms. Default: 5,000. */
   readonly timeoutMs?: number | undefined;
   /**
-   * Whether concurrent commands may share a log entry, and so its `index`. Batched commands on one
-   * shard keep their order while the shard moves. Default: true, unless the `apply` of `machine`
-   * has a parameter for the entry.
+   * Whether concurrent commands may share a log entry, and thus a log index. Batched commands on
+   * one shard keep their order while the shard moves. Default: true, unless `machine.apply` takes
+   * the log entry as a parameter.
    */
   readonly batching?: boolean | undefined;
   /**
-   * Returns a command that changes nothing and has the same result as the query. If concurrent
-   * writes keep invalidating a `read`, it runs these commands as a transaction.
+   * Converts a query to a read-only command with the same result. If concurrent writes keep
+   * invalidating a `read`, the client runs the converted queries as a locking transaction.
    */
   readonly commandFor?: ((query: Q) => C) | undefined;
 }
@@ -85,7 +85,6 @@ export class ShardedClient<C, R, Q = never, A = never> {
     });
   }
 
-  /** Returns the connection of each group. */
   connections(): readonly ShardConnection<any>[] {
     return Object.values(this.#options.groups);
   }
@@ -100,7 +99,7 @@ export class ShardedClient<C, R, Q = never, A = never> {
     return this.#call((done) => this.#router.query(query, done, options));
   }
 
-  /** Runs a long-polling query in the group that owns its shards, and follows them if they move. */
+  /** Runs a long-polling query in the group that owns its shards. It follows shards that move. */
   watch(query: Q, options?: WatchOptions): Promise<A> {
     return this.#call((done) => this.#router.watch(query, done, options));
   }
@@ -132,7 +131,7 @@ export class ShardedClient<C, R, Q = never, A = never> {
     return this.#call((done) => this.#router.transaction(commands, done));
   }
 
-  /** Moves shards from the one group that owns them to group `to`. Resolves when they arrive. */
+  /** Moves shards, which must all have the same owner, to group `to`. Resolves when they arrive. */
   async move(shards: Shards & { readonly to: string }): Promise<void> {
     const { routingTable } = this.#owners;
     const from = await this.#call<string>((done) =>

@@ -1,7 +1,7 @@
 /**
- * Slicing (`actors/applying/slicing.ts`) for a sharded machine. It predicts what a log entry will
- * ask of the inner machine: to run a command, to commit its part of a transaction, or to install
- * the chunks of a move. The inner machine must tolerate a wrong prediction.
+ * Lets a sharded machine apply long log entries in time slices (`actors/applying/slicing.ts`). It
+ * predicts whether an entry will make the inner machine run a command, commit part of a
+ * transaction, or install a move's chunks. The inner machine must tolerate a wrong prediction.
  */
 import type { Slicing, Steps } from '../../actors/applying/slicing.js';
 import type { ShardSlicing } from '../shardable/shardSlicing.js';
@@ -23,7 +23,7 @@ export interface ShardedSlicingOptions<C, R> {
 
 export class ShardedSlicing<C, R> implements Slicing<C, R> {
   readonly #options: ShardedSlicingOptions<C, R>;
-  /** Whether a large transaction may be prepared here. Its short commit entry then takes long. */
+  /** Whether a large transaction may hold locks here. Its small commit entry is slow to apply. */
   #mayHoldLargeTransaction = false;
 
   constructor(options: ShardedSlicingOptions<C, R>) {
@@ -43,7 +43,7 @@ export class ShardedSlicing<C, R> implements Slicing<C, R> {
     if (commandsToCommit !== undefined) return machine.prepare(commandsToCommit, index, at);
     const steps = machine.prepare(machine.isLongRead(command) ? [] : [command], index, at);
     if (steps === undefined || codec.transactions?.readOrder(command) !== undefined) return steps;
-    // Prepare nothing for a command that will be redirected. It does not even advance log time.
+    // A command that will be redirected needs no preparation: it does not even advance log time.
     return isRedirected(command, false) ? undefined : steps;
   }
 
@@ -65,8 +65,8 @@ export class ShardedSlicing<C, R> implements Slicing<C, R> {
   }
 
   /**
-   * Returns the commands that an entry of the transaction protocol applies, if they may be large.
-   * Other entries of the protocol are not decoded here, because that would slow all transactions.
+   * Returns the commands that a transaction's log entry commits, if they may be large. Entries of
+   * small transactions are not decoded here, because that would slow down every transaction.
    */
   #largeTransactionCommands(command: C): readonly C[] | undefined {
     const { machine, codec, hasLocks } = this.#options;

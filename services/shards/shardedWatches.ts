@@ -8,7 +8,6 @@ import type { ShardObjection } from '../shardable/shardable.js';
 type Watch<Q, A> = NonNullable<StateMachine<never, never, Q, A>['watch']>;
 
 export interface ShardedWatchesOptions<Q, A> {
-  /** The `watch` method of the wrapped machine. */
   readonly watch: Watch<Q, A>;
   /** Returns a redirect if a shard of the query is migrating or owned by another group. */
   readonly redirectFor: (query: Q) => ShardObjection | undefined;

@@ -37,7 +37,7 @@ export interface CoordinatorOptions<C, R> {
   readonly send: SendCommand<C, R>;
   readonly clock: Clock;
   /**
-   * True if this coordinator has taken over from the original coordinator. After a takeover, this
+   * True for a recovery coordinator, which has taken over from the original coordinator. A recovery
    * coordinator stores the results so that the original coordinator can fetch them.
    */
   readonly isRecovery: boolean;
@@ -50,7 +50,7 @@ export interface CoordinatorOptions<C, R> {
   readonly onFinished: (result: CoordinatorResult<R>) => void;
 }
 
-/** Exponential backoff after a busy or missing response, in ms. */
+/** The bounds of the exponential backoff after a `busy` response or no response, in ms. */
 const backoffMinMs = 1;
 const backoffMaxMs = 64;
 
@@ -64,7 +64,7 @@ const sendCommands = ({ self }: { readonly self: object }) =>
 const backOff = ({ self }: { readonly self: object }) =>
   (getActorOwner(self) as CoordinatorEffects).backOff();
 
-/** The statechart, shared by all coordinators since `provide` costs more than a transaction. */
+/** All coordinators share this statechart, because `provide` is slower than a whole transaction. */
 const machine = coordinatorMachine.provide({
   actions: {
     hold: sendCommands,
@@ -101,14 +101,14 @@ export class Coordinator<C, R> {
     this.#actor.start();
   }
 
-  /** Stops this coordinator. If the transaction is unfinished, another one takes over. */
+  /** Stops this coordinator. A recovery coordinator takes over an unfinished transaction. */
   stop(): void {
     this.#isStopped = true;
     this.#cancelBackoff?.();
     this.#actor.stop();
   }
 
-  /** Defers `run`, so that nothing is sent during a log entry or a statechart step. */
+  /** Defers `run`, so that nothing is sent while a log entry or a statechart step is running. */
   #defer(run: () => void): void {
     const round = ++this.#round;
     this.#options.clock.defer(() => {
@@ -175,7 +175,7 @@ export class Coordinator<C, R> {
     if (this.#isStopped) return;
     const backoffCount = this.#backoffCount;
     this.#actor.send(event);
-    // Call this outside the statechart's actions, whose exceptions XState rethrows from a timer.
+    // Call `onBlocked` here, not in an action: XState rethrows an action's exception from a timer.
     if (this.#backoffCount > backoffCount) this.#options.onBlocked?.();
     if (this.#actor.getSnapshot().status !== 'done') return;
     this.stop();

@@ -8,13 +8,13 @@
 import { assign, setup } from 'xstate';
 
 export interface CoordinatorContext {
-  /** The participants to prepare, in locking order, except the first and the last participant. */
+  /** The middle participants (all but the first and last) still to prepare, in locking order. */
   readonly toPrepare: readonly string[];
   /** True once a participant has voted no, or the wait for a lock has timed out. */
   readonly mustAbort: boolean;
   /** The last participant's decision; undefined until it is known. */
   readonly isCommitted: boolean | undefined;
-  /** The participants that have yet to commit or abort, except the first and the last. */
+  /** The middle participants (all but the first and last) that have yet to commit or abort. */
   readonly toResolve: readonly string[];
 }
 
@@ -43,7 +43,7 @@ export const coordinatorMachine = setup({
   },
   guards: {
     isDecided: ({ context }) => context.isCommitted !== undefined,
-    /** Whether all but the last participant are prepared, or the transaction will abort. */
+    /** Whether all participants but the last are prepared, or the transaction must abort. */
     isReady: ({ context }) => context.mustAbort || context.toPrepare.length === 0,
     isUndecided: ({ context }) => context.isCommitted === undefined,
     isEndedBetween: ({ context }) => context.toResolve.length === 0,

@@ -14,7 +14,7 @@ const livenessTtlMs = 200;
 const probeTimeoutMs = 1_000;
 
 export class LivenessProbe<C, R> {
-  /** Sends a command to a group, and records a response as a sign of liveness. */
+  /** Sends a command to a group. Any response counts as evidence that the group is alive. */
   readonly send: SendCommand<C, R>;
   readonly #clock: Clock;
   readonly #lastResponseMs = new Map<string, number>();
@@ -29,7 +29,7 @@ export class LivenessProbe<C, R> {
       });
   }
 
-  /** Calls `done` when all groups have responded. If one does not, `done` receives its name. */
+  /** Calls `done` once all groups have responded, or with the name of a group that has not. */
   checkResponsive(groups: readonly string[], done: (unresponsiveGroup?: string) => void): void {
     const nowMs = this.#clock.monotonicMs();
     const pendingGroups = new Set(

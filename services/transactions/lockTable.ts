@@ -7,7 +7,7 @@ import type { CommandResult, ParticipantResult } from './transactionCommand.js';
 /** The interface that a participant needs from its sharded state machine. */
 export interface ParticipantHost<C, R> {
   readonly group: string;
-  /** Returns this group's incarnation: how often it has left the plan. Undefined means 0. */
+  /** Returns how many times this group has left the shard plan. Undefined means 0. */
   incarnation(): number | undefined;
   /** The shards that a command accesses, or `'all'`. */
   shardsOf(command: C): readonly number[] | 'all';
@@ -25,7 +25,7 @@ export type PrepareFailure<R> = Extract<
   { readonly verdict: 'busy' | 'refused' | 'malformed' }
 >;
 
-/** A shard's lock. Its owner is the transaction's first participant (`from`) and id. */
+/** A shard's lock. The transaction that holds it is identified by `from` and its id. */
 export interface ShardLock {
   readonly from: string;
   readonly transaction: number;

@@ -35,9 +35,9 @@ type ParticipantRecord<C, R> =
       readonly why?: AbortReason<R> | undefined;
     };
 
-/** This group's records of the transactions that one other group began as first participant. */
+/** This group's records of the transactions that a particular other group began. */
 interface OriginState<C, R> {
-  /** The first participant's incarnation number. A higher one may be a new group of that name. */
+  /** The first participant's incarnation number. It increases when the group's name is reused. */
   readonly life: number;
   /** Low watermark: transactions with lower ids have finished. */
   floor: number;
@@ -64,7 +64,7 @@ export interface PackedTransactions<C, R> {
   readonly closed: readonly RecoveredOutcome<R>[];
 }
 
-/** How many outcomes of recovered transactions are kept for their original coordinators. */
+/** How many outcomes of recovered transactions are kept for the original coordinators to fetch. */
 const recoveredOutcomesMax = 64;
 
 export class Participant<C, R> {
@@ -72,7 +72,7 @@ export class Participant<C, R> {
   readonly #openTransactions = new SequenceMap<TransactionRecord<C>>();
   readonly #origins = new Map<string, OriginState<C, R>>();
   readonly #locks: LockTable<C, R>;
-  /** A lower bound for the next id, and the low watermark while no transaction is open. */
+  /** A lower bound for the next transaction id. It is the low watermark while none is open. */
   #nextId = 0;
   #recoveredOutcomes: readonly RecoveredOutcome<R>[] = [];
 

@@ -49,14 +49,14 @@ export interface ReadTransactionOptions<Q, A, T> {
 export type ReadOutcome<T> =
   /** The read succeeded. `isRepeated` means that it took more than one attempt. */
   | { readonly type: 'read'; readonly whole: T; readonly isRepeated: boolean }
-  /** Every attempt failed validation. The caller can fall back to a locking transaction. */
+  /** Concurrent writes invalidated every attempt. The caller can fall back to taking locks. */
   | { readonly type: 'changing' }
   | { readonly type: 'silent'; readonly group: string };
 
 /**
- * The maximum number of attempts to read and validate. The waits after the second and later
- * attempts are 1, 2, 4 and 8 ms. Waiting for a few transactions to finish is better than falling
- * back to a locking read. A locking read blocks all other locking reads of the same shards.
+ * The maximum number of attempts to read and validate. From the second attempt on, the waits are 1,
+ * 2, 4 and 8 ms. Waiting is better than falling back to a locking read, which blocks all other
+ * locking reads of the same shards.
  */
 const attemptsMax = 6;
 const backoffMs = (attempt: number) => 2 ** (attempt - 2);

@@ -8,8 +8,8 @@ interface PendingValidation {
 }
 
 /**
- * Asks a group to validate several read sets. Reports undefined if the group does not respond, and
- * otherwise may report the log index at which the group validated them.
+ * Asks a group to validate several read sets. The callback receives undefined if the group does not
+ * respond. Otherwise it may also receive the log index at which the group validated them.
  */
 type SendValidations = (
   group: string,

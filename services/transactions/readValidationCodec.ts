@@ -46,7 +46,7 @@ const wrap = (values: readonly unknown[]): WrappedValues => values.map((value) =
 const unwrap = (values: WrappedValues) => values.map(({ value }) => value);
 
 const jsonIndexedReadCodec: IndexedReadCodec<unknown, unknown> = {
-  // Release 0.2.0 treats this as an empty validation, so its state machine never sees the query.
+  // Release 0.2.0 decodes this as an empty validation, so old state machines never see the query.
   query: (queries) => ({ '@readings': [], '@read': wrap(queries) }),
   readQuery(query) {
     const queries = (query as ReadingsEnvelope | null | undefined)?.['@read'];

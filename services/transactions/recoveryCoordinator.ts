@@ -27,8 +27,8 @@ export interface RecoveryCoordinatorOptions<C, R> {
 
 /**
  * Bounds on how long a transaction stays open before recovery takes it over, in ms. Within these
- * bounds, the delay is a multiple of the recent average transaction duration. The delay adapts
- * because a second coordinator adds load to a busy machine.
+ * bounds, the delay is a multiple of the recent average transaction duration, so that a busy
+ * machine is not slowed further by needless takeovers.
  */
 const takeoverMinMs = 200;
 const takeoverMaxMs = 2_000;
@@ -42,7 +42,7 @@ interface WatchedTransaction {
   isRecovering: boolean;
 }
 
-/** The responses to assume for a lost group, as if that group had applied nothing. */
+/** The responses that stand in for those of a lost group, as if it had applied no command. */
 const lostGroupResponses: Readonly<Record<'hold' | 'decide' | 'end', ParticipantResponse<never>>> =
   {
     hold: { verdict: 'refused', why: { objection: { why: 'moved', shard: -1, to: '' } } },
@@ -62,7 +62,7 @@ export class RecoveryCoordinator<C, R> {
     this.reconcile(0);
   }
 
-  /** Updates the watched transactions. Call it after a protocol command or a snapshot. */
+  /** Starts or stops watching transactions. Call it after a protocol command or a restore. */
   reconcile(takeoverDelayMs?: number): void {
     const { open } = this.#options.participant();
     const openIds = new Set(open.map(({ transaction }) => transaction));

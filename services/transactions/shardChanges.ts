@@ -23,7 +23,7 @@ export class ShardChanges {
     this.#lastChangeIndexes = new Float64Array(shardCount);
   }
 
-  /** The index of the latest entry, or 0 if there has been none since tracking began. */
+  /** The index of the latest applied entry, or 0 if none was applied since tracking began. */
   get currentIndex(): number {
     return this.#currentIndex;
   }

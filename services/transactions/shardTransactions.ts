@@ -20,12 +20,12 @@ export interface ShardTransactionsOptions<C, R> {
   readonly neighbours: GroupExecutor<C>;
   /** Returns a redirect if the shard is migrating or owned by another group. Ignores locks. */
   readonly redirectFor: (shard: number) => ShardObjection | undefined;
-  /** Returns this group's incarnation: how often it has left the plan. Undefined means 0. */
+  /** Returns how many times this group has left the shard plan. Undefined means 0. */
   readonly incarnation: () => number | undefined;
 }
 
 export class ShardTransactions<C, R> {
-  /** Counts the transactions that this group began and that ended while this server was leader. */
+  /** Outcome counts of the transactions that this group began. Only the leader counts them. */
   readonly outcomes = { committed: 0, aborted: 0 };
   readonly #options: ShardTransactionsOptions<C, R>;
   #participant: Participant<C, R>;
@@ -87,7 +87,7 @@ export class ShardTransactions<C, R> {
     return shard === undefined ? undefined : { why: 'busy', shard, to: this.#options.group };
   }
 
-  /** Abandons the transactions begun by permanently lost groups, and stops contacting them. */
+  /** Abandons the transactions begun by permanently lost groups. Stops contacting those groups. */
   abandonLostGroups(isLost: (group: string) => boolean): void {
     this.#isGroupLost = isLost;
     this.#participant.abandonLostGroups(isLost);

@@ -67,7 +67,7 @@ export interface TransactOptions<C, R> {
   readonly returnsAtCommit?: boolean | undefined;
   /** If false, the transaction aborts on a conflict instead of waiting and retrying. */
   readonly waitsForLocks?: boolean | undefined;
-  /** Called at least once, when all groups have finished or the transaction has to wait. */
+  /** Called when all groups have finished or the transaction blocks. May be called repeatedly. */
   readonly onSettledOrBlocked?: (() => void) | undefined;
 }
 
@@ -79,7 +79,7 @@ export type TransactionOutcome<R> =
   | { readonly type: 'done'; readonly answers: ResultsByGroup<R> }
   /** Aborted because a command's precondition failed. `refusal` is that command's result. */
   | { readonly type: 'refused'; readonly refusal: R }
-  /** The transaction is malformed. Nothing was applied, and a retry cannot succeed. */
+  /** `invalid` means that the transaction is malformed: nothing was applied, and retries fail. */
   | { readonly type: 'notDone' | 'unknown' | 'invalid'; readonly reason: string };
 
 /** Upper limit of the exponential backoff between attempts, in ms. */

@@ -17,7 +17,7 @@ export interface BatchableOptions<C, R>
   /** The participants, according to the current routing information. */
   readonly groups: readonly string[];
   readonly size: number;
-  /** Merges a batch's commands. Only for transactions whose results are not needed. */
+  /** Merges a batch's commands. Set it only if the transactions' results are not needed. */
   readonly merge?: ((commands: readonly C[]) => readonly C[]) | undefined;
 }
 
@@ -42,7 +42,7 @@ interface BatchQueue<C, R> {
   /** The moving average of the number of transactions per batch. */
   averageLength: number;
   lastDurationMs: number;
-  /** Cancels the timer that limits how long this queue waits to start together with the others. */
+  /** Cancels the timer that limits how long this queue waits for the other queues. */
   cancelWait: Cancel | undefined;
 }
 
@@ -52,10 +52,10 @@ export class TransactionBatcher<C, R> {
   readonly #queues = new Map<string, BatchQueue<C, R>>();
 
   /**
-   * Under light load, up to `unbatchedMax` transactions per queue are in flight individually, which
-   * gives the lowest latency. In batch mode one batch is in flight, and the next takes all waiting
-   * transactions. Queues in batch mode start together, so that their entries share log writes in
-   * common groups. A queue waits for the others no longer than its own last batch took.
+   * Under light load, each queue runs up to `unbatchedMax` transactions individually, for the
+   * lowest latency. In batch mode, a queue runs one batch at a time, made of all its waiting
+   * transactions. Queues in batch mode start their batches together, to share log writes. A queue
+   * waits for the other queues at most as long as its own last batch took.
    */
   constructor(unbatchedMax = 4) {
     this.#unbatchedMax = unbatchedMax;

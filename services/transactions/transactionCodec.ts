@@ -50,7 +50,7 @@ export function bytesTransactionCodec(
   };
 }
 
-/** Stands in for a byte array in the JSON text: its range in the payload after that text. */
+/** A placeholder for a byte array in the JSON text. It locates the bytes, which follow the text. */
 interface BytesReference {
   readonly bytes: readonly [start: number, end: number];
 }
@@ -98,8 +98,8 @@ function decodeWithBytes(encoded: Uint8Array): unknown {
 }
 
 /**
- * Deep-copies a JSON value, substituting the objects for which `replace` returns a value. A
- * `JSON.stringify` replacer or `JSON.parse` reviver is about 50 % slower.
+ * Deep-copies a JSON value. Wherever `replace` returns an object, the copy has that object instead.
+ * A `JSON.stringify` replacer or `JSON.parse` reviver would be about 50 % slower.
  */
 function deepReplace(value: object, replace: (child: object) => object | undefined): object {
   const replacement = replace(value);

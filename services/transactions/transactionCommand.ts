@@ -14,7 +14,7 @@ export interface TransactionPart<C> {
 export interface TransactionRecord<C> {
   /** The transaction id: the index of its `begin` entry in the first participant's log. */
   readonly transaction: number;
-  /** The first participant's incarnation: how often it has left the plan. Default: 0. */
+  /** The first participant's incarnation: how many times it has left the shard plan. Default: 0. */
   readonly life?: number | undefined;
   /** When the transaction began, in log time (ms since 1970). */
   readonly at?: number | undefined;
@@ -22,7 +22,7 @@ export interface TransactionRecord<C> {
   readonly parts: readonly TransactionPart<C>[];
 }
 
-/** Identifies a transaction to every participant except the first. */
+/** The fields that identify a transaction in commands to participants other than the first. */
 interface TransactionIdentity {
   /** The name of the first participant, which holds the transaction record. */
   readonly from: string;
@@ -101,5 +101,4 @@ export type ParticipantResult<R> =
     }
   /** The command is stale: its transaction's id is below the low watermark. */
   | { readonly verdict: 'over' }
-  /** The command is invalid. */
   | { readonly verdict: 'malformed'; readonly reason: string };

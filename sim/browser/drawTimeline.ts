@@ -73,7 +73,7 @@ class Painter {
     this.#cursor();
   }
 
-  /** Returns the pixels of an interval, cut to just beyond the view; undefined if it is outside. */
+  /** Returns an interval's x and width, clipped just outside the view; undefined if not in view. */
   #visibleExtent({ fromMs, toMs }: Interval): readonly [x: number, width: number] | undefined {
     const layout = this.#layout;
     const { range, horizonMs = Number.POSITIVE_INFINITY } = this.#view;
@@ -115,7 +115,7 @@ class Painter {
     this.#context.arc(x, y, radius, 0, 2 * Math.PI);
   }
 
-  /** Starts a path through points, given as x and y in turn. */
+  /** Starts a path through the points, which are given as `[x1, y1, x2, y2, ...]`. */
   #line(points: readonly number[]): void {
     this.#context.beginPath();
     for (let n = 0; n < points.length; n += 2) this.#context.lineTo(points[n]!, points[n + 1]!);
@@ -137,15 +137,15 @@ class Painter {
     context.restore();
   }
 
-  /** Selects a font, and returns the width of a text in it. */
+  /** Sets the canvas font, and returns the width of `text` in that font. */
   #widthOf(text: string, font: string): number {
     const fullFont = `${font} ${this.#colour('font')}`;
-    // Assigning a font makes the browser parse it again.
+    // Set the font only if it has changed, because the browser parses it on every assignment.
     if (fullFont !== this.#font) this.#context.font = this.#font = fullFont;
     return this.#context.measureText(text).width;
   }
 
-  /** Writes a text if it fits into `room`. Returns its width, or 0. */
+  /** Draws `text` if it is at most `room` px wide. Returns its width, or 0 if it was not drawn. */
   #text(text: string, x: number, y: number, colour: string, font = '11px', room = 1e4): number {
     const context = this.#context;
     if (room < text.length * 4) return 0;
@@ -217,7 +217,7 @@ class Painter {
     this.#faults(lane, isTall ? y - 12 : y);
   }
 
-  /** Labels the terms of a lane, except those that a leader's bar shows. */
+  /** Labels the Raft terms in a lane, except for terms that a leader's bar already shows. */
   #termLabels({ spans }: Lane, y: number): void {
     let [freeX, labelledTerm] = [0, -1];
     for (const span of spans) {
@@ -246,7 +246,7 @@ class Painter {
       this.#line([Math.max(x, Math.min(freeX - 4, x + width)), y - 10.5, x + width, y - 10.5]);
       this.#stroke('fault', 1, [2, 3]);
       const ownX = Math.max(x + 9, layout.left + 4);
-      // A label gives way to the previous one, but only as far as its own fault reaches.
+      // Skip the label if the previous label would push it past the end of its fault.
       if (layout.laneHeight < 26 || freeX > Math.max(ownX, x + width)) continue;
       const labelWidth = this.#widthOf(fault.label, '600 10px');
       const textX = Math.max(freeX, layout.left, Math.min(ownX, layout.right - labelWidth));
@@ -268,7 +268,7 @@ class Painter {
     this.#fill('text');
   }
 
-  /** Tints the lanes during their labelled faults, if the lanes are tall. */
+  /** Tints each lane for the duration of its labelled faults. Does nothing if lanes are thin. */
   #faultTints(): void {
     if (this.#layout.laneHeight < tallLaneHeight) return;
     this.#context.globalAlpha = 0.09;
@@ -283,7 +283,7 @@ class Painter {
     this.#context.globalAlpha = 1;
   }
 
-  /** Draws each log's length and its committed part as areas, scaled to the visible indexes. */
+  /** Draws each log's last index and commit index as area charts, scaled to the visible indexes. */
   #logs(): void {
     const layout = this.#layout;
     const { range } = this.#view;
@@ -471,7 +471,7 @@ class Painter {
     this.#text('now', x - 11, 11, 'panel', '700 11px');
   }
 
-  /** Draws the whole run as a strip of its leaders and faults, with the visible part framed. */
+  /** Draws the overview: a strip of the whole run's leaders and faults, with the view framed. */
   #overview(cursorMs: number): void {
     const layout = this.#layout;
     const { extent, lanes, violations = [], failureRates = [] } = this.#model;

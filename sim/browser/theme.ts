@@ -20,7 +20,7 @@ export function toggleTheme(): void {
   setTheme(root.dataset['theme'] !== 'dark');
 }
 
-/** Returns the current theme, and renders the component again when it changes. */
+/** A hook that returns the current theme, and re-renders the component when the theme changes. */
 export function useTheme(): string | undefined {
   const [theme, setCurrent] = useState(root.dataset['theme']);
   useLayoutEffect(() => {

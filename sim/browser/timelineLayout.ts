@@ -1,17 +1,17 @@
-/** The positions of the parts of a timeline, in CSS pixels, for drawing and for the pointer. */
+/** Computes the positions of a timeline's parts in CSS pixels, for drawing and hit testing. */
 import type { Size } from './parts.js';
 import type { Arrow, Interval, TimelineModel, TimelineView } from './timelineTypes.js';
 
 export const axisHeight = 24;
 export const overviewHeight = 26;
 export const failureRatesHeight = 14;
-/** A lane of at least this height has room for labels of terms, and for a log. */
+/** A lane of at least this height, in px, has space for term labels and a chart of the log. */
 export const tallLaneHeight = 60;
 
 export type Segment = readonly [x1: number, y1: number, x2: number, y2: number];
 
 export class TimelineLayout {
-  /** The edges of the area of the lanes and the clients' rows. */
+  /** The edges of the area that contains the servers' lanes and the clients' rows. */
   readonly left: number;
   readonly right: number;
   readonly top: number;
@@ -36,7 +36,7 @@ export class TimelineLayout {
     this.laneHeight = (total - clientCount * this.clientHeight) / Math.max(1, this.#laneCount);
   }
 
-  /** Returns the x of a time. The overview passes the whole run as the range. */
+  /** Returns the x coordinate of a time. The range defaults to the visible time range. */
   x(ms: number, { fromMs, toMs } = this.#range): number {
     return this.left + ((ms - fromMs) / (toMs - fromMs || 1)) * (this.right - this.left);
   }
@@ -64,7 +64,7 @@ export class TimelineLayout {
     return Math.round((y - this.clientY(0)) / this.clientHeight);
   }
 
-  /** Returns the line of an arrow, which ends early if the message was lost. */
+  /** Returns the line segment of a message's arrow. It ends early if the message was lost. */
   segmentOf({ from, to, fromMs, toMs, lostAfter = 1 }: Arrow): Segment {
     const direction = Math.sign(to - from);
     const [x1, y1] = [this.x(fromMs), this.laneY(from) + direction * 3];

@@ -1,4 +1,4 @@
-/** What a timeline shows. Each page converts its own data to these types. */
+/** The data model of a timeline. Each page converts its own data to these types. */
 
 export interface Interval {
   readonly fromMs: number;
@@ -9,11 +9,11 @@ export interface Interval {
 export interface Span extends Interval {
   readonly role: string;
   readonly term: number;
-  /** Why the server took no part, such as `down`. */
+  /** Why the server was inactive during this interval, such as `down`. */
   readonly absence?: string | undefined;
 }
 
-/** A log's indexes from `atMs` until the next point. */
+/** A log's last index and commit index, from the time `atMs` until the next `LogPoint`. */
 export interface LogPoint {
   readonly atMs: number;
   readonly lastIndex: number;
@@ -39,7 +39,7 @@ export interface Arrow extends Interval {
   readonly term: number;
   /** Faint arrows are left out where the diagram is crowded. */
   readonly style: 'solid' | 'thick' | 'dashed' | 'faint';
-  /** The fraction of its way that the message travelled before it was lost. */
+  /** The fraction of the distance, from 0 to 1, that the message travelled before it was lost. */
   readonly lostAfter?: number | undefined;
 }
 
@@ -48,7 +48,7 @@ export interface OperationBar extends Interval {
   readonly outcome: 'done' | 'notDone' | 'unknown';
   /** The linearization point. */
   readonly pointMs?: number | undefined;
-  /** Whether no order of the operations explains this one's result. */
+  /** Whether this operation's result is impossible in every sequential order of the operations. */
   readonly isUnexplained?: boolean | undefined;
 }
 
@@ -63,7 +63,7 @@ export interface TimelineModel {
     readonly label: string;
     readonly lane?: number | undefined;
   }[];
-  /** The fraction of the forks from each interval that fail. The overview shows it as bars. */
+  /** For each interval, the fraction of the runs forked there that fail. Drawn in the overview. */
   readonly failureRates?: readonly (Interval & { readonly rate: number })[] | undefined;
 }
 
@@ -76,7 +76,7 @@ export interface CauseChain {
 export interface TimelineView {
   /** The visible time span. */
   readonly range: Interval;
-  /** The cursor's time. Without `causeChain`, everything after it is drawn paler. */
+  /** The cursor's time. Later events are drawn paler, unless `causeChain` is set. */
   readonly cursorMs?: number | undefined;
   readonly causeChain?: CauseChain | undefined;
   /** Times that the overview marks, such as the matches of a search. */

@@ -11,10 +11,8 @@ export const triggerSchema: Schema = {
 };
 
 const roles = ['leader', 'follower', 'candidate', 'upToDate', 'onlyUpToDate'] as const;
-/** A server number. */
 const serverNumber: Schema = { type: 'integer', minimum: 0, maximum: 6 };
 
-/** The target of a fault. */
 const target: Schema = {
   description:
     'A server number from 0; a role, resolved when the fault starts; or a trigger, which ' +
@@ -23,9 +21,8 @@ const target: Schema = {
 };
 
 const percent: Schema = { type: 'number', minimum: 0, maximum: 100 };
-/** A delay of up to ten minutes. */
 const delayMs: Schema = { type: 'number', minimum: 0, maximum: 600_000 };
-/** A period, or a random delay's upper bound. It must be positive, so that time advances. */
+/** The schema of a period or a maximum delay. It must be positive, so that time advances. */
 const positiveMs: Schema = { ...delayMs, minimum: 1 };
 /** A wall-clock shift: at most ten years either way from the simulation's start in 2020. */
 const clockJumpMs: Schema = {
@@ -50,7 +47,6 @@ type FieldSchemas<F extends Fault> = {
   readonly [N in keyof Omit<F, 'kind'>]-?: Schema;
 };
 
-/** The fields of each fault kind. */
 const fieldsByKind: { readonly [K in FaultKind]: FieldSchemas<Extract<Fault, { kind: K }>> } = {
   partition: { side: { type: 'array', maxItems: 7, items: serverNumber } },
   isolate: { server: target, peer: serverNumber },
@@ -101,7 +97,6 @@ const fieldsByKind: { readonly [K in FaultKind]: FieldSchemas<Extract<Fault, { k
   secondProcess: { server: target },
 };
 
-/** The names of the fault fields that may be omitted. */
 const optionalFields = new Set(['with', 'peer']);
 
 export const faultSchema: Schema = {

@@ -72,7 +72,7 @@ export function withGroupFields(base: Schema): Schema {
   return { ...base, title, required: ['servers', 'groups'], properties };
 }
 
-/** Checks that a schedule names only groups that it defines, and puts each in exactly one site. */
+/** Checks that every group that a schedule mentions is defined, and is in exactly one site. */
 export function validateGroups(schedule: GroupsSchedule): ValidationError | undefined {
   const { groups } = schedule;
   const expected = groups.map((_, n) => (n === 0 ? 'main' : `main/${n + 1}`));

@@ -45,7 +45,7 @@ export function sumHistoryText(history: readonly RunOperation[]): string {
   return lines.join('');
 }
 
-/** The result type of each operation. Unlisted operations have no result, or null. */
+/** The result type of each operation. The result of any other operation is absent or null. */
 const resultTypes: Readonly<Record<HistoryModel, Readonly<Record<string, string>>>> = {
   register: { read: 'a string, or a number, or null', cas: 'true or false' },
   kv: { get: 'a string, or null' },

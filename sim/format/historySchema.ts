@@ -47,7 +47,6 @@ function lineSchema(title: string, input: Schema, output: Schema): Schema {
   return { $schema, title, ...objectSchema(properties, ['output', 'returned']) };
 }
 
-/** The schema of a line, by model. */
 export const historySchemas: Readonly<Record<HistoryModel, Schema>> = {
   register: lineSchema(
     'An operation on a register, which holds null until it is written',

@@ -1,10 +1,9 @@
-/** Parses and validates JSON and JSON lines. Errors are one line and give the location. */
+/** Parses and validates JSON and JSON lines. Each error message is one line with a location. */
 import { oneLine } from '../../actors/sanitizeText.js';
 import { lineOfPath } from './jsonLocation.js';
 import { pathText, type Schema, type ValidationError, validate } from './schema.js';
 import { findSyntaxError } from './syntaxError.js';
 
-/** The maximum length of an error message. Longer ones are truncated. */
 const messageLengthMax = 900;
 
 /** An invalid input file. The message gives the location and the actual and expected values. */

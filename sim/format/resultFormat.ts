@@ -40,7 +40,6 @@ const scopeSchema: Schema = {
   },
 };
 
-/** The fields of a violation. */
 const violationFields: Readonly<Record<string, Schema>> = {
   law: { type: 'string' },
   sentence: { type: 'string' },

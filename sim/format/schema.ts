@@ -24,13 +24,12 @@ export interface Schema {
   readonly maximum?: number;
   readonly enum?: readonly Primitive[];
   readonly const?: Primitive;
-  /** A union of objects, tagged by the first property that is `const` in all of them. */
+  /** A tagged union of objects. The tag is the first property that is `const` in every variant. */
   readonly oneOf?: readonly Schema[];
   /** A union without a tag. The value must match at least one alternative. */
   readonly anyOf?: readonly Schema[];
 }
 
-/** A validation error and its location. */
 export interface ValidationError {
   readonly path: readonly (string | number)[];
   /** The actual and the expected value, as in `is 140, and has to be a number up to 100`. */
@@ -143,7 +142,6 @@ function withParent(segment: string | number, { path, message }: ValidationError
   return { path: [segment, ...path], message };
 }
 
-/** Describes the values that a schema allows. */
 function describeSchema(schema: Schema): string {
   const { type = [] } = schema;
   if (schema.const !== undefined) return String(schema.const);
@@ -173,7 +171,6 @@ function itemsText({ minItems, maxItems }: Schema): string {
   return minItems === undefined ? '' : ` of ${minItems} or more`;
 }
 
-/** Maximum length of a value or name in an error message. */
 const excerptLengthMax = 40;
 
 /** Formats a value as JSON, shortened for use in an error message. */

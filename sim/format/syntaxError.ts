@@ -1,6 +1,5 @@
 /** Locates JSON syntax errors, since the messages of `JSON.parse` often omit the position. */
 
-/** A JSON syntax error. */
 export interface JsonSyntaxError {
   /** The line number, starting at 1. */
   readonly line: number;

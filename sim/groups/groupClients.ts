@@ -1,4 +1,4 @@
-/** The clients of a multi-group run. Each has a production router with its own routing table. */
+/** The clients of a multi-group run. Each uses the production router with its own routing table. */
 import { type Codec, jsonCodec } from '../../actors/applying/stateMachine.js';
 import { type OutcomeCallback, SessionClient } from '../../actors/client/sessionClient.js';
 import type { Clock } from '../../actors/time/clock.js';
@@ -32,7 +32,7 @@ export interface GroupClientOptions {
   readonly isCutOff?: ((group: string) => boolean) | undefined;
 }
 
-/** Sends requests for a user or a server. It uses one production session client per group. */
+/** Sends requests on behalf of a user or a server, through one real session client per group. */
 export class GroupClient {
   readonly #options: GroupClientOptions;
   readonly #sessions = new Map<string, SessionClient>();
@@ -79,7 +79,10 @@ export class GroupClient {
 export interface Directions {
   /** Returns the partition that a request accesses. Each partition belongs to one group. */
   partOf(request: unknown): number | string;
-  /** Returns a redirect's target group ('' for the same group), or undefined for other outcomes. */
+  /**
+   * Returns the group that an outcome redirects to, or undefined if it is not a redirect. An empty
+   * string means that the client should retry in the same group.
+   */
   whereInstead(outcome: CallOutcome): string | undefined;
 }
 
@@ -96,7 +99,6 @@ export interface GroupClientsOptions {
   readonly first: string;
 }
 
-/** A client's request. */
 interface Call {
   readonly input: unknown;
   /** The number of the data partition, which the router treats as a shard. */

@@ -46,8 +46,8 @@ export class GroupLinks {
   }
 
   /**
-   * Returns the function that a server's next process uses to execute commands in other groups.
-   * Once that process has ended, responses are ignored and retries stop.
+   * Returns the function with which a newly started server executes commands in other groups. Once
+   * the server's process has ended, responses are ignored and retries stop.
    */
   connect(group: string, id: ServerId): (to: string, command: unknown) => SyncPromise<unknown> {
     const serverKey = `${group} ${id}`;

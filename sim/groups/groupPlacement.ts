@@ -1,7 +1,7 @@
 /**
- * Places groups in processes. A site is a set of groups that run in the same processes: its first
- * process has server `s1` of each of these groups, its second has `s2`, and so on. Faults of the
- * network affect all groups of a site alike.
+ * Assigns the servers of groups to processes. A site is a set of groups that share processes: the
+ * first process runs server `s1` of every group in the site, the second runs `s2`, and so on.
+ * Network faults affect all groups of a site alike.
  */
 import type { ForwardAnswer, ForwardRequest } from '../../actors/transport/transport.js';
 import { ClientPort } from '../clients/clientPort.js';
@@ -31,7 +31,6 @@ export interface SitesOptions {
   readonly clock: VirtualClock;
   readonly groups: ReadonlyMap<string, Simulation<any, any>>;
   readonly isCutOff: (group: string) => boolean;
-  /** Starts the program of a process. */
   readonly launch: (process: SiteProcess) => void;
 }
 
@@ -58,7 +57,7 @@ export function serverAddresses(
 }
 
 export class Sites {
-  /** All simulated processes. Each runs one server of every group that shares it. */
+  /** All simulated processes. Each runs one server of every group in its site. */
   readonly processes: readonly SharedProcess[];
   readonly #options: SitesOptions;
   readonly #sites: readonly Site[];

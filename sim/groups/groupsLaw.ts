@@ -15,14 +15,14 @@ export interface AppliedInGroup {
 
 /**
  * Checks one invariant during a run. Each hook returns a short description of a violation, or
- * undefined. A checker that only inspects histories also works for a single cluster.
+ * undefined. A checker that needs only the history of operations also works in single-group runs.
  */
 export interface GroupsWatch {
   appliedIn?(applied: AppliedInGroup): string | undefined;
   /**
-   * Called when a group has permanently lost its majority. If a server survives, `appliedIn`
-   * resumes with the entry that makes it the only member. That entry's index may have been reported
-   * before.
+   * Called when a group has permanently lost its majority. If a server survives, calls of
+   * `appliedIn` resume at the entry that makes the survivor the only member. `appliedIn` may then
+   * see a log index for the second time.
    */
   groupLost?(loss: GroupLoss): void;
   /** Called once all temporary faults have ended and every group has had time to recover. */

@@ -14,7 +14,7 @@ export interface CutOff {
   readonly group: string;
 }
 
-/** Kills all servers of a group for good, except for an optional survivor. */
+/** Permanently kills all servers of a group, except for an optional survivor. */
 export interface GroupLoss {
   readonly at: number;
   readonly group: string;
@@ -25,10 +25,10 @@ export interface GroupLoss {
   readonly survivor?: number;
 }
 
-/** A client request. It follows redirects, unless `group` names its only destination. */
+/** A client request. If `group` is set, it goes only to that group and ignores redirects. */
 export interface GroupLoadItem<C = unknown> extends LoadItem<C> {
   readonly group?: string;
-  /** For a client with a socket: how long it stops reading replies after this request, in ms. */
+  /** How long a socket client stops reading replies after it has sent this request, in ms. */
   readonly stallMs?: number;
 }
 
@@ -43,13 +43,13 @@ export interface GroupsSchedule<C = unknown> extends Schedule<C> {
   /** How far each group's wall clocks are ahead, in ms, in the order of `groups`. Default 0. */
   readonly clockSkewsMs?: readonly number[];
   /**
-   * The sets of groups that run in the same processes. Each set has the clock skew of its first
-   * group. Applies only if whole processes are simulated. Default: all groups form one set.
+   * The sites: sets of groups that share processes. All groups in a site have the clock skew of its
+   * first group. Applies only if whole processes are simulated. Default: one site for all groups.
    */
   readonly sites?: readonly (readonly string[])[];
   /** The size limit of each connection buffer, in bytes, if whole processes are simulated. */
   readonly bufferBytes?: number;
-  /** The key count from which the store works in time slices, if whole processes are simulated. */
+  /** Operations on at least this many keys run in time slices. Needs whole-process simulation. */
   readonly sliceKeys?: number;
 }
 

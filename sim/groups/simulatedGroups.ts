@@ -34,8 +34,8 @@ export interface GroupServer {
   readonly group: string;
   readonly id: ServerId;
   /**
-   * Executes a command once in another group. Rejects if the outcome is unknown. The request is
-   * abandoned when this server's process ends.
+   * Executes a command exactly once in another group. Rejects if the outcome is unknown. The
+   * request is abandoned when this server's process ends.
    */
   readonly execute: (group: string, command: unknown) => SyncPromise<unknown>;
 }
@@ -50,7 +50,7 @@ export interface SimulatedGroupsOptions<C> {
   readonly directions?: Directions | undefined;
   /** Creates the clients that issue the schedule's requests, in place of the built-in ones. */
   readonly workload?: ((context: WorkloadContext) => Workload<C>) | undefined;
-  /** Called with every trace event. The server `s1` of the second group is named `g2s1` there. */
+  /** Called with every trace event. In traces, server `s1` of the second group is named `g2s1`. */
   readonly onEvent?: ((event: TraceEvent) => void) | undefined;
   /** Whether traced steps include the result of each guard. Default false. */
   readonly guards?: boolean | undefined;
@@ -67,7 +67,7 @@ const pollMs = 20;
 /** The minimum time that pending work gets to finish at the end of a run, in virtual ms. */
 const drainTimeoutMs = 6_000;
 
-/** The most events in one virtual ms. It stops endless loops; a whole run has a few thousand. */
+/** The limit on events per virtual ms, to catch endless loops. A whole run has a few thousand. */
 const eventsPerMsMax = 100_000;
 
 const noLivelockLaw = {
@@ -102,7 +102,6 @@ export class SimulatedGroups<C = any, R = any> {
   #seedSalt = 0;
   readonly #watches: readonly { readonly law: GroupsLaw; readonly watch: GroupsWatch }[];
   readonly #violations: Violation[] = [];
-  /** The groups that made progress once the faults had ended. */
   readonly #recoveredGroups = new Set<string>();
 
   constructor(options: SimulatedGroupsOptions<C>) {
@@ -148,7 +147,7 @@ export class SimulatedGroups<C = any, R = any> {
     return this.#clock;
   }
 
-  /** Returns a group's simulation, to inspect it or inject faults, but not to advance time. */
+  /** Returns a group's simulation, for inspection or fault injection. Do not advance its clock. */
   group(name: string): Simulation<C, R> {
     const group = this.#groups.get(name);
     if (group === undefined) throw new RangeError(`${name}: there is no such group`);
@@ -199,7 +198,7 @@ export class SimulatedGroups<C = any, R = any> {
     });
   }
 
-  /** Runs to the end or the first violation. With a workload, an exception is a violation. */
+  /** Runs to the end or the first violation. With a `workload`, exceptions count as violations. */
   finish(): void {
     withSeedSalt(this.#seedSalt, () => this.#runCatching(() => this.#finish()));
   }
@@ -372,7 +371,7 @@ export class SimulatedGroups<C = any, R = any> {
       this.#checkInvariants((watch) => watch.allLeftAlone?.());
   }
 
-  /** Whether a group made progress after the faults, or is not expected to. */
+  /** Whether a group made progress after the faults ended, or is exempt from that requirement. */
   #isRecoveredOrExempt(group: string): boolean {
     if (this.#recoveredGroups.has(group) || this.#lastIndexAtLoss.has(group)) return true;
     const hasStopped = ({ isRetired }: { readonly isRetired: boolean }) => isRetired;
@@ -406,7 +405,7 @@ function unlessWaived(isWaived: () => boolean, law: Law): Law {
   return { ...law, watch: () => new Proxy(law.watch(), { get }) };
 }
 
-/** Returns an observer, in the form of an invariant, that reports progress after the faults. */
+/** Returns a pseudo-invariant that calls `onRecovered` when a group progresses after the faults. */
 function recoveryObserverOf(onRecovered: () => void): Law {
   const leftAlone = (tookMs: number | undefined) => {
     if (tookMs !== undefined) onRecovered();

@@ -15,7 +15,7 @@ export interface Workload<C = any> {
   readonly laws: readonly GroupsLaw[];
   /** Issues a request of the schedule. */
   request(item: GroupLoadItem<C>): void;
-  /** Starts a process's program, which creates the servers. It replaces `stateMachine`. */
+  /** Starts the program of a process, which creates the servers. Used instead of `stateMachine`. */
   launch?(process: SiteProcess): void;
 }
 

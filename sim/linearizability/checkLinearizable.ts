@@ -34,7 +34,7 @@ export interface StuckOperation<S> {
   readonly states: readonly S[];
 }
 
-/** A longer value is shown only around the first difference between actual and expected. */
+/** Values longer than this are shortened to the part where actual and expected first differ. */
 const valueLengthMax = 60;
 /** The number of characters shown before the first difference. */
 const contextLength = 12;
@@ -216,7 +216,7 @@ class Partition<S, I, O> {
 
 /**
  * Merges the linearizations of the partitions. Each operation is placed at the earliest time that
- * its partition allows. That time is never later than the operation's return.
+ * its partition allows, which is never after the operation's return.
  */
 function mergeOrders(history: readonly Operation[], orders: readonly PartitionOrder[]): number[] {
   const points = orders.flatMap(({ order }) => {

@@ -33,9 +33,8 @@ export const kv: Model<KvValue, KvInput, KvValue> = {
 };
 
 /**
- * Whether the operations in `between` can build the given string, by appending to `state` or to the
- * value of a put. Each append may be used any number of times. This makes the check fast, but lets
- * it accept some unreachable values.
+ * Whether the operations in `between` can build `target`, by appending to `state` or to the value
+ * of a put. For speed, the check may use an append more than once, so it can give false positives.
  */
 function isValueReachable(state: string, target: string, between: readonly KvInput[]): boolean {
   const startOffsets = target.startsWith(state) ? [state.length] : [];

@@ -3,7 +3,7 @@ import { draw } from '../random.js';
 import type { KvInput, KvValue } from './kv.js';
 import type { Operation } from './operation.js';
 
-/** A bug that the generated history contains once, near its middle. */
+/** A kind of bug to inject into a generated history. It occurs once, near the middle. */
 export type KvDefect = 'staleRead' | 'lostAppend' | 'duplicatedAppend';
 
 export interface KvHistoryOptions {
@@ -102,7 +102,7 @@ function defectIndex(planned: readonly PlannedOperation[], defect: KvDefect | un
   });
 }
 
-/** Whether this is a get, and the latest earlier write is an append that returned before it. */
+/** Whether this is a get whose latest preceding write is an append that had already returned. */
 function isAfterAppend({ called, input }: PlannedOperation, before: readonly PlannedOperation[]) {
   const last = before.findLast((other) => other.input.type !== 'get');
   return input.type === 'get' && last?.input.type === 'append' && last.returned < called;

@@ -18,9 +18,9 @@ export interface Model<S, I, O> {
    */
   key?(input: I): string | undefined;
   /**
-   * Returns the parts of the state that an operation reads or writes. Operations without a common
-   * part must commute. The search then skips orders that differ only in such operations, which
-   * helps where multi-key operations rule out `key`.
+   * Returns the parts of the state that an operation reads or writes. Operations that share no part
+   * must commute, so that the search can skip orders that only swap them. Use this method when
+   * operations touch several keys, so that `key` cannot be used.
    */
   footprint?(input: I): readonly unknown[];
   /**

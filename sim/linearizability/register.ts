@@ -19,7 +19,7 @@ export type RegisterInput =
 /** An operation's result: the value for a read, success for a compare-and-set, none for a write. */
 export type RegisterOutput = RegisterValue | boolean;
 
-/** The register model. */
+/** The model of a register with read, write and compare-and-set. */
 export const register: Model<RegisterValue, RegisterInput, RegisterOutput> = {
   initial: null,
   key: ({ key = '' }) => key,
@@ -48,7 +48,7 @@ function resultOf(state: RegisterValue, input: RegisterInput): RegisterOutput | 
   return input.type === 'cas' ? state === input.expected : undefined;
 }
 
-/** Returns the only state in which `input` returns `output`; undefined if there are several. */
+/** Returns the state in which `input` returns `output`, or undefined if that is not unique. */
 function requiredState(input: RegisterInput, output: RegisterOutput): RegisterValue | undefined {
   if (input.type === 'read') return output as RegisterValue;
   return input.type === 'cas' && output === true ? input.expected : undefined;

@@ -97,7 +97,7 @@ export class Timeline {
     return position;
   }
 
-  /** Whether the time `called` is no later than the event at `position`. */
+  /** Whether the call time `called` is no later than the time of the event at `position`. */
   isCalledBefore(called: number, position: number): boolean {
     return called <= this.#times[position]!;
   }
@@ -152,19 +152,18 @@ class StateIds<S, I, O> {
   }
 }
 
-/** The look-ahead checks each of this many upcoming results. Beyond them, it only samples. */
+/** The look-ahead checks all of the next `denseCheckCount` results, and only samples later ones. */
 const denseCheckCount = 8;
 /**
- * How many results ahead the look-ahead checks at most. After the first `denseCheckCount` results,
- * it checks only the 16th, 32nd and 64th. These samples suffice to detect a wrong order if its
- * effect persists.
+ * How many results ahead the look-ahead reaches. Beyond `denseCheckCount`, it checks only the 16th,
+ * 32nd and 64th result. That is enough to detect a wrong order whose effect persists.
  */
 const lookAheadMax = 64;
 
 /**
  * Prunes the search by checking whether the operations that return next can still produce their
- * results. Without pruning, a wrong order shows only at some later result. The search would try
- * every order of the operations before that result until it had backtracked far enough.
+ * results. Without pruning, a wrong order would be noticed only at a later result, and the search
+ * would try every order of the operations in between.
  */
 class LookAhead<S, I, O> {
   readonly #model: Model<S, I, O>;
@@ -188,7 +187,7 @@ class LookAhead<S, I, O> {
     this.#visited = visited;
   }
 
-  /** Returns the index of a completed operation whose result `state` cannot reach, or -1. */
+  /** Returns a completed operation whose result is unreachable from `state`, or -1 if none is. */
   findUnreachable(state: S): number {
     if (this.#model.mayAnswer === undefined) return -1;
     const between: I[] = [];
@@ -232,7 +231,7 @@ function shouldCheckResult(ordinal: number): boolean {
 /** A point where the search backtracks, because no remaining operation can be linearized next. */
 export interface DeadEnd<S> {
   readonly state: S;
-  /** The operations whose results are impossible here. The first alone proves the dead end. */
+  /** The operations whose results are impossible here. The first of them is sufficient proof. */
   readonly stuck: readonly number[];
 }
 
@@ -363,8 +362,8 @@ export class LinearizationSearch<S, I, O> {
   }
 
   /**
-   * Returns the operation with the earliest return, and those that may have to precede it.
-   * Undefined if the model has no footprints.
+   * Returns the operation that returns first, and the operations that may have to precede it.
+   * Returns undefined if the model does not define `footprint`.
    */
   #relevantOperations(): ReadonlySet<number> | undefined {
     const [footprints, timeline] = [this.#footprints, this.#timeline];

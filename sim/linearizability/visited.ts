@@ -25,7 +25,7 @@ function zobristKey(i: number): number {
 
 export class VisitedConfigurations {
   readonly #limit: number;
-  /** A bitset of the linearized operations that completed. `#unknown` has the other ones. */
+  /** A bitset of the linearized operations with a known outcome. `#unknown` holds the others. */
   readonly #completed: Uint32Array;
   readonly #unknown: Uint32Array;
   /**
@@ -85,7 +85,7 @@ export class VisitedConfigurations {
       this.#endWord--;
   }
 
-  /** Adds or removes an operation of unknown outcome. Those are numbered separately, from 0. */
+  /** Adds or removes an operation with an unknown outcome, given its index in `#unknown`. */
   toggleUnknown(operation: number): void {
     this.#unknown[operation >>> 5]! ^= 1 << (operation & 31);
   }
@@ -94,7 +94,7 @@ export class VisitedConfigurations {
     return (this.#unknown[operation >>> 5]! & (1 << (operation & 31))) !== 0;
   }
 
-  /** Stores the current configuration. Returns false if it was already visited. Needs `!isFull`. */
+  /** Stores the current configuration, or returns false if it was visited. Requires `!isFull`. */
   add(state: number): boolean {
     const low = (this.#hashLow ^ Math.imul(state + 1, 0x9e3779b1)) >>> 0;
     const high = (this.#hashHigh ^ Math.imul(state + 1, 0x85ebca6b)) >>> 0;

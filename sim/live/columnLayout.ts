@@ -31,7 +31,7 @@ export function columnLayout(chart: ChartOutline): ChartLayout {
   const arrows: StateArrow[] = [];
   const [exits, entries] = [new Map<OutlineTransition, Port>(), new Map<OutlineTransition, Port>()];
 
-  /** Places the ends of the arrows at a state's right edge. Returns the height that they need. */
+  /** Positions the arrow endpoints on a state's right edge. Returns the height that they occupy. */
   const placePorts = (path: string, x: number, top: number): number => {
     let y = top;
     for (const it of routedTransitions)
@@ -40,7 +40,7 @@ export function columnLayout(chart: ChartOutline): ChartLayout {
       if (it.from === path) exits.set(it, { x, y: (y += portSpacing) });
     return y - top;
   };
-  /** Lays out sibling states from `top` downwards, and returns the y of the last one's bottom. */
+  /** Lays out sibling states from `top` downwards. Returns the y at which the last state ends. */
   const placeStates = (siblings: readonly OutlineState[], x: number, top: number): number => {
     let bottom = top;
     for (const [n, { path, states: children }] of siblings.entries()) {
@@ -91,7 +91,7 @@ export function columnLayout(chart: ChartOutline): ChartLayout {
   };
 }
 
-/** Merges the transitions between the same two states, and omits those within one state. */
+/** Merges transitions that have the same source and target, and omits self-transitions. */
 function mergeTransitions(transitions: readonly OutlineTransition[]): OutlineTransition[] {
   const eventsByEnds = new Map<string, Set<string>>();
   for (const { from, to, event } of transitions) {

@@ -24,7 +24,7 @@ export interface Sample {
   readonly writesPerSecond: number;
   readonly readsPerSecond: number;
   readonly failuresPerSecond: number;
-  /** The 99th percentile of write latency, as a bucket bound in ms. Undefined without writes. */
+  /** The 99th percentile of write latency, as a histogram bucket bound in ms; undefined if idle. */
   readonly writeMs: number | undefined;
   readonly readMs: number | undefined;
   readonly syncMs: number | undefined;
@@ -56,7 +56,7 @@ export class History {
     [this.#baseFrame, this.#isContinued] = [frame, true];
   }
 
-  /** Notes that the next frame comes from another process, so its counters are not comparable. */
+  /** Marks a switch to another process, whose counters cannot be compared with the earlier ones. */
   interrupt(): void {
     [this.#baseFrame, this.#isContinued] = [undefined, false];
   }

@@ -1,2 +1,2 @@
-/** How many forks of a failing run are tried at each point in time, by default. */
+/** The default number of forks of a failing run that are tried at each point in time. */
 export const defaultForkCount = 5;

@@ -16,7 +16,6 @@ export interface ReportOptions {
   readonly isSum: boolean;
 }
 
-/** Returns the contents of each file, by name. */
 export function failureReport(
   film: Film,
   { command, futures, isSum }: ReportOptions,

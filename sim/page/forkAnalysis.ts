@@ -27,7 +27,7 @@ export interface FuturesOptions {
   readonly until: number;
 }
 
-/** Runs the forks, replaying each from the start. Yields the results after each fork time. */
+/** Runs the forks, each replayed from the start. Yields the results so far after each fork time. */
 export function futuresOf<C, R>(
   options: SimulationOptions<C, R>,
   futuresOptions: FuturesOptions,

@@ -62,7 +62,6 @@ export function valueLabel(value: unknown): string {
   return truncate(text, valueLengthMax);
 }
 
-/** Maximum length of a displayed value. */
 const valueLengthMax = 120;
 
 function clientLabel({ type, client, input, outcome, output }: ClientEvent): string {

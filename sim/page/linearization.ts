@@ -14,7 +14,7 @@ export interface Linearization {
   readonly explanation?: string;
 }
 
-/** The checker's limit on search states. It is low, so that a page takes about a second to make. */
+/** The checker's limit on search states. It is low, so that generating a page takes about 1 s. */
 const statesMax = 100_000;
 
 /** Checks a history, and returns the linearization points of the longest valid order. */

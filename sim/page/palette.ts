@@ -1,4 +1,4 @@
-/** The light and dark colours of the SVG diagram of a run, by purpose. */
+/** The colours of a run's SVG diagram, for the light and the dark theme. */
 
 export type RunPalette = Readonly<Record<ColourName, string>>;
 

@@ -24,7 +24,7 @@ export interface FilmOptions<C, R> extends Omit<SimulationOptions<C, R>, 'onEven
 export interface GroupsFilmOptions<C> extends Omit<SimulatedGroupsOptions<C>, 'onEvent'> {
   /** Stops at this virtual time, in ms. Default: the end of the schedule. */
   readonly until?: number | undefined;
-  /** Checks the history for the page. */
+  /** Checks the history for linearizability, and returns the result to show on the page. */
   readonly linearize?: ((history: readonly Operation[]) => Linearization | undefined) | undefined;
 }
 
@@ -93,7 +93,7 @@ function recordRun(
   return { schedule, seed, servers, run, trace, frames, ends, ...checkResult };
 }
 
-/** Returns an observer, in the form of an invariant, that records each step's state in `frames`. */
+/** Returns a pseudo-invariant that only records the state after each step in `frames`. */
 function frameRecorder(trace: readonly TraceEvent[], frames: Map<number, Frame>): Law {
   const recordFrame: NonNullable<ReturnType<Law['watch']>['step']> = (_, { before, after }) => {
     const changes = stateChanges(before?.context, after.context);

@@ -14,7 +14,6 @@ import type { Film } from './runRecording.js';
 import type { StateChange } from './stateChanges.js';
 
 export interface PageRun {
-  /** The version of this format. */
   readonly version: 1;
   readonly ok: boolean;
   /** The first violation, if any. */
@@ -26,7 +25,6 @@ export interface PageRun {
   readonly endMs: number;
   /** The schedule, as a file that `raftchart replay` reads. */
   readonly schedule: string;
-  /** The replay command. */
   readonly command?: string;
   /** The events in order: the event with number n is at index n - 1. */
   readonly events: readonly PageEvent[];
@@ -43,7 +41,7 @@ export interface PageRun {
 
 /** Additional information to show on the page of a run. */
 export interface PageOptions {
-  /** The replay command. */
+  /** The shell command that replays the run, to show on the page. */
   readonly command?: string | undefined;
   /** The failure rates of forks of the run. */
   readonly futures?: Futures | undefined;
@@ -74,7 +72,7 @@ export function pageRun(film: Film, { command, futures }: PageOptions = {}): Pag
   };
 }
 
-/** Returns the trace. Throws unless its events are numbered consecutively from 1. */
+/** Returns the trace unchanged. Throws unless its events are numbered consecutively from 1. */
 function requireComplete(trace: readonly TraceEvent[]): readonly TraceEvent[] {
   const gapIndex = trace.findIndex(({ number }, index) => number !== index + 1);
   if (gapIndex < 0) return trace;
@@ -95,7 +93,7 @@ export interface PageEvent {
   readonly summary?: string;
   /** Whether the event is a milestone: leadership was won or lost, or a fault started or healed. */
   readonly isMilestone?: true;
-  /** The server's role after a step. Only `step` events have the fields from `role` to `guards`. */
+  /** The server's role after a step. Only `step` events have the fields `role` to `guards`. */
   readonly role?: string;
   readonly state?: string;
   readonly term?: number;
@@ -201,7 +199,6 @@ function logPointsOf(steps: readonly StepEvent[]): LogPoint[] {
   return points;
 }
 
-/** A message, from its sender to its receiver. */
 export interface Arrow {
   /** The index of the event in which the message arrived or was lost. */
   readonly event: number;
@@ -326,7 +323,7 @@ function barsOf({ run: { history }, linearization }: Film): OperationBar[] {
   });
 }
 
-/** Assigns each operation its client's first free row. Clients are ordered by number. */
+/** Assigns each operation to the first free row of its client. Rows are in client number order. */
 function rowsOf(history: readonly Operation[]): number[] {
   const rowEndsByClient = new Map<number, number[]>();
   const rowWithinClient = history.map(({ client, called, returned = Number.POSITIVE_INFINITY }) => {

@@ -13,7 +13,6 @@ export interface ScaleOptions {
   readonly right: number;
 }
 
-/** The minimum distance between ticks, in px. */
 const tickSpacingPx = 110;
 
 /** Maps virtual time to x coordinates. */
@@ -60,7 +59,6 @@ function roundUpStep(minimum: number): number {
   return unit * ([1, 2, 5].find((factor) => unit * factor >= minimum) ?? 10);
 }
 
-/** A line segment, in px. */
 export interface LineSegment {
   readonly x1: number;
   readonly y1: number;
@@ -76,13 +74,13 @@ export interface LabelBox {
   readonly bottom: number;
 }
 
-/** How far a label may shift to avoid lines, and the gap that it must keep from them. */
+/** How far a label may shift to avoid lines, and its minimum distance from a line. */
 const shiftMaxPx = 90;
 const clearancePx = 4;
 
 /**
- * Returns an x at which the label crosses no line, at most `shiftMaxPx` right of its preferred x.
- * Returns the preferred x if there is none.
+ * Returns an x at which the label crosses no line, searching up to `shiftMaxPx` to the right of the
+ * preferred x. Falls back to the preferred x.
  */
 export function freeLabelX(
   lines: readonly LineSegment[],
@@ -118,16 +116,15 @@ export interface HeadlineBounds {
 }
 
 const lineHeight = 18;
-/** The most lines of a violation's detail to show. It may contain user values of any length. */
+/** The line limit for a violation's detail, which may contain user values of any length. */
 const detailLinesMax = 2;
 
-/** Summarizes the result of a run. */
 export function runSummary({ violation, seed, endMs }: PageRun): string {
   const verdict = violation === undefined ? 'All invariants held' : `Violated: ${violation.law}`;
   return `${verdict}; seed ${seed}, ${Math.round(endMs)} virtual ms`;
 }
 
-/** Draws the verdict and, for a violation, the invariant's statement and the detail. */
+/** Draws the run's verdict. For a violation, also draws the invariant and what went wrong. */
 export function headline(run: PageRun, { left, right }: HeadlineBounds) {
   const { violation } = run;
   const textLine = (kind: string, line: string, row: number) =>
@@ -187,7 +184,6 @@ function messageSymbol(kind: string, x: number, y: number): string {
   return `${line}"/><path class="head ${kind}" d="M${x + 16} ${y}l-5 -2.6v5.2z"/>`;
 }
 
-/** Maximum number of messages drawn. */
 const arrowsMax = 400;
 
 export interface MessageShapes {
@@ -217,9 +213,8 @@ export function messageShapes(run: PageRun, scale: Scale, layout: LaneLayout): M
 }
 
 /**
- * Reduces the number of arrows to `arrowsMax`. First drops the arrows of messages that carry
- * entries, since the drawn logs show the same information. Then samples the remaining arrows
- * evenly, to keep their relative density.
+ * Reduces the number of arrows to `arrowsMax`. First drops messages that carry entries, since the
+ * drawn logs show the same information. Then samples the rest evenly, to keep their density.
  */
 function downsample(significantArrows: readonly Arrow[]): readonly Arrow[] {
   if (significantArrows.length <= arrowsMax) return significantArrows;
@@ -268,7 +263,7 @@ export interface LaneLayout {
   readonly laneHeight: number;
 }
 
-/** The offset of a server's log below the middle of its lane, and its height, in px. */
+/** The distance from a lane's middle down to its log chart, and the chart's height, in px. */
 const logTop = 10;
 const logHeight = 14;
 /** The height of a row of fault labels above the lanes, in px. */

@@ -18,7 +18,6 @@ const hiddenFields: ReadonlySet<string> = new Set<keyof ServerContext>([
   'leaderContactMs',
 ]);
 
-/** Maximum length of a displayed value. */
 const valueLengthMax = 160;
 
 /** Returns the path of the active state, such as `leader.serving`. */
@@ -53,7 +52,7 @@ export function stateChanges(
   return changes;
 }
 
-/** Formats a field of the server's context as one or more rows of text, by label. */
+/** Formats a field of the server's context as one or more labelled rows of text. */
 function fieldTextsOf(name: keyof ServerContext, context: ServerContext): FieldTexts {
   switch (name) {
     case 'log': {

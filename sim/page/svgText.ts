@@ -22,7 +22,7 @@ export function truncate(content: string, lengthMax: number): string {
   return `${content.slice(0, splitsSurrogatePair ? lengthMax - 1 : lengthMax)}...`;
 }
 
-/** Estimates the width of text in a 12 px font, in px. The estimate errs on the wide side. */
+/** Estimates the width of text in a 12 px font, in px. It tends to overestimate. */
 export function textWidth(content: string): number {
   return content.length * 6.6;
 }

@@ -41,7 +41,6 @@ export interface Annotations {
   readonly notes?: readonly string[];
 }
 
-/** The width and margins of the diagram, in px. */
 const diagramWidth = 880;
 const margin = 14;
 const leftMargin = 54;
@@ -127,7 +126,6 @@ function omissionNote(count: number): string[] {
   return [`${count} messages are omitted for lack of space, those with entries first.`];
 }
 
-/** Draws lines of text under the diagram. */
 function noteShapes(notes: readonly string[], top: number) {
   const shapes = notes.map((note, line) => {
     const y = top + (line + 1) * lineHeight;

@@ -9,7 +9,7 @@ import type { RecordedFault, RecordedMessage, Scenario } from './recording.js';
 /** The duration of a fault that lasts until the user ends it, in ms. */
 export const untilHealedMs = 1_000_000;
 
-/** The longest run, in ms. */
+/** The maximum duration of a run, in ms. */
 export const runMsMax = 120_000;
 
 /** The time by which a run grows when the user reaches its end, in ms. */
@@ -104,7 +104,7 @@ export function withoutLaterFaults(
   });
 }
 
-/** Returns requests of one client between two times: two writes, then a read, and so on. */
+/** Returns a steady client load for a time range: a repeating pattern of two writes and a read. */
 function steadyLoad(fromMs: number, toMs: number): LoadItem<number>[] {
   const everyMs = 250;
   const load: LoadItem<number>[] = [];

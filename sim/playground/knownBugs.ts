@@ -1,4 +1,4 @@
-/** The known bugs that the playground offers. Each id names a mutant of `properties/mutants`. */
+/** The bugs that a playground user can inject. Each id names a mutant in `properties/mutants`. */
 
 export interface KnownBug {
   readonly id: string;

@@ -13,8 +13,8 @@ export interface LessonStep {
   readonly focus: number;
   readonly title: string;
   /**
-   * The choices of a quiz, and the correct one's index. `title` is then the question, and `say` is
-   * shown once the user has answered.
+   * Makes the step a quiz, with its choices and the index of the correct choice. `title` is then
+   * the question, and `say` is shown once the user has answered.
    */
   readonly ask?: { readonly choices: readonly string[]; readonly answer: number };
   readonly say: string;

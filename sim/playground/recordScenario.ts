@@ -49,7 +49,7 @@ export type RecordOptions = Pick<SimulationOptions<number, number>, 'stateMachin
 /** A run with more events is rejected, so that no schedule can exhaust the page's memory. */
 export const eventsMax = 50_000;
 
-/** How many of the last entries of each server's log are recorded. */
+/** The number of entries that are recorded from the end of each server's log. */
 const tailLength = 24;
 
 type Mutable<T> = { -readonly [K in keyof T]: T[K] };
@@ -75,7 +75,7 @@ class Recorder {
   readonly #violations: Violation[] = [];
   readonly #guards: GuardAnswer[] = [];
   readonly #rules: string[] = [];
-  /** The servers whose last step set the election timer, with its minimum duration. */
+  /** The election timers that were just set, by server, with each timer's minimum duration. */
   readonly #newTimers = new Map<number, { readonly minMs: number; readonly isRandom: boolean }>();
   readonly #spares = new Set<number>();
   #servers: readonly ServerState[];
@@ -178,7 +178,7 @@ class Recorder {
     });
   }
 
-  /** Returns an observer, in the form of an invariant, that records steps and limits the run. */
+  /** Returns a pseudo-invariant that records each step, and enforces the limit on events. */
   #stepRecorder(): Law {
     const step = (id: ServerId, serverStep: ServerStep) => {
       this.#onStep(numberOf(id), serverStep);
@@ -284,7 +284,7 @@ class Recorder {
     }
   }
 
-  /** Whether the running servers have removed this one from the cluster. */
+  /** Whether any running server's configuration lists `server` as removed. */
   #isRetired(server: number): boolean {
     const { servers } = this.#simulation;
     const { id } = servers[server]!;
@@ -361,7 +361,7 @@ class Recorder {
 
   #onArrival(transit: MessageTransit, isLost: boolean): void {
     const key = `${transit.from} ${transit.to} ${transit.number}`;
-    // A message that the network duplicated has no send event, so record one now.
+    // A duplicate that the network created has no send event, so record its sending now.
     if (!this.#inFlight.has(key)) this.#onSend(transit);
     const message = this.#inFlight.get(key)!;
     this.#inFlight.delete(key);
@@ -371,7 +371,7 @@ class Recorder {
   }
 }
 
-/** Whether a violation is of an invariant. Linearizability violations are reported separately. */
+/** Whether a violation is an invariant violation, as opposed to a linearizability violation. */
 function isInvariantViolation({ law }: Violation): boolean {
   return !law.startsWith('Linearizability');
 }

@@ -1,4 +1,4 @@
-/** A whole run as plain data: what the worker sends to the page. Servers are numbered from 0. */
+/** A whole run as plain data, which the worker sends to the page. Servers are numbered from 0. */
 import type { Fault } from '../faults/fault.js';
 import type { Case } from '../format/scheduleFormat.js';
 import type { Violation } from '../law.js';
@@ -11,10 +11,10 @@ export interface Scenario extends Case {
   readonly bug?: string | undefined;
 }
 
-/** The end of a server's log. */
+/** The last entries of a server's log. */
 export interface LogTail {
   readonly lastIndex: number;
-  /** The last index that a snapshot has replaced. */
+  /** The index of the last entry that was compacted into a snapshot. */
   readonly baseIndex: number;
   /** The last entries, up to `lastIndex`. Each has a short label, such as `+5` or `no-op`. */
   readonly entries: readonly { readonly term: number; readonly label: string }[];
@@ -29,7 +29,7 @@ export interface ServerState {
   readonly votes: number;
   readonly commitIndex: number;
   readonly log: LogTail;
-  /** The servers that vote in this server's configuration: two lists during a change. */
+  /** The voters in this server's configuration: one list, or two during joint consensus. */
   readonly voters: readonly (readonly number[])[];
   /** A leader's `matchIndex` and `nextIndex` for each follower. */
   readonly progress?: Readonly<Record<number, readonly [match: number, next: number]>> | undefined;
@@ -37,7 +37,7 @@ export interface ServerState {
   readonly timer?: readonly [setMs: number, dueMs: number] | undefined;
 }
 
-/** What the statechart did with one event. */
+/** A record of how the server's statechart handled one event. */
 export interface Step {
   readonly event: string;
   readonly fields: string;
@@ -52,7 +52,7 @@ export interface Step {
 export interface RecordedEvent {
   readonly at: number;
   readonly server?: number | undefined;
-  /** The event in one sentence. */
+  /** A one-sentence description of the event. */
   readonly text: string;
   /** Whether the event is a heartbeat, or its response, that changed nothing. */
   readonly isIdle: boolean;
@@ -107,7 +107,7 @@ export interface Recording {
   readonly invariants: readonly { readonly name: string; readonly sentence: string }[];
   /** The first violation of each invariant, in order of time. */
   readonly violations: readonly Violation[];
-  /** Set if the history is not linearizable, or the checker cannot decide. `at` says from when. */
+  /** Set if the linearizability check fails or is undecided. `at` is the earliest such time. */
   readonly verdict?: { readonly type: 'violated' | 'undecided'; readonly at: number } | undefined;
   /** Whether all faults are within Raft's fault model. */
   readonly isWithinModel: boolean;
@@ -118,7 +118,7 @@ export function serverName(server: number): string {
   return `S${server + 1}`;
 }
 
-/** Returns the role in a state's path, such as `leader`. */
+/** Returns the role that a state path names, such as `leader` for `leader.serving`. */
 export function roleIn({ state }: Pick<ServerState, 'state'>): string {
   return state.split('.', 1)[0]!;
 }

@@ -53,7 +53,7 @@ export function messageLabel(message: Message): string {
   }
 }
 
-/** The fields that are not shown: timestamps, and those that only optimizations use. */
+/** The fields that are not shown: timestamps, and fields that exist only for optimizations. */
 const hiddenFields = new Set(['type', 'atMs', 'sentMs', 'wallMs', 'round', 'configurationIndex']);
 
 /** Lists the fields of an event, such as `from S3, term 4, success true`. */
@@ -66,7 +66,7 @@ export function eventFields(event: ServerEvent): string {
   return withServerNames(fields.join(', '));
 }
 
-/** Shortens changes to the parts that differ, and merges equal changes of several followers. */
+/** Shortens each change to the part that differs, and merges identical changes across followers. */
 export function shortChanges(changes: readonly StateChange[]): StateChange[] {
   const merged = new Map<string, StateChange>();
   for (const [name, before, after] of changes) {
@@ -84,7 +84,7 @@ export function shortChanges(changes: readonly StateChange[]): StateChange[] {
   return [...merged.values()];
 }
 
-/** Describes the effects of a step. Equal messages to several servers share a line. */
+/** Describes a step's effects. Identical messages to several servers are merged into one line. */
 export function effectTexts(effects: readonly Effect[]): string[] {
   const write = effects.findLast((effect) => effect.type === 'persist');
   const receivers = new Map<string, string[]>();
@@ -95,7 +95,7 @@ export function effectTexts(effects: readonly Effect[]): string[] {
   return [...receivers].map(([text, ids]) => withServerNames(text.replace('@', ids.join(', '))));
 }
 
-/** Describes one effect, with `@` in place of the receivers. `write` is this step's disk write. */
+/** Describes an effect, with `@` in place of the receivers. `write` is the step's disk write. */
 function effectText(effect: Effect, write: number | undefined): string {
   switch (effect.type) {
     case 'send': {

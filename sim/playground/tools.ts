@@ -37,7 +37,7 @@ export interface Tool {
   readonly modes: readonly Mode[];
 }
 
-/** Toggles a fault: heals the active ones among `faults`, or starts the first if none is active. */
+/** Heals those of `faults` that are active. If none is active, starts `faults[0]` instead. */
 function toggleFault(
   { scenario, at, activeFaults }: EditContext,
   faults: readonly Fault[],
@@ -93,7 +93,7 @@ export function toggleLink(moment: EditContext, a: number, b: number): Scenario 
 /** How long a membership change is retried while no leader accepts it, in ms. */
 const changeRetryMs = 2_000;
 
-/** Returns the voters that the latest active change request asks for, or else the current ones. */
+/** Returns the voters of the latest pending membership change, or else the current voters. */
 function wantedVoters({ servers, activeFaults }: EditContext): readonly number[] {
   const request = activeFaults.findLast(({ fault }) => fault.kind === 'change')?.fault;
   if (request?.kind === 'change') return request.to;

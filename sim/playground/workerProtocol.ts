@@ -4,7 +4,7 @@ import type { Recording, Scenario } from './recording.js';
 export type WorkerRequest =
   /** Validates and runs a schedule file. */
   | { readonly type: 'record'; readonly file: string; readonly bug: string | undefined }
-  /** Searches for a lost write. Tries up to `count` generated schedules, from number `first` on. */
+  /** Searches for a lost write in up to `count` generated schedules, starting at number `first`. */
   | {
       readonly type: 'search';
       readonly bug: string | undefined;

@@ -1,6 +1,6 @@
 /**
  * Fills a routing table by asking the remote groups for their shards. A redirect names only one
- * shard, although shards move in ranges, so each redirect to a remote group starts a new load.
+ * shard, but shards move in ranges, so each redirect to a remote group reloads the table.
  */
 import type { Clock } from '../../../actors/time/clock.js';
 import type { ShardStatus } from '../shardStatus.js';
@@ -10,9 +10,8 @@ import { RoutingTable, type RoutingTableOptions } from './routingTable.js';
 const stragglerWaitMs = 500;
 
 export interface OwnerLoaderOptions extends Pick<RoutingTableOptions, 'hosted' | 'shardCount'> {
-  /** Returns the names of the remote groups. */
   readonly groups: () => readonly string[];
-  /** Queries a group's status, and calls `done` once: with undefined if that fails. */
+  /** Queries a group's status. Calls `done` once, with undefined if the query fails. */
   readonly queryStatus: (group: string, done: (status: ShardStatus | undefined) => void) => void;
   readonly clock: Pick<Clock, 'schedule'>;
 }
@@ -39,13 +38,16 @@ export class OwnerLoader {
     });
   }
 
-  /** Calls `done` after the first load, in call order. It is passed false if no group replied. */
+  /**
+   * Calls `done` once the first load has ended. `isLoaded` is false if no group replied. Callbacks
+   * run in the order in which they were registered.
+   */
   whenLoaded(done: (isLoaded: boolean) => void): void {
     if (this.#hasStatus && this.#waiters.length === 0) return done(true);
     if (this.#waiters.push(done) === 1) this.reload();
   }
 
-  /** Asks the groups again. Call it when a group fails, because its shards may have moved. */
+  /** Reloads the table. Call it when a group fails, because that group's shards may have moved. */
   reload(): void {
     const groups = this.#options.groups().filter((group) => !this.#pendingGroups.has(group));
     for (const group of groups) this.#pendingGroups.add(group);

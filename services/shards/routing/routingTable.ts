@@ -29,7 +29,7 @@ export interface LocalGroup {
 export interface RoutingTableOptions {
   /** The groups that this process hosts. The list may change while the table is in use. */
   readonly hosted?: readonly LocalGroup[];
-  /** The number of shards, if it is known. Lookups are cached only for these shards. */
+  /** The number of shards, if it is known. Only shards with lower numbers are cached. */
   readonly shardCount?: number;
   /** Returns the group to try for a shard whose owner is unknown. */
   readonly defaultGroup: () => string;
@@ -46,14 +46,13 @@ export class RoutingTable {
   #statuses: ShardStatus[] = [];
   #plan = unplanned;
   #hasMoves = false;
-  /** Each shard's cached owner, valid only if written in the cache's current generation. */
+  /** Each shard's cached owner. It is valid while `#generations[shard]` equals `#generation`. */
   readonly #owners: string[];
   readonly #generations: Uint32Array;
   #generation = 1;
   /** For each shard, the `version` in which its cached owner last changed. */
   readonly #changeVersions: Float64Array;
   #version = 0;
-  /** Owners learned from remote groups, by shard. */
   readonly #learnedOwners = new Map<number, string>();
 
   constructor(options: RoutingTableOptions) {
@@ -77,7 +76,7 @@ export class RoutingTable {
     return this.cachedGroupOf(shard);
   }
 
-  /** Like `groupOf`, but does not check the hosted groups for changes since the latest lookup. */
+  /** Like `groupOf`, but skips the check for status changes in the hosted groups. */
   cachedGroupOf(shard: number): string {
     if (this.#generations[shard] === this.#generation) return this.#owners[shard]!;
     const owner = this.#findOwner(shard);
@@ -85,7 +84,7 @@ export class RoutingTable {
     return owner;
   }
 
-  /** A number that grows whenever a lookup or a redirect gives a shard another owner. */
+  /** The table's version, which increases whenever a lookup or a redirect changes an owner. */
   get version(): number {
     return this.#version;
   }
@@ -97,7 +96,7 @@ export class RoutingTable {
     return false;
   }
 
-  /** Whether, as of the latest lookup, a shard is migrating away from a hosted group. */
+  /** Whether a shard is migrating away from a hosted group, as of the latest lookup. */
   isMoving(shard: number): boolean {
     return this.#hasMoves && this.moveOf(shard) !== undefined;
   }
@@ -130,7 +129,7 @@ export class RoutingTable {
     for (const { first, last } of retainedRanges) {
       for (let shard = first; shard <= last; shard++) this.#learnedOwners.set(shard, group);
     }
-    // Keep the destination as the owner if it has already reported a migrating shard.
+    // A migrating shard counts as the source's, unless the destination has already reported it.
     for (const { first, last, to } of open) {
       for (let shard = first; shard <= last; shard++) {
         if (this.#learnedOwners.get(shard) !== to) this.#learnedOwners.set(shard, group);
@@ -139,7 +138,6 @@ export class RoutingTable {
     this.#generation++;
   }
 
-  /** Returns the shard ranges of every group. */
   rangesByGroup(): ReadonlyMap<string, readonly Shards[]> {
     this.#refresh();
     const byGroup = new Map<string, Shards[]>();
@@ -183,8 +181,8 @@ export class RoutingTable {
 
   /**
    * Returns the hosted group that owns a shard, if any. During a migration, two hosted groups may
-   * both claim the shard. A group that is migrating the shard away is then chosen last. Among the
-   * others, a group led by this process is preferred.
+   * both claim the shard. The migration's source then has the lowest priority, and a group whose
+   * leader is in this process has the highest.
    */
   #hostedOwner(shard: number): string | undefined {
     let stableOwner: string | undefined;

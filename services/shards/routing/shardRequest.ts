@@ -1,7 +1,7 @@
 /** The type of the requests that a `ShardRouter` routes. */
 import type { ShardObjection } from '../../shardable/shardable.js';
 
-/** A request to route. `M` is the type of its command or query, and `O` that of its outcome. */
+/** A request to route. `M` is the command or query type, and `O` is the outcome type. */
 export interface ShardRequest<M, O> {
   readonly kind: 'execute' | 'query' | 'watch';
   readonly message: M;

@@ -32,16 +32,14 @@ const pollIntervalMs = 2;
 const backoffMaxMs = 50;
 
 /**
- * A request for a migrating shard is retried after this many ms, even if the local status still
- * shows the migration. That status may be out of date, because the local server may lag behind its
- * leader.
+ * The longest wait before a request for a migrating shard is retried, in ms. The local status may
+ * still show the migration by then, but it can be stale if this server lags behind its leader.
  */
 const localStatusTtlMs = 20;
 
 /**
- * Requests are sent straight to a move's destination during this many ms after the move began. If a
- * move takes longer, its destination may be down, and a command sent there would have an unknown
- * outcome.
+ * For this many ms after a move begins, requests go straight to its destination. If the move takes
+ * longer, the destination may be down, and a command sent there would have an unknown outcome.
  */
 const directSendWindowMs = 100;
 
@@ -65,11 +63,11 @@ export interface ShardRouterOptions<M, O> {
   /** Returns the outcome of a request that timed out. Default: the last redirect itself. */
   readonly timedOut?: (redirect: ShardObjection) => O;
   /**
-   * Takes over a request whose shards seem to be in several groups. By default, the request goes to
-   * the owner of its first shard.
+   * Handles a request whose shards appear to belong to several groups. By default, the request goes
+   * to the owner of its first shard.
    */
   readonly runAcrossGroups?: (request: ShardRequest<M, O>, tableVersion: number) => void;
-  /** How commands share a log entry. By default, each command has its own. */
+  /** How commands are batched into log entries. By default, each command gets its own entry. */
   readonly batching?: Batching<M, O> | undefined;
   /** Called after the commands of an event-loop tick have been sent. */
   readonly flush?: () => void;
@@ -79,7 +77,7 @@ interface RoutedRequest<M, O> {
   readonly request: ShardRequest<M, O>;
   /** The routing table's version when the request was submitted. */
   readonly tableVersion: number;
-  /** Time of the first redirect, or of the first send to a migration's destination, if any. */
+  /** When the request was first redirected or first sent to a migration's destination. */
   firstRedirectMs: number | undefined;
   /** How many times the request has been redirected to another group. */
   hops: number;
@@ -91,7 +89,6 @@ interface RoutedRequest<M, O> {
 export class ShardRouter<M, O> {
   readonly #options: ShardRouterOptions<M, O>;
   readonly #sequencer: ShardSequencer<M, O>;
-  /** The rejected requests that wait to be retried. */
   #retryQueue: RoutedRequest<M, O>[] = [];
 
   constructor(options: ShardRouterOptions<M, O>) {
@@ -110,12 +107,12 @@ export class ShardRouter<M, O> {
     });
   }
 
-  /** Runs a command after the earlier ones on its `shards`, which are distinct and not empty. */
+  /** Runs a command after earlier commands on the same shards. `shards` is a non-empty set. */
   execute(command: M, shards: readonly number[], done: (outcome: O) => void): void {
     this.#sequencer.submit(command, shards, done);
   }
 
-  /** Sends a request at once. After a redirect, later requests may overtake it. */
+  /** Sends a request immediately. If it is redirected, later requests may overtake it. */
   route(request: ShardRequest<M, O>): void {
     this.#sendToOwner({
       request,

@@ -16,12 +16,11 @@ import type { ShardRequest } from './shardRequest.js';
 
 /** The maximum size of a batch, in bytes. A server applies a whole batch without yielding. */
 const batchBytesMax = 256 * 1024;
-/** Maximum number of commands in a batch. */
 const batchLengthMax = 1000;
-/** Only commands up to this size share a batch across shards. Longer ones cost too much to copy. */
+/** Commands larger than this are not batched across shards, because copying them costs too much. */
 const shortCommandBytesMax = 4 * 1024;
 
-/** Describes how commands are combined into a batch. Each must access only a single shard. */
+/** Describes how commands are combined into a batch. A batched command accesses only one shard. */
 export interface Batching<M, O> {
   /** The size of a command, in bytes. */
   sizeOf(command: M): number;
@@ -31,9 +30,9 @@ export interface Batching<M, O> {
   mayMixShards(command: M): boolean;
   join(commands: readonly M[]): M;
   /**
-   * Splits a batch's outcome into those of its leading commands. The remaining commands must have
-   * had no effect, and are sent again. If the result is empty, the commands are retried in smaller
-   * batches.
+   * Splits a batch's outcome into one outcome for each command that ran. These must be the first
+   * commands of the batch; the rest must have had no effect, and are sent again. An empty result
+   * makes the sequencer retry in smaller batches.
    */
   split(outcome: O, length: number): readonly O[];
 }
@@ -57,12 +56,12 @@ interface QueuedCommand<M, O> {
   readonly done: (outcome: O) => void;
   /** The number of shard queues in which this command is still behind another command. */
   blockedCount: number;
-  /** Maximum length of a batch that starts with this command. A rejected batch lowers it. */
+  /** The maximum length of a batch that starts with this command. It shrinks after a rejection. */
   lengthMax: number;
   isCompleted: boolean;
 }
 
-/** The commands of one log entry, from the heads of per-shard queues, grouped by shard. */
+/** The commands that share one log entry, grouped by shard. */
 interface Batch<M, O> {
   readonly commands: QueuedCommand<M, O>[];
   readonly shards: number[];
@@ -114,7 +113,7 @@ export class ShardSequencer<M, O> {
     this.#options.flush?.();
   };
 
-  /** Sends commands that head all their queues. Commands queued behind them may join the batch. */
+  /** Sends commands that are first in all their queues, batched with the commands behind them. */
   #sendHeads(heads: readonly QueuedCommand<M, O>[]): void {
     this.#isSending = true;
     const batches = new Map<string | undefined, Batch<M, O>>();
@@ -135,7 +134,7 @@ export class ShardSequencer<M, O> {
     this.#isSending = false;
   }
 
-  /** Returns the leading commands of a shard's queue that can form one batch: at least one. */
+  /** Returns the longest prefix of a shard's queue that fits in one batch. It is never empty. */
   #batchablePrefix(shard: number): QueuedCommand<M, O>[] {
     const queue = this.#queues[shard]!;
     const { batching } = this.#options;
@@ -152,7 +151,7 @@ export class ShardSequencer<M, O> {
     return queue.slice(0, Math.max(1, length));
   }
 
-  /** Returns the commands' total size, or undefined if they may not be mixed with other shards. */
+  /** Returns the commands' total size, or undefined if they cannot join a multi-shard batch. */
   #mixableBytesOf(commands: readonly QueuedCommand<M, O>[]): number | undefined {
     const { batching } = this.#options;
     let totalBytes = 0;
@@ -198,8 +197,8 @@ export class ShardSequencer<M, O> {
   }
 
   /**
-   * Removes the completed commands from these shards' queues, and sends the next commands. Those
-   * include any that the completion callbacks have submitted.
+   * Removes the completed commands from these shards' queues, and sends the next commands,
+   * including those that the completion callbacks have just submitted.
    */
   #advance(shards: readonly number[]): void {
     const nextHeads: QueuedCommand<M, O>[] = [];

@@ -3,7 +3,7 @@ import type { LiveFrame } from '../../../services/monitoring/live/liveFrame.js';
 import { History } from '../history.js';
 import { isLoadedDirectly, peerStreamUrls, streamUrl } from './streamUrls.js';
 
-/** The delay before trying again after all processes have failed to connect, in ms. */
+/** The delay before reconnecting after connections to all processes have failed, in ms. */
 const retryDelayMs = 1_000;
 /**
  * A stream has stalled after this many checks without a frame. Counting checks instead of time
@@ -19,16 +19,15 @@ export class Connection {
   receivedMs = 0;
   /** Whether `frame` is out of date, because its stream has ended or is silent. */
   isSilent = false;
-  /** The host that sent `frame`. */
   host = location.host;
   onChange: () => void = () => {};
   readonly #page = new URL(location.href);
-  /** The streams to try in turn. The first is that of the process that served the page. */
+  /** The stream URLs to try in turn, starting with the process that served the page. */
   #urls = [streamUrl(location.href, this.#page)];
   #isLoadedDirectly = false;
   #failureCount = 0;
 
-  /** The hosts of the other processes that the page tries. */
+  /** The hosts of the other processes that the page can fail over to. */
   get peerHosts(): readonly string[] {
     return this.#urls.map((url) => new URL(url).host).filter((host) => host !== this.host);
   }
@@ -61,7 +60,7 @@ export class Connection {
   #receive(frame: LiveFrame, url: string): void {
     if (url === this.#urls[0]) this.#isLoadedDirectly = isLoadedDirectly(frame.ownUrl, this.#page);
     const peerUrls = peerStreamUrls(frame, this.#page, this.#isLoadedDirectly);
-    // A process that has just got its first viewer has not found its peers yet.
+    // Ignore an empty list: a process discovers its peers only after a viewer has connected.
     if (peerUrls.length > 0) this.#urls = [...new Set([this.#urls[0]!, ...peerUrls, url])];
     this.#failureCount = 0;
     this.frame = frame;

@@ -1,10 +1,10 @@
-/** Chooses the streams that a page may follow, and gives each of them the page's token. */
+/** Builds the URLs of the live view's event streams, including the access token. */
 import { isLoopbackName, type LiveFrame } from '../../../services/monitoring/live/liveFrame.js';
 
-/** Returns the URL of the stream that belongs to the page at `target`, for the page at `page`. */
+/** Returns the event stream URL of the process at `target`. `page` is the current page's URL. */
 export function streamUrl(target: string, page: URL): string {
   const url = new URL(target);
-  // A process on this page's machine is reached under the name that this page was loaded from.
+  // A wildcard or loopback address refers to the host that served the page, so use its name.
   const isWildcard = ['0.0.0.0', '[::]'].includes(url.hostname);
   if (isWildcard || (isLoopbackName(url.hostname) && !isLoopbackName(page.hostname)))
     url.hostname = page.hostname;
@@ -26,12 +26,12 @@ export function isLoadedDirectly(ownUrl: string | undefined, page: URL): boolean
   return protocol === page.protocol && port === page.port && !mayBeTunnel;
 }
 
-/** Returns the streams of the other processes that a frame names. */
+/** Returns the event stream URLs of the other processes that are listed in a frame. */
 export function peerStreamUrls(frame: LiveFrame, page: URL, isDirect: boolean): string[] {
   const found = frame.foundPeers.filter(
     (peer) =>
       isDirect && (!isLoopbackName(page.hostname) || isLoopbackName(new URL(peer).hostname)),
   );
-  // The operator's list replaces the addresses that the servers have found.
+  // Peers that the operator has configured take precedence over discovered peers.
   return (frame.peers.length > 0 ? frame.peers : found).map((peer) => streamUrl(peer, page));
 }

@@ -42,7 +42,7 @@ export class Navigation {
     else this.#onChange();
   }
 
-  /** Shows a time range, moved and cut so that it lies within the run and its margin. */
+  /** Shows a time range, after clamping it to the run and its margin. */
   show(wantedFromMs: number, wantedLengthMs = this.visibleMs): void {
     const limitMs = this.#endMs * (1 + marginFraction);
     const lengthMs = Math.min(Math.max(wantedLengthMs, visibleMsMin), limitMs);
@@ -55,7 +55,7 @@ export class Navigation {
     this.show(0, this.#endMs);
   }
 
-  /** Multiplies the visible time by `factor`. The time `anchorMs` keeps its position. */
+  /** Scales the visible time span by `factor`, keeping the time `anchorMs` fixed on the screen. */
   zoom(factor: number, anchorMs = this.cursorMs): void {
     const lengthMs = Math.max(visibleMsMin, this.visibleMs * factor);
     this.show(anchorMs - ((anchorMs - this.range.fromMs) * lengthMs) / this.visibleMs, lengthMs);
@@ -86,7 +86,7 @@ export class Navigation {
     this.goTo(this.#neighbourIn(matches, direction) ?? matches.at(direction > 0 ? 0 : -1));
   }
 
-  /** Selects the event that a URL's fragment names, or else the violation, or else the start. */
+  /** Selects the event that a URL fragment names. Default: the violation, or the first event. */
   open(fragment: string): void {
     const { events, bands, endMs } = this.model.run;
     const parameters = new URLSearchParams(fragment);
@@ -108,7 +108,7 @@ export class Navigation {
     this.goTo(index ?? 0);
   }
 
-  /** Returns the nearest of some ascending indexes after or before the cursor. */
+  /** Returns the nearest index after or before the cursor. `indexes` must be sorted. */
   #neighbourIn(indexes: readonly number[], direction: 1 | -1): number | undefined {
     return direction > 0
       ? indexes.find((index) => index > this.cursor)

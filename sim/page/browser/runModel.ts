@@ -1,11 +1,11 @@
-/** The run that the page embeds, with the lookups that navigation needs. Events go by index. */
+/** The run that is embedded in the page, with lookups for navigation that return event indexes. */
 import type { PageEvent, PageRun } from '../runViewModel.js';
 
 export class RunModel {
   readonly run: PageRun;
-  /** The events at which leadership changed, or a fault started or healed. */
+  /** The indexes of the events at which leadership changed, or a fault started or healed. */
   readonly milestones: readonly number[];
-  /** The steps of each lane. */
+  /** For each server's lane, the indexes of its `step` events. */
   readonly steps: readonly (readonly number[])[];
 
   constructor(run: PageRun) {
@@ -16,7 +16,7 @@ export class RunModel {
     );
   }
 
-  /** The step that caused the violation; undefined if there is no violation. */
+  /** The event index of the step that caused the violation; undefined if there is no violation. */
   get violationIndex(): number | undefined {
     const { violation, lanes } = this.run;
     if (violation === undefined) return undefined;
@@ -25,7 +25,7 @@ export class RunModel {
     return this.lastStep(lane, last) ?? last;
   }
 
-  /** Returns the last event at or before a time, or else the first event. */
+  /** Returns the index of the last event at or before the time `ms`, or 0 if there is none. */
   indexAt(ms: number): number {
     return Math.max(
       0,
@@ -33,7 +33,7 @@ export class RunModel {
     );
   }
 
-  /** Returns the last step of a lane at or before an event. */
+  /** Returns the index of a lane's last `step` event at or before the event `index`. */
   lastStep(lane: number, index: number): number | undefined {
     return this.steps[lane]?.findLast((step) => step <= index);
   }
@@ -50,7 +50,7 @@ export class RunModel {
     return chain;
   }
 
-  /** Returns the title of an event, preceded by its server. */
+  /** Returns the title of an event, prefixed with its server's id. */
   titleOf(index: number): string {
     const { lane, title } = this.run.events[index]!;
     return lane < 0 ? title : `${this.run.lanes[lane]!.id}: ${title}`;

@@ -54,7 +54,7 @@ function laneOf({ run, steps }: RunModel, lane: number): Lane {
 function arrowOf({ events }: PageRun, { event, from, to, sentAt, at, about, isLost }: RunArrow) {
   const { cause, term, summary } = events[event]!;
   const style = ({ election: 'dashed', snapshot: 'thick', entries: 'solid' } as const)[about];
-  // A lost message is a stub that reaches no other lane, and ends at the time of its loss.
+  // Draw a lost message as a short arrow that stops before the next lane, at the time of loss.
   const lostAfter = isLost ? 0.4 / Math.max(1, Math.abs(to - from)) : undefined;
   return {
     event,

@@ -12,7 +12,7 @@ import {
 /** The playback speeds that the user can choose, in real ms per virtual ms. */
 export const slowdowns = [500, 100, 50, 20, 5, 1] as const;
 
-/** The most real time that one animation frame may cover, in ms. Slow machines play slower. */
+/** The most real time that one animation frame may advance, in ms. Slower frames slow playback. */
 const frameMsMax = 100;
 
 export class Player {
@@ -21,14 +21,14 @@ export class Player {
   /** The index of the last event that has happened. Several events can share one time. */
   index = 0;
   slowdown = 20;
-  /** Whether heartbeats that changed nothing are hidden from the timeline and skipped by steps. */
+  /** Whether the timeline and single-stepping skip the heartbeats that changed nothing. */
   foldsHeartbeats = true;
   isPlaying = false;
   /** While true, playback waits for a new recording. */
   isWaiting = false;
   /** The part of the run that the timeline shows. */
   range = initialRange();
-  /** The target of `playTo`: the position at which playback stops, and the speed until then. */
+  /** Set by `playTo`: the position at which playback stops, and the playback speed until then. */
   #target: { readonly ms: number; readonly index: number; readonly slowdown: number } | undefined;
   #animationFrameId = 0;
   readonly #onChange: () => void;
@@ -124,7 +124,7 @@ export class Player {
     const ms = this.ms + elapsedMs / target.slowdown;
     if (ms < target.ms) return this.seek(ms);
     this.seek(target.ms, { index: target.index });
-    // At the end of the run, keep playing if the listener has requested a longer run.
+    // Pause, unless playback is waiting for the recording of an extended run.
     if (!this.isWaiting) this.pause();
   }
 

@@ -16,7 +16,7 @@ import { compress, decompress } from './compression.js';
 import { initialRange, Player, prefersReducedMotion } from './player.js';
 import { SimulatorWorker } from './simulatorWorker.js';
 
-/** One version of the run. `seenMs` is how far it was played; an earlier edit starts a new fork. */
+/** One version of the run. It was played up to `seenMs`; an edit before that time forks it. */
 interface Fork {
   scenario: Scenario;
   seenMs: number;
@@ -52,7 +52,7 @@ export class Session {
   notice: string | undefined;
   lesson: LessonState | undefined;
   search: WorkerResponse | undefined;
-  /** The number of schedules that the search has tried, by bug. */
+  /** For each injected bug, the number of schedules that the search has tried. */
   readonly tried = new Map<string | undefined, number>();
   #selected: number | undefined;
   #lastLeader = 0;
@@ -156,7 +156,7 @@ export class Session {
     if (mode?.target === 'message') this.edit((moment) => mode.apply(moment, message));
   }
 
-  /** Edits the schedule just after the cursor. Editing a part already played creates a fork. */
+  /** Edits the schedule just after the cursor. If that time was already played, forks the run. */
   edit(change: (moment: EditContext) => Edit, forks = false): void {
     const { player } = this;
     const at = editTime(player.ms);
@@ -177,7 +177,7 @@ export class Session {
     });
   }
 
-  /** Forks the run at the cursor, without the faults that follow it. */
+  /** Forks the run at the cursor. The fork omits all later faults. */
   forkHere(): void {
     const { messages } = this.recording;
     this.edit(({ scenario, at }) => withoutLaterFaults(scenario, at, messages), true);
@@ -188,7 +188,7 @@ export class Session {
     void this.#rerun(this.fork.scenario, this.player.ms);
   }
 
-  /** Reruns the schedule with a known bug injected, or without any if `bug` is undefined. */
+  /** Reruns the schedule with a known bug injected, or with no bug if `bug` is undefined. */
   setBug(bug: string | undefined): void {
     this.stopSearch();
     this.lesson = undefined;
@@ -239,7 +239,7 @@ export class Session {
     await this.#updateAddress();
   }
 
-  /** Pauses playback. If no message is in flight, seeks to the next one for the user to pick. */
+  /** Pauses so that the user can pick a message. If none is in flight, seeks to the next message. */
   #pauseAtMessage(): void {
     const { player } = this;
     player.pause();
@@ -281,7 +281,7 @@ export class Session {
       return false;
     } finally {
       fork.scenario = player.recording.scenario;
-      // The user may have moved the cursor meanwhile.
+      // Seek to `atMs` only if the user has not moved the cursor in the meantime.
       player.seek(player.ms === startMs ? atMs : player.ms);
       void this.#updateAddress();
     }

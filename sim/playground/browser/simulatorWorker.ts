@@ -1,4 +1,4 @@
-/** Starts the simulator's workers. Their code is part of the page, so that it works as one file. */
+/** Starts the simulator's web workers. Their code is inlined, so that the page is a single file. */
 import type { Recording } from '../recording.js';
 import type { WorkerRequest, WorkerResponse } from '../workerProtocol.js';
 
@@ -7,7 +7,6 @@ const source = new Blob([document.getElementById('worker')!.textContent], {
 });
 const sourceUrl = URL.createObjectURL(source);
 
-/** The timeout for running one schedule, in ms. */
 const recordTimeoutMs = 60_000;
 
 export class SimulatorWorker {
@@ -15,7 +14,7 @@ export class SimulatorWorker {
   #onResponse: (response: WorkerResponse) => void = () => {};
   #isBusy = false;
 
-  /** Sends a request. A request that is still running is abandoned. */
+  /** Sends a request to the worker, and abandons any earlier request that is still running. */
   request(request: WorkerRequest, onResponse: (response: WorkerResponse) => void): void {
     if (this.#isBusy) this.stop();
     if (this.#worker === undefined) {
@@ -31,7 +30,7 @@ export class SimulatorWorker {
     this.#worker.postMessage(request);
   }
 
-  /** Runs a schedule file. The promise of an abandoned request never settles. */
+  /** Runs a schedule file. If another request replaces this one, the promise never settles. */
   record(file: string, bug: string | undefined): Promise<Recording> {
     return new Promise((resolve, reject) => {
       const onResponse = (response: WorkerResponse) => {

@@ -3,7 +3,7 @@ import type { Arrow, Lane, Span, TimelineModel } from '../../browser/timelineTyp
 import { clientName, faultText, operationText } from '../faultText.js';
 import { type Recording, roleIn, serverName } from '../recording.js';
 
-/** The kinds of fault that need no label, because a hatched span or a new lane shows them. */
+/** Fault kinds that need no label, because they already appear as hatching or as a new lane. */
 const unlabelledKinds = new Set(['kill', 'crash', 'pause', 'change']);
 
 export function timelineModel(recording: Recording, foldsHeartbeats: boolean): TimelineModel {
