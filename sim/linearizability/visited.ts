@@ -85,7 +85,7 @@ export class VisitedConfigurations {
       this.#endWord--;
   }
 
-  /** Adds or removes an operation with an unknown outcome, given its index in `#unknown`. */
+  /** Adds or removes an operation of unknown outcome. Such operations are numbered separately. */
   toggleUnknown(operation: number): void {
     this.#unknown[operation >>> 5]! ^= 1 << (operation & 31);
   }

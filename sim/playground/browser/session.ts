@@ -239,7 +239,7 @@ export class Session {
     await this.#updateAddress();
   }
 
-  /** Pauses so that the user can pick a message. If none is in flight, seeks to the next message. */
+  /** Pauses so that the user can pick a message. If none is in flight, seeks until one is. */
   #pauseAtMessage(): void {
     const { player } = this;
     player.pause();
