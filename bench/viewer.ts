@@ -42,14 +42,14 @@ export async function run(print: Print): Promise<boolean> {
   return withCluster(cluster, async () => {
     const leader = serverIndexOf((await cluster.leader()).id);
     // Viewers: none, on the leader (the busiest server), and on a follower (it asks the leader).
-    const viewed = [undefined, leader, cluster.otherMembers(leader)[0]!];
-    const ports = viewed.map((server) => cluster.httpPorts[server ?? -1]);
+    const viewedServers = [undefined, leader, cluster.otherMembers(leader)[0]!];
+    const ports = viewedServers.map((server) => cluster.httpPorts[server ?? -1]);
     const load = await respGenerator(connections).open(cluster.clientPorts[leader]!, 'set', 64);
     try {
       const warmUp = () => load.run({ ms: warmUpMs });
       await withViewer(ports[1], () => withViewer(ports[2], warmUp));
-      const loaded = await alternate(ports, () => measureRound(cluster, load));
-      const idle = await alternate(ports, () => measureRound(cluster, undefined));
+      const loaded = await measureInTurn(ports, () => measureRound(cluster, load));
+      const idle = await measureInTurn(ports, () => measureRound(cluster, undefined));
       return report(loaded, idle, print);
     } finally {
       load.close();
@@ -58,7 +58,7 @@ export async function run(print: Print): Promise<boolean> {
 }
 
 /** Measures with a viewer on each port in rotation. Returns each port's measurements. */
-async function alternate(
+async function measureInTurn(
   ports: readonly (number | undefined)[],
   measure: () => Promise<Round>,
 ): Promise<Round[][]> {
@@ -114,8 +114,8 @@ function report(loaded: readonly Round[][], idle: readonly Round[][], print: Pri
   print(`SET, ${connections} connections: medians of ${roundCount} rounds of ${roundMs / 1_000} s`);
   const header = ['', 'operations/s', 'min', 'max', 'CPU ms/s', 'idle CPU ms/s', 'cost %'];
   for (const line of tableLines(header, rows)) print(line);
-  const isMet = maxOf(costPercents) <= costPercentMax;
-  if (!isMet)
+  const isTargetMet = maxOf(costPercents) <= costPercentMax;
+  if (!isTargetMet)
     print(`missed: a viewer costs more than ${costPercentMax} % of the servers' CPU time`);
-  return isMet;
+  return isTargetMet;
 }

@@ -125,7 +125,7 @@ function parseOptions(args: string[]): MutantsOptions {
       write: flag,
     },
   });
-  const mutants = mutantsOf(values.ids);
+  const mutants = selectMutants(values.ids);
   if (values.write && (values.fast || values.ids !== undefined)) {
     throw new RangeError('--write needs a full search of all mutants; omit --fast and --ids');
   }
@@ -142,7 +142,7 @@ function parseOptions(args: string[]): MutantsOptions {
   };
 }
 
-function mutantsOf(ids: string | undefined): readonly Mutant[] {
+function selectMutants(ids: string | undefined): readonly Mutant[] {
   if (ids === undefined) return allMutants;
   return ids.split(',').map((id) => {
     const mutant = allMutants.find((candidate) => candidate.id === id);

@@ -38,16 +38,16 @@ export function writeReference(): ReadonlyMap<string, string> {
   const pages = new Map<string, string>();
   const scratchFolder = mkdtempSync(path.join(tmpdir(), 'raftchart-reference-'));
   try {
-    for (const { name, types } of entryPoints()) {
-      const items = itemsOf(types, path.join(scratchFolder, 'entry.api.json'));
-      pages.set(`${name.replaceAll('/', '-')}.md`, entryPage(name, purposeOf(types), items));
+    for (const { name, types: typesPath } of entryPoints()) {
+      const items = itemsOf(typesPath, path.join(scratchFolder, 'entry.api.json'));
+      pages.set(`${name.replaceAll('/', '-')}.md`, entryPage(name, purposeOf(typesPath), items));
     }
   } finally {
     rmSync(scratchFolder, { recursive: true, force: true });
   }
-  const lines = entryPoints().map(({ name, types }) => {
+  const lines = entryPoints().map(({ name, types: typesPath }) => {
     const file = `${name.replaceAll('/', '-')}.md`;
-    return `- [${name}](${file}): ${firstSentence(purposeOf(types))}`;
+    return `- [${name}](${file}): ${firstSentence(purposeOf(typesPath))}`;
   });
   pages.set('redis-commands.md', redisCommandsPage());
   lines.push('- [Redis commands](redis-commands.md): the commands of the key-value store.');
@@ -59,8 +59,8 @@ const intro = `The exports of each entry point of the package, with their doc co
 \`npm run reference\` generates these pages, so every change to the public API shows here.`;
 
 /** Returns the opening doc comment of an entry point's source, without the entry point's name. */
-function purposeOf(types: string): string {
-  const source = types.replace(path.join(root, 'dist'), root).replace('.d.ts', '.ts');
+function purposeOf(typesPath: string): string {
+  const source = typesPath.replace(path.join(root, 'dist'), root).replace('.d.ts', '.ts');
   const [, text = ''] = /\/\*\*([^]*?)\*\//u.exec(readFileSync(source, 'utf8')) ?? [];
   const singleLine = text
     .replaceAll(/\n\s*\*/gu, ' ')
@@ -73,7 +73,7 @@ function firstSentence(text: string): string {
   return text.replace(/\. .*$/u, '.');
 }
 
-function itemsOf(types: string, modelFile: string): readonly ApiItem[] {
+function itemsOf(typesPath: string, modelFile: string): readonly ApiItem[] {
   const compilerOptions = {
     target: 'es2022',
     module: 'nodenext',
@@ -87,8 +87,8 @@ function itemsOf(types: string, modelFile: string): readonly ApiItem[] {
   const config = ExtractorConfig.prepare({
     configObject: {
       projectFolder: root,
-      mainEntryPointFilePath: types,
-      compiler: { overrideTsconfig: { compilerOptions, files: [types] } },
+      mainEntryPointFilePath: typesPath,
+      compiler: { overrideTsconfig: { compilerOptions, files: [typesPath] } },
       docModel: { enabled: true, apiJsonFilePath: modelFile },
       messages: {
         extractorMessageReporting: silentReporting,

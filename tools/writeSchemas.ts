@@ -62,8 +62,8 @@ function withDefinitions(schema: Schema): object {
 /** Formats JSON on one line if it fits after `prefixLength` characters, and else on several. */
 function formatJson(value: unknown, indent: number, prefixLength = indent): string {
   const singleLine = formatOnOneLine(value);
-  const isPlain = typeof value !== 'object' || value === null;
-  if (isPlain || prefixLength + singleLine.length < lineLengthMax) return singleLine;
+  const isPrimitive = typeof value !== 'object' || value === null;
+  if (isPrimitive || prefixLength + singleLine.length < lineLengthMax) return singleLine;
   const space = ' '.repeat(indent + 2);
   const parts = Array.isArray(value)
     ? value.map((item) => space + formatJson(item, indent + 2))

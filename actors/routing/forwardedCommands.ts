@@ -177,7 +177,7 @@ export class ForwardedCommands {
       command.result = { index, response: this.#encode(index, outcome), earlier: command.result };
       this.#settleIfDecided(command);
     }
-    if (isNewTerm) for (const lost of this.#recoveries()) this.#settleIfDecided(lost);
+    if (isNewTerm) for (const recovery of this.#recoveries()) this.#settleIfDecided(recovery);
   }
 
   #settleIfDecided({ id, term, gapCount, result, onRecovered }: ForwardedCommand): void {

@@ -35,22 +35,22 @@ export function blockingStepsOf(
     runCommand(store, blocking.attemptOn(source, output));
   if (isError(output)) {
     const run = (store: ModelStore) => {
-      const readOnlyStore = { ...noWrites, get: (key: string) => store.get(key) };
+      const readOnlyStore = { ...noOpWrites, get: (key: string) => store.get(key) };
       return sources.map((source) => attempt(readOnlyStore, source)).find(isError) ?? null;
     };
     return [{ text: input!, run, output }];
   }
   // If a command has several source keys, its reply starts with the key that gave the result.
   const resultIndex = Array.isArray(output) ? Math.max(0, sources.indexOf(output[0])) : 0;
-  const tried = output === null ? sources : sources.slice(0, resultIndex + 1);
-  return tried.map((source) => ({
+  const triedSources = output === null ? sources : sources.slice(0, resultIndex + 1);
+  return triedSources.map((source) => ({
     text: sources.length === 1 ? input! : `${input}, for key ${source},`,
     run: (store) => attempt(store, source),
-    output: source === tried.at(-1) ? output : null,
+    output: source === triedSources.at(-1) ? output : null,
   }));
 }
 
-const noWrites = { update() {}, delete: () => false, expire() {}, persist: () => false };
+const noOpWrites = { update() {}, delete: () => false, expire() {}, persist: () => false };
 
 /** The steps of a pop with no reply. Once it has popped, the state maps `mark` to its undo. */
 function unansweredStepsOf(

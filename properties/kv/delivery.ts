@@ -16,7 +16,7 @@ interface Call {
   readonly reply: RespValue | undefined;
 }
 
-const nameOf = ({ input, client, called }: KvOperation) =>
+const labelOf = ({ input, client, called }: KvOperation) =>
   `${input} of client ${client} at ${called} ms`;
 const elementsIn = (value: RespValue | undefined) => tokenNamesIn(JSON.stringify(value ?? null));
 const popCountOf = ([name, ...args]: Words) => kvCommands[name!]?.popCount?.(args);
@@ -41,14 +41,14 @@ export class Deliveries {
       })
       .filter(({ words }) => isWrite(words));
     const commands = writes.map(({ words }) => words);
-    const others = commands.filter(
+    const otherWrites = commands.filter(
       (words) => !keepsElements(words) && popCountOf(words) === undefined,
     );
     const excluded = withCoWrittenParts(
-      [...lostKeys.keys(), ...keysOf(others)],
+      [...lostKeys.keys(), ...keysOf(otherWrites)],
       commands.map((words) => keysOf([words])),
     );
-    const isFlushed = others.some(([name]) => name === 'FLUSHALL');
+    const isFlushed = otherWrites.some(([name]) => name === 'FLUSHALL');
     this.#writes = writes.filter(({ words }) => !isFlushed && !excluded.has(keysOf([words])[0]!));
   }
 
@@ -58,7 +58,7 @@ export class Deliveries {
     for (const { operation, reply } of this.#pops()) {
       for (const element of elementsIn(reply)) {
         if (!pushed.includes(element))
-          return `${nameOf(operation)} got ${element}, which was delivered before or never pushed`;
+          return `${labelOf(operation)} got ${element}, which was delivered before or never pushed`;
         pushed.splice(pushed.indexOf(element), 1);
       }
     }
@@ -94,11 +94,11 @@ export class Deliveries {
       if (isBehindEndlessWait(operation, this.#history)) continue;
       const { type } = kvCommands[commands[0]![0]!]!;
       const read = finalReads.find(({ commands: [words], output }) => {
-        const isOfSource = kvCommands[words![0]!]?.type === type && sources.includes(words![1]!);
-        return isOfSource && Array.isArray(output) && output.length > 0;
+        const readsSource = kvCommands[words![0]!]?.type === type && sources.includes(words![1]!);
+        return readsSource && Array.isArray(output) && output.length > 0;
       });
       if (read !== undefined)
-        return `${nameOf(operation)} still waits, but ${read.input} finds elements`;
+        return `${labelOf(operation)} still waits, but ${read.input} finds elements`;
     }
     return undefined;
   }
@@ -108,7 +108,7 @@ export class Deliveries {
     const dropped = this.#history.find(
       ({ commands, wasDropped }) => wasDropped === true && blockingOf(commands) !== undefined,
     );
-    return dropped && `${nameOf(dropped)} was disconnected by a process that kept running`;
+    return dropped && `${labelOf(dropped)} was disconnected by a process that kept running`;
   }
 
   #pushes(): readonly Call[] {

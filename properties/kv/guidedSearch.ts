@@ -87,8 +87,8 @@ function findComponentOrder<S, I extends GuidedStep, O>(
     for (const attempt of attempts) {
       if (failedAttempts.has(attempt)) continue;
       const { kept, estimate } = attempt;
-      const narrowed = kept.map((step) => narrowInterval(step, estimate));
-      const verdict = checkLinearizable(narrowed, attempt.model, { states });
+      const narrowedSteps = kept.map((step) => narrowInterval(step, estimate));
+      const verdict = checkLinearizable(narrowedSteps, attempt.model, { states });
       if (verdict.verdict === 'linearizable') return verdict.order.map((index) => kept[index]!);
       if (verdict.verdict === 'violated') failedAttempts.add(attempt);
     }
@@ -135,10 +135,10 @@ function earliestEffectMs({ input, called }: Operation<GuidedStep>): number {
 function observableSteps<I extends GuidedStep, O>(steps: Steps<I, O>): Steps<I, O> {
   const unknownSteps = steps.filter(({ outcome }) => outcome !== 'done');
   const observable = new Set<Operation<I, O>>();
-  const completed = steps.filter(({ outcome }) => outcome === 'done');
+  const doneSteps = steps.filter(({ outcome }) => outcome === 'done');
   // Visit the latest completed steps first. Each step of unknown outcome is then first reached with
   // its latest possible deadline for taking effect.
-  for (const step of completed.toSorted((a, b) => b.returned! - a.returned!)) {
+  for (const step of doneSteps.toSorted((a, b) => b.returned! - a.returned!)) {
     const chain = [step];
     observable.add(step);
     for (const { input } of chain) {

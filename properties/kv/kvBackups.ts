@@ -26,7 +26,7 @@ export class KvBackups {
   readonly law: GroupsLaw;
   readonly #context: WorkloadContext;
   /** For each group and log index, the entry's position in the cluster-wide order of applying. */
-  readonly #moments = new Map<string, Map<number, number>>();
+  readonly #applyOrder = new Map<string, Map<number, number>>();
   #lastMoment = 0;
   #lossCount = 0;
   #violation: string | undefined;
@@ -42,13 +42,13 @@ export class KvBackups {
     const watch: GroupsWatch = {
       sometimes: this.#sometimes,
       appliedIn: ({ group, index }) => {
-        const moments = this.#moments.get(group) ?? new Map<number, number>();
-        this.#moments.set(group, moments);
+        const moments = this.#applyOrder.get(group) ?? new Map<number, number>();
+        this.#applyOrder.set(group, moments);
         if (!moments.has(index)) moments.set(index, ++this.#lastMoment);
         return this.#violation;
       },
       groupLost: ({ group }) => {
-        this.#moments.delete(group);
+        this.#applyOrder.delete(group);
         this.#lossCount++;
       },
       ended: () => this.#violation,
@@ -113,7 +113,7 @@ export class KvBackups {
    * entry that any group applied earlier.
    */
   #checkConsistentCut(groups: readonly BackupGroup[], startMoment: number): string | undefined {
-    const momentOf = (name: string, index: number) => this.#moments.get(name)?.get(index);
+    const momentOf = (name: string, index: number) => this.#applyOrder.get(name)?.get(index);
     for (const { name, index } of groups) {
       const nextEntryMoment = momentOf(name, index + 1) ?? Number.POSITIVE_INFINITY;
       const missingText = `a backup lacks entry ${index + 1} of ${name}`;

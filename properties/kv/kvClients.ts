@@ -75,7 +75,7 @@ export class KvClients {
     const onSettled = () => --pendingCount === 0 && done?.(operations);
     const sent = requests.map((commands) => this.#wireFormOf(commands, connection));
     const operations = requests.map((commands, n) =>
-      this.#begin(client, connection, commands, sent[n]!, onSettled),
+      this.#beginOperation(client, connection, commands, sent[n]!, onSettled),
     );
     connection.socket.send(encodeRequests(sent.flat()));
     if (stallMs !== undefined) connection.socket.stall(stallMs);
@@ -85,7 +85,7 @@ export class KvClients {
 
   failOver(client: number): void {
     close(this.#connections.get(client));
-    if (this.#connections.delete(client)) this.#advanceProcess(client);
+    if (this.#connections.delete(client)) this.#switchProcess(client);
   }
 
   /** Returns the commands as they are sent. A script that has run before is sent by its SHA-1. */
@@ -111,7 +111,7 @@ export class KvClients {
     );
   }
 
-  #noteScripts({ commands, sentNames }: KvOperation, connection: Connection): void {
+  #recordScripts({ commands, sentNames }: KvOperation, connection: Connection): void {
     for (const [position, [name]] of commands.entries()) {
       if (sentNames![position] !== 'EVAL') continue;
       this.#knownScripts.add(name!);
@@ -119,7 +119,7 @@ export class KvClients {
     }
   }
 
-  #advanceProcess(client: number): void {
+  #switchProcess(client: number): void {
     this.#failoverCounts.set(client, (this.#failoverCounts.get(client) ?? 0) + 1);
   }
 
@@ -151,7 +151,7 @@ export class KvClients {
       };
       const socket = target.connect({ onData, onClose });
       if (socket === undefined) {
-        this.#advanceProcess(client);
+        this.#switchProcess(client);
         continue;
       }
       const connection: Connection = {
@@ -168,7 +168,7 @@ export class KvClients {
     return undefined;
   }
 
-  #begin(
+  #beginOperation(
     client: number,
     connection: Connection,
     commands: readonly Words[],
@@ -197,7 +197,7 @@ export class KvClients {
         const isAborted = name === 'MULTI' && reply === null;
         operation.outcome = isAborted || this.#isRejection(reply) ? 'notDone' : 'done';
         operation.output = reply;
-        if (operation.outcome === 'done') this.#noteScripts(operation, connection);
+        if (operation.outcome === 'done') this.#recordScripts(operation, connection);
       }
       tracer.settled(index, operation);
       onSettled();

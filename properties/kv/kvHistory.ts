@@ -86,7 +86,7 @@ const statesMax = 3_000;
  */
 const defaultWorkMax = 10_000_000;
 
-class WorkExceeded extends Error {}
+class WorkLimitExceeded extends Error {}
 
 class Store implements ModelStore {
   readonly state: Map<string, string>;
@@ -193,14 +193,14 @@ function checkWithinBudget(
   let work = 0;
   const step: typeof model.step = (state, input, output) => {
     work += state.size + 1;
-    if (work > workMax) throw new WorkExceeded();
+    if (work > workMax) throw new WorkLimitExceeded();
     const next = model.step(state, input, output) as Map<string, string> | false;
     return next && observed.allows(state, next, output) && next;
   };
   try {
     return searchForOrder(steps, { ...model, step });
   } catch (error) {
-    if (error instanceof WorkExceeded) return undefined;
+    if (error instanceof WorkLimitExceeded) return undefined;
     throw error;
   }
 }
@@ -389,11 +389,11 @@ class StepBuilder {
       ? { client, input, called, returned, output: output!, outcome }
       : { client, input, called, outcome: 'unknown' };
     this.#steps.push(step);
-    if (this.#options.isOrdered) this.#keepOrder(step, operation);
+    if (this.#options.isOrdered) this.#enforceOrder(step, operation);
     return input;
   }
 
-  #keepOrder(step: StepOperation, operation: KvOperation): void {
+  #enforceOrder(step: StepOperation, operation: KvOperation): void {
     const { input, called, outcome } = step;
     for (const slot of input.slots) {
       const name = `${operation.connection} ${slot}`;

@@ -2,7 +2,7 @@
 import type { KvOperation } from './kvClients.js';
 import { blockingOf, bodyOf, keysOf, kvCommands, repliesOf } from './kvCommands.js';
 import { slotOfKey } from './kvHistory.js';
-import { wholeReads } from './model/collectionCommands.js';
+import { readAllCommands } from './model/collectionCommands.js';
 import { tokenNamesIn } from './observedValues.js';
 import { byteLengthOf, isError } from './respClient.js';
 
@@ -43,7 +43,7 @@ const readsCollection =
     });
 
 /** Returns a detector for blocking commands that were woken by a later push. */
-const isWoken =
+const detectsWakeUp =
   (kind: KvOperation['kind']): SituationDetector =>
   (item, history) => {
     if (item.kind !== kind || blockingOf(item.commands) === undefined) return false;
@@ -52,7 +52,7 @@ const isWoken =
     return !!push && push.called > item.called;
   };
 
-const sends =
+const completesCommand =
   (name: string): SituationDetector =>
   (item) =>
     isDone(item) && item.sentNames!.includes(name);
@@ -84,16 +84,16 @@ const detectors: Readonly<Record<string, SituationDetector>> = {
   'a write had an unknown outcome': ({ kind, outcome }) =>
     kind === 'command' && outcome === 'unknown',
   ...Object.fromEntries(
-    Object.keys(wholeReads).map((type) => [`a ${type} was read`, readsCollection(type, 0)]),
+    Object.keys(readAllCommands).map((type) => [`a ${type} was read`, readsCollection(type, 0)]),
   ),
   'a collection larger than a chunk of a move was read': readsCollection(undefined, 256 * 1_024),
-  'a script ran by EVAL': sends('EVAL'),
-  'a script ran by EVALSHA': sends('EVALSHA'),
+  'a script ran by EVAL': completesCommand('EVAL'),
+  'a script ran by EVALSHA': completesCommand('EVALSHA'),
   'a script ran in a transaction on several slots': (item, history) =>
-    isNamed(item, 'MULTI') && spansSlots(item) && sends('EVAL')(item, history),
+    isNamed(item, 'MULTI') && spansSlots(item) && completesCommand('EVAL')(item, history),
   'a script was rolled back': ({ output }) => isError(output) && output.error.includes('exceeded'),
-  'a push woke a blocked pop': isWoken('command'),
-  'an entry woke a blocked XREAD': isWoken('query'),
+  'a push woke a blocked pop': detectsWakeUp('command'),
+  'an entry woke a blocked XREAD': detectsWakeUp('query'),
   'a blocking command timed out': ({ commands, output }) =>
     output === null && blockingOf(commands) !== undefined,
   'the connection of a blocking pop closed': ({ commands, kind, outcome, returned }) =>

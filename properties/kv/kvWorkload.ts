@@ -18,7 +18,7 @@ import { joinEventFor, type KvSchedule } from './kvSchedules.js';
 import { countKvSituations, kvSituations } from './kvSituations.js';
 import { appendOnlyKeysOf, appendsAcrossSlots, findListAnomaly } from './listAppends.js';
 import type { Pipeline } from './loadWriter.js';
-import { wholeReads } from './model/collectionCommands.js';
+import { readAllCommands } from './model/collectionCommands.js';
 import type { Words } from './model/command.js';
 import { tokenNamesIn } from './observedValues.js';
 import { launchKvProcess } from './simulatedProcess.js';
@@ -160,7 +160,7 @@ export class KvWorkload implements Workload<Pipeline> {
       // A key may have any type that the run has used. The other reads get WRONGTYPE.
       const readsOf = (key: string) => [
         `GET ${key}`,
-        ...[...types].map((type) => wholeReads[type](key)),
+        ...[...types].map((type) => readAllCommands[type](key)),
       ];
       return [...[...liveKeys].flatMap(readsOf), 'KEYS *', 'RAFTCHART CHECK'];
     };

@@ -54,7 +54,7 @@ const familySets: Readonly<Record<Theme, readonly (readonly Family[])[]>> = {
 
 export const clientCount = 6;
 /** The first client number for blocking pops. Each client sends one pipeline, as it may hang. */
-const firstConsumer = 10;
+const firstConsumerId = 10;
 
 /** The most padding bytes in all elements of a run together. The limit keeps the run fast. */
 const elementBytesMax = 900_000;
@@ -71,7 +71,7 @@ const allForms = Object.entries(kvCommands).flatMap(([name, command]) =>
 );
 
 /** Returns the command templates whose collection placeholders are all in `chosen`. */
-function formsWithin(chosen: readonly Family[]): string[] {
+function formsUsingOnly(chosen: readonly Family[]): string[] {
   const chosenTypes = types.filter((type) => chosen.includes(type));
   return allForms
     .flatMap((form) =>
@@ -82,7 +82,7 @@ function formsWithin(chosen: readonly Family[]): string[] {
     .filter((form) => form.split(' ').every((word) => !isFamily(word) || chosen.includes(word)));
 }
 
-export const stringForms: readonly string[] = formsWithin([]).filter((form) => !isScript(form));
+export const stringForms: readonly string[] = formsUsingOnly([]).filter((form) => !isScript(form));
 
 /** The kinds of request. `watch` is a pair of requests: WATCH, and later a transaction. */
 export const shapes = [
@@ -92,7 +92,7 @@ export const shapes = [
 type Shape = (typeof shapes)[number] | 'consumer';
 
 /** The command templates and request kinds of a run. Listing an item twice doubles its odds. */
-interface Repertoire {
+interface RequestMix {
   readonly forms: readonly string[];
   readonly readForms: readonly string[];
   readonly watchForms: readonly string[];
@@ -125,8 +125,8 @@ interface WorkloadDraft {
 export class LoadWriter {
   readonly #draft: WorkloadDraft;
   readonly #timeOf: ClusterFaults['timeOf'];
-  readonly #repertoire: Repertoire;
-  #choices: number;
+  readonly #requestMix: RequestMix;
+  #randomState: number;
   #valueCount = 0;
   #largeCount = 0;
   #elementBytes = 0;
@@ -135,8 +135,8 @@ export class LoadWriter {
   constructor(draft: WorkloadDraft, timeOf: ClusterFaults['timeOf']) {
     this.#draft = draft;
     this.#timeOf = timeOf;
-    this.#choices = draft.choices;
-    this.#repertoire = this.#chooseRepertoire();
+    this.#randomState = draft.choices;
+    this.#requestMix = this.#chooseRequestMix();
   }
 
   write(): GroupLoadItem<Pipeline>[] {
@@ -149,18 +149,18 @@ export class LoadWriter {
 
   /** Pushes elements at the very end, so that blocked clients depend on being woken up. */
   #lastPushes(): GroupLoadItem<Pipeline> {
-    const pushes = this.#repertoire.forms.filter(addsElements);
+    const pushes = this.#requestMix.forms.filter(addsElements);
     const command = Array.from({ length: 6 }, () => this.#fill(this.#pick(pushes), []));
     const at = this.#timeOf({ moment: null, ms: Number.POSITIVE_INFINITY });
-    return { at, client: firstConsumer + this.#consumerCount, command };
+    return { at, client: firstConsumerId + this.#consumerCount, command };
   }
 
-  #chooseRepertoire(): Repertoire {
+  #chooseRequestMix(): RequestMix {
     const { theme } = this.#draft;
     const chosen = this.#pick(familySets[theme]);
-    const available = formsWithin(chosen);
-    const ownForms = available.filter((form) => form.split(' ').some(isFamily));
-    const readForms = (chosen.length === 0 ? stringForms : ownForms).filter(isRead);
+    const available = formsUsingOnly(chosen);
+    const familyForms = available.filter((form) => form.split(' ').some(isFamily));
+    const readForms = (chosen.length === 0 ? stringForms : familyForms).filter(isRead);
     const watched = chosen.find((family) => family !== 'volatileList') ?? 'key';
     const common = {
       readForms: readForms.filter((form) => !isBlocking(form)),
@@ -172,16 +172,16 @@ export class LoadWriter {
     const shapes: Shape[] = [...drawnShapes, 'pipeline', 'pipeline', 'reads'];
     // The checks of list-append transactions and of deliveries do not apply after FLUSHALL.
     const harmless = shapes.filter((shape) => shape !== 'FLUSHALL');
-    const growing = ownForms.filter(addsElements);
-    const copies = ownForms.filter((form) => form.startsWith('COPY'));
-    const sample = [...growing, ...copies, ...ownForms.filter(() => this.#below(3) > 0)];
-    const forms = [...sample, ...ownForms.filter(isBlocking)];
+    const addingForms = familyForms.filter(addsElements);
+    const copies = familyForms.filter((form) => form.startsWith('COPY'));
+    const sample = [...addingForms, ...copies, ...familyForms.filter(() => this.#below(3) > 0)];
+    const forms = [...sample, ...familyForms.filter(isBlocking)];
     const consumers: Shape[] = forms.some(isBlocking) ? ['consumer'] : [];
     switch (theme) {
       case 'strings':
         return { ...common, shapes, forms: this.#draft.forms };
       case 'scripts': {
-        const scripts = (chosen.length === 0 ? available : ownForms).filter(isScript);
+        const scripts = (chosen.length === 0 ? available : familyForms).filter(isScript);
         const others = chosen.length === 0 ? this.#draft.forms : sample;
         return { ...common, shapes, forms: [...scripts, ...scripts, ...others] };
       }
@@ -189,7 +189,7 @@ export class LoadWriter {
         return { ...common, shapes: [...shapes, ...consumers], forms };
       case 'listAppend': {
         const transactions = harmless.map((): Shape => 'transaction');
-        return { ...common, shapes: [...harmless, ...transactions], forms: ownForms };
+        return { ...common, shapes: [...harmless, ...transactions], forms: familyForms };
       }
       default:
         theme satisfies 'queues';
@@ -206,8 +206,8 @@ export class LoadWriter {
 
   #itemsOf(request: DraftRequest): GroupLoadItem<Pipeline>[] {
     const { time, client, length } = request;
-    const { forms, readForms, watchForms, shapes } = this.#repertoire;
-    this.#choices = request.choices;
+    const { forms, readForms, watchForms, shapes } = this.#requestMix;
+    this.#randomState = request.choices;
     const at = this.#timeOf(time);
     const item = (command: Pipeline, abortOdds = 20) => ({
       at,
@@ -233,7 +233,7 @@ export class LoadWriter {
       }
       case 'consumer': {
         const waits = commands(Math.min(length, 2), forms.filter(isBlocking), [0, 0, 0, 50, 500]);
-        return [{ ...item(waits, 6), client: firstConsumer + this.#consumerCount++ }];
+        return [{ ...item(waits, 6), client: firstConsumerId + this.#consumerCount++ }];
       }
       case 'READONLY':
         // A cluster-aware connection lists only some keys, so a dedicated client sends READONLY.
@@ -300,7 +300,7 @@ export class LoadWriter {
 
   /** Returns a pseudo-random integer in [0, `bound`), from a Lehmer generator. */
   #below(bound: number): number {
-    this.#choices = (this.#choices * 48_271) % 2_147_483_647;
-    return this.#choices % bound;
+    this.#randomState = (this.#randomState * 48_271) % 2_147_483_647;
+    return this.#randomState % bound;
   }
 }

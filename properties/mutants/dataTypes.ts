@@ -4,8 +4,8 @@ import type { KvSchedule } from '../kv/kvSchedules.js';
 import type { Mutant } from './mutant.js';
 import { keyValueSpace } from './searchSpace.js';
 
-const wrongReply = ['Strict Serializability', 'Connection Order'];
-const delivery = 'Delivery';
+const replyLaws = ['Strict Serializability', 'Connection Order'];
+const deliveryLaw = 'Delivery';
 
 const twoWaiters: KvSchedule = {
   ...benignGroups(['main'], 1, 2_000),
@@ -22,7 +22,7 @@ export const dataTypeMutants: readonly Mutant[] = [
   {
     id: 'view-shares-tree',
     bug: "A write changes a collection's tree in place, although a view of the keyspace shares it.",
-    breaks: [...wrongReply, delivery, 'Snapshots Agree'],
+    breaks: [...replyLaws, deliveryLaw, 'Snapshots Agree'],
     needsRequest: /EVAL_ROLLED_BACK [^"]*<\d+>/u,
     text: [
       {
@@ -35,7 +35,7 @@ export const dataTypeMutants: readonly Mutant[] = [
   {
     id: 'move-skips-element',
     bug: 'A move that continues a collection in the next chunk skips one element.',
-    breaks: [...wrongReply, delivery],
+    breaks: [...replyLaws, deliveryLaw],
     needsRequest: /<90000>/u,
     text: [
       {
@@ -48,7 +48,7 @@ export const dataTypeMutants: readonly Mutant[] = [
   {
     id: 'script-not-rolled-back',
     bug: 'A script that exceeds a limit keeps its writes.',
-    breaks: [...wrongReply, delivery],
+    breaks: [...replyLaws, deliveryLaw],
     needsRequest: /EVAL_ROLLED_BACK/u,
     text: [
       {
@@ -61,7 +61,7 @@ export const dataTypeMutants: readonly Mutant[] = [
   {
     id: 'timeout-during-pop',
     bug: 'A timeout ends a blocking pop while an attempt is in flight, so its element is lost.',
-    breaks: [...wrongReply, delivery],
+    breaks: [...replyLaws, deliveryLaw],
     needsRequest: /queue/iu,
     text: [
       {
@@ -74,7 +74,7 @@ export const dataTypeMutants: readonly Mutant[] = [
   {
     id: 'waiter-forgotten',
     bug: 'A process stops watching a key for its blocked clients after the first change.',
-    breaks: [delivery],
+    breaks: [deliveryLaw],
     pinned: twoWaiters as never,
     needsRequest: /queue/iu,
     text: [

@@ -5,7 +5,7 @@
  */
 import type { Role } from '../../machines/server.js';
 
-const ignoredAnyway = 'an event without a transition is ignored anyway';
+const ignoredEventReason = 'an event without a transition is ignored anyway';
 const followerAdoptsTerm =
   'the last transition leads to the follower, which adopts the term when it rereads the event';
 
@@ -13,34 +13,34 @@ const followerAdoptsTerm =
 export const redundantParts: Readonly<Record<Role, Readonly<Record<string, string>>>> = {
   follower: {},
   preCandidate: {
-    'PreVoteResponse line 3 (else ignore)': ignoredAnyway,
+    'PreVoteResponse line 3 (else ignore)': ignoredEventReason,
     'AppendEntriesRequest line 1 (isNewerTerm to follower updateTerm readAgain)':
       followerAdoptsTerm,
     'InstallSnapshotRequest line 1 (isNewerTerm to follower updateTerm readAgain)':
       followerAdoptsTerm,
-    'RequestVoteResponse line 2 (isStale ignore)': ignoredAnyway,
-    'RequestVoteResponse line 2, guard isStale': ignoredAnyway,
-    'AppendEntriesResponse line 2 (isStale ignore)': ignoredAnyway,
-    'AppendEntriesResponse line 2, guard isStale': ignoredAnyway,
-    'InstallSnapshotResponse line 2 (isStale ignore)': ignoredAnyway,
-    'InstallSnapshotResponse line 2, guard isStale': ignoredAnyway,
-    'TimeoutNowRequest line 2 (else ignore)': ignoredAnyway,
+    'RequestVoteResponse line 2 (isStale ignore)': ignoredEventReason,
+    'RequestVoteResponse line 2, guard isStale': ignoredEventReason,
+    'AppendEntriesResponse line 2 (isStale ignore)': ignoredEventReason,
+    'AppendEntriesResponse line 2, guard isStale': ignoredEventReason,
+    'InstallSnapshotResponse line 2 (isStale ignore)': ignoredEventReason,
+    'InstallSnapshotResponse line 2, guard isStale': ignoredEventReason,
+    'TimeoutNowRequest line 2 (else ignore)': ignoredEventReason,
   },
   candidate: {
     'AppendEntriesRequest line 1 (isNewerTerm to follower updateTerm readAgain)':
       followerAdoptsTerm,
     'InstallSnapshotRequest line 1 (isNewerTerm to follower updateTerm readAgain)':
       followerAdoptsTerm,
-    'PreVoteResponse line 2 (else ignore)': ignoredAnyway,
-    'AppendEntriesResponse line 2 (isStale ignore)': ignoredAnyway,
-    'AppendEntriesResponse line 2, guard isStale': ignoredAnyway,
-    'InstallSnapshotResponse line 2 (isStale ignore)': ignoredAnyway,
-    'InstallSnapshotResponse line 2, guard isStale': ignoredAnyway,
-    'TimeoutNowRequest line 2 (else ignore)': ignoredAnyway,
+    'PreVoteResponse line 2 (else ignore)': ignoredEventReason,
+    'AppendEntriesResponse line 2 (isStale ignore)': ignoredEventReason,
+    'AppendEntriesResponse line 2, guard isStale': ignoredEventReason,
+    'InstallSnapshotResponse line 2 (isStale ignore)': ignoredEventReason,
+    'InstallSnapshotResponse line 2, guard isStale': ignoredEventReason,
+    'TimeoutNowRequest line 2 (else ignore)': ignoredEventReason,
   },
   leader: {
-    'RequestVoteResponse line 2 (else ignore)': ignoredAnyway,
-    'PreVoteResponse line 2 (else ignore)': ignoredAnyway,
-    'TimeoutNowRequest line 2 (else ignore)': ignoredAnyway,
+    'RequestVoteResponse line 2 (else ignore)': ignoredEventReason,
+    'PreVoteResponse line 2 (else ignore)': ignoredEventReason,
+    'TimeoutNowRequest line 2 (else ignore)': ignoredEventReason,
   },
 };

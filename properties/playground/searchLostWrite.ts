@@ -14,7 +14,7 @@ import { machineWith } from './recordFile.js';
 
 type RandomInteger = (min: number, max: number) => number;
 
-type Pattern = (between: RandomInteger) => Partial<Schedule<number>>;
+type FaultPattern = (between: RandomInteger) => Partial<Schedule<number>>;
 
 const fault = (at: number, dur: number, what: Fault): FaultWindow => ({ at, dur, fault: what });
 
@@ -27,7 +27,7 @@ function writes(fromMs: number, count: number, everyMs: number): LoadItem<number
 }
 
 /** Situations in which consensus protocols have lost data, each with random timing. */
-const patterns: readonly Pattern[] = [
+const patterns: readonly FaultPattern[] = [
   // Two successive leaders are cut off, each with entries that the other lacks.
   (between) => ({
     windows: [

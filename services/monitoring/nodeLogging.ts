@@ -37,7 +37,7 @@ export function logEvents(servers: Monitorable, options: LogOptions = {}): () =>
   const log = (record: LogRecord) => isStopped || logger.log(record);
   for (const [target, name] of serversOf(servers)) {
     const source = sourceOf(target, name);
-    for (const server of source.servers()) logStates(server, log);
+    for (const server of source.servers()) logStateChanges(server, log);
     if (source.onLog === undefined) for (const server of source.servers()) logNotices(server, log);
     else source.onLog(log);
   }
@@ -49,25 +49,25 @@ export function logEvents(servers: Monitorable, options: LogOptions = {}): () =>
 
 type Log = (record: LogRecord) => unknown;
 
-function logStates({ actor, name }: MonitoredServer, log: Log): void {
+function logStateChanges({ actor, name }: MonitoredServer, log: Log): void {
   const source = { server: actor.id, group: name };
-  const states = new StateChangeTracker();
+  const tracker = new StateChangeTracker();
   actor.events$.subscribe((event) => {
     if (event.type === 'failed')
       log({ ...source, level: 'error', message: `has failed: ${event.error.message}` });
     else if (event.type === 'changed')
-      states.changesIn({ [source.group]: event.status }).forEach(log);
+      tracker.changesIn({ [source.group]: event.status }).forEach(log);
   });
 }
 
 function logNotices({ actor, name }: MonitoredServer, log: Log): void {
   const { transport, clock } = actor.dependencies;
   const source = { server: actor.id, group: name };
-  const notices = new EventLogger(
+  const eventLogger = new EventLogger(
     () => clock.monotonicMs(),
     (message: string, level: LogLevel) => log({ ...source, level, message }),
   );
-  actor.events$.subscribe((event) => notices.onEvent(event));
+  actor.events$.subscribe((event) => eventLogger.onEvent(event));
   transport.notices$.subscribe((notice) => {
     if (notice.type === 'refused')
       log({ ...source, level: 'warn', about: notice.peer, message: notice.reason });

@@ -16,7 +16,7 @@ import {
   initialShardTable,
   type PackedShardTable,
   ShardTable,
-  upgradeAdvice,
+  upgradeError,
 } from './shardTable.js';
 
 export interface ShardPlannerOptions {
@@ -221,7 +221,7 @@ export class GroupShards {
           return this.#rejectIfUncompared(verdict) ?? verdict;
         });
       case 'amend':
-        if (this.#status.identity === undefined) return rejected(upgradeAdvice(this.#group));
+        if (this.#status.identity === undefined) return rejected(upgradeError(this.#group));
         return this.#changePlan(command.amendment.type, (plan) =>
           this.#planner.amend(command.amendment, plan),
         );

@@ -192,7 +192,7 @@ export class ShardTable {
     } else if (command.order === 'recovered') {
       this.#beginRecovery(command.id, at);
     } else if (identity === undefined) {
-      return { verdict: 'rejected', reason: upgradeAdvice(this.#group) };
+      return { verdict: 'rejected', reason: upgradeError(this.#group) };
     } else if (command.order === 'site') {
       if (command.epoch === this.#plan.epoch) this.#identity = withSite(identity, command);
     } else if (command.order === 'compared') {
@@ -292,7 +292,7 @@ export class ShardTable {
     const wasRecovering = this.#recovery !== undefined;
     // Ignore a recovery result that predates this group's rollback, because it is out of date.
     if (wasRecovering && this.#recovery!.id !== reconciled?.groups[this.#group]?.id) return;
-    const recovered: readonly Shards[] = ranges
+    const recoveredRanges: readonly Shards[] = ranges
       .filter(({ group }) => group === this.#group)
       .map(({ first, last }) => ({ first, last }));
     const isCancelled = ({ to }: OpenMove) =>
@@ -300,14 +300,14 @@ export class ShardTable {
     const rangesToCheck = wasRecovering ? this.#ownedRanges : this.#openMoves.filter(isCancelled);
     this.#openMoves = this.#openMoves.filter((move) => !isCancelled(move));
     for (const { first, last } of rangesToCheck) {
-      const assignedElsewhere = recovered.reduce<readonly Shards[]>(subtractRange, [
+      const assignedElsewhere = recoveredRanges.reduce<readonly Shards[]>(subtractRange, [
         { first, last },
       ]);
       for (const shards of assignedElsewhere) this.#dropShards(shards);
     }
     this.#ownedRanges = coalesceRanges([
-      ...recovered.reduce(subtractRange, this.#ownedRanges),
-      ...recovered,
+      ...recoveredRanges.reduce(subtractRange, this.#ownedRanges),
+      ...recoveredRanges,
     ]);
     this.#recovery = undefined;
     if (reconciled !== undefined) this.#fenceOldMoves(reconciled, wasRecovering);
@@ -382,7 +382,7 @@ export class ShardTable {
 }
 
 /** Returns the error message for a command that needs a group identity (feature level 4). */
-export function upgradeAdvice(group: string): string {
+export function upgradeError(group: string): string {
   return `${group} has a server that is down or older than 0.3.0; start and upgrade all of them`;
 }
 

@@ -47,7 +47,7 @@ export class ShardedClient<C, R, Q = never, A = never> {
   readonly clock: Clock;
   readonly #options: ShardedClientOptions<C, Q>;
   readonly #codec: ShardCodec<C, R>;
-  readonly #owners: OwnerLoader;
+  readonly #ownerLoader: OwnerLoader;
   readonly #router: MachineRouter<C, R, Q, A>;
   /** Why the latest status query failed. */
   #statusError: unknown = new Error('there is no group');
@@ -58,7 +58,7 @@ export class ShardedClient<C, R, Q = never, A = never> {
     this.clock = clock;
     this.#options = options;
     this.#codec = options.codec ?? (jsonShardCodec as ShardCodec<C, R>);
-    this.#owners = new OwnerLoader({
+    this.#ownerLoader = new OwnerLoader({
       groups: () => Object.keys(groups),
       queryStatus: (group, done) =>
         void shardsAt(groups[group]!, this.#codec).then(done, (error: unknown) => {
@@ -70,7 +70,7 @@ export class ShardedClient<C, R, Q = never, A = never> {
     this.#router = new MachineRouter({
       machine,
       codec: this.#codec,
-      routingTable: this.#owners.routingTable,
+      routingTable: this.#ownerLoader.routingTable,
       clock,
       timeoutMs,
       batching: options.batching ?? (apply?.length ?? 0) < 2,
@@ -78,7 +78,7 @@ export class ShardedClient<C, R, Q = never, A = never> {
         void this.#send(group, kind, request, callOptions).then(
           (value) => done({ value }),
           (error: unknown) => {
-            if (mayHaveMoved(error)) this.#owners.reload();
+            if (mayHaveMoved(error)) this.#ownerLoader.reload();
             done({ error });
           },
         ),
@@ -133,14 +133,14 @@ export class ShardedClient<C, R, Q = never, A = never> {
 
   /** Moves shards, which must all have the same owner, to group `to`. Resolves when they arrive. */
   async move(shards: Shards & { readonly to: string }): Promise<void> {
-    const { routingTable } = this.#owners;
+    const { routingTable } = this.#ownerLoader;
     const from = await this.#call<string>((done) =>
       done({ value: routingTable.groupOf(shards.first) }),
     );
     try {
       await moveShards(this.#connectionOf(from), shards, { codec: this.#codec, clock: this.clock });
     } catch (error) {
-      this.#owners.reload();
+      this.#ownerLoader.reload();
       throw error;
     }
     for (let shard = shards.first; shard <= shards.last; shard++)
@@ -150,7 +150,7 @@ export class ShardedClient<C, R, Q = never, A = never> {
   /** Calls `start` once the shards' owners are known, and returns a promise of its outcome. */
   #call<T>(start: (done: (outcome: Settled<T>) => void) => void): Promise<T> {
     return new Promise((resolve, reject) => {
-      this.#owners.whenLoaded((isLoaded) => {
+      this.#ownerLoader.whenLoaded((isLoaded) => {
         if (!isLoaded) return reject(this.#statusError);
         try {
           start((outcome) => ('error' in outcome ? reject(outcome.error) : resolve(outcome.value)));

@@ -51,10 +51,10 @@ export function withMetadata(
 export class ShardedRestore implements IncrementalRestore {
   readonly #onRestored: (table?: PackedGroupShards) => void;
   readonly #machineRestore: IncrementalRestore;
-  readonly #buffers = this.#readMetadata();
+  readonly #bufferGenerator = this.#readMetadata();
   #metadata: PackedGroupShards | undefined;
   /** The metadata buffer being filled. Undefined once the machine's own snapshot begins. */
-  #buffer = this.#buffers.next().value;
+  #buffer = this.#bufferGenerator.next().value;
   #filledBytes = 0;
 
   /** `finish` receives the metadata, if any, after the machine is restored. */
@@ -71,7 +71,7 @@ export class ShardedRestore implements IncrementalRestore {
       this.#filledBytes += slice.length;
       if (this.#filledBytes < buffer.length) return;
       rest = rest.subarray(slice.length);
-      this.#buffer = this.#buffers.next().value;
+      this.#buffer = this.#bufferGenerator.next().value;
       this.#filledBytes = 0;
     }
     if (rest.length > 0) this.#machineRestore.push(rest);

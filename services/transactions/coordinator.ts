@@ -187,7 +187,7 @@ export class Coordinator<C, R> {
   }
 }
 
-export type AddressedCommands<C, R> = readonly (readonly [
+export type CommandsByGroup<C, R> = readonly (readonly [
   group: string,
   order: TransactionCommand<C, R>,
 ])[];
@@ -202,7 +202,7 @@ export function commandsToSend<C, R>(
   { value, context }: Pick<SnapshotFrom<typeof coordinatorMachine>, 'value' | 'context'>,
   { transaction, life, parts }: TransactionRecord<C>,
   floor: number,
-): AddressedCommands<C, R> {
+): CommandsByGroup<C, R> {
   const from = parts[0]!.group;
   const identity = { from, transaction, life, floor };
   const isDone = context.isCommitted === true;

@@ -75,7 +75,7 @@ export class TransactionBatcher<C, R> {
     const inFlightMax = queue.averageLength < batchModeLengthMin ? this.#unbatchedMax : 1;
     if (queue.inFlight.length >= inFlightMax || queue.waiting.length === 0) return;
     const queues = [...this.#queues.values()];
-    if (queue.averageLength >= batchModeLengthMin && queues.some(hasBatchInFlight)) {
+    if (queue.averageLength >= batchModeLengthMin && queues.some(hasLargeBatchInFlight)) {
       const { clock } = queue.waiting[0]!.options;
       queue.cancelWait ??= clock.schedule(queue.lastDurationMs, () => this.#startBatch(queue));
       return;
@@ -99,7 +99,7 @@ export class TransactionBatcher<C, R> {
       queue.lastDurationMs = clock.monotonicMs() - startMs;
       this.#dispatch(queue);
     };
-    if (batch.length === 1) transactAlone(batch[0]!, onSettledOrBlocked);
+    if (batch.length === 1) transactUnbatched(batch[0]!, onSettledOrBlocked);
     else transactBatch(batch, onSettledOrBlocked);
   }
 }
@@ -109,7 +109,7 @@ function newQueue<C, R>(): BatchQueue<C, R> {
 }
 
 /** Whether a queue has a batch of at least {@link batchModeLengthMin} transactions in flight. */
-const hasBatchInFlight = ({
+const hasLargeBatchInFlight = ({
   inFlight,
 }: {
   readonly inFlight: readonly { readonly length: number }[];
@@ -124,7 +124,7 @@ function nextBatchLength<C, R>(waiting: Batch<C, R>): number {
   return end < 0 ? waiting.length : end;
 }
 
-function transactAlone<C, R>(
+function transactUnbatched<C, R>(
   { options, deadlineMs, done }: QueuedTransaction<C, R>,
   onSettledOrBlocked?: () => void,
 ): void {
@@ -135,7 +135,7 @@ function transactAlone<C, R>(
 function transactBatch<C, R>(batch: Batch<C, R>, onSettledOrBlocked: () => void): void {
   const splits = batch.map(({ options }) => options.parts());
   if (splits.includes(undefined)) {
-    for (const member of batch) transactAlone(member);
+    for (const member of batch) transactUnbatched(member);
     return onSettledOrBlocked();
   }
   /** The batch's commands, by group. `parts` records which commands belong to which transaction. */
@@ -161,7 +161,7 @@ function transactBatch<C, R>(batch: Batch<C, R>, onSettledOrBlocked: () => void)
         const isPastDeadline = options.clock.monotonicMs() >= member.deadlineMs;
         if (outcome.type === 'unknown' || (outcome.type === 'notDone' && isPastDeadline)) {
           member.done(outcome);
-        } else if (outcome.type !== 'done') transactAlone(member);
+        } else if (outcome.type !== 'done') transactUnbatched(member);
         else {
           const results: Record<string, readonly CommandResult<R>[]> = {};
           for (const { group, first, end } of parts[index]!) {

@@ -53,21 +53,21 @@ class Painter {
     ];
     context.setTransform(devicePixelRatio, 0, 0, devicePixelRatio, 0, 0);
     context.clearRect(0, 0, this.#size.width, this.#size.height);
-    if (!isCompact) this.#axis();
+    if (!isCompact) this.#drawAxis();
     context.save();
     context.beginPath();
     const end = Math.min(layout.right, layout.x(horizonMs));
     context.rect(layout.left, 0, Math.max(0, end - layout.left), layout.bottom);
     context.clip();
     if (!isCompact) {
-      this.#faultTints();
-      this.#logs();
-      this.#arrows();
+      this.#drawFaultTints();
+      this.#drawLogs();
+      this.#drawArrows();
     }
-    this.#model.lanes.forEach((lane, number) => this.#lane(lane, layout.laneY(number)));
-    if (!isCompact) this.#clients();
-    this.#violations();
-    this.#causeChain();
+    this.#model.lanes.forEach((lane, number) => this.#drawLane(lane, layout.laneY(number)));
+    if (!isCompact) this.#drawClients();
+    this.#drawViolations();
+    this.#drawCauseChain();
     context.restore();
     this.#font = '';
     this.#cursor();
@@ -105,25 +105,25 @@ class Painter {
   }
 
   /** Starts a path with a rounded box that is vertically centred on `y`. */
-  #box(x: number, y: number, width: number, height: number): void {
+  #boxPath(x: number, y: number, width: number, height: number): void {
     this.#context.beginPath();
     this.#context.roundRect(x, y - height / 2, width, height, Math.min(3, height / 2));
   }
 
-  #circle(x: number, y: number, radius: number): void {
+  #circlePath(x: number, y: number, radius: number): void {
     this.#context.beginPath();
     this.#context.arc(x, y, radius, 0, 2 * Math.PI);
   }
 
   /** Starts a path through the points, which are given as `[x1, y1, x2, y2, ...]`. */
-  #line(points: readonly number[]): void {
+  #linePath(points: readonly number[]): void {
     this.#context.beginPath();
     for (let n = 0; n < points.length; n += 2) this.#context.lineTo(points[n]!, points[n + 1]!);
   }
 
-  #hatch(x: number, y: number, width: number, height: number): void {
+  #drawHatching(x: number, y: number, width: number, height: number): void {
     const context = this.#context;
-    this.#box(x, y, width, height);
+    this.#boxPath(x, y, width, height);
     this.#fill('panel');
     if (height > 8) this.#stroke('muted', 1, [3, 3]);
     context.save();
@@ -138,7 +138,7 @@ class Painter {
   }
 
   /** Sets the canvas font, and returns the width of `text` in that font. */
-  #widthOf(text: string, font: string): number {
+  #textWidth(text: string, font: string): number {
     const fullFont = `${font} ${this.#colour('font')}`;
     // Set the font only if it has changed, because the browser parses it on every assignment.
     if (fullFont !== this.#font) this.#context.font = this.#font = fullFont;
@@ -149,7 +149,7 @@ class Painter {
   #text(text: string, x: number, y: number, colour: string, font = '11px', room = 1e4): number {
     const context = this.#context;
     if (room < text.length * 4) return 0;
-    const width = this.#widthOf(text, font);
+    const width = this.#textWidth(text, font);
     if (width > room) return 0;
     if (colour === 'fault' || colour === 'bad' || colour === 'text') {
       context.fillStyle = this.#colour('panel');
@@ -160,7 +160,7 @@ class Painter {
     return width;
   }
 
-  #axis(): void {
+  #drawAxis(): void {
     const layout = this.#layout;
     const { range, formatTime, cursorMs } = this.#view;
     const stepMsMin = ((range.toMs - range.fromMs) * 76) / Math.max(1, layout.right - layout.left);
@@ -169,24 +169,24 @@ class Painter {
     const digits = stepMs < 10 ? 3 : stepMs < 100 ? 2 : stepMs < 1_000 ? 1 : 0;
     for (let ms = Math.ceil(range.fromMs / stepMs) * stepMs; ms <= range.toMs; ms += stepMs) {
       const x = Math.round(layout.x(ms)) + 0.5;
-      this.#line([x, axisHeight - 2, x, layout.bottom]);
+      this.#linePath([x, axisHeight - 2, x, layout.bottom]);
       this.#stroke('line', 1);
       const label = formatTime?.(ms) ?? `${(ms / 1_000).toFixed(digits)} s`;
       const cursorX = cursorMs === undefined ? Number.NEGATIVE_INFINITY : layout.x(cursorMs);
-      if (cursorX > x - 18 && cursorX < x + 24 + this.#widthOf(label, '11px')) continue;
+      if (cursorX > x - 18 && cursorX < x + 24 + this.#textWidth(label, '11px')) continue;
       this.#text(label, x + 3, 11, 'muted', '11px', this.#size.width - x - 3);
     }
     const { lanes, clients = [] } = this.#model;
     lanes.forEach(({ name }, lane) => this.#text(name, 12, layout.laneY(lane), 'text', '600 13px'));
     if (clients.length === 0) return;
     const y = Math.round(layout.laneY(lanes.length - 0.5)) + 3.5;
-    this.#line([0, y, this.#size.width, y]);
+    this.#linePath([0, y, this.#size.width, y]);
     this.#stroke('line', 1);
     if (layout.clientHeight < 11) return;
     clients.forEach(({ name }, row) => this.#text(name, 10, layout.clientY(row), 'muted'));
   }
 
-  #lane(lane: Lane, y: number): void {
+  #drawLane(lane: Lane, y: number): void {
     const layout = this.#layout;
     const { isCompact } = this.#view;
     const scale = isCompact ? 0.36 : Math.min(1, layout.laneHeight / 18);
@@ -196,13 +196,13 @@ class Painter {
       const { role, term, absence } = span;
       const textX = Math.max(x, layout.left) + 6;
       if (absence !== undefined) {
-        this.#hatch(x, y, width, 15 * scale);
+        this.#drawHatching(x, y, width, 15 * scale);
         if (!isCompact) this.#text(absence, textX, y, 'fault', '600 11px', width - 12);
         continue;
       }
       const isCampaigning = role === 'candidate' || role === 'preCandidate';
       const height = role === 'leader' ? 14 : role === 'candidate' ? 10 : isCampaigning ? 6 : 4;
-      this.#box(x, y, width, Math.max(2, height * scale));
+      this.#boxPath(x, y, width, Math.max(2, height * scale));
       this.#fill(termColourName(term, isCampaigning));
       if (isCampaigning) this.#stroke(termColourName(term), 1, [3, 2]);
       if (role !== 'leader' || isCompact) continue;
@@ -211,14 +211,14 @@ class Painter {
     }
     if (isCompact) return;
     const isTall = layout.laneHeight >= tallLaneHeight;
-    this.#ticks(lane.ticks ?? [], y + 9);
-    this.#steps(lane, y);
-    if (isTall) this.#termLabels(lane, y - 11);
-    this.#faults(lane, isTall ? y - 12 : y);
+    this.#drawTicks(lane.ticks ?? [], y + 9);
+    this.#drawSteps(lane, y);
+    if (isTall) this.#drawTermLabels(lane, y - 11);
+    this.#drawFaults(lane, isTall ? y - 12 : y);
   }
 
   /** Labels the Raft terms in a lane, except for terms that a leader's bar already shows. */
-  #termLabels({ spans }: Lane, y: number): void {
+  #drawTermLabels({ spans }: Lane, y: number): void {
     let [freeX, labelledTerm] = [0, -1];
     for (const span of spans) {
       const [x, width] = this.#visibleExtent(span) ?? [];
@@ -232,30 +232,30 @@ class Painter {
     }
   }
 
-  #faults({ faults = [] }: Lane, y: number): void {
+  #drawFaults({ faults = [] }: Lane, y: number): void {
     const layout = this.#layout;
     let freeX = 0;
     for (const fault of faults) {
       const [x, width] = this.#visibleExtent(fault) ?? [];
       if (x === undefined || width === undefined) continue;
       if (x >= freeX - 3 || fault.label === '') {
-        this.#line([x - 5, y - 15, x, y - 7, x + 5, y - 15]);
-      } else this.#line([x - 3, y - 8, x, y - 3, x + 3, y - 8]);
+        this.#linePath([x - 5, y - 15, x, y - 7, x + 5, y - 15]);
+      } else this.#linePath([x - 3, y - 8, x, y - 3, x + 3, y - 8]);
       this.#fill('fault');
       if (fault.label === '') continue;
-      this.#line([Math.max(x, Math.min(freeX - 4, x + width)), y - 10.5, x + width, y - 10.5]);
+      this.#linePath([Math.max(x, Math.min(freeX - 4, x + width)), y - 10.5, x + width, y - 10.5]);
       this.#stroke('fault', 1, [2, 3]);
-      const ownX = Math.max(x + 9, layout.left + 4);
+      const preferredX = Math.max(x + 9, layout.left + 4);
       // Skip the label if the previous label would push it past the end of its fault.
-      if (layout.laneHeight < 26 || freeX > Math.max(ownX, x + width)) continue;
-      const labelWidth = this.#widthOf(fault.label, '600 10px');
-      const textX = Math.max(freeX, layout.left, Math.min(ownX, layout.right - labelWidth));
+      if (layout.laneHeight < 26 || freeX > Math.max(preferredX, x + width)) continue;
+      const labelWidth = this.#textWidth(fault.label, '600 10px');
+      const textX = Math.max(freeX, layout.left, Math.min(preferredX, layout.right - labelWidth));
       const room = layout.right - textX + 1;
       freeX = textX + 8 + this.#text(fault.label, textX, y - 14, 'fault', '600 10px', room);
     }
   }
 
-  #steps({ steps = [] }: Lane, y: number): void {
+  #drawSteps({ steps = [] }: Lane, y: number): void {
     const layout = this.#layout;
     const { fromMs, toMs } = this.#view.range;
     const visible = steps.filter(({ atMs }) => fromMs <= atMs && atMs <= toMs);
@@ -269,7 +269,7 @@ class Painter {
   }
 
   /** Tints each lane for the duration of its labelled faults. Does nothing if lanes are thin. */
-  #faultTints(): void {
+  #drawFaultTints(): void {
     if (this.#layout.laneHeight < tallLaneHeight) return;
     this.#context.globalAlpha = 0.09;
     this.#context.fillStyle = this.#colour('fault');
@@ -284,7 +284,7 @@ class Painter {
   }
 
   /** Draws each log's last index and commit index as area charts, scaled to the visible indexes. */
-  #logs(): void {
+  #drawLogs(): void {
     const layout = this.#layout;
     const { range } = this.#view;
     const logs = this.#model.lanes.map(({ log = [] }) => {
@@ -296,12 +296,12 @@ class Painter {
     });
     const points = logs.flat();
     if (points.length === 0) return;
-    const lowest = points.reduce((least, it) => Math.min(least, it.commitIndex), Infinity);
-    const highest = points.reduce((most, it) => Math.max(most, it.lastIndex), 1);
-    const baseIndex = Math.max(0, lowest - Math.max(1, (highest - lowest) / 4));
+    const minIndex = points.reduce((least, it) => Math.min(least, it.commitIndex), Infinity);
+    const maxIndex = points.reduce((most, it) => Math.max(most, it.lastIndex), 1);
+    const baseIndex = Math.max(0, minIndex - Math.max(1, (maxIndex - minIndex) / 4));
     const fullHeight = Math.min(30, layout.laneHeight - 46);
     const heightOf = (index: number) =>
-      index === 0 ? 0 : Math.max(1, (fullHeight * (index - baseIndex)) / (highest - baseIndex));
+      index === 0 ? 0 : Math.max(1, (fullHeight * (index - baseIndex)) / (maxIndex - baseIndex));
     const endX = Math.min(layout.right, layout.x(this.#model.extent.toMs));
     for (const [lane, log] of logs.entries()) {
       const bottom = layout.laneY(lane) + 13 + fullHeight;
@@ -321,7 +321,7 @@ class Painter {
     }
   }
 
-  #ticks(ticks: readonly number[], y: number): void {
+  #drawTicks(ticks: readonly number[], y: number): void {
     const layout = this.#layout;
     this.#context.beginPath();
     let lastX = layout.left - 4;
@@ -335,7 +335,7 @@ class Painter {
     this.#fill('muted');
   }
 
-  #arrows(): void {
+  #drawArrows(): void {
     const layout = this.#layout;
     const { arrows = [], lanes } = this.#model;
     const { range } = this.#view;
@@ -352,38 +352,38 @@ class Painter {
       lastX[bin] = x;
       this.#context.globalAlpha = style === 'faint' || isCrowded ? 0.3 : 0.85;
       const width = { solid: 1.3, thick: 3, dashed: 1, faint: 1 }[style];
-      this.#arrow(arrow, termColourName(term), width, !isCrowded);
+      this.#drawArrow(arrow, termColourName(term), width, !isCrowded);
     }
     this.#context.globalAlpha = 1;
   }
 
-  #arrow(arrow: Arrow, colour: string, width: number, hasTip: boolean): void {
+  #drawArrow(arrow: Arrow, colour: string, width: number, hasTip: boolean): void {
     const [x1, y1, x2, y2] = this.#layout.segmentOf(arrow);
-    this.#line([x1, y1, x2, y2]);
+    this.#linePath([x1, y1, x2, y2]);
     this.#stroke(colour, width, arrow.style === 'dashed' ? [4, 3] : []);
     if (!hasTip) return;
     if (arrow.lostAfter !== undefined) {
-      this.#line([x2 - 3, y2 - 3, x2 + 3, y2 + 3, x2, y2, x2 + 3, y2 - 3, x2 - 3, y2 + 3]);
+      this.#linePath([x2 - 3, y2 - 3, x2 + 3, y2 + 3, x2, y2, x2 + 3, y2 - 3, x2 - 3, y2 + 3]);
       return this.#stroke('fault', 1.8);
     }
     const scale = Math.max(3, width * 1.8) / Math.hypot(x2 - x1, y2 - y1);
     const [ux, uy] = [(x2 - x1) * scale, (y2 - y1) * scale];
     const [baseX, baseY] = [x2 - ux * 2.2, y2 - uy * 2.2];
-    this.#line([x2, y2, baseX - uy, baseY + ux, baseX + uy, baseY - ux]);
+    this.#linePath([x2, y2, baseX - uy, baseY + ux, baseX + uy, baseY - ux]);
     this.#fill(colour);
   }
 
-  #causeChain(): void {
+  #drawCauseChain(): void {
     const { points = [], arrows = [] } = this.#view.causeChain ?? {};
-    for (const arrow of arrows) this.#arrow(arrow, 'text', 2, true);
+    for (const arrow of arrows) this.#drawArrow(arrow, 'text', 2, true);
     for (const [n, { atMs, lane }] of points.entries()) {
-      this.#circle(this.#layout.x(atMs), this.#layout.laneY(lane), n === 0 ? 6 : 4);
+      this.#circlePath(this.#layout.x(atMs), this.#layout.laneY(lane), n === 0 ? 6 : 4);
       this.#fill('text');
       this.#stroke('panel', 1.5);
     }
   }
 
-  #clients(): void {
+  #drawClients(): void {
     const layout = this.#layout;
     const height = Math.min(15, layout.clientHeight - 2);
     const points: (readonly [x: number, y: number])[] = [];
@@ -394,7 +394,7 @@ class Painter {
         const [x, width] = this.#visibleExtent(bar) ?? [];
         if (x === undefined || width === undefined) continue;
         if (bar.isUnexplained) {
-          this.#box(x - 3, y, Math.max(3, width) + 6, height + 5);
+          this.#boxPath(x - 3, y, Math.max(3, width) + 6, height + 5);
           this.#stroke('bad', 2);
         }
         if (x > layout.left && x < lastX + 3) continue;
@@ -405,9 +405,9 @@ class Painter {
           continue;
         }
         const barWidth = Math.max(3, width);
-        if (bar.outcome === 'unknown') this.#hatch(x, y, barWidth, height);
+        if (bar.outcome === 'unknown') this.#drawHatching(x, y, barWidth, height);
         else {
-          this.#box(x, y, barWidth, height);
+          this.#boxPath(x, y, barWidth, height);
           this.#fill(bar.outcome === 'done' ? 'term0-pale' : 'fault');
           this.#stroke(bar.outcome === 'done' ? 'term0' : 'fault', 1);
         }
@@ -423,25 +423,25 @@ class Painter {
       }
     }
     for (const [x, y] of points) {
-      this.#line([x, y - 5, x + 5, y, x, y + 5, x - 5, y]);
+      this.#linePath([x, y - 5, x + 5, y, x, y + 5, x - 5, y]);
       this.#fill('ok');
     }
   }
 
-  #violations(): void {
+  #drawViolations(): void {
     const layout = this.#layout;
     let freeY = layout.laneY(this.#model.lanes.length - 0.5) - 5;
     for (const { atMs, label, lane } of this.#model.violations ?? []) {
       const x = layout.x(atMs);
       if (x < layout.left || x > layout.right) continue;
-      this.#line([x, layout.top, x, layout.bottom]);
+      this.#linePath([x, layout.top, x, layout.bottom]);
       this.#stroke('bad', 2, [5, 3]);
       if (this.#view.isCompact) continue;
       if (lane !== undefined) {
-        this.#circle(x, layout.laneY(lane), 12);
+        this.#circlePath(x, layout.laneY(lane), 12);
         this.#stroke('bad', 2.5);
       }
-      const width = this.#widthOf(`✗ ${label}`, '700 11px');
+      const width = this.#textWidth(`✗ ${label}`, '700 11px');
       const textX = x - width - 7 < layout.left ? x + 7 : x - width - 7;
       this.#text(`✗ ${label}`, textX, freeY, 'bad', '700 11px');
       freeY -= 14;
@@ -452,7 +452,7 @@ class Painter {
     const layout = this.#layout;
     const [context, { cursorMs, isCompact, causeChain }] = [this.#context, this.#view];
     if (cursorMs === undefined) return;
-    if (!isCompact) this.#overview(cursorMs);
+    if (!isCompact) this.#drawOverview(cursorMs);
     const x = Math.min(layout.right, Math.max(layout.left, layout.x(cursorMs)));
     if (causeChain === undefined) {
       context.globalAlpha = 0.58;
@@ -460,19 +460,19 @@ class Painter {
       context.fillRect(x, layout.top - 4, layout.right - x + 1, layout.bottom - layout.top + 4);
       context.globalAlpha = 1;
     } else if (x !== layout.x(cursorMs)) return;
-    this.#line([x, isCompact ? 0 : 18, x, layout.bottom + 2]);
+    this.#linePath([x, isCompact ? 0 : 18, x, layout.bottom + 2]);
     this.#stroke('accent', causeChain === undefined ? 2 : 1);
     if (isCompact) {
-      this.#circle(x, layout.bottom + 5, 5);
+      this.#circlePath(x, layout.bottom + 5, 5);
       return this.#fill('accent');
     }
-    this.#box(x - 18, 11, 36, 17);
+    this.#boxPath(x - 18, 11, 36, 17);
     this.#fill('accent');
     this.#text('now', x - 11, 11, 'panel', '700 11px');
   }
 
   /** Draws the overview: a strip of the whole run's leaders and faults, with the view framed. */
-  #overview(cursorMs: number): void {
+  #drawOverview(cursorMs: number): void {
     const layout = this.#layout;
     const { extent, lanes, violations = [], failureRates = [] } = this.#model;
     const { range, marksMs = [] } = this.#view;
@@ -480,7 +480,7 @@ class Painter {
     const horizonMs = Math.min(extent.toMs, this.#view.horizonMs ?? extent.toMs);
     const box = (fromMs: number, toMs: number, height: number) => {
       const x = layout.x(Math.max(fromMs, extent.fromMs), extent);
-      this.#box(x, y, Math.max(2, layout.x(Math.min(toMs, extent.toMs), extent) - x), height);
+      this.#boxPath(x, y, Math.max(2, layout.x(Math.min(toMs, extent.toMs), extent) - x), height);
     };
     box(extent.fromMs, extent.toMs, 11);
     this.#fill('bg');

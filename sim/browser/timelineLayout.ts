@@ -27,8 +27,8 @@ export class TimelineLayout {
     this.#range = range;
     [this.left, this.right] = isCompact ? [6, width - 6] : [56, width - 18];
     this.top = isCompact ? 4 : axisHeight;
-    const belowLanes = overviewHeight + (model.failureRates ? failureRatesHeight : 0);
-    this.bottom = height - (isCompact ? 10 : cursorMs === undefined ? 4 : belowLanes);
+    const footerHeight = overviewHeight + (model.failureRates ? failureRatesHeight : 0);
+    this.bottom = height - (isCompact ? 10 : cursorMs === undefined ? 4 : footerHeight);
     const clientCount = isCompact ? 0 : (model.clients?.length ?? 0);
     const total = this.bottom - this.top - (clientCount > 0 ? 10 : 0);
     const clientsHeightMax = Math.max(total * 0.4, total - this.#laneCount * tallLaneHeight);

@@ -22,13 +22,13 @@ const defaultTailMs = 3_000;
 /** The latest time that a schedule may specify, in virtual ms (about eleven days). */
 const timeMaxMs = 1_000_000_000;
 
-const duration: Schema = {
+const durationSchema: Schema = {
   type: 'number',
   minimum: 0,
   maximum: timeMaxMs,
   description: 'Virtual ms.',
 };
-const instant: Schema = { ...duration, description: 'Virtual ms since the start.' };
+const timeSchema: Schema = { ...durationSchema, description: 'Virtual ms since the start.' };
 const server: Schema = { type: 'integer', minimum: 0, maximum: 6 };
 
 const settings = Object.fromEntries(
@@ -74,11 +74,11 @@ export const scheduleSchema: Schema = {
       default: 0,
     },
     forMs: {
-      ...duration,
+      ...durationSchema,
       description: 'Duration, in virtual ms (default: 3,000 after the last event).',
     },
     quietMs: {
-      ...duration,
+      ...durationSchema,
       description: 'Timeout of the liveness checks that follow the run; 0 disables them.',
       default: 0,
     },
@@ -91,7 +91,12 @@ export const scheduleSchema: Schema = {
         type: 'object',
         additionalProperties: false,
         required: ['at', 'dur', 'fault'],
-        properties: { at: instant, when: triggerSchema, dur: duration, fault: faultSchema },
+        properties: {
+          at: timeSchema,
+          when: triggerSchema,
+          dur: durationSchema,
+          fault: faultSchema,
+        },
       },
     },
     load: {
@@ -106,7 +111,7 @@ export const scheduleSchema: Schema = {
         additionalProperties: false,
         required: ['at', 'client'],
         properties: {
-          at: instant,
+          at: timeSchema,
           client: { type: 'integer', minimum: 0, maximum: 99 },
           command: { type: 'number', minimum: -1e9, maximum: 1e9 },
           server: {
@@ -114,7 +119,7 @@ export const scheduleSchema: Schema = {
             description: 'The server that a client without a session calls (default: a leader).',
           },
           abortAfterMs: {
-            ...duration,
+            ...durationSchema,
             description: 'A session client aborts the request after this time.',
           },
           stop: {
@@ -137,7 +142,7 @@ export const scheduleSchema: Schema = {
           to: server,
           message: { type: 'integer', minimum: 1 },
           drop: { const: true },
-          extraMs: duration,
+          extraMs: durationSchema,
         },
       },
     },
@@ -152,7 +157,7 @@ export const scheduleSchema: Schema = {
       type: 'array',
       maxItems: 7,
       description: 'Extra fsync latency of each server, by server number, in ms.',
-      items: duration,
+      items: durationSchema,
     },
     segmentBytes: {
       type: 'integer',
@@ -188,7 +193,7 @@ export const scheduleSchema: Schema = {
           'Bytes of a snapshot that are restored.',
           'restoredBytesPerTurnMax',
         ),
-        turnMs: { ...duration, maximum: 1_000, default: 0 },
+        turnMs: { ...durationSchema, maximum: 1_000, default: 0 },
       },
     },
     settings: {

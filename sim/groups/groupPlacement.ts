@@ -104,7 +104,7 @@ export class Sites {
       Object.values(this.siteOf(name).addresses).some((address) => addresses.includes(address)),
     );
     if (group === undefined) throw new RangeError(`no server listens on ${addresses.join(', ')}`);
-    const isCut = () => !ownGroups.includes(group) && [group, ...ownGroups].some(isCutOff);
+    const isPartitioned = () => !ownGroups.includes(group) && [group, ...ownGroups].some(isCutOff);
     const port = new ClientPort({
       client: ++this.#portCount,
       servers: schedule.servers,
@@ -114,7 +114,7 @@ export class Sites {
       onSend: () => {},
       onFailover: () => {},
     });
-    return new PartitionedPort(port, runningProcess, isCut);
+    return new PartitionedPort(port, runningProcess, isPartitioned);
   }
 }
 
@@ -125,13 +125,13 @@ const partitionTimeoutMs = 200;
 class PartitionedPort implements GroupPort {
   readonly #port: ClientPort;
   readonly #process: RunningProcess;
-  readonly #isCut: () => boolean;
+  readonly #isPartitioned: () => boolean;
   readonly #pending = new Set<(response: ForwardAnswer) => void>();
 
-  constructor(port: ClientPort, runningProcess: RunningProcess, isCut: () => boolean) {
+  constructor(port: ClientPort, runningProcess: RunningProcess, isPartitioned: () => boolean) {
     this.#port = port;
     this.#process = runningProcess;
-    this.#isCut = isCut;
+    this.#isPartitioned = isPartitioned;
   }
 
   request(request: ForwardRequest, done: (response: ForwardAnswer) => void): void {
@@ -140,9 +140,9 @@ class PartitionedPort implements GroupPort {
     const failLater = (type: 'notDone' | 'unknown') =>
       clock.schedule(partitionTimeoutMs, () => settle({ type, reason: 'the network is down' }));
     this.#pending.add(settle);
-    if (this.#isCut()) return void failLater('notDone');
+    if (this.#isPartitioned()) return void failLater('notDone');
     this.#port.request(request, (response) =>
-      whenRunning(() => (this.#isCut() ? failLater('unknown') : settle(response))),
+      whenRunning(() => (this.#isPartitioned() ? failLater('unknown') : settle(response))),
     );
   }
 

@@ -279,7 +279,7 @@ export class SimulatedGroups<C = any, R = any> {
     const recoveryObserver = recoveryObserverOf(() => this.#recoveredGroups.add(group));
     const mayBeLost = schedule.losses?.some((loss) => loss.group === group) === true;
     const isLost = () => this.#lastIndexAtLoss.has(group);
-    const ownLaws = mayBeLost ? laws.map((law) => unlessWaived(isLost, law)) : laws;
+    const groupLaws = mayBeLost ? laws.map((law) => waivableLaw(isLost, law)) : laws;
     return new Simulation<C, R>(
       {
         schedule: { ...schedule, windows, load: [] },
@@ -289,7 +289,7 @@ export class SimulatedGroups<C = any, R = any> {
           this.#machines.set(`${group} ${id}`, instance);
           return instance;
         },
-        laws: [...ownLaws, ...groupObservers, recoveryObserver],
+        laws: [...groupLaws, ...groupObservers, recoveryObserver],
         machine,
         guards,
       },
@@ -396,7 +396,7 @@ export function simulateGroups<C>(options: SimulatedGroupsOptions<C>): Run {
 }
 
 /** Wraps an invariant so that it is checked only while `isWaived` returns false. */
-function unlessWaived(isWaived: () => boolean, law: Law): Law {
+function waivableLaw(isWaived: () => boolean, law: Law): Law {
   const get = (watch: Watch, name: keyof Watch): unknown => {
     const member = watch[name];
     if (typeof member !== 'function') return member;

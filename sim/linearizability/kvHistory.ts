@@ -29,7 +29,7 @@ interface PlannedOperation {
 }
 
 /** The `purpose` argument for `draw`. It gives this file an independent random stream. */
-const drawPurpose = 100;
+const randomStreamId = 100;
 /** An operation takes 1 to 100 ms, and a client pauses for less than 5 ms between operations. */
 const durationMsMax = 100;
 const pauseMsMax = 5;
@@ -68,16 +68,17 @@ function planOperations(options: KvHistoryOptions): PlannedOperation[] {
   const { seed, clients, operations, keys, unknownPercent = 0 } = options;
   const freeAtMs = Array.from({ length: clients }, () => 0);
   return Array.from({ length: operations }, (_, i): PlannedOperation => {
-    const drawBelow = (salt: number, bound: number) => draw(seed, drawPurpose, i, salt) % bound;
+    const randomBelow = (salt: number, bound: number) =>
+      draw(seed, randomStreamId, i, salt) % bound;
     const client = i % clients;
-    const called = freeAtMs[client]! + drawBelow(0, pauseMsMax);
-    const returned = called + 1 + drawBelow(1, durationMsMax);
+    const called = freeAtMs[client]! + randomBelow(0, pauseMsMax);
+    const returned = called + 1 + randomBelow(1, durationMsMax);
     freeAtMs[client] = returned;
-    const effectMs = called + drawBelow(2, returned - called + 1);
+    const effectMs = called + randomBelow(2, returned - called + 1);
     const value = `${client}.${Math.floor(i / clients)} `;
-    const input = kvInput(`${drawBelow(3, keys)}`, drawBelow(4, 10), value);
-    const isUnknown = drawBelow(5, 100) < unknownPercent;
-    const isLost = isUnknown && drawBelow(6, 2) === 0;
+    const input = kvInput(`${randomBelow(3, keys)}`, randomBelow(4, 10), value);
+    const isUnknown = randomBelow(5, 100) < unknownPercent;
+    const isLost = isUnknown && randomBelow(6, 2) === 0;
     return { client, input, called, effectMs, returned, isUnknown, isLost };
   });
 }
@@ -91,7 +92,7 @@ function kvInput(key: string, roll: number, value: string): KvInput {
 /** Returns the first index in the second half of `planned` where the defect is visible, or -1. */
 function defectIndex(planned: readonly PlannedOperation[], defect: KvDefect | undefined): number {
   if (defect === undefined) return -1;
-  const revealsDefect = defect === 'staleRead' ? isAfterAppend : isAppendThatIsRead;
+  const revealsDefect = defect === 'staleRead' ? isAfterAppend : isObservedAppend;
   const middle = Math.floor(planned.length / 2);
   return planned.findIndex((operation, i) => {
     if (i < middle || operation.isUnknown) return false;
@@ -109,7 +110,7 @@ function isAfterAppend({ called, input }: PlannedOperation, before: readonly Pla
 }
 
 /** Whether this is an append that a later get observes before the next put. */
-function isAppendThatIsRead(
+function isObservedAppend(
   { returned, input }: PlannedOperation,
   _before: readonly PlannedOperation[],
   after: readonly PlannedOperation[],

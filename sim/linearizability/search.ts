@@ -270,7 +270,7 @@ export class LinearizationSearch<S, I, O> {
   readonly #statesBefore: number[] = [];
   #state: number;
   #completedCount = 0;
-  #deepestCount = -1;
+  #completedCountMax = -1;
   #deadEnds: DeadEnd<S>[] = [];
   /**
    * `#longestOrder` is the order of operations that got furthest before a dead end.
@@ -311,7 +311,7 @@ export class LinearizationSearch<S, I, O> {
         unreachable = this.#lookAhead.findUnreachable(this.#states.stateOf(this.#state));
         continue;
       }
-      if (this.#completedCount >= this.#deepestCount) this.#recordDeadEnd(unreachable);
+      if (this.#completedCount >= this.#completedCountMax) this.#recordDeadEnd(unreachable);
       if (this.#order.length === 0) {
         return { type: 'none', order: this.#longestOrder, deadEnds: this.#deadEnds };
       }
@@ -445,8 +445,8 @@ export class LinearizationSearch<S, I, O> {
   }
 
   #recordDeadEnd(unreachable: number): void {
-    if (this.#completedCount > this.#deepestCount) {
-      this.#deepestCount = this.#completedCount;
+    if (this.#completedCount > this.#completedCountMax) {
+      this.#completedCountMax = this.#completedCount;
       this.#deadEnds = [];
       this.#longestOrder.length = this.#commonPrefixLength;
       for (let i = this.#commonPrefixLength; i < this.#order.length; i++)

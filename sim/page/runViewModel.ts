@@ -110,11 +110,11 @@ function pageEvents({ servers, frames }: Film, trace: readonly TraceEvent[]): Pa
   return trace.map((event): PageEvent => {
     const { at, cause, type } = event;
     const lane = servers.indexOf(serverOf(event) ?? '');
-    const common = { at, cause, type, lane, title: titleOf(event) };
+    const commonFields = { at, cause, type, lane, title: titleOf(event) };
     if (event.type === 'asked' || event.type === 'settled')
-      return { ...common, operation: event.operation };
-    if (event.type === 'lost') return common;
-    if (event.type !== 'step') return { ...common, isMilestone: true };
+      return { ...commonFields, operation: event.operation };
+    if (event.type === 'lost') return commonFields;
+    if (event.type !== 'step') return { ...commonFields, isMilestone: true };
     const before = lastSteps.get(event.server);
     lastSteps.set(event.server, event);
     const { role, term, lastIndex, commitIndex, guards } = event;
@@ -122,7 +122,7 @@ function pageEvents({ servers, frames }: Film, trace: readonly TraceEvent[]): Pa
     const isMilestone = (before?.role === 'leader') !== (role === 'leader');
     const frame = frames.get(event.number);
     return {
-      ...common,
+      ...commonFields,
       ...(summary !== '' && { summary }),
       ...(isMilestone && { isMilestone }),
       role,

@@ -361,9 +361,9 @@ function logShapes({ log }: Lane, scale: Scale, y: number, indexMax: number): st
 
 /** Draws the faults: their names in rows above the lanes, and a tint over the affected lanes. */
 export function bandShapes(run: PageRun, scale: Scale, { top, laneHeight }: LaneLayout) {
-  const visible = run.bands.filter(({ from, to }) => scale.shows(from, to));
+  const visibleBands = run.bands.filter(({ from, to }) => scale.shows(from, to));
   const rowEnds: number[] = [];
-  const rows = visible.map(({ name, from, to }) => {
+  const rows = visibleBands.map(({ name, from, to }) => {
     const [x1, x2] = [scale.x(from), scale.x(to)];
     const freeRow = rowEnds.findIndex((end) => end <= x1);
     const row = freeRow < 0 ? rowEnds.length : freeRow;
@@ -372,7 +372,7 @@ export function bandShapes(run: PageRun, scale: Scale, { top, laneHeight }: Lane
   });
   const height = rowEnds.length * bandRowHeight;
   const shapes = (lanesTop: number) =>
-    visible.flatMap(({ name, from, to, lanes }, index) => {
+    visibleBands.flatMap(({ name, from, to, lanes }, index) => {
       const [x1, x2] = [scale.x(from), scale.x(to)];
       const y = top + rows[index]! * bandRowHeight + 8;
       const bandWidth = Math.max(x2 - x1, 1.5);

@@ -106,10 +106,10 @@ export function withoutLaterFaults(
 
 /** Returns a steady client load for a time range: a repeating pattern of two writes and a read. */
 function steadyLoad(fromMs: number, toMs: number): LoadItem<number>[] {
-  const everyMs = 250;
+  const intervalMs = 250;
   const load: LoadItem<number>[] = [];
-  for (let n = Math.ceil(fromMs / everyMs); n * everyMs < toMs; n++) {
-    load.push({ at: n * everyMs, client: 0, ...(n % 3 !== 2 && { command: 1 }) });
+  for (let n = Math.ceil(fromMs / intervalMs); n * intervalMs < toMs; n++) {
+    load.push({ at: n * intervalMs, client: 0, ...(n % 3 !== 2 && { command: 1 }) });
   }
   return load;
 }

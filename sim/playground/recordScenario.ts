@@ -181,7 +181,7 @@ class Recorder {
   /** Returns a pseudo-invariant that records each step, and enforces the limit on events. */
   #stepRecorder(): Law {
     const step = (id: ServerId, serverStep: ServerStep) => {
-      this.#onStep(numberOf(id), serverStep);
+      this.#onStep(serverNumber(id), serverStep);
       return this.#events.length > eventsMax ? 'too many events' : undefined;
     };
     return {
@@ -217,7 +217,7 @@ class Recorder {
     const { currentTerm, votesGranted, commitIndex, log, configuration, leadership } =
       after.context;
     const progress = Object.entries(leadership?.progress ?? {}).map(
-      ([id, { matchIndex, nextIndex }]) => [numberOf(id), [matchIndex, nextIndex]] as const,
+      ([id, { matchIndex, nextIndex }]) => [serverNumber(id), [matchIndex, nextIndex]] as const,
     );
     const isSpare = this.#spares.has(server);
     this.#update(server, {
@@ -230,7 +230,7 @@ class Recorder {
       voters:
         before?.context.configuration === configuration
           ? oldState.voters
-          : configuration.voters.map((ids) => ids.map(numberOf)),
+          : configuration.voters.map((ids) => ids.map(serverNumber)),
       progress: leadership && Object.fromEntries(progress),
       ...(leadership !== undefined && { timer: undefined }),
     });
@@ -304,7 +304,7 @@ class Recorder {
     const index = countBefore(this.#events, (event) => event.at <= at);
     const { servers } = this.#events[index - 1]!;
     const text = withServerNames(`${id} detects a damaged disk, and refuses to start (${code}).`);
-    this.#events.splice(index, 0, { at, server: numberOf(id), text, isIdle: false, servers });
+    this.#events.splice(index, 0, { at, server: serverNumber(id), text, isIdle: false, servers });
   }
 
   #onTraceEvent(event: TraceEvent): void {
@@ -319,7 +319,7 @@ class Recorder {
   }
 
   #onFault({ type, count, at, server: id, fault: anyFault }: FaultEvent): void {
-    const [fault, server] = [anyFault as Fault, id === undefined ? undefined : numberOf(id)];
+    const [fault, server] = [anyFault as Fault, id === undefined ? undefined : serverNumber(id)];
     const text = faultText({ fault, server });
     if (type === 'healed') {
       this.#faults.get(count)!.healedAt = at;
@@ -376,7 +376,7 @@ function isInvariantViolation({ law }: Violation): boolean {
   return !law.startsWith('Linearizability');
 }
 
-function numberOf(id: ServerId): number {
+function serverNumber(id: ServerId): number {
   return Number(id.slice(1)) - 1;
 }
 

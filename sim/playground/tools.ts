@@ -23,10 +23,10 @@ export type Edit = Scenario | string;
 
 /** One mode of a tool, which the user applies to a target. `effect` describes the result. */
 export type Mode = { readonly name: string; readonly effect: string } & (
-  | { readonly target: 'server'; apply(moment: EditContext, server: number): Edit }
-  | { readonly target: 'link'; apply(moment: EditContext, from: number, to: number): Edit }
-  | { readonly target: 'message'; apply(moment: EditContext, message: RecordedMessage): Edit }
-  | { readonly target: 'none'; apply(moment: EditContext): Edit }
+  | { readonly target: 'server'; apply(context: EditContext, server: number): Edit }
+  | { readonly target: 'link'; apply(context: EditContext, from: number, to: number): Edit }
+  | { readonly target: 'message'; apply(context: EditContext, message: RecordedMessage): Edit }
+  | { readonly target: 'none'; apply(context: EditContext): Edit }
 );
 
 export interface Tool {
@@ -50,7 +50,7 @@ function toggleFault(
 }
 
 function toggleMode(name: string, effect: string, faultOf: (server: number) => Fault): Mode {
-  const apply = (moment: EditContext, server: number) => toggleFault(moment, [faultOf(server)]);
+  const apply = (context: EditContext, server: number) => toggleFault(context, [faultOf(server)]);
   return { name, effect, target: 'server', apply };
 }
 
@@ -63,10 +63,10 @@ function diskDamageMode(name: string, effect: string, kind: 'bitRot' | 'wipe'): 
 
 const restartMs = 20;
 
-export function killServer(moment: EditContext, server: number, kind: 'kill' | 'crash'): Edit {
-  const { status } = moment.servers[server]!;
+export function killServer(context: EditContext, server: number, kind: 'kill' | 'crash'): Edit {
+  const { status } = context.servers[server]!;
   if (status !== 'up' && status !== 'paused') return `${serverName(server)} is not running.`;
-  return withFault(moment.scenario, moment.at, { kind, server });
+  return withFault(context.scenario, context.at, { kind, server });
 }
 
 export function restartServer(
@@ -83,8 +83,8 @@ export function restartServer(
 }
 
 /** Cuts a link in both directions, or repairs it. */
-export function toggleLink(moment: EditContext, a: number, b: number): Scenario {
-  return toggleFault(moment, [
+export function toggleLink(context: EditContext, a: number, b: number): Scenario {
+  return toggleFault(context, [
     { kind: 'isolate', server: a, peer: b },
     { kind: 'isolate', server: b, peer: a },
   ]);
@@ -111,18 +111,18 @@ function withVoters({ scenario, at, activeFaults }: EditContext, to: readonly nu
   );
 }
 
-function addMember(moment: EditContext): Edit {
-  const spare = moment.servers.findIndex(({ status }) => status === 'spare');
+function addMember(context: EditContext): Edit {
+  const spare = context.servers.findIndex(({ status }) => status === 'spare');
   if (spare < 0) return 'This run has no spare server left.';
-  return withVoters(moment, [...wantedVoters(moment), spare]);
+  return withVoters(context, [...wantedVoters(context), spare]);
 }
 
-function removeMember(moment: EditContext, server: number): Edit {
-  const voters = wantedVoters(moment);
+function removeMember(context: EditContext, server: number): Edit {
+  const voters = wantedVoters(context);
   if (!voters.includes(server)) return `${serverName(server)} is not a member.`;
   if (voters.length === 1) return 'A cluster needs at least one member.';
   const others = voters.filter((voter) => voter !== server);
-  return withVoters(moment, others);
+  return withVoters(context, others);
 }
 
 function requestMode(name: string, effect: string, command?: number): Mode {
@@ -150,13 +150,13 @@ export const tools: readonly Tool[] = [
         name: 'Process',
         effect: 'Masked while a majority runs.',
         target: 'server',
-        apply: (moment, server) => killServer(moment, server, 'kill'),
+        apply: (context, server) => killServer(context, server, 'kill'),
       },
       {
         name: 'Power',
         effect: 'Masked: only unsynced writes are lost.',
         target: 'server',
-        apply: (moment, server) => killServer(moment, server, 'crash'),
+        apply: (context, server) => killServer(context, server, 'crash'),
       },
     ],
   },
@@ -196,7 +196,7 @@ export const tools: readonly Tool[] = [
         name: 'One way',
         effect: 'Masked. The first cannot reach the second.',
         target: 'link',
-        apply: (moment, server, peer) => toggleFault(moment, [{ kind: 'mute', server, peer }]),
+        apply: (context, server, peer) => toggleFault(context, [{ kind: 'mute', server, peer }]),
       },
       toggleMode('Isolate', 'Masked. Repeat to repair.', (server) => ({ kind: 'isolate', server })),
     ],
@@ -223,7 +223,7 @@ export const tools: readonly Tool[] = [
         name: 'Duplicate all',
         effect: 'Masked: every message arrives again, later.',
         target: 'none',
-        apply: (moment) => toggleFault(moment, [{ kind: 'duplication', percent: 100 }]),
+        apply: (context) => toggleFault(context, [{ kind: 'duplication', percent: 100 }]),
       },
     ],
   },

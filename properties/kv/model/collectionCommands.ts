@@ -22,7 +22,7 @@ import {
 } from './values.js';
 
 /** For each type, the command that reads a whole key. */
-export const wholeReads: Readonly<Record<CollectionType, (key: string) => string>> = {
+export const readAllCommands: Readonly<Record<CollectionType, (key: string) => string>> = {
   list: (key) => `LRANGE ${key} 0 -1`,
   hash: (key) => `HGETALL ${key}`,
   set: (key) => `SMEMBERS ${key}`,

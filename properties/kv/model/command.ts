@@ -47,14 +47,14 @@ export const first = (position: number): boolean => position === 0;
 export const firstTwo = (position: number): boolean => position < 2;
 export const every = (): boolean => true;
 
-type Define = (
+type CommandFactory = (
   forms: readonly string[],
   isKey: KvCommand['isKey'],
   run: KvCommand['run'],
   traits?: Partial<KvCommand>,
 ) => KvCommand;
 
-export const read: Define = (forms, isKey, run, traits) => ({
+export const read: CommandFactory = (forms, isKey, run, traits) => ({
   forms,
   isWrite: false,
   isKey,
@@ -62,7 +62,7 @@ export const read: Define = (forms, isKey, run, traits) => ({
   ...traits,
 });
 
-export const write: Define = (forms, isKey, run, traits) =>
+export const write: CommandFactory = (forms, isKey, run, traits) =>
   read(forms, isKey, run, { ...traits, isWrite: true });
 
 /** Returns the commands with their `type` field set. */

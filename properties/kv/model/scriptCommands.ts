@@ -15,7 +15,7 @@ const sentAs = (script: string): Partial<KvCommand> => ({
   normalize: (reply) => (isError(reply) ? { error: reply.error.split(' script: ')[0]! } : reply),
 });
 
-const onStrings: KvCommands = {
+const stringScripts: KvCommands = {
   EVAL_APPEND: write(
     ['key value', 'volatile value'],
     first,
@@ -33,7 +33,7 @@ const onStrings: KvCommands = {
   ),
 };
 
-const onLists: KvCommands = {
+const listScripts: KvCommands = {
   EVAL_PUSH_AND_READ: write(
     ['list element'],
     first,
@@ -85,4 +85,4 @@ const onLists: KvCommands = {
   ),
 };
 
-export const scriptCommands: KvCommands = { ...onStrings, ...ofType('list', onLists) };
+export const scriptCommands: KvCommands = { ...stringScripts, ...ofType('list', listScripts) };

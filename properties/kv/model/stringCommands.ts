@@ -3,7 +3,7 @@ import { byteLengthOf } from '../respClient.js';
 import { type Arguments, every, first, firstTwo, type KvCommands, read, write } from './command.js';
 import { type ModelStore, stringAt, typeAt } from './values.js';
 
-const everyOther = (position: number) => position % 2 === 0;
+const isEvenPosition = (position: number) => position % 2 === 0;
 
 function replace(store: ModelStore, key: string, value: string): 'OK' {
   store.persist(key);
@@ -24,7 +24,7 @@ function copy(store: ModelStore, source: string, destination: string): void {
 }
 
 function setIfAbsent(store: ModelStore, args: Arguments): number {
-  if (args.some((key, position) => everyOther(position) && exists(store, key))) return 0;
+  if (args.some((key, position) => isEvenPosition(position) && exists(store, key))) return 0;
   replaceAll(store, args);
   return 1;
 }
@@ -74,8 +74,8 @@ export const stringCommands: KvCommands = {
     store.update(key!, String(count));
     return count;
   }),
-  MSET: write(['key value key value', 'key value key value key value'], everyOther, replaceAll),
-  MSETNX: write(['key value key value'], everyOther, setIfAbsent),
+  MSET: write(['key value key value', 'key value key value key value'], isEvenPosition, replaceAll),
+  MSETNX: write(['key value key value'], isEvenPosition, setIfAbsent),
   DEL: write(
     ['key', 'key key', 'collection'],
     every,

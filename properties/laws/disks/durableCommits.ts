@@ -60,8 +60,8 @@ class DurableCommitsWatch implements Watch {
     // A deposed leader may commit late. Keep the recorded voters if a newer leader has already
     // committed further entries.
     if (commitIndex >= this.#terms.length) this.#voters = voterSetsOf(configuration);
-    const isOwnDurable = this.#disks.of(server)!.holds(commitIndex, log.termAt(commitIndex)!);
-    if (!isOwnDurable) this.sometimes['a leader committed before its own disk had it']++;
+    const isDurableOnLeader = this.#disks.of(server)!.holds(commitIndex, log.termAt(commitIndex)!);
+    if (!isDurableOnLeader) this.sometimes['a leader committed before its own disk had it']++;
     const firstIndex = Math.max(this.#terms.length, log.firstIndex);
     for (let index = firstIndex; index <= commitIndex; index++) {
       this.#terms[index] = log.termAt(index)!;

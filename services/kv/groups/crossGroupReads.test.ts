@@ -4,7 +4,7 @@ import { ManualClock } from '../../../properties/support/manualClock.js';
 import type { ShardOrder } from '../../shards/controlCommands.js';
 import { sharded } from '../../shards/sharded.js';
 import type { Reply } from '../protocol/reply.js';
-import type { PortOutcome, PortResult } from '../redis/commandPort.js';
+import type { PortOutcome, PortSuccess } from '../redis/commandPort.js';
 import { encodeCommand, operation, setFlag } from '../store/kvCommand.js';
 import { shardableKvStateMachine } from '../store/kvStore.js';
 import { slotCodec } from '../store/slots.js';
@@ -58,7 +58,7 @@ class Group {
     }
   }
 
-  peek(query: Uint8Array): PortResult {
+  peek(query: Uint8Array): PortSuccess {
     const index = this.#log[0]?.[1] ?? this.#index + 1;
     return { type: 'done', index: index - 1, value: this.#follower.query!(query) };
   }

@@ -36,7 +36,7 @@ import type {
   GroupLogs,
   OnOutcome,
   PortOutcome,
-  PortResult,
+  PortSuccess,
 } from '../redis/commandPort.js';
 import type { SlotMap } from '../redis/slotMap.js';
 import { scriptOpcode } from '../store/commands/scriptCommands.js';
@@ -242,7 +242,7 @@ function statusOf(outcome: PortOutcome): ShardStatus | undefined {
 }
 
 /** Whether `outcome` is the successful result of a request on all keys or all scripts. */
-function isClusterWideResult(request: Uint8Array, outcome: PortOutcome): outcome is PortResult {
+function isClusterWideResult(request: Uint8Array, outcome: PortOutcome): outcome is PortSuccess {
   if (outcome.type !== 'done' || outcome.value[0] === replyType.error) return false;
   return coversAllKeys(request) || coversAllScripts(request);
 }
@@ -333,7 +333,7 @@ class SingleGroupPath {
    * without slots is never redirected, and a restarted or lagging server may not know of other
    * groups yet. Calls from scripts need no check: the store rejects them unless it has all slots.
    */
-  checkCoverage(request: Uint8Array, { index }: PortResult, done: (coverage: Coverage) => void) {
+  checkCoverage(request: Uint8Array, { index }: PortSuccess, done: (coverage: Coverage) => void) {
     const group = this.#hosted[0]!;
     const { port } = group;
     const onStatus = (outcome: PortOutcome): void => {

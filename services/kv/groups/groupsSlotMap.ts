@@ -178,7 +178,7 @@ export class GroupsSlotMap implements SlotMap {
       const hostedGroup = this.#hostedGroup(name);
       const { fronts = {}, leader: announcedLeader } = statuses.get(name) ?? {};
       const leader = hostedGroup === undefined ? announcedLeader : hostedGroup.leaderId();
-      const isServed = this.#isServed(name);
+      const hasLeader = this.#hasKnownLeader(name);
       // If there is no live leader, list this process. It queues commands until one is elected.
       const leaderProcess = processAt(leader === undefined ? undefined : fronts[leader]);
       const first =
@@ -190,12 +190,12 @@ export class GroupsSlotMap implements SlotMap {
         ...Object.values(fronts).flatMap((address) => processAt(address) ?? []),
       ];
       const processes = [...new Map(candidates.map((member) => [member.id, member])).values()];
-      return { name, slots, isServed, processes };
+      return { name, slots, isServed: hasLeader, processes };
     });
   }
 
   /** Whether a group is known to have a leader. */
-  #isServed(name: string): boolean {
+  #hasKnownLeader(name: string): boolean {
     const hostedGroup = this.#hostedGroup(name);
     if (hostedGroup === undefined) return this.#remoteStatuses.recent(name) !== undefined;
     return hostedGroup.leaderId() !== undefined;
@@ -207,7 +207,7 @@ export class GroupsSlotMap implements SlotMap {
     for (const [name, { fronts }] of statuses) {
       const health = this.#health.recent(name);
       // Release 0.2.0 never reports health. Such a group counts as healthy if it has a leader.
-      const isUnreported = this.#health.latest(name) === undefined && this.#isServed(name);
+      const isUnreported = this.#health.latest(name) === undefined && this.#hasKnownLeader(name);
       if (health === undefined && !isUnreported) continue;
       for (const [server, address] of Object.entries(fronts)) {
         if (health?.silentServers?.includes(server) !== true) addresses.add(address);

@@ -1,12 +1,12 @@
 /** The interfaces through which routing reaches local and remote groups. */
 import type { LocalGroup } from '../../shards/routing/routingTable.js';
 import type { ShardConfiguration } from '../../shards/shardConfiguration.js';
-import type { CommandPort, PortResult } from '../redis/commandPort.js';
+import type { CommandPort, PortSuccess } from '../redis/commandPort.js';
 
 /** Access to one group's log and state. Commands take effect in submission order. */
 export interface GroupAccess extends Pick<CommandPort, 'execute' | 'query'> {
   /** Reads the local state synchronously. The result may be stale. */
-  peek?(query: Uint8Array): PortResult;
+  peek?(query: Uint8Array): PortSuccess;
   /** Submits the commands batched so far, without waiting for the end of the event-loop tick. */
   flush?(): void;
   /** The lowest feature level of the group's servers; 0 while any server's level is unknown. */

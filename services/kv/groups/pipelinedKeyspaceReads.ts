@@ -9,7 +9,7 @@
 import { clipRanges, type Shards } from '../../shardable/shardRanges.js';
 import type { RoutingTable } from '../../shards/routing/routingTable.js';
 import { replyType } from '../protocol/reply.js';
-import type { OnOutcome, PortOutcome, RunRole } from '../redis/commandPort.js';
+import type { BatchRole, OnOutcome, PortOutcome } from '../redis/commandPort.js';
 import { mayBeLogged, mayHaveLongReply, slotScopeOf } from '../store/commands/commandTraits.js';
 import { slotCount } from '../store/keySlot.js';
 import { firstQueryOpcode, operation } from '../store/kvCommand.js';
@@ -42,7 +42,7 @@ type RangesByGroup = ReadonlyMap<string, readonly Shards[]>;
  * Classifies a command for a pipelined batch: `keyed` if it uses a single slot, `keyspaceRead` if
  * it reads the whole keyspace, and `none` if it cannot be batched.
  */
-export function runRoleOf(command: Uint8Array): RunRole {
+export function runRoleOf(command: Uint8Array): BatchRole {
   const isRead = command[0]! >= firstQueryOpcode;
   if (command.length > commandBytesMax || (isRead && !mayBeLogged(command, true))) return 'none';
   if (isKeyspaceRead(command)) return 'keyspaceRead';

@@ -11,7 +11,7 @@ import type { RoutingTable } from '../../shards/routing/routingTable.js';
 import type { ShardRequest } from '../../shards/routing/shardRequest.js';
 import { latin1 } from '../protocol/latin1.js';
 import { errorReply, integer, nil, ok, type Reply, replyType } from '../protocol/reply.js';
-import type { OnOutcome, PortOutcome, PortResult } from '../redis/commandPort.js';
+import type { OnOutcome, PortOutcome, PortSuccess } from '../redis/commandPort.js';
 import { replyBytesMax } from '../store/commands/command.js';
 import { slotCount } from '../store/keySlot.js';
 import {
@@ -76,7 +76,7 @@ export class ScatterGather {
     const requestedSlots = namedSlots === 'all' || namedSlots.length === 0 ? allSlots : namedSlots;
     const kind = command[0]! < firstQueryOpcode ? 'execute' : 'query';
     const { encodeFor, merge } = scatterPlanOf(command);
-    const parts: PortResult[] = [];
+    const parts: PortSuccess[] = [];
     let wasSplit = false;
     let pendingCount = 1;
     let mayHaveTakenEffect = false;

@@ -110,14 +110,14 @@ export class SentScripts {
  */
 type SourceLookup = Uint8Array | 'absent' | 'unreachable';
 /** The result of loading a script into a group. `failed` means that this group is unavailable. */
-type Loaded = SourceLookup | 'failed';
+type LoadResult = SourceLookup | 'failed';
 
 export class ScriptRouting {
   readonly #options: ScriptRoutingOptions;
   /** For each group, the SHA-1s of the scripts that the group is known to have. */
   readonly #knownShas = new Map<string, Set<string>>();
   /** The callbacks that wait for a script to be loaded into a group, by group and SHA-1. */
-  readonly #loadCallbacks = new Map<string, ((loaded: Loaded) => void)[]>();
+  readonly #loadCallbacks = new Map<string, ((loaded: LoadResult) => void)[]>();
   /** Unsent commands without keys. They queue here, as the shard router does not order them. */
   readonly #keylessQueue: ((onSent: () => void) => void)[] = [];
   #isKeylessWaiting = false;
@@ -134,7 +134,7 @@ export class ScriptRouting {
       access(group).execute(command, done);
       return onSent?.();
     }
-    const known = this.#knownIn(group);
+    const knownShas = this.#knownShasOf(group);
     const isTransaction = command[0] === operation.transaction;
     let mayRun = true;
     const load = (sha: string, next: () => void) =>
@@ -145,10 +145,10 @@ export class ScriptRouting {
       });
     const onOutcome: OnOutcome = (outcome) => {
       // NOSCRIPT means that the group has flushed or evicted scripts, so forget which ones it has.
-      if (outcome.type === 'done' && hasNoScript(outcome.value)) known.clear();
+      if (outcome.type === 'done' && hasNoScript(outcome.value)) knownShas.clear();
       done(outcome);
     };
-    const missingShas = shas.filter((sha) => !known.has(sha));
+    const missingShas = shas.filter((sha) => !knownShas.has(sha));
     forEachConcurrently(missingShas, load, () => {
       if (mayRun) access(group).execute(command, onOutcome);
       else done(unreachableOutcome);
@@ -221,21 +221,21 @@ export class ScriptRouting {
     return true;
   }
 
-  #knownIn(group: string): Set<string> {
-    const known = this.#knownShas.get(group) ?? new Set();
-    if (known.size > knownScriptsMax) known.clear();
-    this.#knownShas.set(group, known);
-    return known;
+  #knownShasOf(group: string): Set<string> {
+    const knownShas = this.#knownShas.get(group) ?? new Set();
+    if (knownShas.size > knownScriptsMax) knownShas.clear();
+    this.#knownShas.set(group, knownShas);
+    return knownShas;
   }
 
   /** Loads a script into a group, if any group has it. */
-  #load(group: string, sha: string, mayBeStale: boolean, done: (loaded: Loaded) => void): void {
+  #load(group: string, sha: string, mayBeStale: boolean, done: (loaded: LoadResult) => void): void {
     const key = `${sha} ${mayBeStale} ${group}`;
     const waiting = this.#loadCallbacks.get(key);
     if (waiting !== undefined) return void waiting.push(done);
     const callbacks = [done];
     this.#loadCallbacks.set(key, callbacks);
-    const finish = (loaded: Loaded) => {
+    const finish = (loaded: LoadResult) => {
       this.#loadCallbacks.delete(key);
       for (const callback of callbacks) callback(loaded);
     };
@@ -243,7 +243,7 @@ export class ScriptRouting {
       const command = encodeCommand(scriptOpcode.load, 0, latin1Bytes('load'), source);
       this.#options.access(group).execute(command, (outcome) => {
         if (outcome.type === 'unknown' && mayRetry) return send(source, false);
-        if (isSuccess(outcome)) this.#knownIn(group).add(sha);
+        if (isSuccess(outcome)) this.#knownShasOf(group).add(sha);
         finish(outcome.type === 'done' ? source : 'failed');
       });
     };

@@ -6,7 +6,7 @@ import type { Batching } from '../../shards/routing/shardSequencer.js';
 import { FieldReader } from '../protocol/fields.js';
 import { latin1 } from '../protocol/latin1.js';
 import { errorReply, type Reply, replyType } from '../protocol/reply.js';
-import type { OnOutcome, PortOutcome, PortResult } from '../redis/commandPort.js';
+import type { OnOutcome, PortOutcome, PortSuccess } from '../redis/commandPort.js';
 import { operationsByOpcode } from '../store/commands/commandTable.js';
 import { mayHaveLongReply } from '../store/commands/commandTraits.js';
 import { commandFromFields, firstQueryOpcode, operation } from '../store/kvCommand.js';
@@ -58,9 +58,9 @@ export function outcomeWithReply(value: Reply): PortOutcome {
 /** Wraps a reply merged from several reads. `wasSplit` says whether a redirect split any read. */
 export function mergedResultOf(
   value: Reply,
-  parts: readonly PortResult[],
+  parts: readonly PortSuccess[],
   wasSplit: boolean,
-): PortResult {
+): PortSuccess {
   return {
     type: 'done',
     index: 0,

@@ -115,8 +115,8 @@ export class SlotRouting {
   #runOnAnyGroup(kind: 'execute' | 'query', command: Uint8Array, done: OnOutcome): void {
     const { access, hosted, routingTable } = this.#options;
     if (kind === 'execute' && needsLevel4(command)) {
-      const [mainGroup] = groupNamesOf(routingTable.plan, hosted);
-      this.#scripts.executeWithoutKeys(mainGroup!, command, done);
+      const [firstGroup] = groupNamesOf(routingTable.plan, hosted);
+      this.#scripts.executeWithoutKeys(firstGroup!, command, done);
     } else if (!this.#scripts.runInAllGroups(kind, command, done)) {
       access(hosted[0]!.name)[kind](command, done);
     }

@@ -8,7 +8,7 @@ import type { RoutingTable } from '../../shards/routing/routingTable.js';
 import { FieldReader } from '../protocol/fields.js';
 import { latin1, latin1Bytes } from '../protocol/latin1.js';
 import { array, bulkText, type Reply, replyType } from '../protocol/reply.js';
-import type { OnOutcome, PortOutcome, PortResult } from '../redis/commandPort.js';
+import type { OnOutcome, PortOutcome, PortSuccess } from '../redis/commandPort.js';
 import { slotCount } from '../store/keySlot.js';
 import { CommandReader, commandFromFields, operation, scanFlag } from '../store/kvCommand.js';
 import { hashRangeOf, rangeArguments, readRanges, slotOfHash } from '../store/slotRanges.js';
@@ -27,7 +27,7 @@ interface ScanQuery {
 
 interface Scan extends ScanQuery {
   readonly matches: Reply[];
-  readonly pages: PortResult[];
+  readonly pages: PortSuccess[];
   wasSplit: boolean;
   readonly done: OnOutcome;
 }
@@ -62,7 +62,7 @@ export class SlotScan {
       shards: slots,
       onRedirect: () => {
         scan.wasSplit = true;
-        this.#followFirstSlot(scan, cursor, page);
+        this.#queryFirstSlotOwner(scan, cursor, page);
       },
     });
   }
@@ -70,13 +70,13 @@ export class SlotScan {
   /**
    * Asks the first slot's owner for a page. If a later slot has moved, the page stops before it.
    */
-  #followFirstSlot(scan: Scan, cursor: number, { first, last }: Shards): void {
+  #queryFirstSlotOwner(scan: Scan, cursor: number, { first, last }: Shards): void {
     this.#router.route({
       ...this.#pageRequest(scan, cursor, { first, last }),
       shards: [first],
       shouldSplit: ({ shard }) => first < shard && shard <= last,
       onRedirect: (redirect) =>
-        this.#followFirstSlot(scan, cursor, { first, last: redirect!.shard - 1 }),
+        this.#queryFirstSlotOwner(scan, cursor, { first, last: redirect!.shard - 1 }),
     });
   }
 

@@ -27,9 +27,9 @@ import type { ShardNeighbours } from '../../shards/planning/planExchange.js';
 import type { ShardActivity } from '../../shards/shardActivity.js';
 import { sharded } from '../../shards/sharded.js';
 import type { ShardStatus } from '../../shards/shardStatus.js';
-import { upgradeAdvice } from '../../shards/shardTable.js';
+import { upgradeError } from '../../shards/shardTable.js';
 import type { HostedGroup } from '../groups/hostedGroup.js';
-import type { PortOutcome, PortResult, ServerAdmin } from '../redis/commandPort.js';
+import type { PortOutcome, PortSuccess, ServerAdmin } from '../redis/commandPort.js';
 import { AdminCommands } from '../server/adminCommands.js';
 import { withCreationTracking } from '../server/creationTracking.js';
 import { withHealthQuery } from '../server/healthQuery.js';
@@ -227,7 +227,7 @@ export class KvGroupServer implements HostedGroup, ReconciledGroup, IdentifiedGr
     this.actor.flush();
   }
 
-  peek(query: Uint8Array): PortResult {
+  peek(query: Uint8Array): PortSuccess {
     return { type: 'done', index: this.actor.lastApplied, value: this.#shardedStore.query!(query) };
   }
 
@@ -289,7 +289,7 @@ export class KvGroupServer implements HostedGroup, ReconciledGroup, IdentifiedGr
       // if all its servers are upgraded. The client's retry then succeeds.
       platform.clock.defer(() => this.identify(randomId()));
       store.tick?.(entry.at, entry.index);
-      return slotCodec.answer({ verdict: 'notPlanned', reason: upgradeAdvice(group) });
+      return slotCodec.answer({ verdict: 'notPlanned', reason: upgradeError(group) });
     };
     return {
       ...withStampCheck({ ...store, apply }, group, status),

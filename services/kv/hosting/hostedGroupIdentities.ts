@@ -69,7 +69,7 @@ export class HostedIdentities<G extends IdentifiedGroup> {
   /** Caches `#isDisplaced` for each group, along with the status from which it was computed. */
   readonly #displacements = new Map<G, readonly [ShardStatus, boolean]>();
   /** The last pass's inputs, and the number of passes skipped since. Unset if work is pending. */
-  #settled: { readonly inputs: readonly unknown[]; skippedCount: number } | undefined;
+  #lastIdlePass: { readonly inputs: readonly unknown[]; skippedCount: number } | undefined;
   #cancelNextPass: Cancel | undefined;
   #isStopped = false;
 
@@ -90,16 +90,16 @@ export class HostedIdentities<G extends IdentifiedGroup> {
     });
     if (this.#trySkipPass(inputs)) return;
     this.#reconcile();
-    this.#settled = this.#hasPendingWork(plan) ? undefined : { inputs, skippedCount: 0 };
+    this.#lastIdlePass = this.#hasPendingWork(plan) ? undefined : { inputs, skippedCount: 0 };
   }
 
   /** Skips a few costly passes if `inputs` are unchanged. Only member changes are noticed late. */
   #trySkipPass(inputs: readonly unknown[]): boolean {
-    const settled = this.#settled;
+    const idlePass = this.#lastIdlePass;
     return (
-      settled?.inputs.length === inputs.length &&
-      settled.inputs.every((input, index) => input === inputs[index]) &&
-      ++settled.skippedCount <= skippedPassesMax
+      idlePass?.inputs.length === inputs.length &&
+      idlePass.inputs.every((input, index) => input === inputs[index]) &&
+      ++idlePass.skippedCount <= skippedPassesMax
     );
   }
 

@@ -47,10 +47,10 @@ export class LeaderBalancer {
   constructor(options: LeaderBalancerOptions) {
     this.#options = options;
     for (const { events$ } of options.groups) {
-      let isSpontaneous = false;
+      let isUnplanned = false;
       events$.subscribe((event) => {
-        if (event.type === 'electionStarted') isSpontaneous = event.reason !== 'transfer';
-        if (event.type === 'electionWon' && isSpontaneous) this.scheduleBalancing();
+        if (event.type === 'electionStarted') isUnplanned = event.reason !== 'transfer';
+        if (event.type === 'electionWon' && isUnplanned) this.scheduleBalancing();
       });
     }
   }

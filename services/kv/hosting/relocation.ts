@@ -11,7 +11,7 @@ import type { MembersReport } from '../../../actors/membersFormat.js';
 import type { ShardVerdict } from '../../shards/controlCommands.js';
 import { isDisplaced, memberNames, plannedIdOf } from '../../shards/identity/groupIdentity.js';
 import { requestFromAll } from '../../shards/identity/groupPeers.js';
-import { type NamedPlanHolder, newestValidPlan } from '../../shards/identity/provisionalPlan.js';
+import { type NamedPlanStatus, newestValidPlan } from '../../shards/identity/provisionalPlan.js';
 import {
   addressesOf,
   isMember,
@@ -102,7 +102,7 @@ const unreachableClient: GroupClient = {
   members: (done) => done(undefined),
 };
 
-interface Targets {
+interface RelocationTargets {
   readonly given: ShardGroups;
   readonly leftOut: readonly string[];
   /** The addresses at which the remote groups are contacted. */
@@ -112,12 +112,12 @@ interface Targets {
 
 class Relocation {
   readonly #access: DirectAccess;
-  readonly #targets: Targets;
+  readonly #targets: RelocationTargets;
   readonly #done: PlanCallback;
   readonly #peers: ReturnType<typeof kvGroupPeers>;
   #foundGroups: ReadonlyMap<string, FoundGroup> = new Map();
 
-  constructor(access: DirectAccess, targets: Targets, done: PlanCallback) {
+  constructor(access: DirectAccess, targets: RelocationTargets, done: PlanCallback) {
     this.#access = access;
     this.#targets = targets;
     this.#done = done;
@@ -149,7 +149,7 @@ class Relocation {
 
   #onFound(responses: ReadonlyMap<string, FoundGroup | undefined>): void {
     const ownPlan = this.#access.plan();
-    const holders: NamedPlanHolder[] = [];
+    const holders: NamedPlanStatus[] = [];
     for (const [name, found] of responses) {
       if (found === undefined || !isMember(ownPlan, name)) continue;
       if (!isSameGroup(ownPlan, name, found.status))

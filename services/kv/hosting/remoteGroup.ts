@@ -89,7 +89,7 @@ export class RemoteGroup implements Pick<CommandPort, 'execute' | 'query'>, Requ
 
   execute(bytes: Uint8Array, done: (outcome: PortOutcome) => void): void {
     const needsSession = this.#options.usesSession === true && isClientWrite(bytes);
-    if (this.#isFutile({ needsSession }))
+    if (this.#isGroupLost({ needsSession }))
       return done({ type: 'notDone', reason: 'its group was given up' });
     this.#enqueue(requestKindOf(bytes), bytes, done, needsSession);
   }
@@ -221,7 +221,7 @@ export class RemoteGroup implements Pick<CommandPort, 'execute' | 'query'>, Requ
       if (response.type === 'done')
         this.#lastAppliedSequence = Math.max(this.#lastAppliedSequence, request.sequence);
     }
-    const mayWait = nowMs < request.deadlineMs && !this.#isClosed && !this.#isFutile(request);
+    const mayWait = nowMs < request.deadlineMs && !this.#isClosed && !this.#isGroupLost(request);
     if (mayWait && isSafeToRetry(request, response)) this.#rejectedRequests.push(request);
     else finish(request, response);
     if (this.#rejectedRequests.length === 0 && ticket !== undefined) return this.#sendQueued();
@@ -237,7 +237,7 @@ export class RemoteGroup implements Pick<CommandPort, 'execute' | 'query'>, Requ
       finish(overtaken, { type: 'unknown', reason: 'a later write has overtaken it' });
   }
 
-  #isFutile({ needsSession }: Pick<RemoteRequest, 'needsSession'>): boolean {
+  #isGroupLost({ needsSession }: Pick<RemoteRequest, 'needsSession'>): boolean {
     return needsSession && this.#options.isGivenUp?.() === true;
   }
 

@@ -182,7 +182,7 @@ export class ShardsAdmin {
     const respondingGroups = [...survey.responses.keys()].filter((name) => !silent.includes(name));
     mapConcurrently(
       respondingGroups,
-      (name, onError) => this.#checkRelease(name, survey, onError),
+      (name, onError) => this.#checkLimitSupport(name, survey, onError),
       onChecked,
     );
   }
@@ -227,7 +227,7 @@ export class ShardsAdmin {
    * Fails if a group's leader runs a release too old to obey a rate limit. This is detected with a
    * query for slot sizes, which such a release does not support either.
    */
-  #checkRelease(
+  #checkLimitSupport(
     name: string,
     { plan }: ClusterSurvey,
     done: (error: string | undefined) => void,
@@ -243,8 +243,8 @@ export class ShardsAdmin {
       },
     );
     client.query(encodeSizesQuery([{ first: 0, last: 0 }]), (outcome) => {
-      const isOlder = outcome.type === 'done' && decodeSizes(outcome.value) === undefined;
-      finish(isOlder ? `${name} runs a release without rate limits; upgrade it first` : undefined);
+      const isTooOld = outcome.type === 'done' && decodeSizes(outcome.value) === undefined;
+      finish(isTooOld ? `${name} runs a release without rate limits; upgrade it first` : undefined);
     });
   }
 }

@@ -13,7 +13,7 @@ import {
 import { recoveryObstacle } from '../../shards/identity/peerMonitor.js';
 import { addressesOf, type ShardConfiguration } from '../../shards/shardConfiguration.js';
 import type { ShardStatus } from '../../shards/shardStatus.js';
-import { upgradeAdvice } from '../../shards/shardTable.js';
+import { upgradeError } from '../../shards/shardTable.js';
 import { withTimeout } from './fetchGroupStates.js';
 import { displacementCause } from './hostedGroupIdentities.js';
 import { type DirectAccess, isSameGroup, type PlanCallback, probeGroup } from './relocation.js';
@@ -78,10 +78,10 @@ export function checkShards(
     const conclude = (secondSurvey: GroupStatuses) =>
       requestFromAll<ShardsProblem>(
         silent,
-        (name, onDiagnosed) => diagnoseSilence(options, plan, name, onDiagnosed),
-        (silences) => {
+        (name, onDiagnosed) => diagnoseSilentGroup(options, plan, name, onDiagnosed),
+        (silentGroups) => {
           const problems = ownershipProblems(plan, [firstSurvey, secondSurvey], clock.wallMs());
-          finish(describeProblems(plan, secondSurvey, silences, problems));
+          finish(describeProblems(plan, secondSurvey, silentGroups, problems));
         },
       );
     if (!isSuspicious(plan, firstSurvey)) return conclude(firstSurvey);
@@ -111,7 +111,7 @@ function survey(
 }
 
 /** Checks whether a group is unresponsive because a different group runs at its addresses. */
-function diagnoseSilence(
+function diagnoseSilentGroup(
   options: ShardsCheckOptions,
   plan: ShardConfiguration,
   name: string,
@@ -143,15 +143,15 @@ function diagnoseSilence(
 function describeProblems(
   plan: ShardConfiguration,
   statuses: GroupStatuses,
-  silences: ReadonlyMap<string, ShardsProblem>,
+  silentGroups: ReadonlyMap<string, ShardsProblem>,
   problems: readonly OwnershipProblem[],
 ): readonly ShardsProblem[] {
-  const [silence] = silences.values();
+  const [silentGroup] = silentGroups.values();
   const obstacle = recoveryObstacle(plan, statuses) ?? 'it is reconciling its slots';
   const recoveries = [...statuses].flatMap(([name, status]): ShardsProblem | [] => {
     if (status === undefined || !isRecovering(status)) return [];
     const text = `${name} was recovered and serves nothing yet: ${obstacle}`;
-    const repair = silence?.repair ?? `raftchart shards repair ${name}`;
+    const repair = silentGroup?.repair ?? `raftchart shards repair ${name}`;
     return { type: 'recovering', groups: [name], slots: [], text, repair };
   });
   // Repairing a group makes it give up every slot that another group also claims. While a slot has
@@ -160,11 +160,11 @@ function describeProblems(
   const repairOf = ({ suspect, waitsFor = '', type }: OwnershipProblem) => {
     const suspects = [...new Set(outdatedOwners.length > 0 ? outdatedOwners : [suspect])].join(' ');
     const lossFlag = outdatedOwners.length > 0 || type === 'noOwner' ? ' --accept-loss' : '';
-    const blocker = silences.get(waitsFor) ?? recoveries.find((p) => p.groups[0] === waitsFor);
+    const blocker = silentGroups.get(waitsFor) ?? recoveries.find((p) => p.groups[0] === waitsFor);
     return blocker?.repair ?? `raftchart shards repair ${suspects}${lossFlag}`;
   };
   return [
-    ...silences.values(),
+    ...silentGroups.values(),
     ...recoveries,
     ...problems.map((problem) => {
       const { type, groups, shards: slots } = problem;
@@ -207,7 +207,7 @@ export function repairGroups(
     const obstacle = recoveryObstacle(plan, statuses);
     if (obstacle !== undefined) return done(obstacle);
     const outdatedOwners = groups.find((name) => statuses.get(name)!.identity === undefined);
-    if (outdatedOwners !== undefined) return done(upgradeAdvice(outdatedOwners));
+    if (outdatedOwners !== undefined) return done(upgradeError(outdatedOwners));
     requestFromAll<ShardVerdict | undefined>(
       groups,
       (name, onVerdict) => peers.control(name, { order: 'recover', id: randomId() }, onVerdict),

@@ -32,7 +32,7 @@ export class VerifiedRoute {
     | undefined;
   #isOutdated = false;
   /** When a request last reached the wrong group, in monotonic ms. A plan change clears it. */
-  #mismatchMs: number | undefined;
+  #lastMismatchMs: number | undefined;
 
   constructor(options: VerifiedRouteOptions) {
     this.#options = options;
@@ -47,8 +47,8 @@ export class VerifiedRoute {
   /** Why no request should be sent now, if there is a reason. */
   get obstacle(): string | undefined {
     this.#refresh();
-    if (this.#mismatchMs === undefined) return undefined;
-    const isRecent = this.#options.clock.monotonicMs() < this.#mismatchMs + mismatchBackoffMs;
+    if (this.#lastMismatchMs === undefined) return undefined;
+    const isRecent = this.#options.clock.monotonicMs() < this.#lastMismatchMs + mismatchBackoffMs;
     return isRecent ? this.#mismatchText() : undefined;
   }
 
@@ -76,8 +76,8 @@ export class VerifiedRoute {
   }
 
   #onMismatch(): void {
-    if (this.#mismatchMs === undefined) this.#options.log(this.#mismatchText());
-    this.#mismatchMs = this.#options.clock.monotonicMs();
+    if (this.#lastMismatchMs === undefined) this.#options.log(this.#mismatchText());
+    this.#lastMismatchMs = this.#options.clock.monotonicMs();
   }
 
   #mismatchText(): string {
@@ -91,12 +91,12 @@ export class VerifiedRoute {
     if (plan === this.#plan) return plan;
     this.#plan = plan;
     this.#stamp = stampFor(plan, group);
-    this.#mismatchMs = undefined;
-    const dialed = this.#connectedTo;
+    this.#lastMismatchMs = undefined;
+    const connectedTo = this.#connectedTo;
     const isStillListed = addressesOf(plan, group).some((server) =>
-      dialed?.servers.includes(server),
+      connectedTo?.servers.includes(server),
     );
-    this.#isOutdated = dialed?.epoch !== plan.epoch || !isStillListed;
+    this.#isOutdated = connectedTo?.epoch !== plan.epoch || !isStillListed;
     return plan;
   }
 }

@@ -28,7 +28,7 @@ import {
 } from './syntax.js';
 import { isTrue, listOf, Table, type Value } from './values.js';
 
-type Store = (frame: Frame, value: Value) => void;
+type StoreValue = (frame: Frame, value: Value) => void;
 
 /** An assignment's target. `object` and `key` are evaluated before the assigned values. */
 interface Destination {
@@ -132,7 +132,7 @@ class FunctionCompiler extends ExpressionCompiler {
   }
 
   /** Compiles a declaration. The returned function creates a fresh instance of the variable. */
-  #declare(variable: Variable): Store {
+  #declare(variable: Variable): StoreValue {
     const { slot } = variable;
     this.steps++;
     this.locals.add(variable);
@@ -156,7 +156,7 @@ class FunctionCompiler extends ExpressionCompiler {
     };
   }
 
-  #variableStore(variable: Variable): Store {
+  #variableStore(variable: Variable): StoreValue {
     const { slot } = variable;
     if (!variable.isCaptured) return (frame, value) => void (frame.slots[slot] = value);
     const cell = this.cellOf(variable);
@@ -340,13 +340,13 @@ function tailCall(callee: Value, args: Value[], frames: number, name?: string) {
   return completion.tailCall;
 }
 
-function compileStore(store: Store, value: Evaluate): Execute {
+function compileStore(store: StoreValue, value: Evaluate): Execute {
   return (frame) => {
     store(frame, value(frame));
     return normal;
   };
 }
 
-function storeAll(frame: Frame, stores: readonly Store[], values: readonly Value[]): void {
+function storeAll(frame: Frame, stores: readonly StoreValue[], values: readonly Value[]): void {
   for (let i = 0; i < stores.length; i++) stores[i]!(frame, values[i]);
 }

@@ -12,7 +12,7 @@ import type { ArithmeticOperator } from './syntax.js';
 import { firstOf, isTrue, LuaFunction, type Results, Table, typeOf, type Value } from './values.js';
 
 /** The longest chain of `__index` or `__newindex` tables. */
-const chainMax = 100;
+const indexChainMax = 100;
 /** JavaScript stack frames between an operator or library function and the function it calls. */
 const indirectCallFrames = 8;
 
@@ -59,7 +59,7 @@ function callMetamethod(handler: Value, args: Value[]): Value {
 
 export function index(object: Value, key: Value, objectName?: string): Value {
   let current = object;
-  for (let hops = 0; hops < chainMax; hops++) {
+  for (let hops = 0; hops < indexChainMax; hops++) {
     const value = current instanceof Table ? current.get(key) : undefined;
     if (value !== undefined) return value;
     const handler = metamethodOf(current, '__index');
@@ -86,7 +86,7 @@ export function rawSet(table: Table, key: Value, value: Value, raise = fail): vo
 
 export function setIndex(object: Value, key: Value, value: Value, objectName?: string): void {
   let current = object;
-  for (let hops = 0; hops < chainMax; hops++) {
+  for (let hops = 0; hops < indexChainMax; hops++) {
     const handler = metamethodOf(current, '__newindex');
     if (current instanceof Table && (handler === undefined || current.get(key) !== undefined)) {
       return rawSet(current, key, value);

@@ -127,7 +127,7 @@ class Parser {
   }
 
   /** Removes all but the first `count` variables from scope. */
-  #keepVariables(count: number): void {
+  #truncateScope(count: number): void {
     while (this.#visibleVariables.length > count)
       this.#offsetsByName.get(this.#visibleVariables.pop()!.name)!.pop();
   }
@@ -143,7 +143,7 @@ class Parser {
   #block(): Block {
     const count = this.#visibleVariables.length;
     const block = this.#statements();
-    this.#keepVariables(count);
+    this.#truncateScope(count);
     return block;
   }
 
@@ -250,7 +250,7 @@ class Parser {
     const count = this.#visibleVariables.length;
     const variables = names.map((name) => this.#declare(name));
     const block = this.#loopBody('for', line);
-    this.#keepVariables(count);
+    this.#truncateScope(count);
     return { kind: isNumeric ? 'numericFor' : 'genericFor', variables, values, block, line };
   }
 
@@ -262,7 +262,7 @@ class Parser {
     this.#scope.loopDepth--;
     this.#expectClosing('until', 'repeat', line);
     const condition = this.#expression();
-    this.#keepVariables(count);
+    this.#truncateScope(count);
     return { kind: 'repeat', condition, block, line };
   }
 
@@ -309,7 +309,7 @@ class Parser {
     this.#expect(')');
     const block = this.#statements();
     this.#expectClosing('end', 'function', line);
-    this.#keepVariables(scope.firstVariable);
+    this.#truncateScope(scope.firstVariable);
     this.#scope = outer;
     const { isVararg, slotCount } = scope;
     const arg = variable && { variable, isTable: !scope.usesVarargs };

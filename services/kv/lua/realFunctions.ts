@@ -9,8 +9,8 @@ import { charge } from './meter.js';
 import { decompose, scaleByPowerOfTwo } from './numbers.js';
 
 /** The number of fractional bits in a fixed-point number. */
-const bits = 160n;
-const fixedOne = 1n << bits;
+const fractionBits = 160n;
+const fixedOne = 1n << fractionBits;
 /** The precision of π, in bits, that is needed to reduce the largest double modulo π. */
 const wideBits = 1280n;
 /** For an x below this magnitude, sin x, tan x and similar functions round to x itself. */
@@ -18,16 +18,16 @@ const smallAngleMax = 1e-9;
 const seriesSteps = 4000;
 
 const multiply = (a: bigint, b: bigint): bigint => (a * b) / fixedOne;
-const divide = (a: bigint, b: bigint): bigint => (a << bits) / b;
+const divide = (a: bigint, b: bigint): bigint => (a << fractionBits) / b;
 
-function toFixed(value: number, precision = bits): bigint {
+function toFixed(value: number, precision = fractionBits): bigint {
   const [mantissa, exponent] = decompose(value);
   const magnitude = mantissa << (BigInt(exponent) + precision);
   return value < 0 ? -magnitude : magnitude;
 }
 
 const toDouble = (value: bigint, exponent = 0): number =>
-  scaleByPowerOfTwo(Number(value), exponent - Number(bits));
+  scaleByPowerOfTwo(Number(value), exponent - Number(fractionBits));
 
 /** Sums the Taylor series of atanh x if `sign` is 1, or of atan x if `sign` is -1. */
 function oddSeries(x: bigint, sign: bigint, unit = fixedOne): bigint {
@@ -48,13 +48,13 @@ const widePi = once(() => {
   const unit = 1n << wideBits;
   return 16n * oddSeries(unit / 5n, -1n, unit) - 4n * oddSeries(unit / 239n, -1n, unit);
 });
-const pi = (): bigint => widePi() >> (wideBits - bits);
+const pi = (): bigint => widePi() >> (wideBits - fractionBits);
 
 function fixedLog(value: number): bigint {
   charge(seriesSteps);
   const [mantissa, exponent] = decompose(value);
   const width = mantissa.toString(2).length - 1;
-  const x = mantissa << (bits - BigInt(width));
+  const x = mantissa << (fractionBits - BigInt(width));
   return 2n * oddSeries(divide(x - fixedOne, x + fixedOne), 1n) + BigInt(exponent + width) * ln2();
 }
 
@@ -114,7 +114,7 @@ function trigFunction(
     if (!Number.isFinite(x)) return Number.NaN;
     if (Math.abs(x) < smallAngleMax) return nearZero(x);
     charge(2 * seriesSteps);
-    const angle = (toFixed(x, wideBits) % (2n * widePi())) >> (wideBits - bits);
+    const angle = (toFixed(x, wideBits) % (2n * widePi())) >> (wideBits - fractionBits);
     // Sum the Taylor series of e^(ix) in four parts, one for each of 1, i, -1 and -i.
     const sums = [0n, 0n, 0n, 0n];
     for (let term = fixedOne, n = 0; term !== 0n; term = multiply(term, angle) / BigInt(++n)) {
@@ -158,7 +158,7 @@ export function atan2(y: number, x: number): number {
   const largest = Math.max(y, Math.abs(x));
   const scaled = (value: number): bigint => {
     if (largest === Infinity) return Number.isFinite(value) ? 0n : toFixed(Math.sign(value));
-    return toFixed(value, bits - BigInt(decompose(largest)[1] + 52));
+    return toFixed(value, fractionBits - BigInt(decompose(largest)[1] + 52));
   };
   return toDouble(fixedAngle(scaled(y), scaled(x)));
 }

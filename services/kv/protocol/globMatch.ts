@@ -65,8 +65,8 @@ function parseGlob(pattern: string): Token[] {
 }
 
 /** Returns the index of the `]` that closes the `[` at `open`, or the pattern's length. */
-function findClosingBracket(pattern: string, open: number): number {
-  for (let index = open + 1; index < pattern.length; index++) {
+function findClosingBracket(pattern: string, openIndex: number): number {
+  for (let index = openIndex + 1; index < pattern.length; index++) {
     if (pattern[index] === '\\') index++;
     else if (pattern[index] === ']') return index;
   }

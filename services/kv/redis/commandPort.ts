@@ -72,11 +72,11 @@ export interface GroupLogs {
  * A command's role in a batch (see `CommandRuns`). `keyed` is a command on one slot, `keyspaceRead`
  * reads the whole keyspace, and `none` cannot be batched.
  */
-export type RunRole = 'keyed' | 'keyspaceRead' | 'none';
+export type BatchRole = 'keyed' | 'keyspaceRead' | 'none';
 
 /** Executes batches ("runs") of consecutive commands from one connection. */
 export interface CommandRuns {
-  roleOf(command: Uint8Array): RunRole;
+  roleOf(command: Uint8Array): BatchRole;
   /**
    * Runs the commands so that each read sees the writes before it and none after it. The caller
    * must have no other command in flight.
@@ -156,7 +156,7 @@ export interface ProcessAdmin extends ServerAdmin {
  * `notDone` and `unknown` both just mean that there is no result.
  */
 export type PortOutcome =
-  | PortResult
+  | PortSuccess
   | {
       readonly type: 'notDone' | 'unknown';
       readonly reason: string;
@@ -166,7 +166,7 @@ export type PortOutcome =
 
 export type OnOutcome = (outcome: PortOutcome) => void;
 
-export interface PortResult {
+export interface PortSuccess {
   readonly type: 'done';
   /** The log index of the command, or of the state that was read; 0 if no single index applies. */
   readonly index: number;

@@ -123,7 +123,7 @@ export class RedisConnection implements RedisSession {
       const shouldClose = pipeline.isEmpty && this.#isEnding && waiter === undefined;
       if (pipeline.isOutcomeUnknown || shouldClose) return this.#close();
       if (pipeline.isEmpty) waiter?.start();
-      this.#continue();
+      this.#resumeProcessing();
     } catch (error) {
       // All connections share the writer, so a partial reply must not stay in it.
       writer.take();
@@ -132,7 +132,7 @@ export class RedisConnection implements RedisSession {
   }
 
   onDrain(): void {
-    this.#runGuarded(() => this.#continue());
+    this.#runGuarded(() => this.#resumeProcessing());
   }
 
   /**
@@ -291,7 +291,7 @@ export class RedisConnection implements RedisSession {
   }
 
   /** Runs the requests that waited for capacity, and schedules the replies that are ready. */
-  #continue(): void {
+  #resumeProcessing(): void {
     this.#processRequests();
     const hasCapacity = this.#output.unsentBytes() < this.frontEnd.limits.unsentBytesMax;
     if (hasCapacity && this.#pipeline.isReady) this.#scheduleFlush();

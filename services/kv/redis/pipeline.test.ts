@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { latin1, latin1Bytes } from '../protocol/latin1.js';
 import { aggregate, bulkText, ok, replyType } from '../protocol/reply.js';
 import { encodeCommand, operation } from '../store/kvCommand.js';
-import type { CommandPort, PortOutcome, PortResult } from './commandPort.js';
+import type { CommandPort, PortOutcome, PortSuccess } from './commandPort.js';
 import { Pipeline } from './pipeline.js';
 import { ReplyWriter } from './respReply.js';
 
@@ -19,7 +19,7 @@ function pipelineWithReads(names: readonly string[]) {
     pipeline.enqueueCommand(false, latin1Bytes(name), { protocol: 2, isSilent: false });
   }
   /** Completes the latest read of `name` with the state at `index`. */
-  const complete = (name: string, index: number, fields: Partial<PortResult> = {}) => {
+  const complete = (name: string, index: number, fields: Partial<PortSuccess> = {}) => {
     const position = pending.findLastIndex(([pendingName]) => pendingName === name);
     const [[, done]] = pending.splice(position, 1) as [(typeof pending)[number]];
     done({ type: 'done', index, value: latin1Bytes(`:${index}`), ...fields });

@@ -35,13 +35,13 @@ import { WatchPlacement } from './watchPlacement.js';
 const loggedReadsMax = 16;
 
 /** The most commands in one batch of writes and keyspace-wide reads (`CommandRuns`). */
-const runLengthMax = 128;
+const batchSizeMax = 128;
 
 /**
  * KEYS and long SCANs are batched with writes only if this process holds at most this many keys.
  * Every server executes the batch, so a larger scan would cost more than the round trip it saves.
  */
-const runKeysMax = 4_096;
+const batchKeysMax = 4_096;
 
 export class Pipeline {
   readonly #port: CommandPort;
@@ -251,7 +251,7 @@ export class Pipeline {
       const request: PendingRequest = this.#nextToSubmit;
       const { command } = request;
       if (command !== undefined && this.#mustWait(request, command)) break;
-      if (command !== undefined && !request.isWrite && this.#trySubmitRun(request)) continue;
+      if (command !== undefined && !request.isWrite && this.#trySubmitBatch(request)) continue;
       this.#nextToSubmit = request.next;
       if (command !== undefined) this.#submit(request, command);
     }
@@ -304,36 +304,36 @@ export class Pipeline {
   }
 
   /** Submits a batch that starts at `first`, if `first` is a keyspace-wide read before a write. */
-  #trySubmitRun(first: PendingRequest): boolean {
+  #trySubmitBatch(first: PendingRequest): boolean {
     const runs = this.#inFlightCount === 0 && first.next !== undefined && this.#port.runs;
     if (!runs || runs.roleOf(first.command!) !== 'keyspaceRead' || !this.#hasCapacityFor(first))
       return false;
-    const run: PendingRequest[] = [];
+    const batch: PendingRequest[] = [];
     let readCount = 0;
     let keyCount: number | undefined;
     for (let next: PendingRequest | undefined = first; next !== undefined; next = next.next) {
       const { command, isWrite, hooks }: PendingRequest = next;
       if (command === undefined) continue;
       readCount = isWrite ? 0 : readCount + 1;
-      if (readCount > loggedReadsMax || run.length === runLengthMax) break;
+      if (readCount > loggedReadsMax || batch.length === batchSizeMax) break;
       if (hooks?.beforeSubmit !== undefined || runs.roleOf(command) === 'none') break;
       if (examinesManyKeys(command)) keyCount ??= Number(this.#port.status().keys ?? 0);
-      if (keyCount !== undefined && keyCount > runKeysMax) break;
-      run.push(next);
+      if (keyCount !== undefined && keyCount > batchKeysMax) break;
+      batch.push(next);
     }
-    if (!run.some(({ isWrite }) => isWrite)) return false;
-    const commands = run.map(({ command }) => command!);
-    for (const request of run) {
+    if (!batch.some(({ isWrite }) => isWrite)) return false;
+    const commands = batch.map(({ command }) => command!);
+    for (const request of batch) {
       if (request.isWrite) this.#watchPlacement.onWrite(request.command!);
       request.command = undefined;
     }
-    this.#nextToSubmit = run.at(-1)!.next;
-    this.#inFlightCount = run.length;
+    this.#nextToSubmit = batch.at(-1)!.next;
+    this.#inFlightCount = batch.length;
     this.#isExclusive = true;
     this.#isWriting = true;
     runs.execute(commands, (position, outcome) => {
       try {
-        this.#settle(run[position]!, outcome);
+        this.#settle(batch[position]!, outcome);
       } catch (error) {
         this.#onError(error);
       }

@@ -9,7 +9,7 @@
  * are linearizable. Each read is therefore repeated a bounded number of times.
  */
 import { replyType } from '../protocol/reply.js';
-import type { PortOutcome, PortResult, ReadState } from './commandPort.js';
+import type { PortOutcome, PortSuccess, ReadState } from './commandPort.js';
 
 /** The state that `ReadOrder` keeps for a read. Times are logical: they count completed reads. */
 export interface OrderedRead<T> {
@@ -74,7 +74,7 @@ export class ReadOrder<T extends OrderedRead<T>> {
     if (isAcceptable) this.#accept(read, outcome);
     for (let head = this.#head; head?.heldOutcome !== undefined; head = this.#head) {
       if (this.#isStale(head)) this.#retryFrom(head);
-      else this.#accept(head, this.#release(head));
+      else this.#accept(head, this.#takeOutcome(head));
     }
     this.#isAccepting = false;
   }
@@ -84,7 +84,7 @@ export class ReadOrder<T extends OrderedRead<T>> {
     this.#options.submit(read);
   }
 
-  #release(read: T): PortOutcome {
+  #takeOutcome(read: T): PortOutcome {
     const outcome = read.heldOutcome!;
     read.heldOutcome = undefined;
     this.#options.onHeldBytes(-bytesOf(outcome));
@@ -113,7 +113,7 @@ export class ReadOrder<T extends OrderedRead<T>> {
     for (let read: T | undefined = head; read !== undefined; read = read.nextRead) {
       if (read !== head && (read.retryCount >= earlyRetriesMax || !this.#isStale(read))) continue;
       read.retryCount++;
-      this.#release(read);
+      this.#takeOutcome(read);
       this.#submit(read);
     }
   }
@@ -150,6 +150,6 @@ export class ReadOrder<T extends OrderedRead<T>> {
 const bytesOf = (outcome: PortOutcome) => (outcome.type === 'done' ? outcome.value.length : 0);
 
 /** Whether a read's outcome reveals any state. A failure or an error reply reveals none. */
-function hasSeenState(outcome: PortOutcome | undefined): outcome is PortResult {
+function hasSeenState(outcome: PortOutcome | undefined): outcome is PortSuccess {
   return outcome?.type === 'done' && outcome.value[0] !== replyType.error;
 }

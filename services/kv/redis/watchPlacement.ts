@@ -54,10 +54,10 @@ export class WatchPlacement {
     if (this.#watchesKeyOfLastSet(watch)) return true;
     const probe = watch.slice();
     probe[1] = versionsFlag.outlook;
-    const outlook = this.#port.peek?.(probe);
-    if (outlook === watchOutlook.creationsRecorded) return true;
+    const probeReply = this.#port.peek?.(probe);
+    if (probeReply === watchOutlook.creationsRecorded) return true;
     const isStateRecent = this.#port.wallMs() - this.#lastRemovalMs >= removalLagMs;
-    return outlook === watchOutlook.keysExist && isStateRecent;
+    return probeReply === watchOutlook.keysExist && isStateRecent;
   }
 
   #watchesKeyOfLastSet(watch: Uint8Array): boolean {

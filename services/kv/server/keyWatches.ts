@@ -23,7 +23,7 @@ const watchTimeoutMs = 1_500;
 /** The recheck is delayed by `watchCount / watchesPerMs` ms, to bound its share of CPU time. */
 const watchesPerMs = 100;
 /** After this many ms without applying an entry, the leader sends followers its commit index. */
-const quietMs = 2;
+const idleDelayMs = 2;
 
 export interface KeyWatchesOptions {
   readonly clock: Clock;
@@ -37,7 +37,7 @@ class KeyWatches {
   /** For each watch, a callback that ends the watch if its key has changed. */
   readonly #checks = new Set<() => void>();
   #isCheckScheduled = false;
-  #isAnnouncementScheduled = false;
+  #isCommitSendScheduled = false;
 
   constructor(options: KeyWatchesOptions) {
     this.#options = options;
@@ -60,7 +60,7 @@ class KeyWatches {
   }
 
   onApply(index: number): void {
-    if (this.hasWaiters && !this.#isAnnouncementScheduled) this.#sendCommitWhenIdle(index);
+    if (this.hasWaiters && !this.#isCommitSendScheduled) this.#sendCommitWhenIdle(index);
     if (this.#checks.size === 0 || this.#isCheckScheduled) return;
     const { clock } = this.#options;
     const checkAll = (): void => {
@@ -77,10 +77,10 @@ class KeyWatches {
    * wait for the next entry or heartbeat.
    */
   #sendCommitWhenIdle(index: number): void {
-    this.#isAnnouncementScheduled = true;
-    this.#options.clock.schedule(quietMs, () => {
+    this.#isCommitSendScheduled = true;
+    this.#options.clock.schedule(idleDelayMs, () => {
       const server = this.#options.server();
-      this.#isAnnouncementScheduled = false;
+      this.#isCommitSendScheduled = false;
       if (!server.isLeader) this.hasWaiters = false;
       else if (server.lastApplied > index) this.#sendCommitWhenIdle(server.lastApplied);
       // Start a read only because it triggers heartbeats, which carry the commit index.

@@ -31,7 +31,7 @@ const reportTtlMs = 5_000;
 /**
  * Incoming slots may fill this fraction of the memory limit. The rest is left for client writes.
  */
-const moveFraction = 0.9;
+const moveFillFraction = 0.9;
 /** A full server logs that state again only after usage drops this fraction below the limit. */
 const logHysteresis = 0.1;
 
@@ -184,7 +184,7 @@ export class MemoryLimit implements DataMemory {
 
   get #ownFreeMemory(): FreeMemory | undefined {
     if (this.maxBytes === 0) return undefined;
-    const bytes = Math.max(0, Math.floor(this.maxBytes * moveFraction) - this.usedBytes);
+    const bytes = Math.max(0, Math.floor(this.maxBytes * moveFillFraction) - this.usedBytes);
     return { bytes, groups: this.#options.hostedGroups?.() ?? [] };
   }
 

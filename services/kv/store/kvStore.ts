@@ -98,12 +98,12 @@ export function shardableKvStateMachine(
   const keyspace = new PreparedKeyspace((begin, end) =>
     onSlotsExpired?.({ first: slotOfHash(begin), last: slotOfHash(end - 1) }),
   );
-  let checkServesAll = (): boolean => true;
-  const servesAllSlots = () => checkServesAll();
+  let servesAllCallback = (): boolean => true;
+  const servesAllSlots = () => servesAllCallback();
   return {
     ...createStateMachine(keyspace, versionBase, servesAllSlots),
     whenServing: (_serves, servesAllShards = () => false) =>
-      void (checkServesAll = servesAllShards),
+      void (servesAllCallback = servesAllShards),
     whenAged: (listener) => void (onSlotsExpired = listener),
     shardCount: slotCount,
     shardsOf: slotsOf,

@@ -140,7 +140,7 @@ function slotsOfTransaction(command: Uint8Array): readonly number[] {
 }
 
 /** For a read of slot ranges, returns a string that is equal only for reads of the same slots. */
-function rangesKeyOf(bytes: Uint8Array, start: number, end: number): string | undefined {
+function rangeReadIdOf(bytes: Uint8Array, start: number, end: number): string | undefined {
   const opcode = bytes[start];
   if (opcode === operation.countSlots || opcode === operation.scan)
     return latin1(bytes, start, end);
@@ -161,7 +161,7 @@ function slotsOfCommands(reader: CommandReader, slots: number[] = []): readonly 
     reader.next();
     const { bytes, start, end } = reader;
     // Handle equal reads only once: a batch may repeat a read of thousands of slots many times.
-    const ranges = rangesKeyOf(bytes, start, end);
+    const ranges = rangeReadIdOf(bytes, start, end);
     if (ranges !== undefined) {
       if (addedRanges?.has(ranges)) continue;
       (addedRanges ??= new Set()).add(ranges);

@@ -16,13 +16,13 @@ export interface GroupHealthInput {
 }
 
 export function groupHealth(
-  evidence: GroupHealthInput,
+  input: GroupHealthInput,
 ): Pick<LiveGroup, 'problem' | 'canLose' | 'members'> {
-  const { actor, status } = evidence;
+  const { actor, status } = input;
   const { id, role, leaderId } = status;
   const context = actor.snapshot?.context;
   if (context === undefined || role === 'stopped') {
-    const members = status.members.map((member) => describeMember(member, evidence, 0, 0));
+    const members = status.members.map((member) => describeMember(member, input, 0, 0));
     const problem = `${id} ${role === 'stopped' ? 'has stopped' : 'is starting'}`;
     return { problem, canLose: undefined, members };
   }
@@ -34,9 +34,9 @@ export function groupHealth(
   else if (leaderSilentMs > timeoutMs) problem = `${id} does not hear from ${leaderId}, the leader`;
   else if (role === 'leader' && hasLostQuorum(context, { atMs }))
     problem = `${id}, the leader, does not reach a majority`;
-  const followers = leaderSilentMs > timeoutMs ? undefined : evidence.followers;
+  const followers = leaderSilentMs > timeoutMs ? undefined : input.followers;
   const members = status.members.map((member) =>
-    describeMember(member, { ...evidence, followers }, leaderSilentMs, timeoutMs),
+    describeMember(member, { ...input, followers }, leaderSilentMs, timeoutMs),
   );
   if (problem !== undefined || followers === undefined)
     return { problem, canLose: undefined, members };

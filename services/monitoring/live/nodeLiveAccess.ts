@@ -49,7 +49,7 @@ export class LiveAccess {
   rejectionOf({ query, exchange: { request } }: RouteRequest): RouteResponse | undefined {
     const host = hostNameOf(hostHeaderOf(request)) ?? '';
     // A name that an attacker controls can resolve to this server (DNS rebinding).
-    if (host !== 'localhost' && isIP(host) === 0 && !this.#answersTo(host)) {
+    if (host !== 'localhost' && isIP(host) === 0 && !this.#isKnownHost(host)) {
       const remedy = 'list its name in --http-hosts, or in the option hosts';
       return { status: 403, body: `the live view does not answer to this Host; ${remedy}\n` };
     }
@@ -76,7 +76,7 @@ export class LiveAccess {
     return host === hostHeaderOf(request) || isPeer;
   }
 
-  #answersTo(name: string): boolean {
+  #isKnownHost(name: string): boolean {
     const { ownUrl } = this.#peerViews;
     return this.#hosts.has(name) || (ownUrl !== undefined && new URL(ownUrl).hostname === name);
   }

@@ -23,7 +23,7 @@ export class PeerViews {
   readonly #urlsFromResponses = new Map<string, string>();
   readonly #urlsFromRequests = new Map<string, string>();
   readonly #streams = new Map<string, { readonly stream: ForwardStream; isWaiting: boolean }>();
-  #askedMs = Number.NEGATIVE_INFINITY;
+  #lastPollMs = Number.NEGATIVE_INFINITY;
 
   /**
    * `listenUrl` is the URL of this process's page. Without it, no URLs are exchanged.
@@ -64,10 +64,10 @@ export class PeerViews {
   poll(onNewUrl: () => void): void {
     const actor = this.#actor;
     const nowMs = actor?.dependencies.clock.monotonicMs() ?? 0;
-    if (actor === undefined || nowMs - this.#askedMs < askIntervalMs) return;
+    if (actor === undefined || nowMs - this.#lastPollMs < askIntervalMs) return;
     const url = this.ownUrl;
     if (url === undefined) return;
-    this.#askedMs = nowMs;
+    this.#lastPollMs = nowMs;
     const peerIds = memberIdsOf(actor).filter((id) => id !== actor.id);
     for (const [id, { isWaiting }] of this.#streams)
       if (isWaiting || !peerIds.includes(id)) this.#closeStream(id);
@@ -95,7 +95,7 @@ export class PeerViews {
   /** Closes the connections to the members. The next `poll` opens them again. */
   close(): void {
     for (const id of this.#streams.keys()) this.#closeStream(id);
-    this.#askedMs = Number.NEGATIVE_INFINITY;
+    this.#lastPollMs = Number.NEGATIVE_INFINITY;
   }
 
   /** The server that sends the requests. Any will do, since all local groups share their hosts. */

@@ -46,7 +46,7 @@ export function ownershipProblems(
   nowMs: number,
 ): readonly OwnershipProblem[] {
   const unowned = intersect(unownedShards(plan, earlier), unownedShards(plan, later));
-  const noOwner = [...new Set(unowned.map(({ group }) => group))].map(
+  const noOwnerProblems = [...new Set(unowned.map(({ group }) => group))].map(
     (group): OwnershipProblem => ({
       type: 'noOwner',
       shards: boundsOnly(unowned.filter((range) => range.group === group)),
@@ -56,7 +56,7 @@ export function ownershipProblems(
   );
   return [
     ...ownerConflicts(plan, earlier, later),
-    ...noOwner,
+    ...noOwnerProblems,
     ...stuckMoves(earlier, later, nowMs),
     ...stuckTransactions(earlier, later, nowMs),
   ];

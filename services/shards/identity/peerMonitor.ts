@@ -12,7 +12,7 @@ import type { Cancel, Clock } from '../../../actors/time/clock.js';
 import { clipRanges, type Shards, subtractRange } from '../../shardable/shardRanges.js';
 import { isMember, type ShardConfiguration } from '../shardConfiguration.js';
 import type { ShardStatus } from '../shardStatus.js';
-import { upgradeAdvice } from '../shardTable.js';
+import { upgradeError } from '../shardTable.js';
 import { describeLosses } from './describeLosses.js';
 import { isRecovering, memberNames } from './groupIdentity.js';
 import { type GroupPeers, requestFromAll } from './groupPeers.js';
@@ -78,7 +78,7 @@ export class PeerMonitor {
     this.#cancelTimer = clock.schedule(intervalMs, () => this.#run());
     if (this.#wasRecovering && status.recovery === undefined) this.#logOutcome(plan);
     this.#wasRecovering = mustReconcile;
-    if (mustReconcile && !this.#isRoundInFlight) this.#beginRound(status);
+    if (mustReconcile && !this.#isRoundInFlight) this.#beginRecoveryRound(status);
     if (clock.monotonicMs() < this.#nextPollMs || !isMember(plan, group)) return;
     this.#nextPollMs = clock.monotonicMs() + pollIntervalMs;
     for (const peer of memberNames(plan)) {
@@ -154,7 +154,7 @@ export class PeerMonitor {
     });
   }
 
-  #beginRound(status: ShardStatus): void {
+  #beginRecoveryRound(status: ShardStatus): void {
     const { plan } = status;
     const { clock, group } = this.#options;
     const names = plan.number === 0 ? [group] : memberNames(plan);
@@ -164,14 +164,14 @@ export class PeerMonitor {
       names,
       (name, done) => this.#exchangePlans(name, done),
       (responses) =>
-        this.#advance(status, responses, () => {
+        this.#advanceRecovery(status, responses, () => {
           this.#isRoundInFlight = false;
         }),
     );
   }
 
   /** Takes the next recovery step. `before` is this group's status before the polling round. */
-  #advance(
+  #advanceRecovery(
     before: ShardStatus,
     responses: ReadonlyMap<string, ShardStatus | undefined>,
     done: () => void,
@@ -227,7 +227,7 @@ export function recoveryObstacle(
       return `${name} does not answer, and every group must report what it owns`;
     const movesToRecovered = status.open.some(({ to }) => statuses.get(to)?.recovery !== undefined);
     if (status.identity === undefined && (name === planner || movesToRecovered))
-      return upgradeAdvice(name);
+      return upgradeError(name);
   }
   return undefined;
 }

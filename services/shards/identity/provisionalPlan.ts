@@ -18,10 +18,10 @@ import {
 import type { ShardStatus } from '../shardStatus.js';
 import { incarnationOf, memberNames } from './groupIdentity.js';
 
-type PlanHolder = Pick<ShardStatus, 'plan' | 'recovery' | 'ancestors'>;
+type PlanStatus = Pick<ShardStatus, 'plan' | 'recovery' | 'ancestors'>;
 
 /** A group's name, with the status fields that describe its plan. */
-export type NamedPlanHolder = readonly [group: string, holder: PlanHolder];
+export type NamedPlanStatus = readonly [group: string, holder: PlanStatus];
 
 /** How many checksums of earlier plans a planner keeps. A longer fork may go unnoticed. */
 const ancestorsMax = 32;
@@ -39,13 +39,13 @@ function checksumOf(plan: ShardConfiguration): number {
 }
 
 /** Whether a group's plan may come from a log entry that only its recovery has committed. */
-export function hasProvisionalPlan(group: string, { plan, recovery }: PlanHolder): boolean {
+export function hasProvisionalPlan(group: string, { plan, recovery }: PlanStatus): boolean {
   const isAuthor = plan.planner === group || plan.passedOnBy === group;
   return isAuthor && recovery !== undefined && !recovery.isSettled && !recovery.hasTakenOver;
 }
 
 /** Returns the groups with which a provisional plan has not been compared yet. */
-export function uncomparedGroups(group: string, holder: PlanHolder): readonly string[] {
+export function uncomparedGroups(group: string, holder: PlanStatus): readonly string[] {
   if (!hasProvisionalPlan(group, holder)) return [];
   const { comparedWith = [] } = holder.recovery!;
   return memberNames(holder.plan).filter((name) => name !== group && !comparedWith.includes(name));
@@ -54,7 +54,7 @@ export function uncomparedGroups(group: string, holder: PlanHolder): readonly st
 /** Whether `group` should replace its plan with `candidate`. `holder` is the group's status. */
 export function shouldAdopt(
   group: string,
-  holder: PlanHolder,
+  holder: PlanStatus,
   candidate: ShardConfiguration,
 ): boolean {
   if (supersedes(candidate, holder.plan)) return true;
@@ -63,8 +63,8 @@ export function shouldAdopt(
 
 /** Whether the first group has to adopt the plan of the second. */
 export function mustAdopt(
-  [group, ours]: NamedPlanHolder,
-  [peer, theirs]: NamedPlanHolder,
+  [group, ours]: NamedPlanStatus,
+  [peer, theirs]: NamedPlanStatus,
 ): boolean {
   return !hasProvisionalPlan(peer, theirs) && shouldAdopt(group, ours, theirs.plan);
 }
@@ -72,9 +72,9 @@ export function mustAdopt(
 /** Returns the newest plan among `known` and the groups' plans, ignoring outdated ones. */
 export function newestValidPlan(
   known: ShardConfiguration,
-  groups: readonly NamedPlanHolder[],
+  groups: readonly NamedPlanStatus[],
 ): ShardConfiguration {
-  const isOutdated = (group: NamedPlanHolder) => groups.some((peer) => mustAdopt(group, peer));
+  const isOutdated = (group: NamedPlanStatus) => groups.some((peer) => mustAdopt(group, peer));
   const outdatedPlans = groups.filter(isOutdated).map(([, { plan }]) => JSON.stringify(plan));
   const [first = known, ...others] = [known, ...groups.map(([, { plan }]) => plan)].filter(
     (plan) => !outdatedPlans.includes(JSON.stringify(plan)),
@@ -83,7 +83,7 @@ export function newestValidPlan(
 }
 
 /** Whether the plan of group `author` has provably diverged from the history of `other`. */
-function hasForked(holder: PlanHolder, other: ShardConfiguration, author: string): boolean {
+function hasForked(holder: PlanStatus, other: ShardConfiguration, author: string): boolean {
   const { plan: own, ancestors = [] } = holder;
   if (other.number === 0) return false;
   const [ownTakeovers, otherTakeovers] = [own.takeovers?.length ?? 0, other.takeovers?.length ?? 0];
@@ -98,11 +98,11 @@ function hasForked(holder: PlanHolder, other: ShardConfiguration, author: string
   if (otherTakeovers > ownTakeovers || other.number >= own.number)
     return JSON.stringify(other) !== JSON.stringify(own);
   const ancestor = ancestors[own.number - other.number - 1];
-  return ancestor === undefined ? lacksFactsOf(own, other) : ancestor !== checksumOf(other);
+  return ancestor === undefined ? omitsHistoryOf(own, other) : ancestor !== checksumOf(other);
 }
 
 /** Whether `own` omits a group or a recovery that any plan derived from `other` would record. */
-function lacksFactsOf(own: ShardConfiguration, other: ShardConfiguration): boolean {
+function omitsHistoryOf(own: ShardConfiguration, other: ShardConfiguration): boolean {
   const isForgotten = (group: string) =>
     !isMember(own, group) &&
     !isGroupLost(own, group) &&

@@ -78,8 +78,8 @@ export class Destinations {
   clockOffset(group: string, done: (offsetMs: number | undefined) => void): void {
     if (this.#probe === undefined) return done(0);
     const destination = this.#destination(group);
-    const finish = () => done(this.#isValid(destination) ? destination.clockOffsetMs : undefined);
-    if (this.#isValid(destination)) finish();
+    const finish = () => done(this.#isFresh(destination) ? destination.clockOffsetMs : undefined);
+    if (this.#isFresh(destination)) finish();
     else this.#refresh(group, finish);
   }
 
@@ -92,7 +92,7 @@ export class Destinations {
     const destination = this.#destination(group);
     const ageMs = this.#clock.monotonicMs() - destination.receivedMs;
     if (ageMs >= reportAgeMaxMs / 2) this.#refresh(group);
-    if (!this.#isValid(destination)) return 'unknown';
+    if (!this.#isFresh(destination)) return 'unknown';
     const { room, reservedBytes } = destination;
     if (room?.isPending === true) return 'unknown';
     const neededBytes = bytes * memoryPerByte;
@@ -117,7 +117,7 @@ export class Destinations {
     this.#destination(group).blockedReason = undefined;
   }
 
-  #isValid({ receivedMs }: Destination): boolean {
+  #isFresh({ receivedMs }: Destination): boolean {
     return this.#clock.monotonicMs() - receivedMs < reportAgeMaxMs;
   }
 

@@ -27,8 +27,8 @@ interface SizeLimits {
 }
 
 /** The size of a full move. It fits in one chunk, because a second chunk costs a round trip. */
-const moveBytes = chunkBytesMax * (7 / 8);
-const byteLimits: SizeLimits = { initial: moveBytes, min: moveBytes, max: moveBytes };
+const fullMoveBytes = chunkBytesMax * (7 / 8);
+const byteLimits: SizeLimits = { initial: fullMoveBytes, min: fullMoveBytes, max: fullMoveBytes };
 const countLimits: SizeLimits = { initial: 16, min: 1, max: 1_024 };
 const movesMax = 8;
 

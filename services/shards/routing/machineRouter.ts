@@ -325,8 +325,7 @@ export class MachineRouter<C, R, Q = never, A = never> {
     done: (outcome: CallOutcome) => void,
   ): void {
     const calls = call.members ?? [call];
-    if (calls.some(({ isCancelled: isWithdrawn }) => isWithdrawn === true))
-      return done(rejectedBatch);
+    if (calls.some(({ isCancelled }) => isCancelled === true)) return done(rejectedBatch);
     for (const member of calls) member.isInFlight = true;
     const onOutcome = (outcome: Settled) => {
       for (const member of calls) member.isInFlight = false;

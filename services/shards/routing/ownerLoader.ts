@@ -22,7 +22,7 @@ export class OwnerLoader {
   /** The groups that have a status query in flight. */
   readonly #pendingGroups = new Set<string>();
   #waiters: ((isLoaded: boolean) => void)[] = [];
-  #hasStatus = false;
+  #hasAnyStatus = false;
   #cancelWait: (() => void) | undefined;
 
   constructor(options: OwnerLoaderOptions) {
@@ -43,7 +43,7 @@ export class OwnerLoader {
    * run in the order in which they were registered.
    */
   whenLoaded(done: (isLoaded: boolean) => void): void {
-    if (this.#hasStatus && this.#waiters.length === 0) return done(true);
+    if (this.#hasAnyStatus && this.#waiters.length === 0) return done(true);
     if (this.#waiters.push(done) === 1) this.reload();
   }
 
@@ -60,10 +60,10 @@ export class OwnerLoader {
     this.#pendingGroups.delete(group);
     if (status !== undefined) {
       this.routingTable.learnStatus(group, status);
-      this.#hasStatus = true;
+      this.#hasAnyStatus = true;
     }
     if (this.#pendingGroups.size === 0) this.#notifyWaiters();
-    else if (this.#hasStatus && this.#waiters.length > 0)
+    else if (this.#hasAnyStatus && this.#waiters.length > 0)
       this.#cancelWait ??= this.#options.clock.schedule(stragglerWaitMs, () =>
         this.#notifyWaiters(),
       );
@@ -72,6 +72,6 @@ export class OwnerLoader {
   #notifyWaiters(): void {
     this.#cancelWait?.();
     this.#cancelWait = undefined;
-    for (const waiter of this.#waiters.splice(0)) waiter(this.#hasStatus);
+    for (const waiter of this.#waiters.splice(0)) waiter(this.#hasAnyStatus);
   }
 }

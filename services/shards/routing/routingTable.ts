@@ -41,7 +41,7 @@ export class RoutingTable {
   /** The number of shards, or 0 if it is unknown. */
   readonly shardCount: number;
   readonly #options: RoutingTableOptions;
-  readonly #hosted: readonly LocalGroup[];
+  readonly #hostedGroups: readonly LocalGroup[];
   /** The statuses of the hosted groups at the last refresh. */
   #statuses: ShardStatus[] = [];
   #plan = unplanned;
@@ -59,7 +59,7 @@ export class RoutingTable {
     const { hosted = [], shardCount = 0 } = options;
     this.shardCount = shardCount;
     this.#options = options;
-    this.#hosted = hosted;
+    this.#hostedGroups = hosted;
     this.#owners = Array.from<string>({ length: shardCount }).fill('');
     this.#generations = new Uint32Array(shardCount);
     this.#changeVersions = new Float64Array(shardCount);
@@ -153,7 +153,7 @@ export class RoutingTable {
 
   /** Invalidates the cache if a hosted group's status has changed. The check is cheap. */
   #refresh(): void {
-    const hosted = this.#hosted;
+    const hosted = this.#hostedGroups;
     let isUnchanged = this.#statuses.length === hosted.length;
     for (let index = 0; isUnchanged && index < hosted.length; index++) {
       isUnchanged = hosted[index]!.shardStatus() === this.#statuses[index];
@@ -187,10 +187,10 @@ export class RoutingTable {
   #hostedOwner(shard: number): string | undefined {
     let stableOwner: string | undefined;
     let migratingOwner: string | undefined;
-    for (let index = 0; index < this.#hosted.length; index++) {
+    for (let index = 0; index < this.#hostedGroups.length; index++) {
       const { owned, open } = this.#statuses[index]!;
       if (rangeContaining(owned, shard) === undefined) continue;
-      const group = this.#hosted[index]!;
+      const group = this.#hostedGroups[index]!;
       if (rangeContaining(open, shard) !== undefined) migratingOwner ??= group.name;
       else if (group.leaderId() === group.serverId) return group.name;
       else stableOwner ??= group.name;

@@ -9,7 +9,7 @@ const retryDelayMs = 1_000;
  * A stream has stalled after this many checks without a frame. Counting checks instead of time
  * avoids false alarms on a busy page.
  */
-const emptyChecksMax = 4;
+const idleChecksMax = 4;
 const checkIntervalMs = 400;
 
 export class Connection {
@@ -33,13 +33,13 @@ export class Connection {
   }
 
   start(): void {
-    this.#follow(this.#urls[0]!);
+    this.#connect(this.#urls[0]!);
   }
 
-  #follow(url: string): void {
+  #connect(url: string): void {
     const source = new EventSource(url);
-    let emptyChecks = 0;
-    const timer = setInterval(() => ++emptyChecks >= emptyChecksMax && failOver(), checkIntervalMs);
+    let idleChecks = 0;
+    const timer = setInterval(() => ++idleChecks >= idleChecksMax && failOver(), checkIntervalMs);
     const failOver = () => {
       source.close();
       clearInterval(timer);
@@ -47,12 +47,12 @@ export class Connection {
       this.isSilent = true;
       this.onChange();
       const next = this.#urls[(this.#urls.indexOf(url) + 1) % this.#urls.length]!;
-      const isRoundOver = ++this.#failureCount % this.#urls.length === 0;
-      setTimeout(() => this.#follow(next), isRoundOver ? retryDelayMs : 0);
+      const hasTriedAllUrls = ++this.#failureCount % this.#urls.length === 0;
+      setTimeout(() => this.#connect(next), hasTriedAllUrls ? retryDelayMs : 0);
     };
     source.addEventListener('error', failOver);
     source.addEventListener('message', ({ data }: MessageEvent<string>) => {
-      emptyChecks = 0;
+      idleChecks = 0;
       this.#receive(JSON.parse(data) as LiveFrame, url);
     });
   }

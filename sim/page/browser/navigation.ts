@@ -92,8 +92,8 @@ export class Navigation {
     const parameters = new URLSearchParams(fragment);
     const ms = Number(parameters.get('t') ?? Number.NaN);
     if (Number.isFinite(ms)) {
-      const named = Number(parameters.get('event')) - 1;
-      const index = events[named]?.at === ms ? named : this.model.indexAt(ms);
+      const requestedIndex = Number(parameters.get('event')) - 1;
+      const index = events[requestedIndex]?.at === ms ? requestedIndex : this.model.indexAt(ms);
       const fromMs = events[index - 150]?.at ?? 0;
       this.show(fromMs, (events[index + 150]?.at ?? endMs) - fromMs);
       return this.goTo(index);

@@ -37,7 +37,7 @@ const schedulesPerSearch = 1_000;
 /** The cursor's initial time, in ms. A leader has been elected by then, and a write is due. */
 const initialCursorMs = 720;
 
-export function fileOf({ seed, schedule }: Scenario): string {
+export function scheduleFileOf({ seed, schedule }: Scenario): string {
   return JSON.stringify({ seed, ...schedule });
 }
 
@@ -105,14 +105,14 @@ export class Session {
     try {
       if (file.size > scheduleBytesMax) throw new RangeError(linkErrors.tooLarge);
       await this.#open(await file.text(), undefined, 0);
-      await this.#updateAddress();
+      await this.#updateUrl();
     } catch (error) {
       this.update({ notice: `The file cannot be opened: ${(error as Error).message}.` });
     }
   }
 
   async reset(): Promise<void> {
-    await this.#open(fileOf(initialScenario), undefined, initialCursorMs, 0);
+    await this.#open(scheduleFileOf(initialScenario), undefined, initialCursorMs, 0);
     history.replaceState(null, '', location.href.split('#', 1)[0]);
     if (!prefersReducedMotion()) this.player.play();
   }
@@ -121,7 +121,7 @@ export class Session {
   async link(): Promise<string | undefined> {
     const { scenario, digest } = this.recording;
     const atMs = Math.ceil(this.player.ms * 16) / 16;
-    const schedule = await compress(fileOf(scenario));
+    const schedule = await compress(scheduleFileOf(scenario));
     const fragment = fragmentOf({ digest, atMs, bug: scenario.bug, schedule });
     if (fragment.length > fragmentLengthMax) return undefined;
     return `${location.href.split('#', 1)[0]}#${fragment}`;
@@ -129,7 +129,7 @@ export class Session {
 
   pickTool(tool: Tool, mode = tool.modes[0]): void {
     if (mode?.target === 'none') {
-      this.edit((moment) => mode.apply(moment));
+      this.edit((context) => mode.apply(context));
       return;
     }
     [this.tool, this.mode] = [tool, mode];
@@ -141,11 +141,11 @@ export class Session {
     const { mode, linkStart } = this;
     if ((this.player.servers[server]?.status ?? 'spare') === 'spare') return;
     this.#selected = server;
-    if (mode?.target === 'server') this.edit((moment) => mode.apply(moment, server));
+    if (mode?.target === 'server') this.edit((context) => mode.apply(context, server));
     if (mode?.target === 'link') {
       this.linkStart = linkStart === undefined ? server : undefined;
       if (linkStart !== undefined && linkStart !== server) {
-        this.edit((moment) => mode.apply(moment, linkStart, server));
+        this.edit((context) => mode.apply(context, linkStart, server));
       }
     }
     this.update();
@@ -153,11 +153,11 @@ export class Session {
 
   clickMessage(message: RecordedMessage): void {
     const { mode } = this;
-    if (mode?.target === 'message') this.edit((moment) => mode.apply(moment, message));
+    if (mode?.target === 'message') this.edit((context) => mode.apply(context, message));
   }
 
   /** Edits the schedule just after the cursor. If that time was already played, forks the run. */
-  edit(change: (moment: EditContext) => Edit, forks = false): void {
+  edit(change: (context: EditContext) => Edit, forks = false): void {
     const { player } = this;
     const at = editTime(player.ms);
     const { servers, activeFaults } = player;
@@ -169,8 +169,8 @@ export class Session {
     if (forks || at < this.fork.seenMs || this.lesson !== undefined) this.#addFork(at);
     const addedWindow = edited.schedule.windows[oldScenario.schedule.windows.length];
     this.notice = undefined;
-    void this.#rerun(at + 1_000 > forMs ? extendRun(edited) : edited, at).then((isDone) => {
-      if (!isDone || addedWindow === undefined) return;
+    void this.#rerun(at + 1_000 > forMs ? extendRun(edited) : edited, at).then((didRun) => {
+      if (!didRun || addedWindow === undefined) return;
       if (this.recording.faults.some((fault) => fault.at === at)) return;
       const notice = 'Skipped: losing the disks of a majority is outside Raft’s fault model.';
       if (at <= this.recording.endMs) this.update({ notice });
@@ -200,7 +200,7 @@ export class Session {
     const isSameLesson = this.lesson?.lesson === lesson;
     const isOpen = isSameLesson && this.forks.length === 1 && this.fork.scenario.bug === bug;
     if (!isOpen)
-      await this.#open(fileOf(lesson.scenario), bug, isSameLesson ? this.player.ms : 0, 0);
+      await this.#open(scheduleFileOf(lesson.scenario), bug, isSameLesson ? this.player.ms : 0, 0);
     history.replaceState(null, '', `#lesson=${lesson.id}`);
     const index = eventOfStep(lesson, step, this.recording);
     this.#selected = focus;
@@ -231,12 +231,12 @@ export class Session {
   }
 
   async #showLostWrite(found: Extract<WorkerResponse, { type: 'found' }>): Promise<void> {
-    await this.#open(fileOf(found.scenario), found.scenario.bug, 0);
+    await this.#open(scheduleFileOf(found.scenario), found.scenario.bug, 0);
     const { violations, endMs } = this.recording;
     this.search = found;
     this.player.zoom(Number.POSITIVE_INFINITY);
     this.player.seek(violations.find(({ law }) => law === lostWriteLaw)?.at ?? endMs);
-    await this.#updateAddress();
+    await this.#updateUrl();
   }
 
   /** Pauses so that the user can pick a message. If none is in flight, seeks until one is. */
@@ -273,7 +273,7 @@ export class Session {
     const startMs = player.ms;
     fork.scenario = scenario;
     try {
-      player.recording = await this.#record(fileOf(scenario), scenario.bug);
+      player.recording = await this.#record(scheduleFileOf(scenario), scenario.bug);
       return true;
     } catch (error) {
       player.pause();
@@ -283,7 +283,7 @@ export class Session {
       fork.scenario = player.recording.scenario;
       // Seek to `atMs` only if the user has not moved the cursor in the meantime.
       player.seek(player.ms === startMs ? atMs : player.ms);
-      void this.#updateAddress();
+      void this.#updateUrl();
     }
   }
 
@@ -297,7 +297,7 @@ export class Session {
     }
   }
 
-  async #updateAddress(): Promise<void> {
+  async #updateUrl(): Promise<void> {
     const { recording } = this;
     const link = await this.link();
     if (recording !== this.recording) return;

@@ -78,8 +78,8 @@ function next(args: Value[]): Results {
   return position < 0 ? undefined : [table.keyAt(position), table.valueAt(position)];
 }
 
-const nextField = new Builtin(next);
-const nextItem = new Builtin((args) => {
+const pairsIterator = new Builtin(next);
+const ipairsIterator = new Builtin((args) => {
   const position = int32At(args, 1) + 1;
   const value = tableAt(args, 0).get(position);
   return value === undefined ? [] : [position, value];
@@ -199,11 +199,11 @@ export const baseFunctions: Readonly<Record<string, Implementation | Value>> = {
   error: raise,
   gcinfo: () => Math.floor(allocatedKilobytes()),
   getmetatable: (args) => metamethodOf(anyAt(args, 0), '__metatable') ?? metatableOf(args[0]),
-  ipairs: (args) => [nextItem, tableAt(args, 0), 0],
+  ipairs: (args) => [ipairsIterator, tableAt(args, 0), 0],
   load,
   loadstring: (args) => loadChunk(stringAt(args, 0), stringAt(args, 1, stringAt(args, 0))),
   next,
-  pairs: (args) => [nextField, tableAt(args, 0), undefined],
+  pairs: (args) => [pairsIterator, tableAt(args, 0), undefined],
   pcall: (args) => protectedCall(anyAt(args, 0), args.slice(1), messageOf),
   rawequal: (args) => rawEquals(anyAt(args, 0), anyAt(args, 1)),
   rawget: (args) => tableAt(args, 0).get(anyAt(args, 1)),

@@ -109,13 +109,13 @@ function quote(text: string): string {
   return `"${text.replace(needsEscape, escape)}"`;
 }
 
-type SettingOf<T> = {
+type SettingName<T> = {
   [Name in keyof JsonSettings]: JsonSettings[Name] extends T ? Name : never;
 }[keyof JsonSettings];
 /** Changes a setting to the argument at `index`, unless that is nil. Returns the setting. */
-type Option = (settings: JsonSettings, args: Value[], index: number) => Value;
+type OptionAccessor = (settings: JsonSettings, args: Value[], index: number) => Value;
 
-function integerOption(name: SettingOf<number>, min: number, max = 0x7fff_ffff): Option {
+function integerOption(name: SettingName<number>, min: number, max = 0x7fff_ffff): OptionAccessor {
   return (settings, args, index) => {
     const value = int32At(args, index, settings[name]);
     if (value < min || value > max) failOnArgument(0, `expected integer between ${min} and ${max}`);
@@ -123,7 +123,7 @@ function integerOption(name: SettingOf<number>, min: number, max = 0x7fff_ffff):
   };
 }
 
-function switchOption(name: SettingOf<boolean | 'null'>, allowsNull = false): Option {
+function switchOption(name: SettingName<boolean | 'null'>, allowsNull = false): OptionAccessor {
   return (settings, args, index) => {
     const value = args[index];
     if (value === undefined) return settings[name];
@@ -142,7 +142,7 @@ function onlyArgument(args: Value[]): Value[] {
 /** Builds the `cjson` table. `settings` returns the running script's JSON settings. */
 export function cjsonLibrary(settings: () => JsonSettings): Table {
   const configFunction =
-    (options: readonly Option[]): Implementation =>
+    (options: readonly OptionAccessor[]): Implementation =>
     (args) => {
       if (args.length > options.length) failOnArgument(options.length, 'found too many arguments');
       return options.map((option, index) => option(settings(), args, index));

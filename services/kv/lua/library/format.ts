@@ -59,7 +59,7 @@ function convert(directive: Directive, args: readonly Value[], index: number): s
     case 'f':
     case 'g':
     case 'G':
-      return formatReal(directive, numberAt(args, index));
+      return formatDouble(directive, numberAt(args, index));
     case 'q': {
       const text = stringAt(args, index);
       charge(8 * text.length);
@@ -99,7 +99,7 @@ function formatInteger(directive: Directive, value: bigint): string {
   return conversion === 'X' ? text.toUpperCase() : text;
 }
 
-function formatReal(directive: Directive, value: number): string {
+function formatDouble(directive: Directive, value: number): string {
   const { conversion, precision = 6, flags } = directive;
   const style = conversion.toLowerCase() as 'e' | 'f' | 'g';
   const signed = formatFloat(value, style, precision, flags.includes('#'));

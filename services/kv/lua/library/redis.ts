@@ -65,7 +65,7 @@ function runCommand({ host, version }: ScriptClient, args: Value[], shouldRaise:
   return value;
 }
 
-const replyFrom = (convert: (text: string) => Table) => (args: Value[]) =>
+const replyHelper = (convert: (text: string) => Table) => (args: Value[]) =>
   args.length === 1 && typeof args[0] === 'string'
     ? convert(args[0])
     : errorTable('ERR wrong number or type of arguments');
@@ -116,7 +116,7 @@ export const redisLibrary = (client: () => ScriptClient): Table =>
     breakpoint: () => false,
     call: (args) => runCommand(client(), args, true),
     debug: () => [],
-    error_reply: replyFrom((text) => errorTable(text.startsWith('-') ? text.slice(1) : text)),
+    error_reply: replyHelper((text) => errorTable(text.startsWith('-') ? text.slice(1) : text)),
     log,
     pcall: (args) => runCommand(client(), args, false),
     replicate_commands: () => true,
@@ -129,5 +129,5 @@ export const redisLibrary = (client: () => ScriptClient): Table =>
       return [];
     },
     sha1hex,
-    status_reply: replyFrom((ok) => Table.of({ ok })),
+    status_reply: replyHelper((ok) => Table.of({ ok })),
   });

@@ -51,11 +51,11 @@ function remove(args: Value[]): Results {
  */
 function sort(args: Value[]): Results {
   const table = tableAt(args, 0);
-  const order = args[1] === undefined ? undefined : functionAt(args, 1);
+  const comparator = args[1] === undefined ? undefined : functionAt(args, 1);
   const precedes = (a: Value, b: Value): boolean => {
     charge(3);
-    return order
-      ? isTrue(firstOf(callFromLibrary(order, [a, b])))
+    return comparator
+      ? isTrue(firstOf(callFromLibrary(comparator, [a, b])))
       : isLess(a, b, false, failInLibrary);
   };
   const swap = (i: number, j: number): void => {
@@ -82,8 +82,8 @@ function sort(args: Value[]): Results {
     swap(middle, high - 1);
     let [i, j] = [low, high - 1];
     for (;;) {
-      while (precedes(table.get(++i), pivot)) if (i > high) failOnOrder();
-      while (precedes(pivot, table.get(--j))) if (j < low) failOnOrder();
+      while (precedes(table.get(++i), pivot)) if (i > high) failOnBadComparator();
+      while (precedes(pivot, table.get(--j))) if (j < low) failOnBadComparator();
       if (j < i) break;
       swap(i, j);
     }
@@ -95,7 +95,7 @@ function sort(args: Value[]): Results {
   return [];
 }
 
-const failOnOrder = (): never => fail('invalid order function for sorting');
+const failOnBadComparator = (): never => fail('invalid order function for sorting');
 
 function foreach(args: Value[]): Results {
   const table = tableAt(args, 0);

@@ -32,7 +32,7 @@ const firstDelayMs = 50;
 const delayMaxMs = 1_000;
 /** Failed logins are forgotten this long after the latest one. */
 const failureMemoryMs = 60_000;
-const trackedSourcesMax = 10_000;
+const failureKeysMax = 10_000;
 
 export class AccessControl {
   readonly #options: AccessControlOptions;
@@ -73,12 +73,12 @@ export class AccessControl {
   logIn(address: string, name: string, password: Uint8Array): LoginResult {
     const user = this.#users.get(name);
     const isValid = this.#matches(user, password) && user!.isEnabled;
-    const source = failureKeyOf(address, name);
-    const count = this.#failureCountOf(source) + (isValid ? 0 : 1);
+    const failureKey = failureKeyOf(address, name);
+    const count = this.#failureCountOf(failureKey) + (isValid ? 0 : 1);
     if (!isValid) {
-      this.#failures.delete(source);
-      this.#failures.set(source, { count, atMs: this.#options.clock.monotonicMs() });
-      if (this.#failures.size > trackedSourcesMax)
+      this.#failures.delete(failureKey);
+      this.#failures.set(failureKey, { count, atMs: this.#options.clock.monotonicMs() });
+      if (this.#failures.size > failureKeysMax)
         this.#failures.delete(this.#failures.keys().next().value!);
     }
     const delayMs = count === 0 ? 0 : Math.min(delayMaxMs, firstDelayMs * 2 ** (count - 1));
@@ -99,8 +99,8 @@ export class AccessControl {
     return [...new Set([...hashes, ...passwordHashes])];
   }
 
-  #failureCountOf(source: string): number {
-    const failures = this.#failures.get(source);
+  #failureCountOf(failureKey: string): number {
+    const failures = this.#failures.get(failureKey);
     const isRecent =
       failures && this.#options.clock.monotonicMs() - failures.atMs < failureMemoryMs;
     return isRecent ? failures.count : 0;

@@ -43,9 +43,9 @@ export function blockingRequestOf(
 ): BlockingRequest | undefined {
   const args = rawArguments(command);
   try {
-    if (record.name === 'xread') return streamRead(command, args);
+    if (record.name === 'xread') return streamReadRequest(command, args);
     const isMove = record.name === 'blmove' || record.name === 'brpoplpush';
-    return isMove ? move(command, args) : pop(record, command, args);
+    return isMove ? moveRequest(command, args) : pop(record, command, args);
   } catch (error) {
     if (error instanceof ReplyError) return undefined;
     throw error;
@@ -65,7 +65,7 @@ const withWords = (command: Uint8Array, words: readonly string[]): Uint8Array =>
 const encode = (name: string, fields: readonly Uint8Array[]): Uint8Array =>
   commandFromFields(storeCommandsByName.get(name)!.operation!.opcode, 0, fields);
 
-function move(command: Uint8Array, args: Arguments): BlockingRequest {
+function moveRequest(command: Uint8Array, args: Arguments): BlockingRequest {
   return {
     command,
     timeoutMs: timeoutAt(args, args.count - 1),
@@ -102,7 +102,7 @@ function pop({ name, group }: StoreCommand, command: Uint8Array, args: Arguments
   };
 }
 
-function streamRead(command: Uint8Array, args: Arguments): BlockingRequest | undefined {
+function streamReadRequest(command: Uint8Array, args: Arguments): BlockingRequest | undefined {
   const { blockMs, firstKey, keyCount } = parseReadOptions(args);
   if (blockMs === undefined) return undefined;
   const keys = textsOf(args, firstKey, firstKey + keyCount);

@@ -30,7 +30,7 @@ import {
   encodeKeyWatch,
   type KeyState,
 } from '../../store/commands/keyState.js';
-import type { CommandPort, PortResult } from '../commandPort.js';
+import type { CommandPort, PortSuccess } from '../commandPort.js';
 import type { Waiter, WaiterHost } from './waiter.js';
 
 /** The poll interval for a key after a failed read, or if watches are unsupported, in ms. */
@@ -117,7 +117,7 @@ class KeyQueue {
   }
 
   /** Waits for the key to change. `seen` is the latest read's result, or undefined if it failed. */
-  #watch(seen: PortResult | undefined): void {
+  #watch(seen: PortSuccess | undefined): void {
     const { port, clock } = this.#host;
     const onEnd = (): void => {
       this.#isWatching = false;

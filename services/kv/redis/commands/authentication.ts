@@ -60,9 +60,9 @@ export const hello: CommandHandler = (request, session) => {
   const options = parseHelloOptions(request);
   if ('error' in options) return session.reply(options.error);
   const { user, password, name } = options;
-  const greet = () => applyHello(session, version, name);
-  if (user !== undefined && password !== undefined) logIn(session, user, password, greet);
-  else session.reply(session.client.user === undefined ? notAuthenticated : greet());
+  const completeHello = () => applyHello(session, version, name);
+  if (user !== undefined && password !== undefined) logIn(session, user, password, completeHello);
+  else session.reply(session.client.user === undefined ? notAuthenticated : completeHello());
 };
 
 /** Applies the settings of a HELLO, and returns its reply. */

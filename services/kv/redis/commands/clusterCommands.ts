@@ -274,7 +274,7 @@ const failureReports: CommandHandler = (request, session) => {
 const unknownNode = (id: string) => errorReply(`ERR Unknown node ${id}`);
 
 /** CLUSTER LINKS: the list is always empty, because there is no Redis cluster bus. */
-const links: CommandHandler = (_request, session) => session.reply(emptyArray);
+const listLinks: CommandHandler = (_request, session) => session.reply(emptyArray);
 
 const markClusterAware: CommandHandler = (_request, session) => {
   session.client.isClusterAware = true;
@@ -330,7 +330,7 @@ export const clusterCommands: readonly RedisCommand[] = [
     subcommand('getkeysinslot slot count', 4, 'readonly stale', 'Keys of a slot.', getKeys),
     subcommand('replicas node-id', 3, asyncFlags, 'Lists the followers of a process.', replicas),
     subcommand('count-failure-reports node-id', 3, asyncFlags, 'Always 0.', failureReports),
-    subcommand('links', 2, staleFlags, 'Always empty: there is no cluster bus.', links),
+    subcommand('links', 2, staleFlags, 'Always empty: there is no cluster bus.', listLinks),
   ]),
   command(
     'readonly',

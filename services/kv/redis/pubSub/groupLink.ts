@@ -118,7 +118,7 @@ export class GroupLink {
         this.#pendingConfirms.set(callback, undefined);
       if (outcome.type === 'done') {
         delayMs = renewalMs;
-        this.#release(() => true, outcome.value);
+        this.#settleConfirms(() => true, outcome.value);
       }
     } else if (latin1(outcome.value, 1) === '0') {
       this.#restart('has not heard from this process for too long');
@@ -162,17 +162,21 @@ export class GroupLink {
     for (const item of items) {
       if ('topic' in item) this.#options.onMessage(item.topic, item.message);
       else
-        this.#release(
+        this.#settleConfirms(
           (awaitedSequence) => awaitedSequence !== undefined && awaitedSequence <= item.sequence,
         );
     }
   }
 
-  #release(isReleased: (awaitedSequence: number | undefined) => boolean, error?: Reply): void {
-    const released = [...this.#pendingConfirms].filter(([, awaitedSequence]) =>
-      isReleased(awaitedSequence),
+  #settleConfirms(
+    shouldSettle: (awaitedSequence: number | undefined) => boolean,
+    error?: Reply,
+  ): void {
+    const settledConfirms = [...this.#pendingConfirms].filter(([, awaitedSequence]) =>
+      shouldSettle(awaitedSequence),
     );
-    for (const [callback] of released) if (this.#pendingConfirms.delete(callback)) callback(error);
+    for (const [callback] of settledConfirms)
+      if (this.#pendingConfirms.delete(callback)) callback(error);
   }
 
   #restart(reason: string): void {

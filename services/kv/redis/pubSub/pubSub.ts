@@ -92,7 +92,7 @@ export class PubSub {
   readonly #links = new Map<string, GroupLink>();
   readonly #subscribers = new Set<Subscriber>();
   /** The number of subscribers that have registered each topic. */
-  readonly #counts = new Map<string, number>();
+  readonly #subscriberCounts = new Map<string, number>();
   #patternCount = 0;
   #topicBytes = 0;
   /** The subscribers of each topic: one map each for channels, patterns and shard channels. */
@@ -113,16 +113,16 @@ export class PubSub {
     isSubscribing: boolean,
     callbacks: { onChanged(topic: string): void; readonly done: OnConfirmed },
   ): void {
-    const changed = topics.filter((topic) => this.#register(subscriber, topic, isSubscribing));
+    const changed = topics.filter((topic) => this.#setRegistered(subscriber, topic, isSubscribing));
     const finish: OnConfirmed = (error) => {
       subscriber.cancelChange = undefined;
       if (error !== undefined && isSubscribing) {
-        for (const topic of changed) this.#register(subscriber, topic, false);
+        for (const topic of changed) this.#setRegistered(subscriber, topic, false);
         return callbacks.done(error);
       }
       for (const topic of topics) {
         // Check `registered` again for each topic, since a reply may have closed the connection.
-        this.#activate(subscriber, topic, subscriber.registered.has(topic));
+        this.#setActive(subscriber, topic, subscriber.registered.has(topic));
         callbacks.onChanged(topic);
       }
       callbacks.done();
@@ -138,9 +138,9 @@ export class PubSub {
     if (!this.#subscribers.delete(subscriber)) return;
     subscriber.cancelChange?.();
     for (const topics of subscriber.active)
-      for (const topic of topics) this.#activate(subscriber, topic, false);
+      for (const topic of topics) this.#setActive(subscriber, topic, false);
     if (subscriber.registered.size === 0) return;
-    for (const topic of subscriber.registered) this.#register(subscriber, topic, false);
+    for (const topic of subscriber.registered) this.#setRegistered(subscriber, topic, false);
     for (const link of this.#links.values()) link.update();
   }
 
@@ -150,14 +150,14 @@ export class PubSub {
   }
 
   /** Registers or unregisters a subscriber for a topic. Returns whether anything changed. */
-  #register({ registered }: Subscriber, topic: string, isRegistered: boolean): boolean {
+  #setRegistered({ registered }: Subscriber, topic: string, isRegistered: boolean): boolean {
     if (registered.has(topic) === isRegistered) return false;
     const sign = isRegistered ? 1 : -1;
-    const count = (this.#counts.get(topic) ?? 0) + sign;
+    const count = (this.#subscriberCounts.get(topic) ?? 0) + sign;
     if (isRegistered) registered.add(topic);
     else registered.delete(topic);
-    if (count > 0) this.#counts.set(topic, count);
-    else this.#counts.delete(topic);
+    if (count > 0) this.#subscriberCounts.set(topic, count);
+    else this.#subscriberCounts.delete(topic);
     if (count === Number(isRegistered)) {
       this.#topicBytes += sign * bytesOf(topic);
       if (kindOf(topic) === topicKind.pattern) this.#patternCount += sign;
@@ -166,7 +166,7 @@ export class PubSub {
     return true;
   }
 
-  #activate(subscriber: Subscriber, topic: string, isActive: boolean): void {
+  #setActive(subscriber: Subscriber, topic: string, isActive: boolean): void {
     const [activeTopics, receiversByTopic] = [
       subscriber.active[kindOf(topic)],
       this.#receivers[kindOf(topic)]!,
@@ -212,7 +212,7 @@ export class PubSub {
     }
     this.#cancelGroupCheck ??= clock.schedule(groupCheckMs, () => {
       this.#cancelGroupCheck = undefined;
-      if (this.#counts.size > 0) this.#refreshLinks();
+      if (this.#subscriberCounts.size > 0) this.#refreshLinks();
     });
     return names.map((group) => this.#links.get(group) ?? this.#openLink(group));
   }
@@ -225,7 +225,7 @@ export class PubSub {
       id: (this.#id ??= `${randomPart()}-${randomPart()}`),
       groupLogs,
       clock,
-      counts: this.#counts,
+      counts: this.#subscriberCounts,
       onMessage: (topic, message) => this.#deliver(topic, message),
       onGap: (reason) => this.#closeAll(reason),
     });

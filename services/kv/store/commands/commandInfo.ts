@@ -58,7 +58,7 @@ export interface CommandDescription
 export function describeCommand(description: CommandDescription): CommandInfo {
   const { name, arity, group, keys, channels, syntax, summary } = description;
   const flags = wordsOf(description.flags);
-  const memberships = [
+  const ownCategories = [
     categoryByGroup[group],
     flags.includes('write') && 'write',
     // As in Redis, the read-only variants of EVAL are not in the category `read`.
@@ -69,7 +69,7 @@ export function describeCommand(description: CommandDescription): CommandInfo {
     flags.includes('admin') && 'dangerous',
     ...wordsOf(description.categories ?? ''),
   ];
-  const categories = aclCategories.filter((category) => memberships.includes(category));
+  const categories = aclCategories.filter((category) => ownCategories.includes(category));
   return { name, arity, flags, group, categories, keys, channels, syntax, summary };
 }
 

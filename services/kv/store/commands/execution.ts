@@ -54,7 +54,7 @@ export class Execution implements CommandContext {
   /** The opcode of the running command. */
   #opcode = 0;
   #caller = noCallerFields;
-  #drawCount = 0;
+  #randomCallCount = 0;
 
   constructor(keyspace: Keyspace, options: ExecutionOptions) {
     this.keyspace = keyspace;
@@ -84,7 +84,7 @@ export class Execution implements CommandContext {
   random(): number {
     const { version, keyspace } = this;
     const seed = mix(mix(version) ^ keyspace.now) ^ mix(this.#caller.seed ?? 0);
-    return mix(seed + Math.imul(++this.#drawCount, 0x9e3779b1)) / 2 ** 32;
+    return mix(seed + Math.imul(++this.#randomCallCount, 0x9e3779b1)) / 2 ** 32;
   }
 
   emit(event: StoreEvent): void {

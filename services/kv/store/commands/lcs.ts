@@ -19,10 +19,10 @@ const cellsMax = 2 ** 24;
 const cellsPerWork = 64;
 
 const notAString = errorReply('ERR The specified keys must contain string values');
-const lengthAndIndexes = errorReply(
+const lenWithIdxError = errorReply(
   'ERR If you want both the length and indexes, please just use IDX.',
 );
-const tooLong = errorReply(
+const tableTooLarge = errorReply(
   `ERR the strings are too long for LCS: the product of their lengths must be below ${cellsMax}`,
 );
 
@@ -49,7 +49,7 @@ function parseOptions(args: Arguments): LcsOptions {
       options.matchLengthMin = integerAt(args, ++index);
     else fail(syntaxError);
   }
-  return options.wantsLength && options.wantsIndexes ? fail(lengthAndIndexes) : options;
+  return options.wantsLength && options.wantsIndexes ? fail(lenWithIdxError) : options;
 }
 
 /** Returns the string of the key at `index`. A missing key counts as an empty string. */
@@ -111,7 +111,7 @@ function* lcs(args: Arguments, { keyspace }: CommandContext): Steps<Reply> {
   const [first, second] = [stringAt(args, 1, keyspace), stringAt(args, 2, keyspace)];
   if (first === undefined || second === undefined) return notAString;
   const { wantsLength, wantsIndexes, wantsMatchLengths, matchLengthMin } = parseOptions(args);
-  if (first.length * second.length >= cellsMax) return tooLong;
+  if (first.length * second.length >= cellsMax) return tableTooLarge;
   const matches = first.length * second.length === 0 ? [] : yield* findMatches(first, second);
   const totalLength = matches.reduce((sum, { length }) => sum + length, 0);
   if (wantsLength) return integer(totalLength);

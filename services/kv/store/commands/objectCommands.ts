@@ -36,7 +36,7 @@ function encodingOf({ isString, type, tree, start, end }: StoredValue): string {
   return tree === undefined ? 'listpack' : treeEncodings.get(type)!;
 }
 
-function describing(
+function runOnStoredValue(
   describe: (item: StoredValue, args: Arguments) => Reply,
 ): CommandDefinition['run'] {
   return (args, { keyspace }) => {
@@ -45,12 +45,12 @@ function describing(
   };
 }
 
-const describeSize = describing((item, args) => {
+const memoryUsage = runOnStoredValue((item, args) => {
   const headerBytes = recordHeaderSize(args.span(2), item.version, item.expiresAt);
   return integer(headerBytes + valueSize(item) + (item.tree?.contentBytes ?? 0));
 });
 
-const common = {
+const objectDefaults = {
   arity: 3,
   flags: 'readonly',
   group: 'generic',
@@ -62,21 +62,21 @@ const common = {
 
 export const objectCommands: readonly StoreCommand[] = [
   defineCommand({
-    ...common,
+    ...objectDefaults,
     name: 'object|encoding',
     opcode: 143,
     summary: "Returns Redis's name for the form that is closest to how a value is stored.",
-    run: describing((item) => bulkText(encodingOf(item))),
+    run: runOnStoredValue((item) => bulkText(encodingOf(item))),
   }),
   defineCommand({
-    ...common,
+    ...objectDefaults,
     name: 'object|refcount',
     opcode: 144,
     summary: 'Returns 1 for a key that exists, since each key counts as the owner of its value.',
-    run: describing(() => oneReply),
+    run: runOnStoredValue(() => oneReply),
   }),
   defineCommand({
-    ...common,
+    ...objectDefaults,
     name: 'memory|usage',
     opcode: 145,
     arity: -3,
@@ -88,7 +88,7 @@ export const objectCommands: readonly StoreCommand[] = [
         const hasCount = args.keyword(index) === 'samples' && index + 1 < args.count;
         if (!hasCount || integerAt(args, index + 1) < 0) return syntaxError;
       }
-      return describeSize(args, context);
+      return memoryUsage(args, context);
     },
   }),
 ];

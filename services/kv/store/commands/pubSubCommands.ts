@@ -102,12 +102,12 @@ function removeExpired(context: CommandContext): void {
   }
 }
 
-const isCounted = ({ renewedAt }: Registration, { now }: Keyspace): boolean =>
+const isFresh = ({ renewedAt }: Registration, { now }: Keyspace): boolean =>
   renewedAt + subscriberTtlMs > now;
 
-function countedTopics(keyspace: Keyspace): TopicCounts[] {
+function freshTopicCounts(keyspace: Keyspace): TopicCounts[] {
   const registrations = [...keyspace.groupState.registrations.values()];
-  return registrations.filter((item) => isCounted(item, keyspace)).map(({ counts }) => counts);
+  return registrations.filter((item) => isFresh(item, keyspace)).map(({ counts }) => counts);
 }
 
 const isTooLong = (args: Arguments, index: number): boolean =>
@@ -130,7 +130,7 @@ function* publish(kind: TopicKind, args: Arguments, context: CommandContext): St
       for (; work >= keysPerStep; work -= keysPerStep) yield;
     }
     if (count > 0) recipients.push(id);
-    if (isCounted(registration, context.keyspace)) total += count;
+    if (isFresh(registration, context.keyspace)) total += count;
   }
   if (recipients.length > 0)
     context.emit({ type: 'published', topic, message: args.view(2).slice(), recipients });
@@ -142,7 +142,7 @@ function* activeNames(kind: TopicKind, keyspace: Keyspace, pattern = '*'): Steps
   const [prefix, isMatch] = [topicOf(kind, ''), globFilter(pattern)];
   const names = new Set<string>();
   let visitedCount = 0;
-  for (const counts of countedTopics(keyspace)) {
+  for (const counts of freshTopicCounts(keyspace)) {
     for (const [topic] of kind === topicKind.pattern ? counts.patterns : counts) {
       if (topic.startsWith(prefix) && isMatch(topic.slice(1))) names.add(topic.slice(1));
       if (++visitedCount % keysPerStep === 0) yield;
@@ -209,7 +209,7 @@ const numSubDefinition = (kind: TopicKind) =>
     work: perArgumentWork,
     syntax: '[channel]...',
     *run(args, context) {
-      const topicCounts = countedTopics(context.keyspace);
+      const topicCounts = freshTopicCounts(context.keyspace);
       const replies: Reply[] = [];
       for (let index = 2; index < args.count; index++) {
         const topic = topicOf(kind, args.text(index));

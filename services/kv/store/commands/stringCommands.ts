@@ -84,7 +84,7 @@ function encodeGetEx(request: Request, wallMs: number): Encoded {
   if (!Object.hasOwn(expiryOptions, option) || request.count !== 4) return { reply: syntaxError };
   const parsed = parseExpiryOption(request, { option, index: 3 }, 'getex', wallMs);
   if ('reply' in parsed)
-    return readThen(key, (value) => (value[0] === replyType.nil ? value : parsed.reply));
+    return encodeAsGet(key, (value) => (value[0] === replyType.nil ? value : parsed.reply));
   const { flag } = expiryOptions[option]!;
   return encodeCommand(operation.getAndExpire, flag, key, parsed.digits);
 }
@@ -117,7 +117,7 @@ const setExEncoder =
     return encodeCommand(operation.set, setFlag.expiresIn, key, value, parsed.digits);
   };
 
-const setAll =
+const msetEncoder =
   (name: string, opcode: number): Encoder =>
   (request) => {
     if (request.count % 2 === 0) return { reply: wrongArity(name) };
@@ -171,7 +171,7 @@ const incrementByDecimal: Encoder = (request) => {
   const key = argument(request, 1);
   const amount = parseDecimal(argument(request, 2));
   if (amount === undefined && infinityPattern.test(argumentText(request, 2))) {
-    return readThen(key, (value) => {
+    return encodeAsGet(key, (value) => {
       const isNumber = value[0] === replyType.nil || parseDecimal(value, 1) !== undefined;
       return isNumber ? wouldBeInfinite : notAFloat;
     });
@@ -184,7 +184,7 @@ const incrementByDecimal: Encoder = (request) => {
 };
 
 /** Encodes a command that is certain to fail as a GET. `replyFor` picks the error for the value. */
-function readThen(key: Uint8Array, replyFor: (value: Reply) => Reply): Encoded {
+function encodeAsGet(key: Uint8Array, replyFor: (value: Reply) => Reply): Encoded {
   return {
     command: encodeCommand(operation.get, 0, key),
     transformReply: (reply) =>
@@ -253,7 +253,7 @@ export const stringCommands: readonly StoreCommand[] = [
     keys: keysAndValues,
     syntax: '{key value}...',
     summary: 'Sets several keys at once.',
-    encode: setAll('mset', operation.setAll),
+    encode: msetEncoder('mset', operation.setAll),
   }),
   encodedCommand({
     name: 'msetnx',
@@ -263,7 +263,7 @@ export const stringCommands: readonly StoreCommand[] = [
     keys: keysAndValues,
     syntax: '{key value}...',
     summary: 'Sets several keys at once, if none of them exists.',
-    encode: setAll('msetnx', operation.setAllIfAbsent),
+    encode: msetEncoder('msetnx', operation.setAllIfAbsent),
   }),
   encodedCommand({
     name: 'getex',

@@ -134,7 +134,7 @@ export function workOnRange(
   keyspace: Keyspace,
   key: ByteSpan,
   type: number,
-  ranksIn: (sequence: Sequence) => RankRange,
+  parseRange: (sequence: Sequence) => RankRange,
 ): number {
   const item = keyspace.get(key);
   if (item?.type !== type) return unknownKeyWork;
@@ -142,7 +142,7 @@ export function workOnRange(
   // A small collection is cheap anyway, so count all its entries without parsing the range.
   if (item.tree === undefined) return workOnEntries(sequence, Infinity);
   try {
-    const { from, to } = ranksIn(sequence);
+    const { from, to } = parseRange(sequence);
     return workOnEntries(sequence, to - from);
   } catch (error) {
     if (error instanceof ReplyError) return 0;
@@ -173,7 +173,7 @@ export const searchPerArgument: Work = ({ count, starts, ends }) =>
   searchWork * (count - 2) + (ends[count - 1]! - starts[1]!) / bytesPerWorkUnit;
 
 /** Builds the cost estimator for a command whose argument at `index` is a count of elements. */
-export function perCount(index: number, workPerElement: number): Work {
+export function workPerCount(index: number, workPerElement: number): Work {
   return (args, keyspace) => {
     if (args.count <= index) return 0;
     const count = Number(args.integer(index) ?? 0);

@@ -28,11 +28,11 @@ import {
   defineCommands,
   OpenKey,
   Pacer,
-  perCount,
   perElement,
   readSequence,
   searchPerArgument,
   searchWork,
+  workPerCount,
 } from './access.js';
 import { infinityPattern } from './parsing.js';
 import {
@@ -303,7 +303,7 @@ export const hashCommands: readonly StoreCommand[] = defineCommands('hash', [
     opcode: 170,
     arity: -2,
     ...listingTraits,
-    work: perCount(2, searchWork),
+    work: workPerCount(2, searchWork),
     isRandom: true,
     syntax: 'key [count [WITHVALUES]]',
     summary: 'Returns random fields of a hash.',

@@ -31,12 +31,12 @@ import {
   multiPopWork,
   OpenKey,
   Pacer,
-  perCount,
   perElement,
   readSequence,
   searchPerArgument,
   workOnKey,
   workOnRange,
+  workPerCount,
 } from './access.js';
 import {
   countAt,
@@ -217,11 +217,11 @@ const negativeCountError = errorReply("ERR COUNT can't be negative");
 const negativeLengthError = errorReply("ERR MAXLEN can't be negative");
 
 function* findPositions(args: Arguments, context: CommandContext): Steps<Reply> {
-  let [firstMatch, comparisonsMax] = [1, Infinity];
+  let [rankOption, comparisonsMax] = [1, Infinity];
   let count: number | undefined;
   for (let index = 3; index < args.count; index += 2) {
     const option = index + 1 < args.count ? args.keyword(index) : '';
-    if (option === 'rank') firstMatch = negatableIntegerAt(args, index + 1) || fail(zeroRankError);
+    if (option === 'rank') rankOption = negatableIntegerAt(args, index + 1) || fail(zeroRankError);
     else if (option === 'count') count = integerAtLeast(0, args, index + 1, negativeCountError);
     else if (option === 'maxlen')
       comparisonsMax = integerAtLeast(0, args, index + 1, negativeLengthError) || Infinity;
@@ -230,8 +230,8 @@ function* findPositions(args: Arguments, context: CommandContext): Steps<Reply> 
   const matchesReply = new BoundedReply(context);
   let first = nil;
   /** The ordinal of the current match. It is below 1 for matches that the RANK option skips. */
-  let matchNumber = 1 - Math.abs(firstMatch);
-  const search = { isFromEnd: firstMatch < 0, comparisonsMax };
+  let matchNumber = 1 - Math.abs(rankOption);
+  const search = { isFromEnd: rankOption < 0, comparisonsMax };
   yield* findElements(readList(args, context), args.span(2), search, (rank) => {
     if (++matchNumber < 1) return true;
     if (count === undefined) first = integer(rank);
@@ -299,7 +299,7 @@ const popTraits = {
   flags: 'write fast',
   keys: oneKey,
   reply: 'long',
-  work: perCount(2, 1),
+  work: workPerCount(2, 1),
   syntax: 'key [count]',
 } as const;
 const moveTraits = {

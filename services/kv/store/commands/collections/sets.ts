@@ -25,13 +25,13 @@ import {
   newSequence,
   OpenKey,
   Pacer,
-  perCount,
   perElement,
   perElementOfAllKeys,
   readSequence,
   searchPerArgument,
   searchWork,
   storeSequence,
+  workPerCount,
 } from './access.js';
 import { removeMembers } from './hashes.js';
 import { countAt, integerAtLeast, negativeLimitError, noKeysError } from './parsing.js';
@@ -149,14 +149,14 @@ type SetOperation = (sets: MemberTable[], visit: (member: ByteSpan) => boolean) 
 /** Visits either the intersection of the sets, or their difference (`sets[0]` minus the rest). */
 function* filterMembers(
   sets: readonly MemberTable[],
-  isRequired: boolean,
+  isIntersection: boolean,
   visit: (member: ByteSpan) => boolean,
 ): Steps<void> {
   const pacer = new Pacer();
   for (const cursor = sets[0]!.sequence.from(0); cursor.next(); ) {
     const member = memberOfEntry(cursor);
     let index = 1;
-    for (; index < sets.length && sets[index]!.has(member) === isRequired; index++)
+    for (; index < sets.length && sets[index]!.has(member) === isIntersection; index++)
       if (pacer.isDueAfter(member)) yield;
     if (index === sets.length && !visit(member)) return;
     if (pacer.isDueAfter(member)) yield;
@@ -182,17 +182,17 @@ const union: SetOperation = function* (sets, visit) {
   }
 };
 
-function combine(operation: SetOperation, isStored: boolean): CollectionDefinition['run'] {
+function combine(operation: SetOperation, storesResult: boolean): CollectionDefinition['run'] {
   return function* (args, context) {
-    const sets = yield* readSets(args, context, isStored ? 2 : 1, args.count);
+    const sets = yield* readSets(args, context, storesResult ? 2 : 1, args.count);
     const result = new MemberTable(newSequence(context));
     let memberBytes = 0;
     yield* operation(sets, (member) => {
       if (result.add(member)) memberBytes += member.end - member.start;
       // Stop early once the reply is so long that `listMembers` will reject it.
-      return isStored || memberBytes <= context.replyBytesMax;
+      return storesResult || memberBytes <= context.replyBytesMax;
     });
-    if (!isStored) return yield* listMembers(context, result);
+    if (!storesResult) return yield* listMembers(context, result);
     storeSequence(context, args.span(1), valueType.set, result.sequence);
     return integer(result.size);
   };
@@ -279,7 +279,7 @@ export const setCommands: readonly StoreCommand[] = defineCommands('set', [
     flags: 'write fast',
     keys: oneKey,
     reply: 'long',
-    work: perCount(2, searchWork),
+    work: workPerCount(2, searchWork),
     syntax: 'key [count]',
     summary: 'Removes and returns random members of a set.',
     run: pop,
@@ -357,7 +357,7 @@ export const setCommands: readonly StoreCommand[] = defineCommands('set', [
     opcode: 184,
     arity: -2,
     ...listingTraits,
-    work: perCount(2, searchWork),
+    work: workPerCount(2, searchWork),
     isRandom: true,
     syntax: 'key [count]',
     summary: 'Returns random members of a set.',

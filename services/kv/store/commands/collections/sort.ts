@@ -74,7 +74,7 @@ function parseOptions(args: Arguments, mayStore: boolean): SortOptions {
   return options;
 }
 
-function sortKeys({ bytes, starts, ends, count }: Request): readonly number[] {
+function sortKeyIndexes({ bytes, starts, ends, count }: Request): readonly number[] {
   let keys = [1];
   for (let index = 2; index < count - 1; index++) {
     const option = latin1(bytes, starts[index], ends[index]).toLowerCase();
@@ -110,12 +110,12 @@ function* lookUp(
   element: ByteSpan,
 ): Steps<ByteSpan | undefined> {
   if (pattern === '#') return element;
-  const star = pattern.indexOf('*');
-  if (star < 0) return undefined;
-  const arrow = pattern.indexOf('->', star);
-  const field = arrow < 0 ? '' : pattern.slice(arrow + 2);
-  const suffix = pattern.slice(star + 1, field === '' ? undefined : arrow);
-  const key = pattern.slice(0, star) + textOf(element) + suffix;
+  const starIndex = pattern.indexOf('*');
+  if (starIndex < 0) return undefined;
+  const arrowIndex = pattern.indexOf('->', starIndex);
+  const field = arrowIndex < 0 ? '' : pattern.slice(arrowIndex + 2);
+  const suffix = pattern.slice(starIndex + 1, field === '' ? undefined : arrowIndex);
+  const key = pattern.slice(0, starIndex) + textOf(element) + suffix;
   const result = caller.call(field === '' ? ['get', key] : ['hget', key, field]);
   const reply = result instanceof Uint8Array ? result : yield* result;
   if (reply[0] === replyType.bulk) return { bytes: reply, start: 1, end: reply.length };
@@ -235,7 +235,7 @@ function* sort(args: Arguments, context: CommandContext, mayStore: boolean): Ste
   return integer(list.size);
 }
 
-const sortTraits = {
+const sortDefaults = {
   arity: -2,
   categories: 'set sortedset list dangerous',
   reply: 'long',
@@ -249,8 +249,8 @@ export const sortCommands: readonly StoreCommand[] = defineCommands('generic', [
     name: 'sort',
     opcode: 84,
     flags: 'write denyoom',
-    keys: sortKeys,
-    ...sortTraits,
+    keys: sortKeyIndexes,
+    ...sortDefaults,
     syntax: `${syntax} [STORE destination]`,
     summary: 'Sorts a list, set or sorted set, and returns or stores the result.',
     run: (args, context) => sort(args, context, true),
@@ -260,7 +260,7 @@ export const sortCommands: readonly StoreCommand[] = defineCommands('generic', [
     opcode: 220,
     flags: 'readonly',
     keys: oneKey,
-    ...sortTraits,
+    ...sortDefaults,
     syntax,
     summary: 'Sorts a list, set or sorted set, and returns the result.',
     run: (args, context) => sort(args, context, false),

@@ -67,7 +67,7 @@ const aggregates = new Map<string, Aggregate>([
  * A set operation. It calls `visit` with each member and score of its result, until `visit` returns
  * false. Only a union can visit the same member more than once.
  */
-type Operation = (
+type SortedSetOperation = (
   operands: Operand[],
   aggregate: Aggregate,
   visit: (member: ByteSpan, score: number) => boolean,
@@ -76,7 +76,7 @@ type Operation = (
 /** Sorts operands by size. Redis adds scores in this order, which affects how the sum rounds. */
 const smallestFirst = (operands: Operand[]): Operand[] => operands.sort((a, b) => a.size - b.size);
 
-export const union: Operation = function* (operands, _aggregate, visit) {
+export const union: SortedSetOperation = function* (operands, _aggregate, visit) {
   const pacer = new Pacer();
   for (const operand of smallestFirst(operands)) {
     for (const cursor = operand.entries(); cursor.next(); ) {
@@ -87,7 +87,7 @@ export const union: Operation = function* (operands, _aggregate, visit) {
   }
 };
 
-export const intersection: Operation = function* (operands, aggregate, visit) {
+export const intersection: SortedSetOperation = function* (operands, aggregate, visit) {
   const first = smallestFirst(operands)[0]!;
   const pacer = new Pacer();
   for (const cursor = first.entries(); cursor.next(); ) {
@@ -103,7 +103,7 @@ export const intersection: Operation = function* (operands, aggregate, visit) {
   }
 };
 
-export const difference: Operation = function* (operands, _aggregate, visit) {
+export const difference: SortedSetOperation = function* (operands, _aggregate, visit) {
   const first = operands[0]!;
   const pacer = new Pacer();
   for (const cursor = first.entries(); cursor.next(); ) {
@@ -153,7 +153,7 @@ function parseOptions(
 
 export function combine(
   name: string,
-  operation: Operation,
+  operation: SortedSetOperation,
   output: Output,
 ): CollectionDefinition['run'] {
   const noKeysError = errorReply(`ERR at least 1 input key is needed for '${name}' command`);

@@ -40,13 +40,13 @@ import {
   newSequence,
   OpenKey,
   Pacer,
-  perCount,
   perElementOfAllKeys,
   readSequence,
   searchPerArgument,
   searchWork,
   storeSequence,
   workOnRange,
+  workPerCount,
 } from './access.js';
 import {
   countAt,
@@ -328,7 +328,7 @@ const popDefaults = {
   flags: 'write fast',
   keys: oneKey,
   reply: 'long',
-  work: perCount(2, searchWork),
+  work: workPerCount(2, searchWork),
   syntax: 'key [count]',
 } as const;
 const removalDefaults = { arity: 4, flags: 'write', keys: oneKey, reply: 'short' } as const;
@@ -602,7 +602,7 @@ export const sortedSetCommands: readonly StoreCommand[] = defineCommands('sorted
     opcode: 205,
     arity: -2,
     ...listingDefaults,
-    work: perCount(2, searchWork),
+    work: workPerCount(2, searchWork),
     isRandom: true,
     syntax: 'key [count [WITHSCORES]]',
     summary: 'Returns random members of a sorted set.',
