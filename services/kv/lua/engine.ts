@@ -13,8 +13,8 @@
  *
  * Invariants:
  * - Nothing depends on the host. Tables are traversed in order of insertion, `tostring` shows no
- *   address, random numbers are seeded by the log entry, and `numbers.ts` and `realFunctions.ts`
- *   compute with integers what JavaScript engines may round differently.
+ *   address, random numbers are seeded by the log entry, and `numbers.ts` and
+ *   `deterministicMath.ts` compute with integers what JavaScript engines may round differently.
  * - Nothing survives a run. Compiled code has no state, and the globals and libraries that all
  *   runs share are read-only. A run costs the same whether or not its code was cached.
  * - A run is bounded. Every loop in the engine whose length a script controls charges the meter,

@@ -5,9 +5,9 @@
  * A parameter named `…Name` describes an operand for messages, as in `local 'x'`.
  */
 import { Frame, fail, thread } from './callStack.js';
+import { pow } from './deterministicMath.js';
 import { allocateString, charge, descend, meter } from './meter.js';
 import { numberToString, stringToNumber } from './numbers.js';
-import { pow } from './realFunctions.js';
 import type { ArithmeticOperator } from './syntax.js';
 import { firstOf, isTrue, LuaFunction, type Results, Table, typeOf, type Value } from './values.js';
 

@@ -1,8 +1,8 @@
 /** Lua's `math` library. */
 import { fail } from '../callStack.js';
+import * as real from '../deterministicMath.js';
 import { charge } from '../meter.js';
 import { decompose, scaleByPowerOfTwo } from '../numbers.js';
-import * as real from '../realFunctions.js';
 import type { Results, Table, Value } from '../values.js';
 import { Builtin, failOnArgument, int32At, library, numberAt } from './builtin.js';
 
