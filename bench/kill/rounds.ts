@@ -92,7 +92,7 @@ export function plannedRounds({ rounds, repeats, seed }: RoundPlanOptions): Plan
   }));
 }
 
-/** Pauses in acknowledgements of this many ms are reported, as is the longest of each round. */
+/** Gaps between acknowledgements of at least this many ms are reported, as is the longest gap. */
 export const reportedGapMsMin = 100;
 /** Limit for the median gap in acknowledgements, over rounds that kill or suspend the leader. */
 export const medianGapMsMax = 500;

@@ -173,6 +173,13 @@ export const differences: readonly Difference[] = [
       isError(ours, 'out of range') && isError(redis, 'timeout is negative'),
   },
   {
+    name: 'lowest rank',
+    explains: (words, ours) =>
+      isOneOf('lpos', words) &&
+      words.includes('-9223372036854775808') &&
+      isError(ours, 'out of range'),
+  },
+  {
     name: 'storage',
     explains: (words, ours, redis) =>
       isOneOf('object memory', words) && /^[$:]/u.test(String(ours)) && ours[0] === redis[0],
