@@ -30,9 +30,9 @@ import { perGroupLaws } from './runShardSchedule.js';
 export interface ShardSearch<C, R = unknown, Q = never, A = never>
   extends Pick<Search, 'seed' | 'failuresMax' | 'shrinkRunsMax' | 'reportDirectory'> {
   /**
-   * Creates the state machine, which the search wraps with `sharded`. Its commands and results must
-   * be JSON, and it must not define `refusal`. `server` is undefined if the instance is for a
-   * client or for the default model.
+   * Creates the state machine under test, which is then wrapped with `sharded`. Its commands and
+   * results must be JSON, and it must not define `refusal`. `server` is undefined if no server will
+   * run the machine, because a client or the reference model of the history check needs it.
    */
   readonly stateMachine: (server?: GroupServer) => Shardable<C, R, Q, A>;
   /** Generates the clients' commands. A command that accesses `'all'` shards is never sent. */
