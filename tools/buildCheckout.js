@@ -51,7 +51,8 @@ function build() {
   }
   dropDefaultTypeArguments();
   // A pass of their own keeps the comments in the declarations, but out of the JavaScript.
-  if (!runScript(compiler, '-p', 'tsconfig.declarations.json')) {
+  // With several threads, the order of inferred properties can differ from one build to the next.
+  if (!runScript(compiler, '-p', 'tsconfig.declarations.json', '--singleThreaded')) {
     return reportFailure('the declarations do not compile: nothing was built');
   }
   if (!runScript('dist/tools/writeBundles.js')) {
