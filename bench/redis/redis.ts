@@ -107,6 +107,9 @@ export async function run(print: Print, setCount = loads[0]!.count): Promise<boo
       return compare([subject, baseline], setCount / loads[0]!.count, print);
     });
   } finally {
+    // Stop Redis's child process that rewrites the log, or it would outlive the kill and add files.
+    const stopRewrite = ['CONFIG', 'SET', 'appendonly', 'no'];
+    await sendRedisCommands({ host: '127.0.0.1', port }, [stopRewrite]).catch(() => {});
     await redis.kill();
   }
 }
