@@ -110,7 +110,7 @@ it('SCRIPT EXISTS and FLUSH report no success while a process knows only one gro
   expect(send(restarted(), encode('SCRIPT FLUSH'))).toEqual(['unknown']);
 });
 
-it('a script cannot use the whole keyspace in a group that shares it, whoever sends it', () => {
+it('a script cannot use the whole keyspace in a group that shares it, from any sender', () => {
   const neighbours = { execute: () => Promise.reject(new Error('no other group is needed')) };
   const options = { group: 'g1', isFirst: true, neighbours, codec: slotCodec };
   const [group, restarted] = [1, 1].map((n) => sharded(shardableKvStateMachine(n), options));

@@ -1,5 +1,5 @@
 /**
- * Answers long polls for an instance's changes. If the requested changes are no longer buffered,
+ * Serves long polls for an instance's changes. If the requested changes are no longer buffered,
  * responds with the instance's current state.
  */
 import { parseState } from '../packing/packedState.js';
