@@ -1,6 +1,5 @@
 /** Alternatives to calls like `push(...items)`, which overflow the stack at about 100,000 items. */
 
-/** Appends all `items` to `target`. */
 export function pushAll<T>(target: T[], items: Iterable<T>): void {
   for (const item of items) target.push(item);
 }

@@ -63,7 +63,6 @@ export const patchLeadership = createPatcher<Leadership>((leadership) => ({
   hasToldTimeoutNow: leadership.hasToldTimeoutNow,
 }));
 
-/** Returns a copy of the progress map with one follower's entry replaced. */
 export function progressWith(
   progress: Leadership['progress'],
   followerId: ServerId,

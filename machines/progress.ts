@@ -14,7 +14,6 @@ import type { LogBase } from './log.js';
 import { createPatcher } from './patch.js';
 import type { Settings } from './settings.js';
 
-/** An unacknowledged AppendEntries request. */
 interface InFlightRequest {
   readonly lastIndex: number;
   readonly bytes: number;
@@ -23,7 +22,6 @@ interface InFlightRequest {
 interface SnapshotTransfer {
   /** The last entry that the snapshot covers. */
   readonly base: LogBase;
-  /** Offset of the chunk in flight. */
   readonly offset: number;
   /** When that chunk was sent, in ms on the leader's monotonic clock. */
   readonly sentMs: number;
@@ -193,7 +191,6 @@ export function heartbeatIndex(progress: Progress, nowMs: number, settings: Sett
   return hasLargeBacklog && isProgressing ? matchIndex : nextIndex - 1;
 }
 
-/** Records that the snapshot chunk at `offset` was sent. */
 export function afterChunkSent(progress: Progress, offset: number, nowMs: number): Progress {
   const { base } = progress.installing!;
   return { ...progress, installing: { base, offset, sentMs: nowMs } };

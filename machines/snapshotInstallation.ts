@@ -48,7 +48,6 @@ export function expectedOffset(
   return installation.state === 'waiting' ? installation.offset : undefined;
 }
 
-/** Returns the installation state after a chunk has been accepted and its write has begun. */
 export function afterChunkAccepted({
   from,
   term,
@@ -61,7 +60,6 @@ export function afterChunkAccepted({
   return { leaderId: from, term, base, state, offset: offset + bytes.length };
 }
 
-/** Whether the chunk identified by `base` and `offset` is currently being written. */
 export function isStoring(
   installation: Installation | undefined,
   base: LogBase,
@@ -83,7 +81,6 @@ export function isWritingSnapshot(
   return installation.base.index === base.index && installation.base.term === base.term;
 }
 
-/** Returns the installation state after a chunk is written: waiting for the next chunk. */
 export function afterChunkStored(installation: Installation): Installation {
   return { ...installation, state: 'waiting' };
 }

@@ -146,7 +146,6 @@ export function transitionsByEvent({
 
 type ImplementationsByName = Readonly<Record<string, unknown>>;
 
-/** Returns a machine's named implementations. */
 export function implementationsOf(machine: AnyStateMachine): {
   readonly actions: ImplementationsByName;
   readonly guards: ImplementationsByName;
@@ -156,13 +155,11 @@ export function implementationsOf(machine: AnyStateMachine): {
   return machine.implementations as never;
 }
 
-/** Returns a copy of a machine with `changes` merged into its config. */
 export function withConfigChanges(machine: AnyStateMachine, changes: object): AnyStateMachine {
   const config = { ...machine.config, ...changes };
   return createMachine(config as never, machine.implementations as never);
 }
 
-/** The type strings of XState's built-in actions. */
 export const builtInActionTypes = {
   assign: 'xstate.assign',
   cancel: 'xstate.cancel',
@@ -212,7 +209,6 @@ export interface BuiltInFunction {
   readonly stateValue?: unknown;
 }
 
-/** Whether an action is built into XState rather than a user's function. */
 export function isBuiltInAction(action: unknown): boolean {
   return (action as { readonly resolve?: unknown }).resolve !== undefined;
 }
@@ -376,7 +372,6 @@ export class HostedSystem {
     this.host = host;
   }
 
-  /** Creates an actor of this system that has no parent. */
   createRoot(logic: AnyActorLogic, id: string, input: unknown): AnyActorRef {
     return createActor(logic, { id, input, parent: { system: this } as never });
   }
@@ -393,7 +388,6 @@ export class HostedSystem {
     this.#bySystemId.clear();
   }
 
-  /** Returns the `systemId` under which the actor is currently registered, if any. */
   systemIdOf(actor: AnyActorRef): string | undefined {
     const { systemId } = internalsOf(actor);
     return systemId !== undefined && this.get(systemId) === actor ? systemId : undefined;
@@ -574,7 +568,6 @@ export function selectTransitions(
   return snapshot.machine.getTransitionData(snapshot, event);
 }
 
-/** Returns a copy of `snapshot` whose active states are those of `template`. */
 export function withActiveStatesOf(
   template: AnyMachineSnapshot,
   { status, context, output, error, children, historyValue: history }: AnyMachineSnapshot,

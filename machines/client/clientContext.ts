@@ -11,7 +11,6 @@ export interface Call {
   readonly bytes: Uint8Array;
 }
 
-/** The response to one attempt of a call. */
 export type CallResponse =
   | { readonly type: 'done'; readonly index: number; readonly bytes: Uint8Array }
   | { readonly type: 'threw'; readonly message: string }
@@ -70,13 +69,11 @@ export interface ClientRequest {
   readonly state: 'waiting' | 'sent' | 'resting';
   /** The request's sequence number in the session, assigned on the first send; 0 if none. */
   readonly sequence: number;
-  /** Number of times the request has been sent. */
   readonly attempts: number;
   /** When the next retry is due or the attempt in flight times out, in ms. */
   readonly dueMs: number;
   /** Whether an earlier attempt may have taken effect. */
   readonly isUncertain: boolean;
-  /** The reason given for the last failed attempt. */
   readonly reason: string;
 }
 
@@ -84,7 +81,6 @@ export interface ClientContext {
   readonly settings: ClientSettings;
   /** The id of the open session, or 0 for none. */
   readonly sessionId: number;
-  /** The sequence number of the next command. */
   readonly nextSequence: number;
   /** When the client last sent a command or received a result in this session, in ms. */
   readonly usedMs: number;
@@ -112,7 +108,6 @@ export type ClientEvent = { readonly atMs: number } & (
       readonly attempt: number;
       readonly answer: CallResponse;
     }
-  /** The caller cancelled the request. */
   | { readonly type: 'abort'; readonly number: number }
   /** The timer that a `wakeBy` effect requested has fired. */
   | { readonly type: 'wake' }

@@ -52,7 +52,6 @@ export function requestFromEvent({
   return { ...internalRequest(requestId, kind), bytes, timeoutMs, deadlineMs: atMs + timeoutMs };
 }
 
-/** Returns the context with a new request's size added to `unansweredBytes`. */
 export function withRequestBytes(
   client: ClientContext,
   { bytes }: ClientEventOf<'ask'>,
@@ -142,7 +141,6 @@ export function withNewAttempt(
   };
 }
 
-/** Returns the effects that send an attempt and arm its retry timer. */
 export function sendEffects(
   { sessionId }: ClientContext,
   { number: requestId, kind, sequence, attempts, bytes, dueMs, deadlineMs }: ClientRequest,

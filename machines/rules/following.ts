@@ -148,7 +148,6 @@ export function waitNoLonger(
   };
 }
 
-/** Returns the patch that records a message from the current term's leader. */
 export function recordLeaderContact(
   context: ServerContext,
   event: { readonly from: ServerId; readonly atMs: number },

@@ -9,7 +9,6 @@ import type { Entry, ServerId } from '../entry.js';
 import type { LogBase } from '../log.js';
 import type { Message } from '../messages.js';
 
-/** Builds the effect that saves a new term or vote. */
 export function persistVote(
   context: ServerContext,
   currentTerm: number,

@@ -54,7 +54,6 @@ export function confirmByLease(
   return { patch: {}, effects: [{ type: 'confirmReads', batch, readIndex: commitIndex }] };
 }
 
-/** Confirms each pending read whose heartbeat round a quorum has acknowledged. */
 export function confirmPendingReads(
   { id, configuration }: ServerContext,
   leadership: Leadership,

@@ -27,7 +27,6 @@ export function isOpened(_: ClientContext, { number, answer }: ClientEventOf<'an
   return number === openRequestId && answer.type === 'done';
 }
 
-/** Whether the servers report that the session has expired. */
 export function isExpired(client: ClientContext, event: ClientEventOf<'answered'>): boolean {
   const isCommand = findInFlight(client, event.number)?.kind === 'command';
   return isCommand && event.answer.type === 'expired' && isForCurrentAttempt(client, event);
@@ -40,7 +39,6 @@ export function isUnused(client: ClientContext, { kind, atMs }: ClientEventOf<'a
   return kind === 'command' && !hasCommandInFlight && unusedMs > client.settings.sessionUnusedMs;
 }
 
-/** Whether the request to close the session has timed out. */
 export function isCloseOverdue(client: ClientContext, { atMs }: ClientEventOf<'wake'>): boolean {
   const request = findInFlight(client, closeRequestId);
   return request !== undefined && request.dueMs <= atMs;
@@ -52,7 +50,6 @@ export function openSession(client: ClientContext, { atMs }: { atMs: number }): 
   return sendRequests(client, [internalRequest(openRequestId, 'openSession')], atMs);
 }
 
-/** Stores the new session's id and sends the queued commands. */
 export function adoptSession(
   client: ClientContext,
   event: ClientEventOf<'answered'>,

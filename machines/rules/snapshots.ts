@@ -60,7 +60,6 @@ function compactionIndex(
   return baseIndex;
 }
 
-/** Starts a snapshot transfer to each follower that needs compacted entries. */
 function startSnapshotTransfers(
   context: ServerContext,
   nowMs: number,
@@ -161,7 +160,6 @@ export function askForChunk(context: ServerContext, event: SnapshotRequest): Rul
   return withLeaderContact(context, event, [immediateResponse(context, event, offset, false)]);
 }
 
-/** Whether the event reports on the snapshot chunk that is currently being written. */
 export function isStoringChunk(context: ServerContext, event: EventOf<'chunkStored'>): boolean {
   return installation.isStoring(context.installation, event.base, event.offset);
 }
@@ -252,7 +250,6 @@ function installedResponse(context: ServerContext, base: LogBase, awaitedWrite: 
   ];
 }
 
-/** Builds an immediate response, which echoes the request's send time. */
 function immediateResponse(
   context: ServerContext,
   { from, base, sentMs }: SnapshotRequest,

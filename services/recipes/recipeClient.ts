@@ -70,10 +70,7 @@ export class RecipeClient {
     });
   }
 
-  /**
-   * Watches an instance until `select` returns a value, and resolves with that value. Resolves with
-   * undefined on timeout or abort.
-   */
+  /** Resolves with the first value that `select` returns, or undefined on timeout or abort. */
   watch<M extends AnyStateMachine, T>(
     logic: ReplicatedLogic<M>,
     timeoutMs: number,

@@ -148,10 +148,7 @@ class CronRunner {
     return snapshot.context;
   }
 
-  /**
-   * Returns the latest time at which the run for `tickMs` may be claimed. A deadline exists only if
-   * `missed` is `skip` and the run is not a repeat.
-   */
+  /** Only a run that may be skipped and is not a repeat has a deadline for its claim. */
   #claimDeadline(tickMs: number, { owedMs }: CronContext): number | undefined {
     const { missed, graceMs = graceMsDefault } = this.#options;
     return missed === 'skip' && tickMs !== owedMs ? tickMs + graceMs : undefined;
@@ -180,7 +177,6 @@ class CronRunner {
     return context;
   }
 
-  /** Executes the run that was just claimed, or declines it if the signal has aborted. */
   async #runOrDecline(context: CronContext, sentMs: number): Promise<CronContext> {
     const run = context.run!;
     if (this.#client.signal?.aborted !== true) return this.#runWork(run, sentMs);

@@ -67,7 +67,6 @@ export const systemLimits = {
   actorsMax: 1_000,
   /** The maximum nesting depth of child actors. Sends that trigger sends may nest twice as deep. */
   depthMax: 64,
-  /** The most events that actors may send each other in one step. */
   sendsMax: 10_000,
 } as const;
 

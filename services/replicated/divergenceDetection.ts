@@ -59,10 +59,7 @@ export function assertSameDigest(
   );
 }
 
-/**
- * A ring buffer of this server's state digests by log index. They are kept because the leader's
- * digest for an index arrives several entries later.
- */
+/** A ring buffer of digests by log index, since the leader's digest arrives some entries later. */
 export class RecentDigests {
   readonly #indexes: Float64Array;
   readonly #digestHalves: Int32Array;

@@ -53,7 +53,6 @@ export class EventBatcher {
     this.#isBuiltInConnection = 'events$' in connection || Symbol.asyncDispose in connection;
   }
 
-  /** Flushes the queued events, and then executes `command` in a log entry of its own. */
   executeUnbatched<R>(command: object, options?: CallOptions): Promise<R> {
     this.flush();
     return this.#connection.execute(command as never, options);

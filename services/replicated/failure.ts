@@ -22,14 +22,10 @@ export class UnhandledActivityError extends Error {}
 export interface FailureCause {
   readonly delivery: Delivery;
   readonly error: Error;
-  /** The activity whose outcome the event reports, if any. */
   readonly activity: Activity | undefined;
 }
 
-/**
- * Returns a copy of the instance that is marked as failed. The caller must already have removed the
- * timer or activity whose event caused the failure.
- */
+/** The caller must already have removed the timer or activity whose event caused the failure. */
 export function markFailed(
   instance: Instance,
   { delivery, error, activity }: FailureCause,

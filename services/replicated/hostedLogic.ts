@@ -14,7 +14,6 @@ export type HostedLogic =
       readonly original: AnyStateMachine;
       /** The copy of the user's machine that is actually run. */
       readonly machine: AnyStateMachine;
-      /** The logic of an actor that runs `machine`. */
       readonly logic: AnyActorLogic;
       /** Whether the order in which states were entered can affect a later step. */
       readonly isOrderSensitive: boolean;
@@ -48,7 +47,6 @@ function hostMachine(original: AnyStateMachine): HostedChart {
   return { kind: 'machine', original, machine, logic, isOrderSensitive };
 }
 
-/** Returns the child logic that the parent's machine defines under the name `src`. */
 export function childLogic(parent: HostedLogic | undefined, src: string): HostedLogic | undefined {
   if (parent?.kind !== 'machine') return undefined;
   const logic = childLogicsOf(parent.original).get(src);

@@ -25,11 +25,9 @@ import { needsActorSystem } from './validation/validateMachine.js';
 export interface HostedMachineOptions {
   readonly name: string;
   readonly machine: AnyStateMachine;
-  /** Returns the input for a new instance. */
   readonly input: (key: string) => unknown;
   /** Whether to detect nondeterminism by running the first step of each kind twice. */
   readonly traps: boolean | undefined;
-  /** If set to `'leader'`, side effects are allowed, and the leader runs them. */
   readonly effects?: 'leader' | undefined;
 }
 
@@ -58,10 +56,7 @@ export class HostedMachine {
     this.#systemOptions = { root: this.chart, effects };
   }
 
-  /**
-   * Computes a new instance's initial state. Without `input`, the `input` option supplies it.
-   * Errors from the machine propagate.
-   */
+  /** Without `input`, the `input` option supplies it. Errors from the machine propagate. */
   begin(
     key: string,
     stepContext: StepContext,

@@ -31,9 +31,7 @@ export interface DraftOptions {
 /** The fields of an instance that a step reads. A draft has them too, so steps can be chained. */
 export type DraftBase = Omit<Instance, 'version' | 'digest'>;
 
-/** The tentative next state of an instance. */
 export interface Draft extends DraftBase {
-  /** The instance's state, as parsed from the JSON in `text`. */
   readonly state: PackedState;
   readonly lastNumber: number;
   /** Whether the step changed the instance or emitted events. If not, the draft is not stored. */
@@ -46,10 +44,7 @@ export interface Draft extends DraftBase {
   readonly activityEvents: readonly ActivityEvent[];
 }
 
-/**
- * Computes the initial state of a new instance. If no `input` is given, the input comes from the
- * `input` option of `replicate`.
- */
+/** Computes the initial state. Without `input`, the `input` option of `replicate` supplies it. */
 export function beginDraft(
   release: MachineRelease,
   address: string,
@@ -193,7 +188,6 @@ function hasSameName(timer: TimerName, other: TimerName): boolean {
   return timer.id !== undefined && timer.id === other.id && timer.actor === other.actor;
 }
 
-/** Cancels the most recently armed timer with this id. */
 function cancelTimer(timers: readonly Timer[], name: TimerName): readonly Timer[] {
   const latest = timers.findLast((timer) => hasSameName(timer, name));
   return latest === undefined ? timers : removeTimer(timers, latest);

@@ -158,10 +158,7 @@ export class InstanceSteps extends InstanceViews {
     return { index, outcomes, ...created, ...this.#currentView(address) };
   }
 
-  /**
-   * Prepares for a client's event: sets the machine version and fires due timers. Returns the
-   * address of the target instance.
-   */
+  /** Sets the machine version, fires due timers, and returns the address of the target instance. */
   #prepareForEvent(command: InstanceCommand | SendCommand, logTimeMs: number): string {
     const release = this.release(command.release ?? 1);
     this.store.release = release.version;
@@ -175,7 +172,6 @@ export class InstanceSteps extends InstanceViews {
     return { at: this.logTimeMs, version, ...(state && { snapshot: state }), ...this.releaseTag };
   }
 
-  /** Returns the client's view of an instance, given the draft that was stored last. */
   #viewAfter({ address, isChanged, state }: Draft): InstanceView {
     const { version, release } = this.store;
     if (!isChanged) return this.viewOf(this.store.get(address)!);

@@ -313,7 +313,6 @@ class InstanceUpgrade {
     });
   }
 
-  /** Returns when a timer was armed, if that can be determined. */
   #armedMs(timer: Timer | undefined, delay: Delay, number: number, version: ActorVersion) {
     if (timer === undefined || timer.number === 0) return undefined;
     if (timer.armedMs !== undefined) return timer.armedMs;
@@ -418,7 +417,6 @@ function replacedChildError({ id, src }: PackedActor, { node, definition }: Invo
   return new Error(`${problem}; wait for its end, or change or remove the child in \`migrate\``);
 }
 
-/** Maps each invocation of the new chart to its counterpart in the old chart. */
 function pairInvocations(
   oldInvocations: readonly Invocation[],
   newInvocations: readonly Invocation[],

@@ -8,7 +8,6 @@ import type { InstanceView, ReleaseTag } from './state/instanceCommand.js';
 import { InstanceStore } from './state/instanceStore.js';
 import type { StepContext } from './validation/stepContext.js';
 
-/** Reads instances, and migrates their states to the active machine version. */
 export class InstanceViews {
   readonly watchers = new Watchers();
   readonly #releases: Releases;

@@ -77,7 +77,6 @@ export interface InstancesOptions extends InstanceStepsOptions {
   readonly onActionError?: ActionErrorListener | undefined;
 }
 
-/** The background tasks that a server runs only while it is the leader. */
 interface LeaderTasks {
   readonly leaderContext: Office<SystemCommand>;
   readonly runner: ActivityRunner;

@@ -137,7 +137,6 @@ export function migrateState(
   return inSandbox(options, () => migration.packRoot(migrate(old, from)));
 }
 
-/** A placeholder for an actor reference in a context that is being migrated. */
 class ActorPlaceholder {
   readonly number: number;
 

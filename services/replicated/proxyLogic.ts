@@ -15,7 +15,6 @@ export interface ProxyUpdate {
   snapshot(before: AnyMachineSnapshot): AnyMachineSnapshot;
 }
 
-/** The transport through which a proxy actor communicates with its replicated instance. */
 export interface ProxyPort {
   /** Subscribes to the instance's updates. Called each time a proxy actor starts. */
   follow(self: ActorSelf, onUpdate: (update: ProxyUpdate) => void): Unsubscribe;
@@ -100,7 +99,6 @@ export class ProxyActors {
   }
 }
 
-/** Returns the update that ends an actor with an error. */
 export function failureUpdate(error: unknown): ProxyUpdate {
   return { emitted: [], snapshot: (before) => ({ ...before, status: 'error', error }) as never };
 }

@@ -267,10 +267,7 @@ function createRelease<Ms extends MachinesByName>(
   return { version, machines: hosted, migrate, traps };
 }
 
-/**
- * Returns the earlier versions of the machines. Throws unless `newest` has a higher version number
- * and still defines every machine.
- */
+/** Throws unless `newest` has a higher version than `before` and still defines every machine. */
 function earlierReleases(
   newest: MachineRelease,
   before: Replicated<any> | undefined,

@@ -346,10 +346,7 @@ class InstanceProxy {
     return execute().catch((error) => this.#retryUntilSupported(error, execute, options));
   }
 
-  /**
-   * If `error` says that the cluster has not reached feature level 4 yet, retries the command until
-   * a timeout. Rethrows other errors.
-   */
+  /** Retries until a timeout while the cluster lacks feature level 4. Rethrows other errors. */
   async #retryUntilSupported<R>(error: unknown, execute: () => Promise<R>, options?: CallOptions) {
     const deadlineMs = this.#clock.monotonicMs() + (options?.timeoutMs ?? featureLevelWaitMs);
     let cause = error;
@@ -409,7 +406,6 @@ class InstanceProxy {
     return { machine: hosted.name, key };
   }
 
-  /** Returns the locally known state, or else the machine's initial state. */
   #initialSnapshot(input: unknown): AnyMachineSnapshot {
     const localState = localStateOf(this.#options.connection, this.#instanceQuery());
     return localState?.state === undefined
@@ -474,7 +470,6 @@ export interface RejectedEvent {
   readonly error: Error;
 }
 
-/** The shape of XState's persisted snapshots. */
 interface PersistedSnapshot extends Omit<PackedState, 'context' | 'output' | 'history'> {
   readonly context: unknown;
   readonly output: unknown;
@@ -506,10 +501,7 @@ function toPersistedSnapshot(snapshot: AnyMachineSnapshot): Snapshot<unknown> {
   return Object.defineProperty(fields, 'toJSON', { value: toJSON }) as unknown as Snapshot<unknown>;
 }
 
-/**
- * Converts a persisted snapshot to the stored form. Also accepts snapshots that were parsed from
- * JSON or written by release 0.1.0.
- */
+/** Also accepts snapshots that were parsed from JSON or written by release 0.1.0. */
 function fromPersistedSnapshot(state: object): PackedState {
   const { children: _, historyValue, ...rest } = state as PersistedSnapshot;
   if (historyValue === undefined) return state as PackedState;

@@ -53,10 +53,7 @@ export function decodeRelease(encoded: number): ReleaseAndRules {
  */
 const featureLevelPollMs = { first: 10, max: 250 };
 
-/**
- * Returns the command that switches the log to the newest step semantics that the feature level
- * allows, or undefined if none is needed.
- */
+/** Returns the command that adopts the newest semantics that the level allows, if one is needed. */
 export function rulesUpgradeCommand(
   { rules }: InstanceStore,
   featureLevel: number,

@@ -152,7 +152,6 @@ function unsupportedFeatureError(problem: string): Error {
   return new Error(`${problem} on every server: ${olderServerReason}`);
 }
 
-/** Returns an inert actor scope whose `self.send` and `self.getSnapshot` throw. */
 function restrictedScope(
   machine: AnyStateMachine,
   perform: (action: ExecutedAction) => void,

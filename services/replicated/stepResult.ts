@@ -13,7 +13,6 @@ export interface Delivery {
   readonly to?: number | undefined;
 }
 
-/** The state of an instance before a step. */
 export interface StepBase {
   /** The instance's key, which is the id of its root actor. */
   readonly key: string;
@@ -31,7 +30,6 @@ export interface StepResult {
   readonly emitted: readonly EventObject[];
   /** The requests to set or cancel timers that the step made, in order. */
   readonly timers: readonly TimerCommand[];
-  /** The activities that were running before the step and are still running. */
   readonly keptActivities: readonly Activity[];
   readonly started: readonly StartedActivity[];
   readonly effects: readonly LeaderAction[];
@@ -41,7 +39,6 @@ export interface StepResult {
 export type TimerCommand =
   | ({ readonly type: 'arm'; readonly delayMs: number } & Omit<Timer, 'dueMs' | 'number'>)
   | { readonly type: 'cancel'; readonly id: string; readonly actor?: number | undefined }
-  /** Cancels the timers of an actor that has stopped. */
   | { readonly type: 'cancelAll'; readonly actor: number };
 
 /** Rounds a delay to whole milliseconds. Throws if it exceeds the limit. */
@@ -61,7 +58,6 @@ export type LeaderAction = (send: (delivery: Delivery) => void) => unknown;
 
 /** An event that an actor sent to a running activity. `fromCallback` logic gets it in `receive`. */
 export interface ActivityEvent {
-  /** The actor number of the receiving activity. */
   readonly actor: number;
   readonly event: EventObject;
 }
@@ -93,7 +89,6 @@ export function activityDelivery(
   }
 }
 
-/** A send-only reference to one of an instance's actors, for use by an activity. */
 class SendOnlyActorRef {
   readonly sessionId: string;
   readonly send: (event: EventObject) => void;

@@ -29,7 +29,6 @@ export interface UpgradeCheckResult extends Incompatibilities {
  * a second line with the reason.
  */
 export interface Incompatibilities {
-  /** The number of incompatible instances for each label. */
   readonly unfit: Readonly<Record<string, number>>;
   /** The keys of the first few instances for each label. Older servers do not send them. */
   readonly keys?: Readonly<Record<string, readonly string[]>>;

@@ -32,7 +32,6 @@ export interface UpgraderHost {
   readonly releases: Releases;
   getStore(): InstanceStore;
   draftOptions(): DraftOptions;
-  /** Stores an instance that has been adapted to the new version. */
   store(draft: Draft): void;
   /** Marks an instance as failed because it could not be adapted, despite the earlier check. */
   fail(instance: Instance, error: Error): void;
@@ -52,7 +51,6 @@ export class Upgrader {
     this.#host = host;
   }
 
-  /** Whether some instances still have to be adapted to the new version by `sweep`. */
   get isAdapting(): boolean {
     return this.#host.getStore().upgradedFrom > 0 && this.#nextPage !== undefined;
   }

@@ -3,7 +3,6 @@ import type { Steps } from '../../actors/applying/slicing.js';
 
 /** Hooks that split a sharded machine's long operations into time slices; see `Slicing`. */
 export interface ShardSlicing<C, R> {
-  /** Whether a command is so large that applying it should be split into time slices. */
   isLarge(command: C): boolean;
   /**
    * Returns incremental steps that precompute the result of the log entry at `index`, which applies

@@ -10,7 +10,6 @@ import type { ShardsEvent } from './planning/nextConfiguration.js';
 import type { ShardConfiguration } from './shardConfiguration.js';
 import type { ShardStatus } from './shardStatus.js';
 
-/** The fields by which the destination group identifies a shard move. */
 interface MoveIdentity {
   /** The source group. */
   readonly from: string;
@@ -122,7 +121,6 @@ export function decodeShardOrder(command: Uint8Array): ShardOrder | undefined {
   return carriesChunk(header) ? { ...header, bytes: command.subarray(end) } : header;
 }
 
-/** Whether a command carries a chunk of shard data. */
 export function carriesChunk(
   controlCommand: ShardOrder,
 ): controlCommand is ShardOrderOf<'stage' | 'decide'> {

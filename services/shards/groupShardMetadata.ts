@@ -111,7 +111,6 @@ function rejected(reason: string, planner?: string): ShardVerdict {
   return { verdict: 'notPlanned', reason, ...(planner === undefined ? {} : { planner }) };
 }
 
-/** Builds the state of the shard controller's statechart from the latest configuration. */
 function stateOf(latest: ShardConfiguration): PackedState {
   const context = pack({ latest, earlier: [] } satisfies ShardsContext, 'context');
   const value = latest.seeking === undefined ? 'divided' : 'seeking';
@@ -143,7 +142,6 @@ function successorOf(
   return candidates.find((name) => !event.groups.includes(name));
 }
 
-/** The plan changes that are allowed while the planner recovers from a rollback of its log. */
 const changesDuringRecovery = new Set(['reconcile', 'relocate', 'lose']);
 
 /** Part of the error for a plan change that must wait until other groups have responded. */
@@ -185,7 +183,6 @@ export class GroupShards {
     return this.#status;
   }
 
-  /** Whether this is the first group and its metadata is still in the initial state. */
   get isPristine(): boolean {
     const { sources, nextMove, plan, identity } = this.#table.pack();
     const hasMoved = sources.length > 0 || nextMove > 0;

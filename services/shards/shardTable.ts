@@ -381,7 +381,6 @@ export class ShardTable {
   }
 }
 
-/** Returns the error message for a command that needs a group identity (feature level 4). */
 export function upgradeError(group: string): string {
   return `${group} has a server that is down or older than 0.3.0; start and upgrade all of them`;
 }

@@ -134,10 +134,7 @@ export class ShardLeader<C> {
     refreshPlan(exchange, groupsToAsk(status().plan, options.group));
   }
 
-  /**
-   * Starts or stops moves and plan broadcasts to match the replicated state. Call it after applying
-   * a control command or restoring a snapshot.
-   */
+  /** Call this after applying a control command or restoring a snapshot. */
   reconcile(): void {
     this.#mover.reconcile();
     this.#broadcaster.reconcile();
@@ -368,7 +365,6 @@ class Sharded<C, R, Q, A> {
     return transactions.length === 0 ? status : { ...status, transactions };
   }
 
-  /** Rejects a move if a transaction has held a lock on one of its shards for too long. */
   #rejectLockedMove(command: ShardOrder, { at }: AppliedEntry): ShardVerdict | undefined {
     if (command.order !== 'begin') return undefined;
     const shard = this.#transactions.findLongLockedShard(command, at);
@@ -432,7 +428,6 @@ class Sharded<C, R, Q, A> {
     );
   }
 
-  /** Calls `run` if this group can serve the request now, and redirects it otherwise. */
   #serveOrRedirect<T extends R | A>(
     request: C | Q,
     isQuery: boolean,
@@ -469,7 +464,6 @@ class Sharded<C, R, Q, A> {
     return undefined;
   }
 
-  /** Returns a redirect if the shard is migrating or owned by another group. */
   #ownershipRedirect(shard: number): ShardObjection | undefined {
     const redirect = this.#metadata.table.redirectFor(shard);
     if (redirect?.to !== '' || this.#machine.whenRouting === undefined) {

@@ -49,7 +49,6 @@ export class ShardedClient<C, R, Q = never, A = never> {
   readonly #codec: ShardCodec<C, R>;
   readonly #ownerLoader: OwnerLoader;
   readonly #router: MachineRouter<C, R, Q, A>;
-  /** Why the latest status query failed. */
   #statusError: unknown = new Error('there is no group');
 
   constructor(options: ShardedClientOptions<C, Q>) {
@@ -147,7 +146,6 @@ export class ShardedClient<C, R, Q = never, A = never> {
       routingTable.learnOwner(shard, shards.to);
   }
 
-  /** Calls `start` once the shards' owners are known, and returns a promise of its outcome. */
   #call<T>(start: (done: (outcome: Settled<T>) => void) => void): Promise<T> {
     return new Promise((resolve, reject) => {
       this.#ownerLoader.whenLoaded((isLoaded) => {

@@ -16,7 +16,6 @@ const magic = Uint8Array.of(0xff, 0x53, 0x48, 0x41, 0x52, 0x44, 0x53);
 const level4Magic = magic.map((byte, i) => (i === magic.length - 1 ? 0x34 : byte));
 const headerBytes = magic.length + 4;
 
-/** Stands in for a byte array in the JSON text, and gives its length. */
 interface BytesPlaceholder {
   readonly '@bytes': number;
 }

@@ -9,7 +9,6 @@ type Watch<Q, A> = NonNullable<StateMachine<never, never, Q, A>['watch']>;
 
 export interface ShardedWatchesOptions<Q, A> {
   readonly watch: Watch<Q, A>;
-  /** Returns a redirect if a shard of the query is migrating or owned by another group. */
   readonly redirectFor: (query: Q) => ShardObjection | undefined;
 }
 

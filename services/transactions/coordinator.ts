@@ -22,7 +22,6 @@ export type SendCommand<C, R> = (
   onResponse: (response: ParticipantResponse<R>) => void,
 ) => void;
 
-/** The outcome of a transaction, as far as this coordinator has observed it. */
 export interface CoordinatorResult<R> {
   /** Whether the transaction committed. Undefined if its outcome has been forgotten. */
   readonly isCommitted: boolean | undefined;
@@ -46,7 +45,6 @@ export interface CoordinatorOptions<C, R> {
   readonly onBlocked?: (() => void) | undefined;
   /** Called when the commit decision becomes known. Not called for an abort. */
   readonly onCommitted?: () => void;
-  /** Called when the transaction has finished in all participants. */
   readonly onFinished: (result: CoordinatorResult<R>) => void;
 }
 
@@ -192,7 +190,6 @@ export type CommandsByGroup<C, R> = readonly (readonly [
   order: TransactionCommand<C, R>,
 ])[];
 
-/** Returns the name of every participant except the first and the last. */
 export function middleParticipants<C>({ parts }: TransactionRecord<C>): readonly string[] {
   return parts.slice(1, -1).map(({ group }) => group);
 }

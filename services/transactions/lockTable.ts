@@ -4,12 +4,10 @@ import { ShortLivedMap } from '../../actors/pending/shortLivedMap.js';
 import type { ShardObjection } from '../shardable/shardable.js';
 import type { CommandResult, ParticipantResult } from './transactionCommand.js';
 
-/** The interface that a participant needs from its sharded state machine. */
 export interface ParticipantHost<C, R> {
   readonly group: string;
   /** Returns how many times this group has left the shard plan. Undefined means 0. */
   incarnation(): number | undefined;
-  /** The shards that a command accesses, or `'all'`. */
   shardsOf(command: C): readonly number[] | 'all';
   /** Returns a redirect if the shard is migrating or owned by another group. Ignores locks. */
   redirectFor(shard: number): ShardObjection | undefined;

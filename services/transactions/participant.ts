@@ -44,7 +44,6 @@ interface OriginState<C, R> {
   known: Map<number, ParticipantRecord<C, R>>;
 }
 
-/** The outcome of a transaction that a recovery coordinator finished. */
 interface RecoveredOutcome<R> {
   readonly transaction: number;
   readonly isDone: boolean;

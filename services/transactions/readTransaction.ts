@@ -16,7 +16,6 @@ export interface ReadPart<Q> {
   readonly shards: readonly number[];
 }
 
-/** A query result, with the log index of the state that it was read from. */
 export interface IndexedResult<A> {
   readonly index: number;
   readonly answer: A;

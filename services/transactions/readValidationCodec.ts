@@ -18,7 +18,6 @@ export interface ReadingsCodec<Q, A> {
   readonly indexed?: IndexedReadCodec<Q, A> | undefined;
 }
 
-/** The results of several queries, and the log index of the state that they were read from. */
 export interface IndexedAnswers {
   /** The log index of the state that was read, or 0 if the server does not know it yet. */
   readonly index: number;

@@ -13,7 +13,6 @@ export interface ShardReading {
 }
 
 export class ShardChanges {
-  /** For each shard, the index of the last entry that changed it. */
   readonly #lastChangeIndexes: Float64Array;
   /** Changes before this log index are not tracked. */
   #firstTrackedIndex = Number.POSITIVE_INFINITY;
@@ -43,7 +42,6 @@ export class ShardChanges {
     this.#lastChangeIndexes.fill(this.#currentIndex, first, last + 1);
   }
 
-  /** Whether the shards are certainly unchanged since the read. */
   isUnchanged({ index, shards }: ShardReading): boolean {
     return (
       index >= this.#firstTrackedIndex &&

@@ -41,7 +41,6 @@ export class ShardTransactions<C, R> {
     return this.#participant.locks;
   }
 
-  /** The transactions that have locks in this group, for status queries. */
   get lockHolders(): readonly LockHolder[] {
     const byId = new Map<string, LockHolder & { readonly shards: number[] }>();
     for (const [shard, { from, transaction, at }] of this.#participant.locks) {

@@ -54,7 +54,6 @@ export interface TransactOptions<C, R> {
    * undefined if a move has left one command with shards in several groups.
    */
   readonly parts: () => readonly TransactionPart<C>[] | undefined;
-  /** Called with a redirect when a shard is not in the expected group. */
   readonly onRedirect: (redirect: ShardObjection) => void;
   readonly probe: LivenessProbe<C, R>;
   readonly clock: Clock;
@@ -171,7 +170,6 @@ class RetryLoop<C, R> {
     this.#options.onSettledOrBlocked?.();
   }
 
-  /** Coordinates the transaction until it finishes or the deadline passes. */
   #coordinate(transaction: TransactionRecord<C>, lowWatermark: number): void {
     const { probe, clock, returnsAtCommit, onSettledOrBlocked } = this.#options;
     const { waitsForLocks = true } = this.#options;

@@ -39,7 +39,6 @@ type Batch<C, R> = readonly QueuedTransaction<C, R>[];
 interface BatchQueue<C, R> {
   inFlight: readonly Batch<C, R>[];
   readonly waiting: QueuedTransaction<C, R>[];
-  /** The moving average of the number of transactions per batch. */
   averageLength: number;
   lastDurationMs: number;
   /** Cancels the timer that limits how long this queue waits for the other queues. */
@@ -61,7 +60,6 @@ export class TransactionBatcher<C, R> {
     this.#unbatchedMax = unbatchedMax;
   }
 
-  /** Runs a transaction like {@link transact}, possibly as part of a batch. */
   transact(options: BatchableOptions<C, R>, done: (outcome: TransactionOutcome<R>) => void): void {
     const queueKey = [options.returnsAtCommit === true, ...options.groups.toSorted()].join();
     const queue: BatchQueue<C, R> = this.#queues.get(queueKey) ?? newQueue();

@@ -82,10 +82,7 @@ function encodeWithBytes(opcode: number, value: object): Uint8Array {
   return encoded;
 }
 
-/**
- * The inverse of {@link encodeWithBytes}. It copies the byte arrays, so that they do not keep the
- * whole log entry in memory.
- */
+/** The byte arrays are copied, so that they do not keep the whole log entry in memory. */
 function decodeWithBytes(encoded: Uint8Array): unknown {
   const view = new DataView(encoded.buffer, encoded.byteOffset, encoded.length);
   const payloadStart = headerBytes + view.getUint32(1);

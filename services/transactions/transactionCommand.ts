@@ -65,7 +65,6 @@ export type ParticipantResponse<R> =
   | ParticipantResult<R>
   | { readonly verdict: 'notDone' | 'unknown'; readonly reason: string };
 
-/** The result of one command, or the message of the error that it threw. */
 export type CommandResult<R> = { readonly result: R } | { readonly error: string };
 
 export type ResultsByGroup<R> = Readonly<Record<string, readonly CommandResult<R>[]>>;

@@ -9,10 +9,8 @@ import type { Packed } from '../replicated/packing/pack.js';
 /** The header that carries the host name the client used, because proxies rewrite `Host`. */
 export const hostHeader = 'raftchart-host';
 
-/** The maximum number of events in one request. */
 export const eventsMax = 64;
 
-/** The maximum length of an id that a client chooses. */
 export const idLengthMax = 128;
 
 export interface Address {
@@ -71,7 +69,6 @@ export interface ErrorResponse {
   readonly error: WireError;
 }
 
-/** The fields that all successful responses share. */
 export interface TimedResponse {
   /** The cluster's time when the response was sent, in ms. */
   readonly at: number;
@@ -86,7 +83,6 @@ export interface SendResponse {
   /** The instance's state. Absent if the instance does not exist or the client may not read it. */
   readonly state?: VisibleState | undefined;
   readonly created: boolean;
-  /** One outcome for each event of the request. */
   readonly outcomes: readonly ({ readonly handled: boolean } | ErrorResponse)[];
 }
 

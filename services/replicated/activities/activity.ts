@@ -87,10 +87,7 @@ export function activity<O, I = unknown>(
   return logic;
 }
 
-/**
- * Returns a random id prefix, so that activities outside a cluster get distinct ids in each
- * process.
- */
+/** The prefix gives activities outside a cluster distinct ids in each process. */
 function randomPrefix(): string {
   const random = systemRandom();
   return [0, 1, 2].map(() => random.integer(2 ** 32, 'activity id').toString(36)).join('-');

@@ -28,13 +28,11 @@ interface Lane {
   readonly active: Set<Task>;
 }
 
-/** The leader's record of a pending activity. */
 interface Task {
   readonly number: number;
   readonly lane: Lane;
   run?: ActivityRun;
   cancelDelay?: Cancel;
-  /** Events that were sent to the activity before it started. */
   inbox?: EventObject[];
 }
 

@@ -13,7 +13,6 @@ import {
 } from 'xstate';
 import type { ActivityCall } from './activity.js';
 
-/** Receives the events and the outcome that a running actor sends to its parent. */
 export interface LogicListener {
   /** Receives an event from `sendBack` (kind `event`) or an observable's value (`snapshot`). */
   onReport(kind: 'event' | 'snapshot', value: unknown): void;

@@ -60,7 +60,6 @@ export interface SettleCommand {
   /** The fencing token of the claim under which the activity ran. */
   readonly token: number;
   readonly output?: Packed;
-  /** Set instead of `output` if the activity failed. */
   readonly error?: Packed;
   /** The delay before the next attempt, in ms. If set, `output` and `error` are absent. */
   readonly retryInMs?: number;

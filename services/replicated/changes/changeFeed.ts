@@ -11,7 +11,6 @@ import type { InstanceUpdate, Unsubscribe } from './watchable.js';
 /** Called when an instance changes. `getUpdate` builds the update on demand. */
 export type ChangeListener = (version: number, getUpdate: () => InstanceUpdate) => void;
 
-/** Holds the change listeners of each instance address, and the buffer of recent changes. */
 export class Watchers {
   /** The buffer of recent changes. It records every change, even one that has no listeners. */
   readonly recent = new ChangeRing();
@@ -60,7 +59,6 @@ function updateOf({ version, text, emitted, rejected }: Change): InstanceUpdate 
   return { version, state, emitted, ...(rejected === undefined ? {} : { rejected }) };
 }
 
-/** The part of a server's instance state that is needed to answer watch requests. */
 export interface ChangeSource {
   readonly watchers: Watchers;
   readonly store: InstanceStore;

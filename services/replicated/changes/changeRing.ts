@@ -60,7 +60,6 @@ export class ChangeRing {
     return { changes: this.#changes.length - this.#oldestIndex, length: this.#totalLength };
   }
 
-  /** Drops all changes, and starts recording after `version`. */
   reset(version: number): void {
     this.#changes = [];
     this.#arrivals = [];

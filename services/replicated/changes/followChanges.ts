@@ -40,7 +40,6 @@ export interface ActorConnection {
   connections?(): readonly unknown[] | Promise<readonly unknown[]>;
 }
 
-/** Returns a connection to each group behind `connection`. */
 export async function groupsOf(connection: ActorConnection): Promise<readonly ActorConnection[]> {
   return ((await connection.connections?.()) ?? [connection]) as readonly ActorConnection[];
 }

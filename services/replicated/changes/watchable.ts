@@ -11,7 +11,6 @@ export interface InstanceUpdate extends ReleaseTag {
   readonly version: number;
   /** The state of the instance, or undefined if the instance does not exist. */
   readonly state: PackedState | undefined;
-  /** The events that the step emitted. */
   readonly emitted: readonly EventObject[];
   /** Set if the machine threw on an event from a timer or an activity: the event and the error. */
   readonly rejected?: { readonly event: unknown; readonly error: Error } | undefined;

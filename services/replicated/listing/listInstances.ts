@@ -29,7 +29,6 @@ export interface InstanceCounts {
 const retryDelayMs = 10;
 const timeoutMsDefault = 5_000;
 
-/** Returns one page of up to `limit` instances, and the cursor for the next page. */
 export async function listInstances(
   connection: ActorConnection,
   query: InstanceFilter & { readonly limit: number; readonly after: string | undefined },

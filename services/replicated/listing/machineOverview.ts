@@ -13,7 +13,6 @@ export interface OutlineTransition {
   readonly event: string;
 }
 
-/** The states and transitions of a machine, without guards and actions. */
 export interface ChartOutline {
   readonly states: readonly OutlineState[];
   readonly transitions: readonly OutlineTransition[];

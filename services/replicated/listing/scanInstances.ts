@@ -10,7 +10,6 @@ import { shardCount, shardOfAddress } from '../state/shardMapping.js';
 export interface InstanceFilter {
   /** Selects the instances of the machine with this name. Default: all machines. */
   readonly machine?: string | undefined;
-  /** Selects the instances whose key starts with this prefix. */
   readonly prefix?: string | undefined;
   /** Selects instances by state, like `snapshot.matches`: `'paying'` or `{ paying: 'card' }`. */
   readonly state?: StateValue | undefined;
@@ -24,7 +23,6 @@ export interface ScanQuery extends InstanceFilter {
   readonly shards?: readonly number[] | undefined;
   /** The cursor: the scan starts after the instance with this address. */
   readonly after?: string | undefined;
-  /** The maximum number of instances that a `list` scan returns. */
   readonly limit?: number | undefined;
 }
 

@@ -21,7 +21,6 @@ export interface MessageReceivers {
   readonly logTimeMs: number;
   /** Applies a message's event. Returns why the receiver rejected it, or undefined. */
   receive(address: string, event: Packed): UndeliveredEvent['reason'] | undefined;
-  /** Tells the watchers of an instance that an event was rejected. */
   reportRejection(address: string, event: Packed, error: Error): void;
 }
 
@@ -31,7 +30,6 @@ export function isMessageEvent(event: EventObject): event is MessageEvent {
 
 export class MessageDelivery {
   readonly #receivers: MessageReceivers;
-  /** The messages that instances have sent while the current log entry is being applied. */
   #sentMessages: Message[] = [];
   #deliveredCount = 0;
 

@@ -9,7 +9,6 @@ import {
   type ParameterizedObject,
 } from 'xstate';
 
-/** The type of the emitted event that carries a message. */
 export const messageType = 'xstate.replicated.message';
 
 export interface MessageEvent {

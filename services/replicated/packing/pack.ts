@@ -202,7 +202,6 @@ function isPlainNumber(value: number): boolean {
   return Number.isFinite(value) && !Object.is(value, -0);
 }
 
-/** Whether a value is a JSON primitive, and so needs no encoding. */
 function isPlainLeaf(value: unknown): value is string | number | boolean | null {
   if (typeof value === 'number') return isPlainNumber(value);
   return typeof value === 'string' || typeof value === 'boolean' || value === null;

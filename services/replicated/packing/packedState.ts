@@ -49,9 +49,7 @@ export interface PackedActor {
   readonly isSynced?: true | undefined;
   /** Set if the actor receives no more events. */
   readonly hasEnded?: true | undefined;
-  /** The actor's state, if the actor is a machine. */
   readonly state?: PackedMachineState;
-  /** The actor's snapshot, if the actor is not a machine. */
   readonly snapshot?: Packed;
 }
 
@@ -59,7 +57,6 @@ export function sessionIdOf(actorNumber: number): string {
   return `x:${actorNumber}`;
 }
 
-/** The maximum number of results of `snapshotTemplateOf` that are cached for each machine. */
 const templatesMax = 1_000;
 
 const templatesByMachine = new WeakMap<AnyStateMachine, Map<string, AnyMachineSnapshot>>();
@@ -196,7 +193,6 @@ export const withChildViews: Extension = withActors(
 
 const statesByChildren = new WeakMap<object, PackedState>();
 
-/** Returns the children of a snapshot from `resolveSnapshot`, as fields of a packed state. */
 export function packedChildrenOf(
   snapshot: AnyMachineSnapshot,
 ): Pick<PackedState, 'childIds' | 'actors'> {

@@ -25,7 +25,6 @@ class DateTraps {
   readonly #traps: readonly (() => never)[];
   #hasDates = false;
   #isStepping = false;
-  /** The original Date methods, saved while their throwing replacements are installed. */
   #originals: readonly unknown[] | undefined;
 
   constructor({ prototype }: DateConstructor, createTrap: (name: string) => () => never) {
@@ -65,7 +64,6 @@ class DateTraps {
   }
 }
 
-/** A global object, such as `crypto`, whose properties may be replaced during a step. */
 type GlobalObject = Record<string, unknown>;
 
 const platform = globalThis as unknown as GlobalObject;
@@ -218,7 +216,6 @@ function replacementsFor(holder: unknown, byName: GlobalObject): Replacement[] {
 
 // ---- log time
 
-/** The clock value and random number generator of the step that is running. */
 interface SandboxedStep {
   readonly at: number;
   readonly bits: SeededBits;
@@ -285,10 +282,7 @@ const performanceObject = optionalGlobal('performance');
 const cryptoObject = optionalGlobal('crypto');
 const processObject = optionalGlobal('process');
 
-/**
- * Returns the object or prototype that defines a method. Replacing the method there is faster than
- * overriding it on `object`.
- */
+/** Replacing a method on the prototype that defines it is faster than overriding it on `object`. */
 function definingObjectOf(object: GlobalObject, name: string): GlobalObject {
   return Object.hasOwn(object, name) ? object : Object.getPrototypeOf(object);
 }

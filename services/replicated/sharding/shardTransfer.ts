@@ -118,7 +118,6 @@ export function lastShardThatFits(store: InstanceStore, { first, last }: Shards,
   return last;
 }
 
-/** Imports a chunk of shard data, as part of applying the log entry at `index`. */
 export function importShards(
   store: InstanceStore,
   chunk: Uint8Array,

@@ -76,7 +76,6 @@ export interface Instance {
   readonly reason?: Packed | undefined;
   /** The version of the machines that produced the state. */
   readonly release: number;
-  /** This instance's contribution to the state digest. */
   readonly digest: StateDigest;
 }
 
@@ -108,7 +107,6 @@ export function createInstance(fields: Omit<Instance, 'digest'>): Instance {
   return failure === undefined ? instance : { ...instance, failure, reason };
 }
 
-/** Serializes the address, version and metadata of an instance as JSON. */
 export function serializeHeader(instance: Omit<Instance, 'digest' | 'text'>): string {
   const { address, version, timers, activities, failure, release } = instance;
   if (release === 1 && timers.length + activities.length === 0 && failure === undefined) {

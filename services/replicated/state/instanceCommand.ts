@@ -50,7 +50,6 @@ export interface BatchResult {
 }
 
 export const commandLimits = {
-  /** Maximum number of events in one command. */
   eventsMax: 256,
   /** Maximum length of a command's id, in characters. */
   idLengthMax: 256,
@@ -58,10 +57,8 @@ export const commandLimits = {
   batchResultLengthMax: 1024 * 1024,
 } as const;
 
-/** Whether the event triggered a transition, or why the event was rejected. */
 export type EventOutcome = { readonly handled: boolean } | { readonly error: string };
 
-/** The result of a {@link SendCommand}. */
 export interface SendResult extends ReleaseTag {
   /** The log index of the command. For a duplicate, this is the index of the original command. */
   readonly index: number;
@@ -103,7 +100,6 @@ export interface ReleaseTag {
   readonly release?: number;
 }
 
-/** The state of an instance after an event. */
 export interface InstanceResult extends InstanceView {
   /** The log index of the event. */
   readonly index: number;
@@ -113,7 +109,6 @@ export interface InstanceResult extends InstanceView {
   readonly handled?: boolean;
 }
 
-/** Reads the state of an instance, or its changes. */
 export interface InstanceQuery {
   readonly machine: string;
   readonly key: string;

@@ -212,7 +212,6 @@ function isBefore({ timer: a }: QueuedTimer, { timer: b }: QueuedTimer): boolean
   return a.dueMs < b.dueMs || (a.dueMs === b.dueMs && a.number < b.number);
 }
 
-/** The counters and version numbers that all instances in a store share. */
 export interface StoreCounters {
   /** The sequence number of the latest change to any instance. */
   readonly version: number;
@@ -220,7 +219,6 @@ export interface StoreCounters {
   readonly lastNumber: number;
   /** The version of the machines; 0 before the first command. */
   readonly release: number;
-  /** The version of the step semantics. */
   readonly rules: number;
   readonly upgradedFrom?: number | undefined;
   readonly tokenOffset?: number | undefined;
@@ -236,7 +234,6 @@ export interface FrozenInstanceStore extends StoreCounters {
 }
 
 export interface NextInstance extends Omit<Instance, 'version' | 'digest'> {
-  /** The highest timer or activity number assigned so far. */
   readonly lastNumber: number;
 }
 
@@ -320,7 +317,6 @@ export class InstanceStore {
     return this.#timerQueue.length;
   }
 
-  /** The sequence number of the latest change to any instance. */
   get version(): number {
     return this.#version;
   }

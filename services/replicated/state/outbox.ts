@@ -65,7 +65,6 @@ export class Outbox {
     return this.#length;
   }
 
-  /** Returns the destination shards of the messages in the outbox. */
   destinations(): number[] {
     return [...this.#channels.keys()];
   }
@@ -150,7 +149,6 @@ export class Outbox {
     return watermarks;
   }
 
-  /** Removes the messages and watermarks that belong to the given shards. */
   drop(isDropped: (shard: number) => boolean): void {
     for (const watermark of watermarksOf(this.messages(isDropped))) this.confirm(watermark);
     for (const [from, to] of this.watermarks(isDropped)) {

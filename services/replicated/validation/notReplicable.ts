@@ -7,7 +7,6 @@ export interface Finding {
   /** Where the problem is: the id of the state, and the location within that state. */
   readonly state: string;
   readonly reason: string;
-  /** Advice on how to fix the problem. */
   readonly remedy: string;
 }
 

@@ -7,7 +7,6 @@ import { systemClock } from '../../../actors/time/clock.js';
 export interface StepContext {
   /** Log time, in ms since the Unix epoch. */
   readonly at: number;
-  /** The seed for `random()` during this step. */
   readonly seed: number;
   /** True in the simulator, where the checks for nondeterminism are enabled by default. */
   readonly isSimulated?: boolean;
@@ -41,7 +40,6 @@ export function random(): number {
   return ((x ^ (x >>> 15)) >>> 0) / twoTo32;
 }
 
-/** Runs `step` with `now()` and `random()` bound to `context`. */
 export function withStepContext<T>(context: StepContext, step: () => T): T {
   const [outerContext, outerDrawCount] = [currentContext, drawCount];
   currentContext = context;

@@ -20,7 +20,6 @@ import { isMachine } from '../packing/childLogic.js';
 import { pack } from '../packing/pack.js';
 import type { Finding } from './notReplicable.js';
 
-/** The advice in error messages about an action or an actor that has side effects. */
 export const effectsRemedy = "give replicate() the option effects: 'leader'";
 
 const { sendTo, spawnChild, stopChild } = builtInActionTypes;
@@ -49,7 +48,6 @@ export function logicKindOf(logic: AnyActorLogic): 'machine' | 'reducer' | 'acti
 }
 
 interface ValidatorOptions {
-  /** The name under which the root machine is replicated. */
   readonly name: string;
   readonly effects: 'leader' | undefined;
   /** The machines validated so far. This ends the recursion if a machine invokes itself. */

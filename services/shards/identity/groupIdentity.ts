@@ -28,10 +28,8 @@ import type { GroupIdentity, GroupRecovery } from './identityRecords.js';
 
 export type { GroupIdentity, GroupRecovery };
 
-/** The feature level that introduced identities and reconciliation. */
 export const identityLevel = 4;
 
-/** A server's report of the address at which it runs. */
 export interface SiteReport {
   readonly server: ServerId;
   readonly site: string;

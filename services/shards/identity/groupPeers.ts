@@ -15,7 +15,6 @@ export interface GroupPeers {
     command: ShardOrder,
     done: (verdict: ShardVerdict | undefined) => void,
   ): void;
-  /** Commits or aborts a transaction at one participant. */
   endTransaction(
     group: string,
     command: Extract<TransactionCommand<never, never>, { order: 'end' }>,

@@ -23,7 +23,6 @@ export interface GroupLock {
 export interface OrphansOptions {
   readonly peers: GroupPeers;
   readonly plan: ShardConfiguration;
-  /** The status of every group. */
   readonly statuses: ReadonlyMap<string, ShardStatus>;
   /** The locks seen before `statuses` was read. Only these locks can be declared orphans. */
   readonly earlierLocks: readonly GroupLock[];
@@ -51,7 +50,6 @@ export function holdsLocksOf(
   return transactions.some((lock) => lock.from === from && lock.transaction === transaction);
 }
 
-/** Tries to finish the orphaned transactions among `earlierLocks`, and then calls `done`. */
 export function finishOrphans(options: OrphansOptions, done: () => void): void {
   const { statuses, earlierLocks } = options;
   const orphans = earlierLocks.filter(

@@ -25,7 +25,6 @@ export interface PeerMonitorOptions {
   /** Returns the status of the leader's own group. */
   readonly status: () => ShardStatus;
   readonly peers: GroupPeers;
-  /** Returns a random id for a recovery. */
   readonly randomId: () => string;
   /** The plural word for shards in messages, such as `slots`. */
   readonly noun: string;
@@ -126,7 +125,6 @@ export class PeerMonitor {
     });
   }
 
-  /** Records that a provisional plan was compared with a peer's plan and remains valid. */
   #recordComparison(peer: string, theirs: ShardStatus): void {
     const { group, peers, status } = this.#options;
     const ours = status();

@@ -44,7 +44,6 @@ export function hasProvisionalPlan(group: string, { plan, recovery }: PlanStatus
   return isAuthor && recovery !== undefined && !recovery.isSettled && !recovery.hasTakenOver;
 }
 
-/** Returns the groups with which a provisional plan has not been compared yet. */
 export function uncomparedGroups(group: string, holder: PlanStatus): readonly string[] {
   if (!hasProvisionalPlan(group, holder)) return [];
   const { comparedWith = [] } = holder.recovery!;

@@ -24,7 +24,6 @@ export const rebalanceMachine = setup({
   actions: {
     /** Sends the plan to the destination, as a liveness probe. */
     ask: () => {},
-    /** Starts to move the next shards. */
     begin: () => {},
     throttle: () => {},
     rest: () => {},

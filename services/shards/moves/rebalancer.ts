@@ -29,7 +29,6 @@ export interface RebalancerOptions<C> {
   readonly codec: ShardCodec<C, unknown>;
   readonly exchange: Pick<PlanExchange<C>, 'sendPlan'>;
   readonly destinations: Pick<Destinations, 'reserve' | 'unblock'>;
-  /** Returns this group's shards and its newest plan. */
   readonly status: () => ShardStatus;
   /** Whether the other groups have been sent the current plan, so that moves may start. */
   readonly mayBegin: () => boolean;
@@ -144,7 +143,6 @@ interface MoveInFlight {
 class MoveStream<C> {
   readonly #options: MoveStreamOptions<C>;
   readonly #actor: Actor<typeof rebalanceMachine>;
-  /** The move in flight, with its start time and the commit latency of its `begin` entry. */
   #moveInFlight: MoveInFlight | undefined;
   #backoffMs = backoffMinMs;
   #throttleMs = 0;

@@ -98,9 +98,7 @@ class Transfer<C> {
   #sentBytes = 0;
   /** How far the destination's clock is ahead, as of the start of this attempt. */
   #clockOffsetMs = 0;
-  /** The cursor at which the next chunk starts. */
   #cursor: Uint8Array | undefined;
-  /** The last chunk, which is sent with the request to accept or reject the move. */
   #lastChunk: Uint8Array = new Uint8Array(0);
   #cancelTimer: Cancel | undefined;
   #isStopped = false;

@@ -61,7 +61,6 @@ export type ShardsEvent =
   /** Merges a lost planner's configuration that the new planner never received. */
   | { readonly type: 'learn'; readonly configuration: ShardConfiguration };
 
-/** The maximum number of groups. */
 export const groupsMax = 100;
 
 type EventOf<T extends ShardsEvent['type']> = Extract<ShardsEvent, { type: T }>;
@@ -254,10 +253,8 @@ function applyCancel(
   return { ...withReinstated(latest, names), ranges, cancelled: latest.number + 1 };
 }
 
-/** The error for a `cancel` event that refers to an outdated configuration. */
 export const planChangedMessage = 'cancel: the plan has changed meanwhile';
 
-/** Returns the plan's active groups, plus the leaving groups that `names` lists. */
 function withReinstated({ groups, leaving = {} }: ShardConfiguration, names: readonly string[]) {
   const returningGroups = Object.entries(leaving).filter(([name]) => names.includes(name));
   return {

@@ -103,7 +103,6 @@ export class PlanBroadcaster<C> {
     this.#isPollScheduled = false;
   }
 
-  /** Returns the names of all other groups that may own shards. */
   #otherMembers(): readonly string[] {
     const { groups = {}, leaving = {} } = this.#plan ?? {};
     const names = [...Object.keys(groups), ...Object.keys(leaving)];
@@ -171,7 +170,6 @@ export class PlanBroadcaster<C> {
   }
 }
 
-/** Returns the change of the plan that the groups' reports allow, if there is one. */
 function nextPlanChange(
   plan: ShardConfiguration,
   statuses: ReadonlyMap<string, ShardStatus>,

@@ -15,7 +15,6 @@ export interface PlanExchangeOptions<C> {
   readonly office: Office<C>;
   readonly codec: ShardCodec<C, unknown>;
   readonly neighbours: ShardNeighbours<C>;
-  /** Returns the newest plan that this group knows. */
   readonly plan: () => ShardConfiguration;
   /** Whether the plan is provisional, and must not be sent (`../identity/provisionalPlan.ts`). */
   readonly isProvisional: () => boolean;
@@ -53,10 +52,7 @@ export class PlanExchange<C> {
       .then(onResult, () => onStatus());
   }
 
-  /**
-   * Whether another group rejects our takeover as planner. A group does so if the old planner's
-   * plan has changes that our plan lacks.
-   */
+  /** A group rejects our takeover if the old planner's plan has changes that our plan lacks. */
   #rejectsTakeover(theirs: ShardConfiguration, ours: ShardConfiguration): boolean {
     return (theirs.takeovers?.length ?? 0) < (ours.takeovers?.length ?? 0);
   }

@@ -15,7 +15,6 @@ export class GroupSplit<C> {
     this.#routingTable = routingTable;
   }
 
-  /** Splits the commands according to the current routing table. */
   parts(): readonly TransactionPart<C>[] {
     this.#groups = this.#shards.map((shard) => this.#routingTable.groupOf(shard));
     const byGroup = new Map<string, C[]>();

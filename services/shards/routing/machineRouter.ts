@@ -37,7 +37,6 @@ import type { ShardRequest } from './shardRequest.js';
 import { ShardRouter } from './shardRouter.js';
 import type { Batching } from './shardSequencer.js';
 
-/** A result, or the error with which a call fails. */
 export type Settled<T = unknown> = { readonly value: T } | { readonly error: unknown };
 
 type RequestKind = ShardRequest<unknown, unknown>['kind'];
@@ -73,10 +72,8 @@ export class TransactionRefused extends Error {
   }
 }
 
-/** A request, or a batch of commands. */
 interface Call {
   readonly request: unknown;
-  /** The options for the group's connection. */
   readonly options?: ReadOptions | undefined;
   readonly members?: readonly Call[];
   /** The encoded size of the request, in bytes. Undefined until it has been measured. */
@@ -272,7 +269,6 @@ export class MachineRouter<C, R, Q = never, A = never> {
     return shards.length === 1 ? shards : [...new Set(shards)];
   }
 
-  /** Makes a queued or batched command cancellable by an abort signal and a timeout. */
   #makeCancellable(
     call: Call,
     { signal, timeoutMs }: ReadOptions,

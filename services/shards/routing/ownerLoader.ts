@@ -19,7 +19,6 @@ export interface OwnerLoaderOptions extends Pick<RoutingTableOptions, 'hosted' |
 export class OwnerLoader {
   readonly routingTable: RoutingTable;
   readonly #options: OwnerLoaderOptions;
-  /** The groups that have a status query in flight. */
   readonly #pendingGroups = new Set<string>();
   #waiters: ((isLoaded: boolean) => void)[] = [];
   #hasAnyStatus = false;

@@ -18,7 +18,6 @@ import type { OpenMove, ShardStatus } from '../shardStatus.js';
 /** A group that has a server in this process. */
 export interface LocalGroup {
   readonly name: string;
-  /** The id of the group's server in this process. */
   readonly serverId: ServerId;
   /** Returns the locally applied shard status: the same object until the status changes. */
   shardStatus(): ShardStatus;
@@ -42,7 +41,6 @@ export class RoutingTable {
   readonly shardCount: number;
   readonly #options: RoutingTableOptions;
   readonly #hostedGroups: readonly LocalGroup[];
-  /** The statuses of the hosted groups at the last refresh. */
   #statuses: ShardStatus[] = [];
   #plan = unplanned;
   #hasMoves = false;
@@ -89,7 +87,6 @@ export class RoutingTable {
     return this.#version;
   }
 
-  /** Whether the owner of any of the shards has changed since the table had this `version`. */
   hasChangedSince(version: number, shards: readonly number[]): boolean {
     if (version === this.#version) return false;
     for (const shard of shards) if (this.#changeVersions[shard]! > version) return true;
@@ -111,7 +108,6 @@ export class RoutingTable {
     return undefined;
   }
 
-  /** Records what a redirect says about the owner of its shard. */
   learnRedirect({ why, shard, to }: ShardObjection): void {
     if (why !== 'moved') return;
     if (to !== '') this.learnOwner(shard, to);
@@ -123,7 +119,6 @@ export class RoutingTable {
     this.#cacheOwner(shard, group);
   }
 
-  /** Records the shards that a remote group reports as its own. */
   learnStatus(group: string, { owned, open }: ShardStatus): void {
     const retainedRanges = open.reduce((remaining, move) => subtractRange(remaining, move), owned);
     for (const { first, last } of retainedRanges) {

@@ -18,6 +18,5 @@ export interface ShardRequest<M, O> {
   readonly onRedirect?: ((redirect?: ShardObjection) => void) | undefined;
   /** Decides whether a redirect goes to `onRedirect`. If not, the router retries the request. */
   readonly shouldSplit?: ((redirect: ShardObjection) => boolean) | undefined;
-  /** Overrides the router's `timeoutMs`. */
   readonly timeoutMs?: number | undefined;
 }

@@ -53,7 +53,6 @@ export interface ShardRouterOptions<M, O> {
   readonly timeoutMs: number;
   /** Sends a request to one group, and calls `done` once. */
   readonly send: (group: string, request: ShardRequest<M, O>, done: (outcome: O) => void) => void;
-  /** Returns the redirect that an outcome holds, if any. */
   readonly redirectOf: (outcome: O) => ShardObjection | undefined;
   /**
    * Annotates a final outcome with the group that produced it. `wasRedirected` says whether a
@@ -79,7 +78,6 @@ interface RoutedRequest<M, O> {
   readonly tableVersion: number;
   /** When the request was first redirected or first sent to a migration's destination. */
   firstRedirectMs: number | undefined;
-  /** How many times the request has been redirected to another group. */
   hops: number;
   /** The time of the request's latest rejection, in monotonic ms. */
   rejectedMs: number;

@@ -38,7 +38,6 @@ export interface Batching<M, O> {
 }
 
 export interface ShardSequencerOptions<M, O> {
-  /** Sends a request to the group that owns its shards. */
   readonly route: (request: ShardRequest<M, O>) => void;
   /** Called after all commands of an event-loop tick have been routed. */
   readonly flush?: (() => void) | undefined;

@@ -42,7 +42,6 @@ interface Queue {
 /** The maximum total JSON length of the events that are batched into one request. */
 const batchLengthMax = 16 * 1024;
 
-/** The maximum number of queued requests for one instance. */
 const queuedMax = 10_000;
 
 /**

@@ -24,7 +24,6 @@ export type WebClientStatus = 'idle' | 'connecting' | 'connected' | 'reconnectin
 
 export interface Listener {
   onChange(change: VisibleChange, isCompacted: boolean): void;
-  /** Called when the subscription ends with an error. */
   onError(error: RaftError): void;
 }
 
@@ -54,7 +53,6 @@ export class Subscriptions {
   readonly #subscriptions = new Map<string, Subscription>();
   #status: WebClientStatus = 'idle';
   #failureCount = 0;
-  /** Cancels the poll in flight, or the pause before the next one. */
   #cancelPoll: Cancel = () => {};
   #isPausing = false;
   #isRefreshScheduled = false;
@@ -192,7 +190,6 @@ export class Subscriptions {
     );
   }
 
-  /** Handles the failure of a whole poll request, as opposed to an error for one instance. */
   #handlePollFailure(polled: readonly Subscription[], error: RaftError, epoch: number): void {
     if (isPermanent(error)) {
       // If the poll is too large, only the newest subscription fails, and the others continue.

@@ -87,7 +87,6 @@ export interface ClientServices {
   readonly queue: SendQueue;
 }
 
-/** The events that one actor has sent and that are not yet applied or rejected. */
 interface PendingEvents {
   count: number;
   onDrained?: (() => void) | undefined;

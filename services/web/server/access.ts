@@ -102,7 +102,6 @@ export type Action =
 
 type FindSnapshot = () => Promise<AnyMachineSnapshot | undefined>;
 
-/** Applies the app's access rules for one user and one instance. */
 export class InstanceAccess {
   readonly #rules: AccessRules<any, unknown>;
   readonly #subject: Subject<string, unknown>;

@@ -33,7 +33,6 @@ export interface Caller {
   readonly userId: string | undefined;
 }
 
-/** A handle on one instance, with the access rules for one caller. */
 export interface InstanceHandle {
   readonly access: InstanceAccess;
   /** Reads the instance linearizably. Later calls return the cached result. */

@@ -35,7 +35,6 @@ export class ChangePoll {
   readonly #options: PollOptions;
   readonly #cursors: Cursor[];
   readonly #waitMs: number;
-  /** The result for each cursor, as JSON. */
   readonly #results: string[];
   #length = 0;
   /** Whether any instance has a change or an error to report. If so, the poll must not wait. */

@@ -45,7 +45,6 @@ export interface HttpExchange {
   readBody(bytesMax: number): Promise<string | undefined>;
   /** Sends the response. Resolves when it has left the process, or the client has disconnected. */
   respond(status: number, headers: ResponseHeaders, body: Uint8Array): Promise<void>;
-  /** Registers the listener for a client that disconnects. */
   onDisconnect(listener: () => void): void;
   /** Drops the connection, which settles a pending `readBody` or `respond`. */
   disconnect(): void;
@@ -237,7 +236,6 @@ export class HttpEndpoint {
     }
   }
 
-  /** Awaits a transfer, and disconnects a client that takes too long. */
   #withTransferTimeout<T>(exchange: HttpExchange, transfer: Promise<T>): Promise<T> {
     const { clock, limits } = this.#options;
     return transfer.finally(clock.schedule(limits.transferMs, () => exchange.disconnect()));

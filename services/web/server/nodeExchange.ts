@@ -72,7 +72,6 @@ function readBody(
 
 const connectionClosed = new Error('the connection closed');
 
-/** Returns the body that a middleware such as `express.json()` has read. */
 async function parsedBody({ body }: NodeRequest, bytesMax: number): Promise<string | undefined> {
   const decoded = body instanceof Uint8Array ? new TextDecoder().decode(body) : body;
   const text = typeof decoded === 'string' ? decoded : (JSON.stringify(decoded) ?? '');

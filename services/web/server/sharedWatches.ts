@@ -10,7 +10,6 @@ import { type Address, idOf } from '../protocol.js';
 
 type Position = Address & { readonly after: number };
 
-/** The result of a watch: an instance's changes after a version, or an error. */
 export type WatchOutcome = { readonly changes: InstanceChanges } | { readonly error: unknown };
 
 interface Waiter {
