@@ -151,10 +151,15 @@ export {
   type ShardPiece,
 } from './services/shardable/shardable.js';
 export type { ShardRange, Shards } from './services/shardable/shardRanges.js';
-export { type PlanShardsOptions, planShards } from './services/shards/changeShardPlan.js';
 export type { ShardOrder, ShardVerdict } from './services/shards/controlCommands.js';
 export { fromShardReducer, type ShardReducer } from './services/shards/fromShardReducer.js';
-export { moveShards, type ShardConnection, shardsAt } from './services/shards/moveShards.js';
+export {
+  moveShards,
+  type PlanShardsOptions,
+  planShards,
+  type ShardConnection,
+  shardsAt,
+} from './services/shards/moveShards.js';
 export type { ShardsEvent } from './services/shards/planning/nextConfiguration.js';
 export type { ShardNeighbours } from './services/shards/planning/planExchange.js';
 export type { ShardCodec } from './services/shards/shardCodec.js';

@@ -18,7 +18,6 @@ import type { Shardable, ShardPiece } from '../shardable/shardable.js';
 import type { Shards } from '../shardable/shardRanges.js';
 import { claimActivities } from './activities/activityClaims.js';
 import { type ActivityExecutor, ActivityRunner } from './activities/activityRunner.js';
-import { type ActionErrorListener, runLeaderActions } from './activities/leaderActions.js';
 import {
   type OperatorCommand,
   parseSystemCommand,
@@ -66,7 +65,10 @@ import {
   resolveAddress,
 } from './state/instanceCommand.js';
 import { shardCount } from './state/shardMapping.js';
+import type { Delivery, LeaderAction } from './stepResult.js';
 import type { UpgradeQuery } from './upgrade.js';
+
+type ActionErrorListener = (error: unknown, address: string) => void;
 
 /** Options for hosting instances. They must be identical on every server. */
 export interface InstancesOptions extends InstanceStepsOptions {
@@ -421,4 +423,19 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
 /** Removes the emitted and rejected events from a replayed change; they were delivered before. */
 function withoutEvents(update: InstanceUpdate): InstanceUpdate {
   return { ...update, emitted: [], rejected: undefined };
+}
+
+/** Runs a machine's plain function actions on the leader, at most once, after a step is applied. */
+function runLeaderActions(
+  leaderContext: Office<SystemCommand>,
+  address: string,
+  actions: readonly LeaderAction[],
+  onError: ActionErrorListener,
+): void {
+  const send = (delivery: Delivery) => leaderContext.propose({ duty: 'relay', address, delivery });
+  leaderContext.clock.defer(() => {
+    for (const action of actions) {
+      new Promise((resolve) => resolve(action(send))).catch((error) => onError(error, address));
+    }
+  });
 }

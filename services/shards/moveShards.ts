@@ -1,8 +1,10 @@
-/** Client functions to move shards between groups and to query a group's shards. */
+/** Client functions to move shards, to change the shard plan, and to query a group's shards. */
 import { type Clock, systemClock } from '../../actors/time/clock.js';
 import type { Shards } from '../shardable/shardRanges.js';
 import type { ShardVerdict } from './controlCommands.js';
+import type { ShardsEvent } from './planning/nextConfiguration.js';
 import { jsonShardCodec, type ShardCodec } from './shardCodec.js';
+import type { ShardConfiguration } from './shardConfiguration.js';
 import type { ShardStatus } from './shardStatus.js';
 
 /** A connection to one group: a cluster, a server or a client. */
@@ -62,4 +64,28 @@ export async function shardsAt<C>(
   const status = codec.readAnswer(await group.query(codec.statusQuery));
   if (status === undefined || !('owned' in status)) throw new Error('this group is not sharded');
   return status;
+}
+
+export interface PlanShardsOptions<C> {
+  /** The codec that was passed to `sharded`. */
+  readonly codec?: ShardCodec<C, any> | undefined;
+}
+
+/**
+ * Applies an event to the plan in the planner group, and resolves with the new configuration.
+ * Shards then migrate in the background. The call rejects if the event would change nothing, names
+ * an unknown group, or was sent to a group other than the planner. The plan stays unchanged in
+ * those cases.
+ */
+export async function planShards<C>(
+  planner: Pick<ShardConnection<C>, 'execute'>,
+  event: ShardsEvent,
+  { codec = jsonShardCodec as ShardCodec<C, unknown> }: PlanShardsOptions<C> = {},
+): Promise<ShardConfiguration> {
+  const result = await planner.execute(codec.order({ order: 'plan', event }));
+  const response = codec.readAnswer(result) as ShardVerdict | undefined;
+  if (response?.verdict === 'planned') return response.configuration;
+  throw new Error(
+    response?.verdict === 'notPlanned' ? response.reason : 'this group is not sharded',
+  );
 }

@@ -25,7 +25,7 @@
  * - `shardedSlicing.ts`: predicts the work of a long entry, so that it can run in slices.
  * - `shardedWatches.ts`: ends the watches of shards that leave.
  * - `shardedSnapshot.ts`, `shardCodec.ts`: the stored formats.
- * - `shardedClient.ts`, `moveShards.ts`, `changeShardPlan.ts`: the client side.
+ * - `shardedClient.ts`, `moveShards.ts`: the client side.
  * - `../transactions/`: atomic commands over shards of several groups.
  *
  * Invariants:

@@ -6,9 +6,10 @@
 import type { AnyActorLogic, EventObject } from 'xstate';
 import type { Office } from '../../../actors/applying/leaderContext.js';
 import type { Cancel, Clock } from '../../../actors/time/clock.js';
-import type { Packed } from '../packing/pack.js';
-import { withErrors } from '../packing/packExtensions.js';
+import { type Extension, type Packed, pack } from '../packing/pack.js';
+import { plainDataExtension, withErrors } from '../packing/packExtensions.js';
 import { packError } from '../packing/packedState.js';
+import { limits } from '../sandbox/limits.js';
 import type { InstanceStore } from '../state/instanceStore.js';
 import { type Delivery, unpackActivityInput } from '../stepResult.js';
 import {
@@ -19,7 +20,6 @@ import {
   retryDelayMs,
 } from './activity.js';
 import { findPendingActivity, idempotencyKeyOf, type PendingActivity } from './activityClaims.js';
-import { packThrown, packWithSizeLimit } from './activityOutcome.js';
 import { runLogic } from './runLogic.js';
 import type { ActivityReport, SettleCommand, SystemCommand } from './systemCommand.js';
 
@@ -272,3 +272,38 @@ const promiseExecutor: ActivityExecutor = (work, call, done) => {
     (error: unknown) => done({ error }),
   );
 };
+
+/** Encodes a value as JSON data. Throws if it is not serializable or exceeds `stateLengthMax`. */
+function packWithSizeLimit(value: unknown, path: string, extension?: Extension): Packed {
+  const json = JSON.stringify(pack(value, path, extension));
+  const { stateLengthMax } = limits;
+  // Return a copy, because the activity may mutate the value before the command is encoded.
+  if (json.length <= stateLengthMax) return JSON.parse(json) as Packed;
+  throw new Error(`${path} has ${json.length} characters: stateLengthMax is ${stateLengthMax}`);
+}
+
+/**
+ * Encodes the serializable parts of a thrown value. An `Error` keeps its name, message, cause and
+ * own fields. It becomes a plain object unless `keepsErrors` is set. Fields that cannot be
+ * serialized, such as sockets, are left out.
+ */
+function packThrown(thrown: unknown, keepsErrors: boolean): Packed {
+  const packValue = (value: unknown) =>
+    packWithSizeLimit(value, 'error', keepsErrors ? withErrors : plainDataExtension);
+  const isSerializable = (value: unknown) => tryPack(() => packValue(value)) !== undefined;
+  const packedError = tryPack(() => packValue(thrown));
+  if (packedError !== undefined) return packedError;
+  if (typeof thrown !== 'object' || thrown === null || thrown instanceof Error) {
+    return packError(thrown);
+  }
+  const fields = () => Object.entries(thrown).filter(([, value]) => isSerializable(value));
+  return tryPack(() => packValue(Object.fromEntries(fields()))) ?? packError(thrown);
+}
+
+function tryPack(run: () => Packed): Packed | undefined {
+  try {
+    return run();
+  } catch {
+    return undefined;
+  }
+}
