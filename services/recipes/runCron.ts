@@ -97,8 +97,7 @@ class CronRunner {
   }
 
   async run(): Promise<void> {
-    const { snapshot } = await this.#client.executeWithRetry(this.#logic, { type: 'look' });
-    let { context } = snapshot;
+    let context = await this.#fetchContext();
     while (this.#client.signal?.aborted !== true) {
       context = await this.#step(context);
     }

@@ -47,7 +47,7 @@ import {
   sessionIdOf,
   snapshotTemplateOf,
 } from './packing/packedState.js';
-import type { Activity } from './state/instance.js';
+import { type Activity, emptyList } from './state/instance.js';
 import {
   type ActivityEvent,
   activityEventTypes,
@@ -620,8 +620,6 @@ interface ReportEvent extends EventObject {
   readonly error?: unknown;
   readonly value?: unknown;
 }
-
-const emptyList: readonly never[] = [];
 
 const blankSnapshot = { status: 'active', output: undefined, error: undefined } as const;
 

@@ -11,7 +11,7 @@
 import type { AnyActorLogic, AnyStateMachine, EventObject } from 'xstate';
 import { ActorSystem, type NewInvocation, type SystemOptions } from './actorSystem.js';
 import { type HostedChart, hostLogic, logicAtSource } from './hostedLogic.js';
-import { type Packed, pack, unpack } from './packing/pack.js';
+import { copyJson, type Packed, pack, unpack } from './packing/pack.js';
 import { type PackedState, resolveSnapshot } from './packing/packedState.js';
 import { inSandbox } from './runInSandbox.js';
 import { areTrapsEnabled, NotDeterministic } from './sandbox/nondeterminismGuards.js';
@@ -71,7 +71,7 @@ export class HostedMachine {
       });
     if (!this.#checksDeterminism(stepContext, isActorSystem)) return beginWith(input)();
     return this.#determinismCheck.run(`${isActorSystem}`, beginWith(input), () =>
-      beginWith(input && (unpack(copy(pack(input, 'input')), 'input') as typeof input)),
+      beginWith(input && (unpack(copyJson(pack(input, 'input')), 'input') as typeof input)),
     );
   }
 
@@ -98,7 +98,7 @@ export class HostedMachine {
     const step = () => this.#deliver(base, delivery, stepContext, isActorSystem);
     if (!this.#checksDeterminism(stepContext, isActorSystem)) return step();
     return this.#determinismCheck.run(stepKindOf(base, delivery, isActorSystem), step, () => {
-      const [baseCopy, deliveryCopy] = copy([base, delivery] as const);
+      const [baseCopy, deliveryCopy] = copyJson([base, delivery] as const);
       return () => this.#deliver(baseCopy, deliveryCopy, stepContext, isActorSystem);
     });
   }
@@ -178,10 +178,6 @@ function stepKindOf({ state }: StepBase, { event, to }: Delivery, isActorSystem:
   // Strip the actor id from the type of an activity's event, because it may differ for each actor.
   const name = receiver?.snapshot === undefined ? type : type.replace(/\.actor\..*/su, '');
   return `${isActorSystem} ${receiver?.src ?? ''} ${name} ${states}`;
-}
-
-function copy<T>(json: T): T {
-  return JSON.parse(JSON.stringify(json)) as T;
 }
 
 /** Bounds the set of step kinds that were checked, because clients can invent new event types. */

@@ -8,7 +8,13 @@ import { inactiveInstanceError, UnhandledActivityError } from './failure.js';
 import { type MachineRelease, migratedStateOf } from './machineVersions.js';
 import { type PackedState, stringifyState, unpackError } from './packing/packedState.js';
 import { limits } from './sandbox/limits.js';
-import { type Activity, type Instance, parseAddress, type Timer } from './state/instance.js';
+import {
+  type Activity,
+  emptyList,
+  type Instance,
+  parseAddress,
+  type Timer,
+} from './state/instance.js';
 import type {
   ActivityEvent,
   Delivery,
@@ -120,9 +126,6 @@ export function applyStep(
 }
 
 type PendingWork = Pick<Draft, 'timers' | 'activities' | 'lastNumber'>;
-
-/** An empty array that all instances without timers or activities share, to save memory. */
-const emptyList: readonly never[] = [];
 
 function nextWork(base: DraftBase, result: StepResult, options: DraftOptions): PendingWork {
   if (!result.isChanged) {

@@ -3,6 +3,7 @@
  * is computed as a draft and stored only if it succeeds. Every change follows from the log.
  */
 import { CannotApply } from '../../actors/applying/stateMachine.js';
+import { asError } from '../../actors/raftError.js';
 import {
   findClaimedActivity,
   replaceActivity,
@@ -115,7 +116,7 @@ export class InstanceSteps extends InstanceViews {
         length += this.store.get(addressOf(command.machine, command.key))!.text.length;
       } catch (thrown) {
         if (thrown instanceof CannotApply) throw thrown;
-        results.push({ error: toError(thrown).message });
+        results.push({ error: asError(thrown).message });
       }
     }
     return { index, at: logTimeMs, results };
@@ -147,7 +148,7 @@ export class InstanceSteps extends InstanceViews {
         const seed = seedOf(index, `${position} ${address}`);
         return { handled: this.#applyEvent(address, event, seed).handled };
       } catch (thrown) {
-        return { error: toError(thrown).message };
+        return { error: asError(thrown).message };
       }
     });
     const created = isCreated ? { created: true as const } : {};
@@ -205,7 +206,7 @@ export class InstanceSteps extends InstanceViews {
     } catch (thrown) {
       const instance = this.store.get(address);
       if (instance === undefined) return 'threw';
-      this.reportRejection(address, event, toError(thrown));
+      this.reportRejection(address, event, asError(thrown));
       if (instance.failure !== undefined) return 'failed';
       return parseState(instance.text).status === 'active' ? 'threw' : 'final';
     }
@@ -410,7 +411,7 @@ export class InstanceSteps extends InstanceViews {
       if (!draft.isChanged) this.store.change({ ...instance, lastNumber });
       this.#store(draft);
     } catch (thrown) {
-      const error = toError(thrown);
+      const error = asError(thrown);
       const isFailure = this.store.rules > 1;
       const updatedInstance = isFailure
         ? markFailed(instance, { delivery, error, activity })
@@ -452,10 +453,6 @@ export class InstanceSteps extends InstanceViews {
     const { version } = this.store.change(next);
     this.watchers.notify({ address, version, previous, text, emitted });
   }
-}
-
-function toError(thrown: unknown): Error {
-  return thrown instanceof Error ? thrown : new Error(String(thrown));
 }
 
 function byDeadline(a: Timer, b: Timer): number {

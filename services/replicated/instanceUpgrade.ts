@@ -24,7 +24,7 @@ import { type NewInvocation, withActivityActors } from './actorSystem.js';
 import { activitySource, childLogic, type HostedChart, type HostedLogic } from './hostedLogic.js';
 import { applyStep, type Draft, type DraftBase, type DraftOptions } from './instanceDraft.js';
 import { endActor, type MachineRelease, migrateState } from './machineVersions.js';
-import type { Packed } from './packing/pack.js';
+import { copyJson, type Packed } from './packing/pack.js';
 import {
   type PackedActor,
   type PackedMachineState,
@@ -330,7 +330,7 @@ class InstanceUpgrade {
     const salt = `delay ${this.#base.address} ${number}`;
     try {
       return inSandbox({ context, salt, traps: undefined, isSystem: true }, () => {
-        const snapshot = resolveSnapshot(machine, JSON.parse(JSON.stringify(version.state)));
+        const snapshot = resolveSnapshot(machine, copyJson(version.state));
         return timerDelayMs(implementation({ context: snapshot.context, event: unavailableEvent }));
       });
     } catch {
@@ -445,19 +445,27 @@ function pairInvocations(
     // The invocation was moved to another active state.
     (old, next) => hasSameName(old, next) && isInNewState(old, next),
   ];
-  const pairs = new Map<Invocation, Invocation>();
-  const unpaired = new Set(oldInvocations);
-  for (const isMatch of matchRules) {
-    for (const next of newInvocations) {
-      const old = pairs.has(next)
-        ? undefined
-        : [...unpaired].find((candidate) => isMatch(candidate, next));
+  return matchByRules(oldInvocations, newInvocations, matchRules);
+}
+
+/** Maps new items to old items, one rule after another. Each item is matched at most once. */
+function matchByRules<T>(
+  oldItems: readonly T[],
+  newItems: readonly T[],
+  rules: readonly ((old: T, next: T) => boolean)[],
+  matches = new Map<T, T>(),
+): ReadonlyMap<T, T> {
+  const unmatched = new Set(oldItems);
+  for (const isMatch of rules) {
+    for (const next of newItems) {
+      if (matches.has(next)) continue;
+      const old = [...unmatched].find((candidate) => isMatch(candidate, next));
       if (old === undefined) continue;
-      pairs.set(next, old);
-      unpaired.delete(old);
+      matches.set(next, old);
+      unmatched.delete(old);
     }
   }
-  return pairs;
+  return matches;
 }
 
 function invocationsIn(nodes: readonly AnyStateNode[]): readonly Invocation[] {
@@ -556,33 +564,22 @@ function matchStates(
   newNodes: readonly AnyStateNode[],
 ): ReadonlyMap<AnyStateNode, AnyStateNode> {
   const matches = new Map<AnyStateNode, AnyStateNode>();
-  const unmatched = new Set(oldNodes);
-  const matchBy = (isMatch: (old: AnyStateNode, node: AnyStateNode) => boolean) => {
-    for (const node of newNodes) {
-      const old = matches.has(node)
-        ? undefined
-        : [...unmatched].find((candidate) => isMatch(candidate, node));
-      if (old === undefined) continue;
-      matches.set(node, old);
-      unmatched.delete(old);
-    }
-  };
   const isSibling = (old: AnyStateNode, node: AnyStateNode) =>
     node.parent !== undefined &&
     old.parent !== undefined &&
     matches.get(node.parent) === old.parent;
   const isNew = (node: AnyStateNode) => !hasPath(oldNodes[0]!, node.path);
-  matchBy((old, node) => old.parent === undefined && node.parent === undefined);
-  matchBy((old, node) => old.id === node.id || (old.key === node.key && isSibling(old, node)));
-  // Match the remaining states by name, in case they were moved or their parent was renamed.
-  matchBy((old, node) => old.key === node.key && isNew(node) && !isAmbiguous(node, newNodes));
-  matchBy((old, node) => old.key === node.key && isSibling(old, node));
-  matchBy(
+  const rules: readonly ((old: AnyStateNode, node: AnyStateNode) => boolean)[] = [
+    (old, node) => old.parent === undefined && node.parent === undefined,
+    (old, node) => old.id === node.id || (old.key === node.key && isSibling(old, node)),
+    // Match the remaining states by name, in case they were moved or their parent was renamed.
+    (old, node) => old.key === node.key && isNew(node) && !isAmbiguous(node, newNodes),
+    (old, node) => old.key === node.key && isSibling(old, node),
     (old, node) =>
       isSibling(old, node) &&
       (old.key === node.key || !Object.hasOwn(old.parent!.states, node.key)),
-  );
-  return matches;
+  ];
+  return matchByRules(oldNodes, newNodes, rules, matches);
 }
 
 function hasPath(root: AnyStateNode, path: readonly string[]): boolean {

@@ -207,7 +207,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
   }
 
   machineOverviews(): readonly MachineOverview[] {
-    return describeMachines(this.#steps, this.#steps.release());
+    return describeMachines(this.#steps);
   }
 
   whenFailed(listener: (failed: FailedInstance) => void): void {

@@ -17,8 +17,10 @@ import { decodeRelease, encodeRelease } from './semanticsVersions.js';
 import {
   type Activity,
   createInstance,
+  emptyList,
   formatDigest,
   type Instance,
+  isCount,
   parseAddress,
   serializeHeader,
   type Timer,
@@ -36,9 +38,6 @@ const formatVersion = 1;
 const chunkLength = 64 * 1024;
 /** The maximum length of a line. It is high because timers' events can be as large as commands. */
 const lineBytesMax = 512 * 1024 * 1024;
-
-/** An empty array that all instances without timers or activities share, to save memory. */
-const emptyList: readonly never[] = [];
 
 const encoder = new TextEncoder();
 
@@ -247,10 +246,6 @@ function parseObject(json: string): object {
   } catch {
     throw new UnreadableSnapshot(`${json.slice(0, 60)} is not valid JSON`);
   }
-}
-
-function isCount(value: unknown): value is number {
-  return Number.isSafeInteger(value) && (value as number) >= 0;
 }
 
 function isTimer(value: unknown): value is Timer {

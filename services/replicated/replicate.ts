@@ -196,7 +196,8 @@ export function replicate<Ms extends MachinesByName>(
   assertIntegerInRange('compareEveryMs', compareEveryMs, 1, 2 ** 31 - 1);
   const newest = createRelease(machines, options);
   const releases = new Releases([newest, ...earlierReleases(newest, options.before)]);
-  const instancesOptions = { releases, finalKeptMs, compareEveryMs, ...testOptions(options) };
+  const doWork = Reflect.get(options, activityExecutorOption) as ActivityExecutor | undefined;
+  const instancesOptions = { releases, finalKeptMs, compareEveryMs, doWork };
   const onActionError = (error: unknown, address: string) =>
     options.onActionError === undefined
       ? reportActionError(error, address)
@@ -208,9 +209,8 @@ export function replicate<Ms extends MachinesByName>(
     const machine = machines[name]!;
     return replicatedLogic({ connection, hosted, machine, key, release: newest });
   };
-  const upgrade: Replicated<Ms>['upgrade'] = async (connection, callOptions) => {
-    await upgradeLog(connection, newest.version, callOptions);
-  };
+  const upgrade: Replicated<Ms>['upgrade'] = (connection, callOptions) =>
+    upgradeLog(connection, newest.version, callOptions);
   const list = async (connection: ActorConnection, listOptions: ListOptions = {}) => {
     const { limit = 100, cursor: after, ...rest } = listOptions;
     assertIntegerInRange('limit', limit, 1, listLimitMax);
@@ -293,10 +293,6 @@ function assertIntegerInRange(name: string, value: number, min: number, max: num
 
 /** The key of a test-only option that replaces the function that runs activities. */
 export const activityExecutorOption = Symbol('how activities are done');
-
-function testOptions(options: object) {
-  return { doWork: Reflect.get(options, activityExecutorOption) as ActivityExecutor | undefined };
-}
 
 /** Creates a throwaway instance, to find errors that would prevent every instance from starting. */
 function dryRun(hosted: HostedMachine, rootId: string): Finding[] {

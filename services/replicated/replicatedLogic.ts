@@ -46,7 +46,7 @@ import { withClusterTime } from './clusterTime.js';
 import { batcherOf, type EventBatcher } from './eventBatcher.js';
 import type { HostedMachine } from './hostedMachine.js';
 import { type MachineRelease, migrateState } from './machineVersions.js';
-import { type Packed, pack } from './packing/pack.js';
+import { copyJson, type Packed, pack } from './packing/pack.js';
 import {
   type PackedState,
   packedChildrenOf,
@@ -394,7 +394,7 @@ class InstanceProxy {
     const { input } = (self as AnyActor).options;
     if (input === undefined) return cancel;
     try {
-      this.#sendQueueOf(self).start(JSON.parse(JSON.stringify(pack(input, 'input'))) as Packed);
+      this.#sendQueueOf(self).start(copyJson(pack(input, 'input')));
     } catch (error) {
       subscriber.onStopped(error as RaftError);
     }

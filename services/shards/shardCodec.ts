@@ -1,14 +1,9 @@
 /** Encodes and decodes the control commands of the sharding protocol, and their results. */
 
+import { encodeBase64 } from '../replicated/packing/pack.js';
 import { jsonReadingsCodec, type ReadingsCodec } from '../transactions/readValidationCodec.js';
 import { jsonTransactionCodec, type TransactionCodec } from '../transactions/transactionCodec.js';
-import {
-  carriesChunk,
-  fromBase64,
-  type ShardOrder,
-  type ShardVerdict,
-  toBase64,
-} from './controlCommands.js';
+import { carriesChunk, fromBase64, type ShardOrder, type ShardVerdict } from './controlCommands.js';
 import type { ShardStatus } from './shardStatus.js';
 
 /**
@@ -30,24 +25,22 @@ export interface ShardCodec<C, R> {
   readonly readings?: ReadingsCodec<C, R> | undefined;
 }
 
-interface ShardEnvelope {
-  readonly '@shards'?: ShardOrder | 'status';
-}
+type ShardEnvelope = { readonly '@shards'?: ShardOrder | 'status' } | null | undefined;
 
 export const jsonShardCodec: ShardCodec<unknown, unknown> = {
   order: (controlCommand) => ({
     '@shards': carriesChunk(controlCommand)
-      ? { ...controlCommand, bytes: toBase64(controlCommand.bytes) }
+      ? { ...controlCommand, bytes: encodeBase64(controlCommand.bytes) }
       : controlCommand,
   }),
   readOrder(command) {
-    const controlCommand = (command as ShardEnvelope | null | undefined)?.['@shards'];
+    const controlCommand = (command as ShardEnvelope)?.['@shards'];
     if (controlCommand === undefined || controlCommand === 'status') return undefined;
     if (!carriesChunk(controlCommand)) return controlCommand;
     return { ...controlCommand, bytes: fromBase64(controlCommand.bytes as unknown as string) };
   },
   statusQuery: { '@shards': 'status' },
-  isStatusQuery: (query) => (query as ShardEnvelope | null | undefined)?.['@shards'] === 'status',
+  isStatusQuery: (query) => (query as ShardEnvelope)?.['@shards'] === 'status',
   answer: (result) => result,
   readAnswer: (result) => result as ShardVerdict | ShardStatus,
   transactions: jsonTransactionCodec,

@@ -100,22 +100,17 @@ export class ShardTable {
   }
 
   pack(): PackedShardTable {
-    const [owned, gone, nextMove, plan] = [
-      this.#ownedRanges,
-      this.#redirectHints,
-      this.#nextMove,
-      this.#plan,
-    ];
-    const sources = this.#incomingMoves.pack();
-    const planFields = plan.number === 0 ? {} : { plan, anew: this.#recoveryNumber };
-    const [identity, recovery, ancestors] = [this.#identity, this.#recovery, this.#ancestors];
-    const level4Fields = {
-      ...(identity && { identity }),
-      ...(recovery && { recovery }),
-      ...(ancestors && { ancestors }),
+    return {
+      owned: this.#ownedRanges,
+      open: this.#openMoves,
+      gone: this.#redirectHints,
+      nextMove: this.#nextMove,
+      sources: this.#incomingMoves.pack(),
+      ...(this.#plan.number === 0 ? {} : { plan: this.#plan, anew: this.#recoveryNumber }),
+      ...(this.#identity && { identity: this.#identity }),
+      ...(this.#recovery && { recovery: this.#recovery }),
+      ...(this.#ancestors && { ancestors: this.#ancestors }),
     };
-    const open = this.#openMoves;
-    return { owned, open, gone, nextMove, sources, ...planFields, ...level4Fields };
   }
 
   get status(): Omit<ShardStatus, 'fronts'> {
@@ -420,9 +415,6 @@ function computeRedirectHints(
 /** Splits `range` into parts, so that `overrides` takes precedence wherever it overlaps `range`. */
 function overlayRanges(range: ShardRange, overrides: readonly ShardRange[]): readonly ShardRange[] {
   const overridden = clipRanges(overrides, range);
-  const rest = overridden.reduce<readonly ShardRange[]>(
-    (remaining, override) => subtractRange(remaining, override),
-    [range],
-  );
+  const rest = overridden.reduce<readonly ShardRange[]>(subtractRange, [range]);
   return [...rest, ...overridden];
 }

@@ -62,8 +62,7 @@ export class LockTable<C, R> {
     for (const command of commands) {
       const shards = this.#host.shardsOf(command);
       // A command that accesses `'all'` would have to lock every shard of every group.
-      const accessesAllShards = shards === 'all';
-      if (accessesAllShards)
+      if (shards === 'all')
         return { verdict: 'malformed', reason: 'a command accesses all shards' };
       for (const shard of shards) {
         const existingLock = this.#locks.get(shard);

@@ -34,10 +34,7 @@ export interface IndexedReadCodec<Q, A> {
   readAnswer(result: unknown): IndexedAnswers | undefined;
 }
 
-interface ReadingsEnvelope {
-  readonly '@readings'?: unknown;
-  readonly '@read'?: unknown;
-}
+type Envelope<T> = { readonly '@readings'?: T; readonly '@read'?: T } | null | undefined;
 
 /** A list of values, each wrapped in an object because JSON turns undefined elements into null. */
 type WrappedValues = readonly { readonly value?: unknown }[];
@@ -48,29 +45,21 @@ const jsonIndexedReadCodec: IndexedReadCodec<unknown, unknown> = {
   // Release 0.2.0 decodes this as an empty validation, so old state machines never see the query.
   query: (queries) => ({ '@readings': [], '@read': wrap(queries) }),
   readQuery(query) {
-    const queries = (query as ReadingsEnvelope | null | undefined)?.['@read'];
-    return queries === undefined ? undefined : unwrap(queries as WrappedValues);
+    const queries = (query as Envelope<WrappedValues>)?.['@read'];
+    return queries === undefined ? undefined : unwrap(queries);
   },
   answer: ({ index, answers }) => ({ '@read': { index, answers: wrap(answers) } }),
   readAnswer(result) {
-    const read = (result as ReadingsEnvelope | null | undefined)?.['@read'] as
-      | IndexedAnswers
-      | undefined;
+    const read = (result as Envelope<IndexedAnswers>)?.['@read'];
     return read && { index: read.index, answers: unwrap(read.answers as WrappedValues) };
   },
 };
 
 export const jsonReadingsCodec: ReadingsCodec<unknown, unknown> = {
   query: (readings) => ({ '@readings': readings }),
-  readQuery: (query) =>
-    (query as ReadingsEnvelope | null | undefined)?.['@readings'] as
-      | readonly ShardReading[]
-      | undefined,
+  readQuery: (query) => (query as Envelope<readonly ShardReading[]>)?.['@readings'],
   answer: (unchanged) => ({ '@readings': unchanged }),
-  readAnswer: (result) =>
-    (result as ReadingsEnvelope | null | undefined)?.['@readings'] as
-      | readonly boolean[]
-      | undefined,
+  readAnswer: (result) => (result as Envelope<readonly boolean[]>)?.['@readings'],
   indexed: jsonIndexedReadCodec,
 };
 

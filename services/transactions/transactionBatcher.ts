@@ -107,11 +107,9 @@ function newQueue<C, R>(): BatchQueue<C, R> {
 }
 
 /** Whether a queue has a batch of at least {@link batchModeLengthMin} transactions in flight. */
-const hasLargeBatchInFlight = ({
-  inFlight,
-}: {
-  readonly inFlight: readonly { readonly length: number }[];
-}) => inFlight.some(({ length }) => length >= batchModeLengthMin);
+function hasLargeBatchInFlight<C, R>({ inFlight }: BatchQueue<C, R>): boolean {
+  return inFlight.some(({ length }) => length >= batchModeLengthMin);
+}
 
 function nextBatchLength<C, R>(waiting: Batch<C, R>): number {
   let byteCount = 0;

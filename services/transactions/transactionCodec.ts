@@ -14,21 +14,14 @@ export interface TransactionCodec<C, R> {
   readAnswer(result: unknown): ParticipantResult<R> | undefined;
 }
 
-interface TransactionEnvelope {
-  readonly '@transactions'?: unknown;
-}
+type Envelope<T> = { readonly '@transactions'?: T } | null | undefined;
 
 export const jsonTransactionCodec: TransactionCodec<unknown, unknown> = {
   order: (protocolCommand) => ({ '@transactions': protocolCommand }),
   readOrder: (command) =>
-    (command as TransactionEnvelope | null | undefined)?.['@transactions'] as
-      | TransactionCommand<unknown, unknown>
-      | undefined,
+    (command as Envelope<TransactionCommand<unknown, unknown>>)?.['@transactions'],
   answer: (verdict) => ({ '@transactions': verdict }),
-  readAnswer: (result) =>
-    (result as TransactionEnvelope | null | undefined)?.['@transactions'] as
-      | ParticipantResult<unknown>
-      | undefined,
+  readAnswer: (result) => (result as Envelope<ParticipantResult<unknown>>)?.['@transactions'],
 };
 
 /** The codec for binary commands and results. No other command may start with `commandOpcode`. */

@@ -129,8 +129,3 @@ export function retryDelayMs(
 export function activityDefinitionOf(logic: unknown): ActivityDefinition | undefined {
   return typeof logic === 'object' && logic !== null ? definitionsByLogic.get(logic) : undefined;
 }
-
-/** Returns the function of an activity, or undefined for any other logic. */
-export function activityFunctionOf(logic: unknown): ActivityWork | undefined {
-  return activityDefinitionOf(logic)?.work;
-}

@@ -6,7 +6,7 @@
 import type { AnyActorLogic, EventObject } from 'xstate';
 import type { Office } from '../../../actors/applying/leaderContext.js';
 import type { Cancel, Clock } from '../../../actors/time/clock.js';
-import { type Extension, type Packed, pack } from '../packing/pack.js';
+import { copyJson, type Extension, type Packed, pack } from '../packing/pack.js';
 import { plainDataExtension, withErrors } from '../packing/packExtensions.js';
 import { packError } from '../packing/packedState.js';
 import { limits } from '../sandbox/limits.js';
@@ -123,7 +123,7 @@ export class ActivityRun {
       input:
         activity.input === undefined
           ? undefined
-          : unpackActivityInput(copyOf(activity.input), relay),
+          : unpackActivityInput(copyJson(activity.input), relay),
       token: this.token,
       signal: controller.signal,
       id: idempotencyKeyOf(activity, instance),
@@ -165,7 +165,9 @@ export class ActivityRun {
       const path = `an event from ${this.#displayName}`;
       // A value of kind `delivery` is already encoded as JSON, so it only needs to be copied.
       const packed =
-        kind === 'delivery' ? copyOf(value as Packed) : packWithSizeLimit(value, path, withErrors);
+        kind === 'delivery'
+          ? copyJson(value as Packed)
+          : packWithSizeLimit(value, path, withErrors);
       this.#reports.push({ kind, value: packed });
     } catch (error) {
       return this.#failAttempt(error);
@@ -259,10 +261,6 @@ export class ActivityRun {
     const { number } = this.#pending.activity;
     return { duty: 'report', number, token: this.token, after: this.#appliedReportCount, reports };
   }
-}
-
-function copyOf(packed: Packed): Packed {
-  return JSON.parse(JSON.stringify(packed)) as Packed;
 }
 
 const promiseExecutor: ActivityExecutor = (work, call, done) => {

@@ -61,7 +61,8 @@ export class ActivityRunner {
       const pending = findPendingActivity(store, number);
       const task = this.#tasks.get(number);
       if (task !== undefined) {
-        const isClaimCurrent = task.run === undefined || task.run.token === tokenOf(pending);
+        const isClaimCurrent =
+          task.run === undefined || task.run.token === pending?.activity.claim?.token;
         if (pending !== undefined && isClaimCurrent) continue;
         this.#remove(task, 'the activity was cancelled or has moved to another group');
       }
@@ -169,8 +170,4 @@ export class ActivityRunner {
       this.#proposeClaims();
     });
   }
-}
-
-function tokenOf(pending: PendingActivity | undefined): number | undefined {
-  return pending?.activity.claim?.token;
 }

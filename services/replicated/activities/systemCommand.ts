@@ -4,6 +4,7 @@
  */
 
 import type { Packed } from '../packing/pack.js';
+import { isCount } from '../state/instance.js';
 import { type BatchCommand, commandLimits, type SendCommand } from '../state/instanceCommand.js';
 import {
   isNumberedMessage,
@@ -144,8 +145,4 @@ function validateSend(command: SendCommand): SendCommand {
   }
   if (start === undefined || (typeof start === 'object' && start !== null)) return command;
   throw new Error('start must be an object');
-}
-
-function isCount(value: unknown): value is number {
-  return Number.isSafeInteger(value) && (value as number) >= 0;
 }

@@ -11,6 +11,7 @@ import { pack } from '../packing/pack.js';
 import { parseState } from '../packing/packedState.js';
 import { limits } from '../sandbox/limits.js';
 import type { InstanceChange } from '../state/instanceCommand.js';
+import { partitionPoint } from '../state/instanceIndex.js';
 import { shardOfAddress } from '../state/shardMapping.js';
 
 export interface Change {
@@ -99,7 +100,8 @@ export class ChangeRing {
     let isComplete = version >= this.#retainedAfterVersion;
     const changes: InstanceChange[] = [];
     let length = 0;
-    for (let index = this.#indexOfFirstAfter(version); index < this.#changes.length; index++) {
+    const first = partitionPoint(this.#changes, (it) => it.version <= version, this.#oldestIndex);
+    for (let index = first; index < this.#changes.length; index++) {
       const stored = this.#changes[index]!;
       if (stored.address !== address) continue;
       // The watcher has missed nothing if it has seen the version that preceded this change.
@@ -138,16 +140,6 @@ export class ChangeRing {
     if (this.#oldestIndex * 2 < this.#changes.length) return;
     this.#changes = this.#changes.slice(this.#oldestIndex);
     this.#oldestIndex = 0;
-  }
-
-  #indexOfFirstAfter(version: number): number {
-    let [low, high] = [this.#oldestIndex, this.#changes.length];
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if (this.#changes[middle]!.version > version) high = middle;
-      else low = middle + 1;
-    }
-    return low;
   }
 }
 

@@ -1,7 +1,7 @@
 /** Describes each machine's chart, with the number of this server's instances in each state. */
 import type { AnyStateNode } from 'xstate';
 import { transitionsByEvent } from '../../../machines/xstateInternals.js';
-import type { MachineRelease } from '../machineVersions.js';
+import type { InstanceViews } from '../instanceViews.js';
 import { summarize } from './listInstances.js';
 import type {
   ChartOutline,
@@ -9,15 +9,16 @@ import type {
   OutlineState,
   OutlineTransition,
 } from './machineOverview.js';
-import { type ScanSource, scanInstances } from './scanInstances.js';
+import { scanInstances } from './scanInstances.js';
 
 /**
  * Returns each machine's chart and instance counts. The counts are partial if a single bounded scan
  * cannot cover all instances.
  */
-export function describeMachines(source: ScanSource, release: MachineRelease): MachineOverview[] {
+export function describeMachines(source: InstanceViews): MachineOverview[] {
+  const { machines } = source.release();
   const { counts, next } = scanInstances(source, { scan: 'count' });
-  return [...release.machines].map(([name, hosted]) => {
+  return [...machines].map(([name, hosted]) => {
     const { total, byState, byStatus } = summarize(counts.filter((it) => it.machine === name));
     const chart = outlineOf(hosted.chart.original.root);
     return { name, chart, total, byState, byStatus, isPartial: next !== undefined };

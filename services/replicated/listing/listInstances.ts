@@ -6,8 +6,13 @@ import { systemClock } from '../../../actors/time/clock.js';
 import { type ActorConnection, groupsOf } from '../changes/followChanges.js';
 import type { PackedState } from '../packing/packedState.js';
 import { earlierReleaseReason, type ReleaseTag } from '../state/instanceCommand.js';
-import { shardCount } from '../state/shardMapping.js';
-import type { InstanceFilter, ScanQuery, ScanResult, StateCount } from './scanInstances.js';
+import {
+  allShards,
+  type InstanceFilter,
+  type ScanQuery,
+  type ScanResult,
+  type StateCount,
+} from './scanInstances.js';
 
 export interface ListedState extends ReleaseTag {
   readonly address: string;
@@ -108,9 +113,7 @@ async function scanAllShards(
 ): Promise<readonly ScanResult[]> {
   const clock = connection.clock ?? systemClock();
   const deadlineMs = clock.monotonicMs() + (options.timeoutMs ?? timeoutMsDefault);
-  const missingShards = new Set(
-    query.shards ?? Array.from({ length: shardCount }, (_, shard) => shard),
-  );
+  const missingShards = new Set(query.shards ?? allShards);
   const acceptedResults: ScanResult[] = [];
   for (let { shards } = query; ; shards = [...missingShards]) {
     const groups = await groupsOf(connection);

@@ -1,10 +1,10 @@
 /** Serves one group's list and count queries. Each query does bounded work and returns a cursor. */
 import { matchesState, type StateValue } from 'xstate';
+import type { InstanceViews } from '../instanceViews.js';
 import type { PackedState } from '../packing/packedState.js';
 import { type Instance, parseAddress } from '../state/instance.js';
 import { type ReleaseTag, resolveAddress } from '../state/instanceCommand.js';
 import { labelOf } from '../state/instanceIndex.js';
-import type { InstanceStore } from '../state/instanceStore.js';
 import { shardCount, shardOfAddress } from '../state/shardMapping.js';
 
 export interface InstanceFilter {
@@ -42,15 +42,6 @@ export interface ScanResult extends ReleaseTag {
   readonly next?: string;
 }
 
-export interface ScanSource {
-  readonly store: InstanceStore;
-  readonly releaseTag: ReleaseTag;
-  /** Whether states that were produced by machine version `release` need migrating before use. */
-  needsMigration(release: number): boolean;
-  /** Returns an instance's state, migrated to the active machine version. Never throws. */
-  stateOf(instance: Instance): PackedState;
-}
-
 export const listLimitMax = 1_000;
 
 /** Limits the work of one query. Each instance costs 1 to examine, `migrationCost` to migrate. */
@@ -60,7 +51,7 @@ const responseLengthMax = 1024 * 1024;
 
 type Summary = Pick<StateCount, 'status' | 'value'>;
 
-const allShards: readonly number[] = Array.from({ length: shardCount }, (_, shard) => shard);
+export const allShards: readonly number[] = Array.from({ length: shardCount }, (_, shard) => shard);
 
 /** Separates a filter from the other options. Throws if the filter is invalid. */
 export function validateFilter<T extends InstanceFilter>(
@@ -80,7 +71,7 @@ export function validateFilter<T extends InstanceFilter>(
   return [{ machine, prefix, state, status }, rest];
 }
 
-export function scanInstances(source: ScanSource, query: ScanQuery): ScanResult {
+export function scanInstances(source: InstanceViews, query: ScanQuery): ScanResult {
   const { store, releaseTag } = source;
   const { machine, prefix = '', after } = query;
   const shards = (query.shards ?? allShards).filter(store.serves);
@@ -103,13 +94,13 @@ export function scanInstances(source: ScanSource, query: ScanQuery): ScanResult 
 
 class Scan {
   readonly instances: { readonly address: string; readonly snapshot: PackedState }[] = [];
-  readonly #source: ScanSource;
+  readonly #source: InstanceViews;
   readonly #query: ScanQuery;
   readonly #shards: ReadonlySet<number>;
   readonly #matchByLabel = new Map<string, Summary | undefined>();
   readonly #counts = new Map<string, StateCount>();
 
-  constructor(source: ScanSource, query: ScanQuery, shards: ReadonlySet<number>) {
+  constructor(source: InstanceViews, query: ScanQuery, shards: ReadonlySet<number>) {
     this.#source = source;
     this.#query = query;
     this.#shards = shards;

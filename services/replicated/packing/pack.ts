@@ -74,6 +74,10 @@ export type Packed =
   | readonly Packed[]
   | { readonly [name: string]: Packed };
 
+export function copyJson<T>(json: T): T {
+  return JSON.parse(JSON.stringify(json)) as T;
+}
+
 /** Maximum nesting depth. A deeper value could overflow the stack on one server but not another. */
 export const depthMax = 100;
 

@@ -7,6 +7,7 @@
  * instance's versions, activity numbers and fencing tokens keep rising when it moves.
  */
 import { jsonCodec } from '../../../actors/applying/stateMachine.js';
+import { minOf } from '../../../machines/arrays.js';
 import type { ShardPiece } from '../../shardable/shardable.js';
 import type { Shards } from '../../shardable/shardRanges.js';
 import { withAttemptFields } from '../activities/activityClaims.js';
@@ -156,8 +157,7 @@ function adoptCounters(store: InstanceStore, source: ChunkHeader, index: number)
     source.release,
   ].filter((version) => version > 0 && version < release);
   store.release = release;
-  store.upgradedFrom =
-    olderVersions.length === 0 ? 0 : olderVersions.reduce((a, b) => Math.min(a, b));
+  store.upgradedFrom = olderVersions.length === 0 ? 0 : minOf(olderVersions);
 }
 
 /** Renumbers an instance's timers and activities from `previousNumber + 1`, and unclaims them. */

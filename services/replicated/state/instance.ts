@@ -79,6 +79,9 @@ export interface Instance {
   readonly digest: StateDigest;
 }
 
+/** An empty array that all instances without timers or activities share, to save memory. */
+export const emptyList: readonly never[] = [];
+
 /** A 64-bit hash, as two 32-bit halves. Digests of instances are combined by addition. */
 export interface StateDigest {
   readonly low: number;
@@ -149,4 +152,8 @@ function mixBits(half: number): number {
   let x = Math.imul(half ^ (half >>> 16), 0x21f0aaad);
   x = Math.imul(x ^ (x >>> 15), 0x735a2d97);
   return (x ^ (x >>> 15)) | 0;
+}
+
+export function isCount(value: unknown): value is number {
+  return Number.isSafeInteger(value) && (value as number) >= 0;
 }

@@ -149,16 +149,11 @@ export interface InstanceView extends ReleaseTag {
   readonly snapshot: PackedState;
 }
 
-export interface ResolvedAddress<Machine> {
-  readonly machine: Machine;
-  readonly key: string;
-}
-
 /** Resolves the target of a command or query. Throws for an unknown machine or an invalid key. */
 export function resolveAddress<Machine>(
   { machine, key }: Partial<InstanceQuery>,
   machines: ReadonlyMap<string, Machine>,
-): ResolvedAddress<Machine> {
+): { readonly machine: Machine; readonly key: string } {
   const hosted = machines.get(machine as string);
   if (hosted === undefined) {
     const knownNames = [...machines.keys()].join(', ');

@@ -39,22 +39,20 @@ export class SortedAddresses {
 
   /** Returns the index of the first leaf whose last address is not below `address`. */
   #leafIndexOf(address: string): number {
-    let [low, high] = [0, this.#leaves.length];
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      const leaf = this.#leaves[middle]!;
-      if (leaf[leaf.length - 1]! < address) low = middle + 1;
-      else high = middle;
-    }
-    return low;
+    return partitionPoint(this.#leaves, (leaf) => leaf[leaf.length - 1]! < address);
   }
 }
 
 function positionIn(leaf: readonly string[], address: string): number {
-  let [low, high] = [0, leaf.length];
+  return partitionPoint(leaf, (other) => other < address);
+}
+
+/** Binary search for the end of the prefix of `items` that satisfies `isBefore`. */
+export function partitionPoint<T>(items: readonly T[], isBefore: (item: T) => boolean, from = 0) {
+  let [low, high] = [from, items.length];
   while (low < high) {
     const middle = (low + high) >>> 1;
-    if (leaf[middle]! < address) low = middle + 1;
+    if (isBefore(items[middle]!)) low = middle + 1;
     else high = middle;
   }
   return low;

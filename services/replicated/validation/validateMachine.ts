@@ -15,7 +15,7 @@ import {
   type TransitionDefinition,
   transitionsByEvent,
 } from '../../../machines/xstateInternals.js';
-import { type ActivityWork, activityFunctionOf } from '../activities/activity.js';
+import { activityDefinitionOf } from '../activities/activity.js';
 import { isMachine } from '../packing/childLogic.js';
 import { pack } from '../packing/pack.js';
 import type { Finding } from './notReplicable.js';
@@ -43,7 +43,7 @@ export function needsActorSystem(machine: AnyStateMachine): boolean {
 /** Classifies actor logic. Non-machine logic has side effects if it has a `start` function. */
 export function logicKindOf(logic: AnyActorLogic): 'machine' | 'reducer' | 'activity' | 'effect' {
   if (isMachine(logic)) return 'machine';
-  if (activityFunctionOf(logic) !== undefined) return 'activity';
+  if (activityDefinitionOf(logic) !== undefined) return 'activity';
   return logic.start === undefined ? 'reducer' : 'effect';
 }
 
@@ -85,8 +85,8 @@ class MachineValidator {
   }
 
   #checkInvocations(machine: AnyStateMachine): void {
-    for (const { state, id, source, work, logic, systemId } of invocationsOf(machine)) {
-      this.needsActorSystem ||= work === undefined || systemId !== undefined;
+    for (const { state, id, source, logic, systemId } of invocationsOf(machine)) {
+      this.needsActorSystem ||= activityDefinitionOf(logic) === undefined || systemId !== undefined;
       this.#checkChild(state, isInline(source) ? id : source, logic as AnyActorLogic | undefined);
     }
   }
@@ -194,8 +194,6 @@ export interface MachineInvocation {
   readonly state: string;
   readonly id: string;
   readonly source: string;
-  /** The activity's function; undefined if the actor is not an activity. */
-  readonly work: ActivityWork | undefined;
   readonly logic: unknown;
   readonly systemId: string | undefined;
 }
@@ -210,11 +208,9 @@ function invocationsUnder(
 ): MachineInvocation[] {
   const invoked = invokedSources(node);
   const ownInvocations = node.invoke.map(({ id, src, systemId }, index): MachineInvocation => {
-    const source = src as string;
     const nameOrLogic = invoked[index];
     const logic = typeof nameOrLogic === 'string' ? actors[nameOrLogic] : nameOrLogic;
-    const work = activityFunctionOf(logic);
-    return { state: node.id, id, source, work, logic, systemId };
+    return { state: node.id, id, source: src as string, logic, systemId };
   });
   const nestedInvocations = Object.values(node.states).flatMap((child) =>
     invocationsUnder(child, actors),

@@ -117,10 +117,8 @@ export class Rebalancer<C> {
     const misplacedShards = owned.flatMap((ownedRange) =>
       clipRanges(assignedElsewhere, ownedRange),
     );
-    return [...open, ...this.#proposedRanges].reduce<readonly ShardRange[]>(
-      (remaining, shards) => subtractRange(remaining, shards),
-      misplacedShards,
-    );
+    const movingShards = [...open, ...this.#proposedRanges];
+    return movingShards.reduce<readonly ShardRange[]>(subtractRange, misplacedShards);
   }
 }
 

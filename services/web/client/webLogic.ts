@@ -14,7 +14,7 @@ import type { CallOptions } from '../../../actors/client/asyncClient.js';
 import type { RaftError } from '../../../actors/raftError.js';
 import type { Cancel } from '../../../actors/time/clock.js';
 import { withClusterTime } from '../../replicated/clusterTime.js';
-import { type Packed, pack, unpack } from '../../replicated/packing/pack.js';
+import { copyJson, type Packed, pack, unpack } from '../../replicated/packing/pack.js';
 import {
   type ActorSelf,
   failureUpdate,
@@ -248,5 +248,5 @@ function withTimeout({ signal, timeoutMs = callTimeoutMs }: CallOptions) {
 
 /** Encodes a copy of a value, because the caller may change the original while it is queued. */
 function packCopy(value: unknown, name: string): Packed {
-  return JSON.parse(JSON.stringify(pack(value, name))) as Packed;
+  return copyJson(pack(value, name));
 }
