@@ -5,6 +5,7 @@ import { notDone } from '../../actors/outcome.js';
 import { PendingProposals } from '../../actors/pending/pendingProposals.js';
 import type { Mutant } from './mutant.js';
 import { mutantSchedules } from './mutantSchedules.js';
+import { replaceIn } from './sourceReplacement.js';
 
 export const clientMutants: readonly Mutant[] = [
   {
@@ -18,14 +19,12 @@ export const clientMutants: readonly Mutant[] = [
     bug: 'Sessions expire by the local clock of each server instead of log time.',
     breaks: ['Snapshots Agree'],
     pinned: mutantSchedules.B67!,
-    text: [
-      {
-        file: 'actors/applying/applier.ts',
-        find: 'entry.sessionId === 0 ? this.#applyCommand(entry) : this.#applyDeduplicated(entry);',
-        replace: `entry.sessionId === 0 ? this.#applyCommand(entry) : this.#applyDeduplicated({
+    text: replaceIn(
+      'actors/applying/applier.ts',
+      'entry.sessionId === 0 ? this.#applyCommand(entry) : this.#applyDeduplicated(entry);',
+      `entry.sessionId === 0 ? this.#applyCommand(entry) : this.#applyDeduplicated({
           ...entry, stampMs: Math.floor(this.#options.monotonicMs()) });`,
-      },
-    ],
+    ),
   },
   {
     id: 'B68',
@@ -47,82 +46,70 @@ export const clientMutants: readonly Mutant[] = [
     id: 'B69',
     bug: 'A proposal whose entry is replaced by a snapshot never gets a response.',
     breaks: ['Every Request Settles'],
-    text: [
-      {
-        file: 'actors/pending/pendingProposals.ts',
-        find: `for (const { settle } of coveredProposals)
+    text: replaceIn(
+      'actors/pending/pendingProposals.ts',
+      `for (const { settle } of coveredProposals)
           settle(unknown('a snapshot took its place in the log'));`,
-        replace: '',
-      },
-    ],
+      '',
+    ),
     unitTest: 'actors/pending/pendingProposals.test.ts',
   },
   {
     id: 'B71',
     bug: 'An exception in the state machine stops its server from applying later entries.',
     breaks: [],
-    text: [
-      {
-        file: 'actors/applying/applier.ts',
-        find: "return { type: 'threw', index, error };",
-        replace: 'throw error;',
-      },
-    ],
+    text: replaceIn(
+      'actors/applying/applier.ts',
+      "return { type: 'threw', index, error };",
+      'throw error;',
+    ),
     unitTest: 'actors/applying/applier.test.ts',
   },
   {
     id: 'client-certain',
     bug: 'A client reports not done for a command that was sent and never rejected.',
     breaks: ['Definite Outcomes'],
-    text: [
-      {
-        file: 'machines/client/clientRequests.ts',
-        find: "return state === 'sent' || isUncertain;",
-        replace: 'return isUncertain;',
-      },
-    ],
+    text: replaceIn(
+      'machines/client/clientRequests.ts',
+      "return state === 'sent' || isUncertain;",
+      'return isUncertain;',
+    ),
     unitTest: 'machines/rules/requests.test.ts',
   },
   {
     id: 'client-acknowledges',
     bug: 'A client acknowledges results that it is still waiting for.',
     breaks: ['Honest Acknowledgements'],
-    text: [
-      {
-        file: 'machines/client/clientRequests.ts',
-        find: 'inFlight.find(({ sequence }) => sequence > 0)?.sequence ?? nextSequence;',
-        replace: 'nextSequence;',
-      },
-    ],
+    text: replaceIn(
+      'machines/client/clientRequests.ts',
+      'inFlight.find(({ sequence }) => sequence > 0)?.sequence ?? nextSequence;',
+      'nextSequence;',
+    ),
     unitTest: 'machines/rules/requests.test.ts',
   },
   {
     id: 'client-new-sequence',
     bug: 'A client retries a command under a new sequence number.',
     breaks: ['Once Per Request', 'Linearizability'],
-    text: [
-      {
-        file: 'machines/rules/requests.ts',
-        find: 'const updated = { ...remaining, inFlight };',
-        replace: `let { nextSequence } = remaining;
+    text: replaceIn(
+      'machines/rules/requests.ts',
+      'const updated = { ...remaining, inFlight };',
+      `let { nextSequence } = remaining;
           for (const request of retries)
             if (request.sequence > 0) request.sequence = nextSequence++;
           const updated = { ...remaining, inFlight, nextSequence };`,
-      },
-    ],
+    ),
     unitTest: 'machines/rules/requests.test.ts',
   },
   {
     id: 'client-late',
     bug: 'A client mistakes the rejection of an earlier attempt for that of the latest.',
     breaks: [],
-    text: [
-      {
-        file: 'machines/client/clientRequests.ts',
-        find: "request.state === 'sent' && request.attempts === attempt",
-        replace: "request.state === 'sent' && attempt > 0",
-      },
-    ],
+    text: replaceIn(
+      'machines/client/clientRequests.ts',
+      "request.state === 'sent' && request.attempts === attempt",
+      "request.state === 'sent' && attempt > 0",
+    ),
     unitTest: 'machines/rules/requests.test.ts',
   },
   {
@@ -130,65 +117,55 @@ export const clientMutants: readonly Mutant[] = [
     bug: 'Sessions keep changing after a snapshot has frozen them.',
     breaks: ['Snapshots Agree'],
     pinned: mutantSchedules['session-table']!,
-    text: [
-      {
-        file: 'actors/applying/sessions.ts',
-        find: 'const isSharedWithSnapshot = storedSession.generation !== this.#generation;',
-        replace: 'const isSharedWithSnapshot = false;',
-      },
-    ],
+    text: replaceIn(
+      'actors/applying/sessions.ts',
+      'const isSharedWithSnapshot = storedSession.generation !== this.#generation;',
+      'const isSharedWithSnapshot = false;',
+    ),
     unitTest: 'actors/applying/sessionsHistory.test.ts',
   },
   {
     id: 'apply-rest',
     bug: 'Entries left over at the end of a tick are applied only after the next commit.',
     breaks: ['Every Request Settles'],
-    text: [
-      {
-        file: 'actors/serverActor.ts',
-        find: 'if (!hasMoreEntries) return;',
-        replace: 'if (hasMoreEntries !== undefined) return;',
-      },
-    ],
+    text: replaceIn(
+      'actors/serverActor.ts',
+      'if (!hasMoreEntries) return;',
+      'if (hasMoreEntries !== undefined) return;',
+    ),
     unitTest: 'actors/serverActor.test.ts',
   },
   {
     id: 'apply-twice',
     bug: 'The last entry of a tick is applied again in the next tick.',
     breaks: ['State Machine Safety', 'Exactly Once'],
-    text: [
-      {
-        file: 'actors/applying/applier.ts',
-        find: 'this.#lastApplied = entry;',
-        replace: 'if (index < end || end === commitIndex) this.#lastApplied = entry;',
-      },
-    ],
+    text: replaceIn(
+      'actors/applying/applier.ts',
+      'this.#lastApplied = entry;',
+      'if (index < end || end === commitIndex) this.#lastApplied = entry;',
+    ),
   },
   {
     id: 'apply-reads',
     bug: 'Reads are served when applying starts, not when it reaches their index.',
     breaks: ['Fresh Reads', 'Linearizability'],
-    text: [
-      {
-        file: 'actors/serverActor.ts',
-        find: `const hasMoreEntries = this.#applier.apply(log, commitIndex);
+    text: replaceIn(
+      'actors/serverActor.ts',
+      `const hasMoreEntries = this.#applier.apply(log, commitIndex);
           this.#reads.serveReady(this.#applier.lastApplied);`,
-        replace: `const hasMoreEntries = this.#applier.apply(log, commitIndex);
+      `const hasMoreEntries = this.#applier.apply(log, commitIndex);
           this.#reads.serveReady(commitIndex);`,
-      },
-    ],
+    ),
   },
   {
     id: 'apply-restoring',
     bug: 'Entries are applied to the old state while a snapshot is being restored.',
     breaks: ['State Machine Safety', 'Recovery'],
-    text: [
-      {
-        file: 'actors/serverActor.ts',
-        find: 'if (this.#isApplyDeferred || this.#snapshots.isRestoring) return;',
-        replace: 'if (this.#isApplyDeferred) return;',
-      },
-    ],
+    text: replaceIn(
+      'actors/serverActor.ts',
+      'if (this.#isApplyDeferred || this.#snapshots.isRestoring) return;',
+      'if (this.#isApplyDeferred) return;',
+    ),
     unitTest: 'actors/serverActorInstalling.test.ts',
   },
 ];

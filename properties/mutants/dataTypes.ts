@@ -3,6 +3,7 @@ import { benignGroups } from '../../sim/groups/groupsSchedule.js';
 import type { KvSchedule } from '../kv/kvSchedules.js';
 import type { Mutant } from './mutant.js';
 import { keyValueSpace } from './searchSpace.js';
+import { replaceIn } from './sourceReplacement.js';
 
 const replyLaws = ['Strict Serializability', 'Connection Order'];
 const deliveryLaw = 'Delivery';
@@ -24,52 +25,40 @@ export const dataTypeMutants: readonly Mutant[] = [
     bug: "A write changes a collection's tree in place, although a view of the keyspace shares it.",
     breaks: [...replyLaws, deliveryLaw, 'Snapshots Agree'],
     needsRequest: /EVAL_ROLLED_BACK [^"]*<\d+>/u,
-    text: [
-      {
-        file: 'services/kv/store/collections/sequence.ts',
-        find: 'if (generation === this.generation) return this;',
-        replace: 'if (this.generation >= 0) return this;',
-      },
-    ],
+    text: replaceIn(
+      'services/kv/store/collections/sequence.ts',
+      'if (generation === this.generation) return this;',
+      'if (this.generation >= 0) return this;',
+    ),
   },
   {
     id: 'move-skips-element',
     bug: 'A move that continues a collection in the next chunk skips one element.',
     breaks: [...replyLaws, deliveryLaw],
     needsRequest: /<90000>/u,
-    text: [
-      {
-        file: 'services/kv/store/slotTransfer.ts',
-        find: 'order === 0 ? within.rank : 0',
-        replace: 'order === 0 ? within.rank + 1 : 0',
-      },
-    ],
+    text: replaceIn(
+      'services/kv/store/slotTransfer.ts',
+      'order === 0 ? within.rank : 0',
+      'order === 0 ? within.rank + 1 : 0',
+    ),
   },
   {
     id: 'script-not-rolled-back',
     bug: 'A script that exceeds a limit keeps its writes.',
     breaks: [...replyLaws, deliveryLaw],
     needsRequest: /EVAL_ROLLED_BACK/u,
-    text: [
-      {
-        file: 'services/kv/store/commands/scriptCommands.ts',
-        find: 'caller.rollBack();',
-        replace: '',
-      },
-    ],
+    text: replaceIn('services/kv/store/commands/scriptCommands.ts', 'caller.rollBack();', ''),
   },
   {
     id: 'timeout-during-pop',
     bug: 'A timeout ends a blocking pop while an attempt is in flight, so its element is lost.',
     breaks: [...replyLaws, deliveryLaw],
     needsRequest: /queue/iu,
-    text: [
-      {
-        file: 'services/kv/redis/blocking/waiter.ts',
-        find: "if (this.#state === 'idle') this.#end(reply);",
-        replace: 'this.#end(reply);',
-      },
-    ],
+    text: replaceIn(
+      'services/kv/redis/blocking/waiter.ts',
+      "if (this.#state === 'idle') this.#end(reply);",
+      'this.#end(reply);',
+    ),
   },
   {
     id: 'waiter-forgotten',
@@ -77,12 +66,6 @@ export const dataTypeMutants: readonly Mutant[] = [
     breaks: [deliveryLaw],
     pinned: twoWaiters as never,
     needsRequest: /queue/iu,
-    text: [
-      {
-        file: 'services/kv/redis/blocking/waiters.ts',
-        find: 'this.#isWatching = false;',
-        replace: '',
-      },
-    ],
+    text: replaceIn('services/kv/redis/blocking/waiters.ts', 'this.#isWatching = false;', ''),
   },
 ].map((mutant) => ({ ...mutant, searchSpace: keyValueSpace }));

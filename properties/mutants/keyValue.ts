@@ -4,6 +4,7 @@ import type { KvSchedule } from '../kv/kvSchedules.js';
 import { leaderChangeSchedule } from '../kv/leaderChangeSchedule.js';
 import type { Mutant } from './mutant.js';
 import { keyValueSpace } from './searchSpace.js';
+import { replaceIn } from './sourceReplacement.js';
 
 const routerFile = 'services/shards/routing/shardRouter.ts';
 const sequencerFile = 'services/shards/routing/shardSequencer.ts';
@@ -35,131 +36,99 @@ const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text' | 
   'routed-twice': {
     bug: 'After a redirect, the router sends a command to the new owner twice.',
     breaks: [serializabilityLaw],
-    text: [
-      {
-        file: routerFile,
-        find: 'if (!this.#tryDestination(routed)) this.#retryLater(routed, redirect, outcome);',
-        replace:
-          'const copy = { ...routed, request: { ...request, done() {} } }; ' +
-          'this.#retryLater(copy, redirect, outcome); ' +
-          'this.#retryLater(routed, redirect, outcome);',
-      },
-    ],
+    text: replaceIn(
+      routerFile,
+      'if (!this.#tryDestination(routed)) this.#retryLater(routed, redirect, outcome);',
+      'const copy = { ...routed, request: { ...request, done() {} } }; ' +
+        'this.#retryLater(copy, redirect, outcome); ' +
+        'this.#retryLater(routed, redirect, outcome);',
+    ),
   },
   'unsequenced-commands': {
     bug: 'The router sends a command while an earlier one on its slot is still being retried.',
     breaks: [orderLaw],
-    text: [
-      {
-        file: routerFile,
-        find: 'this.#sequencer.submit(command, shards, done);',
-        replace: "this.route({ kind: 'execute', message: command, shards, done });",
-      },
-    ],
+    text: replaceIn(
+      routerFile,
+      'this.#sequencer.submit(command, shards, done);',
+      "this.route({ kind: 'execute', message: command, shards, done });",
+    ),
   },
   'batch-results-reversed': {
     bug: 'The router hands out the results of a batch in reverse order.',
     breaks: [serializabilityLaw, orderLaw],
-    text: [
-      {
-        file: sequencerFile,
-        find: '?? [outcome];',
-        replace: '.toReversed() ?? [outcome];',
-      },
-    ],
+    text: replaceIn(sequencerFile, '?? [outcome];', '.toReversed() ?? [outcome];'),
   },
   'read-not-validated': {
     bug: 'A read across groups ignores that a slot changed after it was read.',
     breaks: [serializabilityLaw, orderLaw],
-    text: [
-      {
-        file: 'services/kv/groups/crossGroupReads.ts',
-        find: 'onResponse(isUnchanged);',
-        replace: 'onResponse(true);',
-      },
-    ],
+    text: replaceIn(
+      'services/kv/groups/crossGroupReads.ts',
+      'onResponse(isUnchanged);',
+      'onResponse(true);',
+    ),
   },
   'half-scattered': {
     bug: 'When KEYS or FLUSHALL meets a moved slot, only half of the slots are retried.',
     breaks: [serializabilityLaw, orderLaw],
-    text: [
-      {
-        file: 'services/kv/groups/scatterGather.ts',
-        find: 'sendPart(slots.slice(length), position > 0 ? waitingSpanMin : 2 * waitingSpan);',
-        replace: '',
-      },
-    ],
+    text: replaceIn(
+      'services/kv/groups/scatterGather.ts',
+      'sendPart(slots.slice(length), position > 0 ? waitingSpanMin : 2 * waitingSpan);',
+      '',
+    ),
   },
   'remote-write-repeated': {
     bug: 'The client of a remote group repeats a write outside its session.',
     breaks: [serializabilityLaw],
-    text: [
-      {
-        file: 'services/kv/hosting/remoteGroup.ts',
-        find: 'ticket?.session.number(message, ticket) ?? message',
-        replace: 'message',
-      },
-    ],
+    text: replaceIn(
+      'services/kv/hosting/remoteGroup.ts',
+      'ticket?.session.number(message, ticket) ?? message',
+      'message',
+    ),
   },
   'forwarded-write-repeated': {
     bug: 'A server repeats a forwarded write without waiting for an entry of a later term.',
     breaks: [serializabilityLaw],
     pinned: leaderChangeSchedule([['main']], 'kill') as never,
-    text: [
-      {
-        file: 'actors/routing/forwardedCommands.ts',
-        find: 'this.#appliedTerm <= term',
-        replace: 'false',
-      },
-    ],
+    text: replaceIn('actors/routing/forwardedCommands.ts', 'this.#appliedTerm <= term', 'false'),
   },
   'unknown-reported-as-rejected': {
     bug: 'The hosting reports a write whose outcome is unknown as not done.',
     breaks: [serializabilityLaw],
     pinned: writeOnStalledDisk as never,
-    text: [
-      {
-        file: 'services/kv/hosting/commandOutcome.ts',
-        find: "response.type === 'notDone' ? 'notDone' : 'unknown'",
-        replace: "'notDone'",
-      },
-    ],
+    text: replaceIn(
+      'services/kv/hosting/commandOutcome.ts',
+      "response.type === 'notDone' ? 'notDone' : 'unknown'",
+      "'notDone'",
+    ),
   },
   'local-reads': {
     bug: 'A hosted group answers a read from its own state, without asking the leader.',
     breaks: [serializabilityLaw, orderLaw],
-    text: [
-      {
-        file: 'services/kv/groups/slotRouter.ts',
-        find: "if (kind === 'query') access(group).query(message, done, whenRoom);",
-        replace:
-          "if (kind === 'query' && access(group).peek) done(access(group).peek(message)); " +
-          "else if (kind === 'query') access(group).query(message, done, whenRoom);",
-      },
-    ],
+    text: replaceIn(
+      'services/kv/groups/slotRouter.ts',
+      "if (kind === 'query') access(group).query(message, done, whenRoom);",
+      "if (kind === 'query' && access(group).peek) done(access(group).peek(message)); " +
+        "else if (kind === 'query') access(group).query(message, done, whenRoom);",
+    ),
   },
   'write-overtakes-read': {
     bug: 'The pipeline submits a write while earlier reads are in flight.',
     breaks: [orderLaw],
-    text: [
-      {
-        file: pipelineFile,
-        find: 'if (isWrite === this.#isWriting) return false;',
-        replace: 'if (isWrite || !this.#isWriting) return false;',
-      },
-    ],
+    text: replaceIn(
+      pipelineFile,
+      'if (isWrite === this.#isWriting) return false;',
+      'if (isWrite || !this.#isWriting) return false;',
+    ),
   },
   'watch-forgotten': {
     bug: 'EXEC leaves out the watched keys.',
     breaks: [serializabilityLaw],
     pinned: writeAfterWatch as never,
-    text: [
-      {
-        file: 'services/kv/redis/transaction.ts',
-        find: 'return this.#encoder.encode(watched);',
-        replace: 'return this.#encoder.encode([]);',
-      },
-    ],
+    text: replaceIn(
+      'services/kv/redis/transaction.ts',
+      'return this.#encoder.encode(watched);',
+      'return this.#encoder.encode([]);',
+    ),
   },
 };
 

@@ -7,6 +7,7 @@ import type { Schedule } from '../../sim/schedule.js';
 import { commandsEvery, faultAt, faultFree } from './baseSchedule.js';
 import { type Mutant, provide } from './mutant.js';
 import { mutantSchedules } from './mutantSchedules.js';
+import { replaceIn } from './sourceReplacement.js';
 
 /** A schedule with three initial members and two spare servers that can join later. */
 const withSpareServers: Schedule<number> = {
@@ -106,13 +107,11 @@ export const membershipMutants: readonly Mutant[] = [
     bug: 'A server that was removed is added again under its old id.',
     breaks: ['Retired for Good'],
     pinned: memberSchedules.B23!,
-    text: [
-      {
-        file: 'machines/rules/membership.ts',
-        find: 'wanted.find((id) => config.retired.includes(id))',
-        replace: 'undefined',
-      },
-    ],
+    text: replaceIn(
+      'machines/rules/membership.ts',
+      'wanted.find((id) => config.retired.includes(id))',
+      'undefined',
+    ),
   },
   {
     id: 'B42',
@@ -120,19 +119,19 @@ export const membershipMutants: readonly Mutant[] = [
     breaks: ['One Change at a Time'],
     pinned: memberSchedules.B42!,
     text: [
-      {
-        file: 'machines/leader.ts',
-        find: "establishing: { always: { guard: 'hasCommittedNoOp', target: 'serving' } }",
-        replace: `establishing: {
+      ...replaceIn(
+        'machines/leader.ts',
+        "establishing: { always: { guard: 'hasCommittedNoOp', target: 'serving' } }",
+        `establishing: {
           always: { guard: 'hasCommittedNoOp', target: 'serving' },
           on: { ChangeMembers: { guard: 'mayChange', actions: 'changeMembers' } },
         }`,
-      },
-      {
-        file: 'actors/membership/members.ts',
-        find: 'currentContext.commitIndex < currentContext.leadership.noOpIndex',
-        replace: 'false',
-      },
+      ),
+      ...replaceIn(
+        'actors/membership/members.ts',
+        'currentContext.commitIndex < currentContext.leadership.noOpIndex',
+        'false',
+      ),
     ],
   },
   {
@@ -140,50 +139,42 @@ export const membershipMutants: readonly Mutant[] = [
     bug: 'A joint configuration requires only a majority of the new members.',
     breaks: ['Durable Commits', 'Leader Completeness', 'Election Safety'],
     pinned: memberSchedules.B43!,
-    text: [
-      {
-        file: 'machines/configuration.ts',
-        find: 'outgoing.length === 0 ? [members] : [members, outgoing]',
-        replace: '[members]',
-      },
-    ],
+    text: replaceIn(
+      'machines/configuration.ts',
+      'outgoing.length === 0 ? [members] : [members, outgoing]',
+      '[members]',
+    ),
   },
   {
     id: 'B44',
     bug: 'A follower keeps its old configuration although its log has a newer one.',
     breaks: ['Configuration Follows the Log'],
-    text: [
-      {
-        file: 'machines/rules/following.ts',
-        find: "newEntries.some((entry) => entry.kind === 'configuration')",
-        replace: 'false',
-      },
-    ],
+    text: replaceIn(
+      'machines/rules/following.ts',
+      "newEntries.some((entry) => entry.kind === 'configuration')",
+      'false',
+    ),
   },
   {
     id: 'B46',
     bug: 'A snapshot does not hold the configuration.',
     breaks: ['Configuration Follows the Log', 'Progress'],
     pinned: mutantSchedules.B46!,
-    text: [
-      {
-        file: 'actors/applying/applier.ts',
-        find: 'configuration: this.#configuration,',
-        replace: 'configuration: noConfiguration,',
-      },
-    ],
+    text: replaceIn(
+      'actors/applying/applier.ts',
+      'configuration: this.#configuration,',
+      'configuration: noConfiguration,',
+    ),
   },
   {
     id: 'B46b',
     bug: 'A snapshot holds the members, but not the retired ids.',
     breaks: ['Configuration Follows the Log', 'Retired for Good'],
-    text: [
-      {
-        file: 'actors/snapshots/snapshotFormat.ts',
-        find: 'encodeConfiguration(content.configuration)',
-        replace: 'encodeConfiguration({ ...content.configuration, retired: [] })',
-      },
-    ],
+    text: replaceIn(
+      'actors/snapshots/snapshotFormat.ts',
+      'encodeConfiguration(content.configuration)',
+      'encodeConfiguration({ ...content.configuration, retired: [] })',
+    ),
   },
   {
     id: 'B47',
@@ -198,14 +189,12 @@ export const membershipMutants: readonly Mutant[] = [
     id: 'B47b',
     bug: 'A new voter refuses to vote until it knows that it is a voter.',
     breaks: [],
-    text: [
-      {
-        file: 'machines/raft.ts',
-        find: 'event.term > context.currentTerm && election.isUpToDate(context, event)',
-        replace: `event.term > context.currentTerm && election.isUpToDate(context, event) &&
+    text: replaceIn(
+      'machines/raft.ts',
+      'event.term > context.currentTerm && election.isUpToDate(context, event)',
+      `event.term > context.currentTerm && election.isUpToDate(context, event) &&
           election.mayCampaign(context)`,
-      },
-    ],
+    ),
     unitTest: 'properties/goldenScripts.test.ts',
   },
   {
@@ -226,13 +215,11 @@ export const membershipMutants: readonly Mutant[] = [
     bug: 'A change begins before the last one is committed.',
     breaks: ['One Change at a Time'],
     pinned: memberSchedules.B49!,
-    text: [
-      {
-        file: 'machines/rules/membership.ts',
-        find: "return changeState(config) === 'settled' && config.index <= commitIndex;",
-        replace: "return changeState(config) === 'settled';",
-      },
-    ],
+    text: replaceIn(
+      'machines/rules/membership.ts',
+      "return changeState(config) === 'settled' && config.index <= commitIndex;",
+      "return changeState(config) === 'settled';",
+    ),
   },
   {
     id: 'B50',

@@ -6,6 +6,7 @@ import * as leading from '../../machines/rules/leading.js';
 import * as reading from '../../machines/rules/reads.js';
 import { type Mutant, provide } from './mutant.js';
 import { mutantSchedules } from './mutantSchedules.js';
+import { replaceIn } from './sourceReplacement.js';
 
 export const readMutants: readonly Mutant[] = [
   {
@@ -48,13 +49,11 @@ export const readMutants: readonly Mutant[] = [
     bug: 'A lease ignores clock drift.',
     breaks: ['Fresh Reads'],
     pinned: mutantSchedules.B39!,
-    text: [
-      {
-        file: 'machines/rules/reads.ts',
-        find: 'electionTimeoutMinMs * (1 - clockDriftPercentMax / 100)',
-        replace: 'electionTimeoutMinMs + 0 * clockDriftPercentMax',
-      },
-    ],
+    text: replaceIn(
+      'machines/rules/reads.ts',
+      'electionTimeoutMinMs * (1 - clockDriftPercentMax / 100)',
+      'electionTimeoutMinMs + 0 * clockDriftPercentMax',
+    ),
     unitTest: 'machines/leases.test.ts',
   },
   {
@@ -68,115 +67,97 @@ export const readMutants: readonly Mutant[] = [
     id: 'read-refusal',
     bug: 'A rejection confirms reads, although it may refer to a message of an older term.',
     breaks: ['Confirmed Reads'],
-    text: [
-      {
-        file: 'machines/rules/leading.ts',
-        find: 'return handleResponse(context, withoutSendTime(event), progress.round, next);',
-        replace: 'return handleResponse(context, event, event.round, next);',
-      },
-    ],
+    text: replaceIn(
+      'machines/rules/leading.ts',
+      'return handleResponse(context, withoutSendTime(event), progress.round, next);',
+      'return handleResponse(context, event, event.round, next);',
+    ),
     unitTest: 'machines/reads.test.ts',
   },
   {
     id: 'read-chunk',
     bug: 'A request for the next snapshot chunk confirms the latest reads.',
     breaks: ['Confirmed Reads'],
-    text: [
-      {
-        file: 'machines/rules/snapshots.ts',
-        find: 'return handleResponse(context, timing, progress.round, next, effects);',
-        replace: `return handleResponse(
+    text: replaceIn(
+      'machines/rules/snapshots.ts',
+      'return handleResponse(context, timing, progress.round, next, effects);',
+      `return handleResponse(
           context, timing, context.leadership.round, next, effects);`,
-      },
-    ],
+    ),
   },
   {
     id: 'read-installed',
     bug: 'A follower that has installed a snapshot confirms the latest reads.',
     breaks: ['Confirmed Reads'],
-    text: [
-      {
-        file: 'machines/rules/snapshots.ts',
-        find: 'const { round } = progress;',
-        replace: 'const { round } = context.leadership;',
-      },
-    ],
+    text: replaceIn(
+      'machines/rules/snapshots.ts',
+      'const { round } = progress;',
+      'const { round } = context.leadership;',
+    ),
   },
   {
     id: 'read-snapshotting',
     bug: 'A follower that is receiving a snapshot counts as confirming every read.',
     breaks: ['Confirmed Reads'],
-    text: [
-      {
-        file: 'machines/rules/reads.ts',
-        find: 'server === id ? round : (progress[server]?.round ?? 0)',
-        replace: `server === id || progress[server]?.state === 'snapshotting'
+    text: replaceIn(
+      'machines/rules/reads.ts',
+      'server === id ? round : (progress[server]?.round ?? 0)',
+      `server === id || progress[server]?.state === 'snapshotting'
           ? round : (progress[server]?.round ?? 0)`,
-      },
-    ],
+    ),
   },
   {
     id: 'lease-chunk',
     bug: 'The response to a snapshot chunk renews the lease, however late it arrives.',
     breaks: ['Confirmed Reads'],
-    text: [
-      {
-        file: 'machines/rules/snapshots.ts',
-        find: 'const timing = withoutSendTime(event);',
-        replace: 'const timing = { from: event.from, atMs: event.atMs, sentMs: event.atMs };',
-      },
-    ],
+    text: replaceIn(
+      'machines/rules/snapshots.ts',
+      'const timing = withoutSendTime(event);',
+      'const timing = { from: event.from, atMs: event.atMs, sentMs: event.atMs };',
+    ),
     unitTest: 'machines/leases.test.ts',
   },
   {
     id: 'lease-given-up',
     bug: 'A lease becomes valid again when a transfer is aborted.',
     breaks: ['Confirmed Reads'],
-    text: [
-      {
-        file: 'machines/rules/transfer.ts',
-        find: ', transfer: undefined } }',
-        replace: ', transfer: undefined, hasToldTimeoutNow: false } }',
-      },
-    ],
+    text: replaceIn(
+      'machines/rules/transfer.ts',
+      ', transfer: undefined } }',
+      ', transfer: undefined, hasToldTimeoutNow: false } }',
+    ),
     unitTest: 'machines/leases.test.ts',
   },
   {
     id: 'lease-transferring',
     bug: 'A lease is suspended only while a transfer is in progress.',
     breaks: ['Confirmed Reads'],
-    text: [
-      {
-        file: 'machines/rules/reads.ts',
-        find: 'if (!settings.leaseReads || hasToldTimeoutNow) return false;',
-        replace: 'if (!settings.leaseReads || context.leadership.transfer?.isTold) return false;',
-      },
-    ],
+    text: replaceIn(
+      'machines/rules/reads.ts',
+      'if (!settings.leaseReads || hasToldTimeoutNow) return false;',
+      'if (!settings.leaseReads || context.leadership.transfer?.isTold) return false;',
+    ),
     unitTest: 'machines/leases.test.ts',
   },
   {
     id: 'lease-told-late',
     bug: 'A TimeoutNow that is sent after the successor catches up does not end the lease.',
     breaks: ['Confirmed Reads'],
-    text: [
-      {
-        file: 'machines/rules/transfer.ts',
-        find: 'hasToldTimeoutNow: true',
-        replace: 'hasToldTimeoutNow: context.leadership.transfer === undefined',
-      },
-    ],
+    text: replaceIn(
+      'machines/rules/transfer.ts',
+      'hasToldTimeoutNow: true',
+      'hasToldTimeoutNow: context.leadership.transfer === undefined',
+    ),
   },
   {
     id: 'lease-commit',
     bug: 'After an aborted transfer, the next commit restores the lease.',
     breaks: ['Confirmed Reads'],
-    text: [
-      {
-        file: 'machines/rules/leading.ts',
-        find: 'patchLeadership(leadership, { isNoticeDue: true })',
-        replace: 'patchLeadership(leadership, { isNoticeDue: true, hasToldTimeoutNow: false })',
-      },
-    ],
+    text: replaceIn(
+      'machines/rules/leading.ts',
+      'patchLeadership(leadership, { isNoticeDue: true })',
+      'patchLeadership(leadership, { isNoticeDue: true, hasToldTimeoutNow: false })',
+    ),
   },
 ];
 

@@ -4,6 +4,7 @@ import { actorSchedules, playActors } from '../replicated/actorSearch.js';
 import type { Schedules } from '../search/schedules.js';
 import type { Mutant } from './mutant.js';
 import type { SearchSpace } from './searchSpace.js';
+import { replaceIn } from './sourceReplacement.js';
 
 const actorSpace: SearchSpace = {
   schedules: actorSchedules() as Schedules<unknown> as Schedules,
@@ -22,7 +23,7 @@ function mutant(
   breaks: readonly string[],
   [file, find, replace]: readonly [file: string, find: string, replace: string],
 ): Mutant {
-  const text = [{ file: `services/replicated/${file}`, find, replace }];
+  const text = replaceIn(`services/replicated/${file}`, find, replace);
   return { id, bug, breaks, text, searchSpace: actorSpace };
 }
 

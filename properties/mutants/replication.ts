@@ -7,6 +7,7 @@ import * as following from '../../machines/rules/following.js';
 import * as leading from '../../machines/rules/leading.js';
 import { type Mutant, provide } from './mutant.js';
 import { mutantSchedules } from './mutantSchedules.js';
+import { replaceIn } from './sourceReplacement.js';
 
 export const replicationMutants: readonly Mutant[] = [
   {
@@ -14,13 +15,11 @@ export const replicationMutants: readonly Mutant[] = [
     bug: 'An entry is committed although fewer than a majority have it.',
     breaks: ['Durable Commits', 'Leader Completeness', 'State Machine Safety'],
     pinned: mutantSchedules.B9b!,
-    text: [
-      {
-        file: 'machines/quorum.ts',
-        find: 'values[Math.floor(voters.length / 2)]',
-        replace: 'values[Math.floor(voters.length / 2) - 1]',
-      },
-    ],
+    text: replaceIn(
+      'machines/quorum.ts',
+      'values[Math.floor(voters.length / 2)]',
+      'values[Math.floor(voters.length / 2) - 1]',
+    ),
   },
   {
     id: 'B16',
@@ -52,13 +51,11 @@ export const replicationMutants: readonly Mutant[] = [
     bug: 'matchIndex is taken from the last response to arrive, even a stale one.',
     breaks: ['True Progress'],
     unitTest: 'machines/progress.test.ts',
-    text: [
-      {
-        file: 'machines/progress.ts',
-        find: 'const newMatchIndex = Math.max(progress.matchIndex, matchIndex);',
-        replace: 'const newMatchIndex = matchIndex;',
-      },
-    ],
+    text: replaceIn(
+      'machines/progress.ts',
+      'const newMatchIndex = Math.max(progress.matchIndex, matchIndex);',
+      'const newMatchIndex = matchIndex;',
+    ),
   },
   {
     id: 'B22',
@@ -66,16 +63,12 @@ export const replicationMutants: readonly Mutant[] = [
     breaks: ['True Progress'],
     unitTest: 'machines/progress.test.ts',
     text: [
-      {
-        file: 'machines/progress.ts',
-        find: ': prevLogIndex > progress.matchIndex;',
-        replace: ': true;',
-      },
-      {
-        file: 'machines/progress.ts',
-        find: 'nextIndex: Math.max(nextIndex, progress.matchIndex + 1),',
-        replace: 'nextIndex,',
-      },
+      ...replaceIn('machines/progress.ts', ': prevLogIndex > progress.matchIndex;', ': true;'),
+      ...replaceIn(
+        'machines/progress.ts',
+        'nextIndex: Math.max(nextIndex, progress.matchIndex + 1),',
+        'nextIndex,',
+      ),
     ],
   },
   {
@@ -95,66 +88,52 @@ export const replicationMutants: readonly Mutant[] = [
     bug: 'If several writes become durable at once, only the first is counted.',
     breaks: ['True Progress'],
     unitTest: 'actors/durability/durabilityGate.test.ts',
-    text: [
-      {
-        file: 'actors/durability/durabilityGate.ts',
-        find: 'return completedWrites[completedWrites.length - 1]?.lastIndex',
-        replace: 'return completedWrites[0]?.lastIndex',
-      },
-    ],
+    text: replaceIn(
+      'actors/durability/durabilityGate.ts',
+      'return completedWrites[completedWrites.length - 1]?.lastIndex',
+      'return completedWrites[0]?.lastIndex',
+    ),
   },
   {
     id: 'B26b',
     bug: 'A leader counts a write of an earlier term that a truncation has undone.',
     breaks: [],
     unitTest: 'machines/commitment.test.ts',
-    text: [
-      {
-        file: 'machines/raft.ts',
-        find: '.noOpWrite',
-        replace: '.noOpWrite || true',
-      },
-    ],
+    text: replaceIn('machines/raft.ts', '.noOpWrite', '.noOpWrite || true'),
   },
   {
     id: 'B27',
     bug: 'A heartbeat is accepted regardless of its term.',
     breaks: ['Election Safety'],
-    text: [
-      {
-        file: 'machines/raft.ts',
-        find: 'event.term < context.currentTerm',
-        replace: `event.term < context.currentTerm &&
+    text: replaceIn(
+      'machines/raft.ts',
+      'event.term < context.currentTerm',
+      `event.term < context.currentTerm &&
           !(event.type === 'AppendEntriesRequest' && event.entries.length === 0)`,
-      },
-    ],
+    ),
   },
   {
     id: 'B28',
     bug: 'A follower commits up to leaderCommit, even where its log may differ.',
     breaks: ['Leader Completeness', 'State Machine Safety'],
     pinned: mutantSchedules.B28!,
-    text: [
-      {
-        file: 'machines/rules/following.ts',
-        find: 'const commitIndex = Math.min(event.leaderCommit, matchIndex);',
-        replace: 'const commitIndex = Math.min(event.leaderCommit, context.log.lastIndex);',
-      },
-    ],
+    text: replaceIn(
+      'machines/rules/following.ts',
+      'const commitIndex = Math.min(event.leaderCommit, matchIndex);',
+      'const commitIndex = Math.min(event.leaderCommit, context.log.lastIndex);',
+    ),
   },
   {
     id: 'B29',
     bug: 'Entries that a snapshot covers are treated as a conflict.',
     breaks: ['Committed Entries Match'],
     unitTest: 'machines/following.test.ts',
-    text: [
-      {
-        file: 'machines/rules/following.ts',
-        find: `event.prevLogIndex < log.base.index ||
+    text: replaceIn(
+      'machines/rules/following.ts',
+      `event.prevLogIndex < log.base.index ||
           log.termAt(event.prevLogIndex) === event.prevLogTerm`,
-        replace: 'log.termAt(event.prevLogIndex) === event.prevLogTerm',
-      },
-    ],
+      'log.termAt(event.prevLogIndex) === event.prevLogTerm',
+    ),
   },
   {
     id: 'B30',
@@ -162,22 +141,22 @@ export const replicationMutants: readonly Mutant[] = [
     breaks: ['Readable Messages'],
     unitTest: 'machines/sendingSnapshots.test.ts',
     text: [
-      {
-        file: 'machines/rules/sending.ts',
-        find: "if (before.nextIndex <= log.base.index && before.state !== 'snapshotting') {",
-        replace: 'if (false) {',
-      },
-      {
-        file: 'machines/rules/sending.ts',
-        find: 'let next = progress.nextIndex;',
-        replace: 'let next = Math.max(progress.nextIndex, log.firstIndex);',
-      },
-      {
-        file: 'machines/rules/sending.ts',
-        find: 'effects.push(appendEntries(context, to, next - 1, entries, nowMs));',
-        replace: `const before = progress.nextIndex < log.firstIndex ? 0 : next - 1;
+      ...replaceIn(
+        'machines/rules/sending.ts',
+        "if (before.nextIndex <= log.base.index && before.state !== 'snapshotting') {",
+        'if (false) {',
+      ),
+      ...replaceIn(
+        'machines/rules/sending.ts',
+        'let next = progress.nextIndex;',
+        'let next = Math.max(progress.nextIndex, log.firstIndex);',
+      ),
+      ...replaceIn(
+        'machines/rules/sending.ts',
+        'effects.push(appendEntries(context, to, next - 1, entries, nowMs));',
+        `const before = progress.nextIndex < log.firstIndex ? 0 : next - 1;
           effects.push(appendEntries(context, to, before, entries, nowMs));`,
-      },
+      ),
     ],
   },
   {
@@ -185,13 +164,11 @@ export const replicationMutants: readonly Mutant[] = [
     bug: 'The budget of uncommitted bytes is never released.',
     breaks: ['Progress'],
     unitTest: 'actors/serverActorLeadership.test.ts',
-    text: [
-      {
-        file: 'actors/serverActor.ts',
-        find: 'this.#uncommittedBytes = Math.max(0, this.#uncommittedBytes - bytes);',
-        replace: '',
-      },
-    ],
+    text: replaceIn(
+      'actors/serverActor.ts',
+      'this.#uncommittedBytes = Math.max(0, this.#uncommittedBytes - bytes);',
+      '',
+    ),
   },
   {
     id: 'B33',
@@ -199,16 +176,16 @@ export const replicationMutants: readonly Mutant[] = [
     breaks: ['Progress'],
     unitTest: 'machines/commitment.test.ts',
     text: [
-      {
-        file: 'machines/rules/leading.ts',
-        find: 'appendAndReplicate({ ...context, leadership: initialLeadership },',
-        replace: '(() => ({ patch: { leadership: initialLeadership }, effects: [] }))(context,',
-      },
-      {
-        file: 'machines/rules/leading.ts',
-        find: 'noOpIndex: log.lastIndex + 1,',
-        replace: 'noOpIndex: log.lastIndex,',
-      },
+      ...replaceIn(
+        'machines/rules/leading.ts',
+        'appendAndReplicate({ ...context, leadership: initialLeadership },',
+        '(() => ({ patch: { leadership: initialLeadership }, effects: [] }))(context,',
+      ),
+      ...replaceIn(
+        'machines/rules/leading.ts',
+        'noOpIndex: log.lastIndex + 1,',
+        'noOpIndex: log.lastIndex,',
+      ),
     ],
   },
 ];

@@ -2,6 +2,7 @@
 
 import type { Mutant } from './mutant.js';
 import { shardMoveSpace } from './searchSpace.js';
+import { replaceIn } from './sourceReplacement.js';
 
 const moveFile = 'services/shards/moves/moveMachine.ts';
 const tableFile = 'services/shards/shardTable.ts';
@@ -20,154 +21,134 @@ const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text' | 
   'taken-back': {
     bug: 'A source that gets no response from the destination serves the shards again.',
     breaks: [oneOwnerLaw],
-    text: [
-      {
-        file: moverFile,
-        find: "const onNoResponse = () => this.#sendEvent({ type: 'lost' });",
-        replace: "const onNoResponse = () => this.#sendEvent({ type: 'refused' });",
-      },
-    ],
+    text: replaceIn(
+      moverFile,
+      "const onNoResponse = () => this.#sendEvent({ type: 'lost' });",
+      "const onNoResponse = () => this.#sendEvent({ type: 'refused' });",
+    ),
   },
   'served-while-given': {
     bug: 'A source serves shards that are migrating.',
     breaks: [oneOwnerLaw],
-    text: [
-      {
-        file: tableFile,
-        find: 'const move = rangeContaining(this.#openMoves, shard);',
-        replace: 'const move = undefined;',
-      },
-    ],
+    text: replaceIn(
+      tableFile,
+      'const move = rangeContaining(this.#openMoves, shard);',
+      'const move = undefined;',
+    ),
   },
   floor: {
     bug: 'A destination discards finished decisions without raising its low watermark.',
     breaks: [oneOwnerLaw],
     unitTest: exhaustiveTest,
-    text: [{ file: incomingMovesFile, find: 'source.floor = floor;', replace: '' }],
+    text: replaceIn(incomingMovesFile, 'source.floor = floor;', ''),
   },
   'floor-too-high': {
     bug: 'A source reports all its moves as finished while some are in progress.',
     breaks: [movesFinishLaw],
-    text: [
-      {
-        file: tableFile,
-        find: 'return this.#openMoves[0]?.move ?? this.#nextMove;',
-        replace: 'return this.#nextMove;',
-      },
-    ],
+    text: replaceIn(
+      tableFile,
+      'return this.#openMoves[0]?.move ?? this.#nextMove;',
+      'return this.#nextMove;',
+    ),
   },
   snapshots: {
     bug: 'Snapshots omit which shards a group owns.',
     breaks: [oneOwnerLaw, 'Equal State'],
-    text: [
-      {
-        file: 'services/shards/shardedSnapshot.ts',
-        find: 'if (table === undefined) return state;',
-        replace: 'return state;',
-      },
-    ],
+    text: replaceIn(
+      'services/shards/shardedSnapshot.ts',
+      'if (table === undefined) return state;',
+      'return state;',
+    ),
   },
   'attempts-mixed': {
     bug: 'Chunks of two attempts are combined in order of arrival.',
     breaks: [linearizabilityLaw],
     unitTest: exhaustiveTest,
     text: [
-      {
-        file: incomingMovesFile,
-        find: 'const isSameAttempt = staged?.attempt === attempt;',
-        replace: 'const isSameAttempt = staged !== undefined;',
-      },
-      { file: incomingMovesFile, find: 'attempt < staged.attempt', replace: 'attempt < 0' },
+      ...replaceIn(
+        incomingMovesFile,
+        'const isSameAttempt = staged?.attempt === attempt;',
+        'const isSameAttempt = staged !== undefined;',
+      ),
+      ...replaceIn(incomingMovesFile, 'attempt < staged.attempt', 'attempt < 0'),
     ],
   },
   'attempts-alike': {
     bug: 'Two leaders that coordinate one move use the same attempt numbers.',
     breaks: [linearizabilityLaw],
     unitTest: exhaustiveTest,
-    text: [
-      {
-        file: moverFile,
-        find: 'office.term * attemptsPerTerm + this.#attemptCount',
-        replace: 'this.#attemptCount',
-      },
-    ],
+    text: replaceIn(
+      moverFile,
+      'office.term * attemptsPerTerm + this.#attemptCount',
+      'this.#attemptCount',
+    ),
   },
   'begun-twice': {
     bug: 'Shards that are migrating to one group start to move to another.',
     breaks: [oneOwnerLaw],
-    text: [
-      {
-        file: tableFile,
-        find: 'if (conflictingMove !== undefined) return',
-        replace: 'if (first < 0) return',
-      },
-    ],
+    text: replaceIn(
+      tableFile,
+      'if (conflictingMove !== undefined) return',
+      'if (first < 0) return',
+    ),
   },
   'taken-while-given': {
     bug: 'A group accepts shards back before its move of them has ended.',
     breaks: [oneOwnerLaw, linearizabilityLaw],
-    text: [
-      {
-        file: tableFile,
-        find: `if (!mayAccept || this.#ownedRanges.some((ownedRange)
+    text: replaceIn(
+      tableFile,
+      `if (!mayAccept || this.#ownedRanges.some((ownedRange)
           => overlap(ownedRange, command))) return false;`,
-        replace: 'if (!mayAccept) return false;',
-      },
-    ],
+      'if (!mayAccept) return false;',
+    ),
   },
   'decided-twice': {
     bug: 'A destination does not record its decision.',
     breaks: [linearizabilityLaw],
-    text: [{ file: incomingMovesFile, find: 'source.decided.set(move, verdict);', replace: '' }],
+    text: replaceIn(incomingMovesFile, 'source.decided.set(move, verdict);', ''),
   },
   'refusal-unheard': {
     bug: 'A source treats a rejection by the destination as acceptance.',
     breaks: [oneOwnerLaw],
-    text: [{ file: moveFile, find: "event.type === 'taken'", replace: "event.type !== 'lost'" }],
+    text: replaceIn(moveFile, "event.type === 'taken'", "event.type !== 'lost'"),
   },
   'not-dropped': {
     bug: 'A source keeps the data of shards that it has moved away.',
     breaks: [linearizabilityLaw],
-    text: [{ file: tableFile, find: 'this.#holder.drop(shards);', replace: '' }],
+    text: replaceIn(tableFile, 'this.#holder.drop(shards);', ''),
   },
   'reads-unguarded': {
     bug: 'A group serves reads of shards that it has moved away.',
     breaks: [oneOwnerLaw],
-    text: [
-      {
-        file: shardedFile,
-        find: 'return this.#serveOrRedirect(query, true, () =>',
-        replace: 'return ((run) => run())(() =>',
-      },
-    ],
+    text: replaceIn(
+      shardedFile,
+      'return this.#serveOrRedirect(query, true, () =>',
+      'return ((run) => run())(() =>',
+    ),
   },
   'refused-and-done': {
     bug: 'A source executes commands that it rejects for migrating shards.',
     breaks: [linearizabilityLaw],
-    text: [
-      {
-        file: shardedFile,
-        find: 'return redirect === undefined ? run(shards) :',
-        replace: 'const done = run(shards); return redirect === undefined ? done :',
-      },
-    ],
+    text: replaceIn(
+      shardedFile,
+      'return redirect === undefined ? run(shards) :',
+      'const done = run(shards); return redirect === undefined ? done :',
+    ),
   },
   'driver-forgets': {
     bug: 'A new leader does not resume the open moves in its log.',
     breaks: [movesFinishLaw],
     unitTest: exhaustiveTest,
-    text: [
-      {
-        file: moverFile,
-        find: 'this.#options = options; this.reconcile();',
-        replace: 'this.#options = options;',
-      },
-    ],
+    text: replaceIn(
+      moverFile,
+      'this.#options = options; this.reconcile();',
+      'this.#options = options;',
+    ),
   },
   'no-second-try': {
     bug: 'A coordinator does not retry after a missing response.',
     breaks: [movesFinishLaw],
-    text: [{ file: moverFile, find: "this.#sendEvent({ type: 'wake' })", replace: 'undefined' }],
+    text: replaceIn(moverFile, "this.#sendEvent({ type: 'wake' })", 'undefined'),
   },
 };
 

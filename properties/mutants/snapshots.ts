@@ -5,6 +5,7 @@ import { rule } from '../../machines/rule.js';
 import * as snapshots from '../../machines/rules/snapshots.js';
 import { type Mutant, provide } from './mutant.js';
 import { mutantSchedules } from './mutantSchedules.js';
+import { replaceIn } from './sourceReplacement.js';
 
 export const snapshotMutants: readonly Mutant[] = [
   {
@@ -29,25 +30,21 @@ export const snapshotMutants: readonly Mutant[] = [
     bug: 'The term of a snapshot becomes the term of the server.',
     breaks: ['Monotonic Term', 'Election Safety'],
     pinned: mutantSchedules.B54!,
-    text: [
-      {
-        file: 'machines/rules/snapshots.ts',
-        find: 'patch.commitIndex = base.index;',
-        replace: 'patch.commitIndex = base.index; patch.currentTerm = base.term;',
-      },
-    ],
+    text: replaceIn(
+      'machines/rules/snapshots.ts',
+      'patch.commitIndex = base.index;',
+      'patch.commitIndex = base.index; patch.currentTerm = base.term;',
+    ),
   },
   {
     id: 'B55',
     bug: 'A follower that needs the last compacted entry gets no snapshot.',
     breaks: ['Progress', 'Recovery'],
-    text: [
-      {
-        file: 'machines/rules/sending.ts',
-        find: 'if (before.nextIndex <= log.base.index &&',
-        replace: 'if (before.nextIndex < log.base.index &&',
-      },
-    ],
+    text: replaceIn(
+      'machines/rules/sending.ts',
+      'if (before.nextIndex <= log.base.index &&',
+      'if (before.nextIndex < log.base.index &&',
+    ),
     unitTest: 'machines/sendingSnapshots.test.ts',
   },
   {
@@ -56,17 +53,17 @@ export const snapshotMutants: readonly Mutant[] = [
     breaks: ['Recovery'],
     pinned: mutantSchedules.B56!,
     text: [
-      {
-        file: 'actors/snapshots/localSnapshot.ts',
-        find: 'if (frame.done === true) {',
-        replace: 'if (frame.done === true) { onTaken({ base, configuration }, bytesWritten);',
-      },
-      {
-        file: 'actors/store/wal/walCompaction.ts',
-        find: `const coveredIndex = Math.min(this.#compactIndex,
+      ...replaceIn(
+        'actors/snapshots/localSnapshot.ts',
+        'if (frame.done === true) {',
+        'if (frame.done === true) { onTaken({ base, configuration }, bytesWritten);',
+      ),
+      ...replaceIn(
+        'actors/store/wal/walCompaction.ts',
+        `const coveredIndex = Math.min(this.#compactIndex,
           this.#snapshots.newest?.index ?? 0);`,
-        replace: 'const coveredIndex = this.#compactIndex;',
-      },
+        'const coveredIndex = this.#compactIndex;',
+      ),
     ],
     unitTest: 'actors/store/wal/walCompaction.test.ts',
   },
@@ -74,25 +71,21 @@ export const snapshotMutants: readonly Mutant[] = [
     id: 'B57',
     bug: 'After a restart, the last entry that a snapshot covers is applied again.',
     breaks: ['State Machine Safety', 'Exactly Once'],
-    text: [
-      {
-        file: 'actors/applying/applier.ts',
-        find: 'this.#lastApplied = base;',
-        replace: 'this.#lastApplied = { ...base, index: Math.max(0, base.index - 1) };',
-      },
-    ],
+    text: replaceIn(
+      'actors/applying/applier.ts',
+      'this.#lastApplied = base;',
+      'this.#lastApplied = { ...base, index: Math.max(0, base.index - 1) };',
+    ),
   },
   {
     id: 'B60',
     bug: 'Entries applied while a snapshot is written do not count toward the next one.',
     breaks: [],
-    text: [
-      {
-        file: 'actors/applying/applier.ts',
-        find: 'this.#entriesSinceSnapshot = Math.max(0, this.#entriesSinceSnapshot - entries);',
-        replace: 'this.#entriesSinceSnapshot = 0;',
-      },
-    ],
+    text: replaceIn(
+      'actors/applying/applier.ts',
+      'this.#entriesSinceSnapshot = Math.max(0, this.#entriesSinceSnapshot - entries);',
+      'this.#entriesSinceSnapshot = 0;',
+    ),
     unitTest: 'actors/snapshots/snapshots.test.ts',
   },
   {
@@ -100,68 +93,58 @@ export const snapshotMutants: readonly Mutant[] = [
     bug: 'A snapshot chunk is accepted at any offset.',
     breaks: ['Pieces In Order'],
     pinned: mutantSchedules['chunk-order']!,
-    text: [
-      {
-        file: 'machines/snapshotInstallation.ts',
-        find: "return installation.state === 'waiting' && chunk.offset === installation.offset;",
-        replace: "return installation.state === 'waiting';",
-      },
-    ],
+    text: replaceIn(
+      'machines/snapshotInstallation.ts',
+      "return installation.state === 'waiting' && chunk.offset === installation.offset;",
+      "return installation.state === 'waiting';",
+    ),
     unitTest: 'machines/snapshotInstallation.test.ts',
   },
   {
     id: 'chunk-older',
     bug: 'An older snapshot replaces a newer one that is being received.',
     breaks: [],
-    text: [
-      {
-        file: 'machines/snapshotInstallation.ts',
-        find: '(term === installation.term && base.index > installation.base.index)',
-        replace: 'base.index !== installation.base.index',
-      },
-    ],
+    text: replaceIn(
+      'machines/snapshotInstallation.ts',
+      '(term === installation.term && base.index > installation.base.index)',
+      'base.index !== installation.base.index',
+    ),
     unitTest: 'machines/snapshotInstallation.test.ts',
   },
   {
     id: 'chunk-end',
     bug: 'The second-to-last chunk is marked as the last.',
     breaks: ['Progress'],
-    text: [
-      {
-        file: 'actors/snapshots/snapshotTransfer.ts',
-        find: 'offset + bytes.length >= reader.length;',
-        replace: 'offset + 2 * bytes.length >= reader.length;',
-      },
-    ],
+    text: replaceIn(
+      'actors/snapshots/snapshotTransfer.ts',
+      'offset + bytes.length >= reader.length;',
+      'offset + 2 * bytes.length >= reader.length;',
+    ),
     unitTest: 'actors/snapshots/snapshotTransferSender.test.ts',
   },
   {
     id: 'chunk-unchecked',
     bug: 'A truncated snapshot is committed.',
     breaks: [],
-    text: [
-      {
-        file: 'actors/snapshots/snapshotTransfer.ts',
-        find: 'if (isLast) transfer.decoder.finish();',
-        replace: '',
-      },
-    ],
+    text: replaceIn(
+      'actors/snapshots/snapshotTransfer.ts',
+      'if (isLast) transfer.decoder.finish();',
+      '',
+    ),
     unitTest: 'actors/snapshots/snapshotTransferReceiver.test.ts',
   },
   {
     id: 'chunk-unstored',
     bug: 'The last chunk is acknowledged before the snapshot is committed.',
     breaks: ['Recovery', 'Leader Completeness'],
-    text: [
-      {
-        file: 'actors/snapshots/snapshotTransfer.ts',
-        find: 'if (isLast) this.#commit(transfer);',
-        replace: `if (isLast) {
+    text: replaceIn(
+      'actors/snapshots/snapshotTransfer.ts',
+      'if (isLast) this.#commit(transfer);',
+      `if (isLast) {
           this.#options.onSnapshotStored(transfer.snapshot);
           this.#commit(transfer);
         }`,
-      },
-    ],
+    ),
     unitTest: 'actors/snapshots/snapshotTransferReceiver.test.ts',
   },
 ];

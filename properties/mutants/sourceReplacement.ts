@@ -11,6 +11,11 @@ export interface TextChange {
   readonly replace: string;
 }
 
+/** Returns the `text` of a mutant that replaces `find` with `replace` in `file`. */
+export function replaceIn(file: string, find: string, replace: string): readonly TextChange[] {
+  return [{ file, find, replace }];
+}
+
 /** Applies a change to `text`. Throws a RangeError unless `find` occurs exactly once. */
 export function applyTextChange(text: string, { file, find, replace }: TextChange): string {
   const matches = [...text.matchAll(patternOf(find))];

@@ -2,19 +2,18 @@
 
 import type { Mutant } from './mutant.js';
 import { diskSchedules, mutantSchedules } from './mutantSchedules.js';
+import { replaceIn } from './sourceReplacement.js';
 
 export const storageMutants: readonly Mutant[] = [
   {
     id: 'B58',
     bug: 'A torn batch is read as if it were complete.',
     breaks: ['Recovery'],
-    text: [
-      {
-        file: 'actors/store/wal/walRecovery.ts',
-        find: 'end <= bytes.length && crc32(bytes, payloadStart, end) === header.payloadCrc',
-        replace: 'end <= bytes.length',
-      },
-    ],
+    text: replaceIn(
+      'actors/store/wal/walRecovery.ts',
+      'end <= bytes.length && crc32(bytes, payloadStart, end) === header.payloadCrc',
+      'end <= bytes.length',
+    ),
     unitTest: 'actors/store/wal/walCrash.test.ts',
   },
   {
@@ -22,13 +21,11 @@ export const storageMutants: readonly Mutant[] = [
     bug: 'Corruption in the middle of the log is truncated, with everything after it.',
     breaks: ['Whole Recovery'],
     pinned: diskSchedules.B58b!,
-    text: [
-      {
-        file: 'actors/store/wal/walRecovery.ts',
-        find: "if (!isTorn) this.#throwDamaged(number, offset, 'batch checksum mismatch');",
-        replace: '',
-      },
-    ],
+    text: replaceIn(
+      'actors/store/wal/walRecovery.ts',
+      "if (!isTorn) this.#throwDamaged(number, offset, 'batch checksum mismatch');",
+      '',
+    ),
     unitTest: 'actors/store/wal/walRecovery.test.ts',
   },
   {
@@ -36,26 +33,22 @@ export const storageMutants: readonly Mutant[] = [
     bug: 'A batch counts as durable before it is fsynced.',
     breaks: ['Whole Recovery', 'Durable Votes', 'Election Safety', 'Leader Completeness'],
     pinned: mutantSchedules.B1!,
-    text: [
-      {
-        file: 'actors/store/wal/walSegments.ts',
-        find: 'else file.sync((failure) => done(failure));',
-        replace: 'else { done(undefined); file.sync(() => {}); }',
-      },
-    ],
+    text: replaceIn(
+      'actors/store/wal/walSegments.ts',
+      'else file.sync((failure) => done(failure));',
+      'else { done(undefined); file.sync(() => {}); }',
+    ),
     unitTest: 'actors/store/wal/walCrash.test.ts',
   },
   {
     id: 'store-tear',
     bug: 'A torn tail is not zeroed before the log continues there.',
     breaks: [],
-    text: [
-      {
-        file: 'actors/store/wal/walRecovery.ts',
-        find: 'tornRange: this.#tornRange,',
-        replace: 'tornRange: undefined,',
-      },
-    ],
+    text: replaceIn(
+      'actors/store/wal/walRecovery.ts',
+      'tornRange: this.#tornRange,',
+      'tornRange: undefined,',
+    ),
     unitTest: 'actors/store/wal/walCrash.test.ts',
   },
   {
@@ -63,53 +56,41 @@ export const storageMutants: readonly Mutant[] = [
     bug: 'Recovery keeps entries that were overwritten.',
     breaks: ['Log Matching'],
     pinned: mutantSchedules['store-replaced']!,
-    text: [
-      {
-        file: 'actors/store/wal/walReplay.ts',
-        find: `if (index <= lastIndex)
+    text: replaceIn(
+      'actors/store/wal/walReplay.ts',
+      `if (index <= lastIndex)
           entries.length = Math.max(0, index - 1 - this.baseIndex);`,
-        replace: '',
-      },
-    ],
+      '',
+    ),
     unitTest: 'actors/store/wal/walReplay.test.ts',
   },
   {
     id: 'store-base',
     bug: 'Recovery keeps entries that an installed snapshot has replaced.',
     breaks: ['Recovery'],
-    text: [
-      {
-        file: 'actors/store/wal/walReplay.ts',
-        find: 'this.entries.length = 0;',
-        replace: '',
-      },
-    ],
+    text: replaceIn('actors/store/wal/walReplay.ts', 'this.entries.length = 0;', ''),
     unitTest: 'actors/store/wal/walReplay.test.ts',
   },
   {
     id: 'store-checkpoint',
     bug: 'The checkpoint of a segment omits the vote.',
     breaks: ['Recovery', 'Election Safety'],
-    text: [
-      {
-        file: 'actors/store/wal/walRecords.ts',
-        find: 'writeVote(writer, checkpoint.currentTerm, checkpoint.votedFor);',
-        replace: 'writeVote(writer, checkpoint.currentTerm, undefined);',
-      },
-    ],
+    text: replaceIn(
+      'actors/store/wal/walRecords.ts',
+      'writeVote(writer, checkpoint.currentTerm, checkpoint.votedFor);',
+      'writeVote(writer, checkpoint.currentTerm, undefined);',
+    ),
     unitTest: 'actors/store/wal/walReplay.test.ts',
   },
   {
     id: 'store-dropped',
     bug: 'A segment is deleted although the snapshot covers only part of it.',
     breaks: ['Recovery', 'Leader Completeness'],
-    text: [
-      {
-        file: 'actors/store/wal/walSegments.ts',
-        find: 'oldest.indexMax <= index ? oldest : undefined',
-        replace: 'index > 0 ? oldest : undefined',
-      },
-    ],
+    text: replaceIn(
+      'actors/store/wal/walSegments.ts',
+      'oldest.indexMax <= index ? oldest : undefined',
+      'index > 0 ? oldest : undefined',
+    ),
     unitTest: 'actors/store/wal/walCompaction.test.ts',
   },
   {
@@ -121,39 +102,33 @@ export const storageMutants: readonly Mutant[] = [
       segmentRecordsMax: 1,
       settings: { snapshotAfterEntries: 1, trailingEntriesMax: 0 },
     },
-    text: [
-      {
-        file: 'actors/store/wal/walSegments.ts',
-        find: 'return this.#hasDurableBatch && oldest !== undefined',
-        replace: 'return oldest !== undefined',
-      },
-    ],
+    text: replaceIn(
+      'actors/store/wal/walSegments.ts',
+      'return this.#hasDurableBatch && oldest !== undefined',
+      'return oldest !== undefined',
+    ),
     unitTest: 'actors/store/wal/walCompaction.test.ts',
   },
   {
     id: 'committed-replaced',
     bug: 'A restarted server lets a leader overwrite committed entries.',
     breaks: [],
-    text: [
-      {
-        file: 'actors/durability/diskWrites.ts',
-        find: 'if (keepsCommittedPrefix && firstWrittenIndex > commitIndex) return;',
-        replace: 'if (keepsCommittedPrefix || firstWrittenIndex > 0) return;',
-      },
-    ],
+    text: replaceIn(
+      'actors/durability/diskWrites.ts',
+      'if (keepsCommittedPrefix && firstWrittenIndex > commitIndex) return;',
+      'if (keepsCommittedPrefix || firstWrittenIndex > 0) return;',
+    ),
     unitTest: 'actors/durability/diskWrites.test.ts',
   },
   {
     id: 'two-foundings',
     bug: 'Two clusters that were bootstrapped with the same name accept each other.',
     breaks: [],
-    text: [
-      {
-        file: 'actors/transport/handshake.ts',
-        find: 'if (hello.clusterId === clusterId) return this.#validateBootstrap(hello);',
-        replace: 'if (hello.clusterId === clusterId) return undefined;',
-      },
-    ],
+    text: replaceIn(
+      'actors/transport/handshake.ts',
+      'if (hello.clusterId === clusterId) return this.#validateBootstrap(hello);',
+      'if (hello.clusterId === clusterId) return undefined;',
+    ),
     unitTest: 'actors/twoClusters.test.ts',
   },
   {
@@ -161,63 +136,53 @@ export const storageMutants: readonly Mutant[] = [
     bug: 'Recovery keeps a log that conflicts with its snapshot.',
     breaks: ['Whole Recovery'],
     pinned: mutantSchedules['store-connect']!,
-    text: [
-      {
-        file: 'actors/store/wal/walReplay.ts',
-        find: 'if (term !== snapshot.term)',
-        replace: 'if (term === undefined)',
-      },
-    ],
+    text: replaceIn(
+      'actors/store/wal/walReplay.ts',
+      'if (term !== snapshot.term)',
+      'if (term === undefined)',
+    ),
     unitTest: 'actors/store/wal/walReplay.test.ts',
   },
   {
     id: 'store-tally',
     bug: 'After a restart, a full segment counts as empty and is deleted too early.',
     breaks: ['Recovery', 'Whole Recovery'],
-    text: [
-      {
-        file: 'actors/store/wal/walReplay.ts',
-        find: 'const stats = { recordCount: this.#recordCount, indexMax: this.#indexMax };',
-        replace: 'const stats = { recordCount: this.#recordCount, indexMax: 0 };',
-      },
-    ],
+    text: replaceIn(
+      'actors/store/wal/walReplay.ts',
+      'const stats = { recordCount: this.#recordCount, indexMax: this.#indexMax };',
+      'const stats = { recordCount: this.#recordCount, indexMax: 0 };',
+    ),
     unitTest: 'actors/store/wal/walReplay.test.ts',
   },
   {
     id: 'store-full',
     bug: 'After a restart, the active segment can be deleted like a full one.',
     breaks: ['Recovery', 'Whole Recovery'],
-    text: [
-      {
-        file: 'actors/store/wal/walStore.ts',
-        find: 'fullSegments: usedSegments.slice(0, -1),',
-        replace: 'fullSegments: usedSegments,',
-      },
-    ],
+    text: replaceIn(
+      'actors/store/wal/walStore.ts',
+      'fullSegments: usedSegments.slice(0, -1),',
+      'fullSegments: usedSegments,',
+    ),
   },
   {
     id: 'store-spare',
     bug: 'The next segment is created before anything in the current one is durable.',
     breaks: ['Recovery', 'Whole Recovery'],
-    text: [
-      {
-        file: 'actors/store/wal/walSegments.ts',
-        find: 'this.#isCreatingSpare || this.#isOutOfSpace || !this.#hasDurableBatch) return;',
-        replace: 'this.#isCreatingSpare || this.#isOutOfSpace) return;',
-      },
-    ],
+    text: replaceIn(
+      'actors/store/wal/walSegments.ts',
+      'this.#isCreatingSpare || this.#isOutOfSpace || !this.#hasDurableBatch) return;',
+      'this.#isCreatingSpare || this.#isOutOfSpace) return;',
+    ),
   },
   {
     id: 'store-summary',
     bug: 'The checkpoint of a segment has the state after its first batch, not before it.',
     breaks: ['Recovery', 'Whole Recovery'],
-    text: [
-      {
-        file: 'actors/store/wal/walBatches.ts',
-        find: 'if (isEmpty(batch)) Object.assign(batch.stateBefore, this.state);',
-        replace: 'Object.assign(batch.stateBefore, this.state);',
-      },
-    ],
+    text: replaceIn(
+      'actors/store/wal/walBatches.ts',
+      'if (isEmpty(batch)) Object.assign(batch.stateBefore, this.state);',
+      'Object.assign(batch.stateBefore, this.state);',
+    ),
     unitTest: 'actors/store/wal/walRecovery.test.ts',
   },
 ];

@@ -4,6 +4,7 @@ import { rule } from '../../machines/rule.js';
 import * as transfer from '../../machines/rules/transfer.js';
 import { type Mutant, provide } from './mutant.js';
 import { mutantSchedules } from './mutantSchedules.js';
+import { replaceIn } from './sourceReplacement.js';
 
 export const transferMutants: readonly Mutant[] = [
   {
@@ -12,16 +13,12 @@ export const transferMutants: readonly Mutant[] = [
     breaks: ['Successor Is Ready'],
     pinned: mutantSchedules.B61!,
     text: [
-      {
-        file: 'machines/leader.ts',
-        find: "ClientRequest: { actions: 'ignore' }",
-        replace: "ClientRequest: { actions: 'clientRequest' }",
-      },
-      {
-        file: 'actors/serverActor.ts',
-        find: '.transfer !== undefined) {',
-        replace: '.transfer === 0) {',
-      },
+      ...replaceIn(
+        'machines/leader.ts',
+        "ClientRequest: { actions: 'ignore' }",
+        "ClientRequest: { actions: 'clientRequest' }",
+      ),
+      ...replaceIn('actors/serverActor.ts', '.transfer !== undefined) {', '.transfer === 0) {'),
     ],
   },
   {
@@ -30,13 +27,11 @@ export const transferMutants: readonly Mutant[] = [
     breaks: ['Leader’s Word'],
     pinned: mutantSchedules.B64!,
     unitTest: 'machines/transferTarget.test.ts',
-    text: [
-      {
-        file: 'machines/follower.ts',
-        find: "{ guard: 'mayCampaign', target: 'candidate' }",
-        replace: "{ guard: 'mayCampaign', target: 'preCandidate' }",
-      },
-    ],
+    text: replaceIn(
+      'machines/follower.ts',
+      "{ guard: 'mayCampaign', target: 'candidate' }",
+      "{ guard: 'mayCampaign', target: 'preCandidate' }",
+    ),
   },
   {
     id: 'B64',
@@ -51,26 +46,18 @@ export const transferMutants: readonly Mutant[] = [
     breaks: ['Leader’s Word'],
     pinned: mutantSchedules.B64b!,
     unitTest: 'machines/transferTarget.test.ts',
-    text: [
-      {
-        file: 'machines/follower.ts',
-        find: "{ guard: 'isStale', actions: 'ignore' },",
-        replace: '',
-      },
-    ],
+    text: replaceIn('machines/follower.ts', "{ guard: 'isStale', actions: 'ignore' },", ''),
   },
   {
     id: 'B72',
     bug: 'A leader whose disk is not working keeps leading.',
     breaks: ['Fit Leaders'],
     pinned: mutantSchedules.B72!,
-    text: [
-      {
-        file: 'machines/rules/transfer.ts',
-        find: "const cannotLead = context.disk !== 'ok' ||",
-        replace: 'const cannotLead =',
-      },
-    ],
+    text: replaceIn(
+      'machines/rules/transfer.ts',
+      "const cannotLead = context.disk !== 'ok' ||",
+      'const cannotLead =',
+    ),
     unitTest: 'machines/diskConditions.test.ts',
   },
 ];

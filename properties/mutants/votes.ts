@@ -4,6 +4,7 @@ import { rule } from '../../machines/rule.js';
 import * as election from '../../machines/rules/election.js';
 import { type Mutant, provide } from './mutant.js';
 import { mutantSchedules } from './mutantSchedules.js';
+import { replaceIn } from './sourceReplacement.js';
 
 export const voteMutants: readonly Mutant[] = [
   {
@@ -19,16 +20,16 @@ export const voteMutants: readonly Mutant[] = [
     breaks: ['Durable Votes', 'Monotonic Term', 'Election Safety'],
     pinned: mutantSchedules.B2!,
     text: [
-      {
-        file: 'machines/rules/election.ts',
-        find: 'broadcast(context, request, write.number)',
-        replace: 'broadcast(context, request, 0)',
-      },
-      {
-        file: 'machines/rules/election.ts',
-        find: 'leaderId: undefined, votesGranted: [],',
-        replace: 'leaderId: undefined, votesGranted: [id],',
-      },
+      ...replaceIn(
+        'machines/rules/election.ts',
+        'broadcast(context, request, write.number)',
+        'broadcast(context, request, 0)',
+      ),
+      ...replaceIn(
+        'machines/rules/election.ts',
+        'leaderId: undefined, votesGranted: [],',
+        'leaderId: undefined, votesGranted: [id],',
+      ),
     ],
   },
   {
@@ -36,45 +37,43 @@ export const voteMutants: readonly Mutant[] = [
     bug: 'Term and vote are two writes, and the response waits only for the first.',
     breaks: ['Whole Recovery', 'Durable Votes', 'Election Safety', 'Leader Completeness'],
     pinned: mutantSchedules.B3!,
-    text: [
-      {
-        file: 'actors/store/wal/walStore.ts',
-        find: 'batches.addVote(write.currentTerm, write.votedFor);',
-        replace: `{
+    text: replaceIn(
+      'actors/store/wal/walStore.ts',
+      'batches.addVote(write.currentTerm, write.votedFor);',
+      `{
           batches.addVote(write.currentTerm, undefined);
           batches.endWrite(write.number);
           this.#writeNextBatch();
           batches.addVote(write.currentTerm, write.votedFor);
         }`,
-      },
-    ],
+    ),
   },
   {
     id: 'B5',
     bug: 'A candidate votes for another candidate of the same term.',
     breaks: ['Durable Votes', 'Election Safety'],
     text: [
-      {
-        file: 'machines/candidate.ts',
-        find: "RequestVoteRequest: [updateTerm, { actions: 'refuseVote' }]",
-        replace: `RequestVoteRequest: [
+      ...replaceIn(
+        'machines/candidate.ts',
+        "RequestVoteRequest: [updateTerm, { actions: 'refuseVote' }]",
+        `RequestVoteRequest: [
           updateTerm,
           { guard: 'mayGrantVote', actions: 'grantVote' },
           { actions: 'refuseVote' },
         ]`,
-      },
-      {
-        file: 'machines/rules/election.ts',
-        find: 'return context.votedFor === undefined || context.votedFor === event.from;',
-        replace: `const ofItself = context.votedFor === context.id;
+      ),
+      ...replaceIn(
+        'machines/rules/election.ts',
+        'return context.votedFor === undefined || context.votedFor === event.from;',
+        `const ofItself = context.votedFor === context.id;
           return context.votedFor === undefined || context.votedFor === event.from || ofItself;`,
-      },
-      {
-        file: 'machines/rules/election.ts',
-        find: `invariant(
+      ),
+      ...replaceIn(
+        'machines/rules/election.ts',
+        `invariant(
           context.votedFor === undefined, 'Election Safety', 'a second vote in one term');`,
-        replace: '',
-      },
+        '',
+      ),
     ],
   },
   {
@@ -108,13 +107,11 @@ export const voteMutants: readonly Mutant[] = [
     id: 'B9',
     bug: 'A quorum is one server less than a majority.',
     breaks: ['Election Safety', 'Leader Completeness'],
-    text: [
-      {
-        file: 'machines/quorum.ts',
-        find: 'if (agreeingCount <= voters.length / 2)',
-        replace: 'if (agreeingCount < Math.floor(voters.length / 2))',
-      },
-    ],
+    text: replaceIn(
+      'machines/quorum.ts',
+      'if (agreeingCount <= voters.length / 2)',
+      'if (agreeingCount < Math.floor(voters.length / 2))',
+    ),
     unitTest: 'machines/quorum.test.ts',
   },
   {
@@ -122,52 +119,44 @@ export const voteMutants: readonly Mutant[] = [
     bug: 'A pre-candidate ignores a newer term in a pre-vote response.',
     breaks: ['Progress'],
     pinned: mutantSchedules.B10!,
-    text: [
-      {
-        file: 'machines/preCandidate.ts',
-        find: "PreVoteResponse: [updateTerm, { guard: 'isForThisPreVote',",
-        replace: "PreVoteResponse: [{ guard: 'isForThisPreVote',",
-      },
-    ],
+    text: replaceIn(
+      'machines/preCandidate.ts',
+      "PreVoteResponse: [updateTerm, { guard: 'isForThisPreVote',",
+      "PreVoteResponse: [{ guard: 'isForThisPreVote',",
+    ),
   },
   {
     id: 'B11',
     bug: 'Granting a pre-vote counts as contact with a leader.',
     breaks: ['Progress'],
-    text: [
-      {
-        file: 'machines/rules/election.ts',
-        find: 'if (!shouldYield(context)) return { patch: {}, effects: [response] };',
-        replace: `const patch = { leaderContactMs: event.atMs };
+    text: replaceIn(
+      'machines/rules/election.ts',
+      'if (!shouldYield(context)) return { patch: {}, effects: [response] };',
+      `const patch = { leaderContactMs: event.atMs };
           if (!shouldYield(context)) return { patch, effects: [response] };`,
-      },
-    ],
+    ),
   },
   {
     id: 'B12',
     bug: 'A follower that rejects entries does not reset its election timer.',
     breaks: ['Election Timeouts'],
     unitTest: 'machines/timers.test.ts',
-    text: [
-      {
-        file: 'machines/rules/following.ts',
-        find: 'effects: [rejectionResponse(context, event), followerTimer(context)],',
-        replace: 'effects: [rejectionResponse(context, event)],',
-      },
-    ],
+    text: replaceIn(
+      'machines/rules/following.ts',
+      'effects: [rejectionResponse(context, event), followerTimer(context)],',
+      'effects: [rejectionResponse(context, event)],',
+    ),
   },
   {
     id: 'B13',
     bug: 'A follower in contact with its leader still votes for other candidates.',
     breaks: ['Fresh Reads'],
     pinned: mutantSchedules.B13!,
-    text: [
-      {
-        file: 'machines/rules/election.ts',
-        find: 'return event.atMs - context.leaderContactMs < followerTimer(context).minMs;',
-        replace: 'return false;',
-      },
-    ],
+    text: replaceIn(
+      'machines/rules/election.ts',
+      'return event.atMs - context.leaderContactMs < followerTimer(context).minMs;',
+      'return false;',
+    ),
     unitTest: 'machines/stickiness.test.ts',
   },
   {
@@ -183,17 +172,17 @@ export const voteMutants: readonly Mutant[] = [
     breaks: ['Progress'],
     pinned: mutantSchedules['slow-votes']!,
     text: [
-      {
-        file: 'machines/rules/timeouts.ts',
-        find: `return electionTimer(context, estimatedElectionMs(context)
+      ...replaceIn(
+        'machines/rules/timeouts.ts',
+        `return electionTimer(context, estimatedElectionMs(context)
           * backoffFactor, backoffFactor);`,
-        replace: 'return electionTimer(context, 0 * backoffFactor);',
-      },
-      {
-        file: 'machines/rules/timeouts.ts',
-        find: 'return 2 * (pace.syncMs + pace.pauseMs) + pace.roundTripMs;',
-        replace: 'return 0 * pace.syncMs;',
-      },
+        'return electionTimer(context, 0 * backoffFactor);',
+      ),
+      ...replaceIn(
+        'machines/rules/timeouts.ts',
+        'return 2 * (pace.syncMs + pace.pauseMs) + pace.roundTripMs;',
+        'return 0 * pace.syncMs;',
+      ),
     ],
   },
   {
@@ -202,16 +191,12 @@ export const voteMutants: readonly Mutant[] = [
     breaks: ['Election Timeouts'],
     unitTest: 'machines/timers.test.ts',
     text: [
-      {
-        file: 'machines/rules/timeouts.ts',
-        find: 'maxMs: Math.ceil(electionTimeoutMaxMs * factor),',
-        replace: 'maxMs: Math.ceil(electionTimeoutMinMs * factor),',
-      },
-      {
-        file: 'machines/rules/timeouts.ts',
-        find: 'retryMaxMs: maxMs }',
-        replace: 'retryMinMs: maxMs }',
-      },
+      ...replaceIn(
+        'machines/rules/timeouts.ts',
+        'maxMs: Math.ceil(electionTimeoutMaxMs * factor),',
+        'maxMs: Math.ceil(electionTimeoutMinMs * factor),',
+      ),
+      ...replaceIn('machines/rules/timeouts.ts', 'retryMaxMs: maxMs }', 'retryMinMs: maxMs }'),
     ],
   },
 ];
