@@ -8,78 +8,76 @@ import { startWorkload } from './lab/workload.js';
 import { changeEveryMs, setUpStore, sixtyKeys } from './manyGroups.js';
 import type { ShardScenario } from './shardScenario.js';
 
-/** A plan change cannot complete while a group that must give or receive shards is down. */
-export const joinLeaveWhileDown: ShardScenario = {
-  row: '5B1',
-  name: 'JoinLeave',
-  planner: 'first group',
-  groups: 2,
-  run(lab) {
-    const { texts, clerks } = setUpStore(lab);
-    const group = 1;
-    for (const change of [() => lab.plan.join(group), () => lab.plan.leave(group)]) {
-      lab.crash(group);
-      change();
-      const settleTask = lab.spawn(lab.plan.waitUntilSettled());
-      lab.sleep(2_000);
-      assertThat(!settleTask.isOver, `a change is over, and group ${group} is down`);
-      lab.restart(group);
-      lab.join([settleTask], 2_000);
-      texts.append(5);
-    }
-    lab.crash(1);
-    texts.check();
-    clerks.history.check();
-  },
-};
-
-/** The next leader completes a change that its predecessor began. */
-export const recoverController: ShardScenario = {
-  row: '5B2',
-  name: 'RecoverCtrler',
-  planner: 'first group',
-  groups: 2,
-  run(lab) {
-    const { texts, clerks } = setUpStore(lab);
-    for (let round = 0; round < 5; round++) changeWithoutLeader(lab);
-    texts.check();
-    clerks.history.check();
-  },
-};
-
-export const concurrentControllers = [
-  concurrentScenario('5C1', 'ConcurrentReliable', false),
-  concurrentScenario('5C2', 'ConcurrentUnreliable', true),
-];
-
-/** A deposed controller's uncommitted change has no effect when that server reconnects. */
-export const partitionControllerJoin: ShardScenario = {
-  row: '5C3',
-  name: 'PartitionControllerJoin',
-  planner: 'first group',
-  run(lab) {
-    const { texts, clerks } = setUpStore(lab);
-    lab.plan.join(1);
-    const oldLeader = lab.controller.checkOneLeader();
-    lab.controller.disconnect(oldLeader);
-    const staleCommand = lab.planning.commandOf({ type: 'join', groups: groupAddresses(2) });
-    lab.controller.startOrFail(oldLeader, staleCommand);
-    lab.plan.leave(1);
-    lab.controller.connect(oldLeader);
-    lab.sleep(2 * labElectionTimeoutMs);
-    lab.plan.refresh();
-    const names = Object.keys(lab.plan.latest.groups);
-    assertThat(names.join() === groupName(0), 'the change of a deposed controller took effect');
-    lab.plan.settle();
-    lab.crash(1, 2);
-    texts.check();
-    clerks.history.check();
-  },
-};
-
 const unreliableRounds = { rounds: 3, unreliable: true };
 
-export const partitionRecovery = [
+export const controllerFailureScenarios: readonly ShardScenario[] = [
+  /** A plan change cannot complete while a group that must give or receive shards is down. */
+  {
+    row: '5B1',
+    name: 'JoinLeave',
+    planner: 'first group',
+    groups: 2,
+    run(lab) {
+      const { texts, clerks } = setUpStore(lab);
+      const group = 1;
+      for (const change of [() => lab.plan.join(group), () => lab.plan.leave(group)]) {
+        lab.crash(group);
+        change();
+        const settleTask = lab.spawn(lab.plan.waitUntilSettled());
+        lab.sleep(2_000);
+        assertThat(!settleTask.isOver, `a change is over, and group ${group} is down`);
+        lab.restart(group);
+        lab.join([settleTask], 2_000);
+        texts.append(5);
+      }
+      lab.crash(1);
+      texts.check();
+      clerks.history.check();
+    },
+  },
+
+  /** The next leader completes a change that its predecessor began. */
+  {
+    row: '5B2',
+    name: 'RecoverCtrler',
+    planner: 'first group',
+    groups: 2,
+    run(lab) {
+      const { texts, clerks } = setUpStore(lab);
+      for (let round = 0; round < 5; round++) changeWithoutLeader(lab);
+      texts.check();
+      clerks.history.check();
+    },
+  },
+
+  concurrentScenario('5C1', 'ConcurrentReliable', false),
+  concurrentScenario('5C2', 'ConcurrentUnreliable', true),
+
+  /** A deposed controller's uncommitted change has no effect when that server reconnects. */
+  {
+    row: '5C3',
+    name: 'PartitionControllerJoin',
+    planner: 'first group',
+    run(lab) {
+      const { texts, clerks } = setUpStore(lab);
+      lab.plan.join(1);
+      const oldLeader = lab.controller.checkOneLeader();
+      lab.controller.disconnect(oldLeader);
+      const staleCommand = lab.planning.commandOf({ type: 'join', groups: groupAddresses(2) });
+      lab.controller.startOrFail(oldLeader, staleCommand);
+      lab.plan.leave(1);
+      lab.controller.connect(oldLeader);
+      lab.sleep(2 * labElectionTimeoutMs);
+      lab.plan.refresh();
+      const names = Object.keys(lab.plan.latest.groups);
+      assertThat(names.join() === groupName(0), 'the change of a deposed controller took effect');
+      lab.plan.settle();
+      lab.crash(1, 2);
+      texts.check();
+      clerks.history.check();
+    },
+  },
+
   recoveryScenario('5C4', 'PartitionRecoveryReliableNoClerk', { rounds: 5 }),
   recoveryScenario('5C5', 'PartitionRecoveryUnreliableNoClerk', unreliableRounds),
   recoveryScenario('5C6', 'PartitionRecoveryReliableClerks', { rounds: 5, clerks: 5 }),

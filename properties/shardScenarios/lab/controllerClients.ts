@@ -28,7 +28,6 @@ export function groupAddresses(...groups: readonly number[]): ShardGroups {
 export interface PlannerAdapter {
   /** The codec of the cluster that holds the plan. */
   readonly codec: Codec;
-  /** Encodes a plan event as a command. */
   readonly commandOf: (event: ShardsEvent) => unknown;
   readonly query: unknown;
   /** Extracts the configurations from a result, oldest first. Throws for a rejection. */
@@ -82,7 +81,6 @@ export class LabController {
     return this.#change({ type: 'leave', groups: groups.map(groupName) });
   }
 
-  /** Assigns a shard to a group. */
   move(group: number, shard: number): Task<ShardConfiguration> {
     return this.#change({ type: 'move', group: groupName(group), first: shard, last: shard });
   }

@@ -53,7 +53,6 @@ const clientLocation = serversPerGroup;
 /** The id of the random stream from which each cluster's seed is drawn. */
 const clusterSeedStream = 110;
 
-/** The setup of a sharding scenario. */
 export interface ShardLabSettings {
   /** The scenario's id, such as `S1`. */
   readonly row: string;
@@ -122,7 +121,6 @@ export class ShardLab extends LabTime {
     for (const group of this.groups) group.checkLaws();
   }
 
-  /** Creates a client of the named group. */
   clientOf(group: string): LabClient {
     return this.#clientOf(this.groups.find((_, groupIndex) => groupName(groupIndex) === group)!);
   }
