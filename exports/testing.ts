@@ -4,8 +4,7 @@
  */
 
 export { toChild } from '../testing/actorTreeModel.js';
-export { diskContract } from '../testing/contracts/diskContract.js';
-export type { DiskUnderTest } from '../testing/contracts/diskUnderTest.js';
+export { type DiskUnderTest, diskContract } from '../testing/contracts/diskContract.js';
 export { logStoreContract } from '../testing/contracts/logStoreContract.js';
 export type { LogStoreUnderTest } from '../testing/contracts/logStoreUnderTest.js';
 export type { Runner } from '../testing/contracts/runner.js';
@@ -22,7 +21,6 @@ export {
   type TestCluster,
   type TestClusterOptions,
 } from '../testing/createTestCluster.js';
-export { LawBrokenInTest } from '../testing/invariantError.js';
 export {
   duplicateRpcs,
   isolateServer,
@@ -47,4 +45,4 @@ export {
   testPaths,
 } from '../testing/testPaths.js';
 export type { TimingOptions } from '../testing/timedPaths.js';
-export { RealTimePending } from '../testing/virtualTimeDriver.js';
+export { LawBrokenInTest, RealTimePending } from '../testing/virtualTimeDriver.js';

@@ -3,9 +3,9 @@
  * pending promise callbacks run. The code after an `await` therefore runs at the same virtual
  * instant in every run.
  */
+import type { Violation } from '../sim/law.js';
 import type { Simulation } from '../sim/simulation.js';
 import type { IdleSkipping } from './idleSkipping.js';
-import { LawBrokenInTest } from './invariantError.js';
 import { createLeakDetector, type LeakDetector } from './nodeLeaks.js';
 import { nextEventLoopTick } from './nodeTick.js';
 
@@ -90,6 +90,17 @@ export class VirtualTimeDriver {
       await nextEventLoopTick();
     const pending = this.#leakDetector?.pending() ?? [];
     if (pending.length > 0) throw new RealTimePending(pending);
+  }
+}
+
+export class LawBrokenInTest extends Error {
+  readonly violation: Violation;
+
+  constructor(violation: Violation) {
+    const { law, sentence, at, server, detail } = violation;
+    super(`${law}: ${sentence}\nBroken at ${at} ms by ${server}: ${detail}`);
+    this.name = 'LawBrokenInTest';
+    this.violation = violation;
   }
 }
 

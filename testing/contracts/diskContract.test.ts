@@ -2,8 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { Disk, GrowingFile, ReadableFile, Release } from '../../actors/store/disk.js';
 import { SectorDisk } from '../../sim/disks/disk.js';
 import { resultOf } from './contractHelpers.js';
-import { diskContract } from './diskContract.js';
-import type { DiskUnderTest } from './diskUnderTest.js';
+import { type DiskUnderTest, diskContract } from './diskContract.js';
 import { type ContractFault, failureOf, faulty } from './faultInjection.fixture.js';
 
 /** A correct disk with an injected fault that persists across crashes. */

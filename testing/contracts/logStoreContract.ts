@@ -32,9 +32,17 @@ import {
 import type { LogStoreUnderTest } from './logStoreUnderTest.js';
 import { type ContractTests, type Runner, registerTests } from './runner.js';
 
-const snapshotTests: ContractTests<LogStoreUnderTest> = {
+/** Wraps tests so that each starts with a store that is open and bootstrapped without entries. */
+function onBootstrappedStore(tests: ContractTests<LogStoreUnderTest>) {
+  const wrapped: Record<string, (subject: LogStoreUnderTest) => Promise<void>> = {};
+  for (const [title, test] of Object.entries(tests)) {
+    wrapped[title] = (subject) => openAndBootstrap(subject.store).then(() => test(subject));
+  }
+  return wrapped;
+}
+
+const snapshotTests = onBootstrappedStore({
   async 'are kept as they were written'({ store, reopen }) {
-    await openAndBootstrap(store);
     await appendDurably(store, entryWrites(1, 5));
     await writeSnapshot(store, baseAt(3), 'one ', '', 'two');
     const reopened = await reopen();
@@ -43,7 +51,6 @@ const snapshotTests: ContractTests<LogStoreUnderTest> = {
   },
 
   async 'can be read in chunks'({ store }) {
-    await openAndBootstrap(store);
     await writeSnapshot(store, baseAt(3), '0123456789');
     const reader = await openSnapshot(store, baseAt(3));
     check(reader.length === 10, 'the length is known');
@@ -57,7 +64,6 @@ const snapshotTests: ContractTests<LogStoreUnderTest> = {
   },
 
   async 'are not visible before they are committed'({ store, reopen }) {
-    await openAndBootstrap(store);
     await appendDurably(store, entryWrites(1, 5));
     await writeSnapshot(store, baseAt(2), 'whole');
     const writer = await beginSnapshot(store, baseAt(4));
@@ -70,7 +76,6 @@ const snapshotTests: ContractTests<LogStoreUnderTest> = {
   },
 
   async 'leave nothing behind when they are abandoned'({ store, reopen }) {
-    await openAndBootstrap(store);
     const writer = await beginSnapshot(store, baseAt(4));
     await resultOf((done) => writer.write(encodeUtf8('part'), done));
     writer.abandon();
@@ -82,7 +87,6 @@ const snapshotTests: ContractTests<LogStoreUnderTest> = {
   },
 
   async 'are kept if they are abandoned after the commit'({ store }) {
-    await openAndBootstrap(store);
     const writer = await beginSnapshot(store, baseAt(4));
     await resultOf((done) => writer.write(encodeUtf8('whole'), done));
     await resultOf((done) => writer.commit(done));
@@ -91,7 +95,6 @@ const snapshotTests: ContractTests<LogStoreUnderTest> = {
   },
 
   async 'can be written concurrently, even for the same index'({ store, reopen }) {
-    await openAndBootstrap(store);
     const bases = [baseAt(5), baseAt(7), baseAt(5)];
     const writers = await Promise.all(bases.map((base) => beginSnapshot(store, base)));
     for (const text of ['a', 'b'])
@@ -103,7 +106,6 @@ const snapshotTests: ContractTests<LogStoreUnderTest> = {
   },
 
   async 'may be committed after a newer one'({ store, reopen }) {
-    await openAndBootstrap(store);
     const olderWriter = await beginSnapshot(store, baseAt(5));
     await writeSnapshot(store, baseAt(7), 'newer');
     await resultOf((done) => olderWriter.commit(done));
@@ -112,7 +114,6 @@ const snapshotTests: ContractTests<LogStoreUnderTest> = {
   },
 
   async 'fail to open with a one-line error if they do not exist'({ store }) {
-    await openAndBootstrap(store);
     await writeSnapshot(store, baseAt(5), 'a');
     for (const base of [baseAt(4), baseAt(5, 2)]) {
       const error = await errorOf((done) => store.openSnapshot(base, done));
@@ -121,7 +122,6 @@ const snapshotTests: ContractTests<LogStoreUnderTest> = {
   },
 
   async 'stay readable while they are open'({ store }) {
-    await openAndBootstrap(store);
     await appendDurably(store, entryWrites(1, 9));
     await writeSnapshot(store, baseAt(5), 'older');
     const reader = await openSnapshot(store, baseAt(5));
@@ -132,11 +132,10 @@ const snapshotTests: ContractTests<LogStoreUnderTest> = {
     reader.close();
     check((await readSnapshot(store, baseAt(8))) === 'newer', 'the newer snapshot exists');
   },
-};
+});
 
-const logAfterSnapshotTests: ContractTests<LogStoreUnderTest> = {
+const logAfterSnapshotTests = onBootstrappedStore({
   async 'restarts after a snapshot from the leader'({ store, reopen }) {
-    await openAndBootstrap(store);
     await appendDurably(store, entryWrites(1, 5));
     await writeSnapshot(store, baseAt(20, 2), 'from the leader');
     await appendDurably(store, [{ ...voteWrite(6, 2, undefined), base: baseAt(20, 2) }]);
@@ -153,7 +152,6 @@ const logAfterSnapshotTests: ContractTests<LogStoreUnderTest> = {
   },
 
   async 'can restart and append in one write'({ store, reopen }) {
-    await openAndBootstrap(store);
     await appendDurably(store, entryWrites(1, 5));
     await writeSnapshot(store, baseAt(3, 2), 'another 3');
     const newEntries = [textEntry(4, 2, 'four'), textEntry(5, 2, 'five')];
@@ -168,7 +166,6 @@ const logAfterSnapshotTests: ContractTests<LogStoreUnderTest> = {
   },
 
   async 'keeps the entries after a snapshot that matches the log'({ store, reopen }) {
-    await openAndBootstrap(store);
     await appendDurably(store, entryWrites(1, 6));
     await writeSnapshot(store, baseAt(4), 'agrees');
     const reopened = await reopen();
@@ -182,14 +179,13 @@ const logAfterSnapshotTests: ContractTests<LogStoreUnderTest> = {
 
   'is empty after a snapshot of another term': (subject) =>
     testLogIsDiscarded(baseAt(4, 2), subject),
-};
+});
 
 /**
  * Tests that committing a snapshot discards the log if the log lacks the snapshot's last entry,
  * `base`. The log has six entries of term 1.
  */
 async function testLogIsDiscarded(base: LogBase, { store, reopen }: LogStoreUnderTest) {
-  await openAndBootstrap(store);
   await appendDurably(store, entryWrites(1, 6));
   await writeSnapshot(store, base, 'another');
   const reopened = await reopen();
@@ -204,9 +200,8 @@ async function testLogIsDiscarded(base: LogBase, { store, reopen }: LogStoreUnde
   check(checkSnapshotAndLog(third, index, index + 2).term === term, 'later entries are kept');
 }
 
-const compactionTests: ContractTests<LogStoreUnderTest> = {
+const compactionTests = onBootstrappedStore({
   async 'drops only entries that a snapshot covers'({ store, reopen }) {
-    await openAndBootstrap(store);
     await appendDurably(store, entryWrites(1, 30));
     store.compact(30);
     await writeSnapshot(store, baseAt(12), 'twelve');
@@ -217,7 +212,6 @@ const compactionTests: ContractTests<LogStoreUnderTest> = {
   },
 
   async 'drops no entry after the given index'({ store, reopen }) {
-    await openAndBootstrap(store);
     await appendDurably(store, entryWrites(1, 30));
     await writeSnapshot(store, baseAt(28), 'many');
     store.compact(15);
@@ -227,7 +221,6 @@ const compactionTests: ContractTests<LogStoreUnderTest> = {
   },
 
   async 'keeps term, vote and known stores'({ store, reopen }) {
-    await openAndBootstrap(store);
     store.remember('s2', 'store-2');
     await appendDurably(store, [
       voteWrite(1, 3, 's2'),
@@ -244,7 +237,6 @@ const compactionTests: ContractTests<LogStoreUnderTest> = {
   },
 
   async 'keeps entries that replaced others'({ store, reopen }) {
-    await openAndBootstrap(store);
     await appendDurably(store, entryWrites(1, 20));
     await appendDurably(store, entryWrites(12, 30, { number: 21, term: 2 }));
     await writeSnapshot(store, baseAt(20, 2), 'twenty');
@@ -259,7 +251,6 @@ const compactionTests: ContractTests<LogStoreUnderTest> = {
   },
 
   async 'works repeatedly across restarts'({ store, reopen }) {
-    await openAndBootstrap(store);
     let currentStore = store;
     for (let last = 10; last <= 50; last += 10) {
       await appendDurably(currentStore, entryWrites(last - 9, last, { number: 1 }));
@@ -272,7 +263,7 @@ const compactionTests: ContractTests<LogStoreUnderTest> = {
       check(text === `up to ${last - 2}`, 'the snapshot is read');
     }
   },
-};
+});
 
 /** Returns the position of the last entry that a snapshot covers. */
 function baseAt(index: number, term = 1): LogBase {
@@ -370,7 +361,7 @@ const bootstrapTests: ContractTests<LogStoreUnderTest> = {
   },
 };
 
-const writeTests: ContractTests<LogStoreUnderTest> = {
+const writeTests = onBootstrappedStore({
   async 'keeps every field of an entry'({ store, reopen }) {
     const writtenEntries = entryKinds.map((kind, i) => ({
       ...textEntry(i + 1, i + 1, `of kind ${kind}`, kind),
@@ -379,7 +370,6 @@ const writeTests: ContractTests<LogStoreUnderTest> = {
       sequence: 2 ** 40 + i,
       firstUnacknowledged: 2 ** 40,
     }));
-    await openAndBootstrap(store);
     await appendDurably(store, [entriesWrite(1, writtenEntries)]);
     checkRecovered(await openStore(await reopen()), { entries: writtenEntries });
   },
@@ -390,32 +380,27 @@ const writeTests: ContractTests<LogStoreUnderTest> = {
       { ...textEntry(2, 1, ''), bytes: new Uint8Array(3_000) },
       { ...textEntry(3, 1, ''), bytes: new Uint8Array(256).map((_, i) => i) },
     ];
-    await openAndBootstrap(store);
     await appendDurably(store, [entriesWrite(1, writtenEntries)]);
     checkRecovered(await openStore(await reopen()), { entries: writtenEntries });
   },
 
   async 'keeps a vote without entries'({ store, reopen }) {
-    await openAndBootstrap(store);
     await appendDurably(store, [voteWrite(1, 7, 's2')]);
     checkRecovered(await openStore(await reopen()), { currentTerm: 7, votedFor: 's2' });
   },
 
   async 'clears the vote in a new term'({ store, reopen }) {
-    await openAndBootstrap(store);
     await appendDurably(store, [voteWrite(1, 7, 's2'), voteWrite(2, 8, undefined)]);
     checkRecovered(await openStore(await reopen()), { currentTerm: 8 });
   },
 
   async 'does not change term or vote on a write of entries'({ store, reopen }) {
-    await openAndBootstrap(store);
     await appendDurably(store, [voteWrite(1, 2, 's3'), entriesWrite(2, [textEntry(1, 2, 'a')])]);
     const { currentTerm, votedFor } = await openStore(await reopen());
     check(currentTerm === 2 && votedFor === 's3', 'term and vote are unchanged');
   },
 
   async 'truncates the log at the first index of a write'({ store, reopen }) {
-    await openAndBootstrap(store);
     const oldEntries = [1, 2, 3, 4].map((index) => textEntry(index, 1, `old ${index}`));
     const other = [textEntry(2, 2, 'new')];
     await appendDurably(store, [entriesWrite(1, oldEntries), entriesWrite(2, other)]);
@@ -423,7 +408,6 @@ const writeTests: ContractTests<LogStoreUnderTest> = {
   },
 
   async 'continues the log after each reopening'({ store, reopen }) {
-    await openAndBootstrap(store);
     await appendDurably(store, [entriesWrite(1, [textEntry(1, 1, 'a')])]);
     const second = await reopen();
     await openStore(second);
@@ -437,7 +421,6 @@ const writeTests: ContractTests<LogStoreUnderTest> = {
   },
 
   async 'remembers the latest store id of each peer'({ store, reopen }) {
-    await openAndBootstrap(store);
     store.remember('s2', 'store-2');
     store.remember('__proto__', 'store-3');
     store.remember('s2', 'store-4');
@@ -446,11 +429,10 @@ const writeTests: ContractTests<LogStoreUnderTest> = {
     const storeIds = JSON.stringify([knownStores.s2, knownStores.__proto__]);
     check(storeIds === '["store-4","store-3"]', `the known stores are ${storeIds}`);
   },
-};
+});
 
-const durabilityTests: ContractTests<LogStoreUnderTest> = {
+const durabilityTests = onBootstrappedStore({
   async 'acknowledges writes in order'({ store }) {
-    await openAndBootstrap(store);
     const acknowledged: number[] = [];
     await appendDurably(
       store,
@@ -466,7 +448,6 @@ const durabilityTests: ContractTests<LogStoreUnderTest> = {
   },
 
   async 'keeps the order of the writes that share a sync'({ store, reopen }) {
-    await openAndBootstrap(store);
     await appendDurably(store, [
       entriesWrite(1, [textEntry(1, 1, 'a'), textEntry(2, 1, 'b')]),
       voteWrite(2, 2, 's2'),
@@ -479,7 +460,6 @@ const durabilityTests: ContractTests<LogStoreUnderTest> = {
   },
 
   async 'acknowledges no write before it is durable'({ store, reopen }) {
-    await openAndBootstrap(store);
     const first = entriesWrite(1, [textEntry(1, 1, 'a')]);
     const reopened = new Promise<LogStore>((resolve, reject) => {
       store.listen({
@@ -493,22 +473,20 @@ const durabilityTests: ContractTests<LogStoreUnderTest> = {
   },
 
   async 'acknowledges an empty write'({ store }) {
-    await openAndBootstrap(store);
     const emptyWrite = { ...voteWrite(1, 0, undefined), isVote: false };
     await appendDurably(store, [emptyWrite, { ...emptyWrite, number: 2 }]);
   },
-};
+});
 
-const freeSpaceTests: ContractTests<LogStoreUnderTest> = {
+const freeSpaceTests = onBootstrappedStore({
   async 'is reported when available'({ store }) {
-    await openAndBootstrap(store);
     const hasFreeSpace = await new Promise<boolean>((resolve, reject) => {
       store.listen({ persisted: () => {}, failed: reject, room: resolve });
       store.findRoom();
     });
     check(hasFreeSpace, 'there is free space');
   },
-};
+});
 
 const closingTests: ContractTests<LogStoreUnderTest> = {
   async 'waits until all queued writes are durable'({ store, reopen }) {
@@ -552,11 +530,9 @@ const closingTests: ContractTests<LogStoreUnderTest> = {
 
   async 'closes open snapshot readers and writers'({ store, reopen }) {
     await openAndBootstrap(store);
-    const base = { index: 3, term: 1, stampMs: 0 };
-    const writer = await resultOf<SnapshotWriter>((done) => store.createSnapshot(base, done));
-    await resultOf((done) => writer.commit(done));
-    await resultOf<SnapshotWriter>((done) => store.createSnapshot(base, done));
-    await resultOf<SnapshotReader>((done) => store.openSnapshot(base, done));
+    await writeSnapshot(store, baseAt(3));
+    await beginSnapshot(store, baseAt(3));
+    await openSnapshot(store, baseAt(3));
     await closeStore(store);
     check((await openStore(await reopen())).snapshot?.index === 3, 'the snapshot is kept');
   },

@@ -53,7 +53,6 @@ export function bootstrapStore(store: LogStore, term: number, entries: readonly 
   );
 }
 
-/** Opens a store and bootstraps it with term 0 and no entries. */
 export async function openAndBootstrap(store: LogStore): Promise<void> {
   await openStore(store);
   await bootstrapStore(store, 0, []);

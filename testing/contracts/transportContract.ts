@@ -105,21 +105,12 @@ const streamClosingTests: ContractTests<TransportPair> = {
   async 'reports unknown for requests in flight when a stream closes, and notDone afterwards'(
     pair,
   ) {
-    const { stream, arrived } = await openStream(pair);
-    const earlyResponses = sendRequest(stream, 'command', 1);
-    await eventually(() => arrived.length === 1, 'the request arrives');
-    stream.close();
-    stream.close();
-    await eventually(() => earlyResponses.length > 0, 'the response arrives');
-    const lateResponses = sendRequest(stream, 'command', 2);
-    await eventually(() => lateResponses.length > 0, 'the later request gets a response');
-    check(
-      typesOf(earlyResponses) === 'unknown' && typesOf(lateResponses) === 'notDone',
-      'unknown, then notDone',
-    );
-    arrived[0]!.answer({ type: 'done', index: 1, bytes: Uint8Array.of() });
+    const { arrived, responses } = await closeWithRequestInFlight(pair, (stream) => {
+      stream.close();
+      stream.close();
+    });
     await closeTransport(pair.b);
-    check(earlyResponses.length === 1, 'a late response is dropped');
+    check(responses.length === 1, 'a late response is dropped');
     check(arrived.length === 1, 'the later request is not delivered');
   },
 
@@ -129,9 +120,13 @@ const streamClosingTests: ContractTests<TransportPair> = {
 
   'calls whenGone after the receiver closes': (pair) => testWhenGone('b', pair),
 
-  'reports unknown for requests in flight when a closes': (pair) => testSideCloses('a', pair),
+  'reports unknown for requests in flight when a closes': async (pair) => {
+    await closeWithRequestInFlight(pair, () => closeTransport(pair.a));
+  },
 
-  'reports unknown for requests in flight when b closes': (pair) => testSideCloses('b', pair),
+  'reports unknown for requests in flight when b closes': async (pair) => {
+    await closeWithRequestInFlight(pair, () => closeTransport(pair.b));
+  },
 
   async 'reports notDone for a request to a server that is down'(pair) {
     await openPair(pair);
@@ -171,12 +166,15 @@ async function testWhenGone(closedPart: 'stream' | 'a' | 'b', pair: TransportPai
   check(String(notified) === '0,2,9', 'whenGone is called once for each pending request');
 }
 
-/** Tests that the sender gets a response even if one side closes its transport. */
-async function testSideCloses(side: 'a' | 'b', pair: TransportPair): Promise<void> {
+/** Checks that the sender gets responses although `close` ends the stream or a transport. */
+async function closeWithRequestInFlight(
+  pair: TransportPair,
+  close: (stream: ForwardStream) => unknown,
+) {
   const { stream, arrived } = await openStream(pair);
   const responses = sendRequest(stream, 'command', 1);
   await eventually(() => arrived.length === 1, 'the request arrives');
-  await closeTransport(pair[side]);
+  await close(stream);
   await eventually(() => responses.length > 0, 'the response arrives');
   const lateResponses = sendRequest(stream, 'command', 2);
   await eventually(() => lateResponses.length > 0, 'the later request gets a response');
@@ -185,6 +183,7 @@ async function testSideCloses(side: 'a' | 'b', pair: TransportPair): Promise<voi
     'unknown, then notDone',
   );
   arrived[0]!.answer({ type: 'done', index: 1, bytes: Uint8Array.of() });
+  return { arrived, responses };
 }
 
 async function openStream(pair: TransportPair) {
@@ -207,7 +206,6 @@ function typesOf(responses: readonly ForwardAnswer[]): string {
 
 type PairServerId = 'a' | 'b';
 
-/** Returns the addresses of the servers `ids`. */
 function serversOf(pair: TransportPair, ids: readonly PairServerId[]): Record<string, string> {
   return Object.fromEntries(ids.map((id) => [id, pair.options('a').servers[id]!]));
 }
@@ -288,12 +286,10 @@ const reachTests: ContractTests<TransportPair> = {
     await awaitConnection(b, 'b', a, 'a');
     const notices = collect(b.notices$);
     const responses: ForwardAnswer['type'][] = [];
-    let requestCount = 0;
-    b.forwarded$.subscribe(() => requestCount++);
+    const requests = collect(b.forwarded$);
     a.forward('b', 1).request(sessionlessRequest('command'), ({ type }) => responses.push(type));
-    await eventually(() => requestCount === 1, 'the request arrives');
-    let deliveredCount = 0;
-    a.messages$.subscribe(() => deliveredCount++);
+    await eventually(() => requests.length === 1, 'the request arrives');
+    const arrived = collect(a.messages$);
     a.reach!(peerListOf(pair, ['a'], { retired: ['b'] }));
     await eventually(() => {
       b.send('a', 0, heartbeat('b', 1));
@@ -301,7 +297,7 @@ const reachTests: ContractTests<TransportPair> = {
     }, 'b is notified of its removal');
     await eventually(() => responses.length > 0, 'the request gets a response');
     check(String(responses) === 'unknown', `the request is unknown, not ${String(responses)}`);
-    check(deliveredCount === 0, 'nothing arrives from b');
+    check(arrived.length === 0, 'nothing arrives from b');
   },
 
   async 'rejects a known peer whose store differs from the one in the log'(pair) {
@@ -357,7 +353,7 @@ const joiningTests: ContractTests<TransportPair> = {
     const mentionsCluster =
       otherClusterResult instanceof Error && /cluster/u.test(otherClusterResult.message);
     check(mentionsCluster, 'the error names the cluster');
-    await new Promise<void>((resolve) => pair.b.close(resolve));
+    await closeTransport(pair.b);
     const closedPeerResult = await handshake(pair);
     check(
       closedPeerResult instanceof Error && /answer/u.test(closedPeerResult.message),
@@ -467,18 +463,17 @@ const closingTests: ContractTests<TransportPair> = {
     const { a, b } = pair;
     await awaitConnection(b, 'b', a, 'a');
     const arrived = collect(a.messages$);
-    let noticeCount = 0;
-    a.notices$.subscribe(() => noticeCount++);
+    const notices = collect(a.notices$);
     b.send('a', 0, heartbeat('b', 1));
     await closeTransport(a);
-    const [messagesBefore, noticesBefore] = [arrived.length, noticeCount];
+    const [messagesBefore, noticesBefore] = [arrived.length, notices.length];
     for (let i = 0; i < 10; i++) {
       b.send('a', 0, heartbeat('b', 2));
       await sleepOneMs();
     }
     await closeTransport(b);
     check(arrived.length === messagesBefore, 'no message arrives');
-    check(noticeCount === noticesBefore, 'no notice arrives');
+    check(notices.length === noticesBefore, 'no notice arrives');
   },
 
   async 'may be closed twice, and calls each callback once'(pair) {

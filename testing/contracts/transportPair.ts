@@ -39,7 +39,6 @@ export function sleepOneMs(): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, 1));
 }
 
-/** Opens both transports with the pair's options plus `overrides`. */
 export async function openPair(
   pair: TransportPair,
   overrides: { a?: Partial<TransportOptions>; b?: Partial<TransportOptions> } = {},
