@@ -9,11 +9,11 @@ import type { FaultKind } from '../sim/faults/fault.js';
 import type { Schedule } from '../sim/schedule.js';
 import { allLaws } from './laws/allLaws.js';
 import { requiredOfLongCampaigns, requiredSituations } from './laws/requiredSituations.js';
-import { commandsEvery, faultAt, faultFree } from './mutants/baseSchedule.js';
 import { type Mutant, provide, withMutant } from './mutants/mutant.js';
-import { mutantSchedules } from './mutants/mutantSchedules.js';
+import { commandsEvery, faultFree, mutantSchedules } from './mutants/mutantSchedules.js';
 import { type Campaign, campaign } from './search/campaign.js';
 import { play } from './search/play.js';
+import { faultAt } from './search/scheduleBuilders.js';
 import { faultKinds, type Schedules, schedules } from './search/schedules.js';
 import { sampleOf, triesAll } from './support/sampling.js';
 

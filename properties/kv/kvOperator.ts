@@ -25,17 +25,14 @@ const retryDelayMs = 100;
 const obsoleteChangePattern = /is no group here|joined already|a later change has replaced/u;
 
 export class KvOperator {
+  /** The number of plan changes that have succeeded. */
+  doneCount = 0;
   readonly #context: WorkloadContext;
   /** The unfinished requests to change the shard plan, each with the phase that it has reached. */
   readonly #pending = new Map<PlanRequest, string>();
-  #doneCount = 0;
 
   constructor(context: WorkloadContext) {
     this.#context = context;
-  }
-
-  get doneCount(): number {
-    return this.#doneCount;
   }
 
   /** A description of one plan change that is still in progress, or undefined if there is none. */
@@ -50,7 +47,7 @@ export class KvOperator {
     const addresses = processes().map((_, number) => `127.0.0.1:${redisPortOf(number)}`);
     const options = { client: new AdminClient(addresses, this.#send), clock: exactClock(clock) };
     const onOutcome = (outcome: ProcedureOutcome): void => {
-      if (outcome.type === 'done') this.#doneCount++;
+      if (outcome.type === 'done') this.doneCount++;
       if (outcome.type === 'done' || obsoleteChangePattern.test(outcome.message))
         return void this.#pending.delete(request);
       this.#pending.set(request, `last ended with: ${outcome.message}`);

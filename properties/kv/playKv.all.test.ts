@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { parseSchedule, scheduleText } from '../../sim/format/scheduleFormat.js';
 import { benignGroups } from '../../sim/groups/groupsSchedule.js';
-import { requiredOfGroups } from '../laws/shards/requiredSituations.js';
+import { requiredOfGroups } from '../laws/requiredSituations.js';
 import { drawn } from '../search/campaign.js';
 import { triesAll } from '../support/sampling.js';
 import { type KvSchedule, kvSchedules } from './kvSchedules.js';

@@ -24,7 +24,7 @@ import { type SimulatedGroupsOptions, simulateGroups } from '../../sim/groups/si
 import { type Film, filmGroups } from '../../sim/page/runRecording.js';
 import type { Run } from '../../sim/run.js';
 import { electionSafety } from '../laws/raft/electionSafety.js';
-import { movesFinish, oneOwner, planIsCarriedOut } from '../laws/shards/moveLaws.js';
+import { moveLaws } from '../laws/shards/moveLaws.js';
 import {
   clusterSituations,
   largeEntrySituations,
@@ -47,9 +47,7 @@ export function kvSimulation({ schedule, seed }: KvCase): SimulatedGroupsOptions
     workload: (context) => new KvWorkload(schedule, context),
     laws: [electionSafety, ...perGroupLaws, snapshotSituations, largeEntrySituations],
     groupsLaws: [
-      oneOwner(slotView),
-      movesFinish(slotView),
-      planIsCarriedOut(slotView),
+      ...moveLaws(slotView),
       clusterSituations(slotView, { ...schedule, sites: sitesOf(schedule) }),
     ],
   };

@@ -119,28 +119,25 @@ class LogSituations implements Watch {
     event: EventOf<'AppendEntriesResponse'>,
     previous: ServerContext,
     current: ServerContext,
-  ) {
-    if (event.success || event.conflictTerm === 0 || current.leadership === undefined)
-      return undefined;
+  ): undefined {
+    if (event.success || event.conflictTerm === 0 || current.leadership === undefined) return;
     const nextIndex = current.leadership.progress[event.from]?.nextIndex ?? 0;
     const previousNextIndex = previous.leadership?.progress[event.from]?.nextIndex ?? 0;
     if (nextIndex < previousNextIndex && nextIndex < event.matchIndex)
       this.sometimes['a conflict hint skipped a term']++;
-    return undefined;
   }
 
   #onAppendRequest(
     { entries, term }: EventOf<'AppendEntriesRequest'>,
     previous: ServerContext,
     current: ServerContext,
-  ) {
+  ): undefined {
     if (entries.length === 0 || previous.log !== current.log || term !== current.currentTerm)
-      return undefined;
+      return;
     const { index, term: lastTerm } = entries.at(-1)!;
     if (current.log.termAt(index) === lastTerm && index < current.log.lastIndex) {
       this.sometimes['a late duplicate carried what its follower had']++;
     }
-    return undefined;
   }
 
   #onSnapshotChunk(
@@ -198,30 +195,21 @@ class ElectionSituations implements Watch {
   step(server: ServerId, step: ServerStep): undefined {
     const { event, before, after } = step;
     this.#countRoleChange(server, step);
-    switch (event?.type) {
-      case 'RequestVoteRequest':
-        return this.#countVoteRequest(event, before!.context, after.context);
-      case 'AppendEntriesRequest':
-        if (event.term < after.context.currentTerm) {
-          this.sometimes['a leader of an older term was rejected']++;
-        }
-        return undefined;
-      default:
-        return undefined;
+    if (event?.type === 'RequestVoteRequest') {
+      this.#countVoteRequest(event, before!.context, after.context);
+    } else if (event?.type === 'AppendEntriesRequest' && event.term < after.context.currentTerm) {
+      this.sometimes['a leader of an older term was rejected']++;
     }
   }
 
   #countRoleChange(server: ServerId, { event, before, after }: ServerStep): void {
     const { sometimes } = this;
     const { currentTerm, leadership } = after.context;
-    if (before!.value === after.value) {
-      if (leadership !== undefined) this.#recordLeader(currentTerm);
-      return;
-    }
+    if (leadership !== undefined) this.#recordLeader(currentTerm);
+    if (before!.value === after.value) return;
     const [previous, current] = [roleOf(before!), roleOf(after)];
     const isSameTerm = currentTerm === before!.context.currentTerm;
     if (current === 'candidate') this.#recordCandidate(server, currentTerm);
-    if (leadership !== undefined) this.#recordLeader(currentTerm);
     const isTimeout = event?.type === 'timer.election';
     if (previous === 'candidate' && isTimeout && this.#isSplitVote(before!.context.currentTerm)) {
       sometimes['votes were split, and nobody was elected']++;

@@ -2,6 +2,7 @@
  * A mutant is a known bug that can be injected into the code. It changes source text, replaces a
  * named guard or action of the server's machine, or replaces a method.
  */
+import type { EventOf, ServerContext, ServerEvent } from '../../machines/context.js';
 import { server } from '../../machines/server.js';
 import type { Schedule } from '../../sim/schedule.js';
 import type { SearchSpace } from './searchSpace.js';
@@ -36,6 +37,12 @@ export interface MethodReplacement {
   readonly target: object;
   readonly method: string;
   readonly wrap: (original: Method) => Method;
+}
+
+/** What a guard of the server's machine receives for an event of type `T`. */
+export interface GuardArguments<T extends ServerEvent['type'] = ServerEvent['type']> {
+  readonly context: ServerContext;
+  readonly event: EventOf<T>;
 }
 
 /** Returns the server's machine with some guards or actions replaced by name. */

@@ -2,17 +2,47 @@
  * Hand-written schedules for bugs that random search hits too rarely, keyed by mutant id. Each is
  * played with several seeds, since the exact timing is still random.
  */
-import type { Schedule } from '../../sim/schedule.js';
-import {
-  commandsEvery,
-  faultAt,
-  faultFree,
-  readsEveryMs,
-  sessionCommands,
-} from './baseSchedule.js';
+import { benign, type LoadItem, type Schedule, sessionClientsFrom } from '../../sim/schedule.js';
+import { faultAt, snapshotsOnly } from '../search/scheduleBuilders.js';
 
-/** The schedules for mutants of snapshots, sessions and the log store. */
-export const diskSchedules: Readonly<Record<string, Schedule<number>>> = {
+/** A schedule with three servers, no faults and no client requests. */
+export const faultFree: Schedule<number> = benign(3, 2_600);
+
+/** A schedule with three initial members and two spare servers that can join later. */
+const withSpareServers: Schedule<number> = {
+  ...faultFree,
+  servers: 5,
+  founders: 3,
+  quietMs: 4_000,
+};
+
+/** Builds a load of one command every `everyMs`, from `startMs` until `endMs`. */
+export function commandsEvery(startMs: number, endMs: number, everyMs: number): LoadItem<number>[] {
+  const count = Math.ceil((endMs - startMs) / everyMs);
+  return Array.from({ length: count }, (_, n) => ({
+    at: startMs + n * everyMs,
+    client: 0,
+    command: 1,
+  }));
+}
+
+/** Builds a load of one command every `everyMs`, sent in turn by five clients with sessions. */
+function sessionCommands(startMs: number, endMs: number, everyMs: number): LoadItem<number>[] {
+  return commandsEvery(startMs, endMs, everyMs).map((item, n) => ({
+    ...item,
+    client: sessionClientsFrom + (n % 5),
+  }));
+}
+
+/** Builds one read per ms from five clients without sessions. Some stay with a deposed leader. */
+function readsEveryMs(startMs: number, endMs: number): LoadItem<number>[] {
+  const count = endMs - startMs;
+  return Array.from({ length: count }, (_, n) => ({ at: startMs + n, client: n % 5 }));
+}
+
+export const mutantSchedules: Readonly<Record<string, Schedule<number>>> = {
+  // ---- snapshots, sessions and the log store
+
   /** A follower that was cut off receives a snapshot that was taken in an earlier term. */
   B54: {
     ...faultFree,
@@ -44,7 +74,7 @@ export const diskSchedules: Readonly<Record<string, Schedule<number>>> = {
   /** A follower that was cut off gets snapshots, some of them duplicated and delayed. */
   B53: {
     ...faultFree,
-    settings: { snapshotAfterEntries: 1, trailingEntriesMax: 0 },
+    settings: snapshotsOnly,
     windows: [
       faultAt(700, 600, { kind: 'isolate', server: 'upToDate' }),
       faultAt(1_200, 1_400, { kind: 'duplication', percent: 60 }),
@@ -61,7 +91,7 @@ export const diskSchedules: Readonly<Record<string, Schedule<number>>> = {
   /** Clients use sessions, and the servers take a snapshot after every entry. */
   B67: {
     ...faultFree,
-    settings: { snapshotAfterEntries: 1, trailingEntriesMax: 0 },
+    settings: snapshotsOnly,
     load: sessionCommands(500, 1_500, 7),
   },
   /** A follower gets a snapshot in many chunks, some of them duplicated or replayed. */
@@ -120,10 +150,9 @@ export const diskSchedules: Readonly<Record<string, Schedule<number>>> = {
     settings: { snapshotAfterEntries: 20, trailingEntriesMax: 0 },
     load: sessionCommands(500, 900, 0.5),
   },
-};
 
-export const mutantSchedules: Readonly<Record<string, Schedule<number>>> = {
-  ...diskSchedules,
+  // ---- elections, replication, reads and transfers
+
   /**
    * A voter crashes before saving its vote, and the winner of the election is cut off. The third
    * server was isolated until then, and now requests a vote in the same term.
@@ -355,5 +384,83 @@ export const mutantSchedules: Readonly<Record<string, Schedule<number>>> = {
     ...faultFree,
     windows: [faultAt(1_000, 1_500, { kind: 'stallDisk', server: 'leader' })],
     load: commandsEvery(1_000, 1_500, 20),
+  },
+
+  // ---- membership changes
+
+  /** A newly elected leader with a slow disk is asked to remove a member. */
+  B42: {
+    ...withSpareServers,
+    slowDisksMs: [30, 30, 30],
+    windows: [
+      faultAt(1_000, 800, { kind: 'isolate', server: 'leader' }),
+      { at: 1_001, when: 'elected', dur: 100, fault: { kind: 'change', to: [0, 1] } },
+    ],
+  },
+  /** Two members are replaced, and the old majority is cut off during the change. */
+  B43: {
+    ...withSpareServers,
+    windows: [
+      faultAt(1_000, 200, { kind: 'change', to: [0, 3, 4] }),
+      faultAt(1_008, 600, { kind: 'partition', side: [1, 2] }),
+    ],
+    load: commandsEvery(1_000, 1_400, 10),
+  },
+  /** The leader is cut off just after a learner has started to catch up. */
+  B47: {
+    ...withSpareServers,
+    windows: [
+      faultAt(1_000, 200, { kind: 'change', to: [0, 1, 2, 3] }),
+      faultAt(1_012, 800, { kind: 'isolate', server: 'leader' }),
+    ],
+  },
+  /**
+   * In a cluster of two, the leader removes itself. It is cut off before its last entry arrives.
+   */
+  'members-last-entry': {
+    ...withSpareServers,
+    servers: 2,
+    founders: 2,
+    windows: [
+      faultAt(1_000, 200, { kind: 'change', to: [1] }),
+      faultAt(1_004, 800, { kind: 'isolate', server: 'committer' }),
+    ],
+  },
+  /** The leader is cut off during a joint configuration. */
+  B48: {
+    ...withSpareServers,
+    windows: [
+      faultAt(1_000, 200, { kind: 'change', to: [0, 1] }),
+      faultAt(1_004, 60_000, { kind: 'isolate', server: 'leader' }),
+    ],
+  },
+  /** Three changes are requested within 2 ms. */
+  B49: {
+    ...withSpareServers,
+    windows: [
+      faultAt(1_000, 500, { kind: 'change', to: [0, 1, 2, 3] }),
+      faultAt(1_001, 500, { kind: 'change', to: [0, 1] }),
+      faultAt(1_002, 500, { kind: 'change', to: [1, 2] }),
+    ],
+  },
+  /** One server misses commits. Of the other two, one loses its disk and one is cut off. */
+  B50: {
+    ...withSpareServers,
+    servers: 3,
+    windows: [
+      faultAt(900, 141, { kind: 'isolate', server: 'upToDate' }),
+      faultAt(1_039, 5, { kind: 'rejoin', server: 'upToDate' }),
+      faultAt(1_040, 1_500, { kind: 'isolate', server: 'leader' }),
+    ],
+    load: commandsEvery(950, 1_030, 5),
+  },
+  /** A removed server returns with an empty folder, and is added again under its old id. */
+  B23: {
+    ...withSpareServers,
+    windows: [
+      faultAt(1_000, 200, { kind: 'change', to: [0, 1] }),
+      faultAt(1_300, 10, { kind: 'rejoin', server: 2 }),
+      faultAt(1_400, 300, { kind: 'change', to: [0, 1, 2] }),
+    ],
   },
 };

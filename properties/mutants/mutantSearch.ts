@@ -51,19 +51,15 @@ export function violationWith(mutant: Mutant, testCase: Case): Violation | undef
   try {
     return withMutant(mutant, () => space.play(testCase, machine).violations[0]);
   } catch (error) {
-    const detail = (error as Error).message;
+    const { forMs, quietMs = 0 } = testCase.schedule;
     return {
       law: exceptionLawName,
       sentence: 'A run finishes without throwing.',
-      detail,
-      at: endTimeOf(testCase),
+      detail: (error as Error).message,
+      at: forMs + quietMs,
       server: '',
     };
   }
-}
-
-function endTimeOf({ schedule: { forMs, quietMs = 0 } }: Case): number {
-  return forMs + quietMs;
 }
 
 function searchWithSeed(

@@ -4,7 +4,7 @@ import type { EventOf, RuleResult, ServerContext } from '../../machines/context.
 import { rule } from '../../machines/rule.js';
 import * as leading from '../../machines/rules/leading.js';
 import * as reading from '../../machines/rules/reads.js';
-import { type Mutant, provide } from './mutant.js';
+import { type GuardArguments, type Mutant, provide } from './mutant.js';
 import { mutantSchedules } from './mutantSchedules.js';
 import { replaceIn } from './sourceReplacement.js';
 
@@ -161,9 +161,7 @@ export const readMutants: readonly Mutant[] = [
   },
 ];
 
-type ReadRequest = EventOf<'ReadRequest'>;
-
-function readWithoutNoOp(context: ServerContext, event: ReadRequest): RuleResult {
+function readWithoutNoOp(context: ServerContext, event: EventOf<'ReadRequest'>): RuleResult {
   const leadership = context.leadership!;
   const withoutNoOp = { ...context, leadership: { ...leadership, noOpIndex: 0 } };
   const { patch, effects } = reading.startReadRound(withoutNoOp, event);
@@ -178,12 +176,7 @@ function leaseFromReceipt(
   return leading.recordMatch(context, { ...event, sentMs: event.atMs });
 }
 
-interface ReadArguments {
-  readonly context: ServerContext;
-  readonly event: ReadRequest;
-}
-
-function holdsLeaseAfterTimeoutNow({ context, event }: ReadArguments): boolean {
+function holdsLeaseAfterTimeoutNow({ context, event }: GuardArguments<'ReadRequest'>): boolean {
   const leadership = { ...context.leadership!, hasToldTimeoutNow: false };
   return reading.holdsLease({ ...context, leadership }, event);
 }

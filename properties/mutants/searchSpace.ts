@@ -8,7 +8,7 @@ import { play } from '../search/play.js';
 import { type Schedules, schedules } from '../search/schedules.js';
 import { playShards, type ShardsCase } from '../shards/runShardSchedule.js';
 import { shardSchedules } from '../shards/shardSchedules.js';
-import { playTransactions, type TransactionsCase } from '../transactions/runTransactionSchedule.js';
+import { playTransactions } from '../transactions/runTransactionSchedule.js';
 import { transactionSchedules } from '../transactions/transactionSchedules.js';
 
 export interface SearchSpace {
@@ -37,7 +37,7 @@ export const shardMoveSpace: SearchSpace = {
 /** The search space of several groups that run cross-group transactions and move shards. */
 export const transactionSpace: SearchSpace = {
   schedules: transactionSchedules() as Schedules<unknown> as Schedules,
-  play: (testCase) => playTransactions(testCase as TransactionsCase),
+  play: (testCase) => playTransactions(testCase as ShardsCase),
 };
 
 /** The search space of `raftchart simulate --groups 3`, which simulates key-value servers. */

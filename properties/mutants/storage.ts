@@ -1,7 +1,7 @@
 /** Mutants of the log store and its crash recovery. */
 
 import type { Mutant } from './mutant.js';
-import { diskSchedules, mutantSchedules } from './mutantSchedules.js';
+import { mutantSchedules } from './mutantSchedules.js';
 import { replaceIn } from './sourceReplacement.js';
 
 export const storageMutants: readonly Mutant[] = [
@@ -20,7 +20,7 @@ export const storageMutants: readonly Mutant[] = [
     id: 'B58b',
     bug: 'Corruption in the middle of the log is truncated, with everything after it.',
     breaks: ['Whole Recovery'],
-    pinned: diskSchedules.B58b!,
+    pinned: mutantSchedules.B58b!,
     text: replaceIn(
       'actors/store/wal/walRecovery.ts',
       "if (!isTorn) this.#throwDamaged(number, offset, 'batch checksum mismatch');",

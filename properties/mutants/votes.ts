@@ -2,7 +2,7 @@
 import type { EventOf, RuleResult, ServerContext } from '../../machines/context.js';
 import { rule } from '../../machines/rule.js';
 import * as election from '../../machines/rules/election.js';
-import { type Mutant, provide } from './mutant.js';
+import { type GuardArguments, type Mutant, provide } from './mutant.js';
 import { mutantSchedules } from './mutantSchedules.js';
 import { replaceIn } from './sourceReplacement.js';
 
@@ -201,20 +201,15 @@ export const voteMutants: readonly Mutant[] = [
   },
 ];
 
-interface VoteArguments {
-  readonly context: ServerContext;
-  readonly event: EventOf<'RequestVoteRequest'>;
-}
+type VoteArguments = GuardArguments<'RequestVoteRequest'>;
+type VoteRequest = EventOf<'RequestVoteRequest'>;
 
-function grantVoteUnsaved(
-  context: ServerContext,
-  event: EventOf<'RequestVoteRequest'>,
-): RuleResult {
+function grantVoteUnsaved(context: ServerContext, event: VoteRequest): RuleResult {
   const { patch, effects } = election.grantVote(context, event);
   return { patch, effects: effects.map((e) => (e.type === 'send' ? { ...e, awaits: 0 } : e)) };
 }
 
-function isUpToDateByLength({ log }: ServerContext, event: EventOf<'RequestVoteRequest'>): boolean {
+function isUpToDateByLength({ log }: ServerContext, event: VoteRequest): boolean {
   if (event.lastLogIndex !== log.lastIndex) return event.lastLogIndex > log.lastIndex;
   return event.lastLogTerm >= log.lastTerm;
 }

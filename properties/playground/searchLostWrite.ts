@@ -2,7 +2,6 @@
  * The playground's challenge: tries random schedules until one loses an acknowledged write, and
  * then shrinks it. The schedules do not depend on the bug, and use only faults that Raft tolerates.
  */
-import type { Fault, FaultWindow } from '../../sim/faults/fault.js';
 import type { Case } from '../../sim/format/scheduleFormat.js';
 import type { Violation } from '../../sim/law.js';
 import { draw } from '../../sim/random.js';
@@ -10,13 +9,12 @@ import type { LoadItem, Schedule } from '../../sim/schedule.js';
 import { nothingAcknowledgedIsLost } from '../laws/clients/nothingAcknowledgedIsLost.js';
 import { minimize } from '../search/minimize.js';
 import { play } from '../search/play.js';
+import { faultAt } from '../search/scheduleBuilders.js';
 import { machineWith } from './recordFile.js';
 
 type RandomInteger = (min: number, max: number) => number;
 
 type FaultPattern = (between: RandomInteger) => Partial<Schedule<number>>;
-
-const fault = (at: number, dur: number, what: Fault): FaultWindow => ({ at, dur, fault: what });
 
 function writes(fromMs: number, count: number, everyMs: number): LoadItem<number>[] {
   return Array.from({ length: count }, (_, n) => ({
@@ -31,8 +29,8 @@ const patterns: readonly FaultPattern[] = [
   // Two successive leaders are cut off, each with entries that the other lacks.
   (between) => ({
     windows: [
-      fault(600, between(700, 900), { kind: 'isolate', server: 'leader' }),
-      fault(between(1_200, 1_400), 1_000, { kind: 'isolate', server: 'leader' }),
+      faultAt(600, between(700, 900), { kind: 'isolate', server: 'leader' }),
+      faultAt(between(1_200, 1_400), 1_000, { kind: 'isolate', server: 'leader' }),
     ],
     load: [...writes(610, between(3, 6), 20), ...writes(1_100, 2, 60)],
   }),
@@ -41,10 +39,10 @@ const patterns: readonly FaultPattern[] = [
     const isolatedServer = between(0, 2);
     return {
       windows: [
-        fault(550, 250, { kind: 'isolate', server: isolatedServer }),
-        fault(600, 300, { kind: 'slowDisk', server: 'leader', extraMs: 200 }),
-        fault(between(650, 720), 50, { kind: 'crash', server: 'leader' }),
-        fault(750, 1_500, { kind: 'isolate', server: (isolatedServer + between(1, 2)) % 3 }),
+        faultAt(550, 250, { kind: 'isolate', server: isolatedServer }),
+        faultAt(600, 300, { kind: 'slowDisk', server: 'leader', extraMs: 200 }),
+        faultAt(between(650, 720), 50, { kind: 'crash', server: 'leader' }),
+        faultAt(750, 1_500, { kind: 'isolate', server: (isolatedServer + between(1, 2)) % 3 }),
       ],
       load: writes(610, 2, 20),
     };
@@ -53,16 +51,16 @@ const patterns: readonly FaultPattern[] = [
   (between) => ({
     servers: 5,
     windows: [
-      fault(600, 1_500, { kind: 'partition', side: [between(0, 1), between(2, 4)] }),
-      fault(600, 1_500, { kind: 'duplication', percent: 100 }),
+      faultAt(600, 1_500, { kind: 'partition', side: [between(0, 1), between(2, 4)] }),
+      faultAt(600, 1_500, { kind: 'duplication', percent: 100 }),
     ],
     load: writes(610, 2, 40),
   }),
   // Old messages arrive again, and the leader dies right after a commit.
   (between) => ({
     windows: [
-      fault(590, 100, { kind: 'duplication', percent: 100 }),
-      fault(between(620, 640), 1_500, { kind: 'kill', server: 'leader' }),
+      faultAt(590, 100, { kind: 'duplication', percent: 100 }),
+      faultAt(between(620, 640), 1_500, { kind: 'kill', server: 'leader' }),
     ],
     load: writes(600, between(2, 5), between(1, 3)),
   }),
@@ -70,9 +68,9 @@ const patterns: readonly FaultPattern[] = [
   (between) => ({
     settings: { entriesPerMessageMax: 1, messagesInFlightMax: 1 },
     windows: [
-      fault(600, between(400, 600), { kind: 'isolate', server: 'leader' }),
-      fault(600, between(700, 1_000), { kind: 'isolate', server: 'elected' }),
-      fault(1_000, 1_500, { kind: 'isolate', server: 'committer' }),
+      faultAt(600, between(400, 600), { kind: 'isolate', server: 'leader' }),
+      faultAt(600, between(700, 1_000), { kind: 'isolate', server: 'elected' }),
+      faultAt(1_000, 1_500, { kind: 'isolate', server: 'committer' }),
     ],
     load: writes(605, between(1, 3), 5),
   }),

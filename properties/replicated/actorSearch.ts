@@ -25,14 +25,14 @@ import { simulateGroups } from '../../sim/groups/simulatedGroups.js';
 import type { Workload, WorkloadContext } from '../../sim/groups/workload.js';
 import type { Run } from '../../sim/run.js';
 import { exactClock } from '../../sim/time/exactClock.js';
-import { movesFinish, oneOwner, planIsCarriedOut, statusView } from '../laws/shards/moveLaws.js';
+import { moveLaws, statusView } from '../laws/shards/moveLaws.js';
 import type { Case } from '../search/campaign.js';
 import { clusterFaults, draftTime } from '../shards/clusterFaults.js';
 import { snapshotSituations } from '../shards/groupSituations.js';
 import {
   MachineWorkload,
   type MachineWorkloadOptions,
-  operatorClientId,
+  operatorLoad,
 } from '../shards/machineWorkload.js';
 import { perGroupLaws } from '../shards/runShardSchedule.js';
 import { actorLaws } from './actorLaws.js';
@@ -43,9 +43,7 @@ type Requests = readonly unknown[];
 
 const groups = ['g1', 'g2', 'g3'];
 const clientCount = 5;
-/** The id of the client that sends the upgrade commands. */
 const upgradeClientId = 8;
-const joinMs = 500;
 
 export function actorSchedules(): fc.Arbitrary<GroupsSchedule<Requests>> {
   const busyShards = peerKeys.map((key) => shardOf('peer', key));
@@ -69,11 +67,10 @@ export function actorSchedules(): fc.Arbitrary<GroupsSchedule<Requests>> {
     fc.array(workRequest, { minLength: 20, maxLength: 50, size: 'max' }),
     fc.array(upgrade, { maxLength: 6, size: 'max' }),
   );
-  return parts.map(([{ schedule, planEvents, timeOf }, workRequests, upgrades]) => {
-    const join = { type: 'join', groups: Object.fromEntries(groups.slice(1).map((g) => [g, []])) };
-    const changes = [{ at: joinMs, event: join }, ...planEvents];
+  return parts.map(([drawnFaults, workRequests, upgrades]) => {
+    const { schedule, timeOf } = drawnFaults;
     const load: GroupLoadItem<Requests>[] = [
-      ...changes.map(({ at, event }) => ({ at, client: operatorClientId, command: [event] })),
+      ...operatorLoad(drawnFaults),
       ...upgrades.map(({ time, group, release }) => {
         const command = [{ duty: 'upgrade', release, since: 0 }];
         return { at: timeOf(time), client: upgradeClientId, group, command };
@@ -112,7 +109,7 @@ export function playActors({ schedule, seed }: Case<Requests>): Run {
     },
     workload: (context) => createWorkload(options, context),
     laws: [...perGroupLaws, snapshotSituations],
-    groupsLaws: [...actorLaws(observer), oneOwner(view), movesFinish(view), planIsCarriedOut(view)],
+    groupsLaws: [...actorLaws(observer), ...moveLaws(view)],
   });
 }
 

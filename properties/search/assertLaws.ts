@@ -243,13 +243,10 @@ function schedulesFor<C, R>(options: Search<C, R>) {
   return schedules(options);
 }
 
-function createPlayer<C, R>(
-  options: Search<C, R> & Pick<PlayOptions, 'onEvent'>,
-  counter: TransitionCounter | undefined,
-) {
-  const { stateMachine, model, machine, onEvent } = options;
+function createPlayer<C, R>(options: Search<C, R>, counter: TransitionCounter | undefined) {
+  const { stateMachine, model, machine } = options;
   const laws = options.laws ?? (stateMachine === undefined ? undefined : lawsFor(model));
-  const playOptions: PlayOptions = { machine, onEvent, ...(laws && { laws }) };
+  const playOptions: PlayOptions = { machine, ...(laws && { laws }) };
   const countingOptions =
     counter === undefined ? playOptions : withTransitionCounter(counter, playOptions);
   return (testCase: Case<C>) =>

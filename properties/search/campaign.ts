@@ -97,6 +97,7 @@ export function merged<C>(
 ): Campaign<C> {
   const sum = (select: (part: Campaign<C>) => number) =>
     parts.reduce((total, part) => total + select(part), 0);
+  const runCount = sum(({ runs }) => runs);
   const digest = parts.map((part) => parseDigest(part.digest)).reduce(addDigests, [0, 0]);
   const failures = parts.flatMap((part) => part.failures).toSorted((a, b) => a.run - b.run);
   const sometimes = sumCounts(parts.map((part) => part.sometimes));
@@ -111,7 +112,7 @@ export function merged<C>(
   return {
     ok: parts.every(({ ok }) => ok),
     seed: parts[0]!.seed,
-    runs: sum(({ runs }) => runs),
+    runs: runCount,
     virtualMs: sum(({ virtualMs }) => virtualMs),
     events: sum(({ events }) => events),
     digest: digestText(digest),
@@ -119,10 +120,7 @@ export function merged<C>(
     broken: sumCounts(parts.map(({ broken }) => broken)),
     faults: sortByKey(faults),
     sometimes,
-    missed: missedSituations(
-      sometimes,
-      sum(({ runs }) => runs),
-    ),
+    missed: missedSituations(sometimes, runCount),
     transitions: mergeCoverage(
       parts.map(({ transitions }) => transitions).filter(({ total }) => total > 0),
     ),

@@ -30,12 +30,12 @@ export const rareTransitions: readonly string[] = [
   'completing: snapshotFailed line 1',
 ];
 
-/** A campaign of at least this many runs must take all transitions but rare or unreachable ones. */
+/** A campaign of at least this many runs must take every reachable transition that is not rare. */
 export const runsToCover = 3_000;
 
 /**
- * Throws `NotCovered` if a campaign missed a transition or took an unreachable one. A campaign of
- * fewer than {@link runsToCover} runs may miss any transition.
+ * Throws `NotCovered` if a campaign missed a transition, or took a transition that is listed as
+ * unreachable. A campaign of fewer than {@link runsToCover} runs may miss any transition.
  */
 export function assertCampaignCovered(campaign: {
   readonly runs: number;

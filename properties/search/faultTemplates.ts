@@ -4,9 +4,10 @@
  * Times, targets and durations are random, and shrinking can remove any part.
  */
 import * as fc from 'fast-check';
-import type { Deed, Fault, FaultKind, FaultWindow, Target } from '../../sim/faults/fault.js';
+import type { Deed, Fault, FaultKind, Target } from '../../sim/faults/fault.js';
 import type { LoadItem, Schedule } from '../../sim/schedule.js';
 import { quietPeriodMs } from '../laws/quietPeriod.js';
+import { faultAt } from './scheduleBuilders.js';
 import { targetedSchedules } from './targetedSchedules.js';
 
 /** Settings with which a leader's lease expires before its next heartbeat. */
@@ -45,10 +46,10 @@ function snapshotWithReads<C>(at: fc.Arbitrary<number>, { command, query }: Requ
           servers: 3,
           settings: { snapshotAfterEntries: 1, trailingEntriesMax: 0, chunkBytesMax, ...leases },
           windows: [
-            timedFault(at, outageMs, { kind: rest.outageKind, server: follower }),
-            timedFault(returnMs, 600, { kind: 'slowDisk', server: follower, extraMs: diskDelayMs }),
-            timedFault(returnMs, 600, { kind: 'latency', meanMs }),
-            timedFault(returnMs + leaderFaultAfterMs, leaderFaultMs, {
+            faultAt(at, outageMs, { kind: rest.outageKind, server: follower }),
+            faultAt(returnMs, 600, { kind: 'slowDisk', server: follower, extraMs: diskDelayMs }),
+            faultAt(returnMs, 600, { kind: 'latency', meanMs }),
+            faultAt(returnMs + leaderFaultAfterMs, leaderFaultMs, {
               kind: leaderFault,
               server: 'leader',
             }),
@@ -88,9 +89,9 @@ function abortedTransfer<C>(at: fc.Arbitrary<number>, { command, query }: Reques
           servers: 3,
           settings: { leaseReads: true, electionTimeoutMaxMs },
           windows: [
-            timedFault(at - beforeMs, blockedMs, blockingFault),
-            timedFault(at, 1, { kind: 'transfer', server: 'leader' }),
-            timedFault(at + laterMs, 400, { kind: laterFault, server: 'leader' }),
+            faultAt(at - beforeMs, blockedMs, blockingFault),
+            faultAt(at, 1, { kind: 'transfer', server: 'leader' }),
+            faultAt(at + laterMs, 400, { kind: laterFault, server: 'leader' }),
           ],
           load: [
             // Send commands just before the transfer, so that the target's log lags behind.
@@ -201,39 +202,25 @@ function clampFaults(schedule: Schedule<number>): Schedule<number> {
 /** A partial schedule whose faults, load and settings are designed to work together. */
 export type FaultTemplate<C> = Partial<Schedule<C>> & Pick<Schedule<C>, 'windows' | 'load'>;
 
-/** Generators of the clients' commands and queries. */
-export interface RequestGenerators<C> {
+interface RequestGenerators<C> {
   readonly command: fc.Arbitrary<C>;
   readonly query: fc.Arbitrary<unknown>;
 }
 
-/** A fault that starts at `at` and lasts for `dur` ms. */
-export function timedFault(at: number, dur: number, fault: Fault): FaultWindow {
-  return { at, dur, fault };
-}
-
 /** Builds a load in which two clients take turns sending the given commands. */
-export function commandLoad<C>(
-  startMs: number,
-  everyMs: number,
-  commands: readonly C[],
-): LoadItem<C>[] {
+function commandLoad<C>(startMs: number, everyMs: number, commands: readonly C[]): LoadItem<C>[] {
   return commands.map((command, n) => ({ at: startMs + n * everyMs, client: n % 2, command }));
 }
 
 /** Spreads the queries over five clients, so that some reach a deposed leader. */
-export function readLoad<C>(
-  startMs: number,
-  everyMs: number,
-  queries: readonly unknown[],
-): LoadItem<C>[] {
+function readLoad<C>(startMs: number, everyMs: number, queries: readonly unknown[]): LoadItem<C>[] {
   return queries.map((query, n) => {
     const item = { at: startMs + n * everyMs, client: n % 5 };
     return query === undefined ? item : { ...item, query };
   });
 }
 
-export function arrayOf<T>(
+function arrayOf<T>(
   element: fc.Arbitrary<T>,
   minLength: number,
   maxLength: number,
@@ -264,31 +251,22 @@ function crashesAtRotation<C>(at: fc.Arbitrary<number>, { command }: RequestGene
         { entriesPerTurnMax: 3, turnMs: 2 },
       ),
     })
-    .map(
-      ({
-        at,
-        crashes,
-        commands,
-        everyMs,
+    .map(({ at, crashes, commands, everyMs, ...rest }): FaultTemplate<C> => {
+      const { segmentRecordsMax, turns, ...settings } = rest;
+      let crashAtMs = at;
+      const windows = crashes.map(({ kind, when, afterMs, dur }) => {
+        crashAtMs += afterMs;
+        return faultAt(crashAtMs, dur, { kind, server: when });
+      });
+      return {
+        segmentBytes: 2_048,
         segmentRecordsMax,
         turns,
-        ...settings
-      }): FaultTemplate<C> => {
-        let crashAtMs = at;
-        const windows = crashes.map(({ kind, when, afterMs, dur }) => {
-          crashAtMs += afterMs;
-          return timedFault(crashAtMs, dur, { kind, server: when });
-        });
-        return {
-          segmentBytes: 2_048,
-          segmentRecordsMax,
-          turns,
-          settings,
-          windows,
-          load: commandLoad(at - 100, everyMs, commands),
-        };
-      },
-    );
+        settings,
+        windows,
+        load: commandLoad(at - 100, everyMs, commands),
+      };
+    });
 }
 
 /**
@@ -315,9 +293,9 @@ function longBacklog<C>(at: fc.Arbitrary<number>, { command, query }: RequestGen
         turns,
         settings: { snapshotAfterEntries, trailingEntriesMax },
         windows: [
-          timedFault(at - 10, isolatedMs, { kind: 'isolate', server: 'upToDate' }),
+          faultAt(at - 10, isolatedMs, { kind: 'isolate', server: 'upToDate' }),
           ...faults.map(({ kind, server, afterMs, dur }) =>
-            timedFault(at + afterMs, dur, { kind, server }),
+            faultAt(at + afterMs, dur, { kind, server }),
           ),
         ],
         load: [

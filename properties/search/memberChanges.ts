@@ -13,7 +13,6 @@ const clusterSizes = [7, 7, 7, 6, 5, 5, 4, 3, 2, 1] as const;
 interface ChangeSketch {
   readonly at: number;
   readonly dur: number;
-  /** How many servers leave the cluster, and how many join it. */
   readonly leaveCount: number;
   readonly joinCount: number;
   /** Index of the first member that leaves. */

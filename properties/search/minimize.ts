@@ -85,9 +85,7 @@ function splitPipelines<C>(
       return Array.isArray(command) ? command : [];
     };
     removeElements(partsOf, (parts) => {
-      const load = schedule().load.map((item, n) =>
-        n === index ? { ...item, command: parts as C } : item,
-      );
+      const load = schedule().load.with(index, { ...schedule().load[index]!, command: parts as C });
       return parts.length > 0 && tryCandidate({ ...schedule(), load });
     });
   }
@@ -115,11 +113,12 @@ function removeElements<T>(
     size = size === 1 ? 0 : Math.ceil(size / 2)
   ) {
     for (let from = 0; from < list().length; ) {
-      const rest = [...list().slice(0, from), ...list().slice(from + size)];
-      if (!tryCandidate(rest)) from += size;
+      if (!tryCandidate(list().toSpliced(from, size))) from += size;
     }
   }
 }
+
+const defaults = { segmentBytes: 256 * 1_024, sessionsMax: 4_096 } as const;
 
 /** Returns simpler schedules. Each resets one option, or all settings, to the default. */
 function simplifications<C>({
@@ -131,22 +130,17 @@ function simplifications<C>({
   if (Object.keys(rest.clients ?? {}).length > 0) candidates.push({ clients: {} });
   if (rest.turns !== undefined) candidates.push({ turns: undefined });
   if (rest.segmentRecordsMax !== undefined) candidates.push({ segmentRecordsMax: undefined });
-  if (rest.segmentBytes !== defaults.segmentBytes) candidates.push(defaultFor('segmentBytes'));
+  if (rest.segmentBytes !== defaults.segmentBytes)
+    candidates.push({ segmentBytes: defaults.segmentBytes });
   // Do not add `sessionsMax` to a multi-group schedule, whose file format has no such field.
   const { sessionsMax = defaults.sessionsMax } = rest;
-  if (sessionsMax !== defaults.sessionsMax) candidates.push(defaultFor('sessionsMax'));
+  if (sessionsMax !== defaults.sessionsMax) candidates.push({ sessionsMax: defaults.sessionsMax });
   if (slowDisksMs !== undefined && slowDisksMs.length > 0) candidates.push({ slowDisksMs: [] });
   for (const removedName of Object.keys(settings)) {
     const rest = Object.entries(settings).filter(([name]) => name !== removedName);
     candidates.push({ settings: Object.fromEntries(rest) });
   }
   return candidates.filter(hasValidSettings);
-}
-
-const defaults = { segmentBytes: 256 * 1_024, sessionsMax: 4_096 } as const;
-
-function defaultFor(name: keyof typeof defaults): Partial<typeof defaults> {
-  return { [name]: defaults[name] };
 }
 
 /** Settings depend on each other, so removing one can make the rest invalid. */
@@ -161,8 +155,7 @@ function removeTriggers(
 ): void {
   for (let index = 0; index < windows().length; index++) {
     const { when, ...untriggered } = windows()[index]!;
-    if (when !== undefined)
-      tryCandidate(windows().map((window, n) => (n === index ? untriggered : window)));
+    if (when !== undefined) tryCandidate(windows().with(index, untriggered));
   }
 }
 
@@ -173,11 +166,11 @@ function shortenFaults(
 ): void {
   for (let index = 0; index < windows().length; index++) {
     for (let isShorter = true; isShorter; ) {
-      const { dur } = windows()[index] ?? { dur: 0 };
-      const halvedWindows = windows().map((w, n) =>
-        n === index ? { ...w, dur: Math.floor(dur / 2) } : w,
+      const window = windows()[index];
+      if (window === undefined || window.dur <= 1) break;
+      isShorter = tryCandidate(
+        windows().with(index, { ...window, dur: Math.floor(window.dur / 2) }),
       );
-      isShorter = dur > 1 && tryCandidate(halvedWindows);
     }
   }
 }

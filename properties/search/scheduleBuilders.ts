@@ -20,8 +20,13 @@ export const snapshotsOnly: Partial<Settings> = { snapshotAfterEntries: 1, trail
 export const untilEndMs = 5_000;
 
 /** A fault that starts at `at` and lasts for `dur` ms. */
-export function faultFrom(at: number, fault: Fault, dur = untilEndMs): FaultWindow {
+export function faultAt(at: number, dur: number, fault: Fault): FaultWindow {
   return { at, dur, fault };
+}
+
+/** A fault that starts at `at`, and by default lasts until the run ends. */
+export function faultFrom(at: number, fault: Fault, dur = untilEndMs): FaultWindow {
+  return faultAt(at, dur, fault);
 }
 
 /** Delays messages from `server` to `to` by `extraMs`. */

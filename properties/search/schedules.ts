@@ -224,7 +224,7 @@ function faultsAndLoad<C>(options: ScheduleOptions<C>, forMs: number) {
     });
   const oneOrTwoChains = fc.array(chain, { minLength: 1, maxLength: 2 });
   return fc.oneof(
-    { arbitrary: arbitraryContent(windowsMax, noChains<C>(), loadMax), weight: 2 },
+    { arbitrary: arbitraryContent(windowsMax, fc.constant([]), loadMax), weight: 2 },
     {
       arbitrary: arbitraryContent(
         Math.ceil(windowsMax / 8),
@@ -234,10 +234,6 @@ function faultsAndLoad<C>(options: ScheduleOptions<C>, forMs: number) {
       weight: 3,
     },
   );
-}
-
-function noChains<C>(): fc.Arbitrary<FaultChain<C>[]> {
-  return fc.constant([]);
 }
 
 function windowsOf<C>(

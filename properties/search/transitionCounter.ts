@@ -19,7 +19,6 @@ export interface Transitions {
 }
 
 export class TransitionCounter {
-  /** Whether each known transition was taken, by name. */
   readonly #isTakenByName = new Map<string, boolean>();
 
   get result(): Transitions {
@@ -76,7 +75,7 @@ export function mergeCoverage(parts: readonly Transitions[]): Transitions {
 }
 
 /** Names the transitions of a state and its descendants. */
-function transitionNames(state: StateNode): TransitionNames {
+export function transitionNames(state: StateNode): TransitionNames {
   const names = new Map<AnyTransitionDefinition, string>();
   const always = ['always', state.always ?? []] as const;
   for (const [event, candidates] of [...state.transitions, always]) {

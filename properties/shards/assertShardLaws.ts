@@ -6,7 +6,6 @@
  */
 import * as fc from 'fast-check';
 import type { Shardable } from '../../services/shardable/shardable.js';
-import type { ShardsEvent } from '../../services/shards/planning/nextConfiguration.js';
 import { sharded } from '../../services/shards/sharded.js';
 import type { FaultKind } from '../../sim/faults/fault.js';
 import type { GroupsLaw } from '../../sim/groups/groupsLaw.js';
@@ -18,13 +17,13 @@ import {
 } from '../../sim/groups/simulatedGroups.js';
 import type { Model } from '../../sim/linearizability/model.js';
 import { filmGroups } from '../../sim/page/runRecording.js';
-import { movesFinish, oneOwner, planIsCarriedOut, statusView } from '../laws/shards/moveLaws.js';
+import { moveLaws, statusView } from '../laws/shards/moveLaws.js';
 import { brokenLaw, runSearch, type Search, type SearchResult } from '../search/assertLaws.js';
 import type { Case } from '../search/campaign.js';
 import { clusterFaults, draftTime } from './clusterFaults.js';
 import { clusterSituations, snapshotSituations } from './groupSituations.js';
 import { listModel, unshardedModel } from './machineModel.js';
-import { MachineWorkload, operatorClientId } from './machineWorkload.js';
+import { MachineWorkload, operatorLoad } from './machineWorkload.js';
 import { perGroupLaws } from './runShardSchedule.js';
 
 export interface ShardSearch<C, R = unknown, Q = never, A = never>
@@ -64,8 +63,6 @@ export interface ShardSearch<C, R = unknown, Q = never, A = never>
 type AnySearch = ShardSearch<unknown, unknown, unknown, unknown>;
 type Requests = readonly unknown[];
 
-/** The virtual time, in ms, at which the simulated operator adds the groups to the shard plan. */
-const joinAtMs = 500;
 const clientCount = 5;
 /** How many commands are sampled to find the shards in use. Generated moves prefer those shards. */
 const busyShardsMax = 64;
@@ -129,13 +126,7 @@ function simulationOf(
     },
     workload: (context) => new MachineWorkload({ machine, model, batching }, context),
     laws: [...perGroupLaws, snapshotSituations],
-    groupsLaws: [
-      oneOwner(view),
-      movesFinish(view),
-      planIsCarriedOut(view),
-      clusterSituations(view, schedule),
-      ...laws,
-    ],
+    groupsLaws: [...moveLaws(view), clusterSituations(view, schedule), ...laws],
   };
 }
 
@@ -185,14 +176,10 @@ function schedulesOf(search: AnySearch): fc.Arbitrary<GroupsSchedule<Requests>> 
     content,
   });
   const requests = fc.array(request, { minLength: 20, maxLength: 60, size: 'max' });
-  return fc.tuple(cluster, requests).map(([{ schedule, planEvents, timeOf }, drawnRequests]) => {
-    const join: ShardsEvent = {
-      type: 'join',
-      groups: Object.fromEntries(groups.slice(1).map((name) => [name, []])),
-    };
-    const changes = [{ at: joinAtMs, event: join }, ...planEvents];
+  return fc.tuple(cluster, requests).map(([drawnFaults, drawnRequests]) => {
+    const { schedule, timeOf } = drawnFaults;
     const load: GroupLoadItem<Requests>[] = [
-      ...changes.map(({ at, event }) => ({ at, client: operatorClientId, command: [event] })),
+      ...operatorLoad(drawnFaults),
       ...drawnRequests
         .map((drawn, n) => ({
           ...(drawn.followsAtOnce ? (drawnRequests[n - 1] ?? drawn) : drawn),

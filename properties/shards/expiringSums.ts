@@ -26,7 +26,6 @@ type Cursor = readonly [shard: number, number: number];
 const encode = (value: unknown) => new TextEncoder().encode(JSON.stringify(value));
 const decode = (bytes: Uint8Array) => JSON.parse(new TextDecoder().decode(bytes)) as unknown;
 
-/** Returns the items after a cursor, in order. */
 function itemsAfter(items: readonly Item[], [shard, sequence]: Cursor): readonly Item[] {
   return items
     .filter((item) => shard < item[0] || (shard === item[0] && sequence < item[1]))

@@ -25,12 +25,21 @@ import { type Linearization, linearizationOf } from '../../sim/page/linearizatio
 import type { Operation } from '../../sim/run.js';
 import { exactClock } from '../../sim/time/exactClock.js';
 import { NewestShardStatuses, statusView } from '../laws/shards/moveLaws.js';
+import type { ClusterFaults } from './clusterFaults.js';
 import { withCoWrittenParts } from './lostData.js';
 import type { MachineRequest } from './machineModel.js';
-import { planCommand } from './runShardSchedule.js';
+import { joinEvent, planCommand } from './runShardSchedule.js';
 
 /** The id of the client that acts as the operator: its commands change the shard plan. */
-export const operatorClientId = 9;
+const operatorClientId = 9;
+/** The virtual time, in ms, at which the operator adds the groups to the shard plan. */
+const joinAtMs = 500;
+
+/** Returns the operator's requests: the other groups join the first, and then the plan changes. */
+export function operatorLoad({ schedule, planEvents }: ClusterFaults) {
+  const changes = [{ at: joinAtMs, event: joinEvent(schedule.groups.slice(1)) }, ...planEvents];
+  return changes.map(({ at, event }) => ({ at, client: operatorClientId, command: [event] }));
+}
 
 /** The timeout of a request to one group, and of a call with all its retries, in ms. */
 const [requestTimeoutMs, callTimeoutMs] = [1_000, 2_000];

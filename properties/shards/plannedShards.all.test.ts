@@ -14,10 +14,16 @@ import type { Operation } from '../../sim/run.js';
 import { planConvergence } from '../laws/shards/planConvergence.js';
 import { triesAll } from '../support/sampling.js';
 import { sumShardCount } from './expiringSums.js';
-import { playShards, shardDirections, shardedSums, shardLaws } from './runShardSchedule.js';
+import {
+  playShards,
+  shardDirections,
+  shardedSums,
+  shardLaws,
+  shardView,
+} from './runShardSchedule.js';
 
 const names = ['west', 'east', 'north'];
-const laws = [...shardLaws, planConvergence];
+const laws = [...shardLaws, planConvergence(shardView)];
 
 /** A load item that sends a plan event to a group. */
 const planEventAt = (at: number, event: ShardsEvent, group = 'west'): GroupLoadItem<any> => ({

@@ -5,7 +5,7 @@ import { parseRedirect } from '../../services/shardable/shardable.js';
 import type { Shards } from '../../services/shardable/shardRanges.js';
 import type { ShardsEvent } from '../../services/shards/planning/nextConfiguration.js';
 import { jsonShardCodec } from '../../services/shards/shardCodec.js';
-import { type ShardedStateMachine, sharded } from '../../services/shards/sharded.js';
+import { sharded } from '../../services/shards/sharded.js';
 import { type Directions } from '../../sim/groups/groupClients.js';
 import type { GroupsLaw } from '../../sim/groups/groupsLaw.js';
 import type { GroupsSchedule } from '../../sim/groups/groupsSchedule.js';
@@ -18,10 +18,10 @@ import { linearizability } from '../laws/clients/linearizability.js';
 import { snapshotsAgree } from '../laws/clients/snapshotsAgree.js';
 import { equalState } from '../laws/raft/replicasAgree.js';
 import { stateMachineSafety } from '../laws/raft/stateMachineSafety.js';
-import type { ShardView } from '../laws/shards/moveLaws.js';
-import { movesFinish, oneOwner, planIsCarriedOut } from '../laws/shards/moveLaws.js';
+import { moveLaws, type ShardView, statusView } from '../laws/shards/moveLaws.js';
 import { type Add, expiringSums, sumShardCount } from './expiringSums.js';
 
+/** A schedule of several groups, with its seed. */
 export interface ShardsCase {
   readonly schedule: GroupsSchedule;
   readonly seed: number;
@@ -44,8 +44,7 @@ export const shardDirections: Directions = {
 };
 
 export const shardView: ShardView = {
-  shardCount: sumShardCount,
-  statusOf: (machine) => (machine as ShardedStateMachine<any, any, any, any>).shardStatus(),
+  ...statusView(sumShardCount),
   serves(machine, shard) {
     try {
       machine.query!({ shard });
@@ -59,6 +58,11 @@ export const shardView: ShardView = {
 /** Returns the command that makes a group start moving shards to the group `to`. */
 export function moveCommand(move: Shards & { readonly to: string }): unknown {
   return jsonShardCodec.order({ order: 'begin', ...move });
+}
+
+/** Returns the event that adds groups to the shard plan, without addresses. */
+export function joinEvent(groups: readonly string[]): ShardsEvent {
+  return { type: 'join', groups: Object.fromEntries(groups.map((name) => [name, []])) };
 }
 
 /** Returns the command that applies an event to the shard plan. */
@@ -82,9 +86,7 @@ const sumsModel: Model<number, Add | undefined, number> = {
 export const perGroupLaws: readonly Law[] = [stateMachineSafety, equalState, snapshotsAgree];
 
 export const shardLaws: readonly GroupsLaw[] = [
-  oneOwner(shardView),
-  movesFinish(shardView),
-  planIsCarriedOut(shardView),
+  ...moveLaws(shardView),
   ...linearizability(sumsModel),
 ];
 

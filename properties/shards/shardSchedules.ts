@@ -10,7 +10,7 @@ import {
   type SketchedKind,
 } from '../search/faultGenerators.js';
 import { sumShardCount } from './expiringSums.js';
-import { moveCommand, planCommand } from './runShardSchedule.js';
+import { joinEvent, moveCommand, planCommand } from './runShardSchedule.js';
 
 /** The duration of the phase with moves and faults, in virtual ms. */
 const faultPhaseMs = 2_500;
@@ -75,10 +75,13 @@ function scheduleParts() {
     groups: fc.constantFrom(3, 3, 2),
     isPlanned: fc.boolean(),
     servers: fc.constantFrom(3, 3, 3, 3, 3, 3, 5, 1),
-    wishes: fc.array(moveRequest(randomTime()), { minLength: 1, maxLength: 10, size: 'max' }),
+    wishes: fc.array(moveRequest(), { minLength: 1, maxLength: 10, size: 'max' }),
     adds: fc.array(addOrRead(), { maxLength: 60, size: 'max' }),
     kinds: fc.noShrink(
-      fc.tuple(faultSubset(leaderFaultKinds, 1, 3), faultSubset(otherFaultKinds, 0, 2)),
+      fc.tuple(
+        fc.subarray(leaderFaultKinds, { minLength: 1, maxLength: 3 }),
+        fc.subarray(otherFaultKinds, { minLength: 0, maxLength: 2 }),
+      ),
     ),
     windows: fc.array(window, { maxLength: 12, size: 'max' }),
     cutOffs: fc.array(cutOff(), { maxLength: 2 }),
@@ -86,10 +89,6 @@ function scheduleParts() {
     trailingEntriesMax: fc.constantFrom(4_096, 0, 3),
     thrifty: fc.boolean(),
   } as const;
-}
-
-function faultSubset(kinds: readonly SketchedKind[], minLength: number, maxLength: number) {
-  return fc.subarray([...kinds], { minLength, maxLength });
 }
 
 /** Generates a time. Half of the times fall into short bursts, so that shard moves overlap. */
@@ -147,10 +146,9 @@ export interface MoveRequest {
   readonly competingMoveDelayMs: number | null;
 }
 
-/** Generates a move request at a time drawn from `at`. */
-function moveRequest(at: fc.Arbitrary<number>): fc.Arbitrary<MoveRequest> {
+function moveRequest(): fc.Arbitrary<MoveRequest> {
   return fc.record({
-    at,
+    at: randomTime(),
     first: fc.nat(sumShardCount - 1),
     count: fc.constantFrom(1, 1, 2, 4, 8),
     to: fc.nat(2),
@@ -225,10 +223,6 @@ function directMoves(requests: readonly MoveRequest[], groups: readonly string[]
  */
 function planEvents(requests: readonly MoveRequest[], groups: readonly string[]): GroupLoadItem[] {
   const others = groups.slice(1);
-  const joinEvent = (names: readonly string[]): ShardsEvent => ({
-    type: 'join',
-    groups: Object.fromEntries(names.map((name) => [name, []])),
-  });
   const requestedEvents = requests.map(({ at: ms, first, count, to, from }) => {
     const name = pickGroup(others, to);
     const last = Math.min(first + count, sumShardCount) - 1;

@@ -49,7 +49,6 @@ export class ActorHarness {
   readonly store: WatchedStore;
   readonly actor: ServerActor;
   readonly voters: readonly ServerId[];
-  /** All messages that the actor has sent, with their recipients. */
   readonly sent: { readonly to: ServerId; readonly message: Message }[] = [];
   readonly applied: Entry[] = [];
   /** All events that the actor has emitted, except `changed`. */
@@ -95,7 +94,6 @@ export class ActorHarness {
 
   // ---- inputs
 
-  /** Bootstraps the actor's store. */
   bootstrapped({ id = 'S1', cluster = clusterId } = {}): this {
     const servers = Object.fromEntries(this.voters.map((voter) => [voter, voter]));
     const founding = { clusterId: cluster, serverId: id, servers };
@@ -125,7 +123,6 @@ export class ActorHarness {
 
   // ---- shortcuts to a role
 
-  /** Bootstraps and starts the actor. */
   asFollower(): this {
     return this.bootstrapped().starts();
   }
@@ -172,7 +169,6 @@ export class ActorHarness {
     return this.sentOf('AppendEntriesRequest').at(-1)?.round ?? 0;
   }
 
-  /** Returns the emitted events of one type, in order. */
   eventsOf<T extends RaftEvent['type']>(type: T): readonly Extract<RaftEvent, { type: T }>[] {
     return this.events.filter((event) => event.type === type) as never;
   }
@@ -208,7 +204,6 @@ export class ActorHarness {
   }
 }
 
-/** Creates a harness with a {@link listStateMachine}. */
 export function listHarness(options: ActorHarnessOptions = {}) {
   const { state, stateMachine } = listStateMachine();
   return { s1: new ActorHarness({ stateMachine, ...options }), state };

@@ -1,14 +1,11 @@
 /** A sample schedule with load and faults, and helpers to run it at once or step by step. */
-import { fromReducer } from '../../actors/applying/fromReducer.js';
 import type { FaultWindow } from '../../sim/faults/fault.js';
 import type { Run } from '../../sim/run.js';
 import { benign, type LoadItem, type Schedule } from '../../sim/schedule.js';
 import { Simulation, simulate } from '../../sim/simulation.js';
+import { runningSum } from '../search/play.js';
 
-export const stateMachine = fromReducer({
-  initial: 0,
-  apply: (total, add: number) => ({ state: total + add, result: total + add }),
-});
+export const stateMachine = runningSum;
 
 /** One command every 50 ms, from 600 ms on. */
 export const load: readonly LoadItem<number>[] = Array.from({ length: 20 }, (_, n) => ({

@@ -1,5 +1,4 @@
 /** A cluster on a manual clock for membership tests, with initial members and joining servers. */
-import { fromReducer } from '../../actors/applying/fromReducer.js';
 import {
   createServer,
   foundServer,
@@ -10,14 +9,11 @@ import {
 import { memoryStore } from '../../actors/store/memoryStore.js';
 import { memoryNetwork } from '../../actors/transport/memoryTransport.js';
 import type { ForwardAnswer, ForwardRequest } from '../../actors/transport/transport.js';
+import { runningSum } from '../search/play.js';
 import { ManualClock } from './manualClock.js';
 
-const total = fromReducer({
-  initial: 0,
-  apply: (sum, add: number) => ({ state: sum + add, result: sum + add }),
-});
 /** A counter whose watches never fire. */
-const counter: typeof total = (id) => ({ ...total(id), watch: () => () => {} });
+const counter: typeof runningSum = (id) => ({ ...runningSum(id), watch: () => () => {} });
 
 export type CounterServer = Server<number, number, void, number>;
 

@@ -4,7 +4,6 @@
  */
 import { dropStale, updateTerm } from '../../machines/raft.js';
 
-/** The configuration of one transition. */
 export interface TransitionConfig {
   readonly guard?: string;
   readonly target?: string;
@@ -96,7 +95,6 @@ function isShared(transition: unknown): boolean {
   return transition === updateTerm || transition === dropStale;
 }
 
-/** Normalizes the transitions for one event to an array. */
 export function transitionListOf(
   transitions: string | TransitionConfig | readonly TransitionConfig[],
 ): readonly TransitionConfig[] {

@@ -7,6 +7,7 @@ import type {
   ClientSettings,
 } from '../../machines/client/clientContext.js';
 import { type ClientState, createClientStepper } from '../../machines/client/clientStepper.js';
+import type { Untimed } from './script.js';
 
 /** Called after each step, with the event and the client's states before and after. */
 export type StepListener = (
@@ -42,7 +43,7 @@ export function clientHarness(
   let number = 0;
   let wakeMs = Number.POSITIVE_INFINITY;
   let hasStopped = false;
-  const tell = (event: DistributiveOmit<ClientEvent, 'atMs'>) => {
+  const tell = (event: Untimed<ClientEvent>) => {
     const timedEvent = { ...event, atMs } as ClientEvent;
     const { state, context } = stepper;
     const effects = stepper.step(timedEvent);
@@ -90,8 +91,6 @@ export function clientHarness(
     wakeMs: () => wakeMs,
   };
 }
-
-type DistributiveOmit<T, K extends PropertyKey> = T extends unknown ? Omit<T, K> : never;
 
 function describeCall({ kind, sessionId, sequence, firstUnacknowledged }: Send['call']): string {
   const sequenceText = kind === 'command' ? `${sequence} from ${firstUnacknowledged}` : '';

@@ -47,7 +47,6 @@ const parameters = fc.record({
   atMs,
 });
 
-/** A generator for one message type, with its weight. */
 function weightedMessage(
   weight: number,
   message: (parameters: MessageParameters, context: ServerContext) => Message,

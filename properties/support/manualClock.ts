@@ -49,7 +49,6 @@ export class ManualClock implements Clock {
     for (const run of this.#deferred.splice(0)) run();
   }
 
-  /** Runs ticks until no deferred callback is left. */
   settle(): void {
     while (this.#deferred.length > 0) this.turn();
   }

@@ -2,7 +2,6 @@
 import {
   type ActorLogic,
   type AnyActorScope,
-  type AnyStateMachine,
   type AnyTransitionDefinition,
   createActor,
   type Snapshot,
@@ -11,8 +10,7 @@ import type { ServerEvent, ServerInput } from '../../machines/context.js';
 import type { Effect } from '../../machines/effects.js';
 import { type Role, roleMachine, type ServerSnapshot } from '../../machines/server.js';
 import { onTransitionsTaken } from '../../machines/xstateInternals.js';
-
-type StateNode = AnyStateMachine['root'];
+import { transitionNames } from '../search/transitionCounter.js';
 
 /** A snapshot of the chart, with the effects of the step that led to it. */
 export type ChartState = Snapshot<unknown> & {
@@ -30,11 +28,13 @@ export function roleChart(role: Role, input: ServerInput): RoleChart {
   const machine = roleMachine(role);
   const names = transitionNames(machine.states[role]!);
   const taken = new Set<AnyTransitionDefinition>();
-  const { self, system } = inertActor(machine, input, (transition) => taken.add(transition));
+  // The actor is never started. It reports all transitions, even eventless ones.
+  const self = createActor(machine, { input });
+  onTransitionsTaken(self, (transitions) => transitions.forEach((item) => taken.add(item)));
   let effects: Effect[] = [];
   const scope: Partial<AnyActorScope> = {
     self,
-    system,
+    system: self.system,
     id: '',
     sessionId: '',
     actionExecutor: ({ type, params }) => {
@@ -68,32 +68,4 @@ function withContactTimes(snapshot: ServerSnapshot, contactMs: number): ServerSn
   const progress = Object.fromEntries(progressEntries.map(([id, p]) => [id, { ...p, contactMs }]));
   const leadership = { ...context.leadership, progress };
   return { ...snapshot, context: { ...context, leadership } } as ServerSnapshot;
-}
-
-/** Creates an actor that is never started. It reports all transitions, even eventless ones. */
-function inertActor(
-  machine: AnyStateMachine,
-  input: ServerInput,
-  onTaken: (transition: AnyTransitionDefinition) => void,
-) {
-  const self = createActor(machine, { input });
-  onTransitionsTaken(self, (taken) => taken.forEach(onTaken));
-  return { self, system: self.system };
-}
-
-/** Names the transitions of a state and its descendants. */
-function transitionNames(state: StateNode): Map<AnyTransitionDefinition, string> {
-  const names = new Map<AnyTransitionDefinition, string>();
-  for (const [event, candidates] of [
-    ...state.transitions,
-    ['always', state.always ?? []] as const,
-  ]) {
-    candidates.forEach((transition, i) =>
-      names.set(transition, `${state.key}: ${event} line ${i + 1}`),
-    );
-  }
-  for (const child of Object.values(state.states)) {
-    for (const [transition, name] of transitionNames(child)) names.set(transition, name);
-  }
-  return names;
 }

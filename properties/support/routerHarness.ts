@@ -39,7 +39,6 @@ export function requested(kind: RequestKind, name: number): ForwardRequest {
 
 export interface RouterHarnessOptions {
   readonly encodeValue?: (value: unknown) => Uint8Array;
-  /** The state machine's `watch`, if it has one. */
   readonly watch?: BytesStateMachine['watch'];
   readonly isNewer?: BytesStateMachine['isNewer'];
   /** The feature levels of the other servers. */

@@ -18,6 +18,9 @@ import type {
   TimeoutNowRequest,
 } from '../../machines/messages.js';
 
+/** An event without its time, which a harness adds. */
+export type Untimed<E> = E extends unknown ? Omit<E, 'atMs'> : never;
+
 export const threeServers: readonly ServerId[] = ['S1', 'S2', 'S3'];
 export const fiveServers: readonly ServerId[] = ['S1', 'S2', 'S3', 'S4', 'S5'];
 
@@ -78,7 +81,6 @@ export function logBase(index: number, term: number): LogBase {
   return { index, term, stampMs: index };
 }
 
-/** Builds a snapshot that ends at `index` and `term`. */
 export function snapshotAt(
   index: number,
   term: number,
@@ -97,53 +99,34 @@ interface VoteRequestFields extends MessageFields {
   readonly lastTerm?: number;
 }
 
-const defaultSender: ServerId = 'S2';
-
-/** By default from S2, whose log is longer than any in these tests. */
-export function requestVote(
-  fields: VoteRequestFields & { isTransfer?: boolean },
-): RequestVoteRequest {
-  const {
-    from = defaultSender,
-    term,
-    lastIndex = 100,
-    lastTerm = 100,
-    isTransfer = false,
-  } = fields;
-  return {
-    type: 'RequestVoteRequest',
-    from,
-    atMs: 0,
-    term,
-    lastLogIndex: lastIndex,
-    lastLogTerm: lastTerm,
-    isTransfer,
-  };
+/** Returns the fields that all messages have. The default sender is S2. */
+function envelope({ from = 'S2', term }: MessageFields) {
+  return { from, atMs: 0, term };
 }
 
 /** By default from S2, whose log is longer than any in these tests. */
 export function requestPreVote(fields: VoteRequestFields): PreVoteRequest {
-  const { from = defaultSender, term, lastIndex = 100, lastTerm = 100 } = fields;
-  return {
-    type: 'PreVoteRequest',
-    from,
-    atMs: 0,
-    term,
-    lastLogIndex: lastIndex,
-    lastLogTerm: lastTerm,
-  };
+  const { lastIndex: lastLogIndex = 100, lastTerm: lastLogTerm = 100 } = fields;
+  return { type: 'PreVoteRequest', ...envelope(fields), lastLogIndex, lastLogTerm };
+}
+
+/** Has the same defaults as {@link requestPreVote}. */
+export function requestVote(
+  fields: VoteRequestFields & { isTransfer?: boolean },
+): RequestVoteRequest {
+  const { isTransfer = false } = fields;
+  return { ...requestPreVote(fields), type: 'RequestVoteRequest', isTransfer };
 }
 
 export function vote(fields: MessageFields & { granted: boolean }): RequestVoteResponse {
-  const { from = defaultSender, term, granted } = fields;
-  return { type: 'RequestVoteResponse', from, atMs: 0, term, voteGranted: granted };
+  return { type: 'RequestVoteResponse', ...envelope(fields), voteGranted: fields.granted };
 }
 
 export function preVote(
   fields: MessageFields & { forTerm: number; granted: boolean },
 ): PreVoteResponse {
-  const { from = defaultSender, term, forTerm, granted } = fields;
-  return { type: 'PreVoteResponse', from, atMs: 0, term, forTerm, voteGranted: granted };
+  const { forTerm, granted } = fields;
+  return { type: 'PreVoteResponse', ...envelope(fields), forTerm, voteGranted: granted };
 }
 
 interface AppendFields extends MessageFields {
@@ -159,19 +142,10 @@ interface AppendFields extends MessageFields {
 
 /** By default a heartbeat from S2, at the start of the log, with commit index 0. */
 export function appendEntries(fields: AppendFields): AppendEntriesRequest {
-  const {
-    from = defaultSender,
-    term,
-    prevIndex = 0,
-    prevTerm = 0,
-    terms = [],
-    commit = 0,
-  } = fields;
+  const { prevIndex = 0, prevTerm = 0, terms = [], commit = 0 } = fields;
   return {
     type: 'AppendEntriesRequest',
-    from,
-    atMs: 0,
-    term,
+    ...envelope(fields),
     prevLogIndex: prevIndex,
     prevLogTerm: prevTerm,
     entries: fields.entries ?? entriesAfter(prevIndex, terms),
@@ -212,9 +186,7 @@ function appendResponse(
 ): Omit<AppendEntriesResponse, 'success'> {
   return {
     type: 'AppendEntriesResponse',
-    from: fields.from ?? defaultSender,
-    atMs: 0,
-    term: fields.term,
+    ...envelope(fields),
     matchIndex: 0,
     conflictTerm: 0,
     conflictIndex: 0,
@@ -237,12 +209,10 @@ interface ChunkFields extends MessageFields {
 
 /** A snapshot chunk. By default it is the first, has ten bytes, and is not the last. */
 export function installSnapshot(fields: ChunkFields): InstallSnapshotRequest {
-  const { from = defaultSender, term, index, entryTerm = 1, offset = 0, length = 10 } = fields;
+  const { index, entryTerm = 1, offset = 0, length = 10 } = fields;
   return {
     type: 'InstallSnapshotRequest',
-    from,
-    atMs: 0,
-    term,
+    ...envelope(fields),
     base: logBase(index, entryTerm),
     offset,
     bytes: new Uint8Array(length),
@@ -257,9 +227,7 @@ export function installed(
 ): InstallSnapshotResponse {
   return {
     type: 'InstallSnapshotResponse',
-    from: fields.from ?? defaultSender,
-    atMs: 0,
-    term: fields.term,
+    ...envelope(fields),
     baseIndex: fields.index,
     offset: fields.offset ?? 0,
     isInstalled: fields.offset === undefined,
@@ -267,6 +235,6 @@ export function installed(
   };
 }
 
-export function timeoutNow({ from = defaultSender, term }: MessageFields): TimeoutNowRequest {
-  return { type: 'TimeoutNowRequest', from, atMs: 0, term };
+export function timeoutNow(fields: MessageFields): TimeoutNowRequest {
+  return { type: 'TimeoutNowRequest', ...envelope(fields) };
 }

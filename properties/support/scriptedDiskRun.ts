@@ -105,7 +105,6 @@ export class ScriptedDiskRun {
     return this;
   }
 
-  /** Steps a server, and applies `patch` to its context. */
   steps(
     id: ServerId,
     patch: Partial<ServerContext>,

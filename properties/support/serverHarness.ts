@@ -53,7 +53,6 @@ export interface ServerSetup {
   readonly settings?: Partial<Settings>;
 }
 
-/** Creates a server harness. */
 export type StartServer = (setup?: ServerSetup) => ServerHarness;
 
 /** An outgoing message, with its recipient and the number of the write that it waits for. */
@@ -110,7 +109,6 @@ export class ServerHarness {
     return this.step({ type: 'timer.election', atMs: this.nowMs });
   }
 
-  /** Fires the heartbeat timer. */
   firesHeartbeat(): this {
     return this.step({ type: 'timer.heartbeat', atMs: this.nowMs });
   }
@@ -127,7 +125,6 @@ export class ServerHarness {
     return this.step({ type: 'ClientRequest', proposals, wallMs: 0, atMs: this.nowMs });
   }
 
-  /** Requests a read. */
   receivesRead(batch: number): this {
     return this.step({ type: 'ReadRequest', batch, atMs: this.nowMs });
   }
@@ -166,7 +163,6 @@ export class ServerHarness {
     return this.step({ type: 'snapshotStored', snapshot, atMs: this.nowMs });
   }
 
-  /** Reports that the snapshot at `base` could not be stored. */
   failsToStore(base: LogBase): this {
     return this.step({ type: 'snapshotFailed', base, atMs: this.nowMs });
   }
@@ -252,7 +248,6 @@ export class ServerHarness {
 
   // ---- effects of the last step
 
-  /** Returns the sent messages of one type. */
   sent<T extends MessageType>(type: T): readonly SentMessage<Extract<Message, { type: T }>>[] {
     const isOfType = (effect: Effect): effect is Send =>
       effect.type === 'send' && effect.message.type === type;
@@ -264,7 +259,6 @@ export class ServerHarness {
     return this.effects.filter((effect) => effect.type === 'sendChunk');
   }
 
-  /** All sent messages. */
   get sends(): readonly Send[] {
     return this.effects.filter((effect) => effect.type === 'send');
   }

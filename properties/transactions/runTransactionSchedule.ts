@@ -3,22 +3,17 @@ import type { StateMachine } from '../../actors/applying/stateMachine.js';
 import { jsonShardCodec } from '../../services/shards/shardCodec.js';
 import { sharded } from '../../services/shards/sharded.js';
 import type { AppliedInGroup, GroupsLaw, GroupsWatch } from '../../sim/groups/groupsLaw.js';
-import type { GroupLoadItem, GroupsSchedule } from '../../sim/groups/groupsSchedule.js';
+import type { GroupLoadItem } from '../../sim/groups/groupsSchedule.js';
 import { type GroupServer, SimulatedGroups } from '../../sim/groups/simulatedGroups.js';
 import type { Run } from '../../sim/run.js';
 import type { ListStep, ListValue } from '../../sim/transactions/transaction.js';
 import { allOrNothing, type TransactionView } from '../laws/transactions/allOrNothing.js';
 import { strictSerializability } from '../laws/transactions/strictSerializability.js';
-import { perGroupLaws, shardDirections } from '../shards/runShardSchedule.js';
+import { perGroupLaws, type ShardsCase, shardDirections } from '../shards/runShardSchedule.js';
 import { listShardCount, listShardOf, shardedLists, transactionOf } from './shardedLists.js';
 import { TransactionClients, type TransactionRequest } from './transactionClients.js';
 
-/** A schedule with its seed. Load items with `steps` are run as transactions. */
-export interface TransactionsCase {
-  readonly schedule: GroupsSchedule;
-  readonly seed: number;
-}
-
+/** Load items with `steps` are run as transactions. */
 const stepsOf = ({ command }: GroupLoadItem) => (command as Partial<TransactionRequest>)?.steps;
 
 const directions = {
@@ -30,7 +25,7 @@ type Machine = StateMachine<any, any, any, any>;
 
 /** Sets up a run without starting it. `instrument` can wrap each state machine to observe it. */
 export function transactionsRun(
-  { schedule, seed }: TransactionsCase,
+  { schedule, seed }: ShardsCase,
   instrument: (machine: Machine, server: GroupServer) => Machine = (machine) => machine,
 ) {
   const { groups: names, load } = schedule;
@@ -42,15 +37,19 @@ export function transactionsRun(
   const requests = load.filter((item) => stepsOf(item) !== undefined);
   const view = transactionViewOf(requests, () => clients.pendingCount > 0);
   const lastAppliedByGroup = new Map<string, AppliedInGroup>();
+  /** An observer in the form of an invariant. It records applied entries and never fails. */
+  const observer: GroupsWatch = {
+    get sometimes() {
+      return clients.sometimes;
+    },
+    appliedIn(applied): undefined {
+      if (applied.index > (lastAppliedByGroup.get(applied.group)?.index ?? 0)) {
+        lastAppliedByGroup.set(applied.group, applied);
+      }
+    },
+  };
   const groupsLaws: readonly GroupsLaw[] = [
-    observerLaw(
-      (applied) => {
-        if (applied.index > (lastAppliedByGroup.get(applied.group)?.index ?? 0)) {
-          lastAppliedByGroup.set(applied.group, applied);
-        }
-      },
-      () => clients.sometimes,
-    ),
+    { name: 'Noted', sentence: '', watch: () => observer },
     allOrNothing(view),
     strictSerializability(() => clients.history),
   ];
@@ -75,24 +74,8 @@ export function transactionsRun(
   return { groups, askers: clients, isHeld: isAnyShardLocked };
 }
 
-/** Returns an observer in the form of an invariant. It reports applied entries and never fails. */
-function observerLaw(
-  onApplied: (applied: AppliedInGroup) => void,
-  sometimes: () => GroupsWatch['sometimes'],
-): GroupsLaw {
-  const watch: GroupsWatch = {
-    get sometimes() {
-      return sometimes();
-    },
-    appliedIn: (applied) => {
-      onApplied(applied);
-    },
-  };
-  return { name: 'Noted', sentence: '', watch: () => watch };
-}
-
 /** Runs one case to its end, or to the first violation. */
-export function playTransactions(testCase: TransactionsCase): Run {
+export function playTransactions(testCase: ShardsCase): Run {
   const { groups } = transactionsRun(testCase);
   groups.finish();
   return groups.result();

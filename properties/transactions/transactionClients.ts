@@ -68,7 +68,7 @@ export class TransactionClients {
       },
     });
     this.#routingTable = routingTable;
-    this.#reads = new ReadClients({ groups, routingTable });
+    this.#reads = new ReadClients(groups, routingTable);
   }
 
   submit(client: number, request: TransactionRequest): void {
@@ -90,15 +90,8 @@ export class TransactionClients {
       if (result.type === 'changing') return this.#transact(client, request, calledMs);
       if (result.type === 'silent') return;
       const { whole: output, isRepeated } = result;
-      const returnedMs = this.#groups.nowMs;
-      this.history.push({
-        client,
-        input: request,
-        called: calledMs,
-        returned: returnedMs,
-        outcome: 'done',
-        output,
-      });
+      const invocation = { client, input: request, called: calledMs };
+      this.history.push({ ...invocation, returned: this.#groups.nowMs, outcome: 'done', output });
       this.sometimes['several groups were read without their logs']++;
       if (isRepeated) this.sometimes['and that took more than one attempt']++;
     });
@@ -211,33 +204,29 @@ type Part = ReadPart<{ readonly key: string }>;
 
 const { readings: readCodec } = jsonShardCodec;
 
-export interface ReadClientsOptions {
-  readonly groups: SimulatedGroups;
-  readonly routingTable: RoutingTable;
-}
-
 /**
  * Runs read-only transactions. Each client first reads from a local replica, as a process that
  * hosts a server of every group would. That replica may be stale or about to crash.
  */
 class ReadClients {
-  readonly #options: ReadClientsOptions;
+  readonly #groups: SimulatedGroups;
+  readonly #routingTable: RoutingTable;
   readonly #batchers = new Map<number, ReadValidationBatcher>();
 
-  constructor(options: ReadClientsOptions) {
-    this.#options = options;
+  constructor(groups: SimulatedGroups, routingTable: RoutingTable) {
+    this.#groups = groups;
+    this.#routingTable = routingTable;
   }
 
   read(client: number, steps: Steps, done: (outcome: ReadOutcome<readonly List[]>) => void): void {
-    const { routingTable } = this.#options;
     const parts = () =>
       steps.map(({ key }): Part => {
         const shard = listShardOf({ key });
-        return { group: routingTable.groupOf(shard), query: { key }, shards: [shard] };
+        return { group: this.#routingTable.groupOf(shard), query: { key }, shards: [shard] };
       });
     readTransaction<Part['query'], List, readonly List[]>(
       {
-        clock: exactClock(this.#options.groups.clock),
+        clock: exactClock(this.#groups.clock),
         parts,
         readPart: (part, isFirst, onRead) => {
           const result = isFirst ? this.#readLocally(client, part) : undefined;
@@ -253,7 +242,7 @@ class ReadClients {
 
   /** Reads a server's local state. Returns undefined while the server is down or paused. */
   #readLocally(client: number, { group, query }: Part): PartReadResult<List> | undefined {
-    const { servers } = this.#options.groups.group(group);
+    const { servers } = this.#groups.group(group);
     const { actor, isPaused = true } = servers[client % servers.length] ?? {};
     if (actor === undefined || isPaused) return undefined;
     try {
@@ -265,16 +254,16 @@ class ReadClients {
   }
 
   #query(client: number, { group, query }: Part, onRead: (result: PartReadResult<List>) => void) {
-    this.#options.groups.request({ client, group, query }, ({ output }, outcome) => {
+    this.#groups.request({ client, group, query }, ({ output }, outcome) => {
       if (outcome.type === 'done') return onRead({ index: outcome.index, answer: output as List });
       if (outcome.type !== 'threw') return onRead('silent');
-      this.#options.routingTable.learnRedirect(parseRedirect(outcome)!);
+      this.#routingTable.learnRedirect(parseRedirect(outcome)!);
       onRead('elsewhere');
     });
   }
 
   #batcherFor(client: number): ReadValidationBatcher {
-    const { groups } = this.#options;
+    const groups = this.#groups;
     const batcher =
       this.#batchers.get(client) ??
       new ReadValidationBatcher((group, readings, onValidated) => {

@@ -26,62 +26,43 @@ const faultKinds: readonly SketchedKind[] = [
   ...(['stall', 'partition', 'deafen', 'mute', 'loss', 'delay', 'duplication', 'replay'] as const),
 ] satisfies readonly FaultKind[];
 
-/** A generated transaction step. If the step is an append, its value is chosen later. */
-interface StepSketch {
-  readonly shard: number;
-  readonly isRead: boolean;
-}
-
 export function transactionSchedules(): fc.Arbitrary<GroupsSchedule> {
+  const window = fc.record({ sketch: arbitrarySketch(faultPhaseMs), group: fc.nat(2) });
   return fc
     .record({
-      groups: fc.constantFrom(3, 3, 2),
+      groupCount: fc.constantFrom(3, 3, 2),
       servers: fc.constantFrom(3, 3, 3, 1),
-      wishes: fc.array(transactionSketch(), { minLength: 4, maxLength: 40, size: 'max' }),
+      transactions: fc.array(transactionSketch(), { minLength: 4, maxLength: 40, size: 'max' }),
       moves: fc.array(moveSketch(), { maxLength: 4 }),
-      enabledFaultKinds: fc.noShrink(fc.subarray([...faultKinds], { minLength: 1, maxLength: 4 })),
-      windows: fc.array(fc.record({ sketch: arbitrarySketch(faultPhaseMs), group: fc.nat(2) }), {
-        maxLength: 8,
-        size: 'max',
-      }),
+      kinds: fc.noShrink(fc.subarray([...faultKinds], { minLength: 1, maxLength: 4 })),
+      windows: fc.array(window, { maxLength: 8, size: 'max' }),
       cutOffs: fc.array(cutOff(), { maxLength: 2 }),
       snapshotAfterEntries: fc.constantFrom(500_000, 5, 20),
     })
-    .map(
-      ({
-        groups: count,
+    .map(({ groupCount, servers, transactions, moves, kinds, windows, cutOffs, ...settings }) => {
+      const groups = groupNames.slice(0, groupCount);
+      const load = [
+        ...initialMoves(groups),
+        ...moves.map((item) => moveItem(item, groups)),
+        ...transactionLoad(transactions),
+      ];
+      return {
+        groups,
         servers,
-        wishes: moveRequests,
-        moves,
-        enabledFaultKinds,
-        windows,
-        cutOffs,
-        ...settings
-      }) => {
-        const groups = groupNames.slice(0, count);
-        const load = [
-          ...initialMoves(groups),
-          ...moves.map((item) => moveItem(item, groups)),
-          ...transactionLoad(moveRequests),
-        ];
-        return {
-          groups,
-          servers,
-          forMs: faultPhaseMs,
-          quietMs: recoveryMs,
-          settings,
-          windows: windows.map(({ sketch, group }) =>
-            windowOf(sketch, pickGroup(groups, group), enabledFaultKinds),
-          ),
-          load: [...load, lastRead].sort((a, b) => a.at - b.at),
-          deviations: [],
-          cutOffs: cutOffs.map(({ group, ...rest }) => ({
-            ...rest,
-            group: pickGroup(groups, group),
-          })),
-        };
-      },
-    );
+        forMs: faultPhaseMs,
+        quietMs: recoveryMs,
+        settings,
+        windows: windows.map(({ sketch, group }) =>
+          windowOf(sketch, pickGroup(groups, group), kinds),
+        ),
+        load: [...load, lastRead].sort((a, b) => a.at - b.at),
+        deviations: [],
+        cutOffs: cutOffs.map(({ group, ...rest }) => ({
+          ...rest,
+          group: pickGroup(groups, group),
+        })),
+      };
+    });
 }
 
 /** Generates a time. Half of the times fall into short bursts, so that transactions overlap. */
@@ -90,6 +71,10 @@ function randomTime(): fc.Arbitrary<number> {
   return fc.oneof(fc.integer({ min: readyMs, max: faultPhaseMs }), inBurst);
 }
 
+type TransactionSketch =
+  ReturnType<typeof transactionSketch> extends fc.Arbitrary<infer T> ? T : never;
+
+/** Generates a transaction. The values of its appends are chosen later. */
 function transactionSketch() {
   const step = fc.record({ shard: fc.nat(listShardCount - 1), isRead: fc.boolean() });
   const commonFields = {
@@ -121,16 +106,7 @@ const lastRead: GroupLoadItem = {
 };
 
 /** Builds the load. Each appended value starts with the unique number of its transaction. */
-function transactionLoad(
-  sketches: readonly {
-    readonly at: number;
-    readonly client: number;
-    readonly steps: readonly StepSketch[];
-    readonly isReader: boolean;
-    readonly diesAfter: number | null;
-    readonly askers: number;
-  }[],
-): GroupLoadItem[] {
+function transactionLoad(sketches: readonly TransactionSketch[]): GroupLoadItem[] {
   const requests = sketches.flatMap((item) =>
     Array.from({ length: item.askers }, (_, i) => ({ ...item, client: (item.client + i) % 6 })),
   );

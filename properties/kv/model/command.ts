@@ -65,7 +65,6 @@ export const read: CommandFactory = (forms, isKey, run, traits) => ({
 export const write: CommandFactory = (forms, isKey, run, traits) =>
   read(forms, isKey, run, { ...traits, isWrite: true });
 
-/** Returns the commands with their `type` field set. */
 export function ofType(type: CollectionType, commands: KvCommands): KvCommands {
   return Object.fromEntries(
     Object.entries(commands).map(([name, command]) => [name, { ...command, type }]),

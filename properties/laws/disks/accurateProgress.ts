@@ -22,8 +22,6 @@ export const accurateProgress: Law = {
 class AccurateProgressWatch implements Watch {
   readonly sometimes = { 'a leader learned what a follower has': 0 };
   readonly #disks = new DurableDisks();
-  /** Servers that have lost data from their disks through an injected fault. */
-  readonly #damagedServers = new Set<ServerId>();
 
   started(server: ServerId, step: ServerStep): undefined {
     this.#disks.started(server, step);
@@ -31,7 +29,6 @@ class AccurateProgressWatch implements Watch {
 
   folderReplaced(server: ServerId): void {
     this.#disks.markDamaged(server);
-    this.#damagedServers.add(server);
   }
 
   step(server: ServerId, step: ServerStep): string | undefined {
@@ -88,7 +85,7 @@ class AccurateProgressWatch implements Watch {
 
   #hasEntry(server: ServerId, index: number, { log, currentTerm }: ServerContext): boolean {
     const term = log.termAt(index);
-    if (term === undefined || this.#damagedServers.has(server)) return true;
+    if (term === undefined || this.#disks.everDamaged.has(server)) return true;
     const disk = this.#disks.of(server);
     // The follower may have moved to a later term, and overwritten the entry, since it responded.
     return disk === undefined || disk.currentTerm > currentTerm || disk.holds(index, term);

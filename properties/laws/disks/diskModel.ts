@@ -92,6 +92,8 @@ export class DurableDisks {
   readonly #disks = new Map<ServerId, DurableDisk>();
   /** Servers with a damaged disk, whose state after a restart the model cannot predict. */
   readonly #damagedServers = new Set<ServerId>();
+  /** Servers that have ever lost data from their disks through an injected fault. */
+  readonly everDamaged = new Set<ServerId>();
 
   of(server: ServerId): DurableDisk | undefined {
     return this.#disks.get(server);
@@ -107,6 +109,7 @@ export class DurableDisks {
   /** Marks a disk as damaged, but keeps its model, because a running server still writes to it. */
   markDamaged(server: ServerId): void {
     this.#damagedServers.add(server);
+    this.everDamaged.add(server);
   }
 
   /** Records the writes that a step issues. Returns the writes that became durable in this step. */

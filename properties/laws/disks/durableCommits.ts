@@ -26,8 +26,6 @@ class DurableCommitsWatch implements Watch {
   readonly #terms: number[] = [];
   /** The voters at the time of the latest commit: one set, or two during joint consensus. */
   #voters: readonly (readonly ServerId[])[] = [];
-  /** Servers that have lost data from their disks through an injected fault. */
-  readonly #damagedServers = new Set<ServerId>();
 
   started(server: ServerId, step: ServerStep): string | undefined {
     const previousDisk = this.#disks.started(server, step);
@@ -38,7 +36,6 @@ class DurableCommitsWatch implements Watch {
 
   folderReplaced(server: ServerId): void {
     this.#disks.markDamaged(server);
-    this.#damagedServers.add(server);
   }
 
   step(server: ServerId, step: ServerStep): string | undefined {
@@ -76,7 +73,7 @@ class DurableCommitsWatch implements Watch {
       const term = this.#terms[index];
       if (term === undefined) continue;
       const hasEntry = (id: ServerId) =>
-        this.#damagedServers.has(id) || this.#disks.of(id)?.holds(index, term) === true;
+        this.#disks.everDamaged.has(id) || this.#disks.of(id)?.holds(index, term) === true;
       if (isQuorum(this.#voters, hasEntry)) continue;
       return `entry ${index} of term ${term} is committed, and not durable on a quorum`;
     }

@@ -22,8 +22,6 @@ class DurableVotesWatch implements Watch {
   readonly #disks = new DurableDisks();
   /** Each server's saved vote, by term. */
   readonly #votes = new Map<ServerId, Map<number, ServerId>>();
-  /** Servers that may have lost their saved votes. */
-  readonly #damagedServers = new Set<ServerId>();
 
   started(server: ServerId, step: ServerStep): string | undefined {
     this.#disks.started(server, step);
@@ -33,7 +31,6 @@ class DurableVotesWatch implements Watch {
 
   folderReplaced(server: ServerId): void {
     this.#disks.markDamaged(server);
-    this.#damagedServers.add(server);
   }
 
   step(server: ServerId, step: ServerStep): string | undefined {
@@ -64,7 +61,7 @@ class DurableVotesWatch implements Watch {
     if (votes === undefined) this.#votes.set(server, (votes = new Map()));
     const earlierVote = votes.get(term);
     if (earlierVote === votedFor) return undefined;
-    if (earlierVote !== undefined && !this.#damagedServers.has(server))
+    if (earlierVote !== undefined && !this.#disks.everDamaged.has(server))
       return `${server} voted for ${earlierVote} and ${votedFor} in term ${term}`;
     this.sometimes['a vote was saved']++;
     votes.set(term, votedFor);

@@ -6,7 +6,7 @@
  * the read arrived. The check uses the messages themselves, not the leader's round numbers.
  */
 import type { ServerStep } from '../../../actors/serverActor.js';
-import type { ServerContext, ServerEvent } from '../../../machines/context.js';
+import type { EventOf, ServerContext, ServerEvent } from '../../../machines/context.js';
 import type { Effect } from '../../../machines/effects.js';
 import type { ServerId } from '../../../machines/entry.js';
 import type { Law, Watch } from '../../../sim/law.js';
@@ -33,17 +33,13 @@ interface PendingRead {
 }
 
 /** What one leader has sent and received in one term. */
-class LeaderTermRecord {
+interface LeaderTermRecord {
   readonly term: number;
   /** For each follower, the send time of the latest message that it has acknowledged. */
-  readonly acknowledgedSentMs = new Map<ServerId, number>();
-  readonly reads = new Map<number, PendingRead>();
-  hasSentTimeoutNow = false;
-  hasAbortedTransfer = false;
-
-  constructor(term: number) {
-    this.term = term;
-  }
+  readonly acknowledgedSentMs: Map<ServerId, number>;
+  readonly reads: Map<number, PendingRead>;
+  hasSentTimeoutNow?: true;
+  hasAbortedTransfer?: true;
 }
 
 class ConfirmedReadsWatch implements Watch {
@@ -69,8 +65,7 @@ class ConfirmedReadsWatch implements Watch {
     if (context.leadership === undefined) return undefined;
     this.#electedTerm = Math.max(this.#electedTerm, context.currentTerm);
     const leader = this.#leaderOf(server, context.currentTerm);
-    if (event?.type === 'ReadRequest')
-      this.#onReadRequest(leader, event.batch, event.atMs, context);
+    if (event?.type === 'ReadRequest') this.#onReadRequest(leader, event, context);
     const hadTransfer = before?.context.leadership?.transfer?.isTold === true;
     if (hadTransfer && context.leadership.transfer === undefined) leader.hasAbortedTransfer = true;
     return this.#checkEffects(server, leader, event, context, effects);
@@ -79,7 +74,7 @@ class ConfirmedReadsWatch implements Watch {
   #leaderOf(server: ServerId, term: number): LeaderTermRecord {
     const existing = this.#leaders.get(server);
     if (existing?.term === term) return existing;
-    const leader = new LeaderTermRecord(term);
+    const leader: LeaderTermRecord = { term, acknowledgedSentMs: new Map(), reads: new Map() };
     this.#leaders.set(server, leader);
     return leader;
   }
@@ -113,8 +108,7 @@ class ConfirmedReadsWatch implements Watch {
 
   #onReadRequest(
     leader: LeaderTermRecord,
-    batch: number,
-    atMs: number,
+    { batch, atMs }: EventOf<'ReadRequest'>,
     { settings }: ServerContext,
   ) {
     const committed = this.#commitIndex;

@@ -65,6 +65,10 @@ export class NewestShardStatuses {
   }
 }
 
+export function moveLaws(view: ShardView): readonly GroupsLaw[] {
+  return [oneOwner(view), movesFinish(view), planIsCarriedOut(view)];
+}
+
 /** Returns the invariant that no shard is ever lost, or served by two groups at once. */
 export function oneOwner(view: ShardView): GroupsLaw {
   return {
@@ -83,7 +87,6 @@ class OneOwnerWatch implements GroupsWatch {
   };
   readonly #view: ShardView;
   readonly #statuses: NewestShardStatuses;
-  /** The shards that each group serves. */
   readonly #shardsByGroup = new Map<string, readonly Shards[]>();
   /** The groups that have served each shard. Only the first shard of each range is tracked. */
   readonly #pastOwners = new Map<number, Set<string>>();
@@ -239,8 +242,7 @@ function describePlanMismatch(
   return undefined;
 }
 
-const rangeText = ({ first, last }: { readonly first: number; readonly last: number }) =>
-  `${first}-${last}`;
+const rangeText = ({ first, last }: Shards) => `${first}-${last}`;
 
 /** The invariant that, after the faults, every shard move completes or is aborted. */
 export function movesFinish(view: ShardView): GroupsLaw {

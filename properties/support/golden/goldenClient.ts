@@ -8,6 +8,7 @@ import type {
   ClientEffect,
   ClientEvent,
 } from '../../../machines/client/clientContext.js';
+import type { Untimed } from '../script.js';
 import type { SharedTime } from './goldenServer.js';
 
 /** A client's call, or the response to one. */
@@ -25,12 +26,6 @@ export interface ClientEnvironment {
   send(packet: ClientPacket): void;
   announce(line: string): void;
 }
-
-type UntimedEvent = ClientEvent extends infer E
-  ? E extends ClientEvent
-    ? Omit<E, 'atMs'>
-    : never
-  : never;
 
 export class GoldenClient {
   readonly id: string;
@@ -61,7 +56,6 @@ export class GoldenClient {
     if (packet.type === 'answer') this.#send({ ...packet, type: 'answered' });
   }
 
-  /** Wakes the client if its requested wake-up time has come. */
   wakeIfDue(): void {
     if (this.#environment.time.nowMs < this.#wakeMs) return;
     this.#wakeMs = Number.POSITIVE_INFINITY;
@@ -72,7 +66,7 @@ export class GoldenClient {
     this.#send({ type: 'stop' });
   }
 
-  #send(event: UntimedEvent): void {
+  #send(event: Untimed<ClientEvent>): void {
     const before = this.#state;
     this.#effects = [];
     this.#actor.send({ ...event, atMs: this.#environment.time.nowMs } as ClientEvent);

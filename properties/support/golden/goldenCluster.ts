@@ -13,7 +13,6 @@ import { GoldenNetwork, type MessageSelection, type Packet } from './goldenNetwo
 import { GoldenServer, type ServerEnvironment, type SharedTime } from './goldenServer.js';
 import { describeChanges } from './goldenTrace.js';
 
-/** The machines that a script runs on. */
 export interface GoldenMachines {
   readonly server: typeof serverMachine;
   readonly client: typeof clientMachine;
@@ -27,9 +26,9 @@ export class GoldenCluster {
   readonly servers = new Map<ServerId, GoldenServer>();
   readonly clients = new Map<string, GoldenClient>();
   readonly time: SharedTime = { nowMs: 0 };
+  readonly network = new GoldenNetwork();
   #settings: Partial<Settings> = {};
   readonly #snapshots = new Map<number, SnapshotContent>();
-  readonly #network = new GoldenNetwork();
   readonly #trace: string[] = [];
   #isQuiet = false;
 
@@ -75,7 +74,7 @@ export class GoldenCluster {
     const client = new GoldenClient(id, {
       client: this.machines.client,
       time: this.time,
-      send: (content) => this.#network.send({ from: id, to: undefined, content }),
+      send: (content) => this.network.send({ from: id, to: undefined, content }),
       announce: (line) => void this.#trace.push(line),
     });
     this.clients.set(id, client);
@@ -92,34 +91,25 @@ export class GoldenCluster {
 
   /** Delivers the messages in flight from `from` to `to`, or to any recipient. */
   deliver(from: string, to: string | undefined, selection: MessageSelection): void {
-    for (const packet of this.#network.take(from, to, selection)) this.#deliverPacket(packet, to);
+    for (const packet of this.network.take(from, to, selection)) this.#deliverPacket(packet, to);
   }
 
   /** Delivers all messages that are in flight now, but not those that they cause. */
   deliverAll(): void {
-    for (const packet of this.#network.takeAll()) this.#deliverPacket(packet);
+    for (const packet of this.network.takeAll()) this.#deliverPacket(packet);
   }
 
   /** Delivers the last delivered message of a link again. */
   deliverAgain(from: string, to: string): void {
-    this.#deliverPacket(this.#network.lastDelivery(from, to), to);
-  }
-
-  /** Duplicates the messages in flight on a link. */
-  duplicate(from: string, to: string): void {
-    this.#network.double(from, to);
+    this.#deliverPacket(this.network.lastDelivery(from, to), to);
   }
 
   drop(from: string, to: string | undefined, selection: MessageSelection): void {
-    for (const { content, to: recipient } of this.#network.take(from, to, selection)) {
+    for (const { content, to: recipient } of this.network.take(from, to, selection)) {
       this.#trace.push(
         `${content.type} from ${from}${recipient ? ` to ${recipient}` : ''} is lost`,
       );
     }
-  }
-
-  dropAll(): void {
-    this.#network.loseAll();
   }
 
   /**
@@ -138,9 +128,9 @@ export class GoldenCluster {
   elect(ids: readonly ServerId[]): void {
     this.#quietly(() => {
       const first = this.server(ids[0]!);
-      first.step({ type: 'timer.election', atMs: this.time.nowMs });
+      first.step({ type: 'timer.election' });
       this.settle(ids);
-      first.step({ type: 'timer.heartbeat', atMs: this.time.nowMs });
+      first.step({ type: 'timer.heartbeat' });
       this.settle(ids);
     });
   }
@@ -160,7 +150,7 @@ export class GoldenCluster {
       machine: this.machines.server,
       time: this.time,
       snapshots: this.#snapshots,
-      send: (to, content) => this.#network.send({ from: id, to, content }),
+      send: (to, content) => this.network.send({ from: id, to, content }),
       trace: (line) => void (this.#isQuiet || this.#trace.push(line)),
       announce: (line) => void this.#trace.push(line),
     };
@@ -178,7 +168,7 @@ export class GoldenCluster {
     if (withPendingWrite !== undefined) withPendingWrite.saveWrites();
     else if (withPendingChunk !== undefined) withPendingChunk.storeChunk();
     else {
-      const packet = this.#network.takeOldest(
+      const packet = this.network.takeOldest(
         ({ from, to }) => ids.includes(from) && to !== undefined && this.servers.has(to),
       );
       if (packet === undefined) return false;
@@ -191,7 +181,7 @@ export class GoldenCluster {
     const { from, content } = packet;
     const to = packet.to ?? recipient;
     if (to === undefined) throw new Error(`a call goes to a server: deliver ${from} S1`);
-    this.#network.noteDelivery(packet, to);
+    this.network.noteDelivery(packet, to);
     if (content.type === 'answer') this.client(to).receive(content);
     else if (content.type === 'call') this.#handleCall(from, to, content);
     else if (this.servers.get(to)?.isUp) this.server(to).receives(content);
@@ -208,7 +198,7 @@ export class GoldenCluster {
       const answer = responseOf(outcome);
       const summary = answer.type === 'done' ? `done at ${answer.index}` : answer.type;
       this.#trace.push(`${to} -> ${from}: ${summary}`);
-      this.#network.send({
+      this.network.send({
         from: to,
         to: from,
         content: { type: 'answer', number, attempt, answer },

@@ -6,8 +6,6 @@ import type { GoldenScript, ScriptResult } from './goldenScript.js';
 
 type Command = (cluster: GoldenCluster, words: readonly string[]) => void;
 
-const currentTime = ({ time }: GoldenCluster) => ({ atMs: time.nowMs });
-
 /** The commands by name. Each receives the words that follow its name. */
 const commands: Readonly<Record<string, Command>> = {
   // ---- servers
@@ -23,10 +21,8 @@ const commands: Readonly<Record<string, Command>> = {
 
   // ---- events at a server
 
-  timeout: (cluster, [id]) =>
-    void cluster.server(id!).step({ type: 'timer.election', ...currentTime(cluster) }),
-  heartbeat: (cluster, [id]) =>
-    void cluster.server(id!).step({ type: 'timer.heartbeat', ...currentTime(cluster) }),
+  timeout: (cluster, [id]) => void cluster.server(id!).step({ type: 'timer.election' }),
+  heartbeat: (cluster, [id]) => void cluster.server(id!).step({ type: 'timer.heartbeat' }),
   /** Completes all of the server's writes. */
   persist: (cluster, [id]) => cluster.server(id!).saveWrites(),
   /** Stores the snapshot chunk that the server received. */
@@ -40,17 +36,13 @@ const commands: Readonly<Record<string, Command>> = {
   },
   read: (cluster, [id]) => cluster.server(id!).requestRead(),
   transfer: (cluster, [id, to]) =>
-    void cluster.server(id!).step({ type: 'TransferLeadership', to, ...currentTime(cluster) }),
+    void cluster.server(id!).step({ type: 'TransferLeadership', to }),
   /** `change S1 to S1 S2 S4`: asks S1 for a change to these members. */
   change: (cluster, [id, _to, ...wanted]) => cluster.server(id!).requestMembers(wanted),
   snapshot: (cluster, [id]) => cluster.server(id!).takesSnapshot(),
   /** `disk S1 full`, or `stalled`, or `ok`. */
   disk: (cluster, [id, disk]) =>
-    void cluster.server(id!).step({
-      type: 'diskChanged',
-      disk: disk as 'ok' | 'stalled' | 'full',
-      ...currentTime(cluster),
-    }),
+    void cluster.server(id!).step({ type: 'diskChanged', disk: disk as 'ok' | 'stalled' | 'full' }),
   crash: (cluster, [id]) => cluster.server(id!).crashes(),
   restart: (cluster, [id]) => cluster.restart(id!),
 
@@ -62,9 +54,9 @@ const commands: Readonly<Record<string, Command>> = {
     else if (selection === 'again') cluster.deliverAgain(from!, to!);
     else cluster.deliver(from!, to, parseSelection(selection));
   },
-  double: (cluster, [from, to]) => cluster.duplicate(from!, to!),
+  double: (cluster, [from, to]) => cluster.network.double(from!, to!),
   drop: (cluster, [from, to, selection]) => {
-    if (from === 'all') cluster.dropAll();
+    if (from === 'all') cluster.network.loseAll();
     else cluster.drop(from!, to, parseSelection(selection));
   },
   /** `settle S1 S2`. Without ids, all running servers. */

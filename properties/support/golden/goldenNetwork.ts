@@ -52,7 +52,6 @@ export class GoldenNetwork {
     for (const packet of [...packets, ...packets]) this.send({ ...packet });
   }
 
-  /** Drops all messages in flight. */
   loseAll(): void {
     this.#inFlight = [];
   }

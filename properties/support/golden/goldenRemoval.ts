@@ -14,6 +14,7 @@ import {
   initialContext,
   type RuleResult,
   type ServerContext,
+  type ServerEvent,
 } from '../../../machines/context.js';
 import type { Effect } from '../../../machines/effects.js';
 import { follower } from '../../../machines/follower.js';
@@ -29,25 +30,21 @@ import * as changing from '../../../machines/rules/membership.js';
 import * as snapshots from '../../../machines/rules/snapshots.js';
 import { server } from '../../../machines/server.js';
 import { allMutants as mutants } from '../../mutants/allMutants.js';
-import { type Mutant, provide } from '../../mutants/mutant.js';
+import { type GuardArguments, type Mutant, provide } from '../../mutants/mutant.js';
 import { type StateConfig, withoutOnePart } from '../chartMutants.js';
 import type { GoldenMachines } from './goldenCluster.js';
 
 type ConditionMutant = Pick<Mutant, 'machine' | 'part'>;
 
-interface VoteArguments {
-  readonly context: ServerContext;
-  readonly event: EventOf<'RequestVoteRequest'>;
-}
+type AppendRequest = EventOf<'AppendEntriesRequest'>;
+type AppendResponse = EventOf<'AppendEntriesResponse'>;
 
-interface ChangeArguments {
-  readonly context: ServerContext;
-  readonly event: EventOf<'ChangeMembers'>;
+function guard<T extends ServerEvent['type'] = 'RequestVoteRequest'>(
+  name: string,
+  predicate: (args: GuardArguments<T>) => boolean,
+): ConditionMutant {
+  return { machine: provide({ guards: { [name]: predicate } }) };
 }
-
-const guard = (name: string, predicate: (args: VoteArguments) => boolean): ConditionMutant => ({
-  machine: provide({ guards: { [name]: predicate } }),
-});
 
 const action = (
   name: string,
@@ -104,14 +101,9 @@ const withoutCondition: Readonly<Record<string, ConditionMutant>> = {
   'matchIndex in toldSuccessor': knownBug('B64'),
 
   'isAtRest in mayChange': guard('mayChange', () => true),
-  'retired in mayChange': {
-    machine: provide({
-      guards: {
-        mayChange: ({ context, event }: ChangeArguments) =>
-          changing.mayChange(withoutRetired(context), event),
-      },
-    }),
-  },
+  'retired in mayChange': guard<'ChangeMembers'>('mayChange', ({ context, event }) =>
+    changing.mayChange(withoutRetired(context), event),
+  ),
   'hasCaughtUp in isChangeDue': guard(
     'isChangeDue',
     ({ context: { configuration, commitIndex } }) =>
@@ -151,22 +143,19 @@ const withoutCondition: Readonly<Record<string, ConditionMutant>> = {
   },
 };
 
-function acceptUnsaved(context: ServerContext, event: EventOf<'AppendEntriesRequest'>): RuleResult {
+function acceptUnsaved(context: ServerContext, event: AppendRequest): RuleResult {
   const { patch, effects } = following.acceptEntries(context, event);
   return { patch, effects: effects.map((e) => (e.type === 'send' ? { ...e, awaits: 0 } : e)) };
 }
 
-function acceptWithoutTruncating(
-  context: ServerContext,
-  event: EventOf<'AppendEntriesRequest'>,
-): RuleResult {
+function acceptWithoutTruncating(context: ServerContext, event: AppendRequest): RuleResult {
   const existing = event.entries.filter(({ index }) => index <= context.log.lastIndex);
   const entries = event.entries.slice(existing.length);
   const prevLogIndex = event.prevLogIndex + existing.length;
   return following.acceptEntries(context, { ...event, prevLogIndex, entries });
 }
 
-function claimWholeLog(context: ServerContext, event: EventOf<'AppendEntriesRequest'>): RuleResult {
+function claimWholeLog(context: ServerContext, event: AppendRequest): RuleResult {
   const { patch, effects } = following.acceptEntries(context, event);
   const { lastIndex: matchIndex } = patch.log ?? context.log;
   const withMatchIndex = (effect: Effect): Effect =>
@@ -176,21 +165,18 @@ function claimWholeLog(context: ServerContext, event: EventOf<'AppendEntriesRequ
   return { patch, effects: effects.map(withMatchIndex) };
 }
 
-function keepMembers(context: ServerContext, event: EventOf<'AppendEntriesRequest'>): RuleResult {
+function keepMembers(context: ServerContext, event: AppendRequest): RuleResult {
   const { patch, effects } = following.acceptEntries(context, event);
   const { configuration } = context;
   return { patch: { ...patch, configuration }, effects };
 }
 
-function backTrackByOne(
-  context: ServerContext,
-  event: EventOf<'AppendEntriesResponse'>,
-): RuleResult {
+function backTrackByOne(context: ServerContext, event: AppendResponse): RuleResult {
   const conflictIndex = event.matchIndex;
   return leading.backTrack(context, { ...event, conflictTerm: 0, conflictIndex });
 }
 
-function learnNoCommit(context: ServerContext, event: EventOf<'AppendEntriesRequest'>): RuleResult {
+function learnNoCommit(context: ServerContext, event: AppendRequest): RuleResult {
   return following.acceptEntries(context, { ...event, leaderCommit: 0 });
 }
 
@@ -206,10 +192,7 @@ function discardLog(context: ServerContext, event: EventOf<'snapshotStored'>): R
   return snapshots.installSnapshot({ ...context, log: Log.empty() }, event);
 }
 
-function assumeLatestRound(
-  context: ServerContext,
-  event: EventOf<'AppendEntriesResponse'>,
-): RuleResult {
+function assumeLatestRound(context: ServerContext, event: AppendResponse): RuleResult {
   return leading.recordMatch(context, { ...event, round: context.leadership!.round });
 }
 
@@ -217,10 +200,7 @@ function withoutRetired(context: ServerContext): ServerContext {
   return { ...context, configuration: { ...context.configuration, retired: [] } };
 }
 
-function countNewMembersOnly(
-  context: ServerContext,
-  event: EventOf<'AppendEntriesResponse'>,
-): RuleResult {
+function countNewMembersOnly(context: ServerContext, event: AppendResponse): RuleResult {
   const { configuration: current } = context;
   const configuration = { ...current, voters: current.voters.slice(0, 1) };
   return leading.recordMatch({ ...context, configuration }, event);
@@ -229,7 +209,6 @@ function countNewMembersOnly(
 /** Machines with one part removed, or with a method replaced. */
 export type Removal = GoldenMachines & Pick<Mutant, 'part'>;
 
-/** The unmodified machines. */
 export const intactMachines: GoldenMachines = { server, client: clientMachine };
 
 const roles: Readonly<Record<string, StateConfig>> = { follower, preCandidate, candidate, leader };

@@ -4,7 +4,6 @@
  * Comments (`#`) and blank lines are preserved when a script is regenerated.
  */
 
-/** A command of a script. */
 export interface ScriptCommand {
   readonly words: readonly string[];
   /** The comments and blank lines before the next command. */
@@ -23,7 +22,6 @@ export interface GoldenScript {
   readonly commands: readonly ScriptCommand[];
 }
 
-/** The result of running a script. */
 export interface ScriptResult {
   /** The trace lines of each command. */
   readonly traces: readonly (readonly string[])[];

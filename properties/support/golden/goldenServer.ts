@@ -14,7 +14,7 @@ import type { Message } from '../../../machines/messages.js';
 import { changeRejectionReason } from '../../../machines/rules/membership.js';
 import type { server as serverMachine } from '../../../machines/server.js';
 import { ManualClock } from '../manualClock.js';
-import { members } from '../script.js';
+import { members, type Untimed } from '../script.js';
 import { ServerHarness, type ServerSetup } from '../serverHarness.js';
 import {
   describeChanges,
@@ -57,12 +57,10 @@ class GoldenState {
     this.#applier.apply(log, commitIndex);
   }
 
-  /** Returns the state as a snapshot. */
   freeze(): SnapshotContent {
     return this.#applier.freeze();
   }
 
-  /** Replaces the state with that of a snapshot. */
   restore(content: SnapshotContent): void {
     this.#applier.adoptSnapshot(content);
     this.#pending.onSnapshotInstalled(content.base.index);
@@ -74,7 +72,6 @@ class GoldenState {
 class GoldenDisk {
   /** The number of the last durable write. */
   saved = 0;
-  /** The pending writes, in order. */
   pendingWrites: readonly Persist[] = [];
   /** A snapshot chunk that is not stored yet. */
   chunk: StoreChunk | undefined;
@@ -98,7 +95,6 @@ class GoldenDisk {
     this.pendingWrites = [];
   }
 
-  /** Stores a snapshot. */
   storeSnapshot(snapshot: Snapshot): void {
     this.#durable = { ...this.#durable, snapshot };
   }
@@ -148,7 +144,6 @@ export interface ServerEnvironment {
   readonly time: SharedTime;
   /** The content of all snapshots by last index, shared by all servers. */
   readonly snapshots: Map<number, SnapshotContent>;
-  /** Puts a message on the network. */
   send(to: ServerId, message: Message): void;
   /** Adds a trace line that `settle` and `elect` suppress. */
   trace(line: string): void;
@@ -191,7 +186,7 @@ export class GoldenServer {
 
   receives(message: Message): void {
     const { context } = this.harness;
-    const lines = this.step({ ...message, atMs: this.#environment.time.nowMs });
+    const lines = this.step(message);
     if (lines > 0) return;
     const isSame = Object.entries(this.harness.context).every(
       ([name, value]) => context[name as keyof typeof context] === value,
@@ -201,10 +196,10 @@ export class GoldenServer {
   }
 
   /** Steps the server and performs the effects. Returns the number of trace lines. */
-  step(event: ServerEvent): number {
+  step(event: Untimed<ServerEvent>): number {
     const before = this.view;
     this.harness.nowMs = this.#environment.time.nowMs;
-    this.harness.step(event);
+    this.harness.step({ ...event, atMs: this.harness.nowMs });
     const { effects } = this.harness;
     const writes = effects.filter((effect): effect is Persist => effect.type === 'persist');
     this.disk.pendingWrites = [...this.disk.pendingWrites, ...writes];
@@ -237,7 +232,7 @@ export class GoldenServer {
     this.#environment.trace([`${this.id}: saved ${last.number}`, ...departures].join(', '));
     for (const { to, message } of unblocked) this.#environment.send(to, message);
     const { number, lastIndex } = last;
-    this.step({ type: 'persisted', number, lastIndex, atMs: this.#environment.time.nowMs });
+    this.step({ type: 'persisted', number, lastIndex });
   }
 
   /** Stores the received snapshot chunk. The last chunk commits the snapshot. */
@@ -246,26 +241,24 @@ export class GoldenServer {
     if (chunk === undefined) throw new Error(`${this.id} has no snapshot chunk to store`);
     const { base, offset, bytes, isLast } = chunk;
     this.disk.chunk = undefined;
-    const atMs = this.#environment.time.nowMs;
     const end = offset + bytes.length;
     this.#environment.trace(
       `${this.id}: stored snapshot ${formatPosition(base)} up to offset ${end}`,
     );
     if (!isLast) {
-      this.step({ type: 'chunkStored', base, offset: end, atMs });
+      this.step({ type: 'chunkStored', base, offset: end });
       return;
     }
     const { configuration } = this.#environment.snapshots.get(base.index)!;
     const snapshot = { base, configuration };
     if (base.index > this.harness.context.commitIndex) this.disk.storeSnapshot(snapshot);
-    this.step({ type: 'snapshotStored', snapshot, atMs });
+    this.step({ type: 'snapshotStored', snapshot });
   }
 
-  /** Proposes an entry. `settle` receives the outcome. */
   propose(proposal: ProposedEntry, settle: SettleCallback = () => {}): void {
-    const { nowMs: atMs } = this.#environment.time;
+    const { nowMs: wallMs } = this.#environment.time;
     const { lastIndex } = this.harness.context.log;
-    this.step({ type: 'ClientRequest', proposals: [proposal], wallMs: atMs, atMs });
+    this.step({ type: 'ClientRequest', proposals: [proposal], wallMs });
     const { log, currentTerm } = this.harness.context;
     if (log.lastIndex === lastIndex) return settle(notDone('no leader'));
     this.#state.awaitOutcome(log.lastIndex, currentTerm, (outcome) => {
@@ -273,11 +266,9 @@ export class GoldenServer {
     });
   }
 
-  /** Requests a read. */
   requestRead(): void {
-    const { nowMs: atMs } = this.#environment.time;
     this.#reads++;
-    this.step({ type: 'ReadRequest', batch: this.#reads, atMs });
+    this.step({ type: 'ReadRequest', batch: this.#reads });
   }
 
   /** Requests a membership change, and traces the reason if it is rejected. */
@@ -300,7 +291,7 @@ export class GoldenServer {
     this.#environment.snapshots.set(content.base.index, content);
     const snapshot = { base: content.base, configuration: content.configuration };
     this.disk.storeSnapshot(snapshot);
-    this.step({ type: 'snapshotTaken', snapshot, atMs: this.#environment.time.nowMs });
+    this.step({ type: 'snapshotTaken', snapshot });
   }
 
   /** Loses all pending writes, and the messages that wait for them. */

@@ -22,7 +22,6 @@ export interface ServerView {
   readonly applied: readonly string[];
 }
 
-/** Display names of the roles. */
 const roleNames: Readonly<Record<string, string>> = {
   preCandidate: 'pre-candidate',
   'candidate campaigning': 'candidate',
@@ -74,12 +73,10 @@ export function describeChanges(before: ServerView | undefined, after: ServerVie
   return parts.join(', ');
 }
 
-/** Formats a log position as `index:term`. */
 export function formatPosition({ index, term }: Pick<LogBase, 'index' | 'term'>): string {
   return `${index}:${term}`;
 }
 
-/** Formats a message with its relevant fields. */
 export function describeMessage(message: Message): string {
   return `${message.type} ${[`term ${message.term}`, ...details(message)].join(', ')}`;
 }
