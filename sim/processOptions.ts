@@ -14,7 +14,7 @@ import type { Transport } from '../actors/transport/transport.js';
 import type { ServerId } from '../machines/entry.js';
 import { Digest } from './digest.js';
 import type { SectorDisk } from './disks/disk.js';
-import { type OnFaultEffect, reportFaultEffect } from './faults/overlappingFaults.js';
+import { type OnFaultEffect, reportFaultEffect } from './faults/heal.js';
 import type { HostEnvironment } from './hostEnvironment.js';
 import { serverRandom } from './random.js';
 import type { ProgramServerOptions } from './sharedProcess.js';

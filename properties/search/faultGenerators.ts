@@ -4,7 +4,6 @@
  */
 import * as fc from 'fast-check';
 import type { MessageType } from '../../machines/messages.js';
-import { type Deed, isTrigger, triggerDescriptions } from '../../sim/faults/detectTriggers.js';
 import {
   type Fault,
   type FaultKind,
@@ -12,6 +11,7 @@ import {
   type Target,
   targetOf,
 } from '../../sim/faults/fault.js';
+import { type Deed, isTrigger, triggerDescriptions } from '../../sim/faults/trigger.js';
 
 /** Generates a start time in ms. Half fall just after a multiple of 250, so that faults overlap. */
 export function arbitraryTime(forMs: number): fc.Arbitrary<number> {

@@ -1,12 +1,12 @@
 /** Tracks the active faults of one host's disk, which may be slow, stalled, failing or full. */
 
-import type { Heal } from '../faults/heal.js';
 import {
   addActiveFault,
   addFaultCallback,
+  type Heal,
   type OnFaultEffect,
   reportFaultEffect,
-} from '../faults/overlappingFaults.js';
+} from '../faults/heal.js';
 import type { VirtualClock } from '../time/virtualClock.js';
 import type { SectorDisk } from './disk.js';
 import type { DiskOperation } from './diskPolicies.js';
@@ -54,7 +54,7 @@ export class ActiveDiskFaults {
   }
 
   addSlowdown(extraMs: number, onEffect: OnFaultEffect): Heal {
-    return addActiveFault(this.#slowdowns, { extraMs, mattered: onEffect }, () => {});
+    return addActiveFault(this.#slowdowns, { extraMs, mattered: onEffect });
   }
 
   /** Makes every operation that needs more space fail with ENOSPC. */

@@ -1,4 +1,7 @@
-/** Faults that destroy stored data: wiped, swapped or restored folders, and corrupt files. */
+/**
+ * Faults that endanger stored data: wiped, swapped or restored folders, corrupt files, and a second
+ * process on the same folder.
+ */
 
 import { snapshotFileName } from '../../actors/store/wal/walSnapshotName.js';
 import {
@@ -12,78 +15,121 @@ import { emptyFolder } from '../disks/dataFolder.js';
 import type { DiskImage } from '../disks/diskPolicies.js';
 import { draw, purposes } from '../random.js';
 import type { Fault } from './fault.js';
-import type { FaultContext, FaultOf, FaultRules } from './faultContext.js';
+import type { FaultContext, FaultOf, FaultRules, FaultTable } from './faultContext.js';
 import { noopHeal } from './heal.js';
 
-export const wipe: FaultRules<FaultOf<'wipe'>> = {
-  ids: ['P10', 'D13'],
-  expected: 'detected',
-  effectiveWhen: 'always',
-  destroysStateOf: ({ host }) => [host!],
-  begin: ({ host, mattered }) => {
-    mattered();
-    return host!.replaceFolder(emptyFolder);
-  },
-};
-
-export const rejoin: FaultRules<FaultOf<'rejoin'>> = {
-  ids: ['P10', 'D13'],
-  expected: 'masked',
-  effectiveWhen: 'always',
-  destroysStateOf: ({ host }) => [host!],
-  begin: ({ host, mattered }) => {
-    mattered();
-    return host!.rebootstrap(mattered);
-  },
-};
-
 type SwapContext = Pick<FaultContext<FaultOf<'swap'>>, 'fault' | 'host' | 'hosts'>;
+
+const detectedDescription = 'the server detected it, and stopped or refused to start';
+
+export const dataLossFaults = {
+  wipe: {
+    ids: ['P10', 'D13'],
+    expected: 'detected',
+    effectiveWhen: 'always',
+    destroysStateOf: ({ host }) => [host!],
+    begin: ({ host, mattered }) => {
+      mattered();
+      return host!.replaceFolder(emptyFolder);
+    },
+  },
+
+  rejoin: {
+    ids: ['P10', 'D13'],
+    expected: 'masked',
+    effectiveWhen: 'always',
+    destroysStateOf: ({ host }) => [host!],
+    begin: ({ host, mattered }) => {
+      mattered();
+      return host!.rebootstrap(mattered);
+    },
+  },
+
+  swap: {
+    ids: ['N20', 'P10', 'D13'],
+    expected: 'detected',
+    effectiveWhen: 'the two servers were different',
+    destroysStateOf: (context) => [context.host!, swapPartner(context)],
+    begin: (context) => {
+      const [first, second] = [context.host!, swapPartner(context)];
+      const folder = first.folder.copy();
+      const heal = first.replaceFolder(second.folder.copy());
+      if (second === first) return heal;
+      context.mattered();
+      const healOther = second.replaceFolder(folder);
+      return () => {
+        heal();
+        healOther();
+      };
+    },
+  },
+
+  restoreCopy: {
+    ids: ['P11'],
+    expected: 'outside',
+    effectiveWhen: 'always',
+    destroysStateOf: ({ host }) => [host!],
+    begin: ({ host, mattered }) => {
+      const copy = host!.folder.copy();
+      return () => {
+        mattered();
+        host!.replaceFolder({ ...copy, damage: { isCorrupt: false, mattered } })();
+      };
+    },
+  },
+
+  secondProcess: {
+    ids: ['P1'],
+    expected: 'detected',
+    effectiveWhen: 'a first process was running',
+    begin: ({ host, mattered }) => {
+      host!.startSecondProcess(mattered);
+      return noopHeal;
+    },
+  },
+
+  bitRot: overwriteRules('D7', flipBit),
+
+  misdirected: overwriteRules('D8', misdirectSector),
+
+  loseFile: alterFilesRules('D9', withoutFile),
+
+  truncateFile: alterFilesRules('D9', withTruncatedFile),
+
+  damageSnapshot: {
+    ids: ['D7', 'D9'],
+    expected: 'masked',
+    effectiveWhen: 'the server detected it',
+    destroysStateOf: ({ host }) => [host!],
+    begin: ({ host, seed, number, mattered }) => {
+      const { actor, disk, folder } = host!;
+      const base = actor?.snapshot?.context.snapshot.base;
+      // Skip a server that is still restoring the snapshot, because it has no intact copy in memory.
+      if (base === undefined || actor!.lastApplied < base.index) return noopHeal;
+      const file = snapshotFileName(base);
+      const bytes = disk.image().get(file);
+      if (bytes === undefined || folder.hasLostState) return noopHeal;
+      const randomBits = draw(seed, purposes.harm, host!.number, number);
+      const overwrite = flipBit(new Map([[file, bytes]]), randomBits)!;
+      if (randomBits % 3 === 0) disk.overwrite(file, overwrite.offset, overwrite.bytes);
+      else if (randomBits % 3 === 1) disk.truncate(file, overwrite.offset);
+      else disk.unlink(file);
+      folder.markDamaged({ isCorrupt: true, snapshotIndex: base.index, mattered });
+      return noopHeal;
+    },
+  },
+} satisfies Partial<FaultTable>;
 
 function swapPartner({ fault, host, hosts }: SwapContext) {
   return hosts[(fault.with ?? host!.number + 1) % hosts.length]!;
 }
 
-export const swap: FaultRules<FaultOf<'swap'>> = {
-  ids: ['N20', 'P10', 'D13'],
-  expected: 'detected',
-  effectiveWhen: 'the two servers were different',
-  destroysStateOf: (context) => [context.host!, swapPartner(context)],
-  begin: (context) => {
-    const [first, second] = [context.host!, swapPartner(context)];
-    const folder = first.folder.copy();
-    const heal = first.replaceFolder(second.folder.copy());
-    if (second === first) return heal;
-    context.mattered();
-    const healOther = second.replaceFolder(folder);
-    return () => {
-      heal();
-      healOther();
-    };
-  },
-};
-
-export const restoreCopy: FaultRules<FaultOf<'restoreCopy'>> = {
-  ids: ['P11'],
-  expected: 'outside',
-  effectiveWhen: 'always',
-  destroysStateOf: ({ host }) => [host!],
-  begin: ({ host, mattered }) => {
-    const copy = host!.folder.copy();
-    return () => {
-      mattered();
-      host!.replaceFolder({ ...copy, damage: { isCorrupt: false, mattered } })();
-    };
-  },
-};
-
-const detectedDescription = 'the server detected it, and stopped or refused to start';
-
 /** Defines a fault that corrupts a running server's disk. The server restarts when it ends. */
 function overwriteRules<F extends Fault>(
   catalogueId: string,
   pickOverwrite: (image: DiskImage, randomBits: number) => Overwrite | undefined,
-) {
-  const rules: FaultRules<F> = {
+): FaultRules<F> {
+  return {
     ids: [catalogueId, 'D13'],
     expected: 'detected',
     effectiveWhen: detectedDescription,
@@ -95,20 +141,19 @@ function overwriteRules<F extends Fault>(
       return () => host!.kill()();
     },
   };
-  return rules;
 }
 
 /** Defines a fault that kills a server and alters its files. The server restarts when it ends. */
 function alterFilesRules<F extends Fault>(
   catalogueId: string,
   alterFiles: (image: DiskImage, randomBits: number) => DiskImage | undefined,
-) {
-  const rules: FaultRules<F> = {
+): FaultRules<F> {
+  return {
     ids: [catalogueId, 'D13'],
     expected: 'detected',
     effectiveWhen: detectedDescription,
     destroysStateOf: ({ host }) => [host!],
-    begin: ({ host, seed, number, mattered }: FaultContext<F>) => {
+    begin: ({ host, seed, number, mattered }) => {
       const heal = host!.kill();
       const folder = host!.folder.copy();
       const files = alterFiles(folder.files, draw(seed, purposes.harm, host!.number, number));
@@ -121,33 +166,4 @@ function alterFilesRules<F extends Fault>(
       };
     },
   };
-  return rules;
 }
-
-export const bitRot = overwriteRules<FaultOf<'bitRot'>>('D7', flipBit);
-export const misdirected = overwriteRules<FaultOf<'misdirected'>>('D8', misdirectSector);
-export const loseFile = alterFilesRules<FaultOf<'loseFile'>>('D9', withoutFile);
-export const truncateFile = alterFilesRules<FaultOf<'truncateFile'>>('D9', withTruncatedFile);
-
-export const damageSnapshot: FaultRules<FaultOf<'damageSnapshot'>> = {
-  ids: ['D7', 'D9'],
-  expected: 'masked',
-  effectiveWhen: 'the server detected it',
-  destroysStateOf: ({ host }) => [host!],
-  begin: ({ host, seed, number, mattered }) => {
-    const { actor, disk, folder } = host!;
-    const base = actor?.snapshot?.context.snapshot.base;
-    // Skip a server that is still restoring the snapshot, because it has no intact copy in memory.
-    if (base === undefined || actor!.lastApplied < base.index) return noopHeal;
-    const file = snapshotFileName(base);
-    const bytes = disk.image().get(file);
-    if (bytes === undefined || folder.hasLostState) return noopHeal;
-    const randomBits = draw(seed, purposes.harm, host!.number, number);
-    const overwrite = flipBit(new Map([[file, bytes]]), randomBits)!;
-    if (randomBits % 3 === 0) disk.overwrite(file, overwrite.offset, overwrite.bytes);
-    else if (randomBits % 3 === 1) disk.truncate(file, overwrite.offset);
-    else disk.unlink(file);
-    folder.markDamaged({ isCorrupt: true, snapshotIndex: base.index, mattered });
-    return noopHeal;
-  },
-};

@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest';
 import { load, start } from '../../properties/support/busyRun.js';
 import { benign } from '../schedule.js';
 import type { FaultEvent, StepEvent, TraceEvent } from '../trace.js';
-import { type Deed, isTrigger, triggerDescriptions } from './detectTriggers.js';
 import type { Fault } from './fault.js';
+import { type Deed, isTrigger, triggerDescriptions } from './trigger.js';
 
 const snapshots = {
   settings: { snapshotAfterEntries: 4, trailingEntriesMax: 0, chunkBytesMax: 50 },

@@ -8,8 +8,6 @@ import { roleOf, type ServerSnapshot } from '../../machines/server.js';
 import { leaderOf, type SimulatedServer } from '../simulatedServer.js';
 import type { Deed } from './trigger.js';
 
-export { type Deed, isTrigger, triggerDescriptions } from './trigger.js';
-
 /**
  * Returns the triggers that a step fires. Other triggers are detected elsewhere: votes by the
  * network, segment changes by the disk, and the rest by {@link durabilityTriggersOf}.

@@ -3,10 +3,10 @@
 import type { Host } from '../host.js';
 import type { ActiveFaults } from '../network/activeFaults.js';
 import type { VirtualClock } from '../time/virtualClock.js';
-import type { Fault } from './fault.js';
+import type { Fault, FaultKind } from './fault.js';
 import type { Heal } from './heal.js';
 
-export type FaultOf<K extends Fault['kind']> = Extract<Fault, { kind: K }>;
+export type FaultOf<K extends FaultKind> = Extract<Fault, { kind: K }>;
 
 export interface FaultContext<F extends Fault = Fault> {
   readonly fault: F;
@@ -48,3 +48,6 @@ export interface FaultRules<F extends Fault = Fault> {
   ): readonly Host<any, any>[];
   begin(context: FaultContext<F>): Heal;
 }
+
+/** Maps each fault kind to its implementation. */
+export type FaultTable = { readonly [K in FaultKind]: FaultRules<FaultOf<K>> };

@@ -9,17 +9,12 @@ import type { FaultCount } from '../run.js';
 import { resolveTarget } from '../simulatedServer.js';
 import type { VirtualClock } from '../time/virtualClock.js';
 import type { Tracer } from '../tracer.js';
-import {
-  type Deed,
-  durabilityTriggersOf,
-  isTrigger,
-  isVote,
-  triggersOf,
-} from './detectTriggers.js';
+import { durabilityTriggersOf, isVote, triggersOf } from './detectTriggers.js';
 import { type Fault, type FaultWindow, targetOf } from './fault.js';
 import { beginFault, isSurvivable } from './faults.js';
 import { type Heal, noopHeal } from './heal.js';
 import { requestMembers } from './memberChangeRequests.js';
+import { type Deed, isTrigger } from './trigger.js';
 
 /** No scheduled fault starts before this time, in ms, because bootstrapping is not under test. */
 const bootstrapMs = 10;

@@ -2,114 +2,15 @@
 
 import { type Halves, isQuorum } from '../../machines/quorum.js';
 import type { MembershipTracker } from '../membershipTracker.js';
-import {
-  bitRot,
-  damageSnapshot,
-  loseFile,
-  misdirected,
-  rejoin,
-  restoreCopy,
-  swap,
-  truncateFile,
-  wipe,
-} from './dataLossFaults.js';
-import type { Fault, FaultKind } from './fault.js';
-import type { FaultContext, FaultRules } from './faultContext.js';
+import { dataLossFaults } from './dataLossFaults.js';
+import type { FaultKind } from './fault.js';
+import type { FaultContext, FaultRules, FaultTable } from './faultContext.js';
 import type { Heal } from './heal.js';
-import {
-  change,
-  clockJump,
-  crash,
-  crashAll,
-  crashLoop,
-  drift,
-  failRead,
-  failSync,
-  failWrite,
-  fullDisk,
-  impatient,
-  kill,
-  outOfMemory,
-  pause,
-  secondProcess,
-  slowDisk,
-  sluggish,
-  stall,
-  stallDisk,
-  strobe,
-  transfer,
-} from './hostFaults.js';
-import {
-  bridge,
-  clog,
-  corruption,
-  deafen,
-  delay,
-  duplication,
-  flap,
-  isolate,
-  latency,
-  loss,
-  lossOf,
-  mute,
-  partition,
-  replay,
-  ring,
-  slowLink,
-  throttle,
-} from './networkFaults.js';
+import { hostFaults } from './hostFaults.js';
+import { networkFaults } from './networkFaults.js';
 
-export const faultRules: {
-  readonly [K in FaultKind]: FaultRules<Extract<Fault, { kind: K }>>;
-} = {
-  partition,
-  isolate,
-  mute,
-  deafen,
-  bridge,
-  ring,
-  flap,
-  loss,
-  lossOf,
-  duplication,
-  replay,
-  corruption,
-  delay,
-  latency,
-  slowLink,
-  throttle,
-  clog,
-  crash,
-  crashLoop,
-  crashAll,
-  kill,
-  pause,
-  sluggish,
-  stall,
-  outOfMemory,
-  slowDisk,
-  stallDisk,
-  failSync,
-  failWrite,
-  failRead,
-  fullDisk,
-  clockJump,
-  strobe,
-  drift,
-  impatient,
-  transfer,
-  change,
-  wipe,
-  rejoin,
-  swap,
-  restoreCopy,
-  secondProcess,
-  bitRot,
-  misdirected,
-  loseFile,
-  truncateFile,
-  damageSnapshot,
-};
+/** The order of the kinds matters: it determines which schedules a search generates from a seed. */
+export const faultRules: FaultTable = { ...networkFaults, ...hostFaults, ...dataLossFaults };
 
 /** The fault kinds within Raft's fault model, under which all invariants must hold. */
 export const survivableKinds: readonly FaultKind[] = (

@@ -6,8 +6,7 @@ import type { ServerId } from '../../machines/entry.js';
 import { votersOf } from '../../machines/membershipChange.js';
 import { leaderOf, type SimulatedServer } from '../simulatedServer.js';
 import type { VirtualClock } from '../time/virtualClock.js';
-import type { Heal } from './heal.js';
-import type { OnFaultEffect } from './overlappingFaults.js';
+import type { Heal, OnFaultEffect } from './heal.js';
 
 const retryIntervalMs = 10;
 

@@ -1,7 +1,7 @@
 /** The JSON schema of faults, with one variant for each kind. */
 import type { MessageType } from '../../machines/messages.js';
-import { triggerDescriptions } from '../faults/detectTriggers.js';
 import type { Fault, FaultKind } from '../faults/fault.js';
+import { triggerDescriptions } from '../faults/trigger.js';
 import type { Schema } from './schema.js';
 
 /** The schema of a trigger, which is the event that a fault waits for before it starts. */

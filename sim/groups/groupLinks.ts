@@ -2,8 +2,7 @@
 import { jsonCodec } from '../../actors/applying/stateMachine.js';
 import type { Clock } from '../../actors/time/clock.js';
 import type { ServerId } from '../../machines/entry.js';
-import type { Heal } from '../faults/heal.js';
-import { addActiveFault } from '../faults/overlappingFaults.js';
+import { addActiveFault, type Heal } from '../faults/heal.js';
 import type { Simulation } from '../simulation.js';
 import { exactClock } from '../time/exactClock.js';
 import type { VirtualClock } from '../time/virtualClock.js';
@@ -38,7 +37,7 @@ export class GroupLinks {
 
   /** Partitions a group from all other groups, until the returned function is called. */
   cutOff(group: string): Heal {
-    return addActiveFault(this.#cutOffs, { group }, () => {});
+    return addActiveFault(this.#cutOffs, { group });
   }
 
   isCutOff(group: string): boolean {

@@ -3,13 +3,13 @@
  * the process is slowed, and queued while the process is paused.
  */
 
-import type { Heal } from '../faults/heal.js';
 import {
   addActiveFault,
   addFaultCallback,
+  type Heal,
   type OnFaultEffect,
   reportFaultEffect,
-} from '../faults/overlappingFaults.js';
+} from '../faults/heal.js';
 import type { VirtualClock } from './virtualClock.js';
 
 /** The kinds of queued work, in the order they run after a pause. Outputs are unsent messages. */
@@ -48,7 +48,7 @@ export class ProcessScheduler {
 
   /** Delays all inputs and timers by `extraMs`. */
   slow(extraMs: number, onEffect: OnFaultEffect): Heal {
-    return addActiveFault(this.#slowdowns, { extraMs, mattered: onEffect }, () => {});
+    return addActiveFault(this.#slowdowns, { extraMs, mattered: onEffect });
   }
 
   /** Calls `run` as soon as the active pauses and slowdowns allow. */
