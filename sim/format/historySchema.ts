@@ -12,7 +12,6 @@ const registerKey: Schema = {
 };
 const registerValue: Schema = { type: ['string', 'number', 'null'] };
 
-const listKey: Schema = { type: 'string' };
 const listValue: Schema = { type: ['string', 'number'] };
 
 function objectSchema(
@@ -99,8 +98,8 @@ export const historySchemas: Readonly<Record<HistoryModel, Schema>> = {
         description: 'The steps in order. No value may be appended to the same key twice.',
         items: {
           oneOf: [
-            objectSchema({ type: { const: 'append' }, key: listKey, value: listValue }),
-            objectSchema({ type: { const: 'read' }, key: listKey }),
+            objectSchema({ type: { const: 'append' }, key: stringSchema, value: listValue }),
+            objectSchema({ type: { const: 'read' }, key: stringSchema }),
           ],
         },
       },

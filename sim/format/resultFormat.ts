@@ -1,31 +1,22 @@
 /** The schemas of the JSON results of `simulate`, `merge` and `replay`. */
 
 import { groupsScheduleSchema, scheduleSchema } from './scheduleFormat.js';
-import type { Schema } from './schema.js';
+import { type Schema, strictObject } from './schema.js';
 
 const countSchema: Schema = { type: 'integer', minimum: 0 };
 const countsSchema: Schema = { type: 'object', additionalProperties: countSchema };
 const { $schema, ...clusterSchedule } = scheduleSchema;
 const { $schema: _, ...groupsSchedule } = groupsScheduleSchema;
-const schedule: Schema = {
-  anyOf: [clusterSchedule, groupsSchedule],
-};
+const schedule: Schema = { anyOf: [clusterSchedule, groupsSchedule] };
 
 /** The schema of the options that define a campaign, which is a series of simulation runs. */
-const scopeSchema: Schema = {
-  type: 'object',
-  description: 'The options of the campaign. All its shards agree on everything but shard.',
-  additionalProperties: false,
-  required: ['runs', 'shard'],
-  properties: {
+const scopeSchema: Schema = strictObject(
+  {
     runs: { ...countSchema, description: 'The total over all shards.' },
-    shard: {
-      type: 'object',
-      description: 'The part of the runs that this result covers, counted from 0.',
-      additionalProperties: false,
-      required: ['index', 'of'],
-      properties: { index: countSchema, of: { type: 'integer', minimum: 1 } },
-    },
+    shard: strictObject(
+      { index: countSchema, of: { type: 'integer', minimum: 1 } },
+      { description: 'The part of the runs that this result covers, counted from 0.' },
+    ),
     servers: { type: 'array', description: 'Cluster sizes, if restricted.', items: countSchema },
     faults: {
       type: 'array',
@@ -38,7 +29,11 @@ const scopeSchema: Schema = {
       description: 'The digest of the schedule, if all runs used the same.',
     },
   },
-};
+  {
+    description: 'The options of the campaign. All its shards agree on everything but shard.',
+    optional: ['servers', 'faults', 'groups', 'schedule'],
+  },
+);
 
 const violationFields: Readonly<Record<string, Schema>> = {
   law: { type: 'string' },
@@ -57,20 +52,10 @@ const commonFields: Readonly<Record<string, Schema>> = {
   faults: {
     type: 'object',
     description: 'How often each fault kind was injected, and how often it had an effect.',
-    additionalProperties: {
-      type: 'object',
-      additionalProperties: false,
-      required: ['fired', 'mattered'],
-      properties: { fired: countSchema, mattered: countSchema },
-    },
+    additionalProperties: strictObject({ fired: countSchema, mattered: countSchema }),
   },
   sometimes: { ...countsSchema, description: 'Coverage counters of the invariants.' },
 };
-
-function strictObject(properties: Readonly<Record<string, Schema>>): Schema {
-  const required = Object.keys(properties);
-  return { type: 'object', additionalProperties: false, required, properties };
-}
 
 /** The last line of `replay --json`: the result of the traced run. */
 export const runResultSchema: Schema = {
@@ -99,25 +84,7 @@ export const runResultSchema: Schema = {
 export const resultSchema: Schema = {
   $schema: $schema!,
   title: 'The result of a campaign of the raftchart simulator',
-  type: 'object',
-  additionalProperties: false,
-  required: [
-    'ok',
-    'seed',
-    'runs',
-    'scope',
-    'virtualMs',
-    'wallMs',
-    'events',
-    'digest',
-    'violations',
-    'broken',
-    'faults',
-    'sometimes',
-    'missed',
-    'transitions',
-  ],
-  properties: {
+  ...strictObject({
     ok: { type: 'boolean', description: 'Whether all invariants held in every run.' },
     seed: {
       ...countSchema,
@@ -132,17 +99,12 @@ export const resultSchema: Schema = {
     violations: {
       type: 'array',
       description: 'The first runs that violated an invariant, each with a minimized schedule.',
-      items: {
-        type: 'object',
-        additionalProperties: false,
-        required: ['run', 'law', 'sentence', 'detail', 'at', 'server', 'seed', 'schedule'],
-        properties: {
-          run: { ...countSchema, description: 'The number of the run in the campaign, from 0.' },
-          ...violationFields,
-          seed: countSchema,
-          schedule,
-        },
-      },
+      items: strictObject({
+        run: { ...countSchema, description: 'The number of the run in the campaign, from 0.' },
+        ...violationFields,
+        seed: countSchema,
+        schedule,
+      }),
     },
     broken: { ...countsSchema, description: 'How many runs violated each invariant.' },
     faults: commonFields.faults!,
@@ -152,16 +114,13 @@ export const resultSchema: Schema = {
       description: 'Required coverage counters that stayed at 0.',
       items: { type: 'string' },
     },
-    transitions: {
-      type: 'object',
-      description: 'Transition coverage of the statecharts.',
-      additionalProperties: false,
-      required: ['taken', 'total', 'untaken'],
-      properties: {
+    transitions: strictObject(
+      {
         taken: countSchema,
         total: countSchema,
         untaken: { type: 'array', items: { type: 'string' } },
       },
-    },
-  },
+      { description: 'Transition coverage of the statecharts.' },
+    ),
+  }),
 };

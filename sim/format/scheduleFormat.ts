@@ -8,7 +8,7 @@ import { faultSchema, triggerSchema } from './faultSchema.js';
 import { validateGroups, withGroupFields } from './groupsScheduleSchema.js';
 import { lineOfPath } from './jsonLocation.js';
 import { BadInput, parseJson } from './parseJson.js';
-import { pathText, type Schema } from './schema.js';
+import { pathText, type Schema, strictObject } from './schema.js';
 
 /** A test case: a schedule and a seed. */
 export interface Case<C = number> {
@@ -87,17 +87,15 @@ export const scheduleSchema: Schema = {
       maxItems: 10_000,
       description:
         'Faults. Each starts at the time at, or at the next trigger when, and lasts for dur.',
-      items: {
-        type: 'object',
-        additionalProperties: false,
-        required: ['at', 'dur', 'fault'],
-        properties: {
+      items: strictObject(
+        {
           at: timeSchema,
           when: triggerSchema,
           dur: durationSchema,
           fault: faultSchema,
         },
-      },
+        { optional: ['when'] },
+      ),
     },
     load: {
       type: 'array',
@@ -106,11 +104,8 @@ export const scheduleSchema: Schema = {
         'Client requests: command is a number to add to a running sum; without it, the ' +
         'sum is read. Clients numbered 5 and above use sessions and may connect to any ' +
         'server.',
-      items: {
-        type: 'object',
-        additionalProperties: false,
-        required: ['at', 'client'],
-        properties: {
+      items: strictObject(
+        {
           at: timeSchema,
           client: { type: 'integer', minimum: 0, maximum: 99 },
           command: { type: 'number', minimum: -1e9, maximum: 1e9 },
@@ -127,24 +122,23 @@ export const scheduleSchema: Schema = {
             description: 'Stops a session client permanently instead of sending a request.',
           },
         },
-      },
+        { optional: ['command', 'server', 'abortAfterMs', 'stop'] },
+      ),
     },
     deviations: {
       type: 'array',
       maxItems: 100_000,
       description: 'Drops or delays single messages: the nth from one server to another.',
-      items: {
-        type: 'object',
-        additionalProperties: false,
-        required: ['from', 'to', 'message'],
-        properties: {
+      items: strictObject(
+        {
           from: server,
           to: server,
           message: { type: 'integer', minimum: 1 },
           drop: { const: true },
           extraMs: durationSchema,
         },
-      },
+        { optional: ['drop', 'extraMs'] },
+      ),
     },
     latencyMs: {
       type: 'number',

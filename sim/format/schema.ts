@@ -30,6 +30,16 @@ export interface Schema {
   readonly anyOf?: readonly Schema[];
 }
 
+/** Returns the schema of an object with these properties only. They are required by default. */
+export function strictObject(
+  properties: Readonly<Record<string, Schema>>,
+  { description, optional = [] }: { description?: string; optional?: readonly string[] } = {},
+): Schema {
+  const required = Object.keys(properties).filter((name) => !optional.includes(name));
+  const documentation = description !== undefined && { description };
+  return { type: 'object', ...documentation, additionalProperties: false, required, properties };
+}
+
 export interface ValidationError {
   readonly path: readonly (string | number)[];
   /** The actual and the expected value, as in `is 140, and has to be a number up to 100`. */

@@ -3,7 +3,7 @@ import type { ServerId } from '../../machines/entry.js';
 import type { TraceEvent } from '../trace.js';
 import { faultSchema } from './faultSchema.js';
 import { runResultSchema } from './resultFormat.js';
-import type { Schema } from './schema.js';
+import { type Schema, strictObject } from './schema.js';
 
 /** The first line of a trace. */
 export interface TraceHeader {
@@ -33,25 +33,17 @@ function eventSchema(
   properties: Readonly<Record<string, Schema>>,
   optional: readonly string[] = [],
 ): Schema {
-  const allFields: Readonly<Record<string, Schema>> = {
-    type: { const: type },
-    ...eventFields,
-    ...properties,
-  };
-  const required = Object.keys(allFields).filter((name) => !optional.includes(name));
-  return { type: 'object', additionalProperties: false, required, properties: allFields };
+  return strictObject({ type: { const: type }, ...eventFields, ...properties }, { optional });
 }
 
-const groupFault: Schema = {
-  type: 'object',
-  additionalProperties: false,
-  required: ['kind', 'group'],
-  properties: {
+const groupFault: Schema = strictObject(
+  {
     kind: { enum: ['cutOff', 'lost', 'recovered'] },
     group: { type: 'string' },
     survivor: count,
   },
-};
+  { optional: ['survivor'] },
+);
 const faultFields = {
   count: { type: 'integer', minimum: 1 },
   fault: { anyOf: [faultSchema, groupFault] },
@@ -64,18 +56,15 @@ export const traceSchema: Schema = {
   $schema: 'https://json-schema.org/draft/2020-12/schema',
   title: 'A line of a trace of the raftchart simulator',
   oneOf: [
-    {
-      type: 'object',
-      description: 'The first line.',
-      additionalProperties: false,
-      required: ['type', 'version', 'seed', 'servers'],
-      properties: {
+    strictObject(
+      {
         type: { const: 'trace' },
         version: { const: 1 },
         seed: count,
         servers: { type: 'array', items: server },
       },
-    },
+      { description: 'The first line.' },
+    ),
     eventSchema(
       'step',
       {
@@ -90,12 +79,7 @@ export const traceSchema: Schema = {
         guards: {
           type: 'array',
           description: 'The result of each guard, with --guards.',
-          items: {
-            type: 'object',
-            additionalProperties: false,
-            required: ['guard', 'holds'],
-            properties: { guard: { type: 'string' }, holds: { type: 'boolean' } },
-          },
+          items: strictObject({ guard: { type: 'string' }, holds: { type: 'boolean' } }),
         },
       },
       ['from', 'votedFor', 'guards'],
