@@ -1,6 +1,8 @@
 /** Reduces a large chart to its upper levels, or to one state and its descendants. */
-import { type Chart, type ChartState, type ChartTransition, statesOf } from './chart.js';
-import { asFinalState } from './topLevelState.js';
+
+import { type Chart, type ChartState, statesOf } from './chart.js';
+import { groupBy } from './drawing/edges.js';
+import { asFinalState, retargeter } from './topLevelState.js';
 import { findState } from './withActive.js';
 
 /**
@@ -16,10 +18,7 @@ export function withDepth(chart: Chart, depth: number): Chart {
     else for (const { id } of statesOf(state)) visibleIdById.set(id, state.id);
   };
   collectHiddenStates(chart, 0);
-  const retarget = <T extends { readonly targets: readonly string[] }>(transition: T): T => ({
-    ...transition,
-    targets: [...new Set(transition.targets.map((id) => visibleIdById.get(id) ?? id))],
-  });
+  const retarget = retargeter(visibleIdById);
   const truncateState = (state: ChartState): ChartState => {
     const retargeted = { ...state, transitions: state.transitions.map(retarget) };
     if (!visibleIdById.has(state.id) || state.states.length === 0) {
@@ -30,7 +29,10 @@ export function withDepth(chart: Chart, depth: number): Chart {
     const exitTransitions = hiddenDescendants
       .flatMap(({ transitions }) => transitions.map(retarget))
       .filter(({ targets }) => targets.some((id) => id !== state.id));
-    const transitions = groupedByEvent([...exitTransitions, ...retargeted.transitions]);
+    const transitions = groupBy(
+      [...exitTransitions, ...retargeted.transitions],
+      ({ event }) => event,
+    ).flat();
     const hiddenStates = hiddenDescendants.length;
     return {
       ...retargeted,
@@ -66,10 +68,4 @@ export function subtreeOf(chart: Chart, name: string): Chart {
     initial: { rules: [], targets: [subtree.id] },
     states: [subtree, ...exitTargets.map(asFinalState)],
   };
-}
-
-function groupedByEvent(transitions: readonly ChartTransition[]): readonly ChartTransition[] {
-  const order = new Map<string, number>();
-  for (const { event } of transitions) if (!order.has(event)) order.set(event, order.size);
-  return transitions.toSorted((a, b) => order.get(a.event)! - order.get(b.event)!);
 }

@@ -1,5 +1,5 @@
 /** Cuts a chart down to one top-level state, such as one role of a server. */
-import { type Chart, type ChartState, type ChartTransition, statesOf } from './chart.js';
+import { type Chart, type ChartState, statesOf } from './chart.js';
 import { edgesOf } from './drawing/edges.js';
 import { suggestName } from './withActive.js';
 
@@ -20,15 +20,18 @@ export function partOf(chart: Chart, name: string): Chart {
   const topLevelIdOf = new Map(
     others.flatMap((other) => statesOf(other).map(({ id }) => [id, other.id] as const)),
   );
-  const retarget = <T extends { readonly targets: readonly string[] }>(transition: T): T => ({
-    ...transition,
-    targets: [...new Set(transition.targets.map((id) => topLevelIdOf.get(id) ?? id))],
+  const retarget = retargeter(topLevelIdOf);
+  const retargetDeep = (state: ChartState): ChartState => ({
+    ...state,
+    transitions: state.transitions.map(retarget),
+    states: state.states.map(retargetDeep),
   });
   const reducedChart: Chart = {
-    ...retargetState(chart, retarget),
+    ...chart,
+    transitions: chart.transitions.map(retarget),
     ...(chart.initial && { initial: { rules: [], targets: [part.id] } }),
     states: chart.states.map((state) =>
-      state === part ? retargetDeep(part, retarget) : asFinalState(state),
+      state === part ? retargetDeep(part) : asFinalState(state),
     ),
   };
   const targetIds = new Set(edgesOf(reducedChart).map(({ to }) => to));
@@ -38,21 +41,12 @@ export function partOf(chart: Chart, name: string): Chart {
   };
 }
 
-function retargetDeep(
-  state: ChartState,
-  retarget: (transition: ChartTransition) => ChartTransition,
-): ChartState {
-  return {
-    ...retargetState(state, retarget),
-    states: state.states.map((child) => retargetDeep(child, retarget)),
-  };
-}
-
-function retargetState(
-  state: ChartState,
-  retarget: (transition: ChartTransition) => ChartTransition,
-) {
-  return { ...state, transitions: state.transitions.map(retarget) };
+/** Returns a function that replaces the targets of a transition as `newIds` maps them. */
+export function retargeter(newIds: ReadonlyMap<string, string>) {
+  return <T extends { readonly targets: readonly string[] }>(transition: T): T => ({
+    ...transition,
+    targets: [...new Set(transition.targets.map((id) => newIds.get(id) ?? id))],
+  });
 }
 
 export function asFinalState({ id, name, isActive }: ChartState): ChartState {

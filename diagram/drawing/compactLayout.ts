@@ -17,6 +17,7 @@ import {
   type PlacedEdge,
   type PlacedState,
   type Point,
+  type Size,
   textFontSize,
 } from './drawing.js';
 import { type Edge, edgesOf, isNeverTaken, labelOf } from './edges.js';
@@ -24,6 +25,7 @@ import { type Grid, gridLayout } from './gridLayout.js';
 import {
   dotSize,
   type EdgeToPlace,
+  type ElkOptions,
   elkEdgeOf,
   initialDotId,
   initialEdgesOf,
@@ -45,8 +47,6 @@ const layeredChildrenMax = 60;
 /** A layout in rows is tried only for a state with at least this many children. */
 const gridChildrenMin = 4;
 
-type ElkOptions = Readonly<Record<string, string>>;
-
 const baseOptions: ElkOptions = {
   'elk.algorithm': 'layered',
   'elk.edgeRouting': 'ORTHOGONAL',
@@ -63,11 +63,6 @@ const baseOptions: ElkOptions = {
   'elk.layered.cycleBreaking.strategy': 'DEPTH_FIRST',
   'elk.layered.nodePlacement.strategy': 'NETWORK_SIMPLEX',
 };
-
-interface Size {
-  readonly width: number;
-  readonly height: number;
-}
 
 /** One arrangement of a state: its size, and its content relative to its top left corner. */
 type Shape = Drawing;

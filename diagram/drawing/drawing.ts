@@ -4,17 +4,19 @@
  * downwards.
  */
 import type { ChartState } from '../chart.js';
-import type { TextLine } from './textLayout.js';
+import { maxLineWidth, type TextLine } from './textLayout.js';
 
 export interface Point {
   readonly x: number;
   readonly y: number;
 }
 
-export interface Box extends Point {
+export interface Size {
   readonly width: number;
   readonly height: number;
 }
+
+export interface Box extends Point, Size {}
 
 /** A positioned line of text. `y` is its baseline, and `x` its start or middle (see `anchor`). */
 export interface PlacedLine extends Point {
@@ -24,9 +26,7 @@ export interface PlacedLine extends Point {
 }
 
 /** The content of a state's box, relative to the box's top left corner. */
-export interface Card {
-  readonly width: number;
-  readonly height: number;
+export interface Card extends Size {
   readonly texts: readonly PlacedLine[];
   /** The y offsets of the horizontal separator lines. */
   readonly rulers: readonly number[];
@@ -66,9 +66,7 @@ export interface PlacedEdge {
   readonly isNeverTaken: boolean;
 }
 
-export interface Drawing {
-  readonly width: number;
-  readonly height: number;
+export interface Drawing extends Size {
   /** The positioned states, with parents before their children. */
   readonly states: readonly PlacedState[];
   /** The centres of the dots that mark initial states. */
@@ -86,3 +84,7 @@ export const historyCircleOffset = 16;
 
 /** The number of characters at which an edge label wraps. */
 export const labelLengthMax = 46;
+
+export function labelSize(lines: readonly TextLine[] = []): Size {
+  return { width: maxLineWidth(lines, textFontSize), height: lines.length * lineHeight };
+}

@@ -8,16 +8,13 @@
  * circuit diagram.
  */
 import { maxOf } from '../../machines/arrays.js';
-import { type Box, lineHeight, type PlacedEdge, type Point, textFontSize } from './drawing.js';
+import { type Box, labelSize, type PlacedEdge, type Point, type Size } from './drawing.js';
 import { type EdgeToPlace, margin } from './layeredLayout.js';
-import { maxLineWidth } from './textLayout.js';
 
 const trackGap = 9;
 const boxGap = 22;
 /** The distance of a straight arrow from the top of its row. */
 const arrowY = 16;
-
-type Size = Pick<Box, 'width' | 'height'>;
 
 export interface Grid extends Size {
   /** The placed boxes, by id. A box may have been widened to fit its arrows and their labels. */
@@ -53,7 +50,7 @@ export function gridLayout(
   const straightEdges = new Map<string, EdgeToPlace>();
   for (const edge of edges.toReversed())
     if (nextIdById.get(edge.from) === edge.to) straightEdges.set(edge.from, edge);
-  const gapAfter = (id: string) => boxGap + labelSize(straightEdges.get(id)).width;
+  const gapAfter = (id: string) => boxGap + labelSize(straightEdges.get(id)?.lines).width;
   const rows: string[][] = [];
   let usedWidth = Number.POSITIVE_INFINITY;
   for (const id of boxOrder) {
@@ -75,7 +72,7 @@ export function gridLayout(
       { x: from.x + from.width, y },
       { x: to.x, y },
     ];
-    return { ...edge, route, label: { x: route[0]!.x + 7, y: y + 3, ...labelSize(edge) } };
+    return { ...edge, route, label: { x: route[0]!.x + 7, y: y + 3, ...labelSize(edge.lines) } };
   });
   let sideX = width;
   for (const bus of buses) {
@@ -92,7 +89,7 @@ export function gridLayout(
       const isSameRow = channels.get(stub.id) === hubChannel;
       const detour = isSameRow ? [] : [start, end].map((path) => ({ x: sideX, y: path[1]!.y }));
       const routeFromHub = [...start, ...detour, ...end.toReversed()];
-      const label = { x: stub.x + 6, y: labelsY, ...labelSize(edge) };
+      const label = { x: stub.x + 6, y: labelsY, ...labelSize(edge.lines) };
       placedEdges.push({
         ...edge,
         route: bus.isHubSource ? routeFromHub : routeFromHub.toReversed(),
@@ -120,7 +117,7 @@ function placeRows(
   for (const bus of buses) {
     stubsById.get(bus.hub.id)!.push([bus.hub, bus, 0]);
     for (const [edge, stub] of bus.spokes)
-      stubsById.get(stub.id)!.push([stub, bus, labelSize(edge).height]);
+      stubsById.get(stub.id)!.push([stub, bus, labelSize(edge.lines).height]);
   }
   const boxes = new Map<string, Box>();
   const channels = new Map<string, Channel>();
@@ -136,11 +133,11 @@ function placeRows(
       const top = y + Math.max(0, arrowY - size.height / 2);
       boxes.set(id, { x, y: top, width: boxWidth, height: size.height });
       width = Math.max(width, x + boxWidth);
-      x += boxWidth + boxGap + labelSize(straightEdges.get(id)).width;
+      x += boxWidth + boxGap + labelSize(straightEdges.get(id)?.lines).width;
     }
     const stubs = row.flatMap((id) => stubsById.get(id)!);
     const heightOf = (id: string) =>
-      Math.max(sizes.get(id)!.height, arrowY + 3 + labelSize(straightEdges.get(id)).height);
+      Math.max(sizes.get(id)!.height, arrowY + 3 + labelSize(straightEdges.get(id)?.lines).height);
     const labelsY = y + maxOf(row.map(heightOf)) + 6;
     y = labelsY + maxOf([8, ...stubs.map(([, , labelHeight]) => labelHeight)]);
     const tracks = new Map<Bus, number>();
@@ -170,7 +167,7 @@ function busesOf(edges: readonly EdgeToPlace[]): readonly Bus[] {
       spokes: new Map(),
     };
     buses.set(key, bus);
-    bus.spokes.set(edge, { id, slot: 16 + labelSize(edge).width, x: 0 });
+    bus.spokes.set(edge, { id, slot: 16 + labelSize(edge.lines).width, x: 0 });
   }
   return [...buses.values()];
 }
@@ -189,9 +186,4 @@ function depthFirstOrder(ids: readonly string[], edges: readonly EdgeToPlace[]):
       stack.push(next);
   }
   return [...boxOrder];
-}
-
-function labelSize(edge: EdgeToPlace | undefined): Size {
-  const lines = edge?.lines ?? [];
-  return { width: maxLineWidth(lines, textFontSize), height: lines.length * lineHeight };
 }

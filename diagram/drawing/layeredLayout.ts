@@ -12,15 +12,15 @@ import {
   type Card,
   type Drawing,
   labelLengthMax,
-  lineHeight,
+  labelSize,
+  type PlacedEdge,
   type PlacedState,
   type Point,
-  textFontSize,
 } from './drawing.js';
 import { type Edge, edgesOf, eventsNamedMax, isNeverTaken, labelOf, mainEdges } from './edges.js';
 import { layoutKey, type PackedLayout, packLayout, unpackLayout } from './packedLayout.js';
 import { cardOf } from './stateBoxLayout.js';
-import { maxLineWidth, type TextLine, wrap } from './textLayout.js';
+import { type TextLine, wrap } from './textLayout.js';
 
 export const dotSize = 10;
 const dotIdPrefix = 'start of ';
@@ -57,13 +57,7 @@ const compactOptions = {
 };
 
 /** An edge to lay out, with its label. `from` is the id of a state or of an initial dot. */
-export interface EdgeToPlace {
-  readonly from: string;
-  readonly to: string;
-  readonly lines: readonly TextLine[];
-  readonly isMain: boolean;
-  readonly isNeverTaken: boolean;
-}
+export type EdgeToPlace = Omit<PlacedEdge, 'route' | 'label'>;
 
 /**
  * Positions every state, edge and label of a chart. Rejects if the chart has no shipped layout and
@@ -97,7 +91,7 @@ async function loadElk() {
   return elkjs.default;
 }
 
-type ElkOptions = Readonly<Record<string, string>>;
+export type ElkOptions = Readonly<Record<string, string>>;
 
 /** The input of a layout, with the sizes of its parts already measured. */
 interface LayoutInput {
@@ -274,8 +268,7 @@ export function elkEdgeOf(
 ): ElkExtendedEdge {
   const label = {
     text: ' ', // ELK skips a label without text
-    width: maxLineWidth(lines, textFontSize),
-    height: lines.length * lineHeight,
+    ...labelSize(lines),
     layoutOptions: { 'elk.edgeLabels.placement': 'CENTER' },
   };
   const labels = lines.length === 0 ? [] : [label];

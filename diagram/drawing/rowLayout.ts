@@ -10,6 +10,7 @@ import { type Chart, statesOf } from '../chart.js';
 import {
   type Box,
   type Drawing,
+  labelSize,
   lineHeight,
   type PlacedEdge,
   type PlacedState,
@@ -103,8 +104,7 @@ function placeStraightEdge(edge: Edge, from: Box, to: Box): PlacedEdge {
   const y = from.y + from.height / 2;
   const [left, right] = [from.x + from.width, to.x];
   const lines = straightEdgeLabel(edge);
-  const height = lines.length * lineHeight;
-  const width = maxLineWidth(lines, textFontSize);
+  const { width, height } = labelSize(lines);
   const label = { x: (left + right - width) / 2, y: y - labelGap - height, width, height };
   const route = [left, right].map((x) => ({ x, y }));
   return { ...edge, lines, label, isMain: true, isNeverTaken: isNeverTaken(edge), route };
@@ -116,7 +116,7 @@ function placeLoop(edge: Edge, { x, y, width: stateWidth }: Box): PlacedEdge {
   const [left, right] = [middle - 22, middle + 22];
   const top = y - loopHeight;
   const lines = loopLabel(edge, stateWidth);
-  const [width, height] = [maxLineWidth(lines, textFontSize), lines.length * lineHeight];
+  const { width, height } = labelSize(lines);
   const label = { x: middle - width / 2, y: top - 3 - height, width, height };
   const route = [
     { x: left, y },
@@ -230,7 +230,7 @@ function placeLane(
 ): PlacedEdge {
   const charactersMax = charactersIn(gapEnd - gapStart - 2 * sidePadding, textFontSize);
   const lines: readonly TextLine[] = labelOf(edge).flatMap((line) => wrap(line, charactersMax));
-  const [width, height] = [maxLineWidth(lines, textFontSize), lines.length * lineHeight];
+  const { width, height } = labelSize(lines);
   const [start, laneY] = [rowBottom(row), top + height + laneLabelGap];
   const route = [
     { x: from, y: start },

@@ -8,29 +8,9 @@ import type { Tone } from './textLayout.js';
 /** `auto` follows the viewer's colour scheme, or is light if the renderer cannot detect it. */
 export type Theme = 'light' | 'dark' | 'auto';
 
-/** The colours of one theme. */
-export interface ChartPalette {
-  /** The colour of the picture's background. */
-  readonly background: string;
-  /** The fill colours of leaf states, compound states, final states and overview states. */
-  readonly state: string;
-  readonly compound: string;
-  readonly final: string;
-  readonly overviewState: string;
-  readonly border: string;
-  readonly ruler: string;
-  readonly edge: string;
-  readonly mainEdge: string;
-  /** The fill of an active state. */
-  readonly active: string;
-  /** The row background of a transition that was never taken. `neverEdge` colours its arrow. */
-  readonly neverTaken: string;
-  readonly neverEdge: string;
-  readonly tones: Readonly<Record<Tone, string>>;
-}
-
-export const lightPalette: ChartPalette = {
+export const lightPalette = {
   background: '#ffffff',
+  /** The fill colours of leaf states, compound states, final states and overview states. */
   state: '#ffffff',
   compound: '#f6f8fb',
   final: '#eef1f6',
@@ -39,7 +19,9 @@ export const lightPalette: ChartPalette = {
   ruler: '#e3e8ef',
   edge: '#8592a6',
   mainEdge: '#4338ca',
+  /** The fill of an active state. */
   active: '#fff3c4',
+  /** The row background of a transition that was never taken. `neverEdge` colours its arrow. */
   neverTaken: '#fde8e8',
   neverEdge: '#c2410c',
   tones: {
@@ -50,8 +32,11 @@ export const lightPalette: ChartPalette = {
     target: '#4338ca',
     hint: '#5b6577',
     never: '#b42318',
-  },
+  } satisfies Record<Tone, string>,
 };
+
+/** The colours of one theme. */
+export type ChartPalette = typeof lightPalette;
 
 export const darkPalette: ChartPalette = {
   background: '#0d1117',

@@ -83,7 +83,8 @@ function arrowLines(
   label: readonly string[],
   style: readonly string[],
 ): readonly string[] {
-  const tail = from.states.length > 0 && !statesOf(from).includes(to) ? [tailAttribute(from)] : [];
+  const tail =
+    from.states.length > 0 && !statesOf(from).includes(to) ? [`ltail=${clusterName(from)}`] : [];
   const head = statesOf(to).includes(from) ? [] : headAttributes(to);
   const items = [
     ...(label.length > 0 ? [`label=${formatLabel(label)}`] : []),
@@ -101,10 +102,6 @@ function formatAttributes(items: readonly string[]): string {
 /** Names a state's subgraph. Graphviz draws a box only if the name starts with `cluster`. */
 function clusterName({ id }: ChartState): string {
   return quoted(`cluster ${id}`);
-}
-
-function tailAttribute(state: ChartState): string {
-  return `ltail=${clusterName(state)}`;
 }
 
 function headAttributes(state: ChartState): readonly string[] {
