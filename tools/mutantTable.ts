@@ -1,5 +1,7 @@
 /** Formats the results of mutation testing as a Markdown table and as `docs/mutants.md`. */
+
 import { countText } from '../cli/terminal/formatCount.js';
+import { wrapText } from '../cli/terminal/wrapText.js';
 import { allMutants, mutantTopics } from '../properties/mutants/allMutants.js';
 import { redundantParts } from '../properties/mutants/equivalentMutants.js';
 import type { Mutant } from '../properties/mutants/mutant.js';
@@ -90,13 +92,7 @@ function summary(verdicts: Verdicts): string {
 const columnsMax = 120;
 
 function wrapParagraph(text: string): string {
-  const lines = [''];
-  for (const word of text.split(/\s+/u)) {
-    const line = `${lines[lines.length - 1]} ${word}`.trim();
-    if (line.length <= columnsMax) lines[lines.length - 1] = line;
-    else lines.push(word);
-  }
-  return lines.join('\n');
+  return wrapText(text.replaceAll(/\s+/gu, ' '), '', columnsMax).join('\n');
 }
 
 function rowCells({ id, bug }: Mutant, verdict: MutantVerdict | undefined): string[] {

@@ -157,21 +157,9 @@ function parseCount(name: string, text: string | undefined, defaultValue: number
   throw new RangeError(`--${name}: ${text} is not a positive integer`);
 }
 
-function runFromArguments(): Promise<number> {
-  try {
-    return main(parseOptions(process.argv.slice(2)));
-  } catch (error) {
-    process.stderr.write(`mutants: ${(error as Error).message}\n`);
-    return Promise.resolve(2);
-  }
+try {
+  process.exitCode = await main(parseOptions(process.argv.slice(2)));
+} catch (error) {
+  process.stderr.write(`mutants: ${(error as Error).message}\n`);
+  process.exitCode = 2;
 }
-
-runFromArguments().then(
-  (code) => {
-    process.exitCode = code;
-  },
-  (error: Error) => {
-    process.stderr.write(`mutants: ${error.message}\n`);
-    process.exitCode = 2;
-  },
-);
