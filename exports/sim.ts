@@ -1,7 +1,6 @@
 /** `raftchart/sim`: simulates whole clusters in virtual time, in Node or in a browser. */
 export * from '../sim/explore/explore.js';
 export * from '../sim/faults/fault.js';
-export type { ForkOptions } from '../sim/forkOptions.js';
 export { BadInput } from '../sim/format/parseJson.js';
 export { type Case, parseSchedule, scheduleText } from '../sim/format/scheduleFormat.js';
 export { type TraceHeader, traceText } from '../sim/format/traceFormat.js';
@@ -36,7 +35,12 @@ export { type TimeRange, toSvg } from '../sim/page/toSvg.js';
 export { type Recording, record } from '../sim/recording.js';
 export type { FaultCount, Operation, Refusal, Run, ServerView } from '../sim/run.js';
 export * from '../sim/schedule.js';
-export { Simulation, type SimulationOptions, simulate } from '../sim/simulation.js';
+export {
+  type ForkOptions,
+  Simulation,
+  type SimulationOptions,
+  simulate,
+} from '../sim/simulation.js';
 export { type SpaceTimeOptions, spaceTime } from '../sim/spaceTimeDiagram.js';
 export * from '../sim/trace.js';
 export type { AnomalyName, TransactionVerdict, WitnessStep } from '../sim/transactions/anomaly.js';

@@ -42,21 +42,15 @@ export class MembershipTracker {
    * the target of a pending change.
    */
   voterSetsOf(servers: readonly TrackedServer[]): Halves {
-    const byIndex = new Map([[this.#committedConfiguration.index, [this.#committedConfiguration]]]);
-    for (const { lastContext } of servers) {
-      if (
-        lastContext === undefined ||
-        lastContext.configuration.index <= this.#committedConfiguration.index
-      )
-        continue;
-      for (const config of activeConfigurations(lastContext)) {
-        if (config.index <= this.#committedConfiguration.index) continue;
-        byIndex.set(config.index, [...(byIndex.get(config.index) ?? []), config]);
-      }
-    }
-    const voterSets = [...byIndex.values()]
-      .flat()
-      .flatMap(({ voters, wanted }) => [...voters, wanted]);
-    return voterSets.filter((voterSet) => voterSet.length > 0);
+    const committed = this.#committedConfiguration;
+    const isLater = ({ index }: Configuration) => index > committed.index;
+    const laterConfigurations = servers.flatMap(({ lastContext }) =>
+      lastContext && isLater(lastContext.configuration)
+        ? activeConfigurations(lastContext).filter(isLater)
+        : [],
+    );
+    return [committed, ...laterConfigurations]
+      .flatMap(({ voters, wanted }) => [...voters, wanted])
+      .filter((voterSet) => voterSet.length > 0);
   }
 }

@@ -11,7 +11,7 @@ import type { VirtualClock } from './time/virtualClock.js';
 import type { Tracer } from './tracer.js';
 
 /** The server or client that an observation is attributed to. */
-interface EventSource {
+export interface EventSource {
   readonly number: number;
   readonly id: ServerId;
 }

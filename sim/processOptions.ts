@@ -4,12 +4,11 @@ import {
   type BytesStateMachine,
   toBytesStateMachine,
 } from '../actors/applying/bytesStateMachine.js';
-import type { AppliedEntry } from '../actors/applying/stateMachine.js';
+import type { AppliedEntry, Codec } from '../actors/applying/stateMachine.js';
 import type { Random } from '../actors/random.js';
 import type { ServerActorOptions } from '../actors/serverActorOptions.js';
 import type { LogStore, SnapshotWriter } from '../actors/store/logStore.js';
 import { walStore } from '../actors/store/wal/walStore.js';
-import type { Clock } from '../actors/time/clock.js';
 import type { Transport } from '../actors/transport/transport.js';
 import type { ServerId } from '../machines/entry.js';
 import { Digest } from './digest.js';
@@ -50,17 +49,12 @@ export interface HostProcess {
   readonly isAlive: () => boolean;
 }
 
-interface ProcessClockAndCodec {
-  readonly clock: Clock;
-  readonly encodeValue: (value: unknown) => Uint8Array;
-}
-
 /** Builds the options of a server that has a process of its own. They exclude the transport. */
 export function processOptions<C, R>(
   environment: HostEnvironment<C, R>,
   host: HostResources,
   hostProcess: HostProcess,
-): Omit<ServerActorOptions, 'transport' | 'clock' | 'encodeValue'> & ProcessClockAndCodec {
+): Omit<ServerActorOptions, 'transport'> & { readonly encodeValue: Codec['encode'] } {
   const { schedule, codec } = environment;
   const { sessionsMax } = schedule;
   const stateMachine = environment.stateMachine(host.id, { isSimulated: true });

@@ -2,7 +2,7 @@
 
 import { maxOf } from '../machines/arrays.js';
 import type { ServerContext } from '../machines/context.js';
-import { proposal, type ServerId } from '../machines/entry.js';
+import { proposal } from '../machines/entry.js';
 import { changeState } from '../machines/membershipChange.js';
 import { type Halves, isQuorum } from '../machines/quorum.js';
 import type { Clients } from './clients/clients.js';
@@ -11,7 +11,7 @@ import type { Host } from './host.js';
 import type { MembershipTracker } from './membershipTracker.js';
 import type { ActiveFaults } from './network/activeFaults.js';
 import type { Observer } from './observer.js';
-import { leaderOf } from './simulatedServer.js';
+import { leaderOf, type SimulatedServer } from './simulatedServer.js';
 
 /** Interval between the proposals that probe for progress, in ms. */
 const probeIntervalMs = 20;
@@ -113,28 +113,21 @@ function hasJointConfiguration(hosts: readonly Host<any, any>[]): boolean {
   return context !== undefined && changeState(context.configuration) === 'joint';
 }
 
-interface QuorumCandidate {
-  readonly number: number;
-  readonly id: ServerId;
-  /** Whether the server is running and its disk accepts writes. */
-  readonly isHealthy: boolean;
-}
-
 /** Whether some quorum of healthy servers is fully connected in both directions. */
 function hasConnectedQuorum(
-  servers: readonly QuorumCandidate[],
+  servers: readonly Host<any, any>[],
   activeFaults: ActiveFaults,
   voterSets: Halves,
 ): boolean {
-  const healthyServers = servers.filter(
+  const healthyVoters = servers.filter(
     ({ id, isHealthy }) => isHealthy && voterSets.some((voterSet) => voterSet.includes(id)),
   );
-  const areConnected = ({ number: first }: QuorumCandidate, { number: second }: QuorumCandidate) =>
+  const areConnected = ({ number: first }: SimulatedServer, { number: second }: SimulatedServer) =>
     activeFaults.reaches(first, second) && activeFaults.reaches(second, first);
   /** Whether adding servers from `candidates` can turn `clique` into a fully connected quorum. */
   const extendsToQuorum = (
-    clique: readonly QuorumCandidate[],
-    candidates: readonly QuorumCandidate[],
+    clique: readonly SimulatedServer[],
+    candidates: readonly SimulatedServer[],
   ): boolean => {
     if (isQuorum(voterSets, (id) => clique.some((member) => member.id === id))) return true;
     return candidates.some((next, index) => {
@@ -142,5 +135,5 @@ function hasConnectedQuorum(
       return connectsToClique && extendsToQuorum([...clique, next], candidates.slice(index + 1));
     });
   };
-  return extendsToQuorum([], healthyServers);
+  return extendsToQuorum([], healthyVoters);
 }

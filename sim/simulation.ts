@@ -36,16 +36,19 @@
  * takes no virtual time, so a run says nothing about performance. A run samples one interleaving;
  * `explore/` covers all of them within small bounds.
  */
-import { jsonCodec } from '../actors/applying/stateMachine.js';
+
+import { type Codec, jsonCodec, type MakeStateMachine } from '../actors/applying/stateMachine.js';
 import type { ServerStep } from '../actors/serverActor.js';
+import type { clientMachine } from '../machines/client/client.js';
+import type { ServerId } from '../machines/entry.js';
 import { withGuardOutcomes } from '../machines/guardOutcomes.js';
 import { server as serverMachine } from '../machines/server.js';
 import { Clients } from './clients/clients.js';
 import type { Deed, Fault, FaultWindow } from './faults/fault.js';
 import { FaultScheduler } from './faults/faultScheduler.js';
 import type { Heal } from './faults/heal.js';
-import type { ForkOptions } from './forkOptions.js';
 import { Host } from './host.js';
+import type { Law } from './law.js';
 import { MembershipTracker } from './membershipTracker.js';
 import { ActiveFaults } from './network/activeFaults.js';
 import { type MessageTransit, Network } from './network/network.js';
@@ -53,18 +56,74 @@ import { Observer } from './observer.js';
 import { type QuietRun, runQuietPeriod } from './quietPeriod.js';
 import { withSeedSalt } from './random.js';
 import type { Operation, Refusal, Run, ServerView } from './run.js';
-import type { LoadItem } from './schedule.js';
+import type { LoadItem, Schedule } from './schedule.js';
+import type { SharedProcess } from './sharedProcess.js';
 import type { SimulatedServer } from './simulatedServer.js';
-import type {
-  Intervention,
-  SharedEnvironment,
-  SimulationInternals,
-  SimulationOptions,
-} from './simulationOptions.js';
 import { VirtualClock } from './time/virtualClock.js';
+import type { TraceEvent } from './trace.js';
 import { Tracer } from './tracer.js';
 
-export type { SimulationOptions } from './simulationOptions.js';
+export interface SimulationOptions<C, R> {
+  readonly schedule: Schedule<C>;
+  /** The random seed. Default 0. */
+  readonly seed?: number | undefined;
+  readonly stateMachine: MakeStateMachine<C, R, any, any>;
+  /** Serializes commands, queries and results. Default: JSON. */
+  readonly codec?: Codec | undefined;
+  readonly laws?: readonly Law[] | undefined;
+  /** Replaces the server statechart, for mutation testing. */
+  readonly machine?: typeof serverMachine | undefined;
+  /** Replaces the statechart of session clients. */
+  readonly clientMachine?: typeof clientMachine | undefined;
+  /** Called with every trace event. */
+  readonly onEvent?: ((event: TraceEvent) => void) | undefined;
+  /** Whether traced steps include the result of each guard. Default false. */
+  readonly guards?: boolean | undefined;
+}
+
+/** The options that may differ between a run and a fork that branches off from it. */
+export interface ForkOptions
+  extends Partial<Pick<SimulationOptions<unknown, unknown>, 'onEvent' | 'guards'>> {
+  /**
+   * Selects how the fork continues: a salt from 1 to 2^32 - 1 that is mixed into the seed. The same
+   * salt gives the same continuation. Default 0: continue with the original seed.
+   */
+  readonly future?: number;
+}
+
+/** The resources that a simulated Raft group shares with the other groups in the same run. */
+export interface SharedEnvironment {
+  readonly tracer: Tracer;
+  /** Set if the group's servers run in processes that may host other groups too. */
+  readonly site?:
+    | {
+        readonly clusterId: string;
+        readonly addresses: Readonly<Record<ServerId, string>>;
+        /** The process of each server, by number. */
+        readonly processes: readonly SharedProcess[];
+        /** The faults of the network between these processes. */
+        readonly activeFaults: ActiveFaults;
+      }
+    | undefined;
+}
+
+/** An action that a caller performed on a simulation, and when, so that forks can replay it. */
+interface Intervention<S> {
+  readonly steps: number;
+  readonly nowMs: number;
+  readonly apply: (simulation: S) => void;
+}
+
+export interface SimulationInternals {
+  readonly clock: VirtualClock;
+  readonly weather: ActiveFaults;
+  readonly network: Network;
+  readonly observer: Observer;
+  readonly hosts: readonly Pick<
+    Host<unknown, unknown>,
+    'time' | 'electionJitterMs' | 'isRetired' | 'retire' | 'recoverAlone'
+  >[];
+}
 
 export class Simulation<C = unknown, R = unknown> {
   readonly #options: SimulationOptions<C, R>;
@@ -173,11 +232,10 @@ export class Simulation<C = unknown, R = unknown> {
    */
   get surroundings(): SimulationInternals {
     this.#areInternalsExposed = true;
-    const [clock, activeFaults, hosts] = [this.#clock, this.#activeFaults, this.#hosts];
     return {
-      clock,
-      hosts,
-      weather: activeFaults,
+      clock: this.#clock,
+      hosts: this.#hosts,
+      weather: this.#activeFaults,
       network: this.#network,
       observer: this.#observer,
     };
@@ -202,11 +260,7 @@ export class Simulation<C = unknown, R = unknown> {
 
   /** Runs until the given virtual time or the first violation. */
   runUntil(ms: number): void {
-    for (
-      let dueMs = this.#clock.nextMs;
-      dueMs !== undefined && dueMs <= ms;
-      dueMs = this.#clock.nextMs
-    ) {
+    while (this.#clock.hasEventBy(ms)) {
       if (!this.step()) return;
     }
     if (!this.isBroken) this.#clock.runUntil(ms);

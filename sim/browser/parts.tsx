@@ -1,6 +1,8 @@
-/** Small parts that the drawings share. */
+/** Small parts that the pages and their drawings share. */
+
 import type { JSX, RefObject } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { toggleTheme } from './theme.js';
 
 export interface Size {
   readonly width: number;
@@ -46,4 +48,13 @@ export function actionProps(label: string, act: (() => void) | undefined): objec
     act();
   };
   return { role: 'button', tabindex: 0, 'aria-label': label, onClick: act, onKeyDown };
+}
+
+/** The button that switches between the light and the dark theme. */
+export function ThemeButton(): JSX.Element {
+  return (
+    <button type="button" aria-label="Switch between light and dark" onClick={toggleTheme}>
+      <Icon path="M20 14.5A8.5 8.5 0 1 1 9.5 4a7 7 0 0 0 10.5 10.5z" />
+    </button>
+  );
 }

@@ -24,8 +24,8 @@ export interface ClientPortOptions {
   readonly colocatedWith?: number | undefined;
   readonly clock: VirtualClock;
   readonly network: Network;
-  readonly onSend: (request: ForwardRequest) => void;
-  readonly onFailover: () => void;
+  readonly onSend?: (request: ForwardRequest) => void;
+  readonly onFailover?: () => void;
 }
 
 export class ClientPort implements RequestPort {
@@ -39,7 +39,7 @@ export class ClientPort implements RequestPort {
   }
 
   request(request: ForwardRequest, done: (response: ForwardAnswer) => void): void {
-    this.#options.onSend(request);
+    this.#options.onSend?.(request);
     const connection = (this.#connection ??= this.#connect());
     let hasResponse = false;
     connection.request(request, (response) => {
@@ -67,6 +67,6 @@ export class ClientPort implements RequestPort {
     const { servers, onFailover } = this.#options;
     this.#connection = undefined;
     this.#serverNumber = (this.#serverNumber + 1) % servers;
-    onFailover();
+    onFailover?.();
   }
 }

@@ -7,31 +7,20 @@
 
 import { jsonCodec } from '../../actors/applying/stateMachine.js';
 import type { EntryOutcome } from '../../actors/outcome.js';
-import type { clientMachine } from '../../machines/client/client.js';
-import type { ClientSettings } from '../../machines/client/clientContext.js';
-import { proposal, type ServerId } from '../../machines/entry.js';
+import { proposal } from '../../machines/entry.js';
 import type { CommandId } from '../law.js';
-import type { Network } from '../network/network.js';
-import type { Observer } from '../observer.js';
+import type { EventSource } from '../observer.js';
 import { draw, purposes } from '../random.js';
-import type { Operation } from '../run.js';
 import { type LoadItem, sessionClientsFrom } from '../schedule.js';
 import { leaderOf, type SimulatedServer } from '../simulatedServer.js';
-import type { VirtualClock } from '../time/virtualClock.js';
 import type { Tracer } from '../tracer.js';
-import { SessionClients } from './sessionClients.js';
+import { type Operation, pendingOperation } from './operation.js';
+import { SessionClients, type SessionClientsOptions } from './sessionClients.js';
 
-export interface ClientsOptions<C, R> {
-  readonly clock: VirtualClock;
+export interface ClientsOptions<C, R> extends Omit<SessionClientsOptions, 'servers'> {
   readonly seed: number;
   readonly servers: readonly SimulatedServer<C, R>[];
-  readonly network: Network;
-  readonly observer: Observer;
   readonly tracer: Tracer;
-  /** Overrides of the simulator's settings for session clients. */
-  readonly settings?: Partial<ClientSettings> | undefined;
-  /** Replaces the statechart of session clients. */
-  readonly machine?: typeof clientMachine | undefined;
 }
 
 export class Clients<C, R> {
@@ -53,13 +42,7 @@ export class Clients<C, R> {
     const calledMs = this.#options.clock.nowMs;
     const kind = command === undefined ? 'query' : 'command';
     const input = (command ?? query) as C | undefined;
-    const operation: Operation<C, R> = {
-      client,
-      kind,
-      input,
-      called: calledMs,
-      outcome: 'unknown',
-    };
+    const operation = pendingOperation<C, R>({ client, kind, input, called: calledMs });
     this.history.push(operation);
     this.#options.tracer.requested(this.history.length - 1, operation);
     if (client >= sessionClientsFrom) return this.#requestInSession(operation, abortAfterMs);
@@ -174,7 +157,7 @@ export class Clients<C, R> {
   }
 
   #reportRead(
-    source: { readonly number: number; readonly id: ServerId },
+    source: EventSource,
     seenIndex: number,
     knownIndices: readonly [acknowledged: number, committed: number],
   ): void {

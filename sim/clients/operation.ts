@@ -13,3 +13,8 @@ export interface Operation<C = unknown, R = unknown> {
   output?: R;
   outcome: 'done' | 'notDone' | 'unknown';
 }
+
+/** Returns the history entry of a request that was just issued, and has no outcome yet. */
+export function pendingOperation<C, R>(request: Omit<Operation<C, R>, 'outcome'>): Operation<C, R> {
+  return { ...request, outcome: 'unknown' };
+}

@@ -13,13 +13,13 @@ import {
   type ClientSettings,
   defaultClientSettings,
 } from '../../machines/client/clientContext.js';
-import type { CommandId } from '../law.js';
+import type { CommandId, ObservedClientEvent } from '../law.js';
 import type { Network } from '../network/network.js';
 import type { Observer } from '../observer.js';
-import type { Operation } from '../run.js';
 import { exactClock } from '../time/exactClock.js';
 import type { VirtualClock } from '../time/virtualClock.js';
 import { ClientPort } from './clientPort.js';
+import { type Operation, pendingOperation } from './operation.js';
 
 /** Retries and timeouts are shorter than in production, since a simulation lasts seconds. */
 export const simulatedClientSettings: ClientSettings = {
@@ -73,18 +73,19 @@ export class SessionClients {
 
   request(clientNumber: number, request: SessionRequest, done: OutcomeCallback): void {
     const { kind, input, abortAfterMs } = request;
+    const { clock, observer } = this.#options;
     const client = (this.#clients[clientNumber] ??= this.#newClient(clientNumber));
     const bytes = jsonCodec.encode(input);
     const commandIds: CommandId[] = [];
     client.commandIds.set(bytes, commandIds);
     const call = client.session.submit(kind, bytes, timeoutMs, (outcome) => {
       client.commandIds.delete(bytes);
-      if (kind === 'command') this.#reportSettled(clientNumber, commandIds, outcome);
+      if (kind === 'command') observer.client(settledEvent(clientNumber, commandIds, outcome));
       if (outcome.type === 'done') done('done', jsonCodec.decode(outcome.bytes), outcome.index);
       else done(outcome.type === 'threw' ? 'done' : outcome.type);
     });
     if (abortAfterMs === undefined) return;
-    this.#options.clock.schedule(abortAfterMs, () => client.session.abort(call));
+    clock.schedule(abortAfterMs, () => client.session.abort(call));
   }
 
   /** Stops a client, even one that has never sent a request. Idempotent. */
@@ -92,12 +93,7 @@ export class SessionClients {
     const client = (this.#clients[clientNumber] ??= this.#newClient(clientNumber));
     const calledMs = this.#options.clock.nowMs;
     const request = { kind: 'command', input: 'stop' } as const;
-    const stop: Operation = {
-      client: clientNumber,
-      ...request,
-      called: calledMs,
-      outcome: 'unknown',
-    };
+    const stop = pendingOperation({ client: clientNumber, ...request, called: calledMs });
     this.#pendingShutdowns.add(stop);
     client.session.stop(() => this.#pendingShutdowns.delete(stop));
   }
@@ -131,16 +127,21 @@ export class SessionClients {
       commandIds,
     };
   }
+}
 
-  #reportSettled(client: number, commandIds: readonly CommandId[], outcome: CallOutcome): void {
-    this.#options.observer.client({
-      type: 'settled',
-      client,
-      names: commandIds,
-      outcome: outcome.type === 'threw' ? 'done' : outcome.type,
-      index: outcome.type === 'done' ? outcome.index : undefined,
-    });
-  }
+/** Returns the event that tells the invariants the outcome of a session client's command. */
+export function settledEvent(
+  client: number,
+  commandIds: readonly CommandId[],
+  outcome: CallOutcome,
+): ObservedClientEvent {
+  return {
+    type: 'settled',
+    client,
+    names: commandIds,
+    outcome: outcome.type === 'threw' ? 'done' : outcome.type,
+    index: outcome.type === 'done' ? outcome.index : undefined,
+  };
 }
 
 function recordCommandId(commandIds: CommandId[] | undefined, request: ForwardRequest): void {

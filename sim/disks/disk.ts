@@ -33,11 +33,6 @@ const errorMessages = {
   ENOSPC: 'no space is left',
 } as const;
 
-/** Returns an error with the `code` that Node's file system functions would use. */
-function diskError(path: string, code: keyof typeof errorMessages): Error {
-  return Object.assign(new Error(`${path}: ${errorMessages[code]}`), { code });
-}
-
 const noBytes = new Uint8Array(0);
 
 /** A write that has not been fsynced, and so may be lost in a power failure. */
@@ -425,8 +420,9 @@ export class SectorDisk implements Disk {
     });
   }
 
-  #error(name: string, code: Parameters<typeof diskError>[1]): Error {
-    return diskError(`${this.place}/${name}`, code);
+  /** Returns an error with the `code` that Node's file system functions would use. */
+  #error(name: string, code: keyof typeof errorMessages): Error {
+    return Object.assign(new Error(`${this.place}/${name}: ${errorMessages[code]}`), { code });
   }
 }
 

@@ -178,7 +178,7 @@ export function explore(options: ExploreOptions): Exploration {
   const search = new BreadthFirstSearch({ stateSpace, bounds, laws, nowMs, onDepth });
   const end = search.run(initial);
   const milliseconds = nowMs() - startMs;
-  const { counterexample, states } = search;
+  const { counterexample, visited } = search;
   return {
     end,
     cuts: Object.fromEntries(Object.entries(search.cuts).filter(([, count]) => count > 0)),
@@ -187,14 +187,14 @@ export function explore(options: ExploreOptions): Exploration {
       detail: counterexample.detail,
       trace: traceOf(stateSpace, initial, counterexample.path),
     },
-    states,
+    states: visited.size,
     steps: search.steps,
     depth: search.depth,
     milliseconds,
-    statesPerSecond: milliseconds === 0 ? 0 : Math.round((states * 1_000) / milliseconds),
+    statesPerSecond: milliseconds === 0 ? 0 : Math.round((visited.size * 1_000) / milliseconds),
     serverStates: stateSpace.steps.servers.values.length,
     messages: stateSpace.steps.envelopes.values.length,
-    tableBytes: search.tableBytes,
+    tableBytes: visited.bytes,
     frontierBytes: search.frontierBytes,
     sometimes: coverageOf(stateSpace),
   };

@@ -5,6 +5,7 @@
 
 import type { StateInvariant } from './safetyProperties.js';
 import type { Bounds, ClusterState, PruningBound, StateSpace } from './stateSpace.js';
+import type { BrokenInvariant } from './stepCache.js';
 
 /** The id for "no state": the initial state's parent, or the result of adding a duplicate. */
 export const noState = -1;
@@ -39,7 +40,7 @@ export class StateTable {
       slot = (slot + 1) & mask;
     }
     const stateId = this.#size++;
-    if (4 * this.#size > this.#states.length) this.#states = withDoubledLength(this.#states);
+    if (4 * this.#size > this.#states.length) this.#states = grown(this.#states);
     this.#states.set([high, low, parent, action], 4 * stateId);
     this.#slots[slot] = stateId + 1;
     if (2 * this.#size > this.#slots.length) this.#rehash();
@@ -76,15 +77,16 @@ export class StateTable {
   }
 }
 
-function withDoubledLength(array: Int32Array): Int32Array {
-  const grownArray = new Int32Array(2 * array.length);
+/** Returns a copy of `array` that is twice as long, and at least `lengthMin` long. */
+function grown(array: Int32Array, lengthMin = 0): Int32Array {
+  const grownArray = new Int32Array(Math.max(lengthMin, 2 * array.length));
   grownArray.set(array);
   return grownArray;
 }
 
 /** The search frontier: the states at one depth, in order of discovery. Each takes ~50 bytes. */
 class Frontier {
-  #words = new Int32Array(1_024);
+  #words: Int32Array = new Int32Array(1_024);
   #end = 0;
   #size = 0;
   readonly #serverCount: number;
@@ -103,11 +105,7 @@ class Frontier {
 
   push(stateId: number, { servers, messages, history }: ClusterState): void {
     const end = this.#end + 3 + servers.length + messages.length;
-    if (end > this.#words.length) {
-      const grownWords = new Int32Array(Math.max(end, 2 * this.#words.length));
-      grownWords.set(this.#words);
-      this.#words = grownWords;
-    }
+    if (end > this.#words.length) this.#words = grown(this.#words, end);
     let offset = this.#end;
     this.#words[offset++] = stateId;
     this.#words[offset++] = history;
@@ -139,9 +137,7 @@ class Frontier {
 export type SearchEnd = 'exhausted' | 'broken' | 'depth' | 'states' | 'milliseconds';
 
 /** A violated invariant, and the actions that lead to it from the initial state. */
-export interface Counterexample {
-  readonly law: string;
-  readonly detail: string;
+export interface Counterexample extends BrokenInvariant {
   readonly path: readonly number[];
 }
 
@@ -163,54 +159,22 @@ export interface SearchProgress {
 const clockCheckInterval = 256;
 
 export class BreadthFirstSearch {
+  /** The number of actions taken. */
+  steps = 0;
+  /** The greatest depth reached, in actions. */
+  depth = 0;
+  /** For each bound, how many successor states were skipped because they exceeded it. */
+  readonly cuts: Record<PruningBound, number> = { newTerms: 0, newEntries: 0, messages: 0 };
+  counterexample: Counterexample | undefined;
+  /** The peak memory used by the current and the next search frontier together, in bytes. */
+  frontierBytes = 0;
+  readonly visited = new StateTable();
   readonly #options: SearchOptions;
-  readonly #visited = new StateTable();
-  readonly #prunedCounts: Record<PruningBound, number> = {
-    newTerms: 0,
-    newEntries: 0,
-    messages: 0,
-  };
   readonly #deadlineMs: number;
-  #counterexample: Counterexample | undefined;
-  #stepCount = 0;
-  #depth = 0;
-  #frontierBytes = 0;
 
   constructor(options: SearchOptions) {
     this.#options = options;
     this.#deadlineMs = options.nowMs() + options.bounds.milliseconds;
-  }
-
-  get states(): number {
-    return this.#visited.size;
-  }
-
-  get steps(): number {
-    return this.#stepCount;
-  }
-
-  /** The greatest depth reached, in actions. */
-  get depth(): number {
-    return this.#depth;
-  }
-
-  /** For each bound, how many successor states were skipped because they exceeded it. */
-  get cuts(): Readonly<Record<PruningBound, number>> {
-    return this.#prunedCounts;
-  }
-
-  get counterexample(): Counterexample | undefined {
-    return this.#counterexample;
-  }
-
-  /** The memory used by the set of visited states, in bytes. */
-  get tableBytes(): number {
-    return this.#visited.bytes;
-  }
-
-  /** The peak memory used by the current and the next search frontier together, in bytes. */
-  get frontierBytes(): number {
-    return this.#frontierBytes;
   }
 
   run(initial: ClusterState): SearchEnd {
@@ -219,19 +183,19 @@ export class BreadthFirstSearch {
     const newId = this.#addVisited(initial, noState, 0);
     this.#checkInvariants(initial, newId);
     frontier.push(newId, initial);
-    while (this.#counterexample === undefined) {
-      if (this.#depth >= bounds.depth) return 'depth';
+    while (this.counterexample === undefined) {
+      if (this.depth >= bounds.depth) return 'depth';
       const nextFrontier = new Frontier(stateSpace.ids.length);
       const end = this.#expand(frontier, nextFrontier);
-      this.#frontierBytes = Math.max(this.#frontierBytes, frontier.bytes + nextFrontier.bytes);
-      if (this.#counterexample !== undefined) break;
+      this.frontierBytes = Math.max(this.frontierBytes, frontier.bytes + nextFrontier.bytes);
+      if (this.counterexample !== undefined) break;
       if (nextFrontier.size === 0) return end ?? 'exhausted';
-      this.#depth++;
-      this.#options.onDepth({ depth: this.#depth, states: this.#visited.size });
+      this.depth++;
+      this.#options.onDepth({ depth: this.depth, states: this.visited.size });
       if (end !== undefined) return end;
       frontier = nextFrontier;
     }
-    this.#depth = this.#counterexample.path.length;
+    this.depth = this.counterexample.path.length;
     return 'broken';
   }
 
@@ -240,8 +204,8 @@ export class BreadthFirstSearch {
     let statesSinceClockCheck = 0;
     for (const { stateId, state } of frontier.entries()) {
       this.#expandState(state, stateId, nextFrontier);
-      if (this.#counterexample !== undefined) return undefined;
-      if (this.#visited.size >= bounds.states) return 'states';
+      if (this.counterexample !== undefined) return undefined;
+      if (this.visited.size >= bounds.states) return 'states';
       if (++statesSinceClockCheck < clockCheckInterval) continue;
       statesSinceClockCheck = 0;
       if (nowMs() > this.#deadlineMs) return 'milliseconds';
@@ -253,16 +217,16 @@ export class BreadthFirstSearch {
   #expandState(state: ClusterState, stateId: number, nextFrontier: Frontier): void {
     const { stateSpace } = this.#options;
     for (const action of stateSpace.actionsOf(state)) {
-      this.#stepCount++;
+      this.steps++;
       const successor = stateSpace.successor(state, action);
       if ('cut' in successor) {
-        this.#prunedCounts[successor.cut]++;
+        this.cuts[successor.cut]++;
         continue;
       }
       if ('broken' in successor) {
-        this.#counterexample = {
+        this.counterexample = {
           ...successor.broken,
-          path: [...this.#visited.pathTo(stateId), action],
+          path: [...this.visited.pathTo(stateId), action],
         };
         return;
       }
@@ -270,14 +234,14 @@ export class BreadthFirstSearch {
       const newId = this.#addVisited(nextState, stateId, action);
       if (newId === noState) continue;
       this.#checkInvariants(nextState, newId);
-      if (this.#counterexample !== undefined) return;
+      if (this.counterexample !== undefined) return;
       nextFrontier.push(newId, nextState);
     }
   }
 
   #addVisited(state: ClusterState, parent: number, action: number): number {
     const { high, low } = this.#options.stateSpace.fingerprintOf(state);
-    return this.#visited.add(high, low, parent, action);
+    return this.visited.add(high, low, parent, action);
   }
 
   #checkInvariants(state: ClusterState, stateId: number): void {
@@ -285,7 +249,7 @@ export class BreadthFirstSearch {
     for (const law of this.#options.laws) {
       const detail = law.broken(view);
       if (detail === undefined) continue;
-      this.#counterexample = { law: law.name, detail, path: this.#visited.pathTo(stateId) };
+      this.counterexample = { law: law.name, detail, path: this.visited.pathTo(stateId) };
       return;
     }
   }

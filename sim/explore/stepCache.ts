@@ -5,7 +5,7 @@ import type { Send } from '../../machines/effects.js';
 import { proposal, type ServerId } from '../../machines/entry.js';
 import { InvariantBroken } from '../../machines/invariant.js';
 import type { Message } from '../../machines/messages.js';
-import type { ActionName } from './action.js';
+import { type ActionName, encodeAction } from './action.js';
 import {
   type ExploredServer,
   lateMs,
@@ -61,7 +61,7 @@ export interface Envelope {
   readonly message: Message;
 }
 
-/** A failed assertion of the statechart. */
+/** A violated invariant, or a failed assertion of the statechart. */
 export interface BrokenInvariant {
   readonly law: string;
   readonly detail: string;
@@ -76,15 +76,6 @@ export interface CachedStep {
 }
 
 const envelopesMax = 2 ** 24;
-
-const serverActions = [
-  'Timeout',
-  'Restart',
-  'ClientRequest',
-  'HeartbeatTimer',
-  'CheckQuorum',
-  'Persisted',
-];
 
 export class StepCache {
   readonly servers: InternTable<ExploredServer>;
@@ -111,8 +102,7 @@ export class StepCache {
    * receives that message. Otherwise the server performs the action `name`.
    */
   step(before: number, name: ActionName, envelopeId?: number): CachedStep | BrokenInvariant {
-    const eventCode =
-      envelopeId === undefined ? envelopesMax + serverActions.indexOf(name) : envelopeId;
+    const eventCode = envelopeId ?? envelopesMax + encodeAction(name, 0);
     const key = before * 2 * envelopesMax + eventCode;
     let step = this.#cache.get(key);
     if (step === undefined) {

@@ -7,8 +7,8 @@ import type { ShardObjection } from '../../services/shardable/shardable.js';
 import { RoutingTable } from '../../services/shards/routing/routingTable.js';
 import { ShardRouter } from '../../services/shards/routing/shardRouter.js';
 import { ClientPort } from '../clients/clientPort.js';
+import { type Operation, pendingOperation } from '../clients/operation.js';
 import { simulatedClientSettings } from '../clients/sessionClients.js';
-import type { Operation } from '../run.js';
 import type { Simulation } from '../simulation.js';
 import { exactClock } from '../time/exactClock.js';
 import type { VirtualClock } from '../time/virtualClock.js';
@@ -55,13 +55,8 @@ export class GroupClient {
     const simulation = groups.get(group);
     if (simulation === undefined) throw new RangeError(`${group}: there is no such group`);
     const { network, clock: virtualClock } = simulation.surroundings;
-    const link = { clock: virtualClock, network, onSend: () => {}, onFailover: () => {} };
-    const port = new ClientPort({
-      client,
-      servers: simulation.servers.length,
-      colocatedWith,
-      ...link,
-    });
+    const servers = simulation.servers.length;
+    const port = new ClientPort({ client, servers, colocatedWith, clock: virtualClock, network });
     return new SessionClient({
       port: {
         // While the client is cut off from the group, it gets no response and keeps retrying.
@@ -136,14 +131,7 @@ export class GroupClients<C, R> {
     const { client, router } = this.#clientOf(id);
     const kind = command === undefined ? 'query' : 'command';
     const input = (command ?? query) as C;
-    const calledMs = clock.nowMs;
-    const operation: Operation<C, R> = {
-      client: id,
-      kind,
-      input,
-      called: calledMs,
-      outcome: 'unknown',
-    };
+    const operation = pendingOperation<C, R>({ client: id, kind, input, called: clock.nowMs });
     const call: Call = { input, shard: this.#shardOf(input), abort: () => {} };
     const finish = ({ outcome, redirect }: CallResult) => {
       recordOutcome(operation, outcome, redirect !== undefined, clock.nowMs);

@@ -7,8 +7,7 @@ import type { ForwardAnswer, ForwardRequest } from '../../actors/transport/trans
 import { ClientPort } from '../clients/clientPort.js';
 import { ActiveFaults } from '../network/activeFaults.js';
 import { type RunningProcess, SharedProcess } from '../sharedProcess.js';
-import type { Simulation } from '../simulation.js';
-import type { SharedEnvironment } from '../simulationOptions.js';
+import type { SharedEnvironment, Simulation } from '../simulation.js';
 import type { VirtualClock } from '../time/virtualClock.js';
 import type { GroupsSchedule } from './groupsSchedule.js';
 
@@ -111,8 +110,6 @@ export class Sites {
       colocatedWith: schedule.servers,
       clock,
       network: groups.get(group)!.surroundings.network,
-      onSend: () => {},
-      onFailover: () => {},
     });
     return new PartitionedPort(port, runningProcess, isPartitioned);
   }

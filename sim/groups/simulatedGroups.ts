@@ -13,11 +13,10 @@ import { InvariantBroken } from '../../machines/invariant.js';
 import type { server as serverMachine } from '../../machines/server.js';
 import { Digest } from '../digest.js';
 import type { Heal } from '../faults/heal.js';
-import type { ForkOptions } from '../forkOptions.js';
 import type { Law, Violation, Watch } from '../law.js';
 import { draw, purposes, withSeedSalt } from '../random.js';
 import type { FaultCount, Operation, Run, ServerView } from '../run.js';
-import { Simulation } from '../simulation.js';
+import { type ForkOptions, Simulation } from '../simulation.js';
 import { LivelockError, VirtualClock } from '../time/virtualClock.js';
 import type { GroupFault, TraceEvent } from '../trace.js';
 import { Tracer } from '../tracer.js';
@@ -193,7 +192,7 @@ export class SimulatedGroups<C = any, R = any> {
   /** Runs until the given virtual time, or the first violation. */
   runUntil(ms: number): void {
     this.#runCatching(() => {
-      while ((this.#clock.nextMs ?? Number.POSITIVE_INFINITY) <= ms) if (!this.step()) return;
+      while (this.#clock.hasEventBy(ms)) if (!this.step()) return;
       if (this.violation === undefined) this.#clock.runUntil(ms);
     });
   }

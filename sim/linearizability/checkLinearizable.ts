@@ -20,7 +20,7 @@
 import { minOf } from '../../machines/arrays.js';
 import { valueText } from '../clients/formatValue.js';
 import type { Model } from './model.js';
-import { isDone, type Operation } from './operation.js';
+import { isDone, linearizationPointsOf, type Operation } from './operation.js';
 import { LinearizationSearch, type SearchResult } from './search.js';
 import type { Verdict, Violated } from './verdict.js';
 
@@ -91,10 +91,6 @@ export interface Limits {
  */
 export const defaultLimits: Limits = { states: 1_000_000 };
 
-interface PartitionOrder {
-  readonly order: readonly number[];
-}
-
 /**
  * Checks a history for linearizability, separately for each of the model's keys. Reports the first
  * key that has a violation.
@@ -106,12 +102,12 @@ export function checkLinearizable<S, I, O>(
   limits: Limits = defaultLimits,
 ): Verdict {
   for (const [i, operation] of history.entries()) assertReturnsAfterCall(operation, i);
-  const orders: PartitionOrder[] = [];
+  const orders: number[][] = [];
   let undecidedStateCount: number | undefined;
   for (const [key, indexes] of partitionsOf(history, model)) {
     const partition = new Partition(history, indexes, model);
     const result = partition.search(limits.states);
-    if (result.type === 'order') orders.push({ order: partition.historyIndexesOf(result.order) });
+    if (result.type === 'order') orders.push(partition.historyIndexesOf(result.order));
     else if (result.type === 'none') return partition.violationVerdict(result, key);
     else undecidedStateCount ??= result.states;
   }
@@ -218,13 +214,7 @@ class Partition<S, I, O> {
  * Merges the linearizations of the partitions. Each operation is placed at the earliest time that
  * its partition allows, which is never after the operation's return.
  */
-function mergeOrders(history: readonly Operation[], orders: readonly PartitionOrder[]): number[] {
-  const points = orders.flatMap(({ order }) => {
-    let pointMs = Number.NEGATIVE_INFINITY;
-    return order.map((index) => {
-      pointMs = Math.max(pointMs, history[index]!.called);
-      return { place: index, at: pointMs };
-    });
-  });
-  return points.sort((a, b) => a.at - b.at).map(({ place: index }) => index);
+function mergeOrders(history: readonly Operation[], orders: readonly number[][]): number[] {
+  const points = orders.flatMap((order) => [...linearizationPointsOf(history, order)]);
+  return points.sort(([, firstMs], [, secondMs]) => firstMs - secondMs).map(([index]) => index);
 }

@@ -23,3 +23,17 @@ export interface Operation<I = unknown, O = unknown> {
 export function isDone({ outcome, returned }: Operation): boolean {
   return outcome === 'done' && returned !== undefined;
 }
+
+/** Places each operation at the earliest time that the order allows. */
+export function linearizationPointsOf(
+  history: readonly Pick<Operation, 'called'>[],
+  order: readonly number[],
+): Map<number, number> {
+  let pointMs = Number.NEGATIVE_INFINITY;
+  return new Map(
+    order.map((index) => {
+      pointMs = Math.max(pointMs, history[index]!.called);
+      return [index, pointMs];
+    }),
+  );
+}

@@ -160,70 +160,6 @@ const denseCheckCount = 8;
  */
 const lookAheadMax = 64;
 
-/**
- * Prunes the search by checking whether the operations that return next can still produce their
- * results. Without pruning, a wrong order would be noticed only at a later result, and the search
- * would try every order of the operations in between.
- */
-class LookAhead<S, I, O> {
-  readonly #model: Model<S, I, O>;
-  readonly #completedOperations: readonly CompletedOperation<I, O>[];
-  readonly #unknownOperations: readonly UnknownOperation<I>[];
-  readonly #timeline: Timeline;
-  readonly #visited: VisitedConfigurations;
-
-  /** `timeline` and `visited` are shared with the search, and reflect its current position. */
-  constructor(
-    model: Model<S, I, O>,
-    completed: readonly CompletedOperation<I, O>[],
-    unknown: readonly UnknownOperation<I>[],
-    timeline: Timeline,
-    visited: VisitedConfigurations,
-  ) {
-    this.#model = model;
-    this.#completedOperations = completed;
-    this.#unknownOperations = unknown;
-    this.#timeline = timeline;
-    this.#visited = visited;
-  }
-
-  /** Returns a completed operation whose result is unreachable from `state`, or -1 if none is. */
-  findUnreachable(state: S): number {
-    if (this.#model.mayAnswer === undefined) return -1;
-    const between: I[] = [];
-    let nextUnknown = 0;
-    let resultCount = 0;
-    let position = this.#timeline.first;
-    for (
-      ;
-      resultCount < lookAheadMax && position < this.#timeline.end;
-      position = this.#timeline.next(position)
-    ) {
-      const operation = this.#timeline.operationAt(position);
-      const { input, output } = this.#completedOperations[operation]!;
-      if (!this.#timeline.isReturn(position)) between.push(input);
-      else if (output !== undefined && shouldCheckResult(++resultCount)) {
-        nextUnknown = this.#addUnknown(between, nextUnknown, position);
-        if (!this.#model.mayAnswer(state, input, output, between)) return operation;
-      }
-    }
-    return -1;
-  }
-
-  /**
-   * Adds to `between` the operations with an unknown outcome that may precede `position`. Starts at
-   * index `from` of those operations, and returns the `from` for the next call.
-   */
-  #addUnknown(between: I[], from: number, position: number): number {
-    for (let i = from; i < this.#unknownOperations.length; i++) {
-      const { input, called } = this.#unknownOperations[i]!;
-      if (!this.#timeline.isCalledBefore(called, position)) return i;
-      if (!this.#visited.hasUnknown(i)) between.push(input);
-    }
-    return this.#unknownOperations.length;
-  }
-}
-
 function shouldCheckResult(ordinal: number): boolean {
   return ordinal <= denseCheckCount || (ordinal & (ordinal - 1)) === 0;
 }
@@ -256,6 +192,7 @@ const deadEndsMax = 8;
 const noPosition = -1;
 
 export class LinearizationSearch<S, I, O> {
+  readonly #model: Model<S, I, O>;
   readonly #readOnlyOperations = new Set<number>();
   /** The parts of the state that each operation accesses, if the model defines `footprint`. */
   readonly #footprints: readonly (readonly unknown[])[] | undefined;
@@ -263,7 +200,6 @@ export class LinearizationSearch<S, I, O> {
   readonly #unknownOperations: readonly UnknownOperation<I>[];
   readonly #timeline: Timeline;
   readonly #visited: VisitedConfigurations;
-  readonly #lookAhead: LookAhead<S, I, O>;
   readonly #states: StateIds<S, I, O>;
   /** The operations linearized so far, and the state before each. */
   readonly #order: number[] = [];
@@ -286,6 +222,7 @@ export class LinearizationSearch<S, I, O> {
     unknown: readonly UnknownOperation<I>[],
     statesMax: number,
   ) {
+    this.#model = model;
     this.#completedOperations = completed;
     this.#unknownOperations = unknown;
     this.#footprints =
@@ -295,7 +232,6 @@ export class LinearizationSearch<S, I, O> {
         this.#readOnlyOperations.add(operation);
     this.#timeline = new Timeline(completed);
     this.#visited = new VisitedConfigurations(completed.length, unknown.length, statesMax);
-    this.#lookAhead = new LookAhead(model, completed, unknown, this.#timeline, this.#visited);
     this.#states = new StateIds(model);
     this.#state = this.#states.idOf(model.initial);
   }
@@ -308,7 +244,7 @@ export class LinearizationSearch<S, I, O> {
       if (this.#visited.isFull) return { type: 'full', states: this.#visited.count };
       if (unreachable < 0 && this.#linearizeNext(from)) {
         from = this.#timeline.first;
-        unreachable = this.#lookAhead.findUnreachable(this.#states.stateOf(this.#state));
+        unreachable = this.#findUnreachable(this.#states.stateOf(this.#state));
         continue;
       }
       if (this.#completedCount >= this.#completedCountMax) this.#recordDeadEnd(unreachable);
@@ -346,6 +282,46 @@ export class LinearizationSearch<S, I, O> {
       if (this.#linearizeUnknown(i)) return true;
     }
     return false;
+  }
+
+  /**
+   * Look-ahead pruning: returns a completed operation whose result is unreachable from `state`, or
+   * -1 if none is. Without pruning, a wrong order would be noticed only at a later result, and the
+   * search would try every order of the operations in between.
+   */
+  #findUnreachable(state: S): number {
+    if (this.#model.mayAnswer === undefined) return -1;
+    const between: I[] = [];
+    let nextUnknown = 0;
+    let resultCount = 0;
+    let position = this.#timeline.first;
+    for (
+      ;
+      resultCount < lookAheadMax && position < this.#timeline.end;
+      position = this.#timeline.next(position)
+    ) {
+      const operation = this.#timeline.operationAt(position);
+      const { input, output } = this.#completedOperations[operation]!;
+      if (!this.#timeline.isReturn(position)) between.push(input);
+      else if (output !== undefined && shouldCheckResult(++resultCount)) {
+        nextUnknown = this.#addUnknown(between, nextUnknown, position);
+        if (!this.#model.mayAnswer(state, input, output, between)) return operation;
+      }
+    }
+    return -1;
+  }
+
+  /**
+   * Adds to `between` the operations with an unknown outcome that may precede `position`. Starts at
+   * index `from` of those operations, and returns the `from` for the next call.
+   */
+  #addUnknown(between: I[], from: number, position: number): number {
+    for (let i = from; i < this.#unknownOperations.length; i++) {
+      const { input, called } = this.#unknownOperations[i]!;
+      if (!this.#timeline.isCalledBefore(called, position)) return i;
+      if (!this.#visited.hasUnknown(i)) between.push(input);
+    }
+    return this.#unknownOperations.length;
   }
 
   /** Returns a read-only operation that may come next and whose result fits the state, if any. */
@@ -483,11 +459,9 @@ export class LinearizationSearch<S, I, O> {
   }
 }
 
-export interface CompletedOperation<I, O> {
+export interface CompletedOperation<I, O> extends OperationInterval {
   readonly input: I;
   readonly output: O | undefined;
-  readonly called: number;
-  readonly returned: number;
 }
 
 export interface UnknownOperation<I> {

@@ -148,12 +148,8 @@ export interface MessageTransit {
   readonly sentAt: number;
 }
 
-interface InFlightMessage {
-  readonly from: number;
-  readonly to: number;
-  readonly number: number;
+interface InFlightMessage extends Omit<MessageTransit, 'message'> {
   readonly bytes: Uint8Array;
-  readonly sentAt: number;
   readonly storeId: string;
   readonly onArrival: readonly (() => void)[];
 }

@@ -3,8 +3,7 @@
  * ("future") continues with different random draws. If nearly all forks from a point fail, the
  * cause lies before that point. If no fork fails, the cause lies after that point.
  */
-import type { ForkOptions } from '../forkOptions.js';
-import { Simulation, type SimulationOptions } from '../simulation.js';
+import { type ForkOptions, Simulation, type SimulationOptions } from '../simulation.js';
 
 /** The failure rates of forks of a run, by fork time. */
 export interface Futures {

@@ -1,7 +1,7 @@
 /** Computes the linearization point of each operation in a history, for display. */
 import { checkLinearizable } from '../linearizability/checkLinearizable.js';
 import type { Model } from '../linearizability/model.js';
-import { isDone } from '../linearizability/operation.js';
+import { isDone, linearizationPointsOf } from '../linearizability/operation.js';
 import type { Operation } from '../run.js';
 
 export interface Linearization {
@@ -40,18 +40,4 @@ export function linearizationOf(
   const { explanation } = verdict;
   const stuckAt = verdict.stuckAt.map((position) => indexes[position]!);
   return { verdict: 'violated', moments, stuckAt, explanation };
-}
-
-/** Places each operation at the earliest time that the order allows. */
-export function linearizationPointsOf(
-  history: readonly Pick<Operation, 'called'>[],
-  order: readonly number[],
-): Map<number, number> {
-  let pointMs = Number.NEGATIVE_INFINITY;
-  return new Map(
-    order.map((index) => {
-      pointMs = Math.max(pointMs, history[index]!.called);
-      return [index, pointMs];
-    }),
-  );
 }

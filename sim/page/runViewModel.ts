@@ -214,16 +214,14 @@ export interface Arrow {
 /** Returns the arrows in order of arrival. */
 function arrowsOf(servers: readonly ServerId[], trace: readonly TraceEvent[]): Arrow[] {
   return trace.flatMap((traceEvent, event): Arrow[] => {
-    if (traceEvent.type === 'lost') {
-      const [from, to] = [servers.indexOf(traceEvent.from), servers.indexOf(traceEvent.to)];
-      const sentAt = sentMs(trace, traceEvent.cause, traceEvent.from) ?? traceEvent.at;
-      const about = categoryOf(traceEvent.event);
-      return [{ event, from, to, sentAt, at: traceEvent.at, about, isLost: true }];
-    }
-    if (traceEvent.type !== 'step' || traceEvent.from === undefined) return [];
-    const [from, to] = [servers.indexOf(traceEvent.from), servers.indexOf(traceEvent.server)];
-    const sentAt = sentMs(trace, traceEvent.cause, traceEvent.from) ?? traceEvent.at;
-    return [{ event, from, to, sentAt, at: traceEvent.at, about: categoryOf(traceEvent.event) }];
+    if (!('from' in traceEvent) || traceEvent.from === undefined) return [];
+    const { at, cause } = traceEvent;
+    const isLost = traceEvent.type === 'lost';
+    const from = servers.indexOf(traceEvent.from);
+    const to = servers.indexOf(isLost ? traceEvent.to : traceEvent.server);
+    const sentAt = sentMs(trace, cause, traceEvent.from) ?? at;
+    const about = categoryOf(traceEvent.event);
+    return [{ event, from, to, sentAt, at, about, ...(isLost && { isLost }) }];
   });
 }
 

@@ -4,25 +4,18 @@ import { maxOf } from '../../machines/arrays.js';
 import type { Arrow, Lane, OperationBar, PageRun, RoleSpan } from './runViewModel.js';
 import { escapeXml, textWidth, wrapText } from './svgText.js';
 
-export interface ScaleOptions {
+const tickSpacingPx = 110;
+
+/** Maps virtual time to x coordinates. */
+export class Scale {
   /** The time range, in virtual ms. */
   readonly from: number;
   readonly to: number;
   /** The x range, in px. */
   readonly left: number;
   readonly right: number;
-}
 
-const tickSpacingPx = 110;
-
-/** Maps virtual time to x coordinates. */
-export class Scale {
-  readonly from: number;
-  readonly to: number;
-  readonly left: number;
-  readonly right: number;
-
-  constructor({ from, to, left, right }: ScaleOptions) {
+  constructor({ from, to, left, right }: Pick<Scale, 'from' | 'to' | 'left' | 'right'>) {
     this.from = from;
     this.to = to;
     this.left = left;

@@ -1,5 +1,52 @@
 /** The style sheet that is embedded in the diagram of a run, with the colours of both themes. */
-import { darkPalette, lightPalette, type RunPalette } from './palette.js';
+
+const lightPalette = {
+  paper: '#ffffff',
+  ink: '#1e2633',
+  muted: '#5b6577',
+  grid: '#e3e8ef',
+  follower: '#a3b0c2',
+  preCandidate: '#e0b252',
+  candidate: '#d97706',
+  leader: '#4338ca',
+  log: '#c6e3df',
+  committed: '#8cc9c1',
+  election: '#b06a00',
+  entries: '#8592a6',
+  snapshot: '#0f6b62',
+  lost: '#d64545',
+  fault: '#c2410c',
+  broken: '#c81e1e',
+  held: '#0f7a4d',
+  done: '#2f9e6e',
+  unknown: '#c79a1b',
+  notDone: '#a3b0c2',
+};
+
+type RunPalette = typeof lightPalette;
+
+const darkPalette: RunPalette = {
+  paper: '#0d1117',
+  ink: '#e6ecf3',
+  muted: '#95a1b2',
+  grid: '#262d37',
+  follower: '#5a6678',
+  preCandidate: '#b98a2e',
+  candidate: '#f0a63c',
+  leader: '#8f96ff',
+  log: '#22484a',
+  committed: '#357f7a',
+  election: '#e3a448',
+  entries: '#6b7789',
+  snapshot: '#5fd0bf',
+  lost: '#ff7b72',
+  fault: '#ff9248',
+  broken: '#ff6b64',
+  held: '#4ecb92',
+  done: '#3fb27f',
+  unknown: '#d9b545',
+  notDone: '#5a6678',
+};
 
 const fonts = "font-family:-apple-system,'Segoe UI',Helvetica,Arial,'DejaVu Sans',sans-serif";
 

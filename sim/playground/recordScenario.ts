@@ -119,9 +119,7 @@ class Recorder {
       traceLoss(transit);
       this.#onArrival(transit, true);
     };
-    while ((clock.nextMs ?? Number.POSITIVE_INFINITY) <= schedule.forMs && simulation.step()) {
-      this.#poll();
-    }
+    while (clock.hasEventBy(schedule.forMs) && simulation.step()) this.#poll();
     simulation.finish();
     if (this.#events.length > eventsMax) {
       throw new RangeError(`the run has more than ${eventsMax} events; use raftchart replay`);

@@ -45,6 +45,12 @@ export class VirtualClock {
     return this.#heap[0]?.at;
   }
 
+  /** Whether an event is due at or before the time `ms`. */
+  hasEventBy(ms: number): boolean {
+    const { nextMs } = this;
+    return nextMs !== undefined && nextMs <= ms;
+  }
+
   /** Schedules `run` after `ms`. To cancel, set `run` of the returned event to undefined. */
   schedule(ms: number, run: () => void, origin = this.origin): ScheduledEvent {
     const dueMs = this.#nowMs + Math.max(0, ms);
@@ -67,8 +73,7 @@ export class VirtualClock {
 
   /** Runs all events that are due by `ms`, and advances the clock to `ms`. */
   runUntil(ms: number): void {
-    for (let dueMs = this.nextMs; dueMs !== undefined && dueMs <= ms; dueMs = this.nextMs)
-      this.step();
+    while (this.hasEventBy(ms)) this.step();
     this.#nowMs = Math.max(this.#nowMs, ms);
   }
 

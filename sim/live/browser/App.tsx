@@ -2,8 +2,7 @@
 import type { JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import type { LiveFrame } from '../../../services/monitoring/live/liveFrame.js';
-import { Icon } from '../../browser/parts.js';
-import { ThemeButton } from '../../browser/ThemeButton.js';
+import { Icon, ThemeButton } from '../../browser/parts.js';
 import { type Headline, headlineOf } from '../headline.js';
 import { type History, historyMs } from '../history.js';
 import type { Connection } from './connection.js';

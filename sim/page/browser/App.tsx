@@ -2,8 +2,7 @@
 import type { JSX } from 'preact';
 import { useLayoutEffect, useMemo, useState } from 'preact/hooks';
 import { Dialog, KeyList } from '../../browser/panels.js';
-import { Icon } from '../../browser/parts.js';
-import { ThemeButton } from '../../browser/ThemeButton.js';
+import { Icon, ThemeButton } from '../../browser/parts.js';
 import { toggleTheme } from '../../browser/theme.js';
 import { EventPanels } from './EventPanels.js';
 import type { Navigation } from './navigation.js';

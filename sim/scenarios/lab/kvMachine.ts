@@ -1,5 +1,7 @@
 /** The key-value state machine of the MIT 6.824 labs, with put, append and get on strings. */
+
 import { jsonCodec, type StateMachine } from '../../../actors/applying/stateMachine.js';
+import { ByteWriter } from '../../../actors/wire/bytes.js';
 import type { KvInput, KvValue } from '../../linearizability/kv.js';
 
 export type KvCommand = Exclude<KvInput, { type: 'get' }>;
@@ -27,12 +29,7 @@ function* encodeLazily(entries: readonly (readonly [string, string])[]): Generat
 }
 
 function decodeEntries(chunks: Iterable<Uint8Array>): [string, string][] {
-  const parts = [...chunks];
-  const joined = new Uint8Array(parts.reduce((length, part) => length + part.length, 0));
-  let offset = 0;
-  for (const part of parts) {
-    joined.set(part, offset);
-    offset += part.length;
-  }
-  return jsonCodec.decode(joined) as [string, string][];
+  const writer = new ByteWriter();
+  for (const chunk of chunks) writer.bytes(chunk);
+  return jsonCodec.decode(writer.finish()) as [string, string][];
 }

@@ -1,14 +1,14 @@
 /** Runs a production session client in a lab test, and reports its outcomes to the invariants. */
+
 import { SessionClient } from '../../../actors/client/sessionClient.js';
 import type { CallOutcome } from '../../../machines/client/clientContext.js';
 import { ClientPort } from '../../clients/clientPort.js';
+import { settledEvent, simulatedClientSettings } from '../../clients/sessionClients.js';
 import type { CommandId } from '../../law.js';
 import { exactClock } from '../../time/exactClock.js';
 import type { LabCluster } from './labCluster.js';
 import type { Task } from './task.js';
 
-/** Session clients retry sooner than in production, because simulated runs are short. */
-const clientSettings = { patienceMs: 300, retryMaxMs: 80 };
 /** A timeout longer than any scenario. */
 const defaultTimeoutMs = 600_000;
 
@@ -38,7 +38,8 @@ export class LabClient {
       },
       onFailover: () => observer.client({ type: 'moved', client }),
     });
-    this.#session = new SessionClient({ port, clock: exactClock(clock), settings: clientSettings });
+    const settings = simulatedClientSettings;
+    this.#session = new SessionClient({ port, clock: exactClock(clock), settings });
   }
 
   /** Sends a request, and retries until it has an outcome or `timeoutMs` has passed. */
@@ -61,12 +62,6 @@ export class LabClient {
   #reportSettled(bytes: Uint8Array, outcome: CallOutcome): void {
     const commandIds = this.#commandIds.get(bytes)!;
     this.#commandIds.delete(bytes);
-    this.#lab.surroundings.observer.client({
-      type: 'settled',
-      client: this.#client,
-      names: commandIds,
-      index: outcome.type === 'done' ? outcome.index : undefined,
-      outcome: outcome.type === 'threw' ? 'done' : outcome.type,
-    });
+    this.#lab.surroundings.observer.client(settledEvent(this.#client, commandIds, outcome));
   }
 }

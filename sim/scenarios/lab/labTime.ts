@@ -26,11 +26,7 @@ export abstract class LabTime {
   sleep(ms: number): void {
     const { clock } = this;
     const deadlineMs = clock.nowMs + ms;
-    for (
-      let dueMs = clock.nextMs;
-      dueMs !== undefined && dueMs <= deadlineMs;
-      dueMs = clock.nextMs
-    ) {
+    while (clock.hasEventBy(deadlineMs)) {
       clock.step();
       this.checkLaws();
     }

@@ -2,10 +2,7 @@
 
 /** A failed assertion of a scenario. `playScenario` turns it into a result. */
 export class ScenarioFailed extends Error {
-  constructor(message: string) {
-    super(message);
-    this.name = 'ScenarioFailed';
-  }
+  override readonly name = 'ScenarioFailed';
 }
 
 export function assertThat(holds: boolean, message: string | (() => string)): asserts holds {
