@@ -14,7 +14,6 @@ import {
 /** What triggers a transition. */
 export type Trigger = 'event' | 'always' | 'after' | 'done' | 'error' | 'snapshot';
 
-/** Classifies an XState event type. */
 export function triggerOf(type: string): Trigger {
   if (type === '') return 'always';
   return parseBuiltInEvent(type)?.kind ?? 'event';
@@ -145,7 +144,6 @@ export function actionName(action: unknown): string | undefined {
     : format(action as BuiltInFunction).join(' ');
 }
 
-/** Returns the name of a guard or action, with its parameters. */
 function nameWithParams(guardOrAction: unknown): string {
   if (typeof guardOrAction === 'string') return guardOrAction;
   if (typeof guardOrAction === 'function')
@@ -158,7 +156,6 @@ function nameWithParams(guardOrAction: unknown): string {
   return `${name}(${formatEntries(params)})`;
 }
 
-/** An event that a machine raises. */
 export interface RaisedEvent {
   readonly event: string;
   /** The delay, as {@link delayText} formats it. */

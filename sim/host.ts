@@ -446,7 +446,6 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources, Process
     else if (event.type === 'persisted' && event.lastIndex > 0) this.durableIndex = event.lastIndex;
   }
 
-  /** Called before the process applies a command. */
   beforeApply(entry: AppliedEntry): void {
     if (this.#applyHooks.size === 0) return this.#environment.observer.executed(this, entry);
     for (const hook of this.#applyHooks) hook();

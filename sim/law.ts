@@ -13,7 +13,6 @@ export type CommandId =
   | { readonly index: number; readonly term: number }
   | { readonly sessionId: number; readonly sequence: number };
 
-/** A client event that invariants can observe. */
 export type ObservedClientEvent =
   /** A command completed or was abandoned. `names` lists every id under which it was sent. */
   | {

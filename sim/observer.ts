@@ -130,7 +130,6 @@ export class Observer {
     this.ask({ number: 0, id: 'everybody' }, (watch) => watch.ended?.(history));
   }
 
-  /** Reports that a server's data folder was damaged or replaced. */
   folderReplaced({ id }: EventSource, isAnotherStore: boolean): void {
     for (const { watch } of this.#checkers) watch.folderReplaced?.(id, isAnotherStore);
   }

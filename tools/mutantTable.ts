@@ -18,7 +18,6 @@ export interface SearchBudget {
 const tableHeader = `| id | bug | found by | how | runs | seconds | reduced to |
 | --- | --- | --- | --- | ---: | ---: | --- |`;
 
-/** Returns a Markdown table with one row per mutant. */
 export function mutantTable(mutants: readonly Mutant[], verdicts: Verdicts): string {
   const rows = mutants.map(
     (mutant) => `| ${rowCells(mutant, verdicts.get(mutant.id)).join(' | ')} |`,
@@ -34,7 +33,6 @@ export function mutantPage(verdicts: Verdicts, budget: SearchBudget): string {
   return [introduction(verdicts, budget), ...topics, removalSection()].join('\n');
 }
 
-/** Returns the Markdown section that explains the redundant parts of the statecharts. */
 export function removalSection(): string {
   const rows = Object.entries(redundantParts).flatMap(([role, parts]) =>
     Object.entries(parts).map(([part, reason]) => `| ${role} | ${part} | ${reason} |`),

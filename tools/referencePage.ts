@@ -17,7 +17,6 @@ const sectionTitles: Readonly<Record<string, string>> = {
   TypeAlias: 'Types',
 };
 
-/** Returns the Markdown page of an entry point. */
 export function entryPage(entry: string, purpose: string, items: readonly ApiItem[]): string {
   const sections = Object.entries(sectionTitles).flatMap(([kind, title]) => {
     const itemsOfKind = items.filter((item) => item.kind === kind).toSorted(byName);

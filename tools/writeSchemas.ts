@@ -28,7 +28,6 @@ export const publishedSchemas: ReadonlyMap<string, Schema> = new Map([
 /** A JSON object or array that is longer than this is split over several lines. */
 const lineLengthMax = 100;
 
-/** Returns each schema as formatted JSON, by file name. */
 export function writeSchemas(): ReadonlyMap<string, string> {
   const texts = [...publishedSchemas].map(([name, schema]): [string, string] => [
     name,

@@ -47,7 +47,6 @@ ${textElements.join('\n')}
 `;
 }
 
-/** Returns the content and size of an SVG. */
 function parseSvg(svg: string) {
   const match = /^<svg [^>]*viewBox="0 0 ([\d.]+) ([\d.]+)"[^>]*>([^]*)<\/svg>\s*$/u.exec(svg);
   if (match === null) throw new Error('not an SVG of a chart');

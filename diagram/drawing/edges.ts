@@ -65,7 +65,6 @@ export function mainEdges(chart: Chart, edges: readonly Edge[]): ReadonlySet<Edg
   return new Set(mainEdgeBySource.values());
 }
 
-/** Returns the id of each history state, paired with the id of its default target. */
 export function historyDefaults(chart: Chart): readonly (readonly [from: string, to: string])[] {
   return statesOf(chart)
     .filter(({ type }) => type === 'history')

@@ -150,7 +150,6 @@ function centred(line: TextLine, x: number, y: number, fontSize: number): Placed
   return { line, x, y, fontSize, anchor: 'middle' };
 }
 
-/** Formats the properties of a state as wrapped lines. */
 function propertyLines(state: ChartState): readonly TextLine[] {
   const lines: readonly TextLine[] = [
     ...descriptionLines(state.description).map((text): TextLine => [{ text, tone: 'hint' }]),

@@ -81,7 +81,6 @@ function breakPosition(text: string, lengthMax: number): number {
   return position === 1 ? 2 : position - 1;
 }
 
-/** Returns the width of `length` monospace characters. */
 export function charactersWidth(length: number, fontSize: number): number {
   return length * characterWidth * fontSize;
 }

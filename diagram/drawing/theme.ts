@@ -35,7 +35,6 @@ export const lightPalette = {
   } satisfies Record<Tone, string>,
 };
 
-/** The colours of one theme. */
 export type ChartPalette = typeof lightPalette;
 
 export const darkPalette: ChartPalette = {
@@ -67,7 +66,6 @@ const monospaceFonts =
 const proportionalFonts =
   "-apple-system,'Segoe UI',Helvetica,Arial,'Liberation Sans','DejaVu Sans',sans-serif";
 
-/** Returns the style sheet of a theme. */
 export function styleOf(theme: Theme): string {
   const baseRules = [
     `text{font-family:${monospaceFonts}}`,

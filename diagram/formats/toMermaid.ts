@@ -98,7 +98,6 @@ function indented(line: string): string {
   return `  ${line}`;
 }
 
-/** Escapes the characters that are syntax in Mermaid. */
 function escapeText(text: string): string {
   // Mermaid treats `end note` and `direction LR` as syntax even mid-line, so escape their spaces.
   const syntax = /[#&:;"<>{}\\%]|(?<=end|direction) (?= *(?:note|TB|BT|RL|LR))/giu;

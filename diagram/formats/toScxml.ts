@@ -135,7 +135,6 @@ function transitionElement(
   return element('transition', attributes, transition.rules.flatMap(actionElement));
 }
 
-/** Whether a transition targets descendants of its state without exiting that state. */
 function targetsDescendants(
   state: ChartState,
   { reenters, isInternal, targets }: ChartTransition,

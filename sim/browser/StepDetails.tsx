@@ -3,7 +3,6 @@ import type { JSX } from 'preact';
 
 export interface StepDetailsProps {
   readonly event?: string;
-  /** The fields of the event, as text. */
   readonly fields?: string;
   readonly guards?: readonly { readonly guard: string; readonly holds: boolean }[] | undefined;
   readonly rules?: readonly string[];

@@ -50,7 +50,6 @@ export function actionProps(label: string, act: (() => void) | undefined): objec
   return { role: 'button', tabindex: 0, 'aria-label': label, onClick: act, onKeyDown };
 }
 
-/** The button that switches between the light and the dark theme. */
 export function ThemeButton(): JSX.Element {
   return (
     <button type="button" aria-label="Switch between light and dark" onClick={toggleTheme}>

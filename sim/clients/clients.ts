@@ -147,7 +147,6 @@ export class Clients<C, R> {
     this.#acknowledgedIndex = Math.max(this.#acknowledgedIndex, index);
   }
 
-  /** Returns the highest acknowledged and the highest committed index in the cluster. */
   #highestIndices(): readonly [acknowledged: number, committed: number] {
     let committed = 0;
     for (const { actor } of this.#options.servers) {

@@ -81,7 +81,6 @@ export class ActiveDiskFaults {
     this.#clock.schedule(ms, complete);
   }
 
-  /** Returns the injected error for an operation, if any. */
   failureOf(kind: DiskOperation): Error | undefined {
     let error: Error | undefined;
     for (const { operation, mattered: onEffect } of this.#failures) {

@@ -80,7 +80,6 @@ function segmentsIn(image: DiskImage) {
   return segments.sort((a, b) => a.number - b.number);
 }
 
-/** Returns the sectors that are not all zeros. */
 function usedSectorsOf(file: string, bytes: Uint8Array): Overwrite[] {
   const sectors: Overwrite[] = [];
   for (let offset = 0; offset < bytes.length; offset += sectorBytes) {

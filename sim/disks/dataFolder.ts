@@ -34,7 +34,6 @@ export const emptyFolder: FolderContents = {
 export class DataFolder {
   readonly #owner: ServerId;
   readonly #disk: SectorDisk;
-  /** The server for which the folder was bootstrapped; undefined if it is empty. */
   #bootstrappedFor: ServerId | undefined;
   #damage: FolderDamage | undefined;
 
@@ -43,12 +42,10 @@ export class DataFolder {
     this.#disk = disk;
   }
 
-  /** Records that the folder has been bootstrapped for the server that it belongs to. */
   markBootstrapped(): void {
     this.#bootstrappedFor = this.#owner;
   }
 
-  /** Returns a copy of the current contents. */
   copy(): FolderContents {
     return {
       bootstrappedFor: this.#bootstrappedFor,
@@ -106,7 +103,6 @@ export class DataFolder {
     return this.#damage?.isCorrupt === true && isCorruptionCode;
   }
 
-  /** Records that the server has detected the damage. */
   markDetected(): void {
     this.#damage?.mattered();
   }

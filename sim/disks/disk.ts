@@ -399,7 +399,6 @@ export class SectorDisk implements Disk {
     });
   }
 
-  /** Looks up a file and calls `done` with `toResult(file)`, or with ENOENT. */
   #withFile<T>(name: string, done: Done<T>, fallback: T, toResult: (file: SectorFile) => T): void {
     this.#scheduleFallible('read', name, done, fallback, () => {
       const file = this.#files.get(name);

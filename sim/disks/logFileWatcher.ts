@@ -57,7 +57,6 @@ export function recoverCopy(disk: SectorDisk): Recovered {
  */
 export type SegmentTrigger = 'turner' | 'remover' | undefined;
 
-/** Patches `disk` to call `onChange` for every segment change. */
 export function watchSegmentChanges(disk: Disk, onChange: (trigger: SegmentTrigger) => void): void {
   const create = disk.create.bind(disk);
   const remove = disk.remove.bind(disk);

@@ -254,7 +254,6 @@ function coverageOf({ steps, histories }: StateSpace): Record<string, number> {
   return counts;
 }
 
-/** Returns the snapshot with every recorded time set to 0. */
 function withoutTimes(snapshot: ServerSnapshot): ServerSnapshot {
   const { leaderContactMs, leadership } = snapshot.context;
   const context = {

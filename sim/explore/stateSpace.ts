@@ -84,7 +84,6 @@ export interface ClusterState {
   readonly history: number;
 }
 
-/** The 64-bit fingerprint of a state. */
 export interface Fingerprint {
   readonly high: number;
   readonly low: number;

@@ -26,7 +26,6 @@ export interface FaultContext<F extends Fault = Fault> {
   readonly mattered: () => void;
 }
 
-/** The expected result of a fault. */
 export type ExpectedResult =
   /** No invariant is violated, and a majority keeps working. */
   | 'masked'

@@ -43,7 +43,6 @@ export function isSurvivable(
   );
 }
 
-/** Starts a fault. Returns the function that heals it. */
 export function beginFault(context: FaultContext): Heal {
   return (faultRules[context.fault.kind] as FaultRules).begin(context);
 }

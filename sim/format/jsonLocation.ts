@@ -22,7 +22,6 @@ export function offsetOfPath(json: string, path: Path): number {
   return offset;
 }
 
-/** Returns the offset of a property's value in the object that starts at `start`. */
 function propertyOffset(json: string, start: number, name: string | number): number | undefined {
   let next = skipSpace(json, start + 1);
   while (json[next] === '"') {
@@ -34,7 +33,6 @@ function propertyOffset(json: string, start: number, name: string | number): num
   return undefined;
 }
 
-/** Returns the offset of an element in the array that starts at `start`. */
 function elementOffset(json: string, start: number, index: string | number): number | undefined {
   if (json[start] !== '[' || typeof index !== 'number') return undefined;
   let next = skipSpace(json, start + 1);

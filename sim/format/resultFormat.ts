@@ -57,7 +57,6 @@ const commonFields: Readonly<Record<string, Schema>> = {
   sometimes: { ...countsSchema, description: 'Coverage counters of the invariants.' },
 };
 
-/** The last line of `replay --json`: the result of the traced run. */
 export const runResultSchema: Schema = {
   description: 'The last line of replay --json: the result of the run.',
   ...strictObject({

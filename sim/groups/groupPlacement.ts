@@ -39,7 +39,6 @@ interface Site {
   readonly activeFaults: ActiveFaults;
 }
 
-/** Returns the sites of a schedule, each as a list of groups. */
 export function sitesOf({ groups, sites = [groups] }: Pick<GroupsSchedule, 'groups' | 'sites'>) {
   return sites;
 }

@@ -13,7 +13,6 @@ export interface Workload<C = any> {
   readonly history: readonly Operation[];
   /** The invariants that need the state of this workload. They are checked first. */
   readonly laws: readonly GroupsLaw[];
-  /** Issues a request of the schedule. */
   request(item: GroupLoadItem<C>): void;
   /** Starts the program of a process, which creates the servers. Used instead of `stateMachine`. */
   launch?(process: SiteProcess): void;

@@ -57,7 +57,6 @@ export class Handshakes {
     });
   }
 
-  /** Creates the `PeerVerifier` of a process that is opening its transport. */
   handsOf(endpoint: Endpoint, options: TransportOptions): PeerVerifier {
     if (!this.areTold) return new PeerVerifier(options, this.#sharedStoreIds);
     const knownStores = new Map(Object.entries(options.knownStores));
@@ -112,7 +111,6 @@ export class Handshakes {
   }
 }
 
-/** The network endpoint of one server process. */
 export class Endpoint implements ConnectionEnd {
   readonly messages$ = new Subject<Message>();
   readonly notices$ = new Subject<TransportNotice>();

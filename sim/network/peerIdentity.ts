@@ -32,7 +32,6 @@ export class PeerVerifier {
     this.#membership = reach;
   }
 
-  /** Whether the server with this store id is an acceptable peer. */
   accepts(serverId: ServerId, storeId: string): boolean {
     const reach = this.#membership;
     if (reach !== undefined && !Object.hasOwn(reach.servers, serverId)) return false;
@@ -47,7 +46,6 @@ export class PeerVerifier {
     this.#onNewPeer(serverId, storeId);
   }
 
-  /** Whether the log records the server as removed. */
   knowsRemoved(serverId: ServerId): boolean {
     return this.#membership?.retired.includes(serverId) === true;
   }

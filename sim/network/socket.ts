@@ -20,7 +20,6 @@ export interface ServerSocket {
   destroy(): void;
 }
 
-/** The client's end of a socket. */
 export interface SocketClient {
   onData(chunk: Uint8Array): void;
   /** Called once, when the server has closed the socket or has died. */

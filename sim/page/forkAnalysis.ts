@@ -34,7 +34,6 @@ export function futuresOf<C, R>(
   return futuresOfRun(new Simulation<C, R>(options), futuresOptions);
 }
 
-/** A simulation of one group or of several. */
 export interface ForkableRun {
   runUntil(ms: number): void;
   fork(options: ForkOptions): { finish(): void; readonly isBroken: boolean };

@@ -56,7 +56,6 @@ export function inputLabel(input: unknown): string {
   return input === undefined ? 'read' : valueLabel(input);
 }
 
-/** Formats a client's input or output. */
 export function valueLabel(value: unknown): string {
   const text = typeof value === 'string' ? value : (valueText(value) ?? 'nothing');
   return truncate(text, valueLengthMax);

@@ -236,7 +236,6 @@ function categoryOf(messageType: string): Arrow['about'] {
   return messageType.startsWith('InstallSnapshot') ? 'snapshot' : 'election';
 }
 
-/** A fault, with its time range and the lanes that it affects. */
 export interface FaultBand {
   readonly name: string;
   readonly kind: string;

@@ -33,7 +33,6 @@ export interface LogMark extends TimeRange {
   readonly said: string;
 }
 
-/** Annotations to add to a diagram. */
 export interface Annotations {
   /** Log entries to highlight. They are drawn in red under the logs. */
   readonly marks?: readonly LogMark[];

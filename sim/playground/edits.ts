@@ -36,7 +36,6 @@ export function withFault(
   return withPatch(scenario, { windows: [...scenario.schedule.windows, { at, dur, fault }] });
 }
 
-/** Returns the scenario with the given faults of the recorded run healed at the time `at`. */
 export function withHealed(
   scenario: Scenario,
   at: number,

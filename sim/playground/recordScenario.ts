@@ -282,7 +282,6 @@ class Recorder {
     }
   }
 
-  /** Whether any running server's configuration lists `server` as removed. */
   #isRetired(server: number): boolean {
     const { servers } = this.#simulation;
     const { id } = servers[server]!;
@@ -369,7 +368,6 @@ class Recorder {
   }
 }
 
-/** Whether a violation is an invariant violation, as opposed to a linearizability violation. */
 function isInvariantViolation({ law }: Violation): boolean {
   return !law.startsWith('Linearizability');
 }

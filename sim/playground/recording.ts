@@ -11,7 +11,6 @@ export interface Scenario extends Case {
   readonly bug?: string | undefined;
 }
 
-/** The last entries of a server's log. */
 export interface LogTail {
   readonly lastIndex: number;
   /** The index of the last entry that was compacted into a snapshot. */

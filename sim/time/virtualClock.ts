@@ -34,7 +34,6 @@ export class VirtualClock {
     return this.#nowMs;
   }
 
-  /** The number of events scheduled so far. */
   get scheduled(): number {
     return this.#scheduledCount;
   }

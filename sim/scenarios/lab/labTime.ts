@@ -38,7 +38,6 @@ export abstract class LabTime {
     return draw(this.seed, labPurpose, 0, ++this.#drawCount) % below;
   }
 
-  /** Starts a task that runs concurrently with the scenario. */
   spawn(task: Task<unknown>): TaskHandle {
     return startTask(this.clock, task);
   }
