@@ -16,6 +16,9 @@ export interface EventSource {
   readonly id: ServerId;
 }
 
+/** The source of observations that concern no single server. */
+export const wholeCluster: EventSource = { number: 0, id: 'everybody' };
+
 /** The interval, in log indexes, at which the servers' state machine digests are compared. */
 const stateCheckInterval = 16;
 
@@ -108,26 +111,11 @@ export class Observer {
     this.ask({ number, id: `client ${number}` }, (watch) => watch.client?.(event));
   }
 
-  /** Reports the time to the first commit after the last fault; undefined if there was none. */
-  leftAlone(tookMs: number | undefined): void {
-    this.ask({ number: 0, id: 'everybody' }, (watch) => watch.leftAlone?.(tookMs));
-  }
-
-  /** Reports whether all membership changes completed in the final fault-free period. */
-  changesOver(areOver: boolean): void {
-    this.ask({ number: 0, id: 'everybody' }, (watch) => watch.changesOver?.(areOver));
-  }
-
-  /** Reports the client operations still pending after the final fault-free period. */
-  stillWaiting(operations: readonly Operation[]): void {
-    this.ask({ number: 0, id: 'everybody' }, (watch) => watch.stillWaiting?.(operations));
-  }
-
   /** Runs the final checks on the servers' states and the client history. */
   ended(history: readonly Operation[], servers: readonly SimulatedServer[]): void {
     // A paused server may have stopped halfway through applying an entry.
     for (const server of servers) if (!server.isPaused) this.#checkState(server);
-    this.ask({ number: 0, id: 'everybody' }, (watch) => watch.ended?.(history));
+    this.ask(wholeCluster, (watch) => watch.ended?.(history));
   }
 
   folderReplaced({ id }: EventSource, isAnotherStore: boolean): void {

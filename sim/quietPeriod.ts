@@ -10,7 +10,7 @@ import type { FaultScheduler } from './faults/faultScheduler.js';
 import type { Host } from './host.js';
 import type { MembershipTracker } from './membershipTracker.js';
 import type { ActiveFaults } from './network/activeFaults.js';
-import type { Observer } from './observer.js';
+import { type Observer, wholeCluster } from './observer.js';
 import { leaderOf, type SimulatedServer } from './simulatedServer.js';
 
 /** Interval between the proposals that probe for progress, in ms. */
@@ -61,18 +61,19 @@ export function runQuietPeriod<C, R>(run: QuietRun<C, R>, quietMs: number): void
   const hasProgress = () => highestCommitIndex(hosts) > initialCommitIndex;
   probeUntil(run, quietMs, hasProgress);
   if (run.isBroken) return;
-  observer.leftAlone(hasProgress() ? run.nowMs - startMs : undefined);
+  const tookMs = hasProgress() ? run.nowMs - startMs : undefined;
+  observer.ask(wholeCluster, (watch) => watch.leftAlone?.(tookMs));
   if (run.isBroken) return;
   probeUntil(run, quietMs, () => !hasJointConfiguration(hosts));
   // Check the quorum again: a pending membership change may have added unreachable members.
   if (!hasQuorum()) return;
-  observer.changesOver(!hasJointConfiguration(hosts));
+  observer.ask(wholeCluster, (watch) => watch.changesOver?.(!hasJointConfiguration(hosts)));
   letClientsSettle(run);
   if (clients.unsettled.length === 0) {
     run.intervene((currentRun) => currentRun.clients.stop());
     letClientsSettle(run);
   }
-  if (!run.isBroken) observer.stillWaiting(clients.unsettled);
+  if (!run.isBroken) observer.ask(wholeCluster, (watch) => watch.stillWaiting?.(clients.unsettled));
 }
 
 /**

@@ -29,24 +29,11 @@ import {
   runRemovalTests,
 } from './mutantVerdict.js';
 
-export interface MutantsOptions {
-  readonly mutants: readonly Mutant[];
-  readonly seeds: number;
-  readonly runs: number;
-  readonly seconds: number;
-  readonly concurrency: number;
-  readonly isFast: boolean;
-  readonly isCheck: boolean;
-  readonly shouldWrite: boolean;
-  /** True if all mutants are selected. Unless `--fast` is set, the removal tests then run too. */
-  readonly isAllMutants: boolean;
-}
-
 const pagePath = path.join('docs', 'mutants.md');
 /** The maximum number of runs that may be spent on shrinking the counterexample of one seed. */
 const shrinkRunsMax = 100;
 
-async function main(options: MutantsOptions): Promise<number> {
+async function main(options: ReturnType<typeof parseOptions>): Promise<number> {
   const { mutants, seeds, runs, seconds, isFast } = options;
   for (const mutant of mutants) mutantSources(mutant);
   if (options.isCheck) {
@@ -109,7 +96,7 @@ function describeVerdict(verdict: MutantVerdict): string {
   }
 }
 
-function parseOptions(args: string[]): MutantsOptions {
+function parseOptions(args: string[]) {
   const stringOption = { type: 'string' } as const;
   const flag = { type: 'boolean', default: false } as const;
   const { values } = parseArgs({

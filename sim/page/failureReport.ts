@@ -2,16 +2,12 @@
 import { sumHistoryText } from '../format/historyFormat.js';
 import { scheduleText } from '../format/scheduleFormat.js';
 import { traceText } from '../format/traceFormat.js';
-import type { Futures } from './forkAnalysis.js';
 import type { Film } from './runRecording.js';
+import type { PageOptions } from './runViewModel.js';
 import { toHtml } from './toHtml.js';
 import { toSvg } from './toSvg.js';
 
-export interface ReportOptions {
-  /** The replay command to show on the page. */
-  readonly command?: string | undefined;
-  /** The results of forking the run, which show when the failure became inevitable. */
-  readonly futures?: Futures | undefined;
+export interface ReportOptions extends PageOptions {
   /** Whether the run used the default counter state machine. Only then is its history saved. */
   readonly isSum: boolean;
 }

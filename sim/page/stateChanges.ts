@@ -1,7 +1,6 @@
 /** Describes what a step changed in a server's context, for the run page. */
 import type { ServerContext } from '../../machines/context.js';
 import type { Progress } from '../../machines/progress.js';
-import type { ServerSnapshot } from '../../machines/server.js';
 import { truncate } from './svgText.js';
 
 /** A field with its values before and after a step. An absent value is an empty string. */
@@ -21,15 +20,10 @@ const hiddenFields: ReadonlySet<string> = new Set<keyof ServerContext>([
 const valueLengthMax = 160;
 
 /** Returns the path of the active state, such as `leader.serving`. */
-export function stateName({ value }: Pick<ServerSnapshot, 'value'>): string {
-  const names: string[] = [];
-  for (let rest: unknown = value; rest !== undefined; ) {
-    if (typeof rest === 'string') return [...names, rest].join('.');
-    const [name, inner] = Object.entries(rest as object)[0] ?? ['', undefined];
-    names.push(name);
-    rest = inner;
-  }
-  return names.join('.');
+export function stateName({ value }: { readonly value: string | object }): string {
+  if (typeof value === 'string') return value;
+  const [name, inner] = Object.entries(value)[0]!;
+  return `${name}.${stateName({ value: inner })}`;
 }
 
 /** Returns the fields that a step changed; all fields if there is no `before`. */

@@ -1,6 +1,6 @@
 /** Runs one scenario with one seed. */
 import type { server as serverMachine } from '../../../machines/server.js';
-import type { Law, Violation } from '../../law.js';
+import type { Law } from '../../law.js';
 import type { Scenario } from '../scenario.js';
 import { Lab } from './lab.js';
 import type { LabTime } from './labTime.js';
@@ -10,20 +10,10 @@ import { ScenarioFailed } from './scenarioAssertions.js';
 const durationMaxMs = 120_000;
 
 export interface ScenarioResult {
-  readonly row: string;
-  readonly name: string;
   readonly seed: number;
   readonly ok: boolean;
   /** The message of the failed assertion, if any. */
   readonly failure: string | undefined;
-  readonly violations: readonly Violation[];
-  readonly virtualMs: number;
-  /** The number of messages, timers and disk completions delivered to servers. */
-  readonly events: number;
-  /** The number of messages and bytes sent between servers. */
-  readonly messages: number;
-  readonly bytes: number;
-  readonly commands: number;
   readonly digest: string;
 }
 
@@ -40,12 +30,7 @@ export function playScenario(
 ): ScenarioResult {
   const lab = new Lab({ scenario, seed, laws, machine });
   const failure = failureOf(() => scenario.run(lab), lab);
-  const { violations, virtualMs, events, digest } = lab.result();
-  const { row, name } = scenario;
-  const ok = failure === undefined;
-  const commands = lab.applied.count;
-  const counts = { virtualMs, events, ...lab.sent, commands, digest };
-  return { row, name, seed, ok, failure, violations, ...counts };
+  return { seed, ok: failure === undefined, failure, digest: lab.result().digest };
 }
 
 /** Runs a test, and returns why it failed; undefined if it passed. */
