@@ -1,7 +1,5 @@
 /** Reduces a large chart to its upper levels, or to one state and its descendants. */
-
-import { type Chart, type ChartState, statesOf } from './chart.js';
-import { groupBy } from './drawing/edges.js';
+import { type Chart, type ChartState, type ChartTransition, statesOf } from './chart.js';
 import { asFinalState, retargeter } from './topLevelState.js';
 import { findState } from './withActive.js';
 
@@ -29,10 +27,7 @@ export function withDepth(chart: Chart, depth: number): Chart {
     const exitTransitions = hiddenDescendants
       .flatMap(({ transitions }) => transitions.map(retarget))
       .filter(({ targets }) => targets.some((id) => id !== state.id));
-    const transitions = groupBy(
-      [...exitTransitions, ...retargeted.transitions],
-      ({ event }) => event,
-    ).flat();
+    const transitions = groupedByEvent([...exitTransitions, ...retargeted.transitions]);
     const hiddenStates = hiddenDescendants.length;
     return {
       ...retargeted,
@@ -68,4 +63,10 @@ export function subtreeOf(chart: Chart, name: string): Chart {
     initial: { rules: [], targets: [subtree.id] },
     states: [subtree, ...exitTargets.map(asFinalState)],
   };
+}
+
+function groupedByEvent(transitions: readonly ChartTransition[]): readonly ChartTransition[] {
+  const order = new Map<string, number>();
+  for (const { event } of transitions) if (!order.has(event)) order.set(event, order.size);
+  return transitions.toSorted((a, b) => order.get(a.event)! - order.get(b.event)!);
 }

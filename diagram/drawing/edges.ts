@@ -2,7 +2,7 @@
  * Merges the transitions of a chart into labelled edges, one per pair of states. If many events
  * share a guard, the label shows only the number of events. The states' tables list every event.
  */
-import { type Chart, type ChartTransition, statesOf } from '../chart.js';
+import { type Chart, type ChartState, type ChartTransition, statesOf } from '../chart.js';
 import type { TextLine } from './textLayout.js';
 
 export interface Edge {
@@ -19,11 +19,9 @@ export const eventsNamedMax = 2;
 /** Returns one edge per pair of source and target state, in source order. */
 export function edgesOf(chart: Chart): readonly Edge[] {
   const unmergedEdges = statesOf(chart).flatMap((state) =>
-    state.transitions
-      .filter(({ isInternal }) => !isInternal)
-      .flatMap((transition) =>
-        transition.targets.map((to) => ({ from: state.id, to, transitions: [transition] })),
-      ),
+    externalTransitions(state).flatMap((transition) =>
+      transition.targets.map((to) => ({ from: state.id, to, transitions: [transition] })),
+    ),
   );
   return mergeEdges(unmergedEdges);
 }
@@ -100,6 +98,10 @@ export function labelOf(
   });
 }
 
+function externalTransitions(state: ChartState): readonly ChartTransition[] {
+  return state.transitions.filter(({ isInternal }) => !isInternal);
+}
+
 function mergeEdges(edges: readonly Edge[]): readonly Edge[] {
   return groupBy(edges, ({ from, to }) => JSON.stringify([from, to])).map((group) => ({
     ...group[0]!,
@@ -107,11 +109,7 @@ function mergeEdges(edges: readonly Edge[]): readonly Edge[] {
   }));
 }
 
-/** Groups items by key, in the order in which the keys first occur. */
-export function groupBy<T>(
-  items: readonly T[],
-  keyOf: (item: T) => unknown,
-): readonly (readonly T[])[] {
+function groupBy<T>(items: readonly T[], keyOf: (item: T) => unknown): readonly (readonly T[])[] {
   const groups = new Map<unknown, T[]>();
   for (const item of items) {
     const key = keyOf(item);

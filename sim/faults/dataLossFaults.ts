@@ -104,7 +104,8 @@ export const dataLossFaults = {
     begin: ({ host, seed, number, mattered }) => {
       const { actor, disk, folder } = host!;
       const base = actor?.snapshot?.context.snapshot.base;
-      // Skip a server that is still restoring the snapshot, because it has no intact copy in memory.
+      // Skip a server that is still restoring the snapshot, because it has no intact copy in
+      // memory.
       if (base === undefined || actor!.lastApplied < base.index) return noopHeal;
       const file = snapshotFileName(base);
       const bytes = disk.image().get(file);

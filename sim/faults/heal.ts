@@ -9,7 +9,7 @@ export function noopHeal(): void {}
 /** Called when a fault has had an effect on the run. */
 export type OnFaultEffect = () => void;
 
-/** Adds `fault` to `activeFaults` until it heals. Calls `onAllHealed` when the set becomes empty. */
+/** Adds `fault` to the set until it heals. Calls `onAllHealed` when the set becomes empty. */
 export function addActiveFault<T>(activeFaults: Set<T>, fault: T, onAllHealed = () => {}): Heal {
   activeFaults.add(fault);
   return () => {

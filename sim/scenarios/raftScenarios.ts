@@ -115,7 +115,9 @@ export const raftScenarios: readonly Scenario[] = [
     lab.agreeOn(107, 3, true);
   }),
 
-  /** Tests that two of five servers cannot commit. Their entry may commit or be overwritten later. */
+  /**
+   * Tests that two of five servers cannot commit. Their entry may commit or be overwritten later.
+   */
   scenario('R9', 'FailNoAgree', { servers: 5 }, (lab) => {
     lab.agreeOn(10, 5);
     const leader = lab.checkOneLeader();
@@ -191,10 +193,10 @@ export const raftScenarios: readonly Scenario[] = [
   }),
 
   /**
-   * Tests that elections, agreement and an idle cluster need few messages. As in the labs, a request
-   * and its response count as one RPC, except in the agreement check, where they count as two. The
-   * labs expect ten heartbeats a second to each follower; our default of twenty is still within their
-   * limit.
+   * Tests that elections, agreement and an idle cluster need few messages. As in the labs, a
+   * request and its response count as one RPC, except in the agreement check, where they count as
+   * two. The labs expect ten heartbeats a second to each follower; our default of twenty is still
+   * within their limit.
    */
   scenario('R13', 'Count', { servers: 3 }, (lab) => {
     lab.checkOneLeader();
