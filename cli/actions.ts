@@ -1,51 +1,56 @@
-/** The interface between the command-line parser and the implementations of the commands. */
+/**
+ * The implementations of the commands, which are injected into the command-line parser. Each is
+ * loaded lazily, so that a server does not load the simulator, for example.
+ */
+import { createRequire } from 'node:module';
+import process from 'node:process';
 
-import type { MembersChange } from '../actors/membersFormat.js';
-import type { PlanRequest } from '../services/kv/hosting/planRequests.js';
-import type { RepairRequest } from '../services/kv/hosting/repairRequests.js';
-import type { BackupActions } from './cluster/backup/backupCommands.js';
-import type { InitOptions } from './cluster/init.js';
-import type { KeyOptions } from './cluster/keyCommands.js';
-import type { MemberOptions } from './cluster/members/member.js';
-import type { RecoverOptions } from './cluster/members/recover.js';
-import type { ServeOptions } from './cluster/serve.js';
-import type { ServersOptions } from './cluster/serverReports.js';
-import type { RepairOptions } from './cluster/shards/repair.js';
-import type { ShardsOptions } from './cluster/shards/shards.js';
-import type { StartOptions } from './cluster/startCluster.js';
-import type { StatusOptions } from './cluster/status.js';
-import type { TransferOptions } from './cluster/transfer.js';
-import type { DiagramOptions } from './diagram/diagram.js';
-import type { MapReduceInvocation } from './mapReduce/mapReduceOptions.js';
-import type { CheckOptions } from './simulator/check.js';
-import type { ExploreOptions } from './simulator/explore.js';
-import type { MergeOptions } from './simulator/merge.js';
-import type { PlaygroundOptions } from './simulator/playground.js';
-import type { ReplayOptions } from './simulator/replay.js';
-import type { SimulateOptions } from './simulator/simulate.js';
+export const actions = {
+  start: lazy(async () => (await import('./cluster/startCluster.js')).startCluster),
+  init: lazy(async () => (await import('./cluster/init.js')).init),
+  serve: lazy(async () => (await loadServe()).serve),
+  listMembers: lazy(async () => (await import('./cluster/members/member.js')).listMembers),
+  changeMembers: lazy(async () => (await import('./cluster/members/member.js')).changeMembers),
+  showShards: lazy(async () => (await import('./cluster/shards/shards.js')).showShards),
+  changeShards: lazy(async () => (await import('./cluster/shards/shards.js')).changeShards),
+  repairShards: lazy(async () => (await import('./cluster/shards/repair.js')).repairShards),
+  recover: lazy(async () => (await import('./cluster/members/recover.js')).recover),
+  status: lazy(async () => (await import('./cluster/status.js')).showStatus),
+  transfer: lazy(async () => (await import('./cluster/transfer.js')).transferLeadership),
+  snapshot: lazy(async () => (await import('./cluster/snapshot.js')).takeSnapshots),
+  backup: lazy(async () => (await import('./cluster/backup/backup.js')).backUp),
+  restore: lazy(async () => (await import('./cluster/backup/restore.js')).restore),
+  importKeys: lazy(async () => (await import('./cluster/backup/importKeys.js')).importKeys),
+  exportKeys: lazy(async () => (await import('./cluster/backup/exportKeys.js')).exportKeys),
+  get: lazy(async () => (await import('./cluster/keyCommands.js')).getKey),
+  set: lazy(async () => (await import('./cluster/keyCommands.js')).setKey),
+  playground: lazy(async () => (await import('./simulator/playground.js')).playground),
+  simulate: lazy(async () => (await import('./simulator/simulate.js')).simulate),
+  replay: lazy(async () => (await import('./simulator/replay.js')).replay),
+  merge: lazy(async () => (await import('./simulator/merge.js')).merge),
+  check: lazy(async () => (await import('./simulator/check.js')).check),
+  explore: lazy(async () => (await import('./simulator/explore.js')).explore),
+  runJob: lazy(async () => (await import('./mapReduce/mapReduce.js')).runJob),
+  showJobs: lazy(async () => (await import('./mapReduce/mapReduceJobs.js')).mapReduceStatus),
+  cancelJob: lazy(async () => (await import('./mapReduce/mapReduceJobs.js')).mapReduceCancel),
+  serveJobs: lazy(async () => (await import('./mapReduce/mapReduceServe.js')).mapReduceServe),
+  runWorkers: lazy(async () => (await import('./mapReduce/mapReduceWorker.js')).mapReduceWorker),
+  runFilter: lazy(async () => (await import('./mapReduce/mapReduceStream.js')).mapReduceStream),
+  diagram: lazy(async () => (await import('./diagram/diagram.js')).diagram),
+};
 
-/** The commands' implementations. They are injected, so that the parser loads without them. */
-export interface Actions extends BackupActions {
-  start(options: StartOptions): Promise<void>;
-  init(options: InitOptions): Promise<void>;
-  serve(options: ServeOptions): Promise<void>;
-  listMembers(options: MemberOptions): Promise<void>;
-  changeMembers(change: MembersChange, options: MemberOptions): Promise<void>;
-  showShards(options: ShardsOptions): Promise<void>;
-  changeShards(request: PlanRequest, options: ShardsOptions): Promise<void>;
-  repairShards(request: RepairRequest | undefined, options: RepairOptions): Promise<void>;
-  recover(options: RecoverOptions): Promise<void>;
-  status(options: StatusOptions): Promise<void>;
-  transfer(options: TransferOptions): Promise<void>;
-  snapshot(options: ServersOptions): Promise<void>;
-  get(key: string, options: KeyOptions): Promise<void>;
-  set(key: string, value: string, options: KeyOptions): Promise<void>;
-  playground(options: PlaygroundOptions): Promise<void>;
-  simulate(options: SimulateOptions): Promise<void>;
-  replay(file: string, options: ReplayOptions): Promise<void>;
-  merge(files: readonly string[], options: MergeOptions): Promise<void>;
-  check(file: string, options: CheckOptions): Promise<void>;
-  explore(options: ExploreOptions): Promise<void>;
-  mapreduce(command: MapReduceInvocation): Promise<void>;
-  diagram(machine: string, options: DiagramOptions): Promise<void>;
+export type Actions = typeof actions;
+
+/** Returns a function that loads a command, and passes its arguments on to that command. */
+function lazy<Args extends unknown[]>(load: () => Promise<(...args: Args) => Promise<void>>) {
+  return async (...args: Args): Promise<void> => (await load())(...args);
+}
+
+/**
+ * Loads the `serve` command, which consists of hundreds of modules. Where Node can require an ES
+ * module, its synchronous loader is used, because it takes a quarter less time than `import`.
+ */
+async function loadServe(): Promise<typeof import('./cluster/serve.js')> {
+  if (!process.features.require_module) return import('./cluster/serve.js');
+  return createRequire(import.meta.url)('./cluster/serve.js');
 }

@@ -77,56 +77,30 @@ export function folderValue(text: string): string {
   throw new InvalidArgumentError('Name a folder.');
 }
 
+/** Returns a parser for the whole numbers from `min` to `max`. */
+function integerValue(min: number, max: number): (text: string) => number {
+  return (text) => {
+    const value = /^\d{1,9}$/u.test(text) ? Number(text) : Number.NaN;
+    if (value >= min && value <= max) return value;
+    throw new InvalidArgumentError(`Give a whole number from ${min} to ${max}.`);
+  };
+}
+
 /** Parses the base port of `raftchart start`. All ports derived from it must stay below 65,536. */
-export function basePortValue(text: string): number {
-  const portMax = 65_535 - raftPortOffset - serversMax + 1;
-  return parseInteger(text, 1, portMax);
-}
-
-/** Parses the number of servers that `raftchart start` runs. */
-export function serverCountValue(text: string): number {
-  return parseInteger(text, 1, serversMax);
-}
-
-/** Parses the number of Raft groups for `raftchart start` and `raftchart init`. */
-export function groupCountValue(text: string): number {
-  return parseInteger(text, 1, hostedGroupsMax);
-}
-
-/** Parses the number of servers in the cluster that `raftchart explore` searches. */
-export function exploredServersValue(text: string): number {
-  return parseInteger(text, 1, exploredServersMax);
-}
-
-/** Parses how long a stopping server waits for its clients. */
-export function drainMsValue(text: string): number {
-  return parseInteger(text, 0, 600_000);
-}
-
-export function electionTimeoutMsValue(text: string): number {
-  return parseInteger(text, 40, 60_000);
-}
-
-/** Parses a positive integer, such as a number of runs or states. */
-export function countValue(text: string): number {
-  return parseInteger(text, 1, 999_999_999);
-}
-
-export function workersValue(text: string): number {
-  return parseInteger(text, 1, workersMax);
-}
-
-/** Parses a non-negative integer limit. */
-export function nonNegativeValue(text: string): number {
-  return parseInteger(text, 0, 999_999_999);
-}
+export const basePortValue = integerValue(1, 65_535 - raftPortOffset - serversMax + 1);
+export const serverCountValue = integerValue(1, serversMax);
+export const groupCountValue = integerValue(1, hostedGroupsMax);
+export const exploredServersValue = integerValue(1, exploredServersMax);
+export const drainMsValue = integerValue(0, 600_000);
+export const electionTimeoutMsValue = integerValue(40, 60_000);
+export const workersValue = integerValue(1, workersMax);
+export const countValue = integerValue(1, 999_999_999);
+export const nonNegativeValue = integerValue(0, 999_999_999);
 
 /** The number of possible seeds. A seed has at most nine digits. */
 const seedCount = 1_000_000_000;
 
-export function seedValue(text: string): number {
-  return parseInteger(text, 0, seedCount - 1);
-}
+export const seedValue = integerValue(0, seedCount - 1);
 
 /** Derives a default seed from the clock. The result is always valid for `--seed`. */
 export function seedFromClock(nowMs = Date.now()): number {
@@ -187,12 +161,6 @@ export function shardValue(text: string): { readonly index: number; readonly of:
   const [, index = '', of = ''] = /^(\d{1,6})\/(\d{1,6})$/u.exec(text) ?? [];
   if (of !== '' && Number(index) < Number(of)) return { index: Number(index), of: Number(of) };
   throw new InvalidArgumentError('Give the number of a part, from 0 on, and of how many: 0/4.');
-}
-
-function parseInteger(text: string, min: number, max: number): number {
-  const value = /^\d{1,9}$/u.test(text) ? Number(text) : Number.NaN;
-  if (value >= min && value <= max) return value;
-  throw new InvalidArgumentError(`Give a whole number from ${min} to ${max}.`);
 }
 
 /** Formats an address, with an IPv6 host in brackets. */

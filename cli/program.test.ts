@@ -1,7 +1,8 @@
 import { CommanderError } from 'commander';
 import { afterEach, describe, expect, it, vi } from 'vitest';
+import type { Actions } from './actions.js';
 import { envVariableName } from './environment.js';
-import { type Actions, program } from './program.js';
+import { program } from './program.js';
 
 /** Parses `args` with stub actions, and returns the action called, its arguments and the output. */
 async function run(...args: string[]) {

@@ -49,8 +49,6 @@ import {
 } from './optionValues.js';
 import { addSimulatorCommands } from './simulator/simulatorCommands.js';
 
-export type { Actions } from './actions.js';
-
 const exitCodesHelp =
   'Exit codes: 0 success, 1 failure or violated invariant, 2 wrong usage or input, 3 ' +
   'undecided.';

@@ -3,8 +3,9 @@
  * than spawning them.
  */
 import { expect, vi } from 'vitest';
+import type { Actions } from '../actions.js';
 import { CliError } from '../cliError.js';
-import { type Actions, program } from '../program.js';
+import { program } from '../program.js';
 import { init } from './init.js';
 import { getKey, setKey } from './keyCommands.js';
 import { changeMembers, listMembers } from './members/member.js';

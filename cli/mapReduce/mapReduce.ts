@@ -1,33 +1,10 @@
-/** Dispatches the subcommands of `raftchart mapreduce`, loading each lazily. */
+/** Starts `raftchart mapreduce run` without waiting for the coordinator's modules to load. */
 import { defaultWorkerCount } from '../../services/mapReduce/node/nodeWorkerCount.js';
-import type { MapReduceInvocation } from './mapReduceOptions.js';
-
-/** Runs a subcommand to completion. Rejects with a `CliError` on failure. */
-export async function mapReduce(invocation: MapReduceInvocation): Promise<void> {
-  switch (invocation.type) {
-    case 'run':
-      return runJob(invocation);
-    case 'worker':
-      return (await import('./mapReduceWorker.js')).mapReduceWorker(invocation.options);
-    case 'serve':
-      return (await import('./mapReduceServe.js')).mapReduceServe(invocation.options);
-    case 'status':
-    case 'cancel':
-      return (await import('./mapReduceJobs.js')).mapReduceJobs(invocation);
-    default:
-      return (await import('./mapReduceStream.js')).mapReduceStream(
-        invocation.type,
-        invocation.options,
-      );
-  }
-}
+import { prestartWorkers } from '../../services/mapReduce/node/nodeWorkerProcess.js';
+import type { MapReduceRunOptions } from './mapReduceOptions.js';
 
 /** Runs a job. The workers start first, so that they boot while the coordinator loads. */
-async function runJob({
-  files,
-  options,
-}: Extract<MapReduceInvocation, { type: 'run' }>): Promise<void> {
-  const { prestartWorkers } = await import('../../services/mapReduce/node/nodeWorkerProcess.js');
+export async function runJob(files: readonly string[], options: MapReduceRunOptions) {
   const { cluster, workers = cluster === undefined ? defaultWorkerCount() : 0 } = options;
   const killUnusedWorkers = prestartWorkers(workers);
   try {

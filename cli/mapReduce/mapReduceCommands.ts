@@ -44,16 +44,12 @@ export function addMapReduce(raftchart: Command, actions: Actions): void {
     mapReduce.command('status').description('show the jobs of a cluster, or one of them'),
   )
     .argument('[job]')
-    .action((job: string | undefined, options: JobClusterOptions, command: Command) => {
-      assertClientTls(options, command);
-      return actions.mapreduce({ type: 'status', job, options });
-    });
+    .action((job: string | undefined, options: JobClusterOptions) =>
+      actions.showJobs(job, options),
+    );
   addClusterOptions(mapReduce.command('cancel').description('cancel a job and remove its output'))
     .argument('<job>')
-    .action((job: string, options: JobClusterOptions, command: Command) => {
-      assertClientTls(options, command);
-      return actions.mapreduce({ type: 'cancel', job, options });
-    });
+    .action((job: string, options: JobClusterOptions) => actions.cancelJob(job, options));
   for (const type of ['map', 'reduce'] as const) {
     const summary = type === 'map' ? 'lines in, pairs out' : 'sorted pairs in, lines out';
     const filterCommand = addAppOptions(
@@ -61,10 +57,10 @@ export function addMapReduce(raftchart: Command, actions: Actions): void {
         .command(type)
         .description(`run an app as a filter for Hadoop Streaming: ${summary}`),
     );
-    (type === 'reduce'
-      ? addSeparatorOption(filterCommand)
-      : addEncodingOption(filterCommand)
-    ).action((options: StreamOptions) => actions.mapreduce({ type, options }));
+    const addTextOption = type === 'reduce' ? addSeparatorOption : addEncodingOption;
+    addTextOption(filterCommand).action((options: StreamOptions) =>
+      actions.runFilter(type, options),
+    );
   }
 }
 
@@ -94,10 +90,7 @@ function addRun(mapReduce: Command, actions: Actions): void {
     .option('--skip', 'skip input lines or splits on which the map fails')
     .option('--cluster <addresses>', 'run the job on this cluster', addressesValue);
   addMemoryOption(addConnectionOptions(addEncodingOption(addSeparatorOption(run)))).action(
-    (files: string[], options: MapReduceRunOptions, command: Command) => {
-      assertClientTls(options, command);
-      return actions.mapreduce({ type: 'run', files, options });
-    },
+    (files: string[], options: MapReduceRunOptions) => actions.runJob(files, options),
   );
 }
 
@@ -105,10 +98,7 @@ function addWorker(mapReduce: Command, actions: Actions): void {
   const worker = mapReduce.command('worker').description('run tasks for a cluster, until Ctrl-C');
   addMemoryOption(addClusterOptions(worker))
     .option('--workers <number>', 'number of worker processes', workersValue, 1)
-    .action((options: MapReduceWorkerOptions, command: Command) => {
-      assertClientTls(options, command);
-      return actions.mapreduce({ type: 'worker', options });
-    });
+    .action((options: MapReduceWorkerOptions) => actions.runWorkers(options));
 }
 
 function addServe(mapReduce: Command, actions: Actions): void {
@@ -122,7 +112,7 @@ function addServe(mapReduce: Command, actions: Actions): void {
     (options: MapReduceServeOptions, command: Command) => {
       assertListedInServers(options, command);
       assertServerTls(options, command);
-      return actions.mapreduce({ type: 'serve', options });
+      return actions.serveJobs(options);
     },
   );
 }
@@ -134,9 +124,9 @@ function addClusterOptions(command: Command): Command {
 }
 
 function addConnectionOptions(command: Command): Command {
-  const helpText = 'name of the cluster';
-  return addClientProtection(
-    command.option('--cluster-name <name>', helpText, serverIdValue, 'main'),
+  command.option('--cluster-name <name>', 'name of the cluster', serverIdValue, 'main');
+  return addClientProtection(command).hook('preAction', () =>
+    assertClientTls(command.opts(), command),
   );
 }
 

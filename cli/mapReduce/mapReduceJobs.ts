@@ -5,22 +5,29 @@ import { cancelJob, unknownJobError } from '../../services/mapReduce/node/nodeCa
 import type { ActorConnection } from '../../services/replicated/changes/followChanges.js';
 import { throwAsCliError } from '../cliError.js';
 import { mapReduceClient } from './mapReduceClient.js';
-import type { MapReduceInvocation } from './mapReduceOptions.js';
+import type { JobClusterOptions } from './mapReduceOptions.js';
 import { jobProgressLines, skippedLine } from './mapReduceProgress.js';
 
-type JobsInvocation = Extract<MapReduceInvocation, { type: 'status' | 'cancel' }>;
+export function mapReduceStatus(job: string | undefined, options: JobClusterOptions) {
+  return withCluster(options, (connection) => printJobs(connection, job));
+}
 
-/** Runs the subcommand and prints the result. Rejects with a `CliError` on failure. */
-export async function mapReduceJobs(invocation: JobsInvocation): Promise<void> {
-  const connection = mapReduceClient(invocation.options);
-  try {
-    if (invocation.type === 'cancel') await cancelAndReport(connection, invocation.job);
-    else await printJobs(connection, invocation.job);
-  } catch (error) {
-    throwAsCliError(error);
-  } finally {
-    await connection.stop();
-  }
+export async function mapReduceCancel(job: string, options: JobClusterOptions): Promise<void> {
+  await withCluster(options, async (connection) => {
+    await cancelJob(connection, job);
+    console.log(`job ${job} is cancelled`);
+  });
+}
+
+/** Runs `use` on a new connection, and closes it. Rejects with a `CliError` on failure. */
+async function withCluster(
+  options: JobClusterOptions,
+  use: (connection: ActorConnection) => Promise<void>,
+): Promise<void> {
+  const connection = mapReduceClient(options);
+  await use(connection)
+    .catch(throwAsCliError)
+    .finally(() => connection.stop());
 }
 
 async function printJobs(connection: ActorConnection, job: string | undefined): Promise<void> {
@@ -35,9 +42,4 @@ async function printJobs(connection: ActorConnection, job: string | undefined): 
     for (const skipped of leftOut(snapshot.context)) console.log(`  ${skippedLine(skipped)}`);
     if (progress.failure !== undefined) console.log(`  ${progress.failure}`);
   }
-}
-
-async function cancelAndReport(connection: ActorConnection, name: string): Promise<void> {
-  await cancelJob(connection, name);
-  console.log(`job ${name} is cancelled`);
 }

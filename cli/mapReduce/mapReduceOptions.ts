@@ -47,20 +47,3 @@ export interface StreamOptions {
   /** The text that a reducer prints between a key and its value. */
   readonly separator?: string;
 }
-
-/** A subcommand with its arguments. */
-export type MapReduceInvocation =
-  | {
-      readonly type: 'run';
-      readonly files: readonly string[];
-      readonly options: MapReduceRunOptions;
-    }
-  | { readonly type: 'worker'; readonly options: MapReduceWorkerOptions }
-  | { readonly type: 'serve'; readonly options: MapReduceServeOptions }
-  | {
-      readonly type: 'status';
-      readonly job: string | undefined;
-      readonly options: JobClusterOptions;
-    }
-  | { readonly type: 'cancel'; readonly job: string; readonly options: JobClusterOptions }
-  | { readonly type: 'map' | 'reduce'; readonly options: StreamOptions };

@@ -1,6 +1,7 @@
 /** Defines the commands `backup`, `restore`, `import` and `export`. */
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { firstGroup } from '../../../services/kv/hosting/groupName.js';
+import type { Actions } from '../../actions.js';
 import { groupValue, serversValue } from '../../optionValues.js';
 import { addServerCommand, assertListedInServers, requireServersOption } from '../serverOptions.js';
 import type { BackupCommandOptions } from './backup.js';
@@ -8,16 +9,9 @@ import type { ExportOptions } from './exportKeys.js';
 import type { ImportOptions } from './importKeys.js';
 import type { RestoreOptions } from './restore.js';
 
-export interface BackupActions {
-  backup(file: string, options: BackupCommandOptions): Promise<void>;
-  restore(file: string, options: RestoreOptions): Promise<void>;
-  importKeys(source: string, options: ImportOptions): Promise<void>;
-  exportKeys(file: string, options: ExportOptions): Promise<void>;
-}
-
 export function addBackupCommands(
   raftchart: Command,
-  actions: BackupActions,
+  actions: Actions,
   addConnectOptions: (command: Command) => Command,
 ): void {
   const clusterCommand = (name: string, description: string): Command =>
@@ -45,7 +39,7 @@ export function addBackupCommands(
     .action((file: string, options: ExportOptions) => actions.exportKeys(file, options));
 }
 
-function addRestore(raftchart: Command, actions: BackupActions): void {
+function addRestore(raftchart: Command, actions: Actions): void {
   const description = 'bootstrap one server of a new cluster from a backup, without starting it';
   requireServersOption(addServerCommand(raftchart, 'restore', description))
     .argument('<file>', 'the backup; - for standard input', fileValue)

@@ -1,12 +1,11 @@
 /** Defines the subcommands of `raftchart shards` and their help. */
 import { type Command, InvalidArgumentError } from 'commander';
 import type { Shards } from '../../../services/shardable/shardRanges.js';
+import type { ShardGroups } from '../../../services/shards/shardConfiguration.js';
 import type { Actions } from '../../actions.js';
 import { addressesValue, addressText, groupValue, memorySizeValue } from '../../optionValues.js';
-import { addRepairCommands } from './repairCommands.js';
+import type { RepairOptions } from './repair.js';
 import type { ShardsOptions } from './shards.js';
-
-type AddressesByGroup = Readonly<Record<string, readonly string[]>>;
 
 interface RemoveOptions extends ShardsOptions {
   readonly acceptLoss?: boolean;
@@ -39,7 +38,7 @@ export function addShardsCommands(
       'the group and its servers: main/2=host:port,host:port,...',
       newGroupValue,
     )
-    .action((groups: AddressesByGroup, options: ShardsOptions) =>
+    .action((groups: ShardGroups, options: ShardsOptions) =>
       actions.changeShards({ type: 'join', groups }, options),
     );
   addChangeCommand(
@@ -71,7 +70,35 @@ export function addShardsCommands(
     .action((bytesPerSecond: number, options: ShardsOptions) =>
       actions.changeShards({ type: 'limit', bytesPerSecond }, options),
     );
-  addRepairCommands(actions, { addSubcommand, parseGroup: newGroupValue, parseNames: groupsValue });
+  addRepairCommands(addSubcommand, actions);
+}
+
+function addRepairCommands(
+  addSubcommand: (name: string, description: string) => Command,
+  actions: Actions,
+): void {
+  addSubcommand(
+    'check',
+    'report slots with no owner or two, and stuck moves or transactions, each with its repair',
+  ).action((options: RepairOptions) => actions.repairShards(undefined, options));
+  addSubcommand('locate', 'tell the cluster the new addresses of moved or restored groups')
+    .argument(
+      '[name=addresses...]',
+      'a group and one or more of its servers: main/2=host:port,...',
+      (text, previous?: ShardGroups) => ({ ...previous, ...newGroupValue(text) }),
+    )
+    .option('--without <group...>', 'groups that are not running at any address', groupsValue)
+    .action((located: ShardGroups, options: RepairOptions & { without?: readonly string[] }) => {
+      const { without = [], ...rest } = options;
+      const groups = { ...located, ...Object.fromEntries(without.map((name) => [name, []])) };
+      return actions.repairShards({ type: 'locate', groups }, rest);
+    });
+  addSubcommand('repair', 'make groups reconcile their slots with all others, as after "recover"')
+    .argument('<group...>', 'the groups that "shards check" names', groupsValue)
+    .option('--accept-loss', 'drop outdated copies of slots, and start lost slots empty')
+    .action((groups: readonly string[], options: RepairOptions) =>
+      actions.repairShards({ type: 'repair', groups }, options),
+    );
 }
 
 /** Parses one group name of a variadic argument, and appends it to `previous`. */
@@ -83,7 +110,7 @@ function groupsValue(text: string, previous: readonly string[] = []): readonly s
 const rateValue = (text: string): number => memorySizeValue(text.replace(/\/s$/u, ''));
 
 /** Parses the name and the server addresses of a new group: `main/2=host:port,host:port`. */
-export function newGroupValue(text: string): AddressesByGroup {
+export function newGroupValue(text: string): ShardGroups {
   const [name = '', addresses = ''] = text.split(/=(.*)/su);
   if (addresses === '') {
     throw new InvalidArgumentError('Name the group and its servers: main/2=host:port,host:port.');
