@@ -8,33 +8,10 @@ import { unlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { identityName } from '../../actors/store/wal/walIdentity.js';
-import {
-  type FolderContent,
-  foundKvServer,
-  inspectFolder,
-} from '../../services/kv/nodeKvFolder.js';
+import { foundKvServer } from '../../services/kv/nodeKvFolder.js';
 import { CliError, throwAsCliError } from '../cliError.js';
+import { assertFolderOwner, readFolderContent } from './dataFolder.js';
 import { type ClusterPlan, type PlannedServer, raftAddresses } from './localClusterLayout.js';
-
-/** Inspects a server's folder without modifying it. Rejects with a {@link CliError} on failure. */
-export async function readFolderContent(folder: string): Promise<FolderContent> {
-  return promisify(inspectFolder)(folder).catch(throwAsCliError);
-}
-
-/** Returns an error message if the folder belongs to another server or cluster. */
-export function validateFolderOwner(
-  folder: string,
-  content: FolderContent & { type: 'founded' },
-  expected: { readonly cluster: string; readonly id: string },
-): string | undefined {
-  if (content.cluster === expected.cluster && content.id === expected.id) return undefined;
-  const actualOwner = `server ${content.id} of cluster ${content.cluster}`;
-  const expectedOwner = `server ${expected.id} of cluster ${expected.cluster}`;
-  return (
-    `${folder} belongs to ${actualOwner}, ` +
-    `not to ${expectedOwner}; choose another folder with --data`
-  );
-}
 
 /**
  * Bootstraps a new cluster if no server has data. Returns whether the cluster is new, and which
@@ -64,18 +41,9 @@ export async function findEmptyServers(plan: ClusterPlan): Promise<readonly Plan
   for (const server of plan.servers) {
     const content = await readFolderContent(server.folder);
     if (content.type === 'empty') serversWithoutData.push(server);
-    else assertFolderOwner(plan, server, content);
+    else assertFolderOwner(server.folder, content, { cluster: plan.cluster, id: server.id });
   }
   return serversWithoutData;
-}
-
-function assertFolderOwner(
-  { cluster }: ClusterPlan,
-  { id, folder }: PlannedServer,
-  content: FolderContent & { type: 'founded' },
-): void {
-  const ownerError = validateFolderOwner(folder, content, { cluster, id });
-  if (ownerError !== undefined) throw new CliError(ownerError);
 }
 
 /** Rejects if the folder has more servers than requested, since some members would stay down. */

@@ -6,7 +6,7 @@ import { groupName, groupNumber } from '../../services/kv/hosting/groupName.js';
 import { foundKvServer, groupFolder, type KvFounding } from '../../services/kv/nodeKvFolder.js';
 import { CliError, throwAsCliError } from '../cliError.js';
 import { addressText } from '../optionValues.js';
-import { readFolderContent } from './bootstrapCluster.js';
+import { readFolderContent } from './dataFolder.js';
 import { assertNoPortCollisions, groupAddresses } from './groups/groupPorts.js';
 import type { JoinClusterOptions } from './members/join.js';
 import { joinInstructions } from './members/joinAdvice.js';
@@ -24,9 +24,9 @@ export interface InitOptions {
 /** The options for a server that joins a running cluster. */
 export type InitJoinOptions = Omit<JoinClusterOptions, 'address'> & { readonly address: Address };
 
-/**
- * Bootstraps the server and prints what was created. Rejects with a {@link CliError} on failure.
- */
+const otherFolderAdvice = 'choose another with --data';
+
+/** Bootstraps the server, and prints the result. Rejects with a {@link CliError} on failure. */
 export async function init(options: InitOptions | InitJoinOptions): Promise<void> {
   if ('join' in options) return initJoining(options);
   const newGroups = await bootstrapFolder(options);
@@ -37,8 +37,7 @@ export async function init(options: InitOptions | InitJoinOptions): Promise<void
 async function initJoining(options: InitJoinOptions): Promise<void> {
   const { id, cluster, data } = options;
   const content = await readFolderContent(data);
-  if (content.type === 'founded')
-    throw new CliError(`${alreadyInitializedMessage(data, content)}; choose another with --data`);
+  if (content.type === 'founded') throw occupiedError(data, content, otherFolderAdvice);
   const joinOptions = { ...options, address: addressText(options.address) };
   // Import lazily, because this module loads the whole server.
   const { prepareJoin } = await import('./members/join.js');
@@ -63,30 +62,19 @@ export async function bootstrapFolder(options: InitOptions): Promise<readonly st
     const folder = groupFolder(data, groupOrdinal);
     const content = await readFolderContent(folder);
     const name = groupName(cluster, groupOrdinal);
-    if (content.type === 'founded' && (content.id !== id || content.cluster !== name)) {
-      throw new CliError(
-        `${alreadyInitializedMessage(folder, content)}; choose another with --data`,
-      );
-    }
-    if (content.type === 'founded') continue;
-    newGroups.push({
-      id,
-      cluster: name,
-      servers: groupAddresses(servers, groupOrdinal),
-      folder,
-    });
+    if (content.type === 'empty')
+      newGroups.push({ id, cluster: name, servers: groupAddresses(servers, groupOrdinal), folder });
+    else if (content.id !== id || content.cluster !== name)
+      throw occupiedError(folder, content, otherFolderAdvice);
   }
   // Bootstrap group 1 last: a server with `--wait-for-init` starts as soon as group 1 exists.
   for (const group of newGroups.toReversed())
     await promisify(foundKvServer)(group).catch(throwAsCliError);
   if (newGroups.length > 0) return newGroups.map((group) => group.cluster);
-  const ownerText = alreadyInitializedMessage(data, { cluster, id });
-  throw new CliError(`${ownerText}; start it with "serve", without --bootstrap`);
+  throw occupiedError(data, options, 'start it with "serve", without --bootstrap');
 }
 
-function alreadyInitializedMessage(
-  folder: string,
-  { id, cluster }: { id: ServerId; cluster: string },
-): string {
-  return `${folder} holds server ${id} of cluster ${cluster} already`;
+function occupiedError(folder: string, owner: Pick<InitOptions, 'id' | 'cluster'>, advice: string) {
+  const { id, cluster } = owner;
+  return new CliError(`${folder} holds server ${id} of cluster ${cluster} already; ${advice}`);
 }

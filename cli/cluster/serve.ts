@@ -6,26 +6,29 @@ import { tlsFiles } from '../../actors/transport/tcp/nodeTls.js';
 import type { ServerId } from '../../machines/entry.js';
 import type { Settings } from '../../machines/settings.js';
 import { firstGroup } from '../../services/kv/hosting/groupName.js';
-import { inspectGroups } from '../../services/kv/nodeKvFolder.js';
 import { type KvServer, kvServer } from '../../services/kv/nodeKvServer.js';
 import type { KvGroupOptions } from '../../services/kv/server/kvServerOptions.js';
 import type { LogLevel, LogRecord } from '../../services/monitoring/logger.js';
 import { sourceOf } from '../../services/monitoring/source.js';
 import { CliError, throwAsCliError } from '../cliError.js';
 import { type AnnouncedAddress, addressText } from '../optionValues.js';
-import { assertBootstrapped } from './assertBootstrapped.js';
-import { readFolderContent, validateFolderOwner } from './bootstrapCluster.js';
+import {
+  assertBootstrapped,
+  assertFolderOwner,
+  readFolderContent,
+  readGroupFolders,
+} from './dataFolder.js';
 import { groupAddress, groupAddresses } from './groups/groupPorts.js';
 import { isGroupRemoved, markGroupRemoved, removedGroupText } from './groups/removedGroups.js';
 import { bootstrapFolder, type InitOptions } from './init.js';
 import { fetchMembership, prepareJoin } from './members/join.js';
 import { joinInstructions } from './members/joinAdvice.js';
-import type { RedisProtectionOptions } from './redisOptions.js';
 import { loadRedisProtection } from './redisProtection.js';
 import { type ProtectionOptions, readTokenFile, tlsPathsOf } from './securityOptions.js';
 import { HttpPort } from './serve/httpPort.js';
-import { type LiveViewFlags, liveViewOptionsOf } from './serve/liveViewOptions.js';
+import { liveViewOptionsOf } from './serve/liveViewOptions.js';
 import { waitForInit } from './serve/waitForInit.js';
+import type { ServerSettings } from './serverProcess.js';
 import {
   ipcSupervisor,
   type ServeLogOptions,
@@ -44,23 +47,20 @@ const unknownId = '?';
 export interface ResolvedServeOptions
   extends Omit<InitOptions, 'servers'>,
     ProtectionOptions,
-    RedisProtectionOptions,
-    LiveViewFlags,
+    ServerSettings,
     ServeLogOptions {
-  /** The addresses of all servers, as for `init`. Default: those stored in the data folder. */
+  /**
+   * The servers' addresses in the first Raft group, from which those in the other groups are
+   * derived. Default: the addresses stored in each group's folder.
+   */
   readonly servers?: InitOptions['servers'];
   /** Where to listen for other servers. Default: this server's address in `servers`. */
   readonly listen?: Address;
   readonly redis: Address;
   /** The Redis address advertised to cluster clients and the CLI. Default port: as in `redis`. */
   readonly announce?: AnnouncedAddress;
-  readonly password?: string;
-  /** Whether to behave like Redis Cluster towards Redis clients. */
-  readonly redisCluster?: boolean;
   /** Whether to accept Redis clients from other machines without a password. */
   readonly redisWithoutPassword?: boolean;
-  /** Memory limit for the data, in bytes; 0 means no limit. */
-  readonly maxmemory?: number;
   /** How long shutdown waits for requests in flight. */
   readonly drainMs: number;
   readonly electionTimeoutMs?: number;
@@ -296,34 +296,14 @@ function reportStatusChanges(server: KvServer, supervisor: Supervisor): () => vo
   return () => clearInterval(timer);
 }
 
-interface FirstGroupOptions {
-  readonly id: ServerId;
-  readonly cluster: string;
-  readonly data: string;
-  /**
-   * The servers' addresses in the first Raft group. The addresses in the other groups are derived
-   * from these. Default: the addresses stored in each group's folder.
-   */
-  readonly servers?: Readonly<Record<ServerId, string>> | undefined;
-  readonly listen?: Address | undefined;
-}
-
 /**
  * Returns the additional groups in the data folder. Rejects with a {@link CliError} if a group's
  * folder belongs to another server.
  */
-async function hostedGroups({
-  id,
-  cluster,
-  data,
-  servers = {},
-  listen,
-}: FirstGroupOptions): Promise<readonly KvGroupOptions[]> {
-  const groups = await promisify(inspectGroups)(data).catch(throwAsCliError);
-  return groups.map(({ number, folder, content }) => {
-    const expected = { id, cluster: `${firstGroup(cluster)}/${number}` };
-    const ownerError = validateFolderOwner(folder, content, expected);
-    if (ownerError !== undefined) throw new CliError(ownerError);
+async function hostedGroups(options: ResolvedServeOptions): Promise<readonly KvGroupOptions[]> {
+  const { id, cluster, data, servers = {}, listen } = options;
+  return (await readGroupFolders(data)).map(({ number, folder, content }) => {
+    assertFolderOwner(folder, content, { id, cluster: `${firstGroup(cluster)}/${number}` });
     return {
       cluster: content.cluster,
       servers: groupAddresses(servers, number),

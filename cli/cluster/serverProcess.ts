@@ -11,6 +11,7 @@ import {
   type PlannedServer,
   raftAddresses,
 } from './localClusterLayout.js';
+import { type RedisProtectionOptions, redisProtectionArguments } from './redisOptions.js';
 import { type LiveViewFlags, liveViewArguments } from './serve/liveViewOptions.js';
 import type { GroupStatuses, ServerMessage, SupervisorCommand } from './supervisorMessages.js';
 
@@ -25,15 +26,13 @@ const stderrCharsMax = 8_192;
  */
 const drainMs = 2_000;
 
-export interface ServerSettings {
-  readonly liveView?: LiveViewFlags;
-  readonly password: string | undefined;
-  /** The command-line arguments that configure users and TLS on the Redis port. */
-  readonly protection?: readonly string[];
+/** The options that `start` passes on to the `serve` command of each server. */
+export interface ServerSettings extends LiveViewFlags, RedisProtectionOptions {
+  readonly password?: string;
   /** Whether to behave like Redis Cluster towards Redis clients. */
-  readonly redisCluster: boolean;
+  readonly redisCluster?: boolean;
   /** Memory limit for each server's data, in bytes; 0 means no limit. */
-  readonly maxmemory: number;
+  readonly maxmemory?: number;
 }
 
 export interface ServerListener {
@@ -67,23 +66,19 @@ export class ServerProcess {
   constructor(
     plan: ClusterPlan,
     planned: PlannedServer,
-    { password, protection = [], redisCluster, maxmemory, liveView }: ServerSettings,
+    settings: ServerSettings,
     listener: ServerListener,
   ) {
     this.planned = planned;
     this.#listener = listener;
-    const args = [...commandLine(plan, planned), ...protection, `--maxmemory=${maxmemory}`];
-    if (redisCluster) args.push('--redis-cluster');
-    if (planned.http !== undefined) args.push(`--http=${addressText(planned.http)}`);
-    const httpPeers = plan.servers.flatMap(({ http }) => http ?? []);
-    for (const flag of liveViewArguments({ ...liveView, httpPeers })) args.push(flag);
-    this.#process = new ManagedProcess([process.execPath, ...nodeOptions, ...args], {
+    const { password, httpToken = '' } = settings;
+    this.#process = new ManagedProcess(commandLine(plan, planned, settings), {
       ipc: true,
       outputCharsMax: stderrCharsMax,
       env: {
         ...process.env,
         NODE_ENV: 'production',
-        RAFTCHART_HTTP_TOKEN: liveView?.httpToken ?? '',
+        RAFTCHART_HTTP_TOKEN: httpToken,
         // The password goes in the environment, because any user of the machine can read a
         // process's command line.
         ...(password === undefined ? {} : { RAFTCHART_PASSWORD: password }),
@@ -150,11 +145,16 @@ export class ServerProcess {
   }
 }
 
-function commandLine(plan: ClusterPlan, { id, folder, redisPort }: PlannedServer): string[] {
+function commandLine(plan: ClusterPlan, planned: PlannedServer, settings: ServerSettings) {
+  const { id, folder, redisPort, http } = planned;
+  const { maxmemory, redisCluster } = settings;
+  const httpPeers = plan.servers.flatMap((server) => server.http ?? []);
   const servers = Object.entries(raftAddresses(plan)).map(
     ([name, address]) => `${name}=${address}`,
   );
   return [
+    process.execPath,
+    ...nodeOptions,
     compiledMainPath,
     'serve',
     `--id=${id}`,
@@ -164,5 +164,10 @@ function commandLine(plan: ClusterPlan, { id, folder, redisPort }: PlannedServer
     `--redis=${loopback}:${redisPort}`,
     `--drain-ms=${drainMs}`,
     '--supervised',
+    ...redisProtectionArguments(settings),
+    ...(maxmemory === undefined ? [] : [`--maxmemory=${maxmemory}`]),
+    ...(redisCluster ? ['--redis-cluster'] : []),
+    ...(http === undefined ? [] : [`--http=${addressText(http)}`]),
+    ...liveViewArguments({ ...settings, httpPeers }),
   ];
 }

@@ -18,8 +18,9 @@ import type { LogRecord } from '../../services/monitoring/logger.js';
 import { CliError, throwAsCliError } from '../cliError.js';
 import { probePort } from '../freePorts.js';
 import { addressText, raftPortOffset } from '../optionValues.js';
-import { bootstrapCluster, readFolderContent } from './bootstrapCluster.js';
+import { bootstrapCluster } from './bootstrapCluster.js';
 import type { ServerRow } from './clusterTable.js';
+import { readFolderContent } from './dataFolder.js';
 import { leaderRow } from './display.js';
 import {
   bootstrapGroups,
@@ -37,24 +38,13 @@ import {
   planWithoutServers,
   replacementLines,
 } from './localClusterLayout.js';
-import { type RedisProtectionOptions, redisProtectionArguments } from './redisOptions.js';
 import { loadRedisProtection } from './redisProtection.js';
 import { ClusterLog, type ClusterLogOptions } from './serve/clusterLog.js';
-import type { LiveViewFlags } from './serve/liveViewOptions.js';
 import { ServerProcess, type ServerSettings, stopTimeoutMs } from './serverProcess.js';
 
-export interface StartOptions
-  extends PlanOptions,
-    LiveViewFlags,
-    ClusterLogOptions,
-    RedisProtectionOptions {
+export interface StartOptions extends PlanOptions, ClusterLogOptions, ServerSettings {
   /** The HTTP address of the first server, for live view, metrics and probes. Default: none. */
   readonly http?: Address;
-  readonly password?: string;
-  /** Whether to behave like Redis Cluster towards Redis clients. */
-  readonly redisCluster?: boolean;
-  /** Memory limit for each server's data, in bytes; 0 means no limit. */
-  readonly maxmemory?: number;
   /** Number of Raft groups. Default: the number in the existing data. */
   readonly groups?: number;
 }
@@ -97,14 +87,8 @@ export async function startCluster(options: StartOptions): Promise<void> {
   display.printLine(`raftchart: starting ${ids}: ${newClusterText}data in ${plan.folder}`);
   for (const line of [...missingDataLines, ...replacementLines(plan, options)])
     display.printLine(line, 'warn');
-  const { password, redisCluster = false } = options;
-  const securityArguments = redisProtectionArguments(options);
   const { maxmemory = dataBytesMax(plan.servers.length) } = options;
-  cluster = new LocalCluster(
-    { ...plan, groups },
-    { password, protection: securityArguments, redisCluster, maxmemory, liveView: options },
-    display,
-  );
+  cluster = new LocalCluster({ ...plan, groups }, { ...options, maxmemory }, display);
   await cluster.ended;
 }
 
@@ -244,36 +228,25 @@ class LocalCluster {
  * unavailable port. If another program takes a port after this check, the affected server reports
  * the error.
  */
-async function assertPortsFree({ servers }: ClusterPlan, groups = 1): Promise<void> {
+async function assertPortsFree({ servers }: ClusterPlan, groups: number): Promise<void> {
   for (const { id, redisPort, raftPort } of servers) {
     await assertPortFree(redisPort, `the Redis clients of server ${id}`);
     for (let groupNumber = 1; groupNumber <= groups; groupNumber++) {
-      const purpose = `the Raft traffic of server ${id}`;
-      await assertPortFree(
-        groupAddress({ host: loopback, port: raftPort }, groupNumber).port,
-        purpose,
-      );
+      const { port } = groupAddress({ host: loopback, port: raftPort }, groupNumber);
+      await assertPortFree(port, `the Raft traffic of server ${id}`);
     }
   }
 }
 
 async function assertPortFree(port: number, purpose: string): Promise<void> {
   const error = await probePort(port);
-  if (error !== undefined)
-    throw new CliError(portErrorMessage(port, purpose, error), { cause: error });
-}
-
-function portErrorMessage(
-  port: number,
-  purpose: string,
-  { code, message }: NodeJS.ErrnoException,
-): string {
+  if (error === undefined) return;
   const subject = `port ${port} on ${loopback}, needed for ${purpose},`;
   const remedy = `choose others with --port (the ports ${raftPortOffset} above them are used too)`;
-  if (code === 'EADDRINUSE')
-    return `${subject} is taken by another program; stop that, or ${remedy}`;
-  if (code === 'EACCES') return `${subject} may not be opened by this user; ${remedy}`;
-  return `${subject} cannot be opened: ${message}; ${remedy}`;
+  let problem = `cannot be opened: ${error.message};`;
+  if (error.code === 'EADDRINUSE') problem = 'is taken by another program; stop that, or';
+  if (error.code === 'EACCES') problem = 'may not be opened by this user;';
+  throw new CliError(`${subject} ${problem} ${remedy}`, { cause: error });
 }
 
 /**
@@ -293,12 +266,8 @@ async function planFromData(options: PlanOptions): Promise<ClusterPlan | undefin
       latestConfiguration = configuration;
   }
   if (latestConfiguration === undefined) return undefined;
-  const members = new Map(
-    [...latestConfiguration.outgoing, ...latestConfiguration.members].map((member) => [
-      member.id,
-      member,
-    ]),
-  );
+  const allMembers = [...latestConfiguration.outgoing, ...latestConfiguration.members];
+  const members = new Map(allMembers.map((member) => [member.id, member]));
   const planned = [...members.values()].flatMap((member) => {
     const { folder } = folders.get(member.id) ?? {};
     return folder === undefined ? [] : (toPlannedServer(member, folder) ?? []);

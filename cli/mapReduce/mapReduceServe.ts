@@ -10,7 +10,7 @@ import { tcpTransport } from '../../actors/transport/tcp/nodeTcpTransport.js';
 import { tlsFiles } from '../../actors/transport/tcp/nodeTls.js';
 import { mapReduceMachines } from '../../services/mapReduce/mapReduceMachines.js';
 import { CliError, throwAsCliError } from '../cliError.js';
-import { assertBootstrapped } from '../cluster/assertBootstrapped.js';
+import { assertBootstrapped } from '../cluster/dataFolder.js';
 import { bootstrapFolder } from '../cluster/init.js';
 import { readTokenFile, tlsPathsOf } from '../cluster/securityOptions.js';
 import { addressText } from '../optionValues.js';

@@ -8,21 +8,17 @@ import { surveyFolder } from '../../../actors/membership/inspectDataFolder.js';
 import { nodeDisk } from '../../../actors/store/nodeDisk.js';
 import { maxOf } from '../../../machines/arrays.js';
 import { groupName } from '../../../services/kv/hosting/groupName.js';
-import { groupFolder, inspectGroups } from '../../../services/kv/nodeKvFolder.js';
+import { groupFolder } from '../../../services/kv/nodeKvFolder.js';
 import { CliError, throwAsCliError } from '../../cliError.js';
 import { bootstrapServers, findEmptyServers } from '../bootstrapCluster.js';
+import { readGroupFolders } from '../dataFolder.js';
 import type { ClusterPlan, PlannedServer } from '../localClusterLayout.js';
 import { groupPort } from './groupPorts.js';
 
 /** Returns the highest group number in any server's folder, and at least 1. */
 export async function countExistingGroups({ servers }: ClusterPlan): Promise<number> {
-  const inspections = servers.map(({ folder }) =>
-    promisify(inspectGroups)(folder).catch(throwAsCliError),
-  );
-  const groupNumbers = (await Promise.all(inspections))
-    .flat()
-    .map(({ number: groupNumber }) => groupNumber);
-  return maxOf([1, ...groupNumbers]);
+  const groups = await Promise.all(servers.map(({ folder }) => readGroupFolders(folder)));
+  return maxOf([1, ...groups.flat().map((group) => group.number)]);
 }
 
 /** Returns the plan of one group, with that group's name, ports and folders. */

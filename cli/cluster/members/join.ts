@@ -42,18 +42,16 @@ const retryDelayMs = 50;
 export async function prepareJoin(options: JoinClusterOptions): Promise<MembersReport> {
   const { report, plan } = await fetchMembership(options);
   const colocatedGroups = await fetchColocatedGroups(options, report, plan);
-  const otherGroups = colocatedGroups.map(({ groupOptions }) => groupOptions);
-  const reports = [report, ...colocatedGroups.map((other) => other.report)];
-  const allGroups = [options, ...otherGroups];
-  for (const [i, groupOptions] of allGroups.entries()) {
-    const error = validateJoin(reports[i]!, { ...options, cluster: groupOptions.cluster });
+  const allGroups = [{ groupOptions: options, report }, ...colocatedGroups];
+  for (const group of allGroups) {
+    const error = validateJoin(group.report, { ...options, cluster: group.groupOptions.cluster });
     if (error !== undefined) throw new CliError(error);
   }
   // Initialize the first group last, so that its data proves that all groups are initialized.
-  for (const { id, cluster, data } of allGroups.toReversed()) {
-    await joinServer({ id, cluster, store: walStore({ disk: nodeDisk(data) }) }).catch(
-      throwAsCliError,
-    );
+  for (const { groupOptions } of allGroups.toReversed()) {
+    const { id, cluster, data } = groupOptions;
+    const store = walStore({ disk: nodeDisk(data) });
+    await joinServer({ id, cluster, store }).catch(throwAsCliError);
   }
   return report;
 }
@@ -91,14 +89,10 @@ function colocatedGroupNumbers(
   plan: ShardConfiguration,
 ): ReadonlySet<number> {
   const groups = { ...plan.leaving, ...plan.groups };
+  const firstAddresses = Object.fromEntries(members.map(({ id, address }) => [id, address]));
   const groupNumbers = Object.entries(groups).flatMap(([name, servers]) => {
     const groupOrdinal = groupNumber(name);
-    const addresses = Object.values(
-      groupAddresses(
-        Object.fromEntries(members.map(({ id, address }) => [id, address])),
-        groupOrdinal,
-      ),
-    );
+    const addresses = Object.values(groupAddresses(firstAddresses, groupOrdinal));
     const isListed = (address: string) => servers.some((other) => isSameAddress(other, address));
     return groupOrdinal > 1 && addresses.some(isListed) ? groupOrdinal : [];
   });

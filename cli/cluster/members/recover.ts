@@ -16,10 +16,9 @@ import { nodeDisk } from '../../../actors/store/nodeDisk.js';
 import { walStore } from '../../../actors/store/wal/walStore.js';
 import { maxOf } from '../../../machines/arrays.js';
 import { serversOf } from '../../../machines/configuration.js';
-import { inspectGroups } from '../../../services/kv/nodeKvFolder.js';
 import { CliError, throwAsCliError } from '../../cliError.js';
 import { wrapText } from '../../terminal/wrapText.js';
-import { readFolderContent } from '../bootstrapCluster.js';
+import { readFolderContent, readGroupFolders } from '../dataFolder.js';
 
 export interface RecoverOptions {
   /** The folder of the surviving server. */
@@ -34,7 +33,7 @@ export interface RecoverOptions {
  * Rejects with a {@link CliError} on failure.
  */
 export async function recover({ data, acceptLoss = false, json }: RecoverOptions): Promise<void> {
-  const groups = await promisify(inspectGroups)(data).catch(throwAsCliError);
+  const groups = await readGroupFolders(data);
   const folders = [data, ...groups.map(({ folder }) => folder)];
   const inspections: InspectedFolder[] = [];
   for (const folder of folders) {
