@@ -21,6 +21,11 @@ export class CliError extends Error {
   }
 }
 
+/** Creates the error for wrong usage or input, which has exit code 2. */
+export function badInput(message: string, cause?: unknown): CliError {
+  return new CliError(message, { exitCode: 2, cause });
+}
+
 /** Maps the option names in library errors to the corresponding CLI flags. */
 const flagsByOptionName = {
   plainTextBeyondLoopback: '--plain-text-beyond-loopback',
@@ -28,14 +33,10 @@ const flagsByOptionName = {
   'tls (ca, cert and key)': '--tls-ca, --tls-cert and --tls-key',
 } as const;
 
-function withCliFlags(message: string): string {
-  const replaceNameWithFlag = (text: string, [name, option]: readonly [string, string]) =>
-    text.replaceAll(name, option);
-  return Object.entries(flagsByOptionName).reduce(replaceNameWithFlag, message);
-}
-
 /** Rethrows a library error as a {@link CliError}. Its message must be suitable for users. */
 export function throwAsCliError(error: unknown): never {
-  const message = error instanceof Error ? error.message : String(error);
-  throw new CliError(withCliFlags(message), { cause: error });
+  let message = error instanceof Error ? error.message : String(error);
+  for (const [name, flag] of Object.entries(flagsByOptionName))
+    message = message.replaceAll(name, flag);
+  throw new CliError(message, { cause: error });
 }

@@ -1,27 +1,23 @@
 /** Reads the input files of commands, and turns read and parse errors into one-line messages. */
-import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
+import { closeSync, fstatSync, openSync } from 'node:fs';
 import { likelyEncoding } from '../actors/textEncoding.js';
-import { BadInput } from '../sim/format/parseJson.js';
-import { CliError } from './cliError.js';
-import { verdictExitCodes } from './simulator/simulationReport.js';
+import { readBlocking } from '../services/mapReduce/tasks/nodeStdinReader.js';
+import { BadInput, parseJson } from '../sim/format/parseJson.js';
+import type { Schema } from '../sim/format/schema.js';
+import { badInput } from './cliError.js';
 
 const defaultBytesMax = 16 * 1_024 * 1_024;
 const chunkBytes = 1_048_576;
-/** Delay before a read from an empty non-blocking pipe is retried. */
-const pipeRetryMs = 10;
 
 /** Returns a file's name for messages. The path `-` appears as "standard input". */
 export function inputName(file: string): string {
   return file === '-' ? 'standard input' : file;
 }
 
-/**
- * Reads a text file, or standard input for `-`. On failure, throws a {@link CliError} with exit
- * code 2.
- */
+/** Reads a text file, or standard input for `-`. Throws {@link badInput} on failure. */
 export function inputText(file: string, bytesMax = defaultBytesMax): string {
   const inputError = (reason: string, cause?: unknown) =>
-    new CliError(`${inputName(file)}: ${reason}`, { exitCode: verdictExitCodes.badInput, cause });
+    badInput(`${inputName(file)}: ${reason}`, cause);
   let bytes: Uint8Array | undefined;
   try {
     bytes = readBytes(file, bytesMax);
@@ -39,16 +35,18 @@ export function inputText(file: string, bytesMax = defaultBytesMax): string {
   }
 }
 
-/** Calls `parse`, and converts a `BadInput` into a {@link CliError} with exit code 2. */
+/** Like {@link inputText}, but also parses the text as JSON that must match `schema`. */
+export function inputJson(file: string, schema: Schema): unknown {
+  return parseInput(() => parseJson(inputText(file), schema, inputName(file)));
+}
+
+/** Calls `parse`, and converts a `BadInput` into a `CliError` with exit code 2. */
 export function parseInput<T>(parse: () => T): T {
   try {
     return parse();
   } catch (error) {
     if (!(error instanceof BadInput)) throw error;
-    throw new CliError(`${error.message}; docs/formats.md describes the format`, {
-      exitCode: verdictExitCodes.badInput,
-      cause: error,
-    });
+    throw badInput(`${error.message}; docs/formats.md describes the format`, error);
   }
 }
 
@@ -60,7 +58,7 @@ function readBytes(file: string, bytesMax: number): Uint8Array | undefined {
     const chunk = new Uint8Array(chunkBytes);
     const chunks: Uint8Array[] = [];
     for (let byteCount = 0; byteCount <= bytesMax; ) {
-      const bytesRead = readChunk(descriptor, chunk);
+      const bytesRead = readBlocking(descriptor, chunk, 0);
       if (bytesRead === 0) return Buffer.concat(chunks);
       chunks.push(chunk.slice(0, bytesRead));
       byteCount += bytesRead;
@@ -68,18 +66,5 @@ function readBytes(file: string, bytesMax: number): Uint8Array | undefined {
     return undefined;
   } finally {
     if (descriptor !== 0) closeSync(descriptor);
-  }
-}
-
-/** Returns the number of bytes read, or 0 at the end of the file. */
-function readChunk(descriptor: number, chunk: Uint8Array): number {
-  for (;;) {
-    try {
-      return readSync(descriptor, chunk);
-    } catch (error) {
-      // A non-blocking pipe returns EAGAIN instead of waiting for data.
-      if ((error as NodeJS.ErrnoException).code !== 'EAGAIN') throw error;
-      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, pipeRetryMs);
-    }
   }
 }

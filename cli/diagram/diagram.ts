@@ -1,6 +1,5 @@
 /** `raftchart diagram`: exports a built-in statechart or any XState 5 machine. */
 
-import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
 import { type Chart, statesOf } from '../../diagram/chart.js';
@@ -20,11 +19,12 @@ import { type InstancesByState, withInstances } from '../../diagram/withInstance
 import { BadInput, parseJson } from '../../sim/format/parseJson.js';
 import { resultSchema } from '../../sim/format/resultFormat.js';
 import type { Schema } from '../../sim/format/schema.js';
-import { CliError, throwAsCliError } from '../cliError.js';
-import { inputName, inputText, parseInput } from '../inputFile.js';
+import { badInput, throwAsCliError } from '../cliError.js';
+import { inputJson, inputName, inputText, parseInput } from '../inputFile.js';
+import { writeOutputFile } from '../outputFile.js';
 import type { CampaignResult } from '../simulator/simulationReport.js';
 import type { DiagramFormat } from './diagramNames.js';
-import { badInput, type DiagramSource, diagramSource } from './diagramSource.js';
+import { type DiagramSource, diagramSource } from './diagramSource.js';
 
 export interface DiagramOptions {
   /** The output format. Default: inferred from the extension of `out`, or else `svg`. */
@@ -101,7 +101,7 @@ export async function diagram(name: string, options: DiagramOptions): Promise<vo
   const text = await Promise.resolve(write(chart, { ...source, title }, theme)).catch(
     throwAsCliError,
   );
-  if (out !== undefined) return writeOutputFile(out, text);
+  if (out !== undefined) return writeOutputFile(out, text, { exitCode: 1 });
   // Ignore write errors: the program that reads the output may have closed the pipe.
   await new Promise<void>((resolve) => process.stdout.write(text, () => resolve()));
 }
@@ -134,16 +134,6 @@ function formatOf(out: string | undefined): DiagramFormat {
   throw badInput(`${out}: cannot infer the format from the extension; add --format`);
 }
 
-function writeOutputFile(out: string, text: string): void {
-  try {
-    writeFileSync(out, text);
-  } catch (error) {
-    const { code = 'an error' } = error as NodeJS.ErrnoException;
-    const reason = { ENOENT: 'there is no such folder', EISDIR: 'it is a folder' }[code] ?? code;
-    throw new CliError(`${out}: ${reason}; name a file that can be written`, { cause: error });
-  }
-}
-
 const countsSchema: Schema = {
   type: 'object',
   additionalProperties: { type: 'integer', minimum: 0 },
@@ -157,10 +147,7 @@ const instancesSchema: Schema = {
 
 /** Annotates a chart with the instance counts in `file`. Throws a usage error for bad input. */
 function withInstancesFile(chart: Chart, file: string): Chart {
-  const text = inputText(file);
-  const counts = parseInput(() =>
-    parseJson(text, instancesSchema, inputName(file)),
-  ) as InstancesByState;
+  const counts = inputJson(file, instancesSchema) as InstancesByState;
   const chartWithCounts = withInstances(chart, counts);
   const hasCounts = Object.values(counts.byState).some((count) => count > 0);
   if (!hasCounts || statesOf(chartWithCounts).some(({ instances = 0 }) => instances > 0))

@@ -2,26 +2,17 @@
 import { existsSync, statSync } from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
-import {
-  type AnyStateMachine,
-  type Chart,
-  type ChartOptions,
-  chartOf,
-} from '../../diagram/chart.js';
+import { type AnyStateMachine, type ChartOptions, chartOf } from '../../diagram/chart.js';
 import { nearestName } from '../../diagram/nearestName.js';
 import { importModule } from '../../services/mapReduce/loading/nodeImportModule.js';
 import { describeLoadError } from '../../services/mapReduce/loading/nodeLoadError.js';
-import { CliError } from '../cliError.js';
-import { verdictExitCodes } from '../simulator/simulationReport.js';
-import { builtInCharts } from './builtInCharts.js';
+import { badInput, type CliError } from '../cliError.js';
+import { type BuiltInChart, builtInCharts } from './builtInCharts.js';
 import { type BuiltInChartName, builtInChartNames } from './diagramNames.js';
 
-export interface DiagramSource {
-  readonly chart: Chart;
+/** A chart to draw. Only the built-in charts have a title. */
+export interface DiagramSource extends Omit<BuiltInChart, 'title'> {
   readonly title?: string | undefined;
-  readonly isOverview?: true;
-  /** Whether the output of `simulate` has coverage for this chart. */
-  readonly isSimulated: boolean;
 }
 
 const modulePattern = /\.([cm]?[jt]s)$/iu;
@@ -39,11 +30,6 @@ export async function diagramSource(
   if (!existsSync(file) && !modulePattern.test(file)) throw unknownNameError(source);
   const machine = selectMachine(await loadExports(file), file, name);
   return { chart: chartOf(machine, options), isSimulated: false };
-}
-
-/** Creates a usage error with the exit code for bad input. */
-export function badInput(message: string, cause?: unknown): CliError {
-  return new CliError(message, { exitCode: verdictExitCodes.badInput, cause });
 }
 
 function unknownNameError(source: string): CliError {

@@ -16,6 +16,8 @@ import { checkTransactions } from '../../sim/transactions/checkTransactions.js';
 import { listText, type Transaction } from '../../sim/transactions/transaction.js';
 import { inputName, inputText, parseInput } from '../inputFile.js';
 import { countText } from '../terminal/formatCount.js';
+import type { JsonOption } from '../terminal/printResult.js';
+import { printResult } from '../terminal/printResult.js';
 import { verdictExitCodes } from './simulationReport.js';
 
 const transactionLengthMax = 100;
@@ -63,10 +65,8 @@ function transactionText({ client, input, output }: Transaction, index: number):
   );
 }
 
-export interface CheckOptions {
+export interface CheckOptions extends JsonOption {
   readonly model: HistoryModel;
-  /** Prints the verdict as one JSON document. */
-  readonly json?: boolean;
   /** The search gives up after visiting this many states for one key. Default: 1,000,000. */
   readonly states?: number;
 }
@@ -95,23 +95,18 @@ export async function check(file: string, options: CheckOptions): Promise<void> 
   const { model, states = defaultLimits.states } = options;
   const text = inputText(file, historyBytesMax);
   const operations = parseInput(() => parseHistory(text, model, inputName(file)));
-  if (model === 'transactions')
-    return checkTransactionHistory(operations as Transaction[], options);
+  if (model === 'transactions') {
+    const history = operations as Transaction[];
+    const verdict = checkTransactions(history);
+    printResult(options, verdict, transactionReport(history, verdict));
+    const isSerializable = verdict.verdict === 'strictlySerializable';
+    process.exitCode = isSerializable ? verdictExitCodes.held : verdictExitCodes.broken;
+    return;
+  }
   const verdict = checkLinearizable(operations, models[model], { states });
   const positionLabel = isJsonList(text) ? 'operation' : 'line';
-  const lines = options.json
-    ? [JSON.stringify(verdict)]
-    : verdictLines(verdict, operations, positionLabel);
-  for (const line of lines) console.log(line);
+  printResult(options, verdict, verdictLines(verdict, operations, positionLabel));
   process.exitCode = exitCodes[verdict.verdict];
-}
-
-function checkTransactionHistory(history: readonly Transaction[], { json }: CheckOptions): void {
-  const verdict = checkTransactions(history);
-  const isSerializable = verdict.verdict === 'strictlySerializable';
-  process.exitCode = isSerializable ? verdictExitCodes.held : verdictExitCodes.broken;
-  const lines = json === true ? [JSON.stringify(verdict)] : transactionReport(history, verdict);
-  for (const line of lines) console.log(line);
 }
 
 function verdictLines(

@@ -2,9 +2,11 @@
 import process from 'node:process';
 import { type Exploration, PrefixError, explore as search } from '../../sim/explore/explore.js';
 import type { Bounds } from '../../sim/explore/stateSpace.js';
-import { CliError } from '../cliError.js';
+import { badInput } from '../cliError.js';
 import { inputText } from '../inputFile.js';
+import { type JsonOption, printResult } from '../terminal/printResult.js';
 import { LinesInPlace } from '../terminal/redrawLines.js';
+import { formatNumber } from './simulationReport.js';
 
 const endReasons: Readonly<Record<Exploration['end'], string>> = {
   exhausted: 'the search is complete within its bounds',
@@ -26,7 +28,7 @@ export function explorationDocument(exploration: Exploration): object {
 
 function verdictLines({ end, states, violation }: Exploration): string[] {
   if (violation === undefined) {
-    return [`No invariant was violated in ${formatCount(states)} states: ${endReasons[end]}.`];
+    return [`No invariant was violated in ${formatNumber(states)} states: ${endReasons[end]}.`];
   }
   const { law, detail, trace } = violation;
   const width = String(trace.length).length;
@@ -35,7 +37,7 @@ function verdictLines({ end, states, violation }: Exploration): string[] {
 }
 
 function prunedLines({ cuts }: Exploration): string[] {
-  const parts = Object.entries(cuts).map(([bound, count]) => `${formatCount(count)} by ${bound}`);
+  const parts = Object.entries(cuts).map(([bound, count]) => `${formatNumber(count)} by ${bound}`);
   return parts.length === 0 ? [] : [`Pruned by bounds: ${parts.join(', ')}.`];
 }
 
@@ -44,9 +46,9 @@ function searchSizeLine(exploration: Exploration): string {
   const { statesPerSecond, tableBytes, frontierBytes } = exploration;
   const megabytes = Math.ceil((tableBytes + frontierBytes) / 2 ** 20);
   return (
-    `${formatCount(states)} states of ${formatCount(serverStates)} server states and ` +
-    `${formatCount(messages)} messages, ${formatCount(steps)} actions, depth ${depth}; ` +
-    `${(milliseconds / 1_000).toFixed(1)} s, ${formatCount(statesPerSecond)} states/s, ` +
+    `${formatNumber(states)} states of ${formatNumber(serverStates)} server states and ` +
+    `${formatNumber(messages)} messages, ${formatNumber(steps)} actions, depth ${depth}; ` +
+    `${(milliseconds / 1_000).toFixed(1)} s, ${formatNumber(statesPerSecond)} states/s, ` +
     `${Math.round(tableBytes / states)} bytes per state, ${megabytes} MiB in total.`
   );
 }
@@ -56,12 +58,8 @@ function coverageLines({ sometimes }: Exploration): string[] {
   return missed.length === 0 ? [] : [`It never happened that ${missed.join(', or that ')}.`];
 }
 
-function formatCount(count: number): string {
-  return String(count).replaceAll(/\B(?=(\d{3})+$)/gu, ',');
-}
-
 /** The initial state and the limits of the search; see {@link Bounds}. */
-export interface ExploreOptions extends Partial<Omit<Bounds, 'milliseconds'>> {
+export interface ExploreOptions extends Partial<Omit<Bounds, 'milliseconds'>>, JsonOption {
   readonly servers: number;
   /** A file of actions to take before the search, one per line as in a printed trace. */
   readonly prefix?: string;
@@ -69,14 +67,12 @@ export interface ExploreOptions extends Partial<Omit<Bounds, 'milliseconds'>> {
   readonly slowDisk?: boolean;
   /** Time limit, in seconds. */
   readonly seconds: number;
-  readonly json?: boolean;
 }
 
 /** Runs the search and prints the result. A violation sets exit code 1. */
 export async function explore(options: ExploreOptions): Promise<void> {
   const exploration = runExploration(options);
-  if (options.json === true) console.log(JSON.stringify(explorationDocument(exploration)));
-  else for (const line of explorationLines(exploration)) console.log(line);
+  printResult(options, explorationDocument(exploration), explorationLines(exploration));
   process.exitCode = exploration.violation === undefined ? 0 : 1;
 }
 
@@ -92,11 +88,11 @@ function runExploration(options: ExploreOptions): Exploration {
       bounds: { ...bounds, milliseconds: seconds * 1_000 },
       nowMs: () => performance.now(),
       onDepth: ({ depth, states }) =>
-        statusLine?.draw([`depth ${depth}, ${formatCount(states)} states`]),
+        statusLine?.draw([`depth ${depth}, ${formatNumber(states)} states`]),
     });
   } catch (error) {
     if (!(error instanceof PrefixError)) throw error;
-    throw new CliError(`${file}: ${error.message}`, { exitCode: 2, cause: error });
+    throw badInput(`${file}: ${error.message}`, error);
   } finally {
     statusLine?.draw([]);
   }

@@ -1,44 +1,31 @@
 /** `raftchart merge`: combines the results from the parts (shards) of a batch of runs. */
 import process from 'node:process';
 import { clearest, merged } from '../../properties/search/campaign.js';
-import { parseJson } from '../../sim/format/parseJson.js';
 import { resultSchema } from '../../sim/format/resultFormat.js';
-import { CliError } from '../cliError.js';
-import { inputName, inputText, parseInput } from '../inputFile.js';
-import { type CampaignScope, checkCoverage, unsharded } from './runBatchOptions.js';
+import { badInput } from '../cliError.js';
+import { inputJson, inputName } from '../inputFile.js';
+import { type JsonOption, printResult } from '../terminal/printResult.js';
+import { type CampaignScope, unsharded } from './runBatchOptions.js';
 import {
   type CampaignResult,
+  campaignExitCode,
   campaignLines,
   campaignOf,
   campaignResult,
-  verdictExitCode,
-  verdictExitCodes,
   violationLines,
 } from './simulationReport.js';
 
-export interface MergeOptions {
-  readonly json?: boolean;
-}
-
 /** Prints the combined result as `simulate` would. Rejects with a `CliError` for invalid input. */
-export async function merge(files: readonly string[], { json }: MergeOptions): Promise<void> {
-  const results = files.map((file) => {
-    const text = inputText(file);
-    return parseInput(() => parseJson(text, resultSchema, inputName(file))) as CampaignResult;
-  });
+export async function merge(files: readonly string[], options: JsonOption): Promise<void> {
+  const results = files.map((file) => inputJson(file, resultSchema) as CampaignResult);
   const scope = combinedScope(files.map(inputName), results);
   const combined = merged(results.map(campaignOf));
   const wallMs = results.reduce((sum, result) => sum + result.wallMs, 0);
-  if (json === true) console.log(JSON.stringify(campaignResult(combined, wallMs, scope)));
-  else {
-    for (const line of campaignLines(combined, wallMs)) console.log(line);
-    const failure = clearest(combined);
-    if (failure !== undefined)
-      for (const line of violationLines(failure.violation)) console.log(line);
-  }
-  process.exitCode = checkCoverage(combined, scope)
-    ? verdictExitCode(Object.keys(combined.broken), combined)
-    : verdictExitCodes.broken;
+  const failure = clearest(combined);
+  const failureLines = failure === undefined ? [] : violationLines(failure.violation);
+  const lines = [...campaignLines(combined, wallMs), ...failureLines];
+  printResult(options, campaignResult(combined, wallMs, scope), lines);
+  process.exitCode = campaignExitCode(combined, scope);
 }
 
 /**
@@ -83,8 +70,4 @@ function differingOption(first: CampaignResult, second: CampaignResult): string 
     (option) => JSON.stringify(firstOptions![option]) !== JSON.stringify(secondOptions![option]),
   );
   return name === 'shards' ? 'the number of --shard' : name && `--${name}`;
-}
-
-function badInput(message: string): CliError {
-  return new CliError(message, { exitCode: verdictExitCodes.badInput });
 }

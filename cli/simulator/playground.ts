@@ -6,8 +6,8 @@ import type { AddressInfo } from 'node:net';
 import { gunzipSync } from 'node:zlib';
 import { CliError } from '../cliError.js';
 import { addressText } from '../optionValues.js';
+import { writeOutputFile } from '../outputFile.js';
 import { StopSignals } from '../terminal/stopSignals.js';
-import { writeOutputFile } from './outputFile.js';
 
 export interface PlaygroundOptions {
   /** Writes the page to this file instead of serving it. */

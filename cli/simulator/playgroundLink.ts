@@ -1,8 +1,7 @@
 /** Decodes the schedule that is embedded in a playground URL. The URL is never fetched. */
 import { inflateRawSync } from 'node:zlib';
 import { linkErrors, parseFragment, scheduleBytesMax } from '../../sim/playground/link.js';
-import { CliError } from '../cliError.js';
-import { verdictExitCodes } from './simulationReport.js';
+import { badInput } from '../cliError.js';
 
 export function isLink(argument: string): boolean {
   return /^(?:https?|file):\/\//u.test(argument);
@@ -16,8 +15,7 @@ export function scheduleOfLink(link: string): string {
     if (bug !== undefined) console.error('raftchart: running the real servers, without the bug');
     return text;
   } catch (cause) {
-    const message = `the link cannot be read: ${(cause as Error).message}`;
-    throw new CliError(message, { exitCode: verdictExitCodes.badInput, cause });
+    throw badInput(`the link cannot be read: ${(cause as Error).message}`, cause);
   }
 }
 

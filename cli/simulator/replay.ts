@@ -6,14 +6,13 @@ import type { Case } from '../../sim/format/scheduleFormat.js';
 import { traceText } from '../../sim/format/traceFormat.js';
 import { toHtml } from '../../sim/page/toHtml.js';
 import { toSvg } from '../../sim/page/toSvg.js';
-import type { Run } from '../../sim/run.js';
 import { spaceTime } from '../../sim/spaceTimeDiagram.js';
-import { CliError } from '../cliError.js';
-import { writeOutputFile } from './outputFile.js';
+import { badInput } from '../cliError.js';
+import { writeOutputFile } from '../outputFile.js';
 import { isLink } from './playgroundLink.js';
 import { runForks } from './runForks.js';
 import { isKvCase, readCase, recordRun } from './simulatedSystem.js';
-import { runLines, runResult, verdictExitCode, verdictExitCodes } from './simulationReport.js';
+import { runLines, runResult, verdictExitCode } from './simulationReport.js';
 
 export interface ReplayOptions extends PageFilesOptions {
   /** Prints the trace as JSON lines, with the result as the last line. */
@@ -27,15 +26,10 @@ export interface ReplayOptions extends PageFilesOptions {
 export async function replay(file: string, options: ReplayOptions): Promise<void> {
   const testCase = readCase(file);
   const { until, guards = false } = options;
-  await writePageFiles(
-    testCase,
-    `npx raftchart replay ${isLink(file) ? `'${file}'` : file}`,
-    options,
-  );
-  const { run, trace, servers } = (isKvCase(testCase) ? recordRun : playForTrace)(testCase, {
-    until,
-    guards,
-  });
+  const command = `npx raftchart replay ${isLink(file) ? `'${file}'` : file}`;
+  await writePageFiles(testCase, command, options);
+  const record = isKvCase(testCase) ? recordRun : playForTrace;
+  const { run, trace, servers } = record(testCase, { until, guards });
   if (options.json === true) {
     process.stdout.write(traceText({ seed: testCase.seed, servers }, trace));
     console.log(JSON.stringify({ type: 'result', ...runResult(testCase.seed, run) }));
@@ -43,11 +37,8 @@ export async function replay(file: string, options: ReplayOptions): Promise<void
     for (const line of spaceTime(servers, trace, { linesMax: options.lines })) console.log(line);
     for (const line of ['', ...runLines(run)]) console.log(line);
   }
-  process.exitCode = verdictExitCode(violatedLaws(run), run);
-}
-
-function violatedLaws({ violations }: Run): string[] {
-  return violations.map(({ law }) => law);
+  const violatedLaws = run.violations.map(({ law }) => law);
+  process.exitCode = verdictExitCode(violatedLaws, run);
 }
 
 export interface PageFilesOptions {
@@ -75,10 +66,8 @@ export async function writePageFiles(
   options: PageFilesOptions,
 ): Promise<void> {
   const { html, svg, futures: count, until } = options;
-  if (count !== undefined && html === undefined) {
-    const message = '--futures are shown on the page: name a file for it with --html';
-    throw new CliError(message, { exitCode: verdictExitCodes.badInput });
-  }
+  if (count !== undefined && html === undefined)
+    throw badInput('--futures are shown on the page: name a file for it with --html');
   if (html === undefined && svg === undefined) return;
   const recording = recordRun(testCase, { until, guards: true });
   const futures = count === undefined ? undefined : await runForks(recording, count);

@@ -22,19 +22,18 @@ import type { Futures } from '../../sim/page/forkAnalysis.js';
 import type { Film } from '../../sim/page/runRecording.js';
 import type { Schedule } from '../../sim/schedule.js';
 import { spaceTime } from '../../sim/spaceTimeDiagram.js';
-import { CliError } from '../cliError.js';
+import { badInput } from '../cliError.js';
 import { seedFromClock } from '../optionValues.js';
 import { LinesInPlace } from '../terminal/redrawLines.js';
-import { type CampaignShard, checkCoverage, scopeOf } from './runBatchOptions.js';
+import { type CampaignShard, scopeOf, unsharded } from './runBatchOptions.js';
 import { runForks } from './runForks.js';
 import { isKvCase, readCase, recordRun, validateGroupFaults } from './simulatedSystem.js';
 import {
+  campaignExitCode,
   campaignLines,
   campaignResult,
   failureLines,
   progressLine,
-  verdictExitCode,
-  verdictExitCodes,
 } from './simulationReport.js';
 
 export interface SimulateOptions {
@@ -70,7 +69,8 @@ const kvShrinkRunsMax = 300;
 export async function simulate(options: SimulateOptions): Promise<void> {
   const seed = options.seed ?? seedFromClock();
   const startedMs = performance.now();
-  const fixedSchedule = readFixedSchedule(options);
+  const fixedSchedule =
+    options.schedule === undefined ? undefined : readCase(options.schedule).schedule;
   const scope = scopeOf(options, fixedSchedule);
   const steps = createCampaign(options, seed, fixedSchedule);
   let isInterrupted = false;
@@ -93,9 +93,7 @@ export async function simulate(options: SimulateOptions): Promise<void> {
     if (failure !== undefined) printFailure(failure, film!, folder!);
   }
   if (folder instanceof Error) console.error(`raftchart: ${writeErrorText(folder)}`);
-  process.exitCode = checkCoverage(result, scope)
-    ? verdictExitCode(Object.keys(result.broken), result)
-    : verdictExitCodes.broken;
+  process.exitCode = campaignExitCode(result, scope);
 }
 
 function createCampaign(
@@ -105,8 +103,7 @@ function createCampaign(
 ): Generator<Campaign<any>, Campaign<any>, void> {
   if (groups !== undefined || (fixedSchedule && isKvCase({ schedule: fixedSchedule, seed }))) {
     const error = validateGroupFaults(faults ?? []);
-    if (error !== undefined)
-      throw new CliError(`--faults: ${error}`, { exitCode: verdictExitCodes.badInput });
+    if (error !== undefined) throw badInput(`--faults: ${error}`);
     return campaign<any>({
       schedules: fixedSchedule ? always(fixedSchedule) : kvSchedules({ groups, servers, faults }),
       play: (testCase) => playKv(testCase as KvCase),
@@ -130,14 +127,10 @@ function createCampaign(
   });
 }
 
-function readFixedSchedule({ schedule }: SimulateOptions): Schedule<number> | undefined {
-  return schedule === undefined ? undefined : readCase(schedule).schedule;
-}
-
 /** Runs the batch of simulations and shows progress. Ends early at the time limit or on Ctrl-C. */
 async function runWithProgress(
   steps: Generator<Campaign, Campaign, void>,
-  { runs, minutes = Number.POSITIVE_INFINITY, shard = { index: 0, of: 1 } }: SimulateOptions,
+  { runs, minutes = Number.POSITIVE_INFINITY, shard = unsharded }: SimulateOptions,
   { startedMs, shouldStop }: { readonly startedMs: number; readonly shouldStop: () => boolean },
 ): Promise<Campaign> {
   const statusLine = process.stderr.isTTY ? new LinesInPlace(process.stderr) : undefined;

@@ -5,7 +5,7 @@ import type { Violation } from '../../sim/law.js';
 import type { FaultCount, Run } from '../../sim/run.js';
 import { countText } from '../terminal/formatCount.js';
 import { textTable } from '../terminal/textTable.js';
-import type { CampaignScope } from './runBatchOptions.js';
+import { type CampaignScope, checkCoverage } from './runBatchOptions.js';
 
 export const verdictExitCodes = { held: 0, broken: 1, badInput: 2, undecided: 3 } as const;
 
@@ -33,6 +33,12 @@ export function verdictExitCode(
   return violatedLaws.every((law) => law === undecidedLawName)
     ? verdictExitCodes.undecided
     : verdictExitCodes.broken;
+}
+
+/** Returns the exit code for a batch of runs. Missing required coverage counts as a failure. */
+export function campaignExitCode(campaign: Campaign, scope: CampaignScope): number {
+  if (!checkCoverage(campaign, scope)) return verdictExitCodes.broken;
+  return verdictExitCode(Object.keys(campaign.broken), campaign);
 }
 
 /** The JSON result of a campaign (a batch of simulated runs). `docs/formats.md` describes it. */
@@ -171,7 +177,7 @@ function countTable(titles: readonly string[], rows: readonly string[][]) {
   return textTable(columns, rows);
 }
 
-function formatNumber(value: number, digits = 0): string {
+export function formatNumber(value: number, digits = 0): string {
   return value.toLocaleString('en-US', {
     minimumFractionDigits: digits,
     maximumFractionDigits: digits,

@@ -13,9 +13,9 @@ import {
   seedValue,
   shardValue,
 } from '../optionValues.js';
+import type { JsonOption } from '../terminal/printResult.js';
 import type { CheckOptions } from './check.js';
 import type { ExploreOptions } from './explore.js';
-import type { MergeOptions } from './merge.js';
 import type { PlaygroundOptions } from './playground.js';
 import type { ReplayOptions } from './replay.js';
 import type { SimulateOptions } from './simulate.js';
@@ -27,7 +27,7 @@ export function addSimulatorCommands(raftchart: Command, actions: Actions): void
     .command('merge <results...>')
     .description('combine the results of all shards of one search (simulate --shard --json)')
     .option('--json', 'print one JSON document')
-    .action((files: string[], options: MergeOptions) => actions.merge(files, options));
+    .action((files: string[], options: JsonOption) => actions.merge(files, options));
   addReplay(raftchart, actions);
   addExplore(raftchart, actions);
   raftchart
@@ -79,19 +79,12 @@ function addReplay(raftchart: Command, actions: Actions): void {
     .option('--guards', 'with --json: include the result of each guard')
     .option('--json', 'print the trace as JSON lines, and the result as the last line')
     .action((file: string, options: ReplayOptions, command: Command) => {
-      validateOptions(options, command);
+      const { futures, html, guards, json } = options;
+      if (futures !== undefined && html === undefined)
+        command.error('error: --futures requires --html <file>');
+      if (guards === true && json !== true) command.error('error: --guards requires --json');
       return actions.replay(file, options);
     });
-}
-
-/** Fails the command if an option is given without the option that it depends on. */
-function validateOptions({ futures, html, guards, json }: ReplayOptions, command: Command): void {
-  if (futures !== undefined && html === undefined) {
-    command.error('error: --futures requires --html <file>');
-  }
-  if (guards === true && json !== true) {
-    command.error('error: --guards requires --json');
-  }
 }
 
 function groupsValue(text: string): number {

@@ -5,7 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Address } from '../../../actors/transport/address.js';
 import { stringBytesMax } from '../../../services/kv/store/commands/command.js';
 import { keySlot } from '../../../services/kv/store/keySlot.js';
-import { CliError, throwAsCliError } from '../../cliError.js';
+import { badInput, CliError, throwAsCliError } from '../../cliError.js';
 import { addressText } from '../../optionValues.js';
 import { countText } from '../../terminal/formatCount.js';
 import {
@@ -63,7 +63,6 @@ async function parseSource(
   text: string,
   options: ImportOptions,
 ): Promise<{ readonly address: Address; readonly access: RedisAccess; readonly database: number }> {
-  const usageError = (message: string) => new CliError(message, { exitCode: 2 });
   const withScheme = text.includes('://') ? text : `redis://${text}`;
   const url = URL.canParse(withScheme) ? new URL(withScheme) : undefined;
   const isValid =
@@ -73,7 +72,7 @@ async function parseSource(
     /^\/?\d{0,9}$/u.test(url.pathname + url.search + url.hash);
   if (!isValid) {
     const urlFormat = 'redis://[[user]:password@]host[:port][/database]';
-    throw usageError(`give the source as ${urlFormat}, with special characters percent-encoded`);
+    throw badInput(`give the source as ${urlFormat}, with special characters percent-encoded`);
   }
   const [user, password] = [url.username, url.password].map(
     (part) => percentDecoded(part) || undefined,
@@ -81,7 +80,7 @@ async function parseSource(
   const { sourceCa, sourceCert, sourceKey, sourcePassword = password } = options;
   const usesTls = url.protocol === 'rediss:';
   if (!usesTls && (sourceCa ?? sourceCert ?? sourceKey) !== undefined)
-    throw usageError('--source-ca, --source-cert and --source-key need a rediss:// source');
+    throw badInput('--source-ca, --source-cert and --source-key need a rediss:// source');
   const read = (path?: string) => (path ? readFile(path).catch(throwAsCliError) : undefined);
   const [ca, cert, key] = await Promise.all([read(sourceCa), read(sourceCert), read(sourceKey)]);
   // As in redis-cli, if the part before `@` has no colon, it is the password.

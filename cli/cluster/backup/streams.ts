@@ -5,7 +5,7 @@ import { stat } from 'node:fs/promises';
 import process from 'node:process';
 import { pipeline } from 'node:stream/promises';
 import { writeAtomically } from '../../../services/backup/nodeBackupFile.js';
-import { CliError, throwAsCliError } from '../../cliError.js';
+import { badInput, CliError, throwAsCliError } from '../../cliError.js';
 
 /** Whether `file` is a pipe or a device, which can be read or written only once. */
 export async function isPipe(file: string): Promise<boolean> {
@@ -21,7 +21,7 @@ export function openInput(file: string): AsyncIterable<Uint8Array> {
 /** Writes to standard output, to a pipe, or atomically to a file. */
 export async function writeOutput(file: string, chunks: AsyncIterable<Uint8Array>): Promise<void> {
   if (file === '-' && process.stdout.isTTY)
-    throw new CliError('the output is binary: name a file, or redirect it', { exitCode: 2 });
+    throw badInput('the output is binary: name a file, or redirect it');
   try {
     if (file === '-') await pipeline(chunks, process.stdout, { end: false }).then(flushStdout);
     else if (await isPipe(file)) await pipeline(chunks, createWriteStream(file));

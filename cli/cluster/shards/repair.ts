@@ -5,13 +5,12 @@ import type { RepairRequest } from '../../../services/kv/hosting/repairRequests.
 import type { CheckReport } from '../../../services/kv/hosting/shardsCheck.js';
 import { CliError } from '../../cliError.js';
 import { addressText } from '../../optionValues.js';
+import { type JsonOption, printResult } from '../../terminal/printResult.js';
 import { unknownOutcomeExitCode } from '../redisClient.js';
 import type { ServersOptions } from '../serverReports.js';
 import { requestJson, withAdminClient } from './shards.js';
 
-export interface RepairOptions extends ServersOptions {
-  /** Prints the result of the final cluster check as one JSON document. */
-  readonly json?: boolean;
+export interface RepairOptions extends ServersOptions, JsonOption {
   /** Allows data loss: a repair may drop outdated slot copies, and recreate lost slots empty. */
   readonly acceptLoss?: boolean;
 }
@@ -31,8 +30,7 @@ export async function repairShards(
   const report = await withAdminClient(options, (client) =>
     request === undefined ? fetchCheck(client) : runRequest(client, request, options),
   );
-  if (options.json === true) console.log(JSON.stringify(report));
-  else for (const line of checkLines(report, options)) console.log(line);
+  printResult(options, report, checkLines(report, options));
   const { length } = report.problems;
   if (request === undefined && length > 0)
     throw new CliError(`found ${length} ${length === 1 ? 'problem' : 'problems'}`);

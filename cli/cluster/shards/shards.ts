@@ -18,15 +18,14 @@ import {
 import { type ShardsReport, unsettledSlots } from '../../../services/kv/hosting/shardsReport.js';
 import { CliError } from '../../cliError.js';
 import { addressText } from '../../optionValues.js';
+import { type JsonOption, printResult } from '../../terminal/printResult.js';
 import { createProgressPrinter } from '../../terminal/progressPrinter.js';
 import { StopSignals } from '../../terminal/stopSignals.js';
 import { sendRedisCommands, unknownOutcomeExitCode } from '../redisClient.js';
 import type { ServersOptions } from '../serverReports.js';
 import { outcomeLines, previewTable, progressText, shardsTable } from './shardsTable.js';
 
-export interface ShardsOptions extends ServersOptions {
-  /** Prints one JSON document with the final state. */
-  readonly json?: boolean;
+export interface ShardsOptions extends ServersOptions, JsonOption {
   /** Prints what the change would move, and changes nothing. */
   readonly dryRun?: boolean;
   /** A rate limit for slot moves to set before the change, in bytes per second. 0 is unlimited. */
@@ -36,7 +35,7 @@ export interface ShardsOptions extends ServersOptions {
 /** Prints the groups and the slot moves in progress. Rejects with a {@link CliError} on failure. */
 export async function showShards(options: ShardsOptions): Promise<void> {
   const report = await withAdminClient(options, fetchReport);
-  print(report, shardsTable(report), options);
+  printResult(options, report, shardsTable(report));
 }
 
 /**
@@ -50,7 +49,7 @@ export async function changeShards(request: PlanRequest, options: ShardsOptions)
       const preview = await fetchPreview(client, request);
       const previewWithRate =
         rate === undefined ? preview : { ...preview, bytesPerSecond: rate || null };
-      return print(previewWithRate, previewTable(previewWithRate), options);
+      return printResult(options, previewWithRate, previewTable(previewWithRate));
     }
     if (rate !== undefined) {
       // Fetch a preview first, so that an invalid change fails before the rate limit is set.
@@ -58,13 +57,9 @@ export async function changeShards(request: PlanRequest, options: ShardsOptions)
       await runProcedure(client, { type: 'limit', bytesPerSecond: rate }, options);
     }
     const { report, wasDone } = await runProcedure(client, request, options);
-    print(report, [...outcomeLines(request, report, wasDone), ...shardsTable(report)], options);
+    const lines = [...outcomeLines(request, report, wasDone), ...shardsTable(report)];
+    printResult(options, report, lines);
   });
-}
-
-function print(document: object, lines: readonly string[], { json }: ShardsOptions): void {
-  if (json === true) console.log(JSON.stringify(document));
-  else for (const line of lines) console.log(line);
 }
 
 /** Runs `run` with a client of the cluster, and then closes the connections that are still open. */

@@ -30,7 +30,8 @@ export function pipeSource(descriptor = 0): ByteSource {
   };
 }
 
-function readBlocking(descriptor: number, bytes: Buffer, offset: number): number {
+/** Returns the number of bytes read, or 0 at the end. Waits if a non-blocking pipe is empty. */
+export function readBlocking(descriptor: number, bytes: Uint8Array, offset: number): number {
   for (;;) {
     try {
       return readSync(descriptor, bytes, offset, bytes.length - offset, null);
