@@ -1,6 +1,6 @@
 /** Formats the servers of `start` as a table of addresses, roles and progress. */
 import type { Status } from '../../actors/observing/status.js';
-import { type Column, textTable } from '../terminal/textTable.js';
+import { leftColumn, rightColumn, textTable } from '../terminal/textTable.js';
 import type { ServerState } from './serverProcess.js';
 import type { GroupStatuses } from './supervisorMessages.js';
 
@@ -16,27 +16,18 @@ export interface ServerRow {
   readonly groups?: GroupStatuses;
 }
 
-const leftColumn = (title: string): Column => ({ title, align: 'left' });
-const rightColumn = (title: string): Column => ({ title, align: 'right' });
-
-const [identityColumns, folderColumn] = [
-  [leftColumn('SERVER'), rightColumn('PROCESS'), leftColumn('REDIS CLIENTS')],
-  leftColumn('FOLDER'),
-];
+const identityColumns = [leftColumn('SERVER'), rightColumn('PROCESS'), leftColumn('REDIS CLIENTS')];
 const singleGroupColumns = [
   ...identityColumns,
   leftColumn('ROLE'),
-  rightColumn('TERM'),
-  rightColumn('COMMIT'),
-  rightColumn('APPLIED'),
-  folderColumn,
+  ...['TERM', 'COMMIT', 'APPLIED'].map(rightColumn),
+  leftColumn('FOLDER'),
 ];
 const multiGroupColumns = [
   ...identityColumns,
-  leftColumn('STATE'),
-  leftColumn('LEADS'),
+  ...['STATE', 'LEADS'].map(leftColumn),
   rightColumn('APPLIED'),
-  folderColumn,
+  leftColumn('FOLDER'),
 ];
 
 /** Returns a header and one line per server, each truncated to `width` characters. */

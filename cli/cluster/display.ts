@@ -1,48 +1,18 @@
 /** Displays `raftchart start`: a live table on a terminal, or else a line per leader change. */
 
 import type { TerminalOutput } from '../terminal/redrawLines.js';
-import { ThrottledLines } from '../terminal/throttledLines.js';
+import { type Display, ThrottledLines } from '../terminal/throttledLines.js';
 import { clusterTable, roleText, type ServerRow } from './clusterTable.js';
 
-export interface Display {
-  update(rows: readonly ServerRow[]): void;
-  /** Prints a line that stays visible when the display is updated. */
-  printLine(line: string): void;
-  /** Draws the final state and stops updating. */
-  close(): void;
+export type ClusterDisplay = Display<readonly ServerRow[]>;
+
+export function createDisplay(output: TerminalOutput): ClusterDisplay {
+  if (output.isTTY !== true) return new LeaderChangePrinter(output);
+  const hasColor = output.hasColors?.() ?? false;
+  return new ThrottledLines(output, (rows, width) => ['', ...clusterTable(rows, width, hasColor)]);
 }
 
-/** Returns the display that suits the output stream. */
-export function createDisplay(output: TerminalOutput): Display {
-  return output.isTTY === true ? new LiveTable(output) : new LeaderChangePrinter(output);
-}
-
-class LiveTable implements Display {
-  readonly #lines: ThrottledLines;
-  #rows: readonly ServerRow[] = [];
-
-  constructor(output: TerminalOutput) {
-    const hasColor = output.hasColors?.() ?? false;
-    this.#lines = new ThrottledLines(output, (width) =>
-      this.#rows.length === 0 ? [] : ['', ...clusterTable(this.#rows, width, hasColor)],
-    );
-  }
-
-  update(rows: readonly ServerRow[]): void {
-    this.#rows = rows;
-    this.#lines.scheduleRedraw();
-  }
-
-  printLine(line: string): void {
-    this.#lines.printLine(line);
-  }
-
-  close(): void {
-    this.#lines.close();
-  }
-}
-
-class LeaderChangePrinter implements Display {
+class LeaderChangePrinter implements ClusterDisplay {
   readonly #output: TerminalOutput;
   #hasAnnouncedStart = false;
   readonly #leaderLineByGroup = new Map<string, string>();
@@ -53,12 +23,9 @@ class LeaderChangePrinter implements Display {
 
   update(rows: readonly ServerRow[]): void {
     const leaders = describeLeaders(rows);
-    if (
-      !this.#hasAnnouncedStart &&
-      (leaders === undefined || rows.some(({ state }) => state !== 'up'))
-    )
-      return;
-    const changes = [...(leaders ?? [])].filter(
+    const areAllUp = rows.every(({ state }) => state === 'up');
+    if (leaders === undefined || (!this.#hasAnnouncedStart && !areAllUp)) return;
+    const changes = [...leaders].filter(
       ([group, text]) => this.#leaderLineByGroup.get(group) !== text,
     );
     if (changes.length === 0) return;

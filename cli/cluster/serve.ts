@@ -31,7 +31,7 @@ import { waitForInit } from './serve/waitForInit.js';
 import type { ServerSettings } from './serverProcess.js';
 import {
   ipcSupervisor,
-  type ServeLogOptions,
+  type LogFlags,
   type StopMode,
   type Supervisor,
   terminalSupervisor,
@@ -48,7 +48,7 @@ export interface ResolvedServeOptions
   extends Omit<InitOptions, 'servers'>,
     ProtectionOptions,
     ServerSettings,
-    ServeLogOptions {
+    LogFlags {
   /**
    * The servers' addresses in the first Raft group, from which those in the other groups are
    * derived. Default: the addresses stored in each group's folder.

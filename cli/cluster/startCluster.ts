@@ -39,10 +39,11 @@ import {
   replacementLines,
 } from './localClusterLayout.js';
 import { loadRedisProtection } from './redisProtection.js';
-import { ClusterLog, type ClusterLogOptions } from './serve/clusterLog.js';
+import { ClusterLog } from './serve/clusterLog.js';
 import { ServerProcess, type ServerSettings, stopTimeoutMs } from './serverProcess.js';
+import type { LogFlags } from './supervisor.js';
 
-export interface StartOptions extends PlanOptions, ClusterLogOptions, ServerSettings {
+export interface StartOptions extends PlanOptions, LogFlags, ServerSettings {
   /** The HTTP address of the first server, for live view, metrics and probes. Default: none. */
   readonly http?: Address;
   /** Number of Raft groups. Default: the number in the existing data. */

@@ -5,7 +5,7 @@ import { addressText } from '../optionValues.js';
 import { repeatUntilAborted } from '../polling.js';
 import { LinesInPlace } from '../terminal/redrawLines.js';
 import { StopSignals } from '../terminal/stopSignals.js';
-import { type Column, textTable } from '../terminal/textTable.js';
+import { type Column, leftColumn, textTable } from '../terminal/textTable.js';
 import {
   type ClusterView,
   completeView,
@@ -119,7 +119,7 @@ const statusColumns: readonly StatusColumn[] = [
   { title: 'MEMORY', align: 'right', cellOf: memoryPercent },
 ];
 
-const addressColumn: Column = { title: 'REDIS CLIENTS', align: 'left' };
+const addressColumn = leftColumn('REDIS CLIENTS');
 
 /** Returns a table with a header and one line per server. Unknown values appear as dashes. */
 export function statusTable(results: readonly ReportResult[]): string[] {
@@ -148,8 +148,8 @@ function groupsTable({ seedProcesses, groups }: ClusterView): string[] {
   const unlistedRows = seedProcesses
     .filter((process) => !listedProcesses.has(process))
     .map(({ address, report }) => ['-', addressText(address), ...cellsOf(report, undefined)]);
-  const groupColumn: Column = { title: 'GROUP', align: 'left' };
-  return textTable([groupColumn, addressColumn, ...statusColumns], [...rows, ...unlistedRows]);
+  const columns = [leftColumn('GROUP'), addressColumn, ...statusColumns];
+  return textTable(columns, [...rows, ...unlistedRows]);
 }
 
 /** Returns a server's cells. `id` and `role` are shown if the server has not responded. */
@@ -169,20 +169,21 @@ function cellsOf(
 function clusterDocument({ seedProcesses, groups }: ClusterView): object {
   if (groups.length === 0) return statusDocument(seedProcesses);
   const [firstGroup] = seedProcesses.flatMap(hostedGroups);
-  const leader = leaderReport(groups.find(({ name }) => name === firstGroup)?.servers ?? []);
   return {
     ...statusDocument(seedProcesses),
-    leaderId: leader?.id ?? null,
-    term: leader?.term ?? null,
+    ...leaderFields(groups.find(({ name }) => name === firstGroup)?.servers ?? []),
     groups: Object.fromEntries(groups.map((group) => [group.name, groupDocument(group)])),
   };
 }
 
-function groupDocument({ name, servers }: GroupView): object {
+function leaderFields(servers: readonly Pick<ReportResult, 'report'>[]) {
   const leader = leaderReport(servers);
+  return { leaderId: leader?.id ?? null, term: leader?.term ?? null };
+}
+
+function groupDocument({ name, servers }: GroupView): object {
   return {
-    leaderId: leader?.id ?? null,
-    term: leader?.term ?? null,
+    ...leaderFields(servers),
     servers: servers.map(({ id = null, process, report = null }) => {
       const cause =
         process === undefined ? 'no usable Redis address is known' : `it does not host ${name}`;
@@ -198,10 +199,8 @@ function groupDocument({ name, servers }: GroupView): object {
 
 /** Returns the JSON form of the status. Every field is present, and null if it has no value. */
 export function statusDocument(results: readonly ReportResult[]): object {
-  const leader = leaderReport(results);
   return {
-    leaderId: leader?.id ?? null,
-    term: leader?.term ?? null,
+    ...leaderFields(results),
     servers: results.map(({ address, report, error }) => ({
       address: addressText(address),
       error: error?.message ?? null,

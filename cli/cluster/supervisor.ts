@@ -6,7 +6,7 @@ import process from 'node:process';
 import type { Address } from '../../actors/transport/address.js';
 import type { ServerId } from '../../machines/entry.js';
 import { StateChangeTracker } from '../../services/monitoring/eventLogging.js';
-import type { LogFormat, LogLevel } from '../../services/monitoring/logger.js';
+import type { LogFormat, LogLevel, LogRecord } from '../../services/monitoring/logger.js';
 import { nodeLogger } from '../../services/monitoring/nodeLogging.js';
 import { addressText } from '../optionValues.js';
 import type { ServerMessage, SupervisorCommand } from './supervisorMessages.js';
@@ -29,13 +29,12 @@ export interface Supervisor {
  */
 const duplicateSignalWindowMs = 300;
 
-/** The options of `serve` that affect its log output. */
-export interface ServeLogOptions {
-  readonly cluster: string;
-  readonly redis: Address;
+export interface LogFlags {
   readonly logFormat?: LogFormat;
   readonly logLevel?: LogLevel;
 }
+
+type ServeLogOptions = LogFlags & { readonly cluster: string; readonly redis: Address };
 
 /**
  * Returns a supervisor that logs the server's reports. State changes go to stdout, and everything
@@ -56,19 +55,15 @@ export function terminalSupervisor(options: ServeLogOptions, id: () => ServerId)
     },
     write: (line, { isState }) => (isState === true ? console.log(line) : console.error(line)),
   });
-  const processLogFields = () => ({ server: id(), group: cluster, isProcessWide: true });
+  const logForProcess = (record: Pick<LogRecord, 'level' | 'message' | 'isState'>) =>
+    logger.log({ server: id(), group: cluster, isProcessWide: true, ...record });
   return {
     report(report) {
       if (report.type === 'log') logger.log(report.record);
       else if (report.type === 'status')
         for (const record of states.changesIn(report.groups)) logger.log(record);
       else if (report.type === 'listening')
-        logger.log({
-          ...processLogFields(),
-          level: 'info',
-          message: 'up; Ctrl-C stops it',
-          isState: true,
-        });
+        logForProcess({ level: 'info', message: 'up; Ctrl-C stops it', isState: true });
     },
     onStopRequest(stop) {
       let firstSignalMs: number | undefined;
@@ -76,7 +71,7 @@ export function terminalSupervisor(options: ServeLogOptions, id: () => ServerId)
         firstSignalMs ??= performance.now();
         if (performance.now() - firstSignalMs < duplicateSignalWindowMs) return stop('handOver');
         const message = 'exiting immediately; requests in flight may still take effect';
-        logger.log({ ...processLogFields(), level: 'error', message });
+        logForProcess({ level: 'error', message });
         process.exit(1);
       };
       for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, onSignal);

@@ -62,9 +62,9 @@ describe('the progress of a job', () => {
   it('is one line per stage without a terminal', () => {
     let text = '';
     const display = progressDisplay({ write: (more: string) => (text += more) });
-    display.show(halfway);
-    display.show({ ...halfway, elapsedMs: 4_000 });
-    display.show({ ...halfway, state: 'reducing' });
+    display.update(halfway);
+    display.update({ ...halfway, elapsedMs: 4_000 });
+    display.update({ ...halfway, state: 'reducing' });
     display.close();
     expect(text.split('\n')).toEqual([
       'mapping: mapping 6 of 12, reducing 0 of 12',
@@ -77,7 +77,7 @@ describe('the progress of a job', () => {
     let text = '';
     const output = { isTTY: true, columns: 40, write: (more: string) => (text += more) };
     const display = progressDisplay(output);
-    display.show(halfway);
+    display.update(halfway);
     display.close();
     const lines = text.split('\n').slice(0, 3);
     for (const line of lines) expect(line.replaceAll('\r', '').length).toBeLessThan(40);
@@ -88,9 +88,9 @@ describe('the progress of a job', () => {
     let text = '';
     const output = { isTTY: true, columns: 100, write: (more: string) => (text += more) };
     const display = progressDisplay(output);
-    display.show({ ...halfway, state: 'done' });
+    display.update({ ...halfway, state: 'done' });
     display.close();
-    display.print('the end');
+    display.printLine('the end');
     display.close();
     expect(text.split('\n').slice(-3)).toEqual([
       '6.0 MiB of 12.0 MiB mapped, 2.0 MiB/s, 3 s, 1 reassigned',

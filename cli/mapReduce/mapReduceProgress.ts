@@ -12,7 +12,7 @@ import type {
 } from '../../services/mapReduce/job/jobProgress.js';
 import { countText } from '../terminal/formatCount.js';
 import type { TerminalOutput } from '../terminal/redrawLines.js';
-import { ThrottledLines } from '../terminal/throttledLines.js';
+import { type Display, ThrottledLines } from '../terminal/throttledLines.js';
 
 const barLength = 24;
 const kibibyte = 1024;
@@ -94,48 +94,14 @@ export function noWorkerLine(
   return `no task has started yet: if there are no workers, start some with "${remedy}"`;
 }
 
-export interface ProgressDisplay {
-  show(progress: JobProgress): void;
-  /** Prints a line that stays visible when the display is redrawn. */
-  print(line: string): void;
-  /** Stops redrawing. Later lines are printed below the display. Idempotent. */
-  close(): void;
-}
+export type ProgressDisplay = Display<JobProgress>;
 
 /** Creates a display that redraws in place on a terminal, and prints plain lines otherwise. */
 export function progressDisplay(output: TerminalOutput): ProgressDisplay {
-  return output.isTTY === true ? new LiveProgress(output) : new StageChangePrinter(output);
-}
-
-class LiveProgress implements ProgressDisplay {
-  readonly #output: TerminalOutput;
-  readonly #liveLines: ThrottledLines;
-  #latestProgress: JobProgress | undefined;
-  #isClosed = false;
-
-  constructor(output: TerminalOutput) {
-    this.#output = output;
-    this.#liveLines = new ThrottledLines(output, (width) =>
-      this.#latestProgress === undefined
-        ? []
-        : jobProgressLines(this.#latestProgress).map((line) => line.slice(0, width)),
-    );
-  }
-
-  show(progress: JobProgress): void {
-    this.#latestProgress = progress;
-    this.#liveLines.scheduleRedraw();
-  }
-
-  print(line: string): void {
-    if (this.#isClosed) this.#output.write(`${line}\n`);
-    else this.#liveLines.printLine(line);
-  }
-
-  close(): void {
-    if (!this.#isClosed) this.#liveLines.close();
-    this.#isClosed = true;
-  }
+  if (output.isTTY !== true) return new StageChangePrinter(output);
+  return new ThrottledLines(output, (progress, width) =>
+    jobProgressLines(progress).map((line) => line.slice(0, width)),
+  );
 }
 
 class StageChangePrinter implements ProgressDisplay {
@@ -146,16 +112,16 @@ class StageChangePrinter implements ProgressDisplay {
     this.#output = output;
   }
 
-  show({ state, stages }: JobProgress): void {
+  update({ state, stages }: JobProgress): void {
     if (state === this.#lastJobState) return;
     this.#lastJobState = state;
     const counts = stages.map(({ stage, waiting, running, done }) => {
       return `${stage} ${done} of ${waiting + running + done}`;
     });
-    this.print(`${state}: ${counts.join(', ')}`);
+    this.printLine(`${state}: ${counts.join(', ')}`);
   }
 
-  print(line: string): void {
+  printLine(line: string): void {
     this.#output.write(`${line}\n`);
   }
 

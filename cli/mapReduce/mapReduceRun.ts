@@ -11,7 +11,6 @@ import {
   JobCancelled,
   JobFailed,
   type MapReduceOptions,
-  type MapReduceResult,
   type MapReduceRun,
   startMapReduce,
 } from '../../services/mapReduce/node/nodeRunMapReduce.js';
@@ -29,6 +28,9 @@ import {
   skippedLine,
 } from './mapReduceProgress.js';
 
+/** The errors that become a one-line `CliError`. Any other error is a bug. */
+const expectedErrors = [AppRefused, JobRefused, JobFailed, JobCancelled, WorkersFailed, RaftError];
+
 /** Runs the job, and prints its progress and a summary. Rejects with a `CliError` on failure. */
 export async function mapReduceRun(
   files: readonly string[],
@@ -42,8 +44,8 @@ export async function mapReduceRun(
     await waitForJob(run, options, display, signal);
   } catch (error) {
     if (error === stopSignals.signal.reason) throwAsCliError(new JobCancelled());
-    display.close();
-    rethrowJobError(error);
+    if (expectedErrors.some((kind) => error instanceof kind)) throwAsCliError(error);
+    throw error;
   } finally {
     display.close();
     stopSignals.dispose();
@@ -58,10 +60,10 @@ function jobOptionsOf(
   const { cluster } = options;
   let isHintSuppressed = cluster === undefined;
   const onProgress = (progress: JobProgress): void => {
-    display.show(progress);
+    display.update(progress);
     if (isHintSuppressed) return;
     const line = noWorkerLine(progress, cluster!.map(addressText).join());
-    if (line !== undefined) display.print(line);
+    if (line !== undefined) display.printLine(line);
     isHintSuppressed = line !== undefined;
   };
   return {
@@ -81,7 +83,7 @@ function jobOptionsOf(
     workers: options.workers,
     memoryBytes: options.memoryBytes,
     onProgress,
-    onCleared: (line) => display.print(line),
+    onCleared: (line) => display.printLine(line),
   };
 }
 
@@ -92,7 +94,8 @@ async function waitForJob(
   display: ProgressDisplay,
   signal: AbortSignal,
 ): Promise<void> {
-  if (cluster !== undefined) display.print(`job ${run.job}; it continues if this process exits`);
+  if (cluster !== undefined)
+    display.printLine(`job ${run.job}; it continues if this process exits`);
   let isDetached = false;
   const cancelOrDetach = (): void => {
     isDetached = cluster !== undefined;
@@ -102,28 +105,12 @@ async function waitForJob(
   signal.addEventListener('abort', cancelOrDetach);
   if (signal.aborted) cancelOrDetach();
   try {
-    printResult(await run.ended, run, display);
+    const { progress, skipped } = await run.ended;
+    display.update(progress);
+    display.close();
+    for (const skippedInput of skipped) display.printLine(skippedLine(skippedInput));
+    for (const line of jobSummaryLines(progress, run.plan)) display.printLine(line);
   } catch (error) {
     if (!isDetached) throw error;
   }
-}
-
-/** Prints the final progress, the skipped input and the summary. */
-function printResult(
-  { progress, skipped }: MapReduceResult,
-  { plan }: MapReduceRun,
-  display: ProgressDisplay,
-): void {
-  display.show(progress);
-  display.close();
-  for (const skippedInput of skipped) display.print(skippedLine(skippedInput));
-  for (const line of jobSummaryLines(progress, plan)) display.print(line);
-}
-
-const expectedErrors = [AppRefused, JobRefused, JobFailed, JobCancelled, WorkersFailed, RaftError];
-
-/** Turns expected errors into a one-line `CliError`. Any other error is a bug and is rethrown. */
-function rethrowJobError(error: unknown): never {
-  if (expectedErrors.some((kind) => error instanceof kind)) throwAsCliError(error);
-  throw error;
 }

@@ -6,6 +6,9 @@ export interface Column {
   readonly align: 'left' | 'right';
 }
 
+export const leftColumn = (title: string): Column => ({ title, align: 'left' });
+export const rightColumn = (title: string): Column => ({ title, align: 'right' });
+
 /** Returns the header and a line per row, without trailing spaces. */
 export function textTable(
   columns: readonly Column[],

@@ -3,38 +3,51 @@ import { LinesInPlace, type TerminalOutput } from './redrawLines.js';
 
 const redrawIntervalMs = 250;
 
-export class ThrottledLines {
-  readonly #lines: LinesInPlace;
-  readonly #render: (width: number) => readonly string[];
-  #timer: NodeJS.Timeout | undefined;
+/** Shows a state that keeps changing. */
+export interface Display<State> {
+  update(state: State): void;
+  /** Prints a line that stays visible when the display is updated. */
+  printLine(line: string): void;
+  /** Draws the final state. Later lines are printed below it. Idempotent. */
+  close(): void;
+}
 
-  /** `render` returns the lines for a given width. If it returns none, nothing is drawn. */
-  constructor(output: TerminalOutput, render: (width: number) => readonly string[]) {
+export class ThrottledLines<State> implements Display<State> {
+  readonly #output: TerminalOutput;
+  readonly #lines: LinesInPlace;
+  readonly #render: (state: State, width: number) => readonly string[];
+  #state: State | undefined;
+  #timer: NodeJS.Timeout | undefined;
+  #isClosed = false;
+
+  constructor(output: TerminalOutput, render: (state: State, width: number) => readonly string[]) {
+    this.#output = output;
     this.#lines = new LinesInPlace(output);
     this.#render = render;
   }
 
-  scheduleRedraw(): void {
+  update(state: State): void {
+    this.#state = state;
     this.#timer ??= setTimeout(() => {
       this.#timer = undefined;
       this.#draw();
     }, redrawIntervalMs);
   }
 
-  /** Prints a permanent line above the redrawn ones. */
   printLine(line: string): void {
+    if (this.#isClosed) return void this.#output.write(`${line}\n`);
     this.#lines.printLine(line);
     this.#draw();
   }
 
-  /** Draws the lines one last time. */
   close(): void {
     clearTimeout(this.#timer);
     this.#draw();
+    this.#isClosed = true;
   }
 
   #draw(): void {
-    const lines = this.#render(this.#lines.width);
-    if (lines.length > 0) this.#lines.draw(lines);
+    if (this.#state === undefined || this.#isClosed) return;
+    this.#lines.draw(this.#render(this.#state, this.#lines.width));
   }
 }

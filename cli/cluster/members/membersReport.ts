@@ -1,6 +1,6 @@
 /** Formats a cluster's membership and the progress of a change, as text and as JSON. */
 import type { ServerId } from '../../../machines/entry.js';
-import { textTable } from '../../terminal/textTable.js';
+import { leftColumn, rightColumn, textTable } from '../../terminal/textTable.js';
 import { isSettled, type MembersView } from './membersView.js';
 
 /** A learner that has been silent for longer than this is reported as not responding. */
@@ -14,11 +14,8 @@ export function membersTable({ members, leaderId, followers }: MembersView): str
     const shownRole = id === leaderId ? 'leader' : role;
     return [id, address, shownRole, ...figures.map((figure) => String(figure ?? '-'))];
   });
-  const leftColumns = ['SERVER', 'ADDRESS', 'ROLE'].map(
-    (title) => ({ title, align: 'left' }) as const,
-  );
-  const rightColumns = ['LAG', 'LAG MS'].map((title) => ({ title, align: 'right' }) as const);
-  return textTable([...leftColumns, ...rightColumns], rows);
+  const leftColumns = ['SERVER', 'ADDRESS', 'ROLE'].map(leftColumn);
+  return textTable([...leftColumns, rightColumn('LAG'), rightColumn('LAG MS')], rows);
 }
 
 /** Describes what the membership change in progress, if any, is waiting for. */

@@ -1,34 +1,25 @@
 /** The output of `raftchart start`: the display of the cluster, and the logs of its servers. */
 import process from 'node:process';
 import { StateChangeTracker } from '../../../services/monitoring/eventLogging.js';
-import type {
-  LogFormat,
-  Logger,
-  LogLevel,
-  LogRecord,
-} from '../../../services/monitoring/logger.js';
+import type { Logger, LogLevel, LogRecord } from '../../../services/monitoring/logger.js';
 import { nodeLogger } from '../../../services/monitoring/nodeLogging.js';
 import type { ServerRow } from '../clusterTable.js';
-import { createDisplay, type Display } from '../display.js';
+import { type ClusterDisplay, createDisplay } from '../display.js';
 import type { ClusterPlan } from '../localClusterLayout.js';
-
-export interface ClusterLogOptions {
-  /** If set, every line is a log line, and there is no table. */
-  readonly logFormat?: LogFormat;
-  readonly logLevel?: LogLevel;
-}
+import type { LogFlags } from '../supervisor.js';
 
 /** The name under which the `start` process logs its own lines. */
 const ownName = 'start';
 
 export class ClusterLog {
   readonly #cluster: string;
-  readonly #display: Display | undefined;
+  readonly #display: ClusterDisplay | undefined;
   readonly #logger: Logger;
   readonly #statesByServer = new Map<string, StateChangeTracker>();
 
-  constructor({ cluster, groups = 1 }: ClusterPlan, options: ClusterLogOptions) {
+  constructor({ cluster, groups = 1 }: ClusterPlan, options: LogFlags) {
     const { logFormat: format, logLevel: level } = options;
+    // With a log format, every line is a log line, and there is no table.
     const display = format === undefined ? createDisplay(process.stdout) : undefined;
     this.#cluster = cluster;
     this.#display = display;

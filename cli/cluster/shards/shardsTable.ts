@@ -10,7 +10,7 @@ import {
 } from '../../../services/kv/hosting/shardsReport.js';
 import type { Shards } from '../../../services/shardable/shardRanges.js';
 import { countText } from '../../terminal/formatCount.js';
-import { textTable } from '../../terminal/textTable.js';
+import { leftColumn, rightColumn, textTable } from '../../terminal/textTable.js';
 
 /** Returns a line for each group, unreachable group, slot move and blocked transaction. */
 export function shardsTable({ groups, bytesPerSecond }: ShardsReport): string[] {
@@ -22,12 +22,10 @@ export function shardsTable({ groups, bytesPerSecond }: ShardsReport): string[] 
     servers.join(', '),
   ]);
   const columns = [
-    { title: 'GROUP', align: 'left' },
-    { title: 'LEADER', align: 'left' },
-    { title: 'SLOTS', align: 'right' },
-    { title: 'KEYS', align: 'right' },
-    { title: 'SERVERS', align: 'left' },
-  ] as const;
+    ...['GROUP', 'LEADER'].map(leftColumn),
+    ...['SLOTS', 'KEYS'].map(rightColumn),
+    leftColumn('SERVERS'),
+  ];
   const lines = [
     ...unreachableLines(groups),
     ...slotMoveLines(groups),
@@ -128,10 +126,8 @@ export function previewTable({ moves, bytesPerSecond }: MovesPreview): string[] 
     ...[keys, bytes].map((figure) => String(figure ?? (isLost ? 'lost' : '-'))),
     ranges.map(rangeText).join(', '),
   ]);
-  const columns = ['FROM', 'TO', 'SLOTS', 'KEYS', 'BYTES', 'RANGES'].map(
-    (title) =>
-      ({ title, align: ['SLOTS', 'KEYS', 'BYTES'].includes(title) ? 'right' : 'left' }) as const,
-  );
+  const figureColumns = ['SLOTS', 'KEYS', 'BYTES'].map(rightColumn);
+  const columns = [leftColumn('FROM'), leftColumn('TO'), ...figureColumns, leftColumn('RANGES')];
   const [moved, lost] = [false, true].map((isLost) =>
     moves.filter((move) => move.isLost === isLost),
   );
