@@ -3,16 +3,14 @@ import process from 'node:process';
 import { type Address, parseAddress } from '../../actors/transport/address.js';
 import { CliError } from '../cliError.js';
 import { addressText } from '../optionValues.js';
-import type { RedisAccess, RedisReply } from './redisClient.js';
-import { assertNoError, sendRedisCommands } from './redisClient.js';
+import { assertNoError, type RedisAccess, sendRedisCommands } from './redisClient.js';
+import type { RedisReply } from './resp.js';
 
 export interface KeyOptions extends RedisAccess {
   readonly connect: Address;
 }
 
-/**
- * Prints the raw value and a newline. Rejects with a {@link CliError} if the key does not exist.
- */
+/** Prints the raw value and a newline. Rejects with a {@link CliError} if there is no such key. */
 export async function getKey(key: string, options: KeyOptions): Promise<void> {
   const reply = await sendKeyCommand(options.connect, ['GET', key], options);
   if (reply.type !== 'bytes') throw new CliError(`there is no key ${JSON.stringify(key)}`);

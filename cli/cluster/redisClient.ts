@@ -10,8 +10,6 @@ import { addressText } from '../optionValues.js';
 import type { ClientTlsOptions } from './redisOptions.js';
 import { encodeCommands, type RedisCommand, type RedisReply, ReplyParser, textOf } from './resp.js';
 
-export type { RedisReply };
-
 /** The default reply timeout. It exceeds the 5,000 ms after which a server fails a command. */
 export const defaultReplyTimeoutMs = 10_000;
 
@@ -50,6 +48,17 @@ export async function sendRedisCommands(
   const login = typeof access === 'string' ? { password: access } : access;
   const connection = new RedisConnection(address, login, signal);
   return connection.send(commands, timeoutMs).finally(() => connection.close());
+}
+
+/** Sends `RAFTCHART` with `args` on a new connection. Arguments that are undefined are left out. */
+export async function sendAdminCommand(
+  address: Address,
+  args: readonly (string | undefined)[],
+  access: RedisAccess | undefined,
+  timeoutMs?: number,
+): Promise<RedisReply> {
+  const command = ['RAFTCHART', ...args.filter((arg) => arg !== undefined)];
+  return (await sendRedisCommands(address, [command], access, timeoutMs))[0]!;
 }
 
 /** Connects to the first server that responds. The connection closes when `signal` aborts. */

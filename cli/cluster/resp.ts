@@ -115,6 +115,15 @@ export function textOf(reply: RedisReply | undefined): string {
   return reply?.type === 'text' || reply?.type === 'error' ? reply.text : '';
 }
 
+/** Parses a bulk string as JSON. Returns undefined for invalid JSON, and for any other reply. */
+export function jsonOf<T>(reply: RedisReply): T | undefined {
+  try {
+    return reply.type === 'bytes' ? (JSON.parse(textOf(reply)) as T) : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
 /** Returns the items of an array; none for any other reply. */
 export function itemsOf(reply: RedisReply | undefined): readonly RedisReply[] {
   return reply?.type === 'array' ? reply.items : [];

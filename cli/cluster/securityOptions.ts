@@ -31,12 +31,8 @@ export function addServerProtection(serve: Command): Command {
     .option(
       '--tls-client-ca <file>',
       'certificate of the CA that signed native clients, if it differs',
-    )
-    .option(
-      '--client-token-file <file>',
-      'file with the secret for native clients without a certificate',
     );
-  return addPlainTextOption(serve);
+  return addCommonOptions(serve);
 }
 
 /** Adds the security options of a command that connects to the Raft port as a client. */
@@ -44,18 +40,17 @@ export function addClientProtection(command: Command): Command {
   command
     .option('--tls-ca <file>', 'certificate of the CA that signed the servers, if they use TLS')
     .option('--tls-cert <file>', 'certificate of this client, unless it has a token')
-    .option('--tls-key <file>', 'key of that certificate')
-    .option(
-      '--client-token-file <file>',
-      'file with the secret for native clients without a certificate',
-    );
-  return addPlainTextOption(command);
+    .option('--tls-key <file>', 'key of that certificate');
+  return addCommonOptions(command);
 }
 
-function addPlainTextOption(command: Command): Command {
-  const helpText =
+function addCommonOptions(command: Command): Command {
+  const tokenHelp = 'file with the secret for native clients without a certificate';
+  const plainTextHelp =
     'allow other machines without TLS: any host that reaches the port has full control';
-  return command.option('--plain-text-beyond-loopback', helpText);
+  return command
+    .option('--client-token-file <file>', tokenHelp)
+    .option('--plain-text-beyond-loopback', plainTextHelp);
 }
 
 /** Fails with a usage error if a server has some but not all of the required TLS options. */

@@ -3,12 +3,8 @@ import type { Address } from '../../actors/transport/address.js';
 import type { KvReport } from '../../services/kv/server/kvReport.js';
 import { CliError } from '../cliError.js';
 import { addressText } from '../optionValues.js';
-import {
-  assertNoError,
-  defaultReplyTimeoutMs,
-  type RedisAccess,
-  sendRedisCommands,
-} from './redisClient.js';
+import { assertNoError, type RedisAccess, sendAdminCommand } from './redisClient.js';
+import { jsonOf } from './resp.js';
 
 /** The options of commands that query several servers. */
 export interface ServersOptions extends RedisAccess {
@@ -25,7 +21,7 @@ export interface ReportResult {
 /** Queries all servers concurrently. A server that fails yields a result with `error`. */
 export function fetchReports(
   options: ServersOptions,
-  timeoutMs = defaultReplyTimeoutMs,
+  timeoutMs?: number,
   group?: string,
 ): Promise<readonly ReportResult[]> {
   return Promise.all(
@@ -48,15 +44,14 @@ export function fetchReports(
 export async function fetchReport(
   address: Address,
   access: RedisAccess | undefined,
-  timeoutMs = defaultReplyTimeoutMs,
+  timeoutMs?: number,
   group?: string,
 ): Promise<KvReport> {
-  const command = ['RAFTCHART', 'STATUS', ...(group === undefined ? [] : [group])];
-  const [reply] = await sendRedisCommands(address, [command], access, timeoutMs);
-  const isOtherProduct = reply?.type === 'error' && reply.text.startsWith('ERR unknown command');
-  if (!isOtherProduct) assertNoError(address, reply!);
-  const report = reply?.type === 'bytes' ? parseReport(reply.bytes) : undefined;
-  if (report !== undefined) return report;
+  const reply = await sendAdminCommand(address, ['STATUS', group], access, timeoutMs);
+  const isOtherProduct = reply.type === 'error' && reply.text.startsWith('ERR unknown command');
+  if (!isOtherProduct) assertNoError(address, reply);
+  const report = jsonOf<KvReport | null>(reply);
+  if (typeof report?.id === 'string') return report;
   throw new CliError(`the server at ${addressText(address)} is not a raftchart server`);
 }
 
@@ -70,13 +65,4 @@ export function leaderReport(
 
 export function firstError(results: readonly ReportResult[]): CliError | undefined {
   return results.find(({ error }) => error !== undefined)?.error;
-}
-
-function parseReport(bytes: Uint8Array): KvReport | undefined {
-  try {
-    const report = JSON.parse(new TextDecoder().decode(bytes)) as KvReport | null;
-    return typeof report?.id === 'string' ? report : undefined;
-  } catch {
-    return undefined;
-  }
 }

@@ -10,7 +10,7 @@ import {
   assertNoError,
   defaultReplyTimeoutMs,
   type RedisAccess,
-  sendRedisCommands,
+  sendAdminCommand,
 } from './redisClient.js';
 import { fetchReport, firstError } from './serverReports.js';
 
@@ -67,9 +67,7 @@ async function takeSnapshot(
 ): Promise<KvReport> {
   const fetchGroupReport = () => fetchReport(address, access, defaultReplyTimeoutMs, group);
   const { id, lastApplied } = await fetchGroupReport();
-  const command = ['RAFTCHART', 'SNAPSHOT', ...(group === undefined ? [] : [group])];
-  const [reply] = await sendRedisCommands(address, [command], access);
-  assertNoError(address, reply!);
+  assertNoError(address, await sendAdminCommand(address, ['SNAPSHOT', group], access));
   const finalReport = await poll(snapshotTimeoutMs, pollIntervalMs, async () => {
     const report = await fetchGroupReport();
     if (report.snapshotError !== null) {

@@ -9,7 +9,7 @@ import {
   hostedGroups,
   respondingGroup,
 } from './groups/clusterView.js';
-import { assertNoError, sendRedisCommands } from './redisClient.js';
+import { assertNoError, sendAdminCommand } from './redisClient.js';
 import {
   fetchReports,
   firstError,
@@ -37,17 +37,15 @@ const replyTimeoutMs = 2_000;
 export async function transferLeadership(givenOptions: TransferOptions): Promise<void> {
   const options = await locateGroup(givenOptions);
   const { to, group } = options;
-  const results = await fetchGroupReports(options);
+  const results = await fetchReports(options, replyTimeoutMs, options.group);
   const leader = leaderReport(results);
   if (leader === undefined) throw noLeaderError(results);
   if (leader.id === to) return console.log(`${to} leads already, in term ${leader.term}`);
   const { address } = results.find(({ report }) => report === leader)!;
   // An empty id lets the leader choose its successor.
-  const args = group === undefined ? [to ?? []].flat() : [to ?? '', group];
-  const command = ['RAFTCHART', 'TRANSFER', ...args];
+  const args = group === undefined ? ['TRANSFER', to] : ['TRANSFER', to ?? '', group];
   const startedMs = performance.now();
-  const [reply] = await sendRedisCommands(address, [command], options, replyTimeoutMs);
-  assertNoError(address, reply!);
+  assertNoError(address, await sendAdminCommand(address, args, options, replyTimeoutMs));
   const newLeader = await waitForNewLeader(leader, options);
   const durationMs = Math.round(performance.now() - startedMs);
   const timing = `after ${durationMs} ms; previous leader: ${leader.id}`;
@@ -66,19 +64,12 @@ async function locateGroup(options: TransferOptions): Promise<TransferOptions> {
   return { ...others, group, connect: addressesOfGroup(respondingGroup(view, group)) };
 }
 
-function fetchGroupReports(options: TransferOptions): Promise<readonly ReportResult[]> {
-  return fetchReports(options, replyTimeoutMs, options.group);
-}
-
 async function waitForNewLeader(leader: KvReport, options: TransferOptions): Promise<KvReport> {
   const newLeader = await poll(transferTimeoutMs, pollIntervalMs, async () => {
-    const results = await fetchGroupReports(options);
+    const results = await fetchReports(options, replyTimeoutMs, options.group);
     const currentLeader = leaderReport(results);
     if (currentLeader !== undefined && currentLeader.term > leader.term) return currentLeader;
-    const isAborted =
-      currentLeader !== undefined &&
-      currentLeader.id === leader.id &&
-      currentLeader.transferTo === null;
+    const isAborted = currentLeader?.id === leader.id && currentLeader.transferTo === null;
     if (!isAborted) return undefined;
     const remedy = 'check the lag of the followers with "raftchart status", then try again';
     throw new CliError(
@@ -91,14 +82,9 @@ async function waitForNewLeader(leader: KvReport, options: TransferOptions): Pro
 }
 
 function noLeaderError(results: readonly ReportResult[]): CliError {
-  const reportWithLeader = results.find(
-    ({ report }) => (report?.leaderId ?? null) !== null,
-  )?.report;
-  if (reportWithLeader !== undefined) {
-    return new CliError(
-      `${reportWithLeader.leaderId} leads but did not respond; add its address to --connect`,
-    );
-  }
+  const leaderId = results.map(({ report }) => report?.leaderId).find(Boolean);
+  if (leaderId)
+    return new CliError(`${leaderId} leads but did not respond; add its address to --connect`);
   const isAnyUp = results.some(({ report }) => report !== undefined);
   if (isAnyUp) return new CliError('there is no leader: a majority of the servers must be up');
   return firstError(results)!;

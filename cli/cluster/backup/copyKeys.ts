@@ -110,19 +110,12 @@ export class KeyCopier {
       const [nextCursor, page] = itemsOf(await requestOrFail(node, command));
       if (nextCursor === undefined)
         throw new CliError('the source replied to SCAN without a cursor');
-      const keys = await this.#fetchKeyMetadata(
-        node,
-        uniqueKeys(wordsOf(page)),
-        supportsExpireTime,
-      );
-      await this.#copyStrings(
-        node,
-        keys.filter(({ type }) => type === 'string'),
-      );
-      await this.#copyCollections(
-        node,
-        keys.filter(({ type }) => type !== 'string'),
-      );
+      const names = uniqueKeys(wordsOf(page));
+      const keys = await this.#fetchKeyMetadata(node, names, supportsExpireTime);
+      const strings = keys.filter(({ type }) => type === 'string');
+      const collections = keys.filter(({ type }) => type !== 'string');
+      await this.#copyStrings(node, strings);
+      await this.#copyCollections(node, collections);
       cursor = textOf(nextCursor);
     } while (cursor !== '0');
   }

@@ -11,7 +11,8 @@ import { groupNumber } from '../../../services/kv/hosting/groupName.js';
 import type { KvReport } from '../../../services/kv/server/kvReport.js';
 import { CliError } from '../../cliError.js';
 import { addressText } from '../../optionValues.js';
-import { defaultReplyTimeoutMs, sendRedisCommands } from '../redisClient.js';
+import { defaultReplyTimeoutMs, type RedisAccess, sendAdminCommand } from '../redisClient.js';
+import { jsonOf } from '../resp.js';
 import {
   fetchReports,
   firstError,
@@ -61,12 +62,8 @@ export async function fetchClusterView(
   timeoutMs = defaultReplyTimeoutMs,
 ): Promise<ClusterView> {
   const seedProcesses = await queryProcesses(options, true, timeoutMs);
-  return completeView(
-    options,
-    seedProcesses,
-    await fetchDirectory(options, seedProcesses),
-    timeoutMs,
-  );
+  const directory = await fetchDirectory(options, seedProcesses);
+  return completeView(options, seedProcesses, directory, timeoutMs);
 }
 
 export function queryProcesses(
@@ -219,22 +216,7 @@ function markIfOtherCluster(
 }
 
 /** Returns the JSON reply of a RAFTCHART command, or undefined if there is none. */
-async function fetchJson<T>(
-  address: Address,
-  subcommand: string,
-  options: ServersOptions,
-  timeoutMs = defaultReplyTimeoutMs,
-): Promise<T | undefined> {
-  try {
-    const [reply] = await sendRedisCommands(
-      address,
-      [['RAFTCHART', subcommand]],
-      options,
-      timeoutMs,
-    );
-    return reply?.type === 'bytes' ? JSON.parse(new TextDecoder().decode(reply.bytes)) : undefined;
-  } catch {
-    // Ignore the error: the process's status report already says why it does not respond.
-    return undefined;
-  }
+function fetchJson<T>(address: Address, name: string, access: RedisAccess, timeoutMs?: number) {
+  // Ignore a failure: the process's status report already says why it does not respond.
+  return sendAdminCommand(address, [name], access, timeoutMs).then(jsonOf<T>, () => undefined);
 }

@@ -1,6 +1,5 @@
 /** Derives the Raft ports of additional groups from the port of the first group. */
-import type { Address } from '../../../actors/transport/address.js';
-import { parseAddress } from '../../../actors/transport/address.js';
+import { type Address, parseAddress } from '../../../actors/transport/address.js';
 import type { ServerId } from '../../../machines/entry.js';
 import { CliError } from '../../cliError.js';
 import { addressText } from '../../optionValues.js';

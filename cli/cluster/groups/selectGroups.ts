@@ -1,6 +1,5 @@
 /** Selects the groups to which a membership command applies, and finds their servers. */
 import type { MembersChange } from '../../../actors/membersFormat.js';
-import type { ServerId } from '../../../machines/entry.js';
 import { groupNumber } from '../../../services/kv/hosting/groupName.js';
 import { CliError } from '../../cliError.js';
 import { firstError, type ServersOptions } from '../serverReports.js';
@@ -99,12 +98,10 @@ function colocatedGroups(groups: readonly GroupView[]): readonly (readonly Group
 /** Rewrites a membership change, given with the first group's ports, to the ports of `group`. */
 export function changeForGroup(group: string | undefined, change: MembersChange): MembersChange {
   const targetGroupNumber = groupNumber(group ?? '');
-  const translatePorts = (servers: Readonly<Record<ServerId, string>> | undefined) =>
-    servers === undefined ? {} : groupAddresses(servers, targetGroupNumber);
   const { add, move, remove } = change;
   return {
-    ...(add && { add: translatePorts(add) }),
+    ...(add && { add: groupAddresses(add, targetGroupNumber) }),
     ...(remove && { remove }),
-    ...(move && { move: translatePorts(move) }),
+    ...(move && { move: groupAddresses(move, targetGroupNumber) }),
   };
 }

@@ -6,23 +6,15 @@ import type { MembersChange } from '../../../actors/membersFormat.js';
 import { isSameAddress } from '../../../actors/transport/address.js';
 import { CliError } from '../../cliError.js';
 import { repeatUntilAborted } from '../../polling.js';
+import type { JsonOption } from '../../terminal/printResult.js';
 import { createProgressPrinter } from '../../terminal/progressPrinter.js';
 import { StopSignals } from '../../terminal/stopSignals.js';
 import { changeForGroup, type GroupOptions, selectGroups } from '../groups/selectGroups.js';
-import { sendRedisCommands, unknownOutcomeExitCode } from '../redisClient.js';
+import { sendAdminCommand, unknownOutcomeExitCode } from '../redisClient.js';
 import { changeProgressText, membersDocument, membersTable } from './membersReport.js';
-import {
-  fetchMembersView,
-  groupArgs,
-  isSettled,
-  type MembersView,
-  targetVoters,
-} from './membersView.js';
+import { fetchMembersView, isSettled, type MembersView, targetVoters } from './membersView.js';
 
-export interface MemberOptions extends GroupOptions {
-  /** Whether to print the final membership as one JSON document. */
-  readonly json?: boolean;
-}
+export type MemberOptions = GroupOptions & JsonOption;
 
 const pollIntervalMs = 200;
 
@@ -130,16 +122,11 @@ async function startChange(
   { from, index: ifIndex }: MembersView,
   { group, ...access }: MemberOptions,
 ): Promise<number> {
-  const command = [
-    'RAFTCHART',
-    'CHANGE',
-    JSON.stringify({ ...change, ifIndex }),
-    ...groupArgs(group),
-  ];
-  const [reply] = await sendRedisCommands(from, [command], access);
-  if (reply!.type === 'text') return Number(reply!.text);
+  const args = ['CHANGE', JSON.stringify({ ...change, ifIndex }), group];
+  const reply = await sendAdminCommand(from, args, access);
+  if (reply.type === 'text') return Number(reply.text);
   throw new CliError(
-    reply!.type === 'error' ? reply!.text.replace(/^ERR /u, '') : 'unexpected reply',
+    reply.type === 'error' ? reply.text.replace(/^ERR /u, '') : 'unexpected reply',
   );
 }
 

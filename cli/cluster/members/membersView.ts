@@ -11,8 +11,8 @@ import type { KvReport } from '../../../services/kv/server/kvReport.js';
 import { CliError } from '../../cliError.js';
 import { addressText } from '../../optionValues.js';
 import type { GroupOptions } from '../groups/selectGroups.js';
-import type { RedisReply } from '../redisClient.js';
 import { assertNoError, sendRedisCommands } from '../redisClient.js';
+import type { RedisReply } from '../resp.js';
 
 export interface MembersView extends MembersReport {
   /** The address of the server that reported this membership. */
@@ -42,18 +42,13 @@ export async function fetchMembersView(options: GroupOptions): Promise<MembersVi
 /** The number of followers in a report. It is 0 unless the report comes from the leader. */
 const followerCount = ({ followers }: MembersView): number => Object.keys(followers).length;
 
-/** Returns the argument that selects a group, if one is given. Older releases do not accept it. */
-export const groupArgs = (group: string | undefined): readonly string[] =>
-  group === undefined ? [] : [group];
-
 async function fetchViewFrom(
   from: Address,
   { group, ...access }: GroupOptions,
 ): Promise<MembersView> {
-  const commands = [
-    ['RAFTCHART', 'MEMBERS', ...groupArgs(group)],
-    ['RAFTCHART', 'STATUS', ...groupArgs(group)],
-  ];
+  // Name the group only if one is given, because older releases do not accept that argument.
+  const groupArgs = group === undefined ? [] : [group];
+  const commands = ['MEMBERS', 'STATUS'].map((name) => ['RAFTCHART', name, ...groupArgs]);
   const [members, status] = await sendRedisCommands(from, commands, access, replyTimeoutMs);
   if (members!.type === 'error' && /unknown (?:sub)?command/u.test(members!.text)) {
     const serverLabel = `the server at ${addressText(from)}`;
