@@ -4,7 +4,7 @@ import { clearest, merged } from '../../properties/search/campaign.js';
 import { resultSchema } from '../../sim/format/resultFormat.js';
 import { badInput } from '../cliError.js';
 import { inputJson, inputName } from '../inputFile.js';
-import { type JsonOption, printResult } from '../terminal/printResult.js';
+import type { JsonOption } from '../terminal/printResult.js';
 import { type CampaignScope, unsharded } from './runBatchOptions.js';
 import {
   type CampaignResult,
@@ -16,15 +16,18 @@ import {
 } from './simulationReport.js';
 
 /** Prints the combined result as `simulate` would. Rejects with a `CliError` for invalid input. */
-export async function merge(files: readonly string[], options: JsonOption): Promise<void> {
+export async function merge(files: readonly string[], { json }: JsonOption): Promise<void> {
   const results = files.map((file) => inputJson(file, resultSchema) as CampaignResult);
   const scope = combinedScope(files.map(inputName), results);
   const combined = merged(results.map(campaignOf));
   const wallMs = results.reduce((sum, result) => sum + result.wallMs, 0);
-  const failure = clearest(combined);
-  const failureLines = failure === undefined ? [] : violationLines(failure.violation);
-  const lines = [...campaignLines(combined, wallMs), ...failureLines];
-  printResult(options, campaignResult(combined, wallMs, scope), lines);
+  if (json === true) console.log(JSON.stringify(campaignResult(combined, wallMs, scope)));
+  else {
+    for (const line of campaignLines(combined, wallMs)) console.log(line);
+    const failure = clearest(combined);
+    if (failure !== undefined)
+      for (const line of violationLines(failure.violation)) console.log(line);
+  }
   process.exitCode = campaignExitCode(combined, scope);
 }
 
