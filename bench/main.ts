@@ -17,6 +17,7 @@ import { run as instancesSize } from './size/instanceMemory.js';
 import { run as kvSize } from './size/kvSize.js';
 import { run as stackSize } from './size/largeCluster.js';
 import { run as restart } from './size/restart.js';
+import { type Print, print } from './table.js';
 import { run as transactions } from './transactions/transactions.js';
 import { run as viewer } from './viewer.js';
 
@@ -24,7 +25,7 @@ import { run as viewer } from './viewer.js';
  * A benchmark prints its tables and returns whether it met all targets. It throws if it cannot take
  * its measurements.
  */
-type Benchmark = (print: (line: string) => void, size?: number) => Promise<boolean>;
+type Benchmark = (print: Print, size?: number) => Promise<boolean>;
 
 const benchmarks: Readonly<Record<string, Benchmark>> = {
   appendEntries,
@@ -67,10 +68,6 @@ async function main(args: readonly string[]): Promise<number> {
     print('');
   }
   return exitCode;
-}
-
-function print(line: string): void {
-  process.stdout.write(`${line}\n`);
 }
 
 // Avoid top-level await: if its promise never settles, Node 20 reports only a warning.

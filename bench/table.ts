@@ -3,6 +3,8 @@ import { maxOf } from '../machines/arrays.js';
 
 export type Print = (line: string) => void;
 
+export const print: Print = (line) => void process.stdout.write(`${line}\n`);
+
 type Row = readonly string[];
 
 /** Returns the lines of a table. Every row must have as many cells as `header`. */

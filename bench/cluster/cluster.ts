@@ -4,6 +4,7 @@
  * system that acknowledges before fsync would win every comparison. Then they run the same
  * workloads in alternating rounds. All targets are ratios within one run.
  */
+import assert from 'node:assert';
 import { sleep } from '../../cli/polling.js';
 import { maxOf } from '../../machines/arrays.js';
 import { processCpuSeconds, residentBytes } from '../cpuTime.js';
@@ -157,7 +158,7 @@ async function checkSyncs(contender: Contender, folder: string, print: Print) {
         `on a majority before the response (strace; syncs per server: ${syncCounts}; flushes of ` +
         `the busiest disk: ${flushCount})`,
     );
-    assertThat(
+    assert(
       syncedWriteCount === writes.length,
       `${name} acknowledged a write before it was durable`,
     );
@@ -166,7 +167,7 @@ async function checkSyncs(contender: Contender, folder: string, print: Print) {
       `${name}: ${flushCount} flushes of the busiest disk for ${writes.length} ` +
         'acknowledged writes (/proc/diskstats; strace cannot trace here)',
     );
-    assertThat(flushCount >= writes.length, `${name}: fewer flushes than acknowledged writes`);
+    assert(flushCount >= writes.length, `${name}: fewer flushes than acknowledged writes`);
   } else {
     print(`${name}: syncs not counted: neither strace nor /proc/diskstats is available`);
   }
@@ -204,8 +205,8 @@ async function checkCrashRecovery(contender: Contender, print: Print): Promise<v
       'acknowledged writes were there after ' +
       'a kill -9 of all three servers',
   );
-  assertThat(acknowledgedKeys.length > 0, `${name} acknowledged nothing within ${killDelayMs} ms`);
-  assertThat(survivorCount === acknowledgedKeys.length, `${name} lost acknowledged writes`);
+  assert(acknowledgedKeys.length > 0, `${name} acknowledged nothing within ${killDelayMs} ms`);
+  assert(survivorCount === acknowledgedKeys.length, `${name} lost acknowledged writes`);
 }
 
 async function writeSequentially(contender: Contender, count: number): Promise<Interval[]> {
@@ -219,8 +220,4 @@ async function writeSequentially(contender: Contender, count: number): Promise<I
   }
   client.close();
   return writes;
-}
-
-function assertThat(condition: boolean, message: string): void {
-  if (!condition) throw new Error(message);
 }

@@ -42,7 +42,7 @@ export async function raftchartContender(folder: string): Promise<Contender> {
         set: (key, value) => client.command('SET', key, value),
         async get(key) {
           const reply = await client.command('GET', key);
-          return reply.type === 'bulk' ? new TextDecoder().decode(reply.bytes) : undefined;
+          return reply.type === 'bytes' ? new TextDecoder().decode(reply.bytes) : undefined;
         },
         close: () => client.close(),
       };
@@ -190,43 +190,27 @@ export async function measureAlternately(
       measurements[i]!.push(await measureRound(contender, workload));
     }
   }
-  const rows = contenders.map((contender, i) => [contender.name, ...tableCells(measurements[i]!)]);
+  const rows = contenders.map(({ name }, i) => [
+    name,
+    ...Object.values(columns).map((figureOf) => formatNumber(figureOf(measurements[i]!))),
+  ]);
   print('');
   const label = workloadLabel(workload);
   print(`${label}: medians of ${roundCount} alternating rounds, ${measureMs / 1000} s each`);
-  for (const line of tableLines(tableHeader, rows)) print(line);
+  for (const line of tableLines(['', ...Object.keys(columns)], rows)) print(line);
   return measurements.map(medianOf);
 }
 
-/** The table's header. CPU is the average number of cores used; `other CPU` is all other work. */
-const tableHeader = [
-  '',
-  'operations/s',
-  'min',
-  'max',
-  'p50 ms',
-  'p99 ms',
-  'server CPU',
-  'generator CPU',
-  'other CPU',
-  'per server-CPU-s',
-  'generator µs/op',
-];
-
-function tableCells(measurements: readonly Measurement[]): string[] {
-  const medians = medianOf(measurements);
-  const throughputs = measurements.map((round) => round.operationsPerSecond);
-  const figures = [
-    medians.operationsPerSecond,
-    minOf(throughputs),
-    maxOf(throughputs),
-    medians.p50Ms,
-    medians.p99Ms,
-    medians.serverCores,
-    medians.generatorCores,
-    medians.otherCores,
-    medians.operationsPerServerSecond,
-    medians.generatorMicroseconds,
-  ];
-  return figures.map(formatNumber);
-}
+/** The table's columns. CPU is the average number of cores used; `other CPU` is all other work. */
+const columns: Readonly<Record<string, (rounds: readonly Measurement[]) => number>> = {
+  'operations/s': (rounds) => medianOf(rounds).operationsPerSecond,
+  min: (rounds) => minOf(rounds.map((round) => round.operationsPerSecond)),
+  max: (rounds) => maxOf(rounds.map((round) => round.operationsPerSecond)),
+  'p50 ms': (rounds) => medianOf(rounds).p50Ms,
+  'p99 ms': (rounds) => medianOf(rounds).p99Ms,
+  'server CPU': (rounds) => medianOf(rounds).serverCores,
+  'generator CPU': (rounds) => medianOf(rounds).generatorCores,
+  'other CPU': (rounds) => medianOf(rounds).otherCores,
+  'per server-CPU-s': (rounds) => medianOf(rounds).operationsPerServerSecond,
+  'generator µs/op': (rounds) => medianOf(rounds).generatorMicroseconds,
+};

@@ -1,58 +1,31 @@
 /** Clients of the Redis protocol: a load generator, and a plain client for untimed requests. */
-import { connect, type Socket } from 'node:net';
+
+import { RedisConnection } from '../../cli/cluster/redisClient.js';
+import { encodeCommands, type RedisReply } from '../../cli/cluster/resp.js';
 import { type Load, type LoadGenerator, type LoadProtocol, openClosedLoop } from './closedLoop.js';
-import { concatenate } from './grpcMessage.js';
-import { ReplyScanner, type RespReply, replyAt } from './respReply.js';
+import { ReplyScanner, replyAt } from './respReply.js';
 import { benchValue, type OperationKind, RequestBlock, valueBytes } from './workload.js';
 
 const replyTimeoutMs = 5000;
 
 /** A Redis client that sends one command at a time. */
 export class RespClient {
-  readonly #socket: Socket;
-  readonly #scanner = new ReplyScanner();
-  #pendingReply: { resolve(reply: RespReply): void; reject(error: Error): void } | undefined;
+  readonly #connection: RedisConnection;
 
   /** Connects to a loopback port. A connection failure surfaces in the first command. */
   constructor(port: number) {
-    this.#socket = connect({ host: '127.0.0.1', port, noDelay: true });
-    this.#socket.on('data', (chunk) => this.#receive(chunk));
-    this.#socket.on('error', (error) => this.#pendingReply?.reject(error));
-    this.#socket.on('close', () =>
-      this.#pendingReply?.reject(new Error(`port ${port} closed the connection`)),
-    );
+    this.#connection = new RedisConnection({ host: '127.0.0.1', port }, {});
   }
 
   /** Returns the command's reply. Rejects on an error reply, a closed connection or a timeout. */
-  async command(...args: readonly string[]): Promise<RespReply> {
-    const onTimeout = () => this.#socket.destroy(new Error('reply timed out'));
-    const timer = setTimeout(onTimeout, replyTimeoutMs);
-    try {
-      const reply = await new Promise<RespReply>((resolve, reject) => {
-        if (this.#socket.destroyed) throw new Error('the connection is closed');
-        this.#pendingReply = { resolve, reject };
-        this.#socket.write(encodeRespCommand(...args));
-      });
-      if (reply.type === 'error') throw new Error(`${args[0]}: ${reply.text}`);
-      return reply;
-    } finally {
-      clearTimeout(timer);
-      this.#pendingReply = undefined;
-    }
+  async command(...args: readonly string[]): Promise<RedisReply> {
+    const [reply] = await this.#connection.send([args], replyTimeoutMs);
+    if (reply!.type === 'error') throw new Error(`${args[0]}: ${reply!.text}`);
+    return reply!;
   }
 
   close(): void {
-    this.#socket.destroy();
-  }
-
-  #receive(chunk: Uint8Array): void {
-    try {
-      this.#scanner.scan(chunk, (bytes, start, end) =>
-        this.#pendingReply?.resolve(replyAt(bytes, start, end)),
-      );
-    } catch (error) {
-      this.#socket.destroy(error as Error);
-    }
+    this.#connection.close();
   }
 }
 
@@ -61,8 +34,6 @@ export function withClient<T>(port: number, use: (client: RespClient) => Promise
   const client = new RespClient(port);
   return use(client).finally(() => client.close());
 }
-
-const encoder = new TextEncoder();
 
 /** One kind of request, and the length of its expected reply. */
 export interface RespOperation {
@@ -101,11 +72,7 @@ export function openRespLoad(
 
 /** Encodes a command as an array of bulk strings. */
 export function encodeRespCommand(...args: readonly string[]): Uint8Array {
-  const parts = args.map((arg) => {
-    const bytes = encoder.encode(arg);
-    return concatenate([encoder.encode(`$${bytes.length}\r\n`), bytes, encoder.encode('\r\n')]);
-  });
-  return concatenate([encoder.encode(`*${args.length}\r\n`), ...parts]);
+  return encodeCommands([args]);
 }
 
 export const okReplyBytes = '+OK\r\n'.length;
@@ -121,22 +88,24 @@ export const respOperations: Readonly<Record<OperationKind, RespOperation>> = {
   get: { name: 'get', encode: (key) => encodeRespCommand('GET', key), replyBytes: valueReplyBytes },
 };
 
+type RequestSource = Pick<RequestBlock, 'requestBytes' | 'take'>;
+
 /** Matches replies to requests by order, as Redis replies in request order. */
-class RespProtocol implements LoadProtocol {
+export class RespProtocol implements LoadProtocol {
   readonly #operation: RespOperation;
-  readonly #requestBlock: RequestBlock;
+  readonly #requests: RequestSource;
   readonly #scanner = new ReplyScanner();
   readonly #startTimesMs: number[] = [];
   #replyCount = 0;
 
-  constructor(operation: RespOperation, block: RequestBlock) {
+  constructor(operation: RespOperation, requests: RequestSource) {
     this.#operation = operation;
-    this.#requestBlock = block;
+    this.#requests = requests;
   }
 
   encodeRequests(count: number, nowMs: number): { bytes: Uint8Array; count: number } {
-    const bytes = this.#requestBlock.take(count);
-    const requestCount = bytes.length / this.#requestBlock.requestBytes;
+    const bytes = this.#requests.take(count);
+    const requestCount = bytes.length / this.#requests.requestBytes;
     for (let i = 0; i < requestCount; i++) this.#startTimesMs.push(nowMs);
     return { bytes, count: requestCount };
   }

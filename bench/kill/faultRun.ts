@@ -5,7 +5,7 @@ import { withCluster } from '../harness/processCluster.js';
 import { RaftchartCluster } from '../harness/raftchartCluster.js';
 import { themes } from '../plotTheme.js';
 import type { Print } from '../table.js';
-import { addAppenders, tagKeys, type Workers } from './appending/workers.js';
+import { addAppenders, tagKeys } from './appending/workers.js';
 import type { KillOptions } from './killOptions.js';
 import { killRows, plotKills, serializeRows } from './plotKills.js';
 import { takeReadings } from './readFinalValues.js';
@@ -16,11 +16,9 @@ import { verifyOutages, verifyReadings } from './verify.js';
 
 /** Runs the scenario in `folder`, and returns a message for each violated guarantee. */
 export async function runFaults(options: KillOptions, folder: string, print: Print) {
-  mkdirSync(folder);
   const cluster = await RaftchartCluster.create(folder);
   const { history, gaps, readings } = await withCluster(cluster, async () => {
-    const startWorkers = (workers: Workers) => addAppenders(workers, cluster, options.seed);
-    const trialResult = await runTrial(cluster, startWorkers, options, print);
+    const trialResult = await runTrial(cluster, addAppenders, options, print);
     return { ...trialResult, readings: await takeReadings(cluster, tagKeys) };
   });
   for (const line of ['', ...summaryLines(history, gaps)]) print(line);

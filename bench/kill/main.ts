@@ -21,11 +21,13 @@
  * not tested, and neither are network partitions; the simulator covers both. The seed fixes the
  * random choices, but not the timing, so a run cannot be replayed.
  */
+
+import { mkdirSync } from 'node:fs';
 import { availableParallelism, loadavg } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
-import { pushAll } from '../../machines/arrays.js';
 import { keepBenchFolder, makeBenchFolder } from '../harness/processes.js';
+import { print } from '../table.js';
 import { killCases } from './cases/killCases.js';
 import { runCase } from './cases/runCase.js';
 import { runFaults } from './faultRun.js';
@@ -36,6 +38,7 @@ import { runShards } from './shards/shardsRun.js';
 /** Runs one scenario, and returns a message for each violated guarantee. */
 async function runScenario(name: ScenarioName, options: KillOptions, folder: string) {
   const scenarioFolder = join(folder, name);
+  mkdirSync(scenarioFolder);
   if (name === 'faults') return runFaults(options, scenarioFolder, print);
   if (name === 'members') return runMembers(options, scenarioFolder, print);
   if (name === 'shards') return runShards(options, scenarioFolder, print);
@@ -54,10 +57,8 @@ async function main(args: readonly string[]): Promise<number> {
   for (const name of options.runs) {
     print(`== ${name}`);
     try {
-      pushAll(
-        violations,
-        (await runScenario(name, options, folder)).map((line) => `${name}: ${line}`),
-      );
+      for (const line of await runScenario(name, options, folder))
+        violations.push(`${name}: ${line}`);
     } catch (error) {
       violations.push(`${name}: ${(error as Error).message}`);
     }
@@ -74,10 +75,6 @@ async function main(args: readonly string[]): Promise<number> {
   }
   print('All guarantees held.');
   return 0;
-}
-
-function print(line: string): void {
-  process.stdout.write(`${line}\n`);
 }
 
 // Avoid top-level await: if its promise never settles, Node 20 reports only a warning.

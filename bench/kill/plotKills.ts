@@ -29,21 +29,17 @@ export interface KillRow {
 /** Returns a row for each round that killed the leader. `acknowledgedMs` must be ascending. */
 export function killRows(acknowledgedMs: readonly number[], gaps: readonly RoundGaps[]): KillRow[] {
   const kills = gaps.filter(({ round }) => round.fault === 'kill leader');
-  return kills.map(
-    ({
-      round: { number: killNumber, beganMs, endedMs, recoveredMs, leaderBefore, leaderAfter },
-      longestGap,
-    }) => ({
-      number: killNumber,
+  return kills.map(({ round, longestGap }) => {
+    const { beganMs, endedMs } = round;
+    const sinceKill = (ms: number) => roundPixels(ms - beganMs);
+    return {
+      number: round.number,
       counts: countsPerBin(acknowledgedMs, beganMs - beforeMs, binMs, binCount(endedMs - beganMs)),
-      gap: {
-        fromMs: roundPixels(longestGap.fromMs - beganMs),
-        toMs: roundPixels(longestGap.toMs - beganMs),
-      },
-      wholeMs: roundPixels(recoveredMs - beganMs),
-      leaders: [leaderIdOf(leaderBefore), leaderIdOf(leaderAfter)],
-    }),
-  );
+      gap: { fromMs: sinceKill(longestGap.fromMs), toMs: sinceKill(longestGap.toMs) },
+      wholeMs: sinceKill(round.recoveredMs),
+      leaders: [leaderIdOf(round.leaderBefore), leaderIdOf(round.leaderAfter)],
+    };
+  });
 }
 
 export function serializeRows(rows: readonly KillRow[]): string {

@@ -31,12 +31,17 @@ export async function takeReadings(
   return readings;
 }
 
-async function readValues(port: number, keys: readonly string[]): Promise<Map<string, string>> {
+/** Reads `keys` in order, `batchSize` at a time. A missing key counts as an empty string. */
+export async function readValues(port: number, keys: readonly string[], batchSize = 1) {
   const client = new Redis({ port, host: '127.0.0.1', retryStrategy: null });
   client.on('error', () => {});
   try {
     const values = new Map<string, string>();
-    for (const key of keys) values.set(key, (await client.get(key)) ?? '');
+    for (let from = 0; from < keys.length; from += batchSize) {
+      const batch = keys.slice(from, from + batchSize);
+      const replies = await Promise.all(batch.map((key) => client.get(key)));
+      for (const [i, key] of batch.entries()) values.set(key, replies[i] ?? '');
+    }
     return values;
   } finally {
     client.disconnect();

@@ -58,24 +58,17 @@ export function outcomeLines(history: AppendHistory): string[] {
     ...(unknown > 0 ? [] : ['no outcome was unknown']),
   ];
   return [
-    ...Object.entries(clientNames).map(
-      ([prefix, name]) => `${name}: ${countsText(history.countOutcomes(prefix))}`,
-    ),
+    ...Object.entries(clientNames).map(([prefix, name]) => {
+      const counts = history.countOutcomes(prefix);
+      return (
+        `${name}: ${formatCount(counts.done)} acknowledged, ` +
+        `${formatCount(counts.notDone)} not done, ${formatCount(counts.unknown)} unknown`
+      );
+    }),
     ...(missingOutcomes.length === 0
       ? []
       : [`Not covered by this run: ${missingOutcomes.join(', ')}`]),
   ];
-}
-
-function countsText({
-  done,
-  notDone,
-  unknown,
-}: ReturnType<AppendHistory['countOutcomes']>): string {
-  return (
-    `${formatCount(done)} acknowledged, ` +
-    `${formatCount(notDone)} not done, ${formatCount(unknown)} unknown`
-  );
 }
 
 function formatCount(count: number): string {

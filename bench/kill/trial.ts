@@ -36,25 +36,24 @@ export interface TrialOptions extends RoundPlanOptions {
  * Runs the rounds on a running cluster, and prints a line for each. `startWorkers` adds the workers
  * and returns their description. Rejects if the cluster does not recover.
  */
-export async function runTrial(
-  cluster: ProcessCluster,
-  startWorkers: (workers: Workers) => string,
+export async function runTrial<Cluster extends ProcessCluster>(
+  cluster: Cluster,
+  startWorkers: (workers: Workers, cluster: Cluster, seed: number) => string,
   options: TrialOptions,
   print: Print,
 ): Promise<TrialResult> {
-  const nowMs = () => performance.now();
-  const history = new AppendHistory(nowMs);
+  const { seed, pauseMs } = options;
+  const history = new AppendHistory(() => performance.now());
   const { acknowledgedMs } = history;
-  const workers = new Workers({ history, seed: options.seed, pauseMs: options.pauseMs });
-  print(`${startWorkers(workers)}; seed ${options.seed}`);
+  const workers = new Workers({ history, seed, pauseMs });
+  print(`${startWorkers(workers, cluster, seed)}; seed ${seed}`);
   const onRound = (round: Round) => {
-    for (const gaps of gapsOfRounds([round], acknowledgedMs)) {
-      const [count] = countsPerBin(acknowledgedMs, round.beganMs, round.endedMs - round.beganMs, 1);
-      print(roundLine(gaps, count!));
-    }
+    const [gaps] = gapsOfRounds([round], acknowledgedMs);
+    const [count] = countsPerBin(acknowledgedMs, round.beganMs, round.endedMs - round.beganMs, 1);
+    print(roundLine(gaps!, count!));
   };
   await waitFor('an acknowledgement', firstAckTimeoutMs, () => acknowledgedMs[0]);
-  const rounds = await runRounds({ cluster, workers, nowMs, onRound }, options);
+  const rounds = await runRounds(cluster, options, onRound).finally(() => workers.stop());
   return { history, gaps: gapsOfRounds(rounds, acknowledgedMs) };
 }
 
@@ -71,7 +70,6 @@ export interface FaultContext {
   readonly follower: ServerIndex;
   /** How long servers stay suspended or down. */
   readonly durationMs: number;
-  readonly nowMs: () => number;
 }
 
 /**
@@ -89,14 +87,13 @@ const faultInjectors: Readonly<
   'stop follower': async (context) => suspendTemporarily(context, context.follower),
   'kill followers': async (context) =>
     killTemporarily(context, context.cluster.otherMembers(context.leader), context.durationMs),
-  'overrule leader': async (context) => {
-    const { cluster, leader, nowMs } = context;
+  'overrule leader': async ({ cluster, leader, durationMs }) => {
     const followers = cluster.otherMembers(leader);
     await Promise.all(followers.map((server) => cluster.kill(server)));
-    const fromMs = nowMs();
-    await sleep(context.durationMs);
+    const fromMs = performance.now();
+    await sleep(durationMs);
     await cluster.kill(leader);
-    const toMs = nowMs();
+    const toMs = performance.now();
     for (const server of followers) cluster.start(server);
     await cluster.leader();
     cluster.start(leader);
@@ -121,14 +118,14 @@ async function suspendTemporarily(context: FaultContext, server: ServerIndex): P
 }
 
 async function killTemporarily(
-  { cluster, nowMs }: FaultContext,
+  { cluster }: FaultContext,
   servers: readonly ServerIndex[],
   downtimeMs: number,
 ): Promise<Outage> {
   await Promise.all(servers.map((server) => cluster.kill(server)));
-  const fromMs = nowMs();
+  const fromMs = performance.now();
   await sleep(downtimeMs);
-  const toMs = nowMs();
+  const toMs = performance.now();
   for (const server of servers) cluster.start(server);
   return { fromMs, toMs };
 }
@@ -139,16 +136,12 @@ type UnfinishedRound = Omit<Round, 'endedMs' | 'stallMs'>;
 /** How long the load continues after the last round. */
 const cooldownMs = 500;
 
-export interface RoundContext {
-  readonly cluster: ProcessCluster;
-  readonly workers: Workers;
-  /** Returns the current time on the clock of the append history. */
-  readonly nowMs: () => number;
-  readonly onRound: (round: Round) => void;
-}
-
 /** Runs all rounds. Rejects if the cluster does not recover from a fault. */
-async function runRounds(context: RoundContext, options: TrialOptions): Promise<Round[]> {
+async function runRounds(
+  cluster: ProcessCluster,
+  options: TrialOptions,
+  onRound: (round: Round) => void,
+): Promise<Round[]> {
   const stallMonitor = new StallMonitor();
   const rounds: Round[] = [];
   let unfinishedRound: UnfinishedRound | undefined;
@@ -157,24 +150,23 @@ async function runRounds(context: RoundContext, options: TrialOptions): Promise<
     if (unfinishedRound === undefined) return;
     const round = { ...unfinishedRound, endedMs, stallMs };
     rounds.push(round);
-    context.onRound(round);
+    onRound(round);
   };
   try {
     for (const plannedRound of plannedRounds(options)) {
       await sleep(plannedRound.quietMs);
-      unfinishedRound = await runRound(context, plannedRound, options, finishRound);
+      unfinishedRound = await runRound(cluster, plannedRound, options, finishRound);
     }
     await sleep(cooldownMs);
-    finishRound(context.nowMs());
+    finishRound(performance.now());
   } finally {
     stallMonitor.stop();
-    await context.workers.stop();
   }
   return rounds;
 }
 
 async function runRound(
-  { cluster, nowMs }: RoundContext,
+  cluster: ProcessCluster,
   plannedRound: PlannedRound,
   { seconds }: TrialOptions,
   finishPreviousRound: (endedMs: number) => void,
@@ -182,10 +174,10 @@ async function runRound(
   const statusBefore = await cluster.waitUntilCaughtUp();
   const leader = serverIndexOf(statusBefore.id);
   const follower = cluster.otherMembers(leader)[plannedRound.follower]!;
-  const beganMs = nowMs();
+  const beganMs = performance.now();
   finishPreviousRound(beganMs);
   const durationMs = seconds * 1_000;
-  const context = { cluster, leader, follower, durationMs, nowMs };
+  const context = { cluster, leader, follower, durationMs };
   const outage = await faultInjectors[plannedRound.fault](context);
   const statusAfter = await cluster.waitUntilCaughtUp();
   return {
@@ -193,7 +185,7 @@ async function runRound(
     beganMs,
     leaderBefore: leaderLabel(statusBefore),
     leaderAfter: leaderLabel(statusAfter),
-    recoveredMs: nowMs(),
+    recoveredMs: performance.now(),
     ...(outage && { outage }),
   };
 }

@@ -4,17 +4,9 @@ import type { Outage } from './rounds.js';
 
 /** A violated guarantee and its one-line description. */
 export interface Violation {
-  readonly guarantee: Guarantee;
+  readonly guarantee: string;
   readonly line: string;
 }
-
-type Guarantee =
-  | 'acknowledged tags are present'
-  | 'applied once'
-  | 'rejected appends are absent'
-  | 'only sent tags are present'
-  | 'the returned length matches'
-  | 'real-time order';
 
 /** An occurrence of a tag in a value. */
 interface TagOccurrence {
@@ -37,7 +29,7 @@ export function verifyTags(
     const append = appendsByTag.get(occurrence.tag);
     return append?.key === occurrence.key ? append : undefined;
   };
-  const examples: Record<Guarantee, readonly string[]> = {
+  const examples = {
     'acknowledged tags are present': sent
       .filter(({ tag, outcome }) => outcome.type === 'done' && !seenTags.has(tag))
       .map(
@@ -58,9 +50,7 @@ export function verifyTags(
     ),
   };
   return Object.entries(examples).flatMap(([guarantee, cases]) =>
-    cases.length === 0
-      ? []
-      : [{ guarantee: guarantee as Guarantee, line: violationLine(guarantee, cases) }],
+    cases.length === 0 ? [] : [{ guarantee, line: violationLine(guarantee, cases) }],
   );
 }
 

@@ -1,9 +1,11 @@
 /** Helpers for sharded clusters: query the groups, move slots, and find keys by slot. */
+
+import { textOf } from '../../cli/cluster/resp.js';
 import { waitFor } from '../../cli/polling.js';
 import type { ShardGroupReport, ShardsReport } from '../../services/kv/hosting/shardsReport.js';
 import { latin1Bytes } from '../../services/kv/protocol/latin1.js';
 import { keySlot } from '../../services/kv/store/keySlot.js';
-import type { Shards } from '../../services/shardable/shardRanges.js';
+import { rangeContaining, type Shards } from '../../services/shardable/shardRanges.js';
 import type { ShardsEvent } from '../../services/shards/planning/nextConfiguration.js';
 import type { ShardConfiguration } from '../../services/shards/shardConfiguration.js';
 import { withClient } from '../cluster/respLoad.js';
@@ -20,7 +22,7 @@ const settleTimeoutMs = 60_000;
 export function settledGroups(cluster: RaftchartCluster): Promise<readonly ShardGroupReport[]> {
   const { clientPorts, groups: groupCount } = cluster;
   return waitFor('slots and leaders to settle', settleTimeoutMs, async () => {
-    const groups = await fetchGroups(clientPorts[0]!);
+    const { groups } = await fetchShardsReport(clientPorts[0]!);
     const leaders = new Set(groups.map(({ leaderId }) => leaderId));
     const areLeadersSpread = leaders.size === Math.min(groupCount, clientPorts.length);
     return groups.length === groupCount && areLeadersSpread && groups.every(isSettled)
@@ -29,11 +31,7 @@ export function settledGroups(cluster: RaftchartCluster): Promise<readonly Shard
   });
 }
 
-export async function fetchGroups(port: number): Promise<readonly ShardGroupReport[]> {
-  return (await fetchShardsReport(port)).groups;
-}
-
-function fetchShardsReport(port: number): Promise<ShardsReport> {
+export function fetchShardsReport(port: number): Promise<ShardsReport> {
   return adminCommand(port, 'SHARDS');
 }
 
@@ -98,17 +96,21 @@ function isSettled({ ranges, rangesPlanned, leaderId, leaving }: ShardGroupRepor
 
 async function adminCommand<T>(port: number, ...args: readonly string[]): Promise<T> {
   const reply = await withClient(port, (client) => client.command('RAFTCHART', ...args));
-  if (reply.type !== 'bulk') throw new Error(`RAFTCHART ${args[0]} did not return a bulk string`);
-  return JSON.parse(new TextDecoder().decode(reply.bytes)) as T;
+  if (reply.type !== 'bytes') throw new Error(`RAFTCHART ${args[0]} did not return a bulk string`);
+  return JSON.parse(textOf(reply)) as T;
+}
+
+/** Whether the slot of `key` lies in one of the ranges. */
+export function isKeyInRanges(key: string, ranges: readonly Shards[]): boolean {
+  return rangeContaining(ranges, keySlot(latin1Bytes(key))) !== undefined;
 }
 
 /** Returns the first `count` benchmark keys that hash into a slot range. */
-export function keysInSlots({ first, last }: Shards, count: number): string[] {
+export function keysInSlots(slots: Shards, count: number): string[] {
   const keys: string[] = [];
   for (let i = 0; keys.length < count; i++) {
     const key = keyName(i);
-    const slot = keySlot(latin1Bytes(key));
-    if (first <= slot && slot <= last) keys.push(key);
+    if (isKeyInRanges(key, [slots])) keys.push(key);
   }
   return keys;
 }

@@ -1,8 +1,7 @@
 /** Measures the throughput of several groups, the cost of a slot move, and how many slots move. */
 import { sleep } from '../../cli/polling.js';
 import { maxOf } from '../../machines/arrays.js';
-import type { ShardGroupReport } from '../../services/kv/hosting/shardsReport.js';
-import { keySlot, slotCount } from '../../services/kv/store/keySlot.js';
+import { slotCount } from '../../services/kv/store/keySlot.js';
 import { subtractRange } from '../../services/shardable/shardRanges.js';
 import { type Load, type LoadResult, runAndClose } from '../cluster/closedLoop.js';
 import { RespClient, respGenerator } from '../cluster/respLoad.js';
@@ -14,6 +13,7 @@ import { median } from '../percentile.js';
 import { formatNumber, type Print, tableLines } from '../table.js';
 import {
   applyPlanChange,
+  isKeyInRanges,
   keysInSlots,
   leaderPort,
   prepareMove,
@@ -115,13 +115,6 @@ async function measureRates(clusters: readonly RaftchartCluster[], outstanding: 
   }
 }
 
-function keysInGroup({ ranges }: Pick<ShardGroupReport, 'ranges'>): readonly string[] {
-  return benchKeys.filter((key) => {
-    const slot = keySlot(new TextEncoder().encode(key));
-    return ranges.some(({ first, last }) => first <= slot && slot <= last);
-  });
-}
-
 /** Divides the `outstanding` requests among the leaders, as a cluster-aware client would. */
 async function openGroupLoad(cluster: RaftchartCluster, outstanding: number): Promise<Load> {
   const groups = await settledGroups(cluster);
@@ -129,8 +122,8 @@ async function openGroupLoad(cluster: RaftchartCluster, outstanding: number): Pr
   for (const [i, group] of groups.entries()) {
     const share =
       Math.floor(outstanding / groups.length) + (i < outstanding % groups.length ? 1 : 0);
-    const generator = respGenerator(1, keysInGroup(group));
-    loads.push(await generator.open(leaderPort(cluster, group), 'set', share));
+    const keys = benchKeys.filter((key) => isKeyInRanges(key, group.ranges));
+    loads.push(await respGenerator(1, keys).open(leaderPort(cluster, group), 'set', share));
   }
   return {
     run: async (stop) => combineResults(await Promise.all(loads.map((load) => load.run(stop)))),

@@ -1,10 +1,8 @@
 /** A load of SETs over one connection, for any number of distinct keys. */
 import { openClosedLoop } from '../cluster/closedLoop.js';
-import { encodeRespCommand, okReplyBytes } from '../cluster/respLoad.js';
-import { ReplyScanner, replyAt } from '../cluster/respReply.js';
+import { encodeRespCommand, RespProtocol, respOperations } from '../cluster/respLoad.js';
 import { benchValue, keyName } from '../cluster/workload.js';
 
-const statusMarker = 43;
 const asciiZero = 48;
 const keyBytes = keyName(0).length;
 const requestTemplate = encodeRespCommand('SET', keyName(0), benchValue);
@@ -12,25 +10,9 @@ const keyOffset = new TextDecoder().decode(requestTemplate).indexOf(keyName(0));
 
 /** Keeps `outstanding` SETs in flight to `port`. `nextKey` returns the number of each key. */
 export function openSetLoad(port: number, outstanding: number, nextKey: () => number) {
-  return openClosedLoop(port, 1, outstanding, () => {
-    const scanner = new ReplyScanner();
-    const startTimesMs: number[] = [];
-    return {
-      encodeRequests: (count, nowMs) => {
-        for (let i = 0; i < count; i++) startTimesMs.push(nowMs);
-        return { bytes: encodeSets(count, nextKey), count };
-      },
-      receive: (chunk, onResponse) => {
-        scanner.scan(chunk, (bytes, start, end) => {
-          if (end - start !== okReplyBytes || bytes[start] !== statusMarker) {
-            throw new Error(`SET: ${JSON.stringify(replyAt(bytes, start, end))}`);
-          }
-          onResponse(startTimesMs.shift()!);
-        });
-        return undefined;
-      },
-    };
-  });
+  const take = (count: number) => encodeSets(count, nextKey);
+  const requests = { requestBytes: requestTemplate.length, take };
+  return openClosedLoop(port, 1, outstanding, () => new RespProtocol(respOperations.set, requests));
 }
 
 /** Encodes `count` SETs in one buffer. Key numbers have at most twelve digits. */

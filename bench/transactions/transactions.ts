@@ -6,7 +6,6 @@
 
 import { maxOf, minOf, pushAll } from '../../machines/arrays.js';
 import type { ShardGroupReport } from '../../services/kv/hosting/shardsReport.js';
-import { keySlot } from '../../services/kv/store/keySlot.js';
 import { type Load, runAndClose } from '../cluster/closedLoop.js';
 import { type GrpcOperation, grpcGenerator, openGrpcLoad } from '../cluster/grpcLoad.js';
 import { concatenate, putAllRequest, rangeToRequest } from '../cluster/grpcMessage.js';
@@ -26,7 +25,7 @@ import { withCluster } from '../harness/processCluster.js';
 import { makeBenchFolder } from '../harness/processes.js';
 import { RaftchartCluster } from '../harness/raftchartCluster.js';
 import { median } from '../percentile.js';
-import { leaderPort, settledGroups } from '../shards/shardedCluster.js';
+import { isKeyInRanges, leaderPort, settledGroups } from '../shards/shardedCluster.js';
 import { formatNumber, type Print, tableLines } from '../table.js';
 
 const roundCount = 5;
@@ -100,18 +99,15 @@ async function measureRate(load: Load): Promise<number> {
 }
 
 /** Picks benchmark keys that belong to different groups. */
-export class CrossGroupKeys {
+class CrossGroupKeys {
   readonly #groupIndexes: readonly number[];
   readonly #groupCount: number;
 
-  constructor(groups: readonly Pick<ShardGroupReport, 'ranges'>[]) {
+  constructor(groups: readonly ShardGroupReport[]) {
     this.#groupCount = groups.length;
-    this.#groupIndexes = benchKeys.map((key) => {
-      const slot = keySlot(new TextEncoder().encode(key));
-      return groups.findIndex(({ ranges }) =>
-        ranges.some(({ first, last }) => first <= slot && slot <= last),
-      );
-    });
+    this.#groupIndexes = benchKeys.map((key) =>
+      groups.findIndex(({ ranges }) => isKeyInRanges(key, ranges)),
+    );
   }
 
   /** Returns `groups` benchmark keys, starting with `key`, that all belong to different groups. */

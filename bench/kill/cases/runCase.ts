@@ -1,23 +1,18 @@
 /** Runs one kill test case: kills raftchart leaders, then etcd leaders, in an adverse condition. */
-import { mkdirSync } from 'node:fs';
 import { connect } from 'node:net';
+import { maxOf } from '../../../machines/arrays.js';
 import { encodeRespCommand, withClient } from '../../cluster/respLoad.js';
 import { EtcdCluster, etcdVersion } from '../../harness/etcdCluster.js';
 import { withCluster } from '../../harness/processCluster.js';
 import { RaftchartCluster } from '../../harness/raftchartCluster.js';
 import { type Print, tableLines } from '../../table.js';
-import { addAppenders, addEtcdAppenders, tagKeys, type Workers } from '../appending/workers.js';
+import { addAppenders, addEtcdAppenders, tagKeys } from '../appending/workers.js';
 import { gapMs, gapsWithin } from '../availabilityGaps.js';
 import { takeReadings } from '../readFinalValues.js';
 import { runTrial, type TrialOptions, type TrialResult } from '../trial.js';
 import { type ValuesReading, verifyReadings } from '../verify.js';
 import { EtcdClient } from './etcdClient.js';
 import type { BackgroundContext, EtcdSetup, KillCase, SystemClient } from './killCases.js';
-
-interface RaftchartResult extends TrialResult {
-  /** One message for each data guarantee that was violated. */
-  readonly violations: readonly string[];
-}
 
 /** Runs one case in `folder`, and returns a message for each violated guarantee. */
 export async function runCase(
@@ -26,7 +21,6 @@ export async function runCase(
   folder: string,
   print: Print,
 ): Promise<readonly string[]> {
-  mkdirSync(folder);
   print(killCase.description);
   const raftchart = await runRaftchartTrial(killCase, options, folder, print);
   const { violations } = raftchart;
@@ -49,18 +43,12 @@ async function runRaftchartTrial(
   options: TrialOptions,
   folder: string,
   print: Print,
-): Promise<RaftchartResult> {
+): Promise<TrialResult & { readonly violations: readonly string[] }> {
   const nodeArgs = preload === undefined ? [] : [`--import=${preload.href}`];
   const cluster = await RaftchartCluster.create(folder, nodeArgs);
   return withCluster(cluster, async () => {
     const background = await startBackground?.({ cluster, client: redisClient, folder });
-    const startWorkers = (workers: Workers) => addAppenders(workers, cluster, options.seed);
-    let result: Awaited<ReturnType<typeof runTrial>>;
-    try {
-      result = await runTrial(cluster, startWorkers, options, print);
-    } finally {
-      await background?.stop();
-    }
+    const result = await runTrial(cluster, addAppenders, options, print).finally(background?.stop);
     const readings = await takeReadings(cluster, [...tagKeys, ...(background?.keys ?? [])]);
     const verifyBackground = ({ source, values }: ValuesReading) =>
       background?.verify(values).map((line) => `${source}: ${line}`) ?? [];
@@ -92,12 +80,7 @@ async function runEtcdTrial(
     const context: BackgroundContext = { cluster, client: etcdClient, folder };
     const background =
       etcdSetup.unsupportedReason === undefined ? await startBackground?.(context) : undefined;
-    const startWorkers = (workers: Workers) => addEtcdAppenders(workers, cluster, options.seed);
-    try {
-      return await runTrial(cluster, startWorkers, options, print);
-    } finally {
-      await background?.stop();
-    }
+    return runTrial(cluster, addEtcdAppenders, options, print).finally(background?.stop);
   });
 }
 
@@ -159,9 +142,10 @@ export function interruptionsOf({
   );
   const firstMs = acknowledgedMs[0] ?? 0;
   const allGaps = gapsWithin(acknowledgedMs, firstMs, gaps.at(-1)?.round.endedMs ?? firstMs);
-  const longestGapMs = (candidates: typeof allGaps) =>
-    candidates.reduce((ms, gap) => Math.max(ms, gapMs(gap)), 0);
-  return { afterKillMs: longestGapMs(gapsAfterKills), overallMs: longestGapMs(allGaps) };
+  return {
+    afterKillMs: maxOf([0, ...gapsAfterKills.map(gapMs)]),
+    overallMs: maxOf([0, ...allGaps.map(gapMs)]),
+  };
 }
 
 /** Formats the longest interruptions of both systems side by side. etcd's column may be empty. */

@@ -1,5 +1,4 @@
 /** Kill test that changes the membership under load, first without kills and then with them. */
-import { mkdirSync } from 'node:fs';
 import { sleep, waitFor } from '../../../cli/polling.js';
 import { serverIndexOf, withCluster } from '../../harness/processCluster.js';
 import type { Print } from '../../table.js';
@@ -7,7 +6,7 @@ import { addAppenders, tagKeys, Workers } from '../appending/workers.js';
 import { gapMs, longestGap } from '../availabilityGaps.js';
 import { AppendHistory } from '../history.js';
 import type { KillOptions } from '../killOptions.js';
-import { PeriodicKiller } from '../periodicKiller.js';
+import { repeatUnderKills } from '../periodicKiller.js';
 import { takeReadings } from '../readFinalValues.js';
 import { retryCommand } from '../retryCommand.js';
 import { outcomeLines } from '../summary.js';
@@ -42,7 +41,6 @@ interface RunContext {
 
 /** Runs the scenario in `folder`, and returns a message for each violated guarantee. */
 export async function runMembers(options: KillOptions, folder: string, print: Print) {
-  mkdirSync(folder);
   const cluster = await ChangingCluster.create(folder);
   const history = new AppendHistory(() => performance.now());
   const { acknowledgedMs, sent } = history;
@@ -51,14 +49,10 @@ export async function runMembers(options: KillOptions, folder: string, print: Pr
     const workers = new Workers({ history, seed: options.seed, pauseMs: options.pauseMs });
     print(`${addAppenders(workers, cluster, options.seed)}; seed ${options.seed}`);
     const context = { cluster, folder, history, workers, stallMonitor, print };
-    let outcome: Awaited<ReturnType<typeof runChanges>>;
-    try {
-      outcome = await runChanges(context, options);
-    } finally {
+    const { rounds, violations, baselineGapMs } = await runChanges(context, options).finally(() => {
       stallMonitor.stop();
-      await workers.stop();
-    }
-    const { rounds, violations, baselineGapMs } = outcome;
+      return workers.stop();
+    });
     for (const line of ['', ...outcomeLines(history), '']) print(line);
     for (const line of formatGapsAndRetries(rounds, acknowledgedMs)) print(line);
     return [
@@ -82,14 +76,7 @@ async function runChanges(context: RunContext, options: KillOptions) {
   const baselineGapMs = await measureBaselineGap(history);
   print(`gap ${baselineGapMs.toFixed(0)} ms before the first change`);
   while (rounds.length < stepsPerCycle) await runNextChange(false);
-  const killer = new PeriodicKiller(cluster, options.seed);
-  const endMs = performance.now() + options.changeSeconds * 1_000;
-  try {
-    while (performance.now() < endMs) await runNextChange(true);
-  } finally {
-    await killer.stop();
-  }
-  print(`${killer.killCount} kills`);
+  print(`${await repeatUnderKills(cluster, options, () => runNextChange(true))} kills`);
   await cluster.waitUntilCaughtUp();
   return { baselineGapMs, rounds, violations: await verifyClientsRecover(context) };
 }
@@ -137,13 +124,7 @@ async function verifyClientsRecover({ workers, history }: RunContext): Promise<r
   const fromMs = performance.now();
   const silentWorkers = () =>
     workers.names.filter((name) => history.lastAcknowledgedMsOf(name) <= fromMs);
-  const recovery = waitFor('', ackTimeoutMs, () =>
-    silentWorkers().length === 0 ? true : undefined,
-  );
-  return recovery.then(
-    () => [],
-    () => [
-      `every client finds the cluster: violated: no response to ${silentWorkers().join(', ')}`,
-    ],
-  );
+  const hasRecovered = () => silentWorkers().length === 0 || undefined;
+  if (await waitFor('', ackTimeoutMs, hasRecovered).catch(() => false)) return [];
+  return [`every client finds the cluster: violated: no response to ${silentWorkers().join(', ')}`];
 }

@@ -1,25 +1,26 @@
 /** Scenario that keeps moving slots between groups, under load and while processes are killed. */
-import { mkdirSync } from 'node:fs';
 import type { Redis } from 'ioredis';
 import { sleep, waitFor } from '../../../cli/polling.js';
 import { pushAll } from '../../../machines/arrays.js';
 import { slotCount } from '../../../services/kv/store/keySlot.js';
+import { rangeContaining } from '../../../services/shardable/shardRanges.js';
 import { draw } from '../../../sim/random.js';
 import { withCluster } from '../../harness/processCluster.js';
 import { RaftchartCluster } from '../../harness/raftchartCluster.js';
-import { fetchGroups } from '../../shards/shardedCluster.js';
+import { fetchShardsReport } from '../../shards/shardedCluster.js';
 import type { Print } from '../../table.js';
-import { connectRedis } from '../appending/appender.js';
 import { gapMs, longestGap } from '../availabilityGaps.js';
 import type { KillOptions } from '../killOptions.js';
-import { PeriodicKiller } from '../periodicKiller.js';
+import { repeatUnderKills } from '../periodicKiller.js';
 import { randomStreams } from '../randomStreams.js';
+import { readValues } from '../readFinalValues.js';
 import { retryCommand } from '../retryCommand.js';
 import { violationLine } from '../verify.js';
-import { CounterClients, readCounters, SlotCounters } from './slotCounters.js';
+import { type ClientWorkload, startClients } from './reconnectingClients.js';
+import { counterKeys, counterWorkload, SlotCounters } from './slotCounters.js';
 
 const groupCount = 3;
-const clientCount = 64;
+const readBatchSize = 1_024;
 const slotsPerMoveMax = 4_096;
 /** Timeout for the first acknowledgement, and for fetching the shard plan. */
 const waitTimeoutMs = 30_000;
@@ -28,23 +29,22 @@ const alreadyMovedPattern = /^raftchart: (?:slot \d+ is|slots \d+ to \d+ are) in
 
 /** Runs the scenario in `folder`, and returns a message for each violated guarantee. */
 export async function runShards(options: KillOptions, folder: string, print: Print) {
-  mkdirSync(folder);
-  const { seed, pauseMs } = options;
   const cluster = await RaftchartCluster.create(folder, [], groupCount);
   const ports = cluster.clientPorts;
   return withCluster(cluster, async () => {
     const counters = new SlotCounters();
     const acknowledgedMs: number[] = [];
     const onAcknowledged = () => void acknowledgedMs.push(performance.now());
-    const clientOptions = { ports, counters, clients: clientCount, seed, pauseMs, onAcknowledged };
-    const counterClients = new CounterClients(clientOptions);
-    const bank = new BankWorkload(ports, seed, pauseMs);
-    print(`${clientCount} connections of ioredis count in ${slotCount} slots; seed ${seed}`);
+    const counting = counterWorkload(counters, options, onAcknowledged);
+    const bank = new BankWorkload(options);
+    const stopFunctions = [counting, bank].map((workload) => startClients(ports, workload));
+    const clientsText = `${counting.clientCount} connections of ioredis`;
+    print(`${clientsText} count in ${slotCount} slots; seed ${options.seed}`);
     try {
       await waitFor('an acknowledgement', waitTimeoutMs, () => acknowledgedMs[0]);
       await moveRepeatedly(cluster, options, folder, acknowledgedMs, print);
     } finally {
-      await Promise.all([counterClients.stop(), bank.stop()]);
+      await Promise.all(stopFunctions.map((stop) => stop()));
     }
     const { done, notDone, unknown } = counters.counts;
     print(`${done} acknowledged, ${notDone} not done, ${unknown} unknown`);
@@ -52,7 +52,10 @@ export async function runShards(options: KillOptions, folder: string, print: Pri
     // The process that was killed last may not be listening yet.
     await cluster.waitUntilCaughtUp();
     const violations = [...bank.violations];
-    for (const port of ports) pushAll(violations, counters.verify(await readCounters(port)));
+    for (const port of ports) {
+      const values = await readValues(port, counterKeys, readBatchSize);
+      pushAll(violations, counters.verify([...values.values()].map(Number)));
+    }
     return [...new Set(violations)];
   });
 }
@@ -60,35 +63,29 @@ export async function runShards(options: KillOptions, folder: string, print: Pri
 /** Moves random slot ranges until the time is up. Throws if a move does not complete. */
 async function moveRepeatedly(
   cluster: RaftchartCluster,
-  { seed, changeSeconds }: KillOptions,
+  options: KillOptions,
   folder: string,
   acknowledgedMs: readonly number[],
   print: Print,
 ): Promise<void> {
   const { clientPorts } = cluster;
-  const killer = new PeriodicKiller(cluster, seed);
-  const endMs = performance.now() + changeSeconds * 1_000;
   let movedSlots = 0;
-  try {
-    for (let moveIndex = 0; performance.now() < endMs; moveIndex++) {
-      const move = await pickMove(cluster, seed, moveIndex);
-      const fromMs = performance.now();
-      const args = ['shards', 'move', `${move.first}-${move.last}`, move.group];
-      const logName = `move${moveIndex}`;
-      const errors = await retryCommand(args, clientPorts, folder, logName, alreadyMovedPattern);
-      movedSlots += move.last - move.first + 1;
-      const nowMs = performance.now();
-      const gap = gapMs(longestGap(acknowledgedMs, fromMs, nowMs));
-      const retries = errors.length === 0 ? '' : `  retried ${errors.length} times`;
-      const duration = `${((nowMs - fromMs) / 1_000).toFixed(2).padStart(6)} s`;
-      print(
-        `${args.join(' ').padEnd(36)}${duration}  gap ${gap.toFixed(0).padStart(5)} ms${retries}`,
-      );
-    }
-  } finally {
-    await killer.stop();
-  }
-  print(`${killer.killCount} kills; ${movedSlots} slots were moved`);
+  const killCount = await repeatUnderKills(cluster, options, async (moveIndex) => {
+    const move = await pickMove(cluster, options.seed, moveIndex);
+    const fromMs = performance.now();
+    const args = ['shards', 'move', `${move.first}-${move.last}`, move.group];
+    const logName = `move${moveIndex}`;
+    const errors = await retryCommand(args, clientPorts, folder, logName, alreadyMovedPattern);
+    movedSlots += move.last - move.first + 1;
+    const nowMs = performance.now();
+    const gap = gapMs(longestGap(acknowledgedMs, fromMs, nowMs));
+    const retries = errors.length === 0 ? '' : `  retried ${errors.length} times`;
+    const duration = `${((nowMs - fromMs) / 1_000).toFixed(2).padStart(6)} s`;
+    print(
+      `${args.join(' ').padEnd(36)}${duration}  gap ${gap.toFixed(0).padStart(5)} ms${retries}`,
+    );
+  });
+  print(`${killCount} kills; ${movedSlots} slots were moved`);
 }
 
 /** Picks a random slot range, and a destination group that does not own its first slot. */
@@ -105,10 +102,9 @@ async function pickMove(cluster: RaftchartCluster, seed: number, moveIndex: numb
 /** Returns the groups that do not own `slot`, according to the first server that responds. */
 async function groupsNotOwning(cluster: RaftchartCluster, slot: number) {
   for (const port of cluster.clientPorts) {
-    const plan = await fetchGroups(port).catch(() => undefined);
-    const candidates = plan?.filter(
-      ({ rangesPlanned }) =>
-        !rangesPlanned.some(({ first, last }) => first <= slot && slot <= last),
+    const report = await fetchShardsReport(port).catch(() => undefined);
+    const candidates = report?.groups.filter(
+      (group) => !rangeContaining(group.rangesPlanned, slot),
     );
     if (candidates?.length === groupCount - 1) return candidates.map(({ name }) => name);
   }
@@ -118,35 +114,17 @@ async function groupsNotOwning(cluster: RaftchartCluster, slot: number) {
 const accounts: readonly string[] = Array.from({ length: 24 }, (_, i) => `account:${i}`);
 const senderCount = 12;
 const readerCount = 4;
-const responseTimeoutMs = 10_000;
-const retryDelayMs = 10;
 
 /** The bank workload: transfers between accounts in all groups must never change the total. */
-class BankWorkload {
-  readonly #ports: readonly number[];
-  readonly #seed: number;
-  readonly #pauseMs: number;
-  readonly #loops: readonly Promise<void>[];
+class BankWorkload implements ClientWorkload {
+  readonly clientCount = senderCount + readerCount;
+  readonly #options: KillOptions;
   readonly #wrongTotals: string[] = [];
   #transferCount = 0;
   #readCount = 0;
-  #isStopped = false;
 
-  constructor(ports: readonly number[], seed: number, pauseMs: number) {
-    this.#ports = ports;
-    this.#seed = seed;
-    this.#pauseMs = pauseMs;
-    this.#loops = Array.from({ length: senderCount + readerCount }, (_, clientIndex) =>
-      this.#runClient(clientIndex, (redis, random) =>
-        clientIndex < senderCount ? this.#transfer(redis, random) : this.#readTotal(redis),
-      ),
-    );
-  }
-
-  /** Stops the clients, and resolves when each has received its last response. */
-  async stop(): Promise<void> {
-    this.#isStopped = true;
-    await Promise.all(this.#loops);
+  constructor(options: KillOptions) {
+    this.#options = options;
   }
 
   get summary(): string {
@@ -161,30 +139,15 @@ class BankWorkload {
       : [violationLine('all or nothing', this.#wrongTotals)];
   }
 
-  async #runClient(
-    clientIndex: number,
-    operation: (redis: Redis, random: number) => Promise<void>,
-  ): Promise<void> {
-    for (let connectionIndex = 0; !this.#isStopped; connectionIndex++) {
-      const random = (count: number) =>
-        draw(this.#seed, randomStreams.account, clientIndex, connectionIndex, count);
-      const port = this.#ports[random(0) % this.#ports.length]!;
-      const redis = await connectRedis(port, responseTimeoutMs);
-      if (redis === undefined) {
-        await sleep(retryDelayMs);
-        continue;
-      }
-      try {
-        for (let count = 1; !this.#isStopped; count++) {
-          await operation(redis, random(count));
-          await sleep(this.#pauseMs);
-        }
-      } catch {
-        // The operation failed or its outcome is unknown: reconnect, possibly to another server.
-      } finally {
-        redis.disconnect();
-      }
-    }
+  drawServer(client: number, connection: number): number {
+    return draw(this.#options.seed, randomStreams.account, client, connection, 0);
+  }
+
+  async send(redis: Redis, client: number, connection: number, request: number): Promise<void> {
+    const { seed, pauseMs } = this.#options;
+    const random = draw(seed, randomStreams.account, client, connection, request + 1);
+    await (client < senderCount ? this.#transfer(redis, random) : this.#readTotal(redis));
+    await sleep(pauseMs);
   }
 
   async #transfer(redis: Redis, random: number): Promise<void> {

@@ -3,14 +3,14 @@
  * exactly once. An INCR with unknown outcome may count at most once, and a rejected INCR must not
  * count.
  */
-import { Redis } from 'ioredis';
 import { sleep } from '../../../cli/polling.js';
-import { pushAll } from '../../../machines/arrays.js';
 import { keySlot, slotCount } from '../../../services/kv/store/keySlot.js';
 import { draw } from '../../../sim/random.js';
-import { connectRedis, outcomeTypeOf } from '../appending/appender.js';
+import { outcomeTypeOf } from '../appending/appender.js';
+import type { KillOptions } from '../killOptions.js';
 import { randomStreams } from '../randomStreams.js';
 import { violationLine } from '../verify.js';
+import type { ClientWorkload } from './reconnectingClients.js';
 
 /** The outcome of an INCR, with the returned value if it was acknowledged. */
 export type IncrementOutcome =
@@ -67,81 +67,24 @@ export class SlotCounters {
   }
 }
 
-const readBatchSize = 1_024;
-
-/** Reads all counters through one server, by slot. A missing key counts as 0. */
-export async function readCounters(port: number): Promise<readonly number[]> {
-  const client = new Redis({ port, host: '127.0.0.1', retryStrategy: null });
-  client.on('error', () => {});
-  try {
-    const values: number[] = [];
-    while (values.length < counterKeys.length) {
-      const keys = counterKeys.slice(values.length, values.length + readBatchSize);
-      const batch = await Promise.all(keys.map((key) => client.get(key)));
-      pushAll(values, batch.map(Number));
-    }
-    return values;
-  } finally {
-    client.disconnect();
-  }
-}
-
-/** If no response arrives within this time, the client reconnects, possibly to another server. */
-const responseTimeoutMs = 10_000;
-const retryDelayMs = 10;
-
-export interface CounterClientOptions {
-  /** The client ports of the servers. */
-  readonly ports: readonly number[];
-  readonly counters: SlotCounters;
-  readonly clients: number;
-  readonly seed: number;
-  /** Delay between a response and the client's next request. */
-  readonly pauseMs: number;
-  readonly onAcknowledged: () => void;
-}
-
-/** Clients that increment random counters of any group through random servers. */
-export class CounterClients {
-  readonly #options: CounterClientOptions;
-  readonly #loops: readonly Promise<void>[];
-  #isStopped = false;
-
-  constructor(options: CounterClientOptions) {
-    this.#options = options;
-    this.#loops = Array.from({ length: options.clients }, (_, client) => this.#runClient(client));
-  }
-
-  /** Stops the clients, and resolves when each has received its last response. */
-  async stop(): Promise<void> {
-    this.#isStopped = true;
-    await Promise.all(this.#loops);
-  }
-
-  async #runClient(client: number): Promise<void> {
-    const { ports, seed } = this.#options;
-    for (let connectionIndex = 0; !this.#isStopped; connectionIndex++) {
-      const random = draw(seed, randomStreams.server, client, connectionIndex);
-      const redis = await connectRedis(ports[random % ports.length]!, responseTimeoutMs);
-      if (redis === undefined) await sleep(retryDelayMs);
-      else await this.#incrementUntilError(client, connectionIndex, redis);
-      redis?.disconnect();
-    }
-  }
-
-  async #incrementUntilError(client: number, connectionIndex: number, redis: Redis) {
-    const { counters, seed, pauseMs, onAcknowledged } = this.#options;
-    for (let count = 0; !this.#isStopped; count++) {
-      const slot =
-        draw(seed, randomStreams.key, client, connectionIndex, count) % counterKeys.length;
-      const outcome = await redis.incr(counterKeys[slot]!).then(
-        (value): IncrementOutcome => ({ type: 'done', value }),
-        (error): IncrementOutcome => ({ type: outcomeTypeOf(error) }),
-      );
-      counters.record(slot, outcome);
-      if (outcome.type !== 'done') return;
+/** Returns the workload of clients that increment random counters through random servers. */
+export function counterWorkload(
+  counters: SlotCounters,
+  { seed, pauseMs }: KillOptions,
+  onAcknowledged: () => void,
+): ClientWorkload {
+  return {
+    clientCount: 64,
+    drawServer: (client, connection) => draw(seed, randomStreams.server, client, connection),
+    async send(redis, client, connection, request) {
+      const slot = draw(seed, randomStreams.key, client, connection, request) % counterKeys.length;
+      const value = await redis.incr(counterKeys[slot]!).catch((error: unknown) => {
+        counters.record(slot, { type: outcomeTypeOf(error) });
+        throw error;
+      });
+      counters.record(slot, { type: 'done', value });
       onAcknowledged();
       if (pauseMs > 0) await sleep(pauseMs);
-    }
-  }
+    },
+  };
 }
