@@ -71,19 +71,8 @@ export async function run(print: Print, megabytesMax = Infinity) {
 /** Runs one job, measures its memory and removes its output. */
 async function measureJob(app: string, inputPath: string, megabytes: number, folder: string) {
   const outputFolder = join(folder, 'out');
-  const args = [
-    'mapreduce',
-    'run',
-    '--app',
-    app,
-    '--workers',
-    '2',
-    '--reduce',
-    '2',
-    '--out',
-    outputFolder,
-  ];
-  const commandLine = [process.execPath, compiledMainPath, ...args, inputPath];
+  const args = ['--app', app, '--workers', '2', '--reduce', '2', '--out', outputFolder, inputPath];
+  const commandLine = [process.execPath, compiledMainPath, 'mapreduce', 'run', ...args];
   const child = spawnLogged(commandLine, join(folder, 'log'));
   const memoryMonitor = new PeakMemoryMonitor(child.pid!);
   const code = await child.ended;

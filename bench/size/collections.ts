@@ -13,13 +13,11 @@ import { commandFromRequest } from '../../services/kv/store/kvCommand.js';
 import { shardableKvStateMachine } from '../../services/kv/store/kvStore.js';
 import { chunkBytesMax } from '../../services/shards/moves/moveWindow.js';
 import { formatNumber, type Print, tableLines } from '../table.js';
-import { LoopPauses, liveBytes, readSnapshot } from './eventLoopPauses.js';
+import { LoopPauses, liveBytes, pauseMsMax, readSnapshot } from './eventLoopPauses.js';
 
 const smallSize = 10;
 const defaultSize = 1_000_000;
 const updateCount = 100_000;
-/** The longest event-loop pause allowed: half of the minimum election timeout. */
-const pauseMsMax = 100;
 /** The minimum fraction of the live memory that the store must count towards `maxmemory`. */
 const countedFractionMin = 0.9;
 

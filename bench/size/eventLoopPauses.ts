@@ -3,6 +3,9 @@ import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { percentile } from '../percentile.js';
 
+/** The longest event-loop pause allowed: half of the minimum election timeout. */
+export const pauseMsMax = 100;
+
 /** Records how long each step of some work blocks the event loop, including garbage collection. */
 export class LoopPauses {
   readonly #stepsMs: number[] = [];

@@ -11,7 +11,7 @@ import { waitFor } from '../../cli/polling.js';
 import type { Instances } from '../../services/replicated/instances.js';
 import { replicate } from '../../services/replicated/replicate.js';
 import { formatNumber, type Print, tableLines } from '../table.js';
-import { liveBytes, readSnapshot } from './eventLoopPauses.js';
+import { liveBytes, pauseMsMax, readSnapshot } from './eventLoopPauses.js';
 
 const defaultInstances = 100_000;
 const serverCount = 3;
@@ -24,7 +24,6 @@ const slowdownMax = 1.5;
  * changed. It is a fraction of the memory of all instances.
  */
 const snapshotMemoryShareMax = 0.35;
-const pauseMsMax = 100;
 
 const turnstile = setup({
   types: { input: {} as { key: string }, context: {} as { key: string; coins: number } },

@@ -6,12 +6,10 @@ import { encodeCommand, operation } from '../../services/kv/store/kvCommand.js';
 import { type KvStateMachine, kvStateMachine } from '../../services/kv/store/kvStore.js';
 import { keyName, valueBytes } from '../cluster/workload.js';
 import { formatNumber, type Print, tableLines } from '../table.js';
-import { LoopPauses, liveBytes, readSnapshot } from './eventLoopPauses.js';
+import { LoopPauses, liveBytes, pauseMsMax, readSnapshot } from './eventLoopPauses.js';
 
 const defaultKeyCount = 1_000_000;
 const commandsPerTick = 64;
-/** The longest event-loop pause allowed: half of the minimum election timeout. */
-const pauseMsMax = 100;
 /** The chunk size in which a snapshot is installed or read from disk. */
 const chunkBytes = 64 * 1024;
 

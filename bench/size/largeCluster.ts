@@ -12,9 +12,16 @@ import { pushAll } from '../../machines/arrays.js';
 import { type Load, runAndClose } from '../cluster/closedLoop.js';
 import { makeBenchFolder } from '../harness/processes.js';
 import { formatNumber, type Print, tableLines } from '../table.js';
-import { createMonitoredServers, findLeader, type MonitoredServer } from './monitoredServer.js';
+import { pauseMsMax } from './eventLoopPauses.js';
+import {
+  createMonitoredServers,
+  findLeader,
+  MonitoredServer,
+  noSnapshots,
+} from './monitoredServer.js';
 import {
   caughtUpMs,
+  epochMs,
   firstMatchingReportMs,
   loopDelaysWithin,
   peakMemoryWithin,
@@ -33,12 +40,13 @@ export async function run(print: Print, keys = defaultKeyCount): Promise<boolean
   await fillServers(servers, keys, print);
   const missedTargets: string[] = [];
   for (const fault of faults) {
-    const trial = await JoinTrial.start(servers, fault, keys);
+    const trial = await startTrial(servers, fault, keys);
     try {
-      pushAll(missedTargets, await trial.join(print));
-      if (fault === 'none') pushAll(missedTargets, await trial.snapshot(print));
+      pushAll(missedTargets, await measureJoin(trial, fault, print));
+      if (fault === 'none') pushAll(missedTargets, await measureSnapshot(trial, keys, print));
     } finally {
-      await trial.end();
+      trial.load.close();
+      for (const server of Object.values(trial.servers)) await server.kill();
     }
   }
   print(`  load average ${loadavg()[0]!.toFixed(1)} in the last minute`);
@@ -93,11 +101,6 @@ async function writeDuring(load: Load, activity: Promise<unknown>): Promise<Writ
   return { perSecond: operations / seconds, p99Ms, fromMs, toMs: epochMs() };
 }
 
-/** Returns the current time in ms since the Unix epoch, as in the servers' reports. */
-function epochMs(): number {
-  return performance.timeOrigin + performance.now();
-}
-
 /** The fault that hits the joining server halfway through installing the snapshot. */
 export type InstallFault = 'none' | 'stopped' | 'killed';
 
@@ -111,161 +114,116 @@ const writesInFlight = 64;
 /** How long writes are measured before a join or a snapshot, as a baseline for comparison. */
 const baselineMs = 3_000;
 const suspendMs = 1_000;
-/** The longest event-loop pause allowed: half of the minimum election timeout. */
-const pauseMsMax = 100;
 
 /** Two running servers under write load, and a third that joins them. */
-export class JoinTrial {
-  readonly #fault: InstallFault;
-  readonly #leader: MonitoredServer;
-  readonly #follower: MonitoredServer;
-  readonly #joiner: MonitoredServer;
-  readonly #load: Load;
-  readonly #keyCount: number;
+interface JoinTrial {
+  readonly servers: Readonly<Record<'leader' | 'follower' | 'joiner', MonitoredServer>>;
+  readonly load: Load;
+}
 
-  /** Starts the first two of `filledServers` on copies of their folders. */
-  static async start(
-    filledServers: readonly MonitoredServer[],
-    fault: InstallFault,
-    keys: number,
-  ): Promise<JoinTrial> {
-    const servers = filledServers.map((server) => withCopiedFolder(server, fault));
-    const runningServers = servers.slice(0, 2);
-    for (const server of runningServers) server.start();
-    const leader = await findLeader(runningServers);
-    const follower = runningServers.find((server) => server !== leader)!;
-    let sequence = 0;
-    // The multiplier is coprime to powers of ten, so every key is visited.
-    const nextKey = () => (++sequence * 7_919) % keys;
-    const load = await openSetLoad(leader.redisPort, writesInFlight, nextKey);
-    return new JoinTrial(fault, [leader, follower, servers[2]!], load, keys);
-  }
+/** Starts the first two of `filledServers` on copies of their folders. */
+async function startTrial(
+  filledServers: readonly MonitoredServer[],
+  fault: InstallFault,
+  keys: number,
+): Promise<JoinTrial> {
+  const servers = filledServers.map((server) => withCopiedFolder(server, fault));
+  const runningServers = servers.slice(0, 2);
+  for (const server of runningServers) server.start();
+  const leader = await findLeader(runningServers);
+  const follower = runningServers.find((server) => server !== leader)!;
+  let sequence = 0;
+  // The multiplier is coprime to powers of ten, so every key is visited.
+  const nextKey = () => (++sequence * 7_919) % keys;
+  const load = await openSetLoad(leader.redisPort, writesInFlight, nextKey);
+  return { servers: { leader, follower, joiner: servers[2]! }, load };
+}
 
-  private constructor(
-    fault: InstallFault,
-    [leader, follower, joiner]: readonly [MonitoredServer, MonitoredServer, MonitoredServer],
-    load: Load,
-    keys: number,
-  ) {
-    this.#fault = fault;
-    this.#leader = leader;
-    this.#follower = follower;
-    this.#joiner = joiner;
-    this.#load = load;
-    this.#keyCount = keys;
-  }
+/** Starts the third server under load. Prints the results, and returns the missed targets. */
+async function measureJoin({ servers, load }: JoinTrial, fault: InstallFault, print: Print) {
+  const { leader, follower, joiner } = servers;
+  const baseline = await writeDuring(load, sleep(baselineMs));
+  const startMs = epochMs();
+  const joinPromise = startJoiner(servers, fault);
+  const statsUnderTest = await writeDuring(load, joinPromise);
+  const caughtUpAtMs = await joinPromise;
+  const reports = joiner.reports();
+  const installedMs = firstMatchingReportMs(reports, ({ snapshotIndex }) => snapshotIndex > 0)!;
+  print(`  A server joins, ${faultTexts[fault]}:`);
+  print(`    snapshot installed after ${formatNumber(installedMs - startMs)} ms`);
+  print(`    caught up after ${formatNumber(caughtUpAtMs - startMs)} ms`);
+  printWrites(print, baseline, statsUnderTest);
+  return printPauses(print, { leader, follower }, statsUnderTest);
+}
 
-  async end(): Promise<void> {
-    this.#load.close();
-    for (const server of this.#servers) await server.kill();
-  }
+/** Makes all servers take a snapshot under load. Prints results, and returns missed targets. */
+async function measureSnapshot({ servers, load }: JoinTrial, keyCount: number, print: Print) {
+  const baseline = await writeDuring(load, sleep(baselineMs));
+  const startMs = epochMs();
+  const snapshots = Promise.all(Object.values(servers).map((server) => server.snapshot()));
+  const statsUnderTest = await writeDuring(load, snapshots);
+  const completedAtMs = await snapshots;
+  print('  All take a snapshot:');
+  const rows = Object.entries(servers).map(([role, server], i) => {
+    const rssBytes = peakMemoryWithin(server.reports(), baseline.fromMs, statsUnderTest.toMs);
+    const sizes = [server.snapshotBytes() / 1e6, rssBytes / 1e6, rssBytes / keyCount];
+    return [role, formatNumber(completedAtMs[i]! - startMs), ...sizes.map(formatNumber)];
+  });
+  const header = ['server', 'taken in ms', 'snapshot MB', 'memory MB', 'bytes per key'];
+  for (const line of tableLines(header, rows)) print(`    ${line}`);
+  printWrites(print, baseline, statsUnderTest);
+  return printPauses(print, servers, statsUnderTest);
+}
 
-  /** Starts the third server under load. Prints the results, and returns the missed targets. */
-  async join(print: Print): Promise<string[]> {
-    const baseline = await writeDuring(this.#load, sleep(baselineMs));
-    const startMs = epochMs();
-    const joinPromise = this.#startJoiner();
-    const statsUnderTest = await writeDuring(this.#load, joinPromise);
-    const caughtUpAtMs = await joinPromise;
-    const reports = this.#joiner.reports();
-    const installedMs = firstMatchingReportMs(reports, ({ snapshotIndex }) => snapshotIndex > 0)!;
-    print(`  A server joins, ${faultTexts[this.#fault]}:`);
-    print(`    snapshot installed after ${formatNumber(installedMs - startMs)} ms`);
-    print(`    caught up after ${formatNumber(caughtUpAtMs - startMs)} ms`);
-    this.#printWrites(print, baseline, statsUnderTest);
-    return this.#printPauses(print, [this.#leader, this.#follower], statsUnderTest);
-  }
-
-  /** Makes all servers take a snapshot under load. Prints results, and returns missed targets. */
-  async snapshot(print: Print): Promise<string[]> {
-    const baseline = await writeDuring(this.#load, sleep(baselineMs));
-    const startMs = epochMs();
-    const snapshots = Promise.all(this.#servers.map((server) => server.snapshot()));
-    const statsUnderTest = await writeDuring(this.#load, snapshots);
-    const completedAtMs = await snapshots;
-    print('  All take a snapshot:');
-    const rows = this.#servers.map((server, i) => {
-      const rssBytes = peakMemoryWithin(server.reports(), baseline.fromMs, statsUnderTest.toMs);
-      return [
-        this.#roleOf(server),
-        formatNumber(completedAtMs[i]! - startMs),
-        formatNumber(server.snapshotBytes() / 1e6),
-        formatNumber(rssBytes / 1e6),
-        formatNumber(rssBytes / this.#keyCount),
-      ];
-    });
-    const header = ['server', 'taken in ms', 'snapshot MB', 'memory MB', 'bytes per key'];
-    for (const line of tableLines(header, rows)) print(`    ${line}`);
-    this.#printWrites(print, baseline, statsUnderTest);
-    return this.#printPauses(print, this.#servers, statsUnderTest);
-  }
-
-  /** Starts the joining server and injects the fault. Returns the Unix ms at which it caught up. */
-  async #startJoiner(): Promise<number> {
-    const joiner = this.#joiner;
+/** Starts the joining server and injects the fault. Returns the Unix ms at which it caught up. */
+async function startJoiner({ leader, joiner }: JoinTrial['servers'], fault: InstallFault) {
+  joiner.start();
+  if (fault !== 'none') await waitForHalfSnapshot(leader, joiner.options.id);
+  if (fault === 'killed') {
+    await joiner.kill();
     joiner.start();
-    if (this.#fault !== 'none') {
-      await this.#waitForHalfSnapshot();
-      if (this.#fault === 'killed') {
-        await joiner.kill();
-        joiner.start();
-      } else {
-        joiner.signal('SIGSTOP');
-        await sleep(suspendMs);
-        joiner.signal('SIGCONT');
-      }
-    }
-    return joiner.waitForReport('catching up', (reports) =>
-      caughtUpMs(reports, this.#leader.reports()),
-    );
+  } else if (fault === 'stopped') {
+    joiner.signal('SIGSTOP');
+    await sleep(suspendMs);
+    joiner.signal('SIGCONT');
   }
+  return joiner.waitForReport('catching up', (reports) => caughtUpMs(reports, leader.reports()));
+}
 
-  async #waitForHalfSnapshot(): Promise<void> {
-    const halfBytes = this.#leader.snapshotBytes() / 2;
-    const { id } = this.#joiner.options;
-    await this.#leader.waitForReport(`half a snapshot for ${id}`, (reports) => {
-      const offset = reports.at(-1)?.status.followers[id]?.snapshotOffset ?? 0;
-      return offset >= halfBytes || undefined;
-    });
-  }
+async function waitForHalfSnapshot(leader: MonitoredServer, joinerId: string): Promise<void> {
+  const halfBytes = leader.snapshotBytes() / 2;
+  await leader.waitForReport(`half a snapshot for ${joinerId}`, (reports) => {
+    const offset = reports.at(-1)?.status.followers[joinerId]?.snapshotOffset ?? 0;
+    return offset >= halfBytes || undefined;
+  });
+}
 
-  #printWrites(print: Print, baseline: WriteStats, statsUnderTest: WriteStats): void {
-    const rows = [
-      ['before', formatNumber(baseline.perSecond), formatNumber(baseline.p99Ms)],
-      ['during', formatNumber(statsUnderTest.perSecond), formatNumber(statsUnderTest.p99Ms)],
-    ];
-    const header = [`SETs, ${writesInFlight} outstanding`, 'per second', 'p99 ms, at worst'];
-    for (const line of tableLines(header, rows)) print(`    ${line}`);
-  }
+function printWrites(print: Print, baseline: WriteStats, statsUnderTest: WriteStats): void {
+  const rows = [
+    ['before', formatNumber(baseline.perSecond), formatNumber(baseline.p99Ms)],
+    ['during', formatNumber(statsUnderTest.perSecond), formatNumber(statsUnderTest.p99Ms)],
+  ];
+  const header = [`SETs, ${writesInFlight} outstanding`, 'per second', 'p99 ms, at worst'];
+  for (const line of tableLines(header, rows)) print(`    ${line}`);
+}
 
-  #printPauses(
-    print: Print,
-    servers: readonly MonitoredServer[],
-    statsUnderTest: WriteStats,
-  ): string[] {
-    const { fromMs, toMs } = statsUnderTest;
-    const missedTargets: string[] = [];
-    const rows = servers.map((server) => {
-      const { p99Ms, longestMs, longestOnCpuMs } = loopDelaysWithin(server.reports(), fromMs, toMs);
-      if (longestMs >= pauseMsMax) {
-        missedTargets.push(`the ${this.#roleOf(server)} paused for ${formatNumber(longestMs)} ms`);
-      }
-      return [this.#roleOf(server), ...[p99Ms, longestMs, longestOnCpuMs].map(formatNumber)];
-    });
-    const header = ['event-loop delay, ms', 'p99', 'longest', 'longest on CPU'];
-    for (const line of tableLines(header, rows)) print(`    ${line}`);
-    if (!wasLeaderThroughout(this.#leader.reports(), fromMs, toMs))
-      missedTargets.push('there was an election');
-    return missedTargets;
-  }
-
-  get #servers(): readonly MonitoredServer[] {
-    return [this.#leader, this.#follower, this.#joiner];
-  }
-
-  #roleOf(server: MonitoredServer): string {
-    return server === this.#leader ? 'leader' : server === this.#joiner ? 'joiner' : 'follower';
-  }
+function printPauses(
+  print: Print,
+  servers: Omit<JoinTrial['servers'], 'joiner'>,
+  { fromMs, toMs }: WriteStats,
+): string[] {
+  const missedTargets: string[] = [];
+  const rows = Object.entries(servers).map(([role, server]) => {
+    const { p99Ms, longestMs, longestOnCpuMs } = loopDelaysWithin(server.reports(), fromMs, toMs);
+    if (longestMs >= pauseMsMax)
+      missedTargets.push(`the ${role} paused for ${formatNumber(longestMs)} ms`);
+    return [role, ...[p99Ms, longestMs, longestOnCpuMs].map(formatNumber)];
+  });
+  const header = ['event-loop delay, ms', 'p99', 'longest', 'longest on CPU'];
+  for (const line of tableLines(header, rows)) print(`    ${line}`);
+  if (!wasLeaderThroughout(servers.leader.reports(), fromMs, toMs))
+    missedTargets.push('there was an election');
+  return missedTargets;
 }
 
 /** Returns a server on a copy of `server`'s folder, with automatic snapshots disabled. */
@@ -274,7 +232,5 @@ function withCopiedFolder(server: MonitoredServer, name: string): MonitoredServe
   const copy = join(dirname(dirname(folder)), name, id);
   // Skip sockets, which cannot be copied. A killed server leaves the socket of its lock behind.
   cpSync(folder, copy, { recursive: true, filter: (path) => !statSync(path).isSocket() });
-  const unlimited = Number.MAX_SAFE_INTEGER;
-  const settings = { snapshotAfterBytes: unlimited, snapshotAfterEntries: unlimited };
-  return server.withFolder(copy, settings);
+  return new MonitoredServer({ ...server.options, folder: copy, settings: noSnapshots });
 }

@@ -14,14 +14,24 @@ import { foundKvServer } from '../../services/kv/nodeKvFolder.js';
 import type { KvServerOptions } from '../../services/kv/server/kvServerOptions.js';
 import { withClient } from '../cluster/respLoad.js';
 import { spawnNode } from '../harness/processes.js';
-import { firstMatchingReportMs, parseReports, type ServerReport } from './serverReports.js';
+import {
+  epochMs,
+  firstMatchingReportMs,
+  parseReports,
+  type ServerReport,
+} from './serverReports.js';
 
 const serverPath = fileURLToPath(new URL('./reportingServerMain.js', import.meta.url));
 const waitTimeoutMs = 120_000;
 
+/** The settings that turn automatic snapshots off. */
+export const noSnapshots = {
+  snapshotAfterBytes: Number.MAX_SAFE_INTEGER,
+  snapshotAfterEntries: Number.MAX_SAFE_INTEGER,
+};
+
 export class MonitoredServer {
   readonly options: KvServerOptions;
-  readonly #logPath: string;
   #process: ManagedProcess | undefined;
   #startCount = 0;
   /** When the process was last started, in ms since the Unix epoch. */
@@ -29,7 +39,6 @@ export class MonitoredServer {
 
   constructor(options: KvServerOptions) {
     this.options = options;
-    this.#logPath = `${options.folder}.log`;
   }
 
   get redisPort(): number {
@@ -41,8 +50,8 @@ export class MonitoredServer {
   }
 
   start(): void {
-    this.startedMs = performance.timeOrigin + performance.now();
-    const logPath = `${this.#logPath}${++this.#startCount}`;
+    this.startedMs = epochMs();
+    const logPath = `${this.options.folder}.log${++this.#startCount}`;
     this.#process = spawnNode([serverPath, JSON.stringify(this.options)], logPath);
   }
 
@@ -65,11 +74,6 @@ export class MonitoredServer {
   /** Waits for a report whose status matches, and returns the time of that report. */
   waitForStatus(description: string, matches: (status: ServerReport['status']) => boolean) {
     return this.waitForReport(description, (reports) => firstMatchingReportMs(reports, matches));
-  }
-
-  /** Returns a copy of this server, with the same id and ports but another folder and settings. */
-  withFolder(folder: string, settings: Partial<Settings>): MonitoredServer {
-    return new MonitoredServer({ ...this.options, folder, settings });
   }
 
   /** Takes a snapshot, and returns the time at which it completed, in ms since the Unix epoch. */

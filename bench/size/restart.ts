@@ -10,14 +10,13 @@ import { runAndClose } from '../cluster/closedLoop.js';
 import { benchValue, keyName } from '../cluster/workload.js';
 import { makeBenchFolder } from '../harness/processes.js';
 import { formatNumber, type Print, tableLines } from '../table.js';
-import { createMonitoredServers, type MonitoredServer } from './monitoredServer.js';
+import { createMonitoredServers, type MonitoredServer, noSnapshots } from './monitoredServer.js';
 import { firstMatchingReportMs, loopDelaysWithin, peakMemoryWithin } from './serverReports.js';
 import { openSetLoad } from './setLoad.js';
 
 const defaultEntryCount = 1_000_000;
 const replayMsMax = 5_000;
 const setsInFlight = 512;
-const unlimited = Number.MAX_SAFE_INTEGER;
 
 /** The times at which a restart reached each milestone, in ms since the process was spawned. */
 interface RestartTimes {
@@ -50,8 +49,7 @@ function rowOf(name: string, restart: RestartTimes): string[] {
 }
 
 async function restartWithoutSnapshot(entries: number): Promise<RestartTimes> {
-  const settings = { snapshotAfterBytes: unlimited, snapshotAfterEntries: unlimited };
-  const [server] = await createMonitoredServers(makeBenchFolder(), 1, settings);
+  const [server] = await createMonitoredServers(makeBenchFolder(), 1, noSnapshots);
   await server!.bootstrap();
   await fillLog(server!.options.folder, entries);
   return measureRestart(server!, entries);

@@ -26,6 +26,10 @@ export interface ServerReport {
 
 type Reports = readonly ServerReport[];
 
+export function epochMs(): number {
+  return performance.timeOrigin + performance.now();
+}
+
 export function reportLine(report: ServerReport): string {
   return `${JSON.stringify(report)}\n`;
 }
