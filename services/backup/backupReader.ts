@@ -114,7 +114,8 @@ export class BackupReader {
   close(): void {
     this.#state = 'closed';
     this.#cancelRetry?.();
-    this.#closeViews();
+    for (const { link } of this.#openStreams()) link.close();
+    this.#streams = [];
   }
 
   #attempt(done: (error?: BackupError) => void): void {
@@ -226,10 +227,5 @@ export class BackupReader {
 
   #openStreams(): readonly GroupStream[] {
     return this.#streams.filter(({ isEnded }) => !isEnded);
-  }
-
-  #closeViews(): void {
-    for (const { link } of this.#openStreams()) link.close();
-    this.#streams = [];
   }
 }

@@ -37,17 +37,19 @@ export interface ServerObservation {
   readonly shards: (ShardActivity & { readonly status: ShardStatus }) | undefined;
 }
 
+export const noEvents = {
+  termChanges: 0,
+  leaderChanges: 0,
+  elections: 0,
+  snapshotsTaken: 0,
+  snapshotsInstalled: 0,
+  snapshotFailures: 0,
+  stalls: 0,
+  instanceFailures: 0,
+};
+
 /** How often each event occurred since monitoring began. */
-export interface EventCounts {
-  readonly termChanges: number;
-  readonly leaderChanges: number;
-  readonly elections: number;
-  readonly snapshotsTaken: number;
-  readonly snapshotsInstalled: number;
-  readonly snapshotFailures: number;
-  readonly stalls: number;
-  readonly instanceFailures: number;
-}
+export type EventCounts = Readonly<typeof noEvents>;
 
 export interface CommandObservation {
   readonly server: string;

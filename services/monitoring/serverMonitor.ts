@@ -6,7 +6,7 @@ import type { DiskSpace } from '../../actors/store/disk.js';
 import { hasLostQuorum } from '../../machines/rules/election.js';
 import { followerTimer } from '../../machines/rules/timeouts.js';
 import { Histogram } from './histogram.js';
-import type { EventCounts, ServerObservation } from './observation.js';
+import { type EventCounts, noEvents, type ServerObservation } from './observation.js';
 import type { MonitoredServer } from './source.js';
 
 /** A server is not ready if it takes this long to apply an entry that it knows to be committed. */
@@ -26,16 +26,7 @@ export class ServerMonitor {
   readonly #actor: ServerActor;
   readonly #subscriptions: readonly { unsubscribe(): void }[];
   readonly #syncs = new Histogram();
-  readonly #counts: Record<keyof EventCounts, number> = {
-    termChanges: 0,
-    leaderChanges: 0,
-    elections: 0,
-    snapshotsTaken: 0,
-    snapshotsInstalled: 0,
-    snapshotFailures: 0,
-    stalls: 0,
-    instanceFailures: 0,
-  };
+  readonly #counts = { ...noEvents };
   /** The term in which the most recently counted leader change happened. */
   #leaderTerm: number;
   #knownCommitIndex: number;

@@ -44,18 +44,16 @@ export async function recover({ data, acceptLoss = false, json }: RecoverOptions
     });
   }
   const isDone = acceptLoss || inspections.every(({ survey }) => isSoleMember(survey));
-  for (const group of inspections)
-    await recoverGroup(group, acceptLoss, json === true ? () => {} : printLines);
+  const print = (lines: readonly string[]) => {
+    if (json !== true) for (const line of lines) console.log(line);
+  };
+  for (const group of inspections) await recoverGroup(group, acceptLoss, print);
   if (json === true) {
     const [first, ...others] = inspections.map((group) => recoveryDocument(group, isDone));
     console.log(JSON.stringify(others.length === 0 ? first : { ...first, groups: others }));
   }
   if (isDone) return;
   throw new CliError('nothing was changed; to do it, repeat the command with --accept-loss');
-}
-
-function printLines(lines: readonly string[]): void {
-  for (const line of lines) console.log(line);
 }
 
 async function recoverGroup(
@@ -137,22 +135,18 @@ function lossLines({ survey }: InspectedFolder): string[] {
   return [
     '',
     `If ${id} continues alone`,
-    ...bulletLines(
+    ...bulletLines([
       `entries after ${last.index} are lost, even if they were acknowledged to clients`,
-    ),
-    ...(firstUncertainIndex > last.index
-      ? []
-      : bulletLines(
-          `${uncertainEntriesText} will be committed, even if clients were notified of a failure`,
-        )),
-    ...bulletLines(
+      ...(firstUncertainIndex > last.index
+        ? []
+        : [
+            `${uncertainEntriesText} will be committed, even if clients were notified of a failure`,
+          ]),
       `${otherMembersText(survey)} can never come back ` +
         `under the same id; new servers can join ${id}`,
-    ),
-    ...bulletLines(
       'in a cluster of several groups, this group serves nothing until all others have told it ' +
         'which slots they own; "raftchart shards check" then lists the slots that have lost keys',
-    ),
+    ]),
   ];
 }
 
@@ -162,17 +156,13 @@ function adviceLines({ survey }: InspectedFolder): string[] {
   return [
     '',
     'First',
-    ...bulletLines(
+    ...bulletLines([
       'look for the other folders: nothing is lost if a majority of the servers can start',
-    ),
-    ...bulletLines(
       'of several folders, recover the one whose last entry has the highest term, and ' +
         'among those the highest index',
-    ),
-    ...bulletLines(
       `remove the old folders of ${otherMembersText(survey)}: if a majority of them starts while ` +
         `${id} is down, they revive the old cluster beside this one`,
-    ),
+    ]),
   ];
 }
 
@@ -186,8 +176,8 @@ function nextStepLines({ survey }: InspectedFolder): string[] {
   ];
 }
 
-function bulletLines(text: string): string[] {
-  return wrapText(`- ${text}`, '  ');
+function bulletLines(items: readonly string[]): string[] {
+  return items.flatMap((text) => wrapText(`- ${text}`, '  '));
 }
 
 /** Returns the JSON form of the report. `isAlone` is true if the server is now the only member. */

@@ -26,13 +26,14 @@ export function shardsTable({ groups, bytesPerSecond }: ShardsReport): string[] 
     ...['SLOTS', 'KEYS'].map(rightColumn),
     leftColumn('SERVERS'),
   ];
-  const lines = [
+  const unreachable = new Set(groups.flatMap(({ name, error }) => (error === null ? [] : name)));
+  return [
+    ...textTable(columns, rows),
     ...unreachableLines(groups),
-    ...slotMoveLines(groups),
-    ...blockedTransactionLines(groups),
+    ...slotMoveLines(groups, unreachable),
+    ...blockedTransactionLines(groups, unreachable),
     ...(bytesPerSecond ? [`moves are limited to ${sizeText(bytesPerSecond)}/s`] : []),
   ];
-  return [...textTable(columns, rows), ...lines];
 }
 
 function unreachableLines(groups: readonly ShardGroupReport[]): string[] {
@@ -41,8 +42,7 @@ function unreachableLines(groups: readonly ShardGroupReport[]): string[] {
   );
 }
 
-function slotMoveLines(groups: readonly ShardGroupReport[]): string[] {
-  const unreachable = new Set(groups.flatMap(({ name, error }) => (error === null ? [] : name)));
+function slotMoveLines(groups: readonly ShardGroupReport[], unreachable: Set<string>): string[] {
   return groups.flatMap(({ name, leaving }) =>
     leaving.map(({ to, slots, now, paused }) => {
       const activity = paused === undefined ? `${now} of them in flight` : `paused: ${paused}`;
@@ -53,8 +53,7 @@ function slotMoveLines(groups: readonly ShardGroupReport[]): string[] {
 }
 
 /** Describes transactions that wait for an unreachable group or for another transaction. */
-function blockedTransactionLines(groups: readonly ShardGroupReport[]): string[] {
-  const unreachable = new Set(groups.flatMap(({ name, error }) => (error === null ? [] : name)));
+function blockedTransactionLines(groups: readonly ShardGroupReport[], unreachable: Set<string>) {
   return groups.flatMap(({ name, waiting }) =>
     waiting.map(({ slots, forMs, groups: participants }) => {
       const otherGroups = participants.filter((group) => group !== name);

@@ -20,10 +20,6 @@ const [nonLetter, letter, joiner] = [0, 1, 2];
 /** A lookup table with the character class of each code point below 0x3000. */
 let characterClasses: Uint8Array | undefined;
 
-function buildClassTable(): Uint8Array {
-  return Uint8Array.from({ length: 0x3000 }, (_, code) => classOf(code));
-}
-
 function classOf(code: number): number {
   const character = String.fromCodePoint(code);
   if (/^\p{L}$/u.test(character)) return letter;
@@ -60,7 +56,7 @@ export class WordTable {
 
   /** Counts the words of `text`. A word is a sequence of letters and their combining marks. */
   addAll(text: string): void {
-    characterClasses ??= buildClassTable();
+    characterClasses ??= Uint8Array.from({ length: 0x3000 }, (_, code) => classOf(code));
     let carriedBytes = 0;
     for (let offset = 0; offset < text.length; ) {
       if (this.#scanBuffer.length < 2 * carriedBytes)

@@ -36,15 +36,6 @@ interface JobOwner {
   readonly begun: string;
 }
 
-function claimJobFolder(folder: string): void {
-  const owner: JobOwner = {
-    machine: machineIdentity(),
-    pid: process.pid,
-    begun: startTimeOf(process.pid),
-  };
-  writeFileSync(`${folder}/${ownerFileName}`, `${JSON.stringify(owner)}\n`);
-}
-
 /** Returns the owner of a job's folder, or undefined if there is no valid record. */
 export function readJobOwner(folder: string): JobOwner | undefined {
   try {
@@ -110,7 +101,10 @@ const removalSuffix = '.gone';
 /** Creates a job's folder. If `isLocal`, records this process as its owner, for later cleanup. */
 export function makeJobFolder({ path: folder }: JobFolder, isLocal: boolean): void {
   makeFolder(folder);
-  if (isLocal) claimJobFolder(folder);
+  if (!isLocal) return;
+  const { pid } = process;
+  const owner: JobOwner = { machine: machineIdentity(), pid, begun: startTimeOf(pid) };
+  writeFileSync(`${folder}/${ownerFileName}`, `${JSON.stringify(owner)}\n`);
 }
 
 /** Creates a folder one level at a time: a recursive `mkdir` hangs on some file systems. */

@@ -6,7 +6,6 @@ import { errorMessageOf } from '../job/assignment.js';
 import { addErrorLocation } from './nodeErrorLocation.js';
 import { importModule } from './nodeImportModule.js';
 
-/** The names of the built-in apps. */
 export const builtInApps = ['wordCount', 'indexer', 'grep', 'sort', 'invertedIndex'] as const;
 
 /** An app could not be loaded. The one-line message names the problem and a remedy. */
@@ -17,21 +16,17 @@ export class AppRefused extends Error {
   }
 }
 
-/**
- * Loads a built-in app by name, or a module by its absolute path. Rejects with {@link AppRefused}.
- */
+/** Loads a built-in app by name, or a module by absolute path. Rejects with {@link AppRefused}. */
 export async function loadApp(app: string, parameters: Parameters = {}): Promise<MapReduceApp> {
   const isBuiltIn = (builtInApps as readonly string[]).includes(app);
   const url = isBuiltIn ? new URL(`../apps/${app}.js`, import.meta.url) : pathToFileURL(app);
-  if (!isBuiltIn) assertLoadable(app);
+  if (!isBuiltIn && !existsSync(app)) {
+    const remedy = `name a file or a built-in app (${builtInApps.join(', ')})`;
+    throw new AppRefused(`there is no app ${app}: ${remedy}`);
+  }
   const importPromise = isBuiltIn ? import(url.href) : importModule(app);
   const module = await importPromise.catch(async (cause: unknown) => {
-    throw new AppRefused(
-      isTypeScriptUnsupported(cause)
-        ? typeScriptUnsupportedMessage(app)
-        : await loadErrorMessage(app, cause),
-      { cause },
-    );
+    throw new AppRefused(await loadErrorMessage(app, cause), { cause });
   });
   const { default: defaultExport, ...namedExports } = module as { readonly default?: unknown };
   const exported =
@@ -66,27 +61,17 @@ function createApp(app: string, factory: MakeApp, parameters: Parameters): MapRe
   }
 }
 
-function assertLoadable(path: string): void {
-  if (!existsSync(path)) {
-    const builtInNames = builtInApps.join(', ');
-    throw new AppRefused(
-      `there is no app ${path}: name a file or a built-in app (${builtInNames})`,
-    );
-  }
-}
-
 /** Whether an import failed because neither Node nor a loader handles TypeScript. */
 function isTypeScriptUnsupported(error: unknown): boolean {
   const { code, message } = error as NodeJS.ErrnoException;
   return code === 'ERR_UNKNOWN_FILE_EXTENSION' && /\.[mc]?ts\b/iu.test(message);
 }
 
-function typeScriptUnsupportedMessage(app: string): string {
-  const remedies = "use Node 22.18 or later, or NODE_OPTIONS='--import tsx', or compile it";
-  return `Node ${process.version} by itself does not run TypeScript (${app}): ${remedies}`;
-}
-
 async function loadErrorMessage(app: string, cause: unknown): Promise<string> {
+  if (isTypeScriptUnsupported(cause)) {
+    const remedies = "use Node 22.18 or later, or NODE_OPTIONS='--import tsx', or compile it";
+    return `Node ${process.version} by itself does not run TypeScript (${app}): ${remedies}`;
+  }
   const { describeLoadError } = await import('./nodeLoadError.js');
   return `the app ${app} cannot be loaded: ${describeLoadError(app, cause)}`;
 }

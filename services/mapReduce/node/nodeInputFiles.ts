@@ -29,7 +29,7 @@ import {
   headLength,
   type InputDescription,
 } from '../input/nodeInputFormat.js';
-import type { InputFile, InputPart, JobPlan } from '../job/jobPlan.js';
+import { type InputFile, type InputPart, type JobPlan, planLimits } from '../job/jobPlan.js';
 import { JobRefused } from '../job/jobRefused.js';
 import { defaultWorkerCount } from './nodeWorkerCount.js';
 
@@ -37,8 +37,6 @@ import { defaultWorkerCount } from './nodeWorkerCount.js';
 const uncombinedFilesMax = 100;
 /** Small files are combined into about this many tasks, or more if there are many processors. */
 const combinedTasksMin = 16;
-/** The maximum total length of the file names, which are part of the replicated state. */
-const namesLengthMax = 400_000;
 
 interface InputOptions extends Pick<JobPlan, 'splitBytes' | 'encoding'> {
   /** Aborts the reading of standard input or a pipe. */
@@ -56,6 +54,7 @@ export async function resolveInputFiles(
       parts.push(await inspectInputFile(name, file, encoding));
     }
   }
+  const { namesLengthMax } = planLimits;
   const length = parts.reduce((sum, { name }) => sum + name.length, 0);
   if (length > namesLengthMax) {
     const remedy = `but the limit is ${namesLengthMax}: concatenate the files, or run several jobs`;

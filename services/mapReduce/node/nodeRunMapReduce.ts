@@ -108,9 +108,9 @@ export async function startMapReduce(options: MapReduceOptions): Promise<MapRedu
   const plan = await createJobPlan(options, signal);
   if (cluster !== undefined) assertSharedInput(plan);
   const isNewFolder = !existsSync(plan.outFolder);
-  const connection = cluster === undefined ? await createLocalCluster() : connectTo(cluster);
+  const isLocal = cluster === undefined;
+  const connection = isLocal ? await createLocalCluster() : connectTo(cluster);
   try {
-    const isLocal = cluster === undefined;
     const job = await submit(connection, plan, { isLocal, onCleared, signal });
     return new Run({ ...options, workers, plan, job, connection, isLocal, isNewFolder });
   } catch (error) {

@@ -1,4 +1,5 @@
 /** Detects ungrouped input to a streaming reducer: a key's lines must be adjacent. */
+import { detachString } from './pairBuffer.js';
 
 /** Seen keys are kept in two sets, old and new. This is each set's default limit, in characters. */
 const lengthMaxDefault = 8 * 1024 * 1024;
@@ -30,11 +31,6 @@ export class SeenKeys {
     this.#latestKeys.add(detachString(key));
     this.#latestKeysLength += key.length + keyOverhead;
   }
-}
-
-/** Copies a string, because a slice would retain the whole line that it was cut from. */
-function detachString(text: string): string {
-  return JSON.parse(JSON.stringify(text)) as string;
 }
 
 function repeatedKeyError(key: string): Error {

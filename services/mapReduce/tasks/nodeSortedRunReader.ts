@@ -114,11 +114,8 @@ class ReadBuffer {
   takeLine(): string {
     const parts: Buffer[] = [];
     this.#consumeLine((part) => parts.push(Buffer.from(part)));
-    return Buffer.concat(parts).toString(
-      'utf8',
-      0,
-      parts.reduce((sum, { length }) => sum + length, -1),
-    );
+    const line = Buffer.concat(parts);
+    return line.toString('utf8', 0, line.length - 1);
   }
 
   skipLine(): '' {

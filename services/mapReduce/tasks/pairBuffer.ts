@@ -120,7 +120,7 @@ export class PairBuffer {
 }
 
 /** Copies a long string, because it may be a slice that keeps a much larger string alive. */
-function detachString(text: string): string {
+export function detachString(text: string): string {
   return text.length < sliceLengthMin ? text : (JSON.parse(JSON.stringify(text)) as string);
 }
 
