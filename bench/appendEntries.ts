@@ -12,7 +12,6 @@ const logLength = 5_000;
 const logCount = 20;
 const targetMicros = 5;
 
-/** Prints the result, and returns whether the target was met. */
 export async function run(print: (line: string) => void): Promise<boolean> {
   measureAppendMicros(); // Run once without using the result, to warm up the JIT compiler.
   const costMicros = median(Array.from({ length: roundCount }, measureAppendMicros));

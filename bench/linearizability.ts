@@ -32,7 +32,6 @@ const historyCases: readonly HistoryCase[] = [
   { name: 'with 3 keys', options: { ...historySize, keys: 3 } },
 ];
 
-/** Runs the benchmark, prints its results, and returns whether the target time was met. */
 export async function run(print: Print): Promise<boolean> {
   print(
     'Linearizability: 50 clients, 1,700 operations on a key-value store; CPU ms per ' +

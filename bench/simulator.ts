@@ -21,7 +21,6 @@ const sumStateMachine = fromReducer({
   apply: (total, add: number) => ({ state: total + add, result: total + add }),
 });
 
-/** Runs the benchmark, prints its results, and returns whether the target speed was met. */
 export async function run(print: Print): Promise<boolean> {
   const load: LoadItem<number>[] = [];
   for (let atMs = 600; atMs < durationMs; atMs += 1_000 / requestsPerSecond) {

@@ -31,7 +31,6 @@ interface Round {
   readonly serverCores: number;
 }
 
-/** Returns whether the target was met. */
 export async function run(print: Print): Promise<boolean> {
   if (process.platform !== 'linux') {
     print(`skipped: processor time is read from /proc, which ${process.platform} does not have`);

@@ -34,7 +34,6 @@ export function addressValue(text: string): Address {
   throw new InvalidArgumentError(`The address "${item}" is invalid: ${problem}.`);
 }
 
-/** Parses comma-separated addresses. */
 export function addressesValue(text: string): readonly Address[] {
   return listItems(text).map(addressValue);
 }
@@ -127,7 +126,6 @@ export function memorySizeValue(text: string): number {
   throw new InvalidArgumentError('Write a size as 100mb or 1gb; 0 is no limit.');
 }
 
-/** Parses a positive decimal number, such as a number of minutes. */
 export function positiveDecimalValue(text: string): number {
   const amount = /^\d{1,9}(\.\d{1,6})?$/u.test(text) ? Number(text) : Number.NaN;
   if (amount > 0) return amount;
@@ -175,13 +173,11 @@ export function separatorValue(text: string): string {
   throw new InvalidArgumentError(String.raw`Give at least one character, and no line end: '\t'.`);
 }
 
-/** Validates the name of a text encoding. */
 export function encodingValue(text: string): string {
   if (isSupportedEncoding(text)) return text;
   throw new InvalidArgumentError('Give an encoding such as latin1, windows-1252 or shift_jis.');
 }
 
-/** An address whose port is optional. */
 export type AnnouncedAddress = Pick<Address, 'host'> & Partial<Address>;
 
 /** Parses `host` or `host:port`, for an address that clients must be able to connect to. */

@@ -230,7 +230,6 @@ function addServe(raftchart: Command, actions: Actions): void {
   );
 }
 
-/** Adds the options for a server's first start: bootstrapping or joining. */
 function addFirstStartOptions(serve: Command): Command {
   return addBootstrapOption(serve)
     .addOption(groupsOption('with --bootstrap: '))
@@ -325,7 +324,6 @@ function addKeyCommands(raftchart: Command, actions: Actions): void {
   );
 }
 
-/** Returns the `--groups` option for a server that is being bootstrapped. */
 function groupsOption(helpPrefix = ''): Option {
   const portsHelp = 'each additional group uses a port 10 above the previous one';
   const text = `${helpPrefix}number of Raft groups that share the keys; ${portsHelp}`;

@@ -143,7 +143,6 @@ function stringLiteral(value: string): Uint8Array {
   return concatenate([Uint8Array.of(bytes.length), bytes]);
 }
 
-/** One kind of call on etcd's KV service. */
 export interface GrpcOperation {
   readonly name: string;
   readonly method: 'Put' | 'Range' | 'Txn';

@@ -133,7 +133,6 @@ async function measureRound(contender: Contender, workload: Workload): Promise<M
   }
 }
 
-/** Returns the median of each field over the rounds. */
 export function medianOf(rounds: readonly Measurement[]): Measurement {
   const fields = Object.keys(rounds[0]!) as (keyof Measurement)[];
   const medians = fields.map((field) => [field, median(rounds.map((round) => round[field]))]);

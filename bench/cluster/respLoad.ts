@@ -70,7 +70,6 @@ export function openRespLoad(
   return openClosedLoop(port, connections, outstanding, () => new RespProtocol(operation, block));
 }
 
-/** Encodes a command as an array of bulk strings. */
 export function encodeRespCommand(...args: readonly string[]): Uint8Array {
   return encodeCommands([args]);
 }

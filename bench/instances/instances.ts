@@ -71,7 +71,6 @@ class BenchProcess {
   }
 }
 
-/** Runs the benchmark, prints its results, and returns whether every target was met. */
 export async function run(print: Print, idleInstances = defaultIdleInstances): Promise<boolean> {
   const { BASELINE: baselineCheckout } = process.env;
   const sqlite = await measureSqlite(print);

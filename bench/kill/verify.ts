@@ -2,13 +2,11 @@
 import type { SentTag } from './history.js';
 import type { Outage } from './rounds.js';
 
-/** A violated guarantee and its one-line description. */
 export interface Violation {
   readonly guarantee: string;
   readonly line: string;
 }
 
-/** An occurrence of a tag in a value. */
 interface TagOccurrence {
   readonly tag: string;
   readonly key: string;

@@ -7,7 +7,6 @@ export interface MemoryPoint {
   readonly workerMb: number;
 }
 
-/** The measurements of one app. */
 export interface MemorySeries {
   readonly title: string;
   readonly points: readonly MemoryPoint[];

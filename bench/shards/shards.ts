@@ -20,7 +20,6 @@ import {
   settledGroups,
 } from './shardedCluster.js';
 
-/** Runs the benchmark, prints each missed target, and returns whether all targets were met. */
 export async function run(print: Print): Promise<boolean> {
   const [oneGroup, threeGroups] = await Promise.all([
     RaftchartCluster.create(makeBenchFolder()),

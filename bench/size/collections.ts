@@ -58,7 +58,6 @@ const workloads: readonly Workload[] = [
 
 type Machine = ReturnType<typeof shardableKvStateMachine>;
 
-/** Runs and prints the benchmark. Returns whether all targets were met. */
 export async function run(print: Print, size = defaultSize): Promise<boolean> {
   print(`Collections: one key of ${smallSize} and of ${formatNumber(size)} elements, one core`);
   const slowdownMax = Math.log(size) / Math.log(smallSize);

@@ -37,10 +37,6 @@ const turnstile = setup({
   },
 });
 
-/**
- * Runs the benchmark with `count` instances, prints its results, and returns whether every target
- * was met.
- */
 export async function run(print: Print, count = defaultInstances) {
   print(
     `${formatNumber(count)} turnstiles with a timer each, ${serverCount} servers in this process`,

@@ -72,7 +72,6 @@ async function fillServers(servers: readonly MonitoredServer[], keys: number, pr
 /** The load runs for this long at a time, and then checks whether it should stop. */
 const loadStepMs = 200;
 
-/** Throughput and latency of the writes in an interval. */
 export interface WriteStats {
   readonly perSecond: number;
   readonly p99Ms: number;

@@ -65,7 +65,6 @@ export function loopDelaysWithin(reports: Reports, fromMs: number, toMs: number)
   };
 }
 
-/** Returns the time of the first report whose status matches, if any. */
 export function firstMatchingReportMs(
   reports: Reports,
   predicate: (status: Status) => boolean,

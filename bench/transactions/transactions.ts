@@ -31,7 +31,6 @@ import { formatNumber, type Print, tableLines } from '../table.js';
 const roundCount = 5;
 const [warmUpMs, measureMs] = [500, 2_000];
 
-/** Prints each missed target, and returns whether all were met. */
 export async function run(print: Print): Promise<boolean> {
   if (etcdVersion() === undefined) {
     print('skipped: there is no etcd to compare with (Debian: apt-get install etcd-server)');

@@ -21,7 +21,6 @@ export interface InitOptions {
   readonly groups?: number;
 }
 
-/** The options for a server that joins a running cluster. */
 export type InitJoinOptions = Omit<JoinClusterOptions, 'address'> & { readonly address: Address };
 
 const otherFolderAdvice = 'choose another with --data';

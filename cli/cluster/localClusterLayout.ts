@@ -30,7 +30,6 @@ export interface ClusterPlan {
   readonly retired?: readonly ServerId[];
 }
 
-/** The command-line options that determine the plan. */
 export interface PlanOptions {
   readonly cluster: string;
   readonly data: string;

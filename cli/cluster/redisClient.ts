@@ -83,7 +83,6 @@ export async function connectToAny(
   throw firstError as Error;
 }
 
-/** Throws a {@link CliError} that quotes the reply if it is an error. */
 export function assertNoError(address: Address, reply: RedisReply): void {
   if (reply.type === 'error') throw replyError(address, reply.text);
 }

@@ -19,7 +19,6 @@ export interface ProtectionOptions {
   readonly plainTextBeyondLoopback?: boolean;
 }
 
-/** Adds the security options of a server. */
 export function addServerProtection(serve: Command): Command {
   serve
     .option('--tls-ca <file>', 'certificate of the CA that signed the servers; turns on TLS')

@@ -81,7 +81,6 @@ export interface ResolvedServeOptions
 /** The options as given. With `--wait-for-init`, `id` may be absent and comes from the folder. */
 export type ServeOptions = Omit<ResolvedServeOptions, 'id'> & { readonly id?: ServerId };
 
-/** The process-level services that a server uses: supervisor, HTTP port, logging and signals. */
 interface ProcessContext {
   readonly supervisor: Supervisor;
   readonly http: HttpPort | undefined;

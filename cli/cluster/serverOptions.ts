@@ -3,7 +3,6 @@ import { type Command, Option } from 'commander';
 import type { ServerId } from '../../machines/entry.js';
 import { folderValue, groupValue, serverIdValue, serversValue } from '../optionValues.js';
 
-/** Adds a subcommand with `--id`, `--data` and `--cluster`. */
 export function addServerCommand(parent: Command, name: string, description: string): Command {
   return parent
     .command(name)

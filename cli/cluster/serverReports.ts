@@ -11,7 +11,6 @@ export interface ServersOptions extends RedisAccess {
   readonly connect: readonly Address[];
 }
 
-/** The status report of one server, or the error that occurred while fetching it. */
 export interface ReportResult {
   readonly address: Address;
   readonly report: KvReport | undefined;

@@ -14,7 +14,6 @@ import type { ServerMessage, SupervisorCommand } from './supervisorMessages.js';
 /** How a server stops: `handOver` transfers leadership first, and `now` does not. */
 export type StopMode = 'handOver' | 'now';
 
-/** Receives a server's reports, and requests its shutdown. */
 export interface Supervisor {
   report(report: ServerMessage): void;
   /** Calls `stop` when the server should stop, possibly more than once. */

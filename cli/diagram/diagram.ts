@@ -33,13 +33,11 @@ export interface DiagramOptions {
   readonly role?: string;
   /** The id of a state, or a suffix of it. Only that state and its descendants are drawn. */
   readonly state?: string;
-  /** The number of levels of states to draw. */
   readonly depth?: number;
   /** Whether invoked machines are drawn. */
   readonly children?: boolean;
   /** The path of a file with counts of instances by state. */
   readonly instances?: string;
-  /** The names of the states to mark as active. */
   readonly active?: readonly string[];
   /** The path of a file with transition coverage. */
   readonly coverage?: string;

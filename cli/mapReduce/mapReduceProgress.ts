@@ -36,7 +36,6 @@ export function skippedLine({ name, from, to, reason }: LeftOut): string {
   return `skipped: ${formatLocation({ name, from, to })}: ${oneLine(reason)}`;
 }
 
-/** Formats the progress as lines for a terminal. */
 export function jobProgressLines(progress: JobProgress): string[] {
   const { stages, reissues, mappedBytes, inputBytes, elapsedMs } = progress;
   const seconds = elapsedMs / 1_000;
@@ -69,7 +68,6 @@ function timeLeftLines({ state, stages, elapsedMs }: JobProgress): string[] {
   return [`about ${Math.ceil((elapsedMs * remaining) / done / 1_000)} s left`];
 }
 
-/** Formats the summary of a completed job. */
 export function jobSummaryLines(progress: JobProgress, plan: JobPlan): string[] {
   const { stages, reissues, skipped, inputBytes, elapsedMs } = progress;
   const seconds = elapsedMs / 1_000;

@@ -42,9 +42,7 @@ export async function replay(file: string, options: ReplayOptions): Promise<void
 }
 
 export interface PageFilesOptions {
-  /** The path of the HTML page. */
   readonly html?: string;
-  /** The path of the SVG diagram. */
   readonly svg?: string;
   /**
    * The number of forks (alternative continuations of the run) that the HTML page shows for each of

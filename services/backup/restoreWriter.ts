@@ -54,7 +54,6 @@ export interface RestoreTarget {
   /** The group's name in the backup. */
   readonly group: string;
   readonly id: ServerId;
-  /** The name of the server's Raft cluster. */
   readonly cluster: string;
   /** The addresses of the group's initial members by id, including this server. */
   readonly servers: Readonly<Record<ServerId, string>>;

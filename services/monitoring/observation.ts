@@ -9,11 +9,9 @@ import type { HistogramData } from './histogram.js';
 export interface Observation {
   /** When the observation was made, in ms since 1970. */
   readonly atMs: number;
-  /** The state of each Raft server in the process. */
   readonly servers: readonly ServerObservation[];
   /** The statistics of each source of client commands: a Redis front end or an embedded server. */
   readonly commands: readonly CommandObservation[];
-  /** The state of each key-value server in the process. */
   readonly services: readonly KvObservation[];
 }
 
@@ -83,9 +81,7 @@ export interface RedisStatistics {
   /** The number of connections that were rejected because of the `maxclients` limit. */
   readonly rejectedConnections: number;
   readonly failedLogins: number;
-  /** The number of connections that failed their TLS handshake. */
   readonly failedHandshakes?: number | undefined;
-  /** The number of commands that the ACL denied. */
   readonly deniedCommands?: number | undefined;
   /** When the certificates expire, in ms since 1970, by purpose: `redis`, `redis_ca`. */
   readonly certificateExpiries?: Readonly<Record<string, number>> | undefined;

@@ -6,7 +6,6 @@ import { tableLines } from '../../table.js';
 import { gapMs, longestGap } from '../availabilityGaps.js';
 
 export interface MemberStep {
-  /** Number of servers to add. */
   readonly joining: number;
   /** The role of the server to remove, if any. */
   readonly leaving?: 'leader' | 'follower';
@@ -40,7 +39,6 @@ export interface MemberChange {
   readonly leaving: ServerIndex | undefined;
 }
 
-/** Returns the arguments of the `raftchart member` command for a change. */
 export function memberArgs(
   { joining, leaving }: MemberChange,
   addressOf: (server: ServerIndex) => string,

@@ -12,7 +12,6 @@ import { randomStreams } from '../randomStreams.js';
 import { violationLine } from '../verify.js';
 import type { ClientWorkload } from './reconnectingClients.js';
 
-/** The outcome of an INCR, with the returned value if it was acknowledged. */
 export type IncrementOutcome =
   | { readonly type: 'done'; readonly value: number }
   | { readonly type: 'notDone' | 'unknown' };

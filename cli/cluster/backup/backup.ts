@@ -13,7 +13,6 @@ import { sizeText } from '../shards/shardsTable.js';
 import { isPipe, openInput, Progress, runInterruptible, writeOutput } from './streams.js';
 
 export interface BackupCommandOptions extends ServersOptions {
-  /** Whether to verify an existing backup file instead of taking a backup. */
   readonly verify?: boolean;
 }
 

@@ -27,7 +27,6 @@ export interface ProcessResult extends ReportResult {
   readonly isFromConnectOption: boolean;
 }
 
-/** One server of a group. */
 export interface GroupServer {
   readonly id: ServerId | undefined;
   /** The server's process. Undefined if its Redis address is unknown or unusable from here. */

@@ -9,7 +9,6 @@ type Addresses = Readonly<Record<ServerId, string>>;
 
 const newServerHelp = 'id and address of a server started with "raftchart serve --join"';
 
-/** Adds the `member` subcommands, and calls `addConnectOptions` on each. */
 export function addMemberCommands(
   raftchart: Command,
   actions: Actions,

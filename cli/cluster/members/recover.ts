@@ -104,7 +104,6 @@ async function lastWrittenMs(folder: string): Promise<number> {
   return maxOf([0, ...(await Promise.all(times))]);
 }
 
-/** An inspected data folder: its path, its Raft state and its modification time. */
 export interface InspectedFolder {
   readonly folder: string;
   readonly survey: FolderSurvey;

@@ -11,7 +11,6 @@ interface RemoveOptions extends ShardsOptions {
   readonly acceptLoss?: boolean;
 }
 
-/** Adds the `shards` subcommands, and calls `addConnectOptions` on each. */
 export function addShardsCommands(
   raftchart: Command,
   actions: Actions,

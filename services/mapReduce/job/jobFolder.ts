@@ -2,7 +2,6 @@
 
 export const jobFolderPrefix = '.mapreduce-';
 
-/** Whether a file name is that of a job output. */
 export function isOutputName(name: string): boolean {
   return /^mr-out-\d+$/u.test(name);
 }

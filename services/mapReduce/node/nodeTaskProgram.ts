@@ -20,7 +20,6 @@ export interface TaskRequest {
 
 /** A message to the parent. */
 export type TaskReport =
-  /** The process is ready for tasks. */
   | { readonly type: 'ready' }
   /** The task's output is durable. `token` distinguishes this from messages that the app sends. */
   | { readonly type: 'done'; readonly token: number }

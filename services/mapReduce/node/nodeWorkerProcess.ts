@@ -54,7 +54,6 @@ export class WorkerProcess {
   readonly started: Promise<boolean>;
   /** Resolves with a description of the cause when the process has ended. */
   readonly ended: Promise<string>;
-  /** Aborts when the process has ended. */
   readonly endSignal: AbortSignal;
   readonly #child: ChildProcess;
   readonly #crashNote = new CrashNoteFile();

@@ -8,7 +8,6 @@ import { type KeyValues, pairLine } from './pairLine.js';
 /** The size of the write buffer, in characters. */
 const bufferLength = 64 * 1024;
 
-/** The temporary name of a file while it is being written. */
 export function temporaryPath(path: string): string {
   return `${path}.part`;
 }
