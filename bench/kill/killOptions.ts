@@ -18,7 +18,7 @@ const scenarioNames: readonly ScenarioName[] = [
 export interface KillOptions {
   /** The scenarios to run, in order. */
   readonly runs: readonly ScenarioName[];
-  /** Number of leader kills in the `faults` scenario. */
+  /** Number of leader kills in a trial. A case replaces it with `kills`. */
   readonly rounds: number;
   /** Number of rounds for each fault other than leader kills. */
   readonly repeats: number;

@@ -6,6 +6,7 @@ import { defaultSettings } from '../../machines/settings.js';
 import { draw } from '../../sim/random.js';
 import { median } from '../percentile.js';
 import { type Gap, gapMs, gapsWithin, longestGap } from './availabilityGaps.js';
+import type { KillOptions } from './killOptions.js';
 import { randomStreams } from './randomStreams.js';
 
 /**
@@ -67,13 +68,7 @@ export interface Outage {
   readonly toMs: number;
 }
 
-export interface RoundPlanOptions {
-  /** Number of leader kills. */
-  readonly rounds: number;
-  /** Number of rounds for each fault other than leader kills. */
-  readonly repeats: number;
-  readonly seed: number;
-}
+export type RoundPlanOptions = Pick<KillOptions, 'rounds' | 'repeats' | 'seed'>;
 
 const quietMsMin = 1_200;
 const quietMsMax = 1_600;

@@ -6,6 +6,7 @@ import type { Print } from '../table.js';
 import { Workers } from './appending/workers.js';
 import { countsPerBin } from './availabilityGaps.js';
 import { AppendHistory } from './history.js';
+import type { KillOptions } from './killOptions.js';
 import {
   gapsOfRounds,
   type Outage,
@@ -14,7 +15,6 @@ import {
   plannedRounds,
   type Round,
   type RoundGaps,
-  type RoundPlanOptions,
 } from './rounds.js';
 import { roundLine } from './summary.js';
 
@@ -25,13 +25,6 @@ export interface TrialResult {
   readonly gaps: readonly RoundGaps[];
 }
 
-export interface TrialOptions extends RoundPlanOptions {
-  /** How long servers stay suspended or followers stay down. */
-  readonly seconds: number;
-  /** Delay between a response and the connection's next request. */
-  readonly pauseMs: number;
-}
-
 /**
  * Runs the rounds on a running cluster, and prints a line for each. `startWorkers` adds the workers
  * and returns their description. Rejects if the cluster does not recover.
@@ -39,7 +32,7 @@ export interface TrialOptions extends RoundPlanOptions {
 export async function runTrial<Cluster extends ProcessCluster>(
   cluster: Cluster,
   startWorkers: (workers: Workers, cluster: Cluster, seed: number) => string,
-  options: TrialOptions,
+  options: KillOptions,
   print: Print,
 ): Promise<TrialResult> {
   const { seed, pauseMs } = options;
@@ -139,7 +132,7 @@ const cooldownMs = 500;
 /** Runs all rounds. Rejects if the cluster does not recover from a fault. */
 async function runRounds(
   cluster: ProcessCluster,
-  options: TrialOptions,
+  options: KillOptions,
   onRound: (round: Round) => void,
 ): Promise<Round[]> {
   const stallMonitor = new StallMonitor();
@@ -168,7 +161,7 @@ async function runRounds(
 async function runRound(
   cluster: ProcessCluster,
   plannedRound: PlannedRound,
-  { seconds }: TrialOptions,
+  { seconds }: KillOptions,
   finishPreviousRound: (endedMs: number) => void,
 ): Promise<UnfinishedRound> {
   const statusBefore = await cluster.waitUntilCaughtUp();

@@ -20,10 +20,7 @@ export const stopTimeoutMs = 5_000;
 
 /** How many characters from the end of a server's stderr are kept. */
 const stderrCharsMax = 8_192;
-/**
- * How long a stopping server waits for client requests in flight. It is less than {@link
- * stopTimeoutMs}.
- */
+/** How long a stopping server waits for requests in flight. It is below {@link stopTimeoutMs}. */
 const drainMs = 2_000;
 
 /** The options that `start` passes on to the `serve` command of each server. */

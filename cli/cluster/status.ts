@@ -3,6 +3,7 @@ import process from 'node:process';
 import type { KvReport } from '../../services/kv/server/kvReport.js';
 import { addressText } from '../optionValues.js';
 import { repeatUntilAborted } from '../polling.js';
+import type { JsonOption } from '../terminal/printResult.js';
 import { LinesInPlace } from '../terminal/redrawLines.js';
 import { StopSignals } from '../terminal/stopSignals.js';
 import { type Column, leftColumn, textTable } from '../terminal/textTable.js';
@@ -24,9 +25,7 @@ import {
   type ServersOptions,
 } from './serverReports.js';
 
-export interface StatusOptions extends ServersOptions {
-  /** Prints one JSON document instead of a table. */
-  readonly json?: boolean;
+export interface StatusOptions extends ServersOptions, JsonOption {
   /** Repeats every second, until a signal arrives or stdout is closed. */
   readonly watch?: boolean;
 }

@@ -30,10 +30,7 @@ const transferTimeoutMs = 10_000;
 const pollIntervalMs = 10;
 const replyTimeoutMs = 2_000;
 
-/**
- * Transfers leadership, and prints the new leader and the time taken. Rejects with a {@link
- * CliError} on failure.
- */
+/** Prints the new leader and the time taken. Rejects with a {@link CliError} on failure. */
 export async function transferLeadership(givenOptions: TransferOptions): Promise<void> {
   const options = await locateGroup(givenOptions);
   const { to, group } = options;

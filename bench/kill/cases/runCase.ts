@@ -8,8 +8,9 @@ import { RaftchartCluster } from '../../harness/raftchartCluster.js';
 import { type Print, tableLines } from '../../table.js';
 import { addAppenders, addEtcdAppenders, tagKeys } from '../appending/workers.js';
 import { gapMs, gapsWithin } from '../availabilityGaps.js';
+import type { KillOptions } from '../killOptions.js';
 import { takeReadings } from '../readFinalValues.js';
-import { runTrial, type TrialOptions, type TrialResult } from '../trial.js';
+import { runTrial, type TrialResult } from '../trial.js';
 import { type ValuesReading, verifyReadings } from '../verify.js';
 import { EtcdClient } from './etcdClient.js';
 import type { BackgroundContext, EtcdSetup, KillCase, SystemClient } from './killCases.js';
@@ -17,7 +18,7 @@ import type { BackgroundContext, EtcdSetup, KillCase, SystemClient } from './kil
 /** Runs one case in `folder`, and returns a message for each violated guarantee. */
 export async function runCase(
   killCase: KillCase,
-  options: TrialOptions,
+  options: KillOptions,
   folder: string,
   print: Print,
 ): Promise<readonly string[]> {
@@ -40,7 +41,7 @@ export async function runCase(
 
 async function runRaftchartTrial(
   { preload, startBackground }: KillCase,
-  options: TrialOptions,
+  options: KillOptions,
   folder: string,
   print: Print,
 ): Promise<TrialResult & { readonly violations: readonly string[] }> {
@@ -68,7 +69,7 @@ function withOnlyTagKeys({ source, values }: ValuesReading): ValuesReading {
 async function runEtcdTrial(
   { startBackground }: KillCase,
   etcdSetup: EtcdSetup,
-  options: TrialOptions,
+  options: KillOptions,
   folder: string,
   print: Print,
 ): Promise<TrialResult> {

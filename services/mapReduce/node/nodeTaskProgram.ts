@@ -7,14 +7,12 @@ import { type Assignment, errorMessageOf, RecordFailure } from '../job/assignmen
 import type { ByteRange } from '../job/jobPlan.js';
 import { addErrorLocation } from '../loading/nodeErrorLocation.js';
 import { CrashNote, crashNoteDescriptor } from '../tasks/nodeCrashNote.js';
+import type { TaskRunnerOptions } from '../tasks/nodeTaskRunner.js';
 import { createTaskRunner } from '../tasks/nodeTaskRunner.js';
 import { startParentWatchdog } from './nodeParentWatchdog.js';
 
 /** A message from the parent: the task to run. */
-export interface TaskRequest {
-  readonly jobName: string;
-  /** The approximate size of the buffer for key-value pairs, in bytes. Default: 64 MiB. */
-  readonly bytesMax?: number | undefined;
+export interface TaskRequest extends Pick<TaskRunnerOptions, 'jobName' | 'bytesMax'> {
   readonly assignment: Assignment;
 }
 

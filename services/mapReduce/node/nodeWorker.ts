@@ -13,9 +13,7 @@ import { boardAt, jobAt } from '../mapReduceMachines.js';
 import { createTaskRunner } from '../tasks/nodeTaskRunner.js';
 import { waitForState, waitForTask, workOnce } from '../worker.js';
 
-interface WorkerLoopOptions {
-  /** The connection to the coordinator: a client, a server or a cluster. */
-  readonly connection: ActorConnection;
+interface WorkerLoopOptions extends Pick<RunWorkerOptions, 'connection'> {
   /** The worker's unique name. */
   readonly worker: string;
   /** Stops the worker after its current task, without reporting that task. */
