@@ -20,9 +20,8 @@ import type { AccessControl } from '../access/accessControl.js';
 import { type AclUser, fromBytewise } from '../access/aclFile.js';
 import {
   type CommandHandler,
-  command,
+  commandFactory,
   container,
-  noKeys,
   type RedisCommand,
   subcommandOf,
   withSubcommands,
@@ -133,17 +132,14 @@ export function aclCommands(table: () => readonly RedisCommand[]): readonly Redi
     const denial = user.permissions.denialOf(target, nestedRequest);
     session.reply(denial === undefined ? ok : bulkText(denialText(denial, target.name)));
   };
-  const flags = 'noscript loading stale';
-  const admin = (usage: string, arity: number, summary: string, run: CommandHandler) =>
-    command(`acl|${usage}`, arity, `admin ${flags}`, noKeys, summary, run);
+  const subcommand = commandFactory('noscript loading stale', 'acl');
+  const admin = commandFactory('admin noscript loading stale', 'acl');
   return [
     container('acl', -2, 'Shows the users of this process.', [
-      command('acl|whoami', 2, flags, noKeys, 'Returns the user of this connection.', whoAmI),
-      command(
-        'acl|cat [category]',
+      subcommand('whoami', 2, 'Returns the user of this connection.', whoAmI),
+      subcommand(
+        'cat [category]',
         -2,
-        flags,
-        noKeys,
         'Lists the categories, or the commands of one.',
         listCategories,
       ),

@@ -20,8 +20,7 @@ import {
 } from '../../protocol/request.js';
 import { hostOf } from '../access/accessControl.js';
 import { defaultUserName, fromBytewise } from '../access/aclFile.js';
-import type { RedisSession } from '../session.js';
-import { redisVersion } from '../session.js';
+import { type RedisSession, redisVersion } from '../session.js';
 import { redisModeOf } from '../slotMap.js';
 import type { CommandHandler } from './command.js';
 
@@ -65,7 +64,6 @@ export const hello: CommandHandler = (request, session) => {
   else session.reply(session.client.user === undefined ? notAuthenticated : completeHello());
 };
 
-/** Applies the settings of a HELLO, and returns its reply. */
 function applyHello(session: RedisSession, version: 2 | 3, name: string | undefined): Reply {
   const { client } = session;
   client.name = name ?? client.name;

@@ -22,9 +22,8 @@ import type { ClientState, RedisSession } from '../session.js';
 import { auth, badClientName, hello, isPrintableWord } from './authentication.js';
 import {
   type CommandHandler,
-  command,
+  commandFactory,
   container,
-  noKeys,
   type RedisCommand,
   submit,
   withHandler,
@@ -37,38 +36,35 @@ const clientTypes = ['normal', 'master', 'replica', 'slave', 'pubsub'];
 
 const listClients: CommandHandler = (request, session) => {
   const filter = parseListFilter(request);
-  if ('error' in filter) return session.reply(filter.error);
+  if (typeof filter !== 'function') return session.reply(filter);
   const nowMs = session.frontEnd.port.wallMs();
   let text = '';
   for (const client of session.frontEnd.clients.values()) {
-    if (filter.matches(client)) text += formatClientLine(client, nowMs);
+    if (filter(client)) text += formatClientLine(client, nowMs);
   }
   session.reply(verbatim(text));
 };
 
-function parseListFilter(request: Request): { matches: ClientFilter } | { error: Reply } {
-  if (request.count === 2) return { matches: () => true };
+function parseListFilter(request: Request): ClientFilter | Reply {
+  if (request.count === 2) return () => true;
   const word = keyword(request, 2);
   if (request.count === 4 && word === 'type') return parseTypeFilter(request, 3);
-  if (request.count < 4 || word !== 'id') return { error: syntaxError };
+  if (request.count < 4 || word !== 'id') return syntaxError;
   const ids = new Set<number | bigint>();
   for (let index = 3; index < request.count; index++) {
     const id = integerArgument(request, index);
-    if (id === undefined) return { error: errorReply('ERR Invalid client ID') };
+    if (id === undefined) return errorReply('ERR Invalid client ID');
     ids.add(id);
   }
-  return { matches: (client) => ids.has(client.id) };
+  return (client) => ids.has(client.id);
 }
 
 const killClients: CommandHandler = (request, session) => {
   if (request.count === 3) {
     // This is the legacy form, `CLIENT KILL address`. It may kill the caller's own connection.
     const address = argumentText(request, 2);
-    const killedCount = killMatchingClients(
-      session,
-      [(client) => client.address === address],
-      false,
-    );
+    const hasAddress: ClientFilter = (client) => client.address === address;
+    const killedCount = killMatchingClients(session, [hasAddress], false);
     return session.reply(killedCount === 0 ? errorReply('ERR No such client') : ok);
   }
   const filters: ClientFilter[] = [];
@@ -81,8 +77,8 @@ const killClients: CommandHandler = (request, session) => {
       skipsCaller = choice === 'yes';
     } else {
       const filter = parseKillFilter(request, index, session);
-      if ('error' in filter) return session.reply(filter.error);
-      filters.push(filter.matches);
+      if (typeof filter !== 'function') return session.reply(filter);
+      filters.push(filter);
     }
   }
   session.reply(integer(killMatchingClients(session, filters, skipsCaller)));
@@ -92,51 +88,43 @@ function parseKillFilter(
   request: Request,
   index: number,
   session: RedisSession,
-): { matches: ClientFilter } | { error: Reply } {
+): ClientFilter | Reply {
   const text = argumentText(request, index + 1);
   const value = integerArgument(request, index + 1);
   switch (keyword(request, index)) {
     case 'id':
-      if (value === undefined || value < 1) {
-        return { error: errorReply('ERR client-id should be greater than 0') };
-      }
-      return { matches: (client) => client.id === value };
+      if (value === undefined || value < 1)
+        return errorReply('ERR client-id should be greater than 0');
+      return (client) => client.id === value;
     case 'addr':
-      return { matches: (client) => client.address === text };
+      return (client) => client.address === text;
     case 'laddr':
-      return { matches: (client) => client.localAddress === text };
+      return (client) => client.localAddress === text;
     case 'type':
       return parseTypeFilter(request, index + 1);
     case 'user': {
       const name = toBytewise(text);
-      if (session.frontEnd.access.users.has(name))
-        return { matches: (client) => client.user?.name === name };
-      return { error: errorReply(`ERR No such user '${text}'`) };
+      if (session.frontEnd.access.users.has(name)) return (client) => client.user?.name === name;
+      return errorReply(`ERR No such user '${text}'`);
     }
     case 'maxage': {
-      if (value === undefined) {
-        return { error: errorReply('ERR maxage is not an integer or out of range') };
-      }
-      if (value <= 0) return { error: errorReply('ERR maxage should be greater than 0') };
+      if (value === undefined) return errorReply('ERR maxage is not an integer or out of range');
+      if (value <= 0) return errorReply('ERR maxage should be greater than 0');
       const connectedBeforeMs = session.frontEnd.port.wallMs() - Number(value) * 1000;
-      return { matches: (client) => client.connectedMs <= connectedBeforeMs };
+      return (client) => client.connectedMs <= connectedBeforeMs;
     }
     default:
-      return { error: syntaxError };
+      return syntaxError;
   }
 }
 
 const typeOf = ({ subscriber }: ClientState): string =>
   subscriber?.isSubscribed === true ? 'pubsub' : 'normal';
 
-function parseTypeFilter(
-  request: Request,
-  index: number,
-): { matches: ClientFilter } | { error: Reply } {
+function parseTypeFilter(request: Request, index: number): ClientFilter | Reply {
   const type = keyword(request, index);
-  if (clientTypes.includes(type)) return { matches: (client) => typeOf(client) === type };
-  const typeName = argumentText(request, index);
-  return { error: errorReply(`ERR Unknown client type '${typeName}'`) };
+  if (clientTypes.includes(type)) return (client) => typeOf(client) === type;
+  return errorReply(`ERR Unknown client type '${argumentText(request, index)}'`);
 }
 
 function killMatchingClients(
@@ -267,32 +255,20 @@ const unblockClient: CommandHandler = (request, session) => {
   session.reply(integer(waiter === undefined ? 0 : 1));
 };
 
-const subcommandFlags = 'noscript loading stale';
-const preAuthFlags = 'noscript loading stale fast no_auth';
-const subcommand = (name: string, arity: number, summary: string, run: CommandHandler) =>
-  command(`client|${name}`, arity, subcommandFlags, noKeys, summary, run);
-const adminSubcommand: typeof subcommand = (name, arity, summary, run) =>
-  command(`client|${name}`, arity, `admin ${subcommandFlags}`, noKeys, summary, run);
+const preAuthCommand = commandFactory('noscript loading stale fast no_auth');
+const subcommand = commandFactory('noscript loading stale', 'client');
+const adminSubcommand = commandFactory('admin noscript loading stale', 'client');
 
 export const clientCommands: readonly RedisCommand[] = [
-  command(
+  preAuthCommand(
     'hello [protover] [AUTH username password] [SETNAME clientname]',
     -1,
-    preAuthFlags,
-    noKeys,
     'Selects the protocol version.',
     hello,
   ),
-  command(
-    'auth [username] password',
-    -2,
-    preAuthFlags,
-    noKeys,
-    'Authenticates the connection.',
-    auth,
-  ),
-  command('quit', -1, preAuthFlags, noKeys, 'Closes the connection.', quit),
-  command('reset', 1, preAuthFlags, noKeys, 'Resets the connection.', reset),
+  preAuthCommand('auth [username] password', -2, 'Authenticates the connection.', auth),
+  preAuthCommand('quit', -1, 'Closes the connection.', quit),
+  preAuthCommand('reset', 1, 'Resets the connection.', reset),
   withHandler(selectCommand, select),
   container('client', -2, 'Manages the connections of this server.', [
     subcommand('id', 2, 'Returns the id of this connection.', clientId),

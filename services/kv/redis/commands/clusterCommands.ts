@@ -25,7 +25,14 @@ import { commandFromFields, encodeCommand, operation } from '../../store/kvComma
 import { hashRangeOf, rangeArguments } from '../../store/slotRanges.js';
 import type { RedisSession } from '../session.js';
 import { endpointOf, type SlotGroup, type SlotProcess, standaloneSlotMap } from '../slotMap.js';
-import { type CommandHandler, command, container, noKeys, type RedisCommand } from './command.js';
+import {
+  type CommandHandler,
+  command,
+  commandFactory,
+  container,
+  noKeys,
+  type RedisCommand,
+} from './command.js';
 
 /** The cluster as one connection sees it. */
 export interface ClusterView {
@@ -281,79 +288,40 @@ const markClusterAware: CommandHandler = (_request, session) => {
   session.reply(ok);
 };
 
-const staleFlags = 'stale';
-/** The flags of commands that reply asynchronously. They cannot be queued inside MULTI. */
-const asyncFlags = 'stale no_multi';
-const connectionFlags = 'loading stale fast @connection';
+const subcommand = commandFactory('stale', 'cluster');
+const readSubcommand = commandFactory('readonly stale', 'cluster');
+/** Defines a subcommand that replies asynchronously. It cannot be queued inside MULTI. */
+const asyncSubcommand = commandFactory('stale no_multi', 'cluster');
 
-const subcommand = (
-  name: string,
-  arity: number,
-  flags: string,
-  summary: string,
-  run: CommandHandler,
-) => command(`cluster|${name}`, arity, flags, noKeys, summary, run);
+/** Defines a command whose only effect is to mark the client as cluster-aware. */
+const markerCommand = (name: string, flags: string) =>
+  command(name, 1, flags, noKeys, 'Marks the client as cluster-aware.', markClusterAware);
 
 export const clusterCommands: readonly RedisCommand[] = [
   container('cluster', -2, 'Describes which processes serve which slots.', [
-    subcommand(
+    asyncSubcommand(
       'slots',
       2,
-      asyncFlags,
       'Lists slot ranges and their processes.',
       topologyHandler(slotsReply),
     ),
-    subcommand(
+    asyncSubcommand(
       'shards',
       2,
-      asyncFlags,
       'Lists groups, slots and processes.',
       topologyHandler(shardsReply),
     ),
-    subcommand(
-      'nodes',
-      2,
-      asyncFlags,
-      'Lists processes and their slots.',
-      topologyHandler(nodesReply),
-    ),
-    subcommand('info', 2, asyncFlags, 'Reports whether every slot is served.', info),
-    subcommand('myid', 2, staleFlags, 'The id of this process.', myId),
-    subcommand('keyslot key', 3, staleFlags, 'The slot of a key.', keySlotOf),
-    subcommand(
-      'countkeysinslot slot',
-      3,
-      'readonly stale',
-      'Counts the keys in a slot.',
-      countKeys,
-    ),
-    subcommand('getkeysinslot slot count', 4, 'readonly stale', 'Keys of a slot.', getKeys),
-    subcommand('replicas node-id', 3, asyncFlags, 'Lists the followers of a process.', replicas),
-    subcommand('count-failure-reports node-id', 3, asyncFlags, 'Always 0.', failureReports),
-    subcommand('links', 2, staleFlags, 'Always empty: there is no cluster bus.', listLinks),
+    asyncSubcommand('nodes', 2, 'Lists processes and their slots.', topologyHandler(nodesReply)),
+    asyncSubcommand('info', 2, 'Reports whether every slot is served.', info),
+    subcommand('myid', 2, 'The id of this process.', myId),
+    subcommand('keyslot key', 3, 'The slot of a key.', keySlotOf),
+    readSubcommand('countkeysinslot slot', 3, 'Counts the keys in a slot.', countKeys),
+    readSubcommand('getkeysinslot slot count', 4, 'Keys of a slot.', getKeys),
+    asyncSubcommand('replicas node-id', 3, 'Lists the followers of a process.', replicas),
+    asyncSubcommand('count-failure-reports node-id', 3, 'Always 0.', failureReports),
+    subcommand('links', 2, 'Always empty: there is no cluster bus.', listLinks),
   ]),
-  command(
-    'readonly',
-    1,
-    connectionFlags,
-    noKeys,
-    'Marks the client as cluster-aware.',
-    markClusterAware,
-  ),
-  command(
-    'readwrite',
-    1,
-    connectionFlags,
-    noKeys,
-    'Marks the client as cluster-aware.',
-    markClusterAware,
-  ),
-  command(
-    'asking',
-    1,
-    'fast @connection',
-    noKeys,
-    'Marks the client as cluster-aware.',
-    markClusterAware,
-  ),
+  markerCommand('readonly', 'loading stale fast @connection'),
+  markerCommand('readwrite', 'loading stale fast @connection'),
+  markerCommand('asking', 'fast @connection'),
 ];

@@ -12,7 +12,7 @@ import { type Keys, noKeys } from '../../store/commands/keyPositions.js';
 import { firstQueryOpcode } from '../../store/kvCommand.js';
 import type { RedisSession } from '../session.js';
 
-export { allArgumentsKeys, noKeys, oneKey } from '../../store/commands/keyPositions.js';
+export { allArgumentsKeys, noKeys } from '../../store/commands/keyPositions.js';
 
 /**
  * Handles a command. It must make exactly one call to the session's `reply`, `execute` or `query`,
@@ -51,6 +51,16 @@ export function command(
     summary,
   });
   return { ...info, run, subcommands: [] };
+}
+
+/**
+ * Returns a shorthand for `command` that defines commands with these flags and no keys. If `parent`
+ * is given, they are its subcommands.
+ */
+export function commandFactory(flags: string, parent?: string) {
+  const prefix = parent === undefined ? '' : `${parent}|`;
+  return (usage: string, arity: number, summary: string, run: CommandHandler): RedisCommand =>
+    command(prefix + usage, arity, flags, noKeys, summary, run);
 }
 
 /** Defines a command with subcommands. `run`, if given, handles a call without a subcommand. */

@@ -50,7 +50,6 @@ export interface ArgumentSpec {
   readonly isMultiple?: boolean;
 }
 
-/** Returns the arguments that a syntax describes. */
 export function commandArguments(syntax: string): readonly ArgumentSpec[] {
   return new SyntaxReader(syntax.match(tokenPattern) ?? []).parseAlternatives();
 }

@@ -26,7 +26,7 @@ import { hasArity } from '../../store/commands/commandInfo.js';
 import { keyIndexes } from '../../store/commands/keyPositions.js';
 import {
   type CommandHandler,
-  command,
+  commandFactory,
   container,
   noKeys,
   type RedisCommand,
@@ -57,8 +57,7 @@ export function introspectionCommands(
   };
   const handleGetKeys: CommandHandler = (request, session) =>
     session.reply(getKeysReply(table(), request));
-  const subcommand = (name: string, arity: number, summary: string, run: CommandHandler) =>
-    command(`command|${name}`, arity, 'loading stale @connection', noKeys, summary, run);
+  const subcommand = commandFactory('loading stale @connection', 'command');
   const subcommands = [
     subcommand('count', 2, 'Returns the number of commands.', handleCount),
     subcommand('docs [command-name...]', -2, 'Returns the documentation of commands.', handleDocs),
@@ -80,10 +79,7 @@ function namedCommands(
   request: Request,
 ): (RedisCommand | undefined)[] {
   const byName = new Map(withSubcommands(table).map((entry) => [entry.name, entry]));
-  const found: (RedisCommand | undefined)[] = [];
-  for (let index = 2; index < request.count; index++)
-    found.push(byName.get(keyword(request, index)));
-  return found;
+  return Array.from({ length: request.count - 2 }, (_, i) => byName.get(keyword(request, i + 2)));
 }
 
 /**
@@ -125,19 +121,16 @@ function docsReply(entries: readonly RedisCommand[]): Reply {
 /** COMMAND LIST [FILTERBY PATTERN pattern | ACLCAT category | MODULE name]. */
 function listReply(table: readonly RedisCommand[], request: Request): Reply {
   const entries = withSubcommands(table);
-  const names = entries.map((entry) => entry.name);
-  if (request.count === 2) return array(names.map(bulkText));
+  const namesWhere = (matches: (entry: RedisCommand) => boolean) =>
+    array(entries.filter(matches).map(({ name }) => bulkText(name)));
+  if (request.count === 2) return namesWhere(() => true);
   if (request.count !== 5 || keyword(request, 2) !== 'filterby') return syntaxError;
   const pattern = argumentText(request, 4);
   switch (keyword(request, 3)) {
     case 'pattern':
-      return array(names.filter((name) => globMatch(pattern, name)).map(bulkText));
+      return namesWhere(({ name }) => globMatch(pattern, name));
     case 'aclcat':
-      return array(
-        entries
-          .filter(({ categories }) => categories.includes(pattern.toLowerCase()))
-          .map(({ name }) => bulkText(name)),
-      );
+      return namesWhere(({ categories }) => categories.includes(pattern.toLowerCase()));
     case 'module':
       return emptyArray;
     default:

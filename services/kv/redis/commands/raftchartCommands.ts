@@ -5,7 +5,7 @@ import { bulk, bulkText, errorReply, integer, ok, type Reply } from '../../proto
 import { argumentText, keyword, type Request } from '../../protocol/request.js';
 import type { ServerAdmin } from '../commandPort.js';
 import type { RedisSession } from '../session.js';
-import { type CommandHandler, command, container, noKeys, type RedisCommand } from './command.js';
+import { type CommandHandler, commandFactory, container, type RedisCommand } from './command.js';
 
 /**
  * RAFTCHART TRANSFER [server [group]]. Replies once the leadership transfer has started. RAFTCHART
@@ -135,90 +135,60 @@ function toJson(value: object): string {
   return JSON.stringify(value, (_name, inner: unknown) => inner ?? null);
 }
 
-const adminFlags = 'admin noscript loading stale';
-/** The flags of commands that reply asynchronously. They cannot be queued inside MULTI. */
-const asyncFlags = `${adminFlags} no_multi`;
+const subcommand = commandFactory('admin noscript loading stale', 'raftchart');
+/** Defines a subcommand that replies asynchronously. It cannot be queued inside MULTI. */
+const asyncSubcommand = commandFactory('admin noscript loading stale no_multi', 'raftchart');
 
 export const operatorCommands: readonly RedisCommand[] = [
   container('raftchart', -2, 'Administers this server.', [
-    command(
-      'raftchart|status [group]',
+    subcommand('status [group]', -2, 'Returns the status as JSON.', reportStatus),
+    subcommand('snapshot [group]', -2, 'Starts a snapshot.', snapshot),
+    subcommand(
+      'transfer [server] [group]',
       -2,
-      adminFlags,
-      noKeys,
-      'Returns the status as JSON.',
-      reportStatus,
-    ),
-    command('raftchart|snapshot [group]', -2, adminFlags, noKeys, 'Starts a snapshot.', snapshot),
-    command(
-      'raftchart|transfer [server] [group]',
-      -2,
-      adminFlags,
-      noKeys,
       'Starts a leadership transfer, to the given server or to the most up-to-date one.',
       transfer,
     ),
-    command(
-      'raftchart|members [group]',
-      -2,
-      adminFlags,
-      noKeys,
-      'Returns the members as JSON.',
-      members,
-    ),
-    command(
-      'raftchart|change change [group]',
+    subcommand('members [group]', -2, 'Returns the members as JSON.', members),
+    asyncSubcommand(
+      'change change [group]',
       -3,
-      asyncFlags,
-      noKeys,
       'Starts a membership change, given as JSON, and returns its log index.',
       changeMembers,
     ),
-    command(
-      'raftchart|shards',
+    asyncSubcommand(
+      'shards',
       2,
-      asyncFlags,
-      noKeys,
       'Returns the assignment of slots to groups as JSON.',
       clusterReport('shards'),
     ),
-    command(
-      'raftchart|groups',
+    asyncSubcommand(
+      'groups',
       2,
-      asyncFlags,
-      noKeys,
       'Returns the servers of all groups and their addresses as JSON.',
       clusterReport('groups'),
     ),
-    command(
-      'raftchart|preview event',
+    asyncSubcommand(
+      'preview event',
       3,
-      asyncFlags,
-      noKeys,
       'Returns the moves that a change of the shard plan would cause, as JSON.',
       planRequest('preview'),
     ),
-    command(
-      'raftchart|check',
+    asyncSubcommand(
+      'check',
       2,
-      asyncFlags,
-      noKeys,
       'Returns the faults of slot ownership, and their repairs, as JSON.',
       clusterReport('check'),
     ),
-    command(
-      'raftchart|backup offset',
+    asyncSubcommand(
+      'backup offset',
       3,
-      asyncFlags,
-      noKeys,
       'Returns the bytes of a backup from an offset on. Offset 0 starts the backup.',
       backup,
     ),
-    command(
-      'raftchart|plan event',
+    asyncSubcommand(
+      'plan event',
       3,
-      asyncFlags,
-      noKeys,
       'Changes the shard plan by an event, given as JSON.',
       planRequest('plan'),
     ),

@@ -14,7 +14,14 @@ import {
 import { argumentText, keyword, type Request } from '../../protocol/request.js';
 import { type ClientState, type FrontEnd, redisVersion } from '../session.js';
 import { redisModeOf } from '../slotMap.js';
-import { type CommandHandler, command, container, noKeys, type RedisCommand } from './command.js';
+import {
+  type CommandHandler,
+  command,
+  commandFactory,
+  container,
+  noKeys,
+  type RedisCommand,
+} from './command.js';
 import { operatorCommands } from './raftchartCommands.js';
 
 type InfoLine = readonly [name: string, value: string | number];
@@ -22,13 +29,13 @@ type InfoLine = readonly [name: string, value: string | number];
 const allSectionsKeywords = new Set(['default', 'all', 'everything']);
 
 /**
- * Builds the text of INFO from the `requested` sections (in lower case), or from all sections.
- * Clients ignore section titles, so a duplicate field name is prefixed with its section's name.
+ * Builds the text of INFO from the `requested` sections, or from all sections. Clients ignore
+ * section titles, so a duplicate field name is prefixed with its section's name.
  */
 function infoText(frontEnd: FrontEnd, requested: readonly string[]): string {
+  const words = requested.map((word) => word.toLowerCase());
   const isRequested = (section: string) =>
-    requested.length === 0 ||
-    requested.some((word) => allSectionsKeywords.has(word) || word === section);
+    words.length === 0 || words.some((word) => allSectionsKeywords.has(word) || word === section);
   const usedNames = new Set<string>();
   return infoSections(frontEnd)
     .filter(([title]) => isRequested(title.toLowerCase()))
@@ -47,6 +54,7 @@ const isBlocked = ({ waiter }: ClientState): boolean => waiter?.hasBlocked === t
 
 function infoSections(frontEnd: FrontEnd): readonly (readonly [string, readonly InfoLine[]])[] {
   const status = frontEnd.port.status();
+  const statusFields = Object.entries(status);
   return [
     ['Server', serverLines(frontEnd)],
     [
@@ -93,12 +101,7 @@ function infoSections(frontEnd: FrontEnd): readonly (readonly [string, readonly 
       ],
     ],
     ['Keyspace', keyspaceLines(status)],
-    [
-      'Raftchart',
-      Object.entries(status).map(
-        ([name, value]) => [toSingleLine(name), toSingleLine(value)] as const,
-      ),
-    ],
+    ['Raftchart', statusFields.map(([name, value]) => [toSingleLine(name), toSingleLine(value)])],
   ];
 }
 
@@ -149,7 +152,7 @@ const role: CommandHandler = (_request, session) =>
   session.reply(array([bulkText('master'), integer(0), emptyArray]));
 
 const info: CommandHandler = (request, session) =>
-  session.reply(verbatim(infoText(session.frontEnd, argumentTexts(request, 1).map(toLowerCase))));
+  session.reply(verbatim(infoText(session.frontEnd, argumentTexts(request, 1))));
 
 const configGet: CommandHandler = (request, session) => {
   const matchingSettings = session.frontEnd.settings.matching(argumentTexts(request, 2));
@@ -190,10 +193,8 @@ function argumentTexts(request: Request, from: number): string[] {
   return texts;
 }
 
-const toLowerCase = (text: string) => text.toLowerCase();
-
-const infoFlags = 'loading stale @dangerous';
-const adminFlags = 'admin noscript loading stale';
+const infoCommand = commandFactory('loading stale @dangerous');
+const adminCommand = commandFactory('admin noscript loading stale');
 
 export const serverCommands: readonly RedisCommand[] = [
   command(
@@ -204,39 +205,11 @@ export const serverCommands: readonly RedisCommand[] = [
     'Always reports a master.',
     role,
   ),
-  command(
-    'info [section...]',
-    -1,
-    infoFlags,
-    noKeys,
-    'Returns information about this server.',
-    info,
-  ),
+  infoCommand('info [section...]', -1, 'Returns information about this server.', info),
   container('config', -2, 'Settings, which are stored but have no effect.', [
-    command(
-      'config|get parameter...',
-      -3,
-      adminFlags,
-      noKeys,
-      'Returns the matching settings.',
-      configGet,
-    ),
-    command(
-      'config|set {parameter value}...',
-      -4,
-      adminFlags,
-      noKeys,
-      'Stores settings.',
-      configSet,
-    ),
-    command(
-      'config|resetstat',
-      2,
-      adminFlags,
-      noKeys,
-      'Resets the counters.',
-      configResetStatistics,
-    ),
+    adminCommand('config|get parameter...', -3, 'Returns the matching settings.', configGet),
+    adminCommand('config|set {parameter value}...', -4, 'Stores settings.', configSet),
+    adminCommand('config|resetstat', 2, 'Resets the counters.', configResetStatistics),
   ]),
   container('function', -2, 'There are no functions.', [
     command(
@@ -248,6 +221,6 @@ export const serverCommands: readonly RedisCommand[] = [
       flushFunctions,
     ),
   ]),
-  command('debug word...', -2, adminFlags, noKeys, 'Does nothing.', debug),
+  adminCommand('debug word...', -2, 'Does nothing.', debug),
   ...operatorCommands,
 ];
