@@ -8,7 +8,6 @@ import { TimeSlicer } from '../../../actors/timeSlicer.js';
 import type { ShardObjection } from '../../shardable/shardable.js';
 import {
   type PartReadResult,
-  type ReadOutcome,
   type ReadPart,
   type ReadTransactionOptions,
   readTransaction,
@@ -18,15 +17,17 @@ import type { ShardReading } from '../../transactions/shardChanges.js';
 import type { Reply } from '../protocol/reply.js';
 import type { OnOutcome, PortOutcome, ReadState } from '../redis/commandPort.js';
 import { decodeRedirect, slotCodec, slotsOf } from '../store/slots.js';
-import type { GroupAccess } from './hostedGroup.js';
+import type { RoutingEnvironment } from './routingSupervisor.js';
 import { type SlotOwnerLookup, type SplitCommand, splitCommand } from './splitCommand.js';
 
-export interface CrossGroupReadsOptions {
-  readonly access: (group: string) => GroupAccess;
+/** What both reads and writes across groups need. */
+export interface CrossGroupOptions extends RoutingEnvironment {
   /** Returns the group that is believed to own a slot. */
   readonly groupOf: SlotOwnerLookup;
   readonly onRedirect: (redirect: ShardObjection) => void;
-  readonly clock: Clock;
+}
+
+export interface CrossGroupReadsOptions extends CrossGroupOptions {
   /** The fallback if the optimistic read fails: runs the read as a two-phase commit transaction. */
   readonly transact: (command: Uint8Array, done: OnOutcome) => void;
 }
@@ -60,22 +61,14 @@ export class CrossGroupReads {
     if (split === undefined) return this.#options.transact(command, done);
     this.#timeSlicer.run(() => {
       const read = new CrossGroupRead(command, split, this.#options, this.#validationBatcher);
-      readTransaction(read, (outcome) => this.#finish(command, outcome, read.states, done));
+      readTransaction(read, (outcome) => {
+        if (outcome.type === 'changing') return this.#options.transact(command, done);
+        if (outcome.type === 'silent')
+          return done({ type: 'notDone', reason: `group ${outcome.group} does not answer` });
+        done({ type: 'done', index: 0, value: outcome.whole, readStates: read.states });
+      });
       return read.bytes;
     });
-  }
-
-  #finish(
-    command: Uint8Array,
-    outcome: ReadOutcome<Reply>,
-    readStates: readonly ReadState[],
-    done: OnOutcome,
-  ): void {
-    if (outcome.type === 'changing') return this.#options.transact(command, done);
-    if (outcome.type === 'silent') {
-      return done({ type: 'notDone', reason: `group ${outcome.group} does not answer` });
-    }
-    done({ type: 'done', index: 0, value: outcome.whole, readStates });
   }
 }
 

@@ -3,8 +3,6 @@
  * be split by group, it fails with CROSSSLOT. Redis Cluster gives the same error for any command
  * that spans slots.
  */
-import type { Clock } from '../../../actors/time/clock.js';
-import type { ShardObjection } from '../../shardable/shardable.js';
 import type { SendCommand } from '../../transactions/coordinator.js';
 import { LivenessProbe } from '../../transactions/livenessProbe.js';
 import { type TransactionOutcome, transact } from '../../transactions/transact.js';
@@ -26,23 +24,13 @@ import {
   operation,
 } from '../store/kvCommand.js';
 import { slotCodec } from '../store/slots.js';
-import type { GroupAccess } from './hostedGroup.js';
+import type { CrossGroupOptions } from './crossGroupReads.js';
 import { outcomeWithReply } from './slotRouter.js';
-import {
-  type SlotOwnerLookup,
-  type SplitCommand,
-  separatedSlots,
-  splitCommand,
-} from './splitCommand.js';
+import { type SplitCommand, separatedSlots, splitCommand } from './splitCommand.js';
 
-export interface CrossGroupWritesOptions {
-  readonly access: (group: string) => GroupAccess;
-  /** Returns the group that is believed to own a slot. */
-  readonly groupOf: SlotOwnerLookup;
-  readonly onRedirect: (redirect: ShardObjection) => void;
+export interface CrossGroupWritesOptions extends CrossGroupOptions {
   /** Asks the groups which of them owns a slot, and updates the routing table if they respond. */
   readonly refreshOwner: (slot: number, done: () => void) => void;
-  readonly clock: Clock;
   /** Timeout for a transaction, including retries, in ms. */
   readonly timeoutMs: number;
 }

@@ -1,17 +1,11 @@
 /** Caches each group's answer to one fixed query, and refreshes it on demand. */
-import type { Clock } from '../../../actors/time/clock.js';
 import type { Reply } from '../protocol/reply.js';
-import type { GroupAccess } from './hostedGroup.js';
+import type { RoutingEnvironment } from './routingSupervisor.js';
 
 /** How long a caller waits for a group's answer, in ms. */
 const timeoutMs = 1_000;
 /** How long a cached answer stays fresh, in ms. The group is not queried again in that time. */
 const freshMs = 1_000;
-
-export interface GroupQueryCacheOptions {
-  readonly access: (group: string) => GroupAccess;
-  readonly clock: Clock;
-}
 
 interface CachedAnswer<T> {
   value: T | undefined;
@@ -21,13 +15,13 @@ interface CachedAnswer<T> {
 }
 
 export class GroupQueryCache<T> {
-  readonly #options: GroupQueryCacheOptions;
+  readonly #options: RoutingEnvironment;
   readonly #query: Uint8Array;
   readonly #decode: (reply: Reply, group: string) => T | undefined;
   readonly #answers = new Map<string, CachedAnswer<T>>();
 
   constructor(
-    options: GroupQueryCacheOptions,
+    options: RoutingEnvironment,
     query: Uint8Array,
     decode: (reply: Reply, group: string) => T | undefined,
   ) {

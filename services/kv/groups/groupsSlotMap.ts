@@ -5,10 +5,10 @@
  * failed, the group is listed under this process, which forwards the commands.
  */
 
-import type { Clock } from '../../../actors/time/clock.js';
 import { isLoopback } from '../../../actors/transport/address.js';
 import type { ServerId } from '../../../machines/entry.js';
 import { coalesceRanges, type Shards } from '../../shardable/shardRanges.js';
+import { memberNames } from '../../shards/identity/groupIdentity.js';
 import type { RoutingTable } from '../../shards/routing/routingTable.js';
 import type { ShardConfiguration } from '../../shards/shardConfiguration.js';
 import type { ShardStatus } from '../../shards/shardStatus.js';
@@ -23,13 +23,12 @@ import {
 import { decodeHealth, encodeHealthQuery, type GroupHealth } from '../store/groupHealth.js';
 import { slotCodec, slotsOf } from '../store/slots.js';
 import { GroupQueryCache } from './groupQueryCache.js';
-import type { GroupAccess, HostedGroup } from './hostedGroup.js';
+import type { HostedGroup } from './hostedGroup.js';
+import type { RoutingEnvironment } from './routingSupervisor.js';
 
-export interface GroupsSlotMapOptions {
+export interface GroupsSlotMapOptions extends RoutingEnvironment {
   readonly hosted: readonly HostedGroup[];
   readonly routingTable: RoutingTable;
-  readonly access: (group: string) => GroupAccess;
-  readonly clock: Clock;
 }
 
 export class GroupsSlotMap implements SlotMap {
@@ -62,12 +61,11 @@ export class GroupsSlotMap implements SlotMap {
   }
 
   groups(done: (groups: readonly SlotGroup[]) => void, client: ClientLocation = 'local'): void {
-    const { groups, leaving } = this.#options.routingTable.plan;
     let pendingCount = 1;
     const onFetched = () => {
       if (--pendingCount === 0) done(this.#buildGroups(client));
     };
-    for (const name of Object.keys({ ...groups, ...leaving })) {
+    for (const name of memberNames(this.#options.routingTable.plan)) {
       const caches = this.#hostedGroup(name)
         ? [this.#health]
         : [this.#health, this.#remoteStatuses];
@@ -158,9 +156,8 @@ export class GroupsSlotMap implements SlotMap {
 
   #buildGroups(client: ClientLocation): readonly SlotGroup[] {
     const { hosted, routingTable } = this.#options;
-    const { groups, leaving } = routingTable.plan;
     const statuses = new Map<string, ShardStatus>();
-    for (const name of [...Object.keys({ ...groups, ...leaving }), ...hosted.map((g) => g.name)]) {
+    for (const name of [...memberNames(routingTable.plan), ...hosted.map((g) => g.name)]) {
       const status = this.#statusOf(name);
       if (status !== undefined) statuses.set(name, status);
     }

@@ -30,7 +30,6 @@ export interface ScatterPlan {
   readonly ranges: readonly Shards[] | undefined;
   /** Encodes the command for a subset of the slots. */
   readonly encodeFor: (ranges: readonly Shards[]) => Uint8Array;
-  /** Builds the final reply from the replies of the parts. */
   readonly merge: (replies: readonly Reply[]) => Reply;
 }
 

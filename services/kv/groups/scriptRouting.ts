@@ -9,7 +9,6 @@
  * A transaction may also use a source that a client of this process has sent, so it survives the
  * removal of the only group that had the script. SCRIPT LOAD, EXISTS and FLUSH go to all groups.
  */
-import type { Clock } from '../../../actors/time/clock.js';
 import { FieldReader } from '../protocol/fields.js';
 import { latin1, latin1Bytes } from '../protocol/latin1.js';
 import { array, type Reply, replyType } from '../protocol/reply.js';
@@ -27,14 +26,12 @@ import {
   operation,
 } from '../store/kvCommand.js';
 import { slotsOf } from '../store/slots.js';
-import type { GroupAccess } from './hostedGroup.js';
+import type { RoutingEnvironment } from './routingSupervisor.js';
 import { outcomeWithReply } from './slotRouter.js';
 
-export interface ScriptRoutingOptions {
+export interface ScriptRoutingOptions extends RoutingEnvironment {
   readonly groups: () => readonly string[];
-  readonly access: (group: string) => GroupAccess;
   readonly sent: SentScripts;
-  readonly clock: Clock;
 }
 
 /** Timeout for finding a script's source in the groups, in ms. */

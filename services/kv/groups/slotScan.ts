@@ -21,7 +21,6 @@ interface ScanQuery {
   readonly count: number;
   /** SCAN's TYPE filter, encoded as flags. */
   readonly typeFlags: number;
-  /** The slots to scan. */
   readonly ranges: readonly Shards[];
 }
 
