@@ -118,6 +118,8 @@ export class KvProcess implements KvServer, HasMonitoredSource {
   readonly #groups: readonly KvGroupServer[];
   /** The hosted groups of which this server is still a member. */
   readonly #activeGroups: KvGroupServer[];
+  /** The same groups, by name. */
+  readonly #hosted = new Map<string, KvGroupServer>();
   readonly #connections: GroupConnections;
   readonly #identities: HostedIdentities<KvGroupServer>;
   readonly #port: CommandPort;
@@ -144,7 +146,7 @@ export class KvProcess implements KvServer, HasMonitoredSource {
     this.#clock = platform.clock;
     const { groups = [], ...ownOptions } = options;
     const clock = this.#clock;
-    const hosted = new Map<string, KvGroupServer>();
+    const hosted = this.#hosted;
     const plan = () => newestPlan(this.#activeGroups);
     const log = (about: string, line: string) => this.#log(about, line);
     const verifiedGroup = (name: string) => {
@@ -170,10 +172,10 @@ export class KvProcess implements KvServer, HasMonitoredSource {
     }
     this.#groups = [...hosted.values()];
     this.#activeGroups = [...hosted.values()];
-    this.#dropRemovedGroups(hosted);
+    // Once this server is removed from a group, that group is treated as remote.
+    for (const group of this.#groups)
+      group.events$.subscribe(({ type }) => type === 'removed' && this.#dropGroup(group));
     const connectionTo = (group: string) => connections.connectionTo(group);
-    const openAt = (group: string, servers: readonly string[]) =>
-      connections.openAt(group, () => servers);
     const access: ShardsCheckOptions & ShardsAdminOptions = {
       firstGroup: firstGroup(options.cluster),
       ownGroup: options.cluster,
@@ -182,7 +184,7 @@ export class KvProcess implements KvServer, HasMonitoredSource {
       plan,
       hosted: verifiedGroup,
       displacedGroup,
-      openAt,
+      openAt: (group, servers) => connections.openAt(group, servers),
       randomId: this.#randomId,
       peers: kvGroupPeers(connectionTo),
     };
@@ -196,30 +198,26 @@ export class KvProcess implements KvServer, HasMonitoredSource {
     this.#groupRemoval = new GroupRemoval({
       ...access,
       groups: () => this.#groups.filter((group) => !this.#removedGroups.has(group)),
-      onRemoved: (removed) => this.#stopRemovedGroups(removed, hosted),
+      onRemoved: (removed) => this.#stopRemovedGroups(removed),
     });
     const remoteGroupNames = () =>
       Object.keys(plan().groups).filter((name) => !verifiedGroup(name));
     this.#remoteMemory = new RemoteMemory({ groups: remoteGroupNames, connectionTo, clock });
-    const remoteMemory = this.#remoteMemory;
-    const backups = new ProcessBackups({
+    this.#backups = new ProcessBackups({
       ...access,
       hosted: verifiedGroup,
       connect: (group, servers) => connections.connect(group, servers),
       obstacle,
     });
-    this.#backups = backups;
-    const hostedGroups = { groups: this.#activeGroups, routed: this.#identities.genuineGroups };
     this.#port = processPort({
-      ...hostedGroups,
-      backups,
-      connectionTo,
+      groups: this.#activeGroups,
+      routed: this.#identities.genuineGroups,
+      backups: this.#backups,
       watch: (group, query, done) => connections.watch(group, query, done),
-      executeOnce: (group, command, done) => connections.sessions.execute(group, command, done),
+      executeOnce: (group, command, done) => connections.executeOnce(group, command, done),
       shardsAdmin,
       access,
-      remoteMemory,
-      clock,
+      remoteMemory: this.#remoteMemory,
     });
     this.#redisServer = this.#createRedisServer(this.#port);
     this.#reconciler = this.#createReconciler(shardsAdmin, plan);
@@ -371,36 +369,23 @@ export class KvProcess implements KvServer, HasMonitoredSource {
     });
   }
 
-  /**
-   * Arranges to stop hosting a group once this server is removed from that group. The group is then
-   * treated as remote.
-   */
-  #dropRemovedGroups(hosted: Map<string, KvGroupServer>): void {
-    for (const group of this.#groups) {
-      group.events$.subscribe(({ type }) => type === 'removed' && this.#dropGroup(group, hosted));
-    }
-  }
-
-  #stopRemovedGroups(groups: readonly KvGroupServer[], hosted: Map<string, KvGroupServer>): void {
+  #stopRemovedGroups(groups: readonly KvGroupServer[]): void {
     for (const group of groups) {
-      this.#log(
-        this.#options.id,
-        `${group.name} was removed from the cluster: its server stops`,
-        'info',
-      );
+      const message = `${group.name} was removed from the cluster: its server stops`;
+      this.#log(this.#options.id, message, 'info');
       for (const listener of this.#groupRemovalListeners) listener(group.name);
-      this.#dropGroup(group, hosted);
+      this.#dropGroup(group);
       if (!this.#activeGroups.includes(group)) group.stop(() => {});
     }
   }
 
-  #dropGroup(group: KvGroupServer, hosted: Map<string, KvGroupServer>): void {
+  #dropGroup(group: KvGroupServer): void {
     this.#removedGroups.add(group);
     if (this.#removedGroups.size === this.#groups.length) {
       for (const listener of this.#removalListeners) listener();
     } else if (this.#activeGroups.length > 1 && this.#activeGroups.includes(group)) {
       this.#activeGroups.splice(this.#activeGroups.indexOf(group), 1);
-      hosted.delete(group.name);
+      this.#hosted.delete(group.name);
       this.#identities.refresh();
     }
   }
@@ -419,7 +404,6 @@ export class KvProcess implements KvServer, HasMonitoredSource {
     });
   }
 
-  /** Warns if the limit on open files restricts the number of clients. */
   #warnAboutFileLimit(): void {
     const { filesMax, clientsMax } = this.#platform.capClients(defaultRedisLimits.clientsMax);
     if (clientsMax === defaultRedisLimits.clientsMax) return;

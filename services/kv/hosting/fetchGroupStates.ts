@@ -5,6 +5,7 @@
  */
 import type { MembersReport } from '../../../actors/membersFormat.js';
 import type { Clock } from '../../../actors/time/clock.js';
+import { memberNames } from '../../shards/identity/groupIdentity.js';
 import {
   addressesOf,
   isMember,
@@ -61,8 +62,7 @@ export function surveyCluster(
   let plan = access.plan();
   const responses = new Map<string, GroupResponse | undefined>();
   let isFinished = false;
-  const groupNames = () =>
-    plan.number === 0 ? [access.ownGroup] : Object.keys({ ...plan.groups, ...plan.leaving });
+  const groupNames = () => (plan.number === 0 ? [access.ownGroup] : memberNames(plan));
   const queryRemainingGroups = (): void => {
     for (const name of groupNames()) if (!responses.has(name)) queryGroup(name);
     const names = groupNames();
@@ -112,13 +112,14 @@ export interface GroupRequest {
   readonly timeoutMs: number;
 }
 
-/** Fetches a group's shard status, number of keys and members. */
 export function fetchGroupState(
   { name, client, clock, timeoutMs }: GroupRequest,
   done: (response: GroupResponse) => void,
 ): void {
   const unreachable = { error: unreachableError(name) };
-  const finish = withTimeout<GroupResponse>(clock, timeoutMs, unreachable, done);
+  const finish = withTimeout<GroupResponse>(clock, timeoutMs, (response) =>
+    done(response ?? unreachable),
+  );
   client.query(slotCodec.statusQuery, (outcome) => {
     if (outcome.type !== 'done') return finish(unreachable);
     const status = slotCodec.readAnswer(outcome.value) as ShardStatus | undefined;
@@ -132,21 +133,20 @@ export function fetchGroupState(
   });
 }
 
-/** Wraps `done` so that it is called once: with the result, or with `fallback` on timeout. */
+/** Wraps `done` so that it is called once: with the result, or with undefined on timeout. */
 export function withTimeout<T>(
   clock: Clock,
   timeoutMs: number,
-  fallback: T,
-  done: (result: T) => void,
-): (result: T) => void {
+  done: (result: T | undefined) => void,
+): (result: T | undefined) => void {
   let isFinished = false;
-  const finish = (result: T): void => {
+  const finish = (result: T | undefined): void => {
     if (isFinished) return;
     isFinished = true;
     cancelTimeout();
     done(result);
   };
-  const cancelTimeout = clock.schedule(timeoutMs, () => finish(fallback));
+  const cancelTimeout = clock.schedule(timeoutMs, () => finish(undefined));
   return finish;
 }
 

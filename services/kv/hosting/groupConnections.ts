@@ -3,14 +3,16 @@
  * other group, the process connects as a Raft client to the addresses that the plan lists for that
  * group.
  */
-import type { RequestPort } from '../../../actors/client/sessionClient.js';
+import { type RequestPort, SessionClient } from '../../../actors/client/sessionClient.js';
+import { plannedIdOf } from '../../shards/identity/groupIdentity.js';
 import type { ShardNeighbours } from '../../shards/planning/planExchange.js';
 import { isGroupLost, type ShardConfiguration } from '../../shards/shardConfiguration.js';
 import type { OnOutcome } from '../redis/commandPort.js';
-import { GroupSessions } from './groupSessions.js';
+import { requestKindOf } from '../store/commands/commandTraits.js';
+import { toPortOutcome } from './commandOutcome.js';
+import type { GroupClient } from './fetchGroupStates.js';
 import type { KvPlatform } from './platform.js';
 import { type GroupConnection, RemoteGroup } from './remoteGroup.js';
-import type { GroupClient } from './shardsAdmin.js';
 import { VerifiedRoute } from './verifiedRoute.js';
 
 type HostedServer = GroupClient & Pick<RemoteGroup, 'watch'> & { readonly requests: RequestPort };
@@ -31,21 +33,24 @@ export interface GroupConnectionsOptions {
 const requestsMax = 100_000;
 /** The timeout of a long-polling request, in ms. It is then resent, possibly to another server. */
 const watchTimeoutMs = 3_000;
+/** A command in a session is retried for this long, in ms. */
+const sessionTimeoutMs = 30_000;
+/**
+ * `patienceMs` is the timeout of one attempt, and exceeds the transport's own 6 s timeout.
+ * `unansweredMax` is high enough for one pending command per Redis connection.
+ */
+const sessionSettings = { patienceMs: 7_000, unansweredMax: 100_000 } as const;
 
 export class GroupConnections implements ShardNeighbours<Uint8Array> {
-  readonly sessions: GroupSessions;
   readonly #options: GroupConnectionsOptions;
   readonly #remoteGroups = new Map<string, RemoteGroup>();
   readonly #watchedGroups = new Map<string, RemoteGroup>();
+  /** A client session with each group, so that commands can be retried across leader changes. */
+  readonly #sessions = new Map<string, SessionClient>();
   #isClosed = false;
 
   constructor(options: GroupConnectionsOptions) {
     this.#options = options;
-    this.sessions = new GroupSessions({
-      clock: options.platform.clock,
-      plan: options.plan,
-      portOf: (group) => options.hosted(group)?.requests ?? this.#remote(group, this.#remoteGroups),
-    });
   }
 
   /** Returns the shared connection to a hosted or remote group. */
@@ -89,9 +94,9 @@ export class GroupConnections implements ShardNeighbours<Uint8Array> {
    * Returns a client for the group at these addresses, without checking the group's identity. The
    * caller must close the client.
    */
-  openAt(group: string, servers: () => readonly string[]): RemoteGroup {
+  openAt(group: string, servers: readonly string[]): RemoteGroup {
     const { clock } = this.#options.platform;
-    return new RemoteGroup({ connect: () => this.connect(group, servers()), clock });
+    return new RemoteGroup({ connect: () => this.connect(group, servers), clock });
   }
 
   execute(group: string, command: Uint8Array): Promise<Uint8Array> {
@@ -103,9 +108,44 @@ export class GroupConnections implements ShardNeighbours<Uint8Array> {
     });
   }
 
+  /** Applies a command at most once, and retries it until its outcome is known. */
+  executeOnce(group: string, command: Uint8Array, done: OnOutcome): void {
+    this.#sessionWith(group).submit('command', command, sessionTimeoutMs, (outcome) =>
+      done(toPortOutcome(outcome)),
+    );
+  }
+
+  #sessionWith(group: string): SessionClient {
+    const { platform, plan, hosted } = this.#options;
+    // A session id is a log index, so it must not be used with another group of the same name.
+    const identity = `${group} ${plannedIdOf(plan(), group)} ${plan().epoch}`;
+    const existing = this.#sessions.get(identity);
+    if (existing !== undefined) return existing;
+    const port: RequestPort = {
+      request: (request, done) => {
+        // Sessions are closed only at shutdown, when the servers have already stopped.
+        if (request.kind === 'closeSession') return done({ type: 'notDone', reason: 'stopped' });
+        if (isGroupLost(plan(), group)) {
+          // A group that was declared lost never responds, so fail its commands immediately.
+          this.#sessions.delete(identity);
+          client.stop(() => {});
+          return done({ type: 'notDone', reason: `${group} was given up` });
+        }
+        const kind = request.kind === 'command' ? requestKindOf(request.bytes) : request.kind;
+        const target = hosted(group)?.requests ?? this.#remote(group, this.#remoteGroups);
+        target.request({ ...request, kind }, done);
+      },
+    };
+    const { clock } = platform;
+    const client: SessionClient = new SessionClient({ port, clock, settings: sessionSettings });
+    this.#sessions.set(identity, client);
+    return client;
+  }
+
   close(done: () => void): void {
     this.#isClosed = true;
-    this.sessions.stop();
+    // This fails the pending commands. The sessions are not closed: they expire in their groups.
+    for (const client of this.#sessions.values()) client.stop(() => {});
     const remotes = [...this.#remoteGroups.values(), ...this.#watchedGroups.values()];
     let openCount = remotes.length;
     if (openCount === 0) return done();

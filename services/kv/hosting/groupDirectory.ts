@@ -71,15 +71,10 @@ function listServers(
   // Ask each server directly. It knows its Redis address even if the group has no leader.
   const queryServer = (address: string, onReport: (report: MembersReport | undefined) => void) => {
     const client = access.openAt(name, [address]);
-    const finish = withTimeout<MembersReport | undefined>(
-      access.clock,
-      timeoutMs,
-      undefined,
-      (report) => {
-        client.close();
-        onReport(report);
-      },
-    );
+    const finish = withTimeout<MembersReport>(access.clock, timeoutMs, (report) => {
+      client.close();
+      onReport(report);
+    });
     client.members(finish);
   };
   const unrecordedAddresses = addresses.filter((address) => !isRecorded(address));

@@ -180,12 +180,9 @@ export class GroupReconciler {
     if ((this.#nextAttemptMs.get(failureText) ?? 0) > clock.monotonicMs()) return;
     this.#nextAttemptMs.set(failureText, Number.POSITIVE_INFINITY);
     run((error) => {
-      this.#nextAttemptMs.set(
-        failureText,
-        error === undefined ? 0 : clock.monotonicMs() + retryDelayMs,
-      );
-      const failureCount =
-        error === undefined ? 0 : (this.#failureCounts.get(failureText) ?? 0) + 1;
+      const hasFailed = error !== undefined;
+      this.#nextAttemptMs.set(failureText, hasFailed ? clock.monotonicMs() + retryDelayMs : 0);
+      const failureCount = hasFailed ? (this.#failureCounts.get(failureText) ?? 0) + 1 : 0;
       this.#failureCounts.set(failureText, failureCount);
       if (failureCount === failuresBeforeLogging) log(`${failureText}: ${error}; retrying`);
     });

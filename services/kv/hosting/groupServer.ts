@@ -29,13 +29,13 @@ import { sharded } from '../../shards/sharded.js';
 import type { ShardStatus } from '../../shards/shardStatus.js';
 import { upgradeError } from '../../shards/shardTable.js';
 import type { HostedGroup } from '../groups/hostedGroup.js';
-import type { PortOutcome, PortSuccess, ServerAdmin } from '../redis/commandPort.js';
+import type { OnOutcome, PortSuccess, ServerAdmin } from '../redis/commandPort.js';
 import { AdminCommands } from '../server/adminCommands.js';
 import { withCreationTracking } from '../server/creationTracking.js';
 import { withHealthQuery } from '../server/healthQuery.js';
 import { statusLines } from '../server/infoFields.js';
 import { withKeyWatches } from '../server/keyWatches.js';
-import { type KvReport, kvReport } from '../server/kvReport.js';
+import type { KvReport } from '../server/kvReport.js';
 import type { KvGroupOptions, KvServerOptions } from '../server/kvServerOptions.js';
 import { MemoryLimit } from '../server/memoryLimit.js';
 import { withMessageFeed } from '../server/messageFeed.js';
@@ -44,13 +44,13 @@ import { decodeHealth, encodeHealthQuery } from '../store/groupHealth.js';
 import { bytesCodec, shardableKvStateMachine } from '../store/kvStore.js';
 import { slotCodec } from '../store/slots.js';
 import { errorTextOf, toPortOutcome } from './commandOutcome.js';
+import type { GroupClient } from './fetchGroupStates.js';
 import { groupNumber } from './groupName.js';
 import type { ReconciledGroup } from './groupReconciler.js';
 import type { IdentifiedGroup } from './hostedGroupIdentities.js';
 import { withStampCheck } from './identityStamp.js';
 import { kvGroupPeers } from './kvGroupPeers.js';
 import type { KvPlatform } from './platform.js';
-import type { GroupClient } from './shardsAdmin.js';
 
 type OnDone = (error: Error | undefined) => void;
 
@@ -206,16 +206,16 @@ export class KvGroupServer implements HostedGroup, ReconciledGroup, IdentifiedGr
   }
 
   /** Appends a command to the group's log, as `CommandPort.execute` describes. */
-  execute(bytes: Uint8Array, done: (outcome: PortOutcome) => void): void {
+  execute(bytes: Uint8Array, done: OnOutcome): void {
     this.#submit(requestKindOf(bytes), bytes, done);
   }
 
-  query(bytes: Uint8Array, done: (outcome: PortOutcome) => void, whenRoom?: Backpressure): void {
+  query(bytes: Uint8Array, done: OnOutcome, whenRoom?: Backpressure): void {
     this.#submit('query', bytes, done, whenRoom);
   }
 
   /** Runs a long-polling query on this server's state. */
-  watch(bytes: Uint8Array, done: (outcome: PortOutcome) => void): void {
+  watch(bytes: Uint8Array, done: OnOutcome): void {
     this.#submit('watch', bytes, done);
   }
 
@@ -257,7 +257,19 @@ export class KvGroupServer implements HostedGroup, ReconciledGroup, IdentifiedGr
   };
 
   report(): KvReport {
-    return kvReport(this.status(), this.adminCommands, this.memory, this.#store.counts());
+    const status = this.status();
+    const { snapshotError = null, isSnapshotPending } = this.adminCommands;
+    return {
+      ...status,
+      leaderId: status.leaderId ?? null,
+      transferTo: status.transferTo ?? null,
+      snapshotError,
+      ...(isSnapshotPending && { isSnapshotPending }),
+      dataBytes: this.memory.usedBytes,
+      dataBytesMax: this.memory.maxBytes,
+      fullServers: this.memory.fullServers,
+      ...this.counts(),
+    };
   }
 
   #changeMembers: ServerAdmin['changeMembers'] = (change, done) => {
@@ -273,13 +285,11 @@ export class KvGroupServer implements HostedGroup, ReconciledGroup, IdentifiedGr
 
   /** Returns the state machine of the Raft server: the sharded store, with its identity checks. */
   #createStateMachine({ platform, neighbours, randomId, log }: GroupHost) {
-    const watchOptions = { store: this.#store, clock: platform.clock, server: () => this.actor };
+    const server = () => this.actor;
+    const watchOptions = { store: this.#store, clock: platform.clock, server };
     const withKeys = withKeyWatches(this.memory.wrap(this.#shardedStore), watchOptions);
     const withFeed = withMessageFeed(withKeys, watchOptions);
-    const store = withHealthQuery(withFeed, {
-      server: () => this.actor,
-      memory: this.memory,
-    });
+    const store = withHealthQuery(withFeed, { server, memory: this.memory });
     const [group, status] = [this.name, () => this.shardStatus()];
     const apply = (command: Uint8Array, entry: AppliedEntry) => {
       const control = status().identity === undefined ? slotCodec.readOrder(command) : undefined;
@@ -336,7 +346,7 @@ export class KvGroupServer implements HostedGroup, ReconciledGroup, IdentifiedGr
   #submit(
     kind: ForwardRequest['kind'],
     bytes: Uint8Array,
-    done: (outcome: PortOutcome) => void,
+    done: OnOutcome,
     whenRoom?: Backpressure,
   ): void {
     this.#request(kind, bytes, (response) => done(toPortOutcome(response)), whenRoom);

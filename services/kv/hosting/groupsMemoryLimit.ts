@@ -12,7 +12,7 @@ import {
   encodeFullServersQuery,
   type MemoryLimit,
 } from '../server/memoryLimit.js';
-import type { GroupClient } from './shardsAdmin.js';
+import type { GroupClient } from './fetchGroupStates.js';
 
 /** The memory state of a process: one limit for the data of all its groups. */
 export class GroupsMemory implements DataMemory {

@@ -111,9 +111,9 @@ function measureMove(
 ): void {
   if (silentGroups(survey).includes(move.from)) return done(move);
   const client = openGroup(access, survey.plan, move.from);
-  const finish = withTimeout(access.clock, responseTimeoutMs, move, (measured) => {
+  const finish = withTimeout<PreviewedMove>(access.clock, responseTimeoutMs, (measured) => {
     client.close();
-    done(measured);
+    done(measured ?? move);
   });
   client.query(encodeSizesQuery(move.ranges), (outcome) => {
     const sizes = outcome.type === 'done' ? decodeSizes(outcome.value) : undefined;

@@ -33,7 +33,7 @@ const exampleEvent = '{"type":"join","groups":{"main/2":["10.0.0.4:7101"]}}';
 
 /** Parses the JSON of RAFTCHART PLAN. Returns the request, or a one-line validation error. */
 export function decodePlanRequest(text: string, cluster: string): PlanRequest | string {
-  const request = parseJson(text);
+  const request = parseRequest<PlanRequest>(text);
   if (request === undefined) return `a change of the plan is JSON, such as ${exampleEvent}`;
   if (!requestTypes.includes(request.type))
     return `type: give ${requestTypes.join(', ')}, as in ${exampleEvent}`;
@@ -55,9 +55,10 @@ function validateJoiningGroups(groups: ShardGroups, cluster: string): string | u
   return undefined;
 }
 
-function parseJson(text: string): PlanRequest | undefined {
+/** Parses a request without validating it. Returns undefined for invalid JSON and for `null`. */
+export function parseRequest<T>(text: string): T | undefined {
   try {
-    return (JSON.parse(text) as PlanRequest | null) ?? undefined;
+    return (JSON.parse(text) as T | null) ?? undefined;
   } catch {
     return undefined;
   }

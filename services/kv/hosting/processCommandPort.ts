@@ -1,5 +1,4 @@
 /** Combines the servers of a process into the one `CommandPort` behind its Redis front end. */
-import type { Clock } from '../../../actors/time/clock.js';
 import { isGroupLost } from '../../shards/shardConfiguration.js';
 import { GroupsPort, type GroupsPortOptions } from '../groups/groupsPort.js';
 import type { GroupAccess } from '../groups/hostedGroup.js';
@@ -8,11 +7,10 @@ import type { CommandPort, ProcessAdmin } from '../redis/commandPort.js';
 import type { KvReport } from '../server/kvReport.js';
 import { encodeRedirect, slotsOf } from '../store/slots.js';
 import type { KvGroupServer } from './groupServer.js';
-import type { RemoteMemory } from './groupsMemoryLimit.js';
-import { GroupsMemory } from './groupsMemoryLimit.js';
+import { GroupsMemory, type RemoteMemory } from './groupsMemoryLimit.js';
 import type { ProcessBackups } from './processBackups.js';
 import { runRepairRequest } from './repairRequests.js';
-import type { GroupClient, ShardsAdmin } from './shardsAdmin.js';
+import type { ShardsAdmin } from './shardsAdmin.js';
 import { checkShards, type ShardsCheckOptions } from './shardsCheck.js';
 
 export interface ProcessPortOptions {
@@ -20,32 +18,28 @@ export interface ProcessPortOptions {
   readonly groups: readonly KvGroupServer[];
   /** The hosted groups that receive commands: those whose identity matches the plan. */
   readonly routed: readonly KvGroupServer[];
-  /** The connections to the groups that are used for checks, repairs and relocations. */
+  /** The connections to all groups, hosted or remote. */
   readonly access: ShardsCheckOptions;
-  readonly connectionTo: (group: string) => GroupClient;
   readonly watch?: GroupsPortOptions['watch'];
   readonly executeOnce?: GroupsPortOptions['executeOnce'];
-  /** Handles the cluster-wide admin commands. */
   readonly shardsAdmin: ShardsAdmin;
   readonly backups: ProcessBackups;
-  /** The memory state of the groups that are not hosted here. */
   readonly remoteMemory: RemoteMemory;
-  readonly clock: Clock;
 }
 
 export function processPort(options: ProcessPortOptions): CommandPort {
-  const { groups, routed, connectionTo, shardsAdmin, access, remoteMemory, clock } = options;
+  const { groups, routed, access, remoteMemory, watch, executeOnce } = options;
+  const { connectionTo, clock } = access;
   const memory = new GroupsMemory(groups, () => remoteMemory.fullServers);
   const processInfo: GroupsPortOptions['processInfo'] = {
     memory,
     status: () => infoFieldsOf(groups, memory),
     wallMs: () => groups[0]!.actor.wallMs(),
     sendOverdueHeartbeats: () => groups.forEach(({ actor }) => actor.breathe()),
-    admin: createProcessAdmin(groups, shardsAdmin, access, options.backups),
+    admin: createProcessAdmin(options),
   };
   const remote = (name: string) =>
     redirectingIfLost(connectionTo(name), () => isGroupLost(access.plan(), name));
-  const { watch, executeOnce } = options;
   return new GroupsPort({ hosted: routed, remote, watch, executeOnce, processInfo, clock });
 }
 
@@ -83,12 +77,8 @@ function infoFieldsOf(groups: readonly KvGroupServer[], memory: GroupsMemory) {
   };
 }
 
-function createProcessAdmin(
-  groups: readonly KvGroupServer[],
-  shardsAdmin: ShardsAdmin,
-  access: ShardsCheckOptions,
-  backups: ProcessBackups,
-): ProcessAdmin {
+function createProcessAdmin(options: ProcessPortOptions): ProcessAdmin {
+  const { groups, shardsAdmin, access, backups } = options;
   // Look up the first group each time, because permanently stopped groups leave `groups`.
   const first = () => groups[0]!;
   return {
@@ -98,7 +88,8 @@ function createProcessAdmin(
     get servers() {
       return new Map(groups.map((group) => [group.name, group.admin]));
     },
-    snapshot: () => firstError(groups.map(({ admin }) => admin.snapshot())),
+    snapshot: () =>
+      groups.map(({ admin }) => admin.snapshot()).find((error) => error !== undefined),
     report: () => (groups.length === 1 ? first().report() : combinedReportOf(groups)),
     ...shardsAdmin.commands,
     backup: (client, offset, done) => backups.read(client, offset, done),
@@ -112,6 +103,3 @@ function combinedReportOf(groups: readonly KvGroupServer[]): KvReport {
   const reports = groups.map((group) => [group.name, group.report()] as const);
   return { ...groups[0]!.report(), groups: Object.fromEntries(reports) };
 }
-
-const firstError = (errors: readonly (string | undefined)[]): string | undefined =>
-  errors.find((error) => error !== undefined);

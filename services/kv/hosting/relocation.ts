@@ -7,7 +7,6 @@
  *
  * Any step may be interrupted: repeating the request finishes the relocation with another epoch.
  */
-import type { MembersReport } from '../../../actors/membersFormat.js';
 import type { ShardVerdict } from '../../shards/controlCommands.js';
 import { isDisplaced, memberNames, plannedIdOf } from '../../shards/identity/groupIdentity.js';
 import { requestFromAll } from '../../shards/identity/groupPeers.js';
@@ -54,15 +53,10 @@ export function probeGroup(
   done: (status: ShardStatus | undefined) => void,
 ): void {
   const client = openAt(group, servers);
-  const finish = withTimeout<ShardStatus | undefined>(
-    clock,
-    probeTimeoutMs,
-    undefined,
-    (status) => {
-      client.close();
-      done(status);
-    },
-  );
+  const finish = withTimeout<ShardStatus>(clock, probeTimeoutMs, (status) => {
+    client.close();
+    done(status);
+  });
   kvGroupPeers(() => client).status(group, finish);
 }
 
@@ -127,22 +121,13 @@ class Relocation {
   begin(names: readonly string[]): void {
     const describeGroup = (name: string, done: (found: FoundGroup | undefined) => void) =>
       this.#peers.status(name, (status) =>
-        this.#targets.clientOf(name).members((report: MembersReport | undefined) => {
+        this.#targets.clientOf(name).members((report) => {
           done(status && report && { status, servers: voterAddressesIn(report) });
         }),
       );
     requestFromAll<FoundGroup | undefined>(
       names,
-      (name, done) =>
-        describeGroup(
-          name,
-          withTimeout<FoundGroup | undefined>(
-            this.#access.clock,
-            responseTimeoutMs,
-            undefined,
-            done,
-          ),
-        ),
+      (name, done) => describeGroup(name, withTimeout(this.#access.clock, responseTimeoutMs, done)),
       (responses) => this.#onFound(responses),
     );
   }

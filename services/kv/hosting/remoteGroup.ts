@@ -6,24 +6,24 @@
  * election), it is therefore retried only after all requests in flight have completed. The retry is
  * sent ahead of later requests.
  *
- * Writes of clients run in a session (`remoteSession.ts`), so they can also be retried when the
+ * Writes of clients run in a session (`RemoteSession`), so they can also be retried when the
  * server that received them fails.
  *
  * On a timeout the connection is closed. This ensures that no request arrives after being reported
  * as not done.
  */
+import { sessionLimits } from '../../../actors/applying/sessions.js';
 import type { RequestPort } from '../../../actors/client/sessionClient.js';
 import { decodeReport, type MembersReport } from '../../../actors/membersFormat.js';
 import { SequenceMap } from '../../../actors/pending/sequenceMap.js';
 import type { Cancel, Clock } from '../../../actors/time/clock.js';
 import type { ForwardAnswer, ForwardRequest } from '../../../actors/transport/transport.js';
 import { proposal } from '../../../machines/entry.js';
-import type { CommandPort, OnOutcome, PortOutcome } from '../redis/commandPort.js';
+import type { CommandPort, OnOutcome } from '../redis/commandPort.js';
 import { operationsByOpcode } from '../store/commands/commandTable.js';
 import { requestKindOf } from '../store/commands/commandTraits.js';
 import { firstQueryOpcode, isContainer } from '../store/kvCommand.js';
 import { toPortOutcome } from './commandOutcome.js';
-import { RemoteSession, type SessionTicket } from './remoteSession.js';
 
 /** A connection to the servers of a group. */
 export type GroupConnection = RequestPort & { close(done?: () => void): void };
@@ -87,23 +87,19 @@ export class RemoteGroup implements Pick<CommandPort, 'execute' | 'query'>, Requ
     this.#timeoutMs = options.timeoutMs ?? 6_000;
   }
 
-  execute(bytes: Uint8Array, done: (outcome: PortOutcome) => void): void {
+  execute(bytes: Uint8Array, done: OnOutcome): void {
     const needsSession = this.#options.usesSession === true && isClientWrite(bytes);
     if (this.#isGroupLost({ needsSession }))
       return done({ type: 'notDone', reason: 'its group was given up' });
     this.#enqueue(requestKindOf(bytes), bytes, done, needsSession);
   }
 
-  query(
-    bytes: Uint8Array,
-    done: (outcome: PortOutcome) => void,
-    whenRoom: (run: () => void) => void = (run) => run(),
-  ): void {
+  query(bytes: Uint8Array, done: OnOutcome, whenRoom = (run: () => void) => run()): void {
     whenRoom(() => this.#enqueue('query', bytes, done));
   }
 
   /** Sends a long-polling query. Use a separate `RemoteGroup` for these: they delay all retries. */
-  watch(bytes: Uint8Array, done: (outcome: PortOutcome) => void): void {
+  watch(bytes: Uint8Array, done: OnOutcome): void {
     this.#enqueue('watch', bytes, done);
   }
 
@@ -284,6 +280,52 @@ export class RemoteGroup implements Pick<CommandPort, 'execute' | 'query'>, Requ
   #failUnsent(reason: string): void {
     for (const request of [...this.#rejectedRequests.splice(0), ...this.#queuedRequests.splice(0)])
       finish(request, { type: 'notDone', reason });
+  }
+}
+
+/** Identifies a write by its session and its sequence number in that session. */
+interface SessionTicket {
+  readonly session: RemoteSession;
+  readonly sequence: number;
+}
+
+/**
+ * Numbers the writes that a `RemoteGroup` sends in one session (`actors/applying/sessions.ts`). The
+ * group applies a numbered write once, however often it arrives.
+ */
+class RemoteSession {
+  readonly #id: number;
+  readonly #unfinished = new SequenceMap<SessionTicket>();
+  #nextSequence = 1;
+  #firstUnacknowledged = 1;
+
+  constructor(id: number) {
+    this.#id = id;
+  }
+
+  /** Returns the ticket for the next write, or undefined while too many writes are unfinished. */
+  issueTicket(): SessionTicket | undefined {
+    const sequence = this.#nextSequence;
+    if (sequence >= this.#firstUnacknowledged + sessionLimits.requestsInFlightMax) return undefined;
+    const ticket = { session: this, sequence };
+    this.#unfinished.set(this.#nextSequence++, ticket);
+    return ticket;
+  }
+
+  /** Returns the request with the session id and sequence numbers filled in. */
+  number({ kind, bytes }: ForwardRequest, { sequence }: SessionTicket): ForwardRequest {
+    const firstUnacknowledged = this.#firstUnacknowledged;
+    return { kind, sessionId: this.#id, sequence, firstUnacknowledged, bytes };
+  }
+
+  /** Records that a write will not be resent, so that the group may discard its cached result. */
+  finish({ sequence }: SessionTicket): void {
+    this.#unfinished.take(sequence);
+    while (
+      this.#firstUnacknowledged < this.#nextSequence &&
+      this.#unfinished.get(this.#firstUnacknowledged) === undefined
+    )
+      this.#firstUnacknowledged++;
   }
 }
 

@@ -11,6 +11,7 @@ import { validatePlanEvent } from '../../shards/planning/validatePlanEvent.js';
 import type { ShardGroups } from '../../shards/shardConfiguration.js';
 import type { ShardStatus } from '../../shards/shardStatus.js';
 import { withTimeout } from './fetchGroupStates.js';
+import { parseRequest } from './planRequests.js';
 import { type PlanCallback, probeTimeoutMs, relocate } from './relocation.js';
 import { repairGroups, type ShardsCheckOptions } from './shardsCheck.js';
 
@@ -27,7 +28,7 @@ export function runRepairRequest(
   done: PlanCallback,
   otherwise: () => void,
 ): void {
-  const request = parseRequest(text);
+  const request = parseRequest<Request>(text);
   if (request?.type === 'repair') {
     const { groups } = request;
     if (!Array.isArray(groups) || groups.length === 0) return done('repair: name a group at least');
@@ -42,22 +43,11 @@ export function runRepairRequest(
   if (!isMember || others.length > 0) return otherwise();
   const onStatus = (status: ShardStatus | undefined) =>
     status === undefined ? relocate(access, request.groups, done) : otherwise();
-  access.peers.status(
-    name,
-    withTimeout<ShardStatus | undefined>(access.clock, probeTimeoutMs, undefined, onStatus),
-  );
+  access.peers.status(name, withTimeout(access.clock, probeTimeoutMs, onStatus));
 }
 
 function validateAddresses(groups: ShardGroups): string | undefined {
   const isInvalid = (address: string) => validateAddress(address) !== undefined;
   const [name] = Object.entries(groups).find(([, servers]) => servers.some(isInvalid)) ?? [];
   return name && `${name}: name its servers, as host:port`;
-}
-
-function parseRequest(text: string): Request | null {
-  try {
-    return JSON.parse(text) as Request | null;
-  } catch {
-    return null;
-  }
 }

@@ -7,8 +7,9 @@ import type { ShardStatus } from '../../shards/shardStatus.js';
 import { errorReply, integer } from '../protocol/reply.js';
 import type { PortOutcome } from '../redis/commandPort.js';
 import { slotCodec } from '../store/slots.js';
+import type { GroupClient } from './fetchGroupStates.js';
 import { decodePlanRequest, type PlanRequest } from './planRequests.js';
-import { type GroupClient, ShardsAdmin } from './shardsAdmin.js';
+import { ShardsAdmin } from './shardsAdmin.js';
 
 const plan: ShardConfiguration = {
   number: 3,

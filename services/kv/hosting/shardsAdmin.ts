@@ -27,11 +27,10 @@ import {
   withTimeout,
 } from './fetchGroupStates.js';
 import { fetchGroupDirectory, type GroupDirectory } from './groupDirectory.js';
+import { voterAddressesIn } from './hostedGroupIdentities.js';
 import { type MovesPreview, previewMoves } from './movePreview.js';
 import { decodePlanRequest, type PlanRequest, planEventFor, silentGroups } from './planRequests.js';
 import { isPlanned, type ShardsReport, shardsReport } from './shardsReport.js';
-
-export type { GroupClient } from './fetchGroupStates.js';
 
 export interface ShardsAdminOptions extends ClusterAccess {
   /** The name of the cluster's first group, which creates the first plan. */
@@ -64,17 +63,13 @@ export class ShardsAdmin {
     },
   };
 
-  survey(done: (survey: ClusterSurvey) => void): void {
-    surveyCluster(this.#options, done);
-  }
-
   report(done: (report: ShardsReport) => void): void {
-    this.survey((survey) => done(this.#reportOf(survey)));
+    surveyCluster(this.#options, (survey) => done(this.#reportOf(survey)));
   }
 
   /** Validates and applies a change of the plan. `done` receives the new plan. */
   change(request: PlanRequest, done: Callback<ShardConfiguration>): void {
-    this.survey((survey) =>
+    surveyCluster(this.#options, (survey) =>
       this.#validate(request, survey, (event) => {
         if (typeof event === 'string') done(event);
         else if (event.type === 'join') this.#submitJoin(event, survey, done);
@@ -85,7 +80,7 @@ export class ShardsAdmin {
 
   /** Validates a change of the plan, and reports the moves that it would cause. */
   preview(request: PlanRequest, done: Callback<MovesPreview>): void {
-    this.survey((survey) => {
+    surveyCluster(this.#options, (survey) => {
       if (isPlanned(this.#reportOf(survey), request))
         return previewMoves(this.#options, survey, undefined, done);
       this.#validate(request, survey, (event) => {
@@ -112,11 +107,10 @@ export class ShardsAdmin {
   ): void {
     const { firstGroup } = this.#options;
     const response = responses.get(firstGroup);
-    const members = response && 'status' in response ? response.members?.members : undefined;
+    const members = response && 'status' in response ? response.members : undefined;
     if (members === undefined || addressesOf(plan, firstGroup).length > 0)
       return this.#submit(event, plan, done);
-    const voters = members.filter(({ role }) => role === 'voter');
-    const groups = { [firstGroup]: voters.map(({ address }) => address) };
+    const groups = { [firstGroup]: voterAddressesIn(members) };
     if (plan.number === 0)
       return this.#submit({ ...event, groups: { ...groups, ...event.groups } }, plan, done);
     // This fails harmlessly if the first group's leader has just recorded the addresses.
@@ -233,15 +227,10 @@ export class ShardsAdmin {
     done: (error: string | undefined) => void,
   ): void {
     const client = openGroup(this.#options, plan, name);
-    const finish = withTimeout<string | undefined>(
-      this.#options.clock,
-      responseTimeoutMs,
-      undefined,
-      (error) => {
-        client.close();
-        done(error);
-      },
-    );
+    const finish = withTimeout<string>(this.#options.clock, responseTimeoutMs, (error) => {
+      client.close();
+      done(error);
+    });
     client.query(encodeSizesQuery([{ first: 0, last: 0 }]), (outcome) => {
       const isTooOld = outcome.type === 'done' && decodeSizes(outcome.value) === undefined;
       finish(isTooOld ? `${name} runs a release without rate limits; upgrade it first` : undefined);

@@ -101,11 +101,7 @@ function survey(
 ): void {
   requestFromAll<ShardStatus | undefined>(
     names,
-    (name, onStatus) =>
-      peers.status(
-        name,
-        withTimeout<ShardStatus | undefined>(clock, statusTimeoutMs, undefined, onStatus),
-      ),
+    (name, onStatus) => peers.status(name, withTimeout(clock, statusTimeoutMs, onStatus)),
     done,
   );
 }

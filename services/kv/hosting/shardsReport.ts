@@ -1,7 +1,7 @@
 /** Builds the reply of RAFTCHART SHARDS: slot ownership and the progress of migrations. */
 import { isSameAddress } from '../../../actors/transport/address.js';
 import type { ServerId } from '../../../machines/entry.js';
-import { isWithin, type Shards, subtractRange } from '../../shardable/shardRanges.js';
+import { clipRanges, isWithin, type Shards, subtractRange } from '../../shardable/shardRanges.js';
 import { addressesOf, isMember, type ShardConfiguration } from '../../shards/shardConfiguration.js';
 import type { ShardStatus } from '../../shards/shardStatus.js';
 import type { GroupResponse } from './fetchGroupStates.js';
@@ -187,21 +187,12 @@ function outgoingSlots(
     const plannedRanges = foreignRanges.filter(({ group }) => group === to);
     // Count migrating slots once, whether or not the plan assigns them to this destination.
     const settledRanges = openMoves.reduce<readonly Shards[]>(subtractRange, owned);
-    const slots = slotCountOf(openMoves) + slotCountOf(intersect(settledRanges, plannedRanges));
-    const reason = blocked.find((moves) => moves.to === to)?.reason;
+    const dueRanges = plannedRanges.flatMap((range) => clipRanges(settledRanges, range));
     const now = slotCountOf(openMoves);
+    const slots = now + slotCountOf(dueRanges);
+    const reason = blocked.find((moves) => moves.to === to)?.reason;
     return slots === 0 ? [] : { to, slots, now, ...(reason !== undefined && { paused: reason }) };
   });
-}
-
-function intersect(left: readonly Shards[], right: readonly Shards[]): readonly Shards[] {
-  return left.flatMap((a) =>
-    right.flatMap((b) => {
-      const first = Math.max(a.first, b.first);
-      const last = Math.min(a.last, b.last);
-      return first <= last ? { first, last } : [];
-    }),
-  );
 }
 
 export function slotCountOf(shards: readonly Shards[]): number {

@@ -10,22 +10,18 @@ export interface CommandPort {
    * Appends a command to the log. `done` receives the state machine's result once the command is
    * applied, or the reason for a failure. Commands take effect in the order of the calls.
    */
-  execute(command: Uint8Array, done: (outcome: PortOutcome) => void): void;
+  execute(command: Uint8Array, done: OnOutcome): void;
   /**
    * Like `execute`, but the result survives a change of leader, and the command may overtake
    * earlier ones. It must have keys, all in one group. Keys in several groups yield `crossSlot`.
    */
-  executeOnce?(command: Uint8Array, done: (outcome: PortOutcome) => void): void;
+  executeOnce?(command: Uint8Array, done: OnOutcome): void;
   /**
    * Performs a linearizable read, which sees every write acknowledged before this call. `whenRoom`
    * provides backpressure. The port passes a callback to `whenRoom`, and does not compute a long
    * result until that callback is run.
    */
-  query(
-    query: Uint8Array,
-    done: (outcome: PortOutcome) => void,
-    whenRoom?: (run: () => void) => void,
-  ): void;
+  query(query: Uint8Array, done: OnOutcome, whenRoom?: (run: () => void) => void): void;
   /**
    * Evaluates a query on this process's state, which may be stale. Returns undefined unless all of
    * the query's keys belong to a single group that this process hosts.

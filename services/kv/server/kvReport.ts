@@ -1,8 +1,6 @@
 /** The status report of a key-value server. */
 import type { Status } from '../../../actors/observing/status.js';
 import type { ServerId } from '../../../machines/entry.js';
-import type { AdminCommands } from './adminCommands.js';
-import type { MemoryLimit } from './memoryLimit.js';
 
 /** The reply of RAFTCHART STATUS: the Raft `Status` plus the service's own fields. */
 export interface KvReport extends Omit<Status, 'leaderId' | 'transferTo'> {
@@ -21,24 +19,4 @@ export interface KvReport extends Omit<Status, 'leaderId' | 'transferTo'> {
   readonly expires: number;
   /** A report for each group, if there are several. The other fields describe the first group. */
   readonly groups?: Readonly<Record<string, KvReport>>;
-}
-
-export function kvReport(
-  status: Status,
-  { snapshotError, isSnapshotPending }: AdminCommands,
-  memory: MemoryLimit,
-  counts: { readonly keys: number; readonly expires: number },
-): KvReport {
-  const { leaderId = null, transferTo = null } = status;
-  const { usedBytes: dataBytes, maxBytes: dataBytesMax, fullServers } = memory;
-  const memoryFields = { dataBytes, dataBytesMax, fullServers };
-  return {
-    ...status,
-    leaderId,
-    transferTo,
-    snapshotError: snapshotError ?? null,
-    ...(isSnapshotPending && { isSnapshotPending }),
-    ...memoryFields,
-    ...counts,
-  };
 }

@@ -6,8 +6,6 @@
  * therefore continue at any server from the position that it has reached.
  */
 import type { AppliedEntry, IncrementalRestore } from '../../../actors/applying/stateMachine.js';
-import type { ServerActor } from '../../../actors/serverActor.js';
-import type { Clock } from '../../../actors/time/clock.js';
 import type { Reply } from '../protocol/reply.js';
 import type { StoreEvent } from '../store/commands/storeEvent.js';
 import type { KvStateMachine } from '../store/kvStore.js';
@@ -23,6 +21,7 @@ import {
   pollOpcode,
 } from '../store/messagePoll.js';
 import type { GroupStateMachine } from './creationTracking.js';
+import type { KeyWatchesOptions } from './keyWatches.js';
 
 /** The memory limit for one process's queued messages, including those shared with other queues. */
 const queueBytesMax = 64 * 1024 * 1024;
@@ -62,10 +61,8 @@ class Queue {
   }
 }
 
-export interface MessageFeedOptions {
+export interface MessageFeedOptions extends KeyWatchesOptions {
   readonly store: Pick<KvStateMachine, 'whenEmitted'>;
-  readonly clock: Clock;
-  readonly server: () => Pick<ServerActor, 'lastApplied' | 'isLeader' | 'read'>;
 }
 
 class MessageFeed {

@@ -14,7 +14,6 @@ import { type AclUser, type AclUsers, defaultUserName } from './aclFile.js';
 export interface AccessControlOptions {
   /** Loads the users. On failure, throws an error whose message is meant for the operator. */
   readonly loadUsers: () => AclUsers;
-  /** Whether the users come from an ACL file. */
   readonly hasAclFile: boolean;
   readonly clock: Pick<Clock, 'monotonicMs' | 'schedule'>;
   /** Returns a SHA-256 digest in hexadecimal. Without it, no hashed password matches. */

@@ -55,12 +55,10 @@ export function blockingRequestOf(
 const textsOf = (args: Arguments, from: number, to = args.count): string[] =>
   Array.from({ length: to - from }, (_, offset) => args.text(from + offset));
 
-const withWords = (command: Uint8Array, words: readonly string[]): Uint8Array =>
-  commandFromFields(
-    command[0]!,
-    0,
-    words.map((word) => latin1Bytes(word)),
-  );
+function withWords(command: Uint8Array, words: readonly string[]): Uint8Array {
+  const fields = words.map((word) => latin1Bytes(word));
+  return commandFromFields(command[0]!, 0, fields);
+}
 
 const encode = (name: string, fields: readonly Uint8Array[]): Uint8Array =>
   commandFromFields(storeCommandsByName.get(name)!.operation!.opcode, 0, fields);

@@ -167,10 +167,8 @@ export class PubSub {
   }
 
   #setActive(subscriber: Subscriber, topic: string, isActive: boolean): void {
-    const [activeTopics, receiversByTopic] = [
-      subscriber.active[kindOf(topic)],
-      this.#receivers[kindOf(topic)]!,
-    ];
+    const activeTopics = subscriber.active[kindOf(topic)];
+    const receiversByTopic = this.#receivers[kindOf(topic)]!;
     const receivers = receiversByTopic.get(topic) ?? new Set();
     if (isActive) {
       activeTopics.add(topic);
