@@ -1,4 +1,5 @@
 /** Builds a state machine from an initial state and a reducer function. */
+import { concatChunks } from '../wire/bytes.js';
 import { type AppliedEntry, jsonCodec, type MakeStateMachine } from './stateMachine.js';
 
 export interface Reducer<S, C, R> {
@@ -28,21 +29,10 @@ export function fromReducer<S, C, R>(reducer: Reducer<S, C, R>): MakeStateMachin
       query: () => state,
       snapshot: () => [jsonCodec.encode(state)],
       restore(chunks) {
-        state = jsonCodec.decode(concatChunks(chunks)) as S;
+        state = jsonCodec.decode(concatChunks([...chunks])) as S;
       },
     };
   };
-}
-
-function concatChunks(chunks: Iterable<Uint8Array>): Uint8Array {
-  const parts = [...chunks];
-  const result = new Uint8Array(parts.reduce((length, part) => length + part.length, 0));
-  let offset = 0;
-  for (const part of parts) {
-    result.set(part, offset);
-    offset += part.length;
-  }
-  return result;
 }
 
 /** Deeply copies plain objects, arrays, maps and sets, but not functions or class instances. */

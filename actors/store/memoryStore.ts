@@ -6,6 +6,7 @@
 
 import type { Entry, ServerId } from '../../machines/entry.js';
 import { type LogBase, logStart } from '../../machines/log.js';
+import { concatChunks } from '../wire/bytes.js';
 import type { Done } from './disk.js';
 import type {
   Identity,
@@ -31,6 +32,13 @@ export function memoryStore(options: MemoryStoreOptions): LogStore {
   return new MemoryStore(options.defer);
 }
 
+interface Snapshot {
+  readonly base: LogBase;
+  readonly bytes: Uint8Array;
+}
+
+const noReader = undefined as unknown as SnapshotReader;
+
 class MemoryStore implements LogStore {
   readonly #defer: (run: () => void) => void;
   #identity: Identity | undefined;
@@ -39,7 +47,8 @@ class MemoryStore implements LogStore {
   /** The entry just before `#entries`. */
   #base = logStart;
   #entries: Entry[] = [];
-  readonly #snapshots: MemoryStoreSnapshots;
+  /** Committed snapshots, newest first. */
+  #committedSnapshots: Snapshot[] = [];
   readonly #knownStores = new Map<ServerId, string>();
   #listener: StoreListener | undefined;
   #lastWriteNumber = 0;
@@ -50,7 +59,6 @@ class MemoryStore implements LogStore {
 
   constructor(defer: (run: () => void) => void) {
     this.#defer = defer;
-    this.#snapshots = new MemoryStoreSnapshots(defer);
   }
 
   open(done: (error: Error | undefined, recovered: Recovered) => void): void {
@@ -62,19 +70,14 @@ class MemoryStore implements LogStore {
       identity: this.#identity,
       currentTerm: this.#currentTerm,
       votedFor: this.#votedFor,
-      snapshot: this.#snapshots.newest,
+      snapshot: this.#newestSnapshot,
       base: this.#base,
       entries: this.#entries.slice(),
       knownStores: Object.fromEntries(this.#knownStores),
     });
   }
 
-  found(
-    identity: Identity,
-    currentTerm: number,
-    entries: readonly Entry[],
-    done: (error: Error | undefined) => void,
-  ): void {
+  found(identity: Identity, currentTerm: number, entries: readonly Entry[], done: Done): void {
     if (this.#identity !== undefined)
       return done(new Error('this memory store is already bootstrapped'));
     this.#identity = identity;
@@ -109,15 +112,42 @@ class MemoryStore implements LogStore {
   }
 
   createSnapshot(base: LogBase, done: Done<SnapshotWriter>): void {
-    this.#snapshots.create(base, done);
+    const chunks: Uint8Array[] = [];
+    let isOpen = true;
+    const deferIfOpen = (done: Done, run: () => void): void =>
+      this.#defer(() => {
+        if (isOpen) run();
+        done(isOpen ? undefined : new Error('this snapshot writer is closed'));
+      });
+    const writer: SnapshotWriter = {
+      write: (bytes, onWritten) => deferIfOpen(onWritten, () => chunks.push(bytes.slice())),
+      commit: (onCommitted) =>
+        deferIfOpen(
+          (error) => {
+            isOpen = false;
+            onCommitted(error);
+          },
+          () => this.#addSnapshot({ base, bytes: concatChunks(chunks) }),
+        ),
+      abandon: () => {
+        isOpen = false;
+      },
+    };
+    this.#defer(() => done(undefined, writer));
   }
 
-  openSnapshot(base: LogBase, done: Done<SnapshotReader>): void {
-    this.#snapshots.open(base, done);
+  openSnapshot({ index, term }: LogBase, done: Done<SnapshotReader>): void {
+    this.#defer(() => {
+      const isRequested = ({ base }: Snapshot): boolean =>
+        base.index === index && base.term === term;
+      const bytes = this.#committedSnapshots.find(isRequested)?.bytes;
+      if (bytes !== undefined) return done(undefined, this.#createReader(bytes));
+      done(new Error(`there is no snapshot up to entry ${index} of term ${term}`), noReader);
+    });
   }
 
   compact(index: number): void {
-    const lastDroppableIndex = Math.min(index, this.#snapshots.newest?.index ?? 0);
+    const lastDroppableIndex = Math.min(index, this.#newestSnapshot?.index ?? 0);
     const lastDroppedEntry = this.#entries
       .splice(0, Math.max(0, lastDroppableIndex - this.#base.index))
       .at(-1);
@@ -125,7 +155,7 @@ class MemoryStore implements LogStore {
       const { index, term, stampMs } = lastDroppedEntry;
       this.#base = { index, term, stampMs };
     }
-    this.#snapshots.dropAllButNewest();
+    this.#committedSnapshots = this.#committedSnapshots.slice(0, 1);
   }
 
   findRoom(): void {
@@ -138,6 +168,29 @@ class MemoryStore implements LogStore {
       this.#reportPersisted();
       done();
     });
+  }
+
+  get #newestSnapshot(): LogBase | undefined {
+    return this.#committedSnapshots[0]?.base;
+  }
+
+  #createReader(bytes: Uint8Array): SnapshotReader {
+    return {
+      length: bytes.length,
+      read: (offset, length, done) =>
+        this.#defer(() => done(undefined, bytes.slice(offset, offset + length))),
+      close: () => {},
+    };
+  }
+
+  #addSnapshot(snapshot: Snapshot): void {
+    const { index, term } = snapshot.base;
+    const otherSnapshots = this.#committedSnapshots.filter(
+      ({ base }) => base.index !== index || base.term !== term,
+    );
+    this.#committedSnapshots = [...otherSnapshots, snapshot].sort(
+      (a, b) => b.base.index - a.base.index,
+    );
   }
 
   #reportPersisted(): void {
@@ -155,7 +208,7 @@ class MemoryStore implements LogStore {
 
   /** Resets the log if it lacks the newest snapshot's last entry (Figure 13, steps 6 and 7). */
   #reconcileWithSnapshot(): void {
-    const { newest } = this.#snapshots;
+    const newest = this.#newestSnapshot;
     if (newest === undefined) return;
     const { index, term } = newest;
     const isBase = this.#base.index === index && this.#base.term === term;
@@ -168,93 +221,4 @@ class MemoryStore implements LogStore {
     this.#base = base;
     this.#entries = [];
   }
-}
-
-interface Snapshot {
-  readonly base: LogBase;
-  readonly bytes: Uint8Array;
-}
-
-const noReader = undefined as unknown as SnapshotReader;
-
-class MemoryStoreSnapshots {
-  readonly #defer: (run: () => void) => void;
-  /** Committed snapshots, newest first. */
-  #committedSnapshots: Snapshot[] = [];
-
-  constructor(defer: (run: () => void) => void) {
-    this.#defer = defer;
-  }
-
-  get newest(): LogBase | undefined {
-    return this.#committedSnapshots[0]?.base;
-  }
-
-  dropAllButNewest(): void {
-    this.#committedSnapshots.length = Math.min(1, this.#committedSnapshots.length);
-  }
-
-  create(base: LogBase, done: Done<SnapshotWriter>): void {
-    const chunks: Uint8Array[] = [];
-    let isOpen = true;
-    const deferIfOpen = (done: Done, run: () => void): void =>
-      this.#defer(() => {
-        if (isOpen) run();
-        done(isOpen ? undefined : new Error('this snapshot writer is closed'));
-      });
-    const writer: SnapshotWriter = {
-      write: (bytes, onWritten) => deferIfOpen(onWritten, () => chunks.push(bytes.slice())),
-      commit: (onCommitted) =>
-        deferIfOpen(
-          (error) => {
-            isOpen = false;
-            onCommitted(error);
-          },
-          () => this.#add({ base, bytes: concatChunks(chunks) }),
-        ),
-      abandon: () => {
-        isOpen = false;
-      },
-    };
-    this.#defer(() => done(undefined, writer));
-  }
-
-  open({ index, term }: LogBase, done: Done<SnapshotReader>): void {
-    this.#defer(() => {
-      const isRequested = ({ base }: Snapshot): boolean =>
-        base.index === index && base.term === term;
-      const bytes = this.#committedSnapshots.find(isRequested)?.bytes;
-      if (bytes !== undefined) return done(undefined, this.#createReader(bytes));
-      done(new Error(`there is no snapshot up to entry ${index} of term ${term}`), noReader);
-    });
-  }
-
-  #createReader(bytes: Uint8Array): SnapshotReader {
-    return {
-      length: bytes.length,
-      read: (offset, length, done) =>
-        this.#defer(() => done(undefined, bytes.slice(offset, offset + length))),
-      close: () => {},
-    };
-  }
-
-  #add(snapshot: Snapshot): void {
-    const { index, term } = snapshot.base;
-    const otherSnapshots = this.#committedSnapshots.filter(
-      ({ base }) => base.index !== index || base.term !== term,
-    );
-    this.#committedSnapshots = [...otherSnapshots, snapshot].sort(
-      (a, b) => b.base.index - a.base.index,
-    );
-  }
-}
-
-function concatChunks(chunks: readonly Uint8Array[]): Uint8Array {
-  const bytes = new Uint8Array(chunks.reduce((sum, chunk) => sum + chunk.length, 0));
-  let offset = 0;
-  for (const chunk of chunks) {
-    bytes.set(chunk, offset);
-    offset += chunk.length;
-  }
-  return bytes;
 }

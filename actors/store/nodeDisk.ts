@@ -5,7 +5,7 @@
  * null, but Deno may pass undefined.
  */
 import * as fs from 'node:fs';
-import path, { dirname, join, resolve } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 import { crc32 } from 'node:zlib';
 import { useNativeCrc32 } from '../wire/crc32.js';
 import type {
@@ -28,7 +28,7 @@ import {
   writeAll,
   writeThroughFlags,
 } from './nodeDiskFile.js';
-import { lockFileName, lockFolder } from './nodeDiskLock.js';
+import { lockFileName, lockFolder, noRelease } from './nodeDiskLock.js';
 import { folderWarning } from './nodeFolderWarning.js';
 import { isThreadPoolBusy, trackWrite } from './nodeThreadPool.js';
 
@@ -37,7 +37,6 @@ const ownerOnlyMode = 0o600;
 /** Placeholder results, passed to a callback together with an error. */
 const noFile = undefined as unknown as DiskFile;
 const noGrowingFile = undefined as unknown as GrowingFile;
-const noRelease: Release = (done) => done();
 
 type DiskCallback = (error: NodeDiskError | undefined) => void;
 
@@ -112,7 +111,7 @@ class NodeDisk implements Disk {
   }
 
   openToRead(name: string, done: Done<ReadableFile>): void {
-    openToRead(this.#path(name), this.place, name, done);
+    openToRead(this.place, name, done);
   }
 
   open(name: string, done: Done<DiskFile>): void {
@@ -139,7 +138,7 @@ class NodeDisk implements Disk {
     fs.open(this.#path(name), 'wx', ownerOnlyMode, (error, descriptor) => {
       if (error) return done(nodeDiskError(error, `write ${name}`, place), noGrowingFile);
       const syncFolder = (onSynced: DiskCallback): void => this.#syncFolders([place], onSynced);
-      done(undefined, new NodeGrowingFile({ folder: place, name, descriptor, syncFolder }));
+      done(undefined, new NodeGrowingFile(place, name, descriptor, syncFolder));
     });
   }
 
@@ -244,8 +243,12 @@ export function makeFolder(
 ): void {
   fs.mkdir(folder, ownerOnlyFolder, (error) => {
     if (!error) return done(null, folder);
-    if (error.code === 'EEXIST') return assertFolder(folder, error, done);
-    const parent = path.dirname(folder);
+    // The path exists, which is an error only if it is not a folder.
+    if (error.code === 'EEXIST')
+      return fs.stat(folder, (failure, stats) =>
+        done(failure ?? (stats.isDirectory() ? null : error)),
+      );
+    const parent = dirname(folder);
     if (error.code !== 'ENOENT' || parent === folder) return done(error);
     makeFolder(parent, (parentError, firstCreated) => {
       if (parentError) return done(parentError);
@@ -256,13 +259,4 @@ export function makeFolder(
       );
     });
   });
-}
-
-/** Calls back with `error` if the path exists but is not a folder. */
-function assertFolder(
-  folder: string,
-  error: NodeJS.ErrnoException,
-  done: (error: NodeJS.ErrnoException | null) => void,
-): void {
-  fs.stat(folder, (statError, stats) => done(statError ?? (stats.isDirectory() ? null : error)));
 }

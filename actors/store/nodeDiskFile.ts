@@ -84,16 +84,11 @@ const noBytes = new Uint8Array(0);
 const readBytesMax = 1024 ** 3;
 const noReadableFile = undefined as unknown as ReadableFile;
 
-/** Opens the file at `path` for reading. `folder` and `name` are used in error messages. */
-export function openToRead(
-  path: string,
-  folder: string,
-  name: string,
-  done: Done<ReadableFile>,
-): void {
-  const toDiskError = (error: NodeJS.ErrnoException): Error =>
-    nodeDiskError(error, `read ${name}`, folder);
-  fs.open(path, 'r', (openError, descriptor) => {
+type ToDiskError = (error: NodeJS.ErrnoException) => Error;
+
+export function openToRead(folder: string, name: string, done: Done<ReadableFile>): void {
+  const toDiskError: ToDiskError = (error) => nodeDiskError(error, `read ${name}`, folder);
+  fs.open(join(folder, name), 'r', (openError, descriptor) => {
     if (openError) return done(toDiskError(openError), noReadableFile);
     fs.fstat(descriptor, (error, stats) => {
       if (!error) done(undefined, new NodeReadableFile(descriptor, stats.size, toDiskError));
@@ -105,13 +100,9 @@ export function openToRead(
 class NodeReadableFile implements ReadableFile {
   readonly length: number;
   readonly #descriptor: number;
-  readonly #toDiskError: (error: NodeJS.ErrnoException) => Error;
+  readonly #toDiskError: ToDiskError;
 
-  constructor(
-    descriptor: number,
-    length: number,
-    toDiskError: (error: NodeJS.ErrnoException) => Error,
-  ) {
+  constructor(descriptor: number, length: number, toDiskError: ToDiskError) {
     this.#descriptor = descriptor;
     this.length = length;
     this.#toDiskError = toDiskError;
@@ -182,23 +173,16 @@ export function fillWithZeros(
 /** A `GrowingFile` is synced after this many bytes, since a large sync would delay log writes. */
 const unsyncedBytesMax = 1024 * 1024;
 
-export interface GrowingFileOptions {
-  readonly folder: string;
-  readonly name: string;
-  readonly descriptor: number;
-  /** Syncs the folder, which makes a rename durable. */
-  readonly syncFolder: (done: (error: Error | undefined) => void) => void;
-}
-
 export class NodeGrowingFile implements GrowingFile {
   readonly #folder: string;
   readonly #name: string;
   readonly #descriptor: number;
-  readonly #syncFolder: GrowingFileOptions['syncFolder'];
+  /** Syncs the folder, which makes a rename durable. */
+  readonly #syncFolder: (done: Done) => void;
   #length = 0;
   #unsyncedBytes = 0;
 
-  constructor({ folder, name, descriptor, syncFolder }: GrowingFileOptions) {
+  constructor(folder: string, name: string, descriptor: number, syncFolder: (done: Done) => void) {
     this.#folder = folder;
     this.#name = name;
     this.#descriptor = descriptor;

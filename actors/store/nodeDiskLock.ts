@@ -22,7 +22,7 @@ import { createLockSocket } from './nodeLockSocket.js';
 export const lockFileName = 'lock';
 
 /** Placeholder result, passed to a callback together with an error. */
-const noRelease: Release = (done) => done();
+export const noRelease: Release = (done) => done();
 
 /** Receives the result of locking. Other containers see the lock only if `hasLockSocket`. */
 type LockCallback = (error: Error | undefined, release: Release, hasLockSocket: boolean) => void;

@@ -5,7 +5,7 @@
  * Normally the chunks are joined once, at the end. If the total length is known, copying starts
  * earlier: touching megabytes of fresh memory in one event-loop tick would stall the process.
  */
-import { ByteWriter } from './bytes.js';
+import { ByteWriter, concatChunks } from './bytes.js';
 
 /** Chunks below this size are copied at once, since retaining a chunk has a memory overhead. */
 const retainedChunkBytesMin = 4096;
@@ -64,12 +64,7 @@ export class ByteAccumulator {
 
   #joinChunks(length: number): Uint8Array {
     this.#flushSmallChunks();
-    const joined = new Uint8Array(length);
-    let offset = 0;
-    for (const chunk of this.#chunks) {
-      joined.set(chunk, offset);
-      offset += chunk.length;
-    }
+    const joined = concatChunks(this.#chunks, length);
     this.#chunks = [];
     return joined;
   }

@@ -208,6 +208,20 @@ function isShortAscii(text: string): boolean {
   return true;
 }
 
+/** Copies `chunks` into one new buffer. A larger `length` leaves zeros at its end. */
+export function concatChunks(
+  chunks: readonly Uint8Array[],
+  length = chunks.reduce((sum, chunk) => sum + chunk.length, 0),
+): Uint8Array {
+  const joined = new Uint8Array(length);
+  let offset = 0;
+  for (const chunk of chunks) {
+    joined.set(chunk, offset);
+    offset += chunk.length;
+  }
+  return joined;
+}
+
 /** Writes the low 32 bits of `value` at `offset`. */
 export function storeU32(bytes: Uint8Array, offset: number, value: number): void {
   bytes[offset] = value;

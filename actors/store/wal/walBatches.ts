@@ -96,12 +96,8 @@ export class WalBatches {
   }
 
   addVote(currentTerm: number, votedFor: ServerId | undefined): void {
-    writeVoteRecord(
-      this.#batchForRecord(smallRecordBytesMax).writer,
-      this.#group,
-      currentTerm,
-      votedFor,
-    );
+    const { writer } = this.#batchForRecord(smallRecordBytesMax);
+    writeVoteRecord(writer, this.#group, currentTerm, votedFor);
     this.state.currentTerm = currentTerm;
     this.state.votedFor = votedFor;
   }
@@ -119,12 +115,8 @@ export class WalBatches {
   }
 
   addKnownStore(serverId: ServerId, storeId: string): void {
-    writeKnownStoreRecord(
-      this.#batchForRecord(smallRecordBytesMax).writer,
-      this.#group,
-      serverId,
-      storeId,
-    );
+    const { writer } = this.#batchForRecord(smallRecordBytesMax);
+    writeKnownStoreRecord(writer, this.#group, serverId, storeId);
     // Copy the map: the checkpoints of queued batches refer to the old one.
     const knownStores = new Map(this.state.knownStores).set(serverId, storeId);
     this.resumeFrom({ ...this.state, knownStores });

@@ -4,7 +4,7 @@
  * used by a server, so it can safely be bootstrapped again.
  */
 import type { Entry } from '../../../machines/entry.js';
-import type { Disk } from '../disk.js';
+import type { Disk, Done } from '../disk.js';
 import type { Identity } from '../logStore.js';
 import { isZero } from '../sectors.js';
 import type { WalBatches } from './walBatches.js';
@@ -25,7 +25,7 @@ import { encodeIdentity, identityName } from './walIdentity.js';
 import type { WalLimits } from './walLimits.js';
 import type { Checkpoint } from './walRecords.js';
 import type { SegmentContents } from './walRecovery.js';
-import { createSegment, type Segment, writeDurably } from './walSegments.js';
+import { createSegment, removeAll, type Segment, writeDurably } from './walSegments.js';
 
 export interface WalBootstrapOptions {
   readonly disk: Disk;
@@ -83,16 +83,11 @@ function validateIdentity({ clusterId, storeId }: Identity): string | undefined 
 }
 
 /** Removes the segments of an interrupted bootstrap, newest first. */
-function removeLeftovers(disk: Disk, done: (error: Error | undefined) => void): void {
+function removeLeftovers(disk: Disk, done: Done): void {
   disk.list((error, names) => {
     if (error !== undefined) return done(error);
     const leftoverSegments = names.filter((name) => segmentNumber(name) !== undefined);
-    const removeNext = (failure: Error | undefined): void => {
-      const name = failure === undefined ? leftoverSegments.pop() : undefined;
-      if (name === undefined) done(failure);
-      else disk.remove(name, removeNext);
-    };
-    removeNext(undefined);
+    removeAll(disk, leftoverSegments.toReversed(), done);
   });
 }
 

@@ -13,7 +13,7 @@ import { isInterruptedBootstrap } from './walBootstrap.js';
 import { segmentHeaderBytes, segmentName, segmentNumber } from './walFormat.js';
 import { decodeIdentity, identityName, identityRemedy } from './walIdentity.js';
 import { type RecoveredLog, recoverLog, type SegmentContents } from './walRecovery.js';
-import { type Segment, writeDurably } from './walSegments.js';
+import { removeAll, type Segment, writeDurably } from './walSegments.js';
 import { isNewerSnapshot, isSnapshotPart, parseSnapshotFileName } from './walSnapshotName.js';
 
 export interface WalFolder {
@@ -145,19 +145,6 @@ type RepairCallback = (error: Error | undefined, current?: Segment, spare?: Segm
 export function repairFolder(disk: Disk, folder: WalFolder, done: RepairCallback): void {
   removeAll(disk, folder.partialSnapshots, (error) => {
     if (error === undefined) repairLog(disk, folder, done);
-    else done(error);
-  });
-}
-
-function removeAll(
-  disk: Disk,
-  names: readonly string[],
-  done: (error: Error | undefined) => void,
-): void {
-  const [name, ...remaining] = names;
-  if (name === undefined) return done(undefined);
-  disk.remove(name, (error) => {
-    if (error === undefined) removeAll(disk, remaining, done);
     else done(error);
   });
 }

@@ -9,9 +9,7 @@
 
 /** Capacity of a segment. */
 export interface WalLimits {
-  /** Size of a segment, in bytes. */
   readonly segmentBytes: number;
-  /** Maximum number of records in a segment. */
   readonly segmentRecordsMax: number;
 }
 

@@ -8,7 +8,7 @@
  * although the data was lost. The rewritten bytes are identical, so a crash still leaves at most
  * one torn batch.
  */
-import { type Disk, type DiskFile, isOutOfSpace } from '../disk.js';
+import { type DiskFile, type Done, isOutOfSpace } from '../disk.js';
 import type { Identity } from '../logStore.js';
 import type { Batch, WalBatches } from './walBatches.js';
 import { segmentHeaderEncoder } from './walBootstrap.js';
@@ -21,24 +21,21 @@ import {
   segmentHeaderBytes,
 } from './walFormat.js';
 import { IdentityFile } from './walIdentity.js';
-import type { WalLimits } from './walLimits.js';
-import type { UsedSegment } from './walRecovery.js';
-import { type Segment, type SegmentListener, WalSegments, writeDurably } from './walSegments.js';
+import {
+  type Segment,
+  type SegmentListener,
+  WalSegments,
+  type WalSegmentsOptions,
+  writeDurably,
+} from './walSegments.js';
 import type { SnapshotFiles } from './walSnapshots.js';
 
-export interface WalLogOptions {
-  readonly disk: Disk;
+export interface WalLogOptions extends Omit<WalSegmentsOptions, 'encodeHeader'> {
   readonly batches: WalBatches;
-  readonly limits: WalLimits;
   readonly identity: Identity;
   /** Position of the last batch on disk. */
   readonly lastBatch: BatchEnd;
-  /** Segments before the current one, oldest first. */
-  readonly fullSegments: readonly UsedSegment[];
-  readonly current: Segment;
-  readonly spare: Segment | undefined;
   readonly snapshots: SnapshotFiles;
-  readonly listener: SegmentListener;
 }
 
 export class WalLog {
@@ -79,7 +76,7 @@ export class WalLog {
   }
 
   /** Appends and syncs a batch. Requires `segments.canAccept(batch)`. Calls must not overlap. */
-  write(batch: Batch, done: (error: Error | undefined) => void): void {
+  write(batch: Batch, done: Done): void {
     this.segments.reserve(batch, (segment) => {
       const bytes = this.#seal(batch, segment);
       const { offset } = segment;
@@ -113,12 +110,7 @@ export class WalLog {
     this.compaction.stop(() => this.identity.close(closeFiles));
   }
 
-  #writeOrAwaitSpace(
-    file: DiskFile,
-    offset: number,
-    bytes: Uint8Array,
-    done: (error: Error | undefined) => void,
-  ): void {
+  #writeOrAwaitSpace(file: DiskFile, offset: number, bytes: Uint8Array, done: Done): void {
     writeDurably(file, offset, bytes, (error) => {
       const wasOutOfSpace = this.#isOutOfSpace;
       this.#isOutOfSpace = error !== undefined && isOutOfSpace(error);

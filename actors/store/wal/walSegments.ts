@@ -37,6 +37,7 @@ export interface WalSegmentsOptions {
   readonly disk: Disk;
   readonly limits: WalLimits;
   readonly encodeHeader: (number: number) => Uint8Array;
+  /** Segments before the current one, oldest first. */
   readonly fullSegments: readonly UsedSegment[];
   readonly current: Segment;
   readonly spare: Segment | undefined;
@@ -224,14 +225,19 @@ export function createSegment(
   disk.create(name, segmentBytes, onCreated, hasTime);
 }
 
-export function writeDurably(
-  file: DiskFile,
-  offset: number,
-  bytes: Uint8Array,
-  done: (error: Error | undefined) => void,
-): void {
+export function writeDurably(file: DiskFile, offset: number, bytes: Uint8Array, done: Done): void {
   file.write(offset, bytes, (error) => {
     if (error !== undefined) done(error);
     else file.sync((failure) => done(failure));
+  });
+}
+
+/** Removes files one at a time, in order, and stops at the first error. */
+export function removeAll(disk: Disk, names: readonly string[], done: Done): void {
+  const [name, ...remaining] = names;
+  if (name === undefined) return done(undefined);
+  disk.remove(name, (error) => {
+    if (error === undefined) removeAll(disk, remaining, done);
+    else done(error);
   });
 }
