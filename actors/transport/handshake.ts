@@ -21,7 +21,7 @@ import {
   plainTextIdentity,
   validateServerIdentity,
 } from './peerIdentity.js';
-import type { Newcomer, TransportNotice, TransportOptions } from './transport.js';
+import type { Newcomer, Transport, TransportNotice, TransportOptions } from './transport.js';
 
 export const wireVersions = { lowest: wireVersion, highest: wireVersion } as const;
 
@@ -56,6 +56,9 @@ export interface DialerHandshake {
   /** The peer's feature level, once it has replied. */
   readonly featureLevel?: number | undefined;
 }
+
+/** Receives the result of probing a joining server (`Transport.meet`). */
+export type ProbeCallback = Parameters<NonNullable<Transport['meet']>>[2];
 
 /** Decides whether a client without a client certificate is admitted with this token. */
 export type ClientTokenCheck = (token: string, isLocal?: boolean) => boolean;

@@ -14,7 +14,7 @@ import { type Link, Links } from '../observing/linkOperators.js';
 import { Subject } from '../observing/rxjsImports.js';
 import { asError } from '../raftError.js';
 import { type Clock, systemClock } from '../time/clock.js';
-import { Handshake } from './handshake.js';
+import { Handshake, type ProbeCallback } from './handshake.js';
 import type { HandshakeReply, Hello } from './handshakeFormat.js';
 import { plainTextIdentity } from './peerIdentity.js';
 import {
@@ -112,10 +112,11 @@ class MemoryTransport implements Transport {
   readonly forwarded$ = new Subject<Forwarded>();
   /** Never emits, because in-process clients call the server directly. */
   readonly clients$ = new Subject<Forwarded>();
+  /** The streams that start or end here. Closing this transport closes them too. */
+  readonly streams = new Set<MemoryForwardStream>();
   readonly serverId: ServerId;
   readonly #network: Network;
   readonly #peers = new Map<ServerId, Peer>();
-  readonly #streams = new Set<MemoryForwardStream>();
   /** The peers that were disconnected. Messages from them that are still in flight are dropped. */
   readonly #disconnectedPeers = new Set<ServerId>();
   readonly #linkOperators: Links | undefined;
@@ -179,11 +180,7 @@ class MemoryTransport implements Transport {
     }
   }
 
-  meet(
-    serverId: ServerId,
-    _address: string,
-    done: (error: Error | undefined, info?: Newcomer) => void,
-  ): void {
+  meet(serverId: ServerId, _address: string, done: ProbeCallback): void {
     const { queue, transports } = this.#network;
     const peer = transports.get(serverId);
     const isReachable = this.isOpen && peer !== undefined;
@@ -202,7 +199,7 @@ class MemoryTransport implements Transport {
   close(done: () => void): void {
     if (this.isOpen) this.#network.transports.delete(this.serverId);
     this.#linkOperators?.close();
-    for (const stream of this.#streams) stream.close();
+    for (const stream of this.streams) stream.close();
     this.#network.queue.run(done);
   }
 
@@ -213,17 +210,8 @@ class MemoryTransport implements Transport {
     if (this.isOpen && !isDisconnected) this.messages$.next(message);
   }
 
-  /** Registers `stream`, so that closing this transport closes it too. */
-  addStream(stream: MemoryForwardStream): void {
-    this.#streams.add(stream);
-  }
-
-  removeStream(stream: MemoryForwardStream): void {
-    this.#streams.delete(stream);
-  }
-
   endStreamsWith(serverId: ServerId): void {
-    for (const stream of this.#streams)
+    for (const stream of this.streams)
       if (stream.isBetween(this.serverId, serverId)) stream.close();
   }
 
@@ -282,15 +270,11 @@ class MemoryTransport implements Transport {
   }
 }
 
-interface Receiver {
-  receive(message: Message): void;
-}
-
 /** Delivers all links' messages and tasks asynchronously and in order, one batch per tick. */
 class DeliveryQueue {
   readonly #defer: Clock['defer'];
   /** The receiver of each queued message. A parallel array avoids an allocation per message. */
-  #receivers: Receiver[] = [];
+  #receivers: MemoryTransport[] = [];
   #messages: Message[] = [];
   #tasks: (() => void)[] = [];
   #isDeliveryScheduled = false;
@@ -300,7 +284,7 @@ class DeliveryQueue {
   }
 
   /** Delivers `message` in a later tick, after all earlier messages. */
-  send(to: Receiver, message: Message): void {
+  send(to: MemoryTransport, message: Message): void {
     this.#receivers.push(to);
     this.#messages.push(message);
     if (!this.#isDeliveryScheduled) this.#scheduleDelivery();
@@ -330,20 +314,11 @@ class DeliveryQueue {
   }
 }
 
-/** The transport at one end of a stream. Closing that transport also closes the stream. */
-interface StreamEnd {
-  readonly serverId: ServerId;
-  readonly isOpen: boolean;
-  readonly forwarded$: Subject<Forwarded>;
-  addStream(stream: MemoryForwardStream): void;
-  removeStream(stream: MemoryForwardStream): void;
-}
-
 /** An in-process forward stream, with the same guarantees as one over TCP. */
 class MemoryForwardStream implements ForwardStream {
   readonly #queue: DeliveryQueue;
-  readonly #from: StreamEnd;
-  readonly #to: StreamEnd | undefined;
+  readonly #from: MemoryTransport;
+  readonly #to: MemoryTransport | undefined;
   readonly #term: number;
   readonly #pending = new PendingRequests();
   /** For each pending request id, the callback to run if the stream closes before the response. */
@@ -351,13 +326,18 @@ class MemoryForwardStream implements ForwardStream {
   #isOpen: boolean;
 
   /** If `to` is undefined, the stream is closed from the start. */
-  constructor(queue: DeliveryQueue, from: StreamEnd, to: StreamEnd | undefined, term: number) {
+  constructor(
+    queue: DeliveryQueue,
+    from: MemoryTransport,
+    to: MemoryTransport | undefined,
+    term: number,
+  ) {
     this.#queue = queue;
     this.#from = from;
     this.#to = to;
     this.#term = term;
     this.#isOpen = to !== undefined;
-    if (to !== undefined) for (const end of [from, to]) end.addStream(this);
+    if (to !== undefined) for (const end of [from, to]) end.streams.add(this);
   }
 
   isBetween(serverA: ServerId, serverB: ServerId): boolean {
@@ -375,8 +355,8 @@ class MemoryForwardStream implements ForwardStream {
 
   close(): void {
     this.#isOpen = false;
-    this.#from.removeStream(this);
-    this.#to?.removeStream(this);
+    this.#from.streams.delete(this);
+    this.#to?.streams.delete(this);
     const callbacks = [...this.#disconnectCallbacks.values()];
     this.#disconnectCallbacks.clear();
     for (const run of callbacks) this.#queue.run(run);

@@ -14,7 +14,6 @@ import type { ForwardAnswer, Forwarded, ForwardRequest } from '../transport.js';
 import type { ConnectionHandler, TcpConnection } from './nodeTcpConnection.js';
 import { type StreamLimits, tooManyWatches } from './nodeTcpForwardStream.js';
 
-/** Options shared by all incoming streams of one connection kind. */
 export interface ForwardReceiverOptions {
   readonly kind: 'forward' | 'client';
   readonly limits: StreamLimits;

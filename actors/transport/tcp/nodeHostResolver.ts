@@ -30,7 +30,6 @@ export interface NameServices {
 /** If a DNS lookup takes longer than this many ms, its callers get the cached result instead. */
 export const slowLookupMs = 200;
 
-/** The lookup state and the last result of one host name. */
 interface HostEntry {
   /** The cached result, used if the next lookup is slow. Undefined until a lookup has ended. */
   cachedResolution: Resolution | undefined;

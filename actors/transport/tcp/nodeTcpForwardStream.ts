@@ -176,7 +176,6 @@ export class TcpForwardStream implements ForwardStream {
   }
 }
 
-/** Whether the request is a long poll for a membership change. */
 function isMembersLongPoll({ kind, sequence }: ForwardRequest): boolean {
   return kind === 'members' && sequence > 0;
 }

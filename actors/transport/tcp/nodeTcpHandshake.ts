@@ -1,7 +1,7 @@
 /** Runs the handshake over a TCP connection: one frame in each direction, within a timeout. */
 import type { ServerId } from '../../../machines/entry.js';
 import type { Address } from '../address.js';
-import type { DialerHandshake } from '../handshake.js';
+import type { DialerHandshake, ProbeCallback } from '../handshake.js';
 import {
   decodeHello,
   decodeReply,
@@ -10,8 +10,8 @@ import {
   type Hello,
 } from '../handshakeFormat.js';
 import type { PeerIdentity } from '../peerIdentity.js';
-import type { Newcomer, Transport } from '../transport.js';
-import type { ConnectionHandler, TcpConnection } from './nodeTcpConnection.js';
+import type { Newcomer } from '../transport.js';
+import type { TcpConnection } from './nodeTcpConnection.js';
 import type { TcpContext } from './nodeTcpContext.js';
 import type { OutgoingConnection } from './nodeTcpDial.js';
 
@@ -51,22 +51,17 @@ export function runDialerHandshake(
   });
 }
 
-/** Outcome of an incoming handshake: the peer's hello if one arrived, and any rejection reason. */
-export interface IncomingHandshake {
-  readonly hello: Hello | undefined;
-  readonly rejection: string | undefined;
-}
-
 /**
- * Runs the handshake on an incoming connection, and calls `done` once. `checkCapacity` can reject
- * the peer if there are too many connections.
+ * Runs the handshake on an incoming connection. Calls `done` once, with the peer's hello if one
+ * arrived, and any rejection reason. `checkCapacity` can reject the peer if there are too many
+ * connections.
  */
 export function runListenerHandshake(
   connection: TcpConnection,
   context: TcpContext,
   peerIdentity: PeerIdentity,
   checkCapacity: (hello: Hello) => string | undefined,
-  done: (outcome: IncomingHandshake) => void,
+  done: (hello: Hello | undefined, rejection: string | undefined) => void,
 ): void {
   const { handshake, limits, partialRequestBudget } = context;
   const timer = startHandshakeTimeout(connection, limits.handshakeMs);
@@ -79,18 +74,19 @@ export function runListenerHandshake(
           ? handshake.replyTo(hello, peerIdentity)
           : ({ type: 'refused', reason: capacityError } as const);
       if (reply.type === 'refused') {
-        connection.handler = awaitDisconnect(timer);
+        // Let the peer read the reason and disconnect, until the handshake timeout expires.
+        connection.handler = { onMessage: () => {}, onEnd: () => clearTimeout(timer) };
         connection.endWith((writer) => encodeReply(writer, reply));
-        return done({ hello, rejection: reply.reason });
+        return done(hello, reply.reason);
       }
       clearTimeout(timer);
       connection.writeNow((writer) => encodeReply(writer, reply));
       connection.completeHandshake(hello.kind === 'client' ? partialRequestBudget : undefined);
-      done({ hello, rejection: undefined });
+      done(hello, undefined);
     },
     onEnd(reason) {
       clearTimeout(timer);
-      done({ hello: undefined, rejection: reason });
+      done(undefined, reason);
     },
   };
 }
@@ -98,17 +94,6 @@ export function runListenerHandshake(
 function startHandshakeTimeout(connection: TcpConnection, handshakeMs: number): NodeJS.Timeout {
   return setTimeout(() => connection.close(`no handshake within ${handshakeMs} ms`), handshakeMs);
 }
-
-/** Lets a rejected peer read the reason and disconnect, until the handshake timeout expires. */
-function awaitDisconnect(timer: NodeJS.Timeout): ConnectionHandler {
-  return {
-    onMessage: () => {},
-    onEnd: () => clearTimeout(timer),
-  };
-}
-
-/** Receives the result of probing a joining server (`Transport.meet`). */
-export type ProbeCallback = Parameters<NonNullable<Transport['meet']>>[2];
 
 /** Connects to a joining server, runs the handshake, and disconnects. Calls back once. */
 export function probeJoiningServer(

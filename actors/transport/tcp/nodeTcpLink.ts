@@ -72,7 +72,6 @@ export class TcpLink {
       );
   }
 
-  /** Records that a message from the server arrived. */
   markAlive(): void {
     this.#silentSinceMs = undefined;
     if (!this.#isEstablished || this.#hasReceivedMessage) return;

@@ -13,7 +13,7 @@ import { hostResolver } from './nodeHostResolver.js';
 import { TcpConnection } from './nodeTcpConnection.js';
 import type { TcpContext } from './nodeTcpContext.js';
 import { describeSocketError, listenError, loopbackNameMessage } from './nodeTcpError.js';
-import { type IncomingHandshake, runListenerHandshake } from './nodeTcpHandshake.js';
+import { runListenerHandshake } from './nodeTcpHandshake.js';
 
 /** The handlers of accepted connections, by connection kind. */
 export type ConnectionAcceptors = Readonly<
@@ -125,28 +125,22 @@ export class TcpListener {
   }
 
   #startHandshake(socket: Socket, peerIdentity: PeerIdentity): void {
-    const { messageBytesMax } = this.#context.limits;
-    const connection = new TcpConnection(socket, messageBytesMax);
-    this.#context.trackSocket(socket, connection);
+    const context = this.#context;
+    const connection = new TcpConnection(socket, context.limits.messageBytesMax);
+    context.trackSocket(socket, connection);
     const { remoteHost } = connection;
     const checkCapacity = (hello: Hello) => this.#checkCapacity(hello);
-    runListenerHandshake(
-      connection,
-      this.#context,
-      peerIdentity,
-      checkCapacity,
-      ({ hello, rejection }: IncomingHandshake) => {
-        const { errorReporter, handshake } = this.#context;
-        if (hello !== undefined && rejection === undefined)
-          return this.#admit(socket, connection, hello);
-        this.rejectedCount++;
-        // Do not attribute the error to a claimed server id if the certificate is invalid.
-        const claimedId = peerIdentity.certificateError === undefined ? hello?.serverId : undefined;
-        const isKnown =
-          claimedId !== undefined && handshake.knownServers.addressesOf(claimedId).length > 0;
-        errorReporter.add(isKnown ? claimedId : remoteHost, rejection!);
-      },
-    );
+    runListenerHandshake(connection, context, peerIdentity, checkCapacity, (hello, rejection) => {
+      const { errorReporter, handshake } = context;
+      if (hello !== undefined && rejection === undefined)
+        return this.#admit(socket, connection, hello);
+      this.rejectedCount++;
+      // Do not attribute the error to a claimed server id if the certificate is invalid.
+      const claimedId = peerIdentity.certificateError === undefined ? hello?.serverId : undefined;
+      const isKnown =
+        claimedId !== undefined && handshake.knownServers.addressesOf(claimedId).length > 0;
+      errorReporter.add(isKnown ? claimedId : remoteHost, rejection!);
+    });
   }
 
   #admit(socket: Socket, connection: TcpConnection, { kind, serverId }: Hello): void {

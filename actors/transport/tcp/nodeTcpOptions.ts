@@ -73,31 +73,14 @@ export interface ConnectionLimits {
   readonly messageBytesMax: number;
 }
 
-/** Limits for one kind of request connection: from forwarding servers, or from clients. */
-export interface RequestConnectionLimits {
-  readonly requestsMax: number;
-  readonly connectionsMax: number;
-}
-
 /** The limits of a transport, with all defaults applied. */
-export interface TcpLimits extends ConnectionLimits {
-  readonly reconnectMinMs: number;
-  readonly reconnectMaxMs: number;
-  readonly silenceMs: number;
-  readonly strangersMax: number;
-  readonly watchesMax: number;
-  readonly forward: RequestConnectionLimits;
-  readonly client: RequestConnectionLimits & {
-    readonly queueBytesMax: number;
-    readonly unfinishedBytesMax: number;
-  };
-}
+export type TcpLimits = ReturnType<typeof tcpLimits>;
 
 export const watchesMaxDefault = 4_096;
 
 const mebibyte = 1024 * 1024;
 
-export function tcpLimits(options: TcpOptions): TcpLimits {
+export function tcpLimits(options: TcpOptions) {
   const { forward = {}, client = {} } = options;
   return {
     handshakeMs: options.handshakeMs ?? handshakeMsDefault,
@@ -118,5 +101,5 @@ export function tcpLimits(options: TcpOptions): TcpLimits {
       queueBytesMax: client.queueBytesMax ?? 4 * mebibyte,
       unfinishedBytesMax: client.unfinishedBytesMax ?? 64 * mebibyte,
     },
-  };
+  } as const;
 }

@@ -11,7 +11,7 @@ import { ByteReader } from '../../wire/bytes.js';
 import { decodeMessage, mayCarryEntries } from '../../wire/wire.js';
 import { type Address, invalidAddressMessage, parseAddress, validateAddress } from '../address.js';
 import { BufferRetainer } from '../bufferRetention.js';
-import { Handshake } from '../handshake.js';
+import { Handshake, type ProbeCallback } from '../handshake.js';
 import { PeerErrorReporter } from '../peerErrorReporter.js';
 import type {
   Forwarded,
@@ -22,12 +22,12 @@ import type {
   TransportOptions,
   TransportStatistics,
 } from '../transport.js';
-import { type ForwardReceiverOptions, TcpForwardReceiver } from './nodeForwardReceiver.js';
+import { TcpForwardReceiver } from './nodeForwardReceiver.js';
 import type { TcpConnection } from './nodeTcpConnection.js';
 import { TcpContext } from './nodeTcpContext.js';
 import { DuplicateIdDetector } from './nodeTcpDuplicateIds.js';
 import { type StreamLimits, TcpForwardStream, unopenedStream } from './nodeTcpForwardStream.js';
-import { type ProbeCallback, probeJoiningServer } from './nodeTcpHandshake.js';
+import { probeJoiningServer } from './nodeTcpHandshake.js';
 import { TcpLinks } from './nodeTcpLink.js';
 import { TcpListener } from './nodeTcpListener.js';
 import { type TcpLimits, type TcpOptions, tcpLimits } from './nodeTcpOptions.js';
@@ -48,7 +48,7 @@ class TcpTransport implements Transport {
   readonly clients$ = new Subject<Forwarded>();
   readonly #options: TcpOptions;
   readonly #limits: TcpLimits;
-  readonly #forwardLimits: StreamLimits;
+  readonly #streamLimits: Readonly<Record<'forward' | 'client', StreamLimits>>;
   readonly #incomingConnections = new Map<ServerId, TcpConnection>();
   readonly #duplicateIdDetector = new DuplicateIdDetector();
   readonly #retainer = new BufferRetainer();
@@ -61,7 +61,10 @@ class TcpTransport implements Transport {
   constructor(options: TcpOptions) {
     this.#options = options;
     this.#limits = tcpLimits(options);
-    this.#forwardLimits = { ...this.#limits, ...this.#limits.forward };
+    this.#streamLimits = {
+      forward: { ...this.#limits, ...this.#limits.forward },
+      client: { ...this.#limits, ...this.#limits.client },
+    };
   }
 
   get featureLevels(): ReadonlyMap<ServerId, number> | undefined {
@@ -109,7 +112,7 @@ class TcpTransport implements Transport {
     const context = this.#context!;
     const outgoing = context.dial(link.address, to);
     const dialer = context.handshake.dialerHandshake('forward', to);
-    return new TcpForwardStream(outgoing, dialer, this.#forwardLimits, term);
+    return new TcpForwardStream(outgoing, dialer, this.#streamLimits.forward, term);
   }
 
   reach(membership: Reach): void {
@@ -200,33 +203,17 @@ class TcpTransport implements Transport {
   }
 
   #createListener(context: TcpContext): TcpListener {
-    const { errorReporter } = context;
-    const retainer = this.#retainer;
-    const limits = this.#forwardLimits;
-    const { pieces$ } = this;
-    const requests$ = this.forwarded$;
-    const forwardOptions: ForwardReceiverOptions = {
-      kind: 'forward',
-      limits,
-      retainer,
-      requests$,
-      pieces$,
-    };
-    const clientOptions: ForwardReceiverOptions = {
-      kind: 'client',
-      limits: { ...this.#limits, ...this.#limits.client },
-      retainer,
-      requests$: this.clients$,
-      pieces$,
-    };
-    const serve = (connection: TcpConnection, options: ForwardReceiverOptions, from: string) => {
-      const reportError = (reason: string) => errorReporter.add(from, reason);
+    const serve = (connection: TcpConnection, kind: 'forward' | 'client', from: string) => {
+      const limits = this.#streamLimits[kind];
+      const requests$ = kind === 'forward' ? this.forwarded$ : this.clients$;
+      const options = { kind, limits, retainer: this.#retainer, requests$, pieces$: this.pieces$ };
+      const reportError = (reason: string) => context.errorReporter.add(from, reason);
       connection.handler = new TcpForwardReceiver(connection, options, reportError);
     };
     return new TcpListener(context, {
       raft: (connection, from) => this.#receiveMessages(connection, from),
-      forward: (connection, from) => serve(connection, forwardOptions, from),
-      client: (connection) => serve(connection, clientOptions, connection.remoteHost),
+      forward: (connection, from) => serve(connection, 'forward', from),
+      client: (connection) => serve(connection, 'client', connection.remoteHost),
     });
   }
 
