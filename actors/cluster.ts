@@ -103,6 +103,7 @@ function memoryServerFactory<C, R, Q, A>(
   const defer = (run: () => void) => clock.defer(run);
   const network = memoryNetwork({ defer, link, clock });
   const makeStateMachine = rejectSharedInstances(stateMachine);
+  const dependencies = { stateMachine: makeStateMachine, codec, clock, settings, inspect };
   return async (id, initialMembers) => {
     const identity = { id, cluster: 'memory', store: memoryStore({ defer }) };
     const servers = Object.fromEntries(
@@ -112,15 +113,7 @@ function memoryServerFactory<C, R, Q, A>(
       ? joinServer(identity)
       : bootstrapServer({ ...identity, servers }));
     const transport = network.transport(id);
-    const dependencies = {
-      stateMachine: makeStateMachine,
-      codec,
-      transport,
-      clock,
-      settings,
-      inspect,
-    };
-    return createServer({ ...identity, servers, ...dependencies });
+    return createServer({ ...identity, ...dependencies, servers, transport });
   };
 }
 

@@ -11,7 +11,12 @@ import {
   type StateMachine,
 } from './applying/stateMachine.js';
 import type { WatchLimits } from './applying/watches.js';
-import { AsyncClient, type CallOptions, type WatchOptions } from './client/asyncClient.js';
+import {
+  AsyncClient,
+  type CallOptions,
+  defaultCommandBytesMax,
+  type WatchOptions,
+} from './client/asyncClient.js';
 import type { RequestPort } from './client/sessionClient.js';
 import type { MembersChange } from './membersFormat.js';
 import { type ChangeOptions, requestMembersChange } from './membership/changeMembers.js';
@@ -179,8 +184,6 @@ class AsyncServer<C, R, Q, A> implements Server<C, R, Q, A> {
   readonly #actor: ServerActor;
   readonly #router: Router;
   readonly #client: AsyncClient<C, R, Q, A>;
-  readonly #codec: Codec;
-  readonly #commandBytesMax: number;
   readonly #stateMachine: StateMachine<C, R, Q, A>;
   readonly #timeoutMs: number;
   readonly #clock: Clock;
@@ -191,12 +194,11 @@ class AsyncServer<C, R, Q, A> implements Server<C, R, Q, A> {
     const { id, transport, timeoutMs = 5_000, codec = jsonCodec } = options;
     const { clock = systemClock(), random = systemRandom() } = options;
     this.id = id;
-    this.#codec = codec;
-    this.#commandBytesMax = options.commandBytesMax ?? 8 * 1024 * 1024;
+    const commandBytesMax = options.commandBytesMax ?? defaultCommandBytesMax;
     const { uncommittedBytesMax } = { ...defaultSettings, ...options.settings };
-    if (this.#commandBytesMax > uncommittedBytesMax) {
+    if (commandBytesMax > uncommittedBytesMax) {
       const problem = `is more than uncommittedBytesMax, ${uncommittedBytesMax}`;
-      throw new RangeError(`commandBytesMax: ${this.#commandBytesMax} ${problem}`);
+      throw new RangeError(`commandBytesMax: ${commandBytesMax} ${problem}`);
     }
     const encodeValue = (value: unknown) => codec.encode(value);
     this.#timeoutMs = timeoutMs;
@@ -221,7 +223,6 @@ class AsyncServer<C, R, Q, A> implements Server<C, R, Q, A> {
       timer: this.#router.timer,
       stateMachine: this.#stateMachine,
     });
-    const { commandBytesMax } = options;
     this.#client = new AsyncClient({ port: this.#router, clock, codec, commandBytesMax });
     actor.events$.subscribe(({ type }) => {
       if (type === 'failed') this.#stopRequests(stoppedReason);
@@ -239,7 +240,7 @@ class AsyncServer<C, R, Q, A> implements Server<C, R, Q, A> {
   }
 
   propose(command: C): Proposal<R> {
-    const entry = proposal('command', this.#encode(command));
+    const entry = proposal('command', this.#client.encode('command', command));
     let settle: (outcome: EntryOutcome) => void = () => {};
     const outcome = new Promise<Outcome<R>>((resolve) => {
       settle = (entryOutcome) =>
@@ -342,14 +343,6 @@ class AsyncServer<C, R, Q, A> implements Server<C, R, Q, A> {
     void this.#client.stop(reason);
     this.#router.stop();
   }
-
-  #encode(command: C): Uint8Array {
-    const bytes = this.#codec.encode(command);
-    const bytesMax = this.#commandBytesMax;
-    if (bytes.length <= bytesMax) return bytes;
-    const reason = `a command of ${bytes.length} bytes is larger than commandBytesMax, ${bytesMax}`;
-    throw new RaftError('RAFT_TOO_LARGE', 'notDone', reason);
-  }
 }
 
 const stoppedReason = 'the server stopped';
@@ -359,25 +352,17 @@ function toPublicOutcome<R>(outcome: EntryOutcome, isStopped: boolean): Outcome<
     case 'done':
       return { type: 'done', index: outcome.index, value: outcome.value as R };
     case 'threw': {
-      const { index, error } = outcome;
-      return { type: 'threw', index, error: applyThrewError(errorMessageOf(error), error) };
+      const { index, error: cause } = outcome;
+      const error = new RaftError('RAFT_APPLY_THREW', 'done', errorMessageOf(cause), { cause });
+      return { type: 'threw', index, error };
     }
     case 'notDone':
-    case 'unknown':
-      return { type: outcome.type, error: errorOf(outcome, isStopped) };
+    case 'unknown': {
+      const { type, reason } = outcome;
+      const code = type === 'notDone' ? 'RAFT_NOT_LEADER' : 'RAFT_TIMEOUT';
+      return { type, error: new RaftError(isStopped ? 'RAFT_STOPPED' : code, type, reason) };
+    }
     default:
       throw new Error(`unexpected outcome for a command without a session: ${outcome.type}`);
   }
-}
-
-function applyThrewError(message: string, cause?: unknown): RaftError {
-  return new RaftError('RAFT_APPLY_THREW', 'done', message, { cause });
-}
-
-function errorOf(
-  { type, reason }: { readonly type: 'notDone' | 'unknown'; readonly reason: string },
-  isStopped: boolean,
-): RaftError {
-  const code = type === 'notDone' ? 'RAFT_NOT_LEADER' : 'RAFT_TIMEOUT';
-  return new RaftError(isStopped ? 'RAFT_STOPPED' : code, type, reason);
 }

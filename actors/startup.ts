@@ -101,17 +101,14 @@ export class Startup {
     const configuration = recoveredConfiguration(recovered, snapshot);
     const fingerprint = recoveredFingerprint(recovered, configuration);
     this.#fingerprint = fingerprint;
-    const { servers, isNewcomer } = members.initialPeers(configuration);
-    const wallMs = () => clock.wallMs();
     return {
       clusterId,
       serverId,
       storeId,
       founding: fingerprint,
-      servers,
       knownStores,
-      isNewcomer,
-      wallMs,
+      ...members.initialPeers(configuration),
+      wallMs: () => clock.wallMs(),
     };
   }
 }

@@ -44,7 +44,6 @@ export class TimeSlicer {
     } else if (nowMs - this.#sliceStartMs >= sliceMsMax) this.#isBudgetSpent = true;
   }
 
-  /** Resets the time budget, and runs queued tasks until it is spent. */
   #startNextSlice(): void {
     this.#sliceStartMs = undefined;
     this.#isBudgetSpent = false;

@@ -19,34 +19,26 @@ export function toBytesStateMachine<C, R, Q, A>(
   return {
     apply: (bytes, entry) => machine.apply(codec.decode(bytes) as C, entry),
     query: (bytes) => machine.query?.(codec.decode(bytes) as Q),
-    ...(machine.watch === undefined
-      ? {}
-      : { watch: (bytes, answer, fail) => machine.watch!(codec.decode(bytes) as Q, answer, fail) }),
-    ...(machine.isNewer === undefined
-      ? {}
-      : { isNewer: (bytes) => machine.isNewer!(codec.decode(bytes) as C) }),
-    ...(machine.needsLevel4 === undefined
-      ? {}
-      : { needsLevel4: (bytes) => machine.needsLevel4!(codec.decode(bytes) as C) }),
+    ...(machine.watch && {
+      watch: (bytes, answer, fail) => machine.watch!(codec.decode(bytes) as Q, answer, fail),
+    }),
+    ...(machine.isNewer && { isNewer: (bytes) => machine.isNewer!(codec.decode(bytes) as C) }),
+    ...(machine.needsLevel4 && {
+      needsLevel4: (bytes) => machine.needsLevel4!(codec.decode(bytes) as C),
+    }),
     tick: (at, index) => machine.tick?.(at, index),
     dueMs: () => machine.dueMs?.(),
     snapshot: () => machine.snapshot(),
     restore: (chunks) => machine.restore(chunks),
-    ...(machine.beginRestore === undefined ? {} : { beginRestore: () => machine.beginRestore!() }),
-    ...(machine.replay === undefined ? {} : { replay: () => machine.replay!() }),
-    ...(machine.recovered === undefined
-      ? {}
-      : { recovered: (id, entry) => machine.recovered!(id, entry) }),
-    ...(machine.failures === undefined ? {} : { failures: () => machine.failures!() }),
-    ...(machine.whenFailed === undefined
-      ? {}
-      : { whenFailed: (listener) => machine.whenFailed!(listener) }),
-    ...(machine.elected === undefined
-      ? {}
-      : { elected: (level) => encodeIfDefined(machine.elected!(level), codec) }),
-    ...(machine.lead === undefined
-      ? {}
-      : { lead: (leaderContext) => machine.lead!(toTypedContext(leaderContext, codec)) }),
+    ...(machine.beginRestore && { beginRestore: () => machine.beginRestore!() }),
+    ...(machine.replay && { replay: () => machine.replay!() }),
+    ...(machine.recovered && { recovered: (id, entry) => machine.recovered!(id, entry) }),
+    ...(machine.failures && { failures: () => machine.failures!() }),
+    ...(machine.whenFailed && { whenFailed: (listener) => machine.whenFailed!(listener) }),
+    ...(machine.elected && { elected: (level) => encodeIfDefined(machine.elected!(level), codec) }),
+    ...(machine.lead && {
+      lead: (leaderContext) => machine.lead!(toTypedContext(leaderContext, codec)),
+    }),
   };
 }
 

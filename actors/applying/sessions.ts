@@ -107,7 +107,8 @@ export class SessionTable {
   ) {
     this.#limits = { ...sessionLimits, ...limits };
     for (const session of restoredSessions) {
-      const bytes = sum([...session.answers.values()].map(sizeOfResult));
+      let bytes = 0;
+      for (const result of session.answers.values()) bytes += sizeOfResult(result);
       const answers = new ShortLivedMap(session.answers);
       this.#sessions.set(session.id, { ...session, answers, bytes, generation: 0 });
       this.#resultBytes += bytes;
@@ -236,8 +237,4 @@ export class SessionTable {
 
 function sizeOfResult(result: CachedResult): number {
   return result.bytes.length + resultOverheadBytes;
-}
-
-function sum(numbers: readonly number[]): number {
-  return numbers.reduce((total, value) => total + value, 0);
 }

@@ -32,7 +32,7 @@ interface PendingCall {
 }
 
 const defaultTimeoutMs = 5_000;
-const defaultCommandBytesMax = 8 * 1024 * 1024;
+export const defaultCommandBytesMax = 8 * 1024 * 1024;
 
 const errorCodeByCause: Readonly<Record<CallFailureCause, RaftErrorCode>> = {
   timeout: 'RAFT_TIMEOUT',
@@ -78,7 +78,7 @@ export class AsyncClient<C, R, Q = never, A = never> implements AsyncDisposable 
    */
   async watch(query: Q, { signal }: WatchOptions = {}): Promise<A> {
     signal?.throwIfAborted();
-    const bytes = this.#encode('watch', query);
+    const bytes = this.encode('watch', query);
     return new Promise((resolve, reject) => {
       let cancel = () => {};
       const abort = () => {
@@ -107,7 +107,7 @@ export class AsyncClient<C, R, Q = never, A = never> implements AsyncDisposable 
   #call<T>(kind: 'command' | 'query', payload: unknown, options: CallOptions): Promise<T> {
     const { signal, timeoutMs = defaultTimeoutMs } = options;
     signal?.throwIfAborted();
-    const bytes = this.#encode(kind, payload);
+    const bytes = this.encode(kind, payload);
     return new Promise((resolve, reject) => {
       let requestId = 0;
       const abort = () => this.#client.abort(requestId);
@@ -139,7 +139,8 @@ export class AsyncClient<C, R, Q = never, A = never> implements AsyncDisposable 
     throw new RaftError(errorCodeByCause[cause], type, reason, errorOptions);
   }
 
-  #encode(kind: string, payload: unknown): Uint8Array {
+  /** Encodes the payload of a request. Throws RAFT_TOO_LARGE if it exceeds `commandBytesMax`. */
+  encode(kind: string, payload: unknown): Uint8Array {
     const bytes = this.#codec.encode(payload);
     const bytesMax = this.#commandBytesMax;
     if (bytes.length <= bytesMax) return bytes;

@@ -61,7 +61,8 @@ export async function requestMembersChange(
   return new Promise((resolve, reject) => {
     const abort = () => {
       pendingChange.cancel();
-      reject(abortedError(signal?.reason));
+      const message = 'stopped waiting for the membership change, which continues';
+      reject(new RaftError('RAFT_ABORTED', 'unknown', message, { cause: signal?.reason }));
     };
     const pendingChange = new PendingChange(options, change, (error) => {
       signal?.removeEventListener('abort', abort);
@@ -210,11 +211,6 @@ function satisfiesChange({ members, wanted }: MembershipView, change: MembersCha
     remove.every((id) => !targetIds.has(id)) &&
     members.every(({ id, address }) => (move[id] ?? address) === address)
   );
-}
-
-function abortedError(cause: unknown): RaftError {
-  const message = 'stopped waiting for the membership change, which continues';
-  return new RaftError('RAFT_ABORTED', 'unknown', message, { cause });
 }
 
 function refusedError(reason: string): RaftError {

@@ -145,7 +145,6 @@ export class MembershipManager {
     return this.#configurationWaiters.add(index + 1, done);
   }
 
-  /** Fails all pending `whenConfigurationAfter` calls with `reason`. */
   stop(reason: string): void {
     this.#configurationWaiters.rejectAll(reason);
   }

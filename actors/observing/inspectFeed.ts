@@ -93,12 +93,11 @@ export function inspectFeed({ id, steps$ }: InspectableActor, inspect: Inspect):
     else inspect.next?.(event);
   };
   return steps$.subscribe(({ event, before, after, effects }) => {
-    const isFirst = snapshot === undefined;
-    if (isFirst) {
+    if (snapshot === undefined) {
       snapshot = plainSnapshot(before ?? after);
       emit({ ...origin, type: '@xstate.actor' });
     }
-    const inspectedEvent = event === undefined ? { type: 'xstate.init' } : plainEvent(event);
+    const inspectedEvent = toPlain(event ?? { type: 'xstate.init' }) as PlainEvent;
     emit({ ...origin, type: '@xstate.event', sourceRef: sourceOf(event), event: inspectedEvent });
     snapshot = plainSnapshot(after);
     if (event !== undefined && before !== undefined) {
@@ -113,21 +112,14 @@ export function inspectFeed({ id, steps$ }: InspectableActor, inspect: Inspect):
   });
 }
 
-/**
- * Returns a server's XState session id. It has a prefix because inspectors display an actor's id
- * only if that differs from the session id.
- */
-function sessionIdOf(id: ServerId): string {
-  return `raft:${id}`;
-}
-
 function createActorRef(
   id: ServerId,
   snapshotOf: () => PlainSnapshot | undefined,
 ): InspectedServer {
   return {
     id,
-    sessionId: sessionIdOf(id),
+    // Inspectors display an actor's id only if that differs from the session id.
+    sessionId: `raft:${id}`,
     logic: server,
     getSnapshot: () => snapshotOf()!,
     send: () => {},
@@ -153,10 +145,6 @@ function plainSnapshot({ value, context }: ServerSnapshot): PlainSnapshot {
     output: undefined,
     error: undefined,
   };
-}
-
-function plainEvent(event: ServerEvent): PlainEvent {
-  return toPlain(event) as PlainEvent;
 }
 
 /** Deep-copies a value to JSON-compatible data. Byte arrays are replaced by their length. */

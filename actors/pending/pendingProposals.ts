@@ -4,7 +4,7 @@
  * otherwise. After a timeout the outcome is `unknown` (§8).
  */
 
-import { pushAll } from '../../machines/arrays.js';
+import { minOf, pushAll } from '../../machines/arrays.js';
 import type { Entry } from '../../machines/entry.js';
 import { type EntryOutcome, notDone, type SettleCallback, unknown } from '../outcome.js';
 import type { Cancel, Clock } from '../time/clock.js';
@@ -91,7 +91,7 @@ export class PendingProposals {
     const deadlinesMs = this.#proposalsByIndex
       .all()
       .map((latest) => oldestFirst(latest)[0]!.deadlineMs);
-    const nextDeadlineMs = deadlinesMs.reduce((earliest, ms) => Math.min(earliest, ms), Infinity);
+    const nextDeadlineMs = minOf(deadlinesMs);
     this.#cancelTimer =
       nextDeadlineMs === Infinity
         ? undefined

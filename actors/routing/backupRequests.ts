@@ -10,7 +10,7 @@ import { jsonCodec } from '../applying/stateMachine.js';
 import type { ServerActor } from '../serverActor.js';
 import type { Cancel, Clock } from '../time/clock.js';
 import type { ForwardAnswer, ForwardRequest } from '../transport/transport.js';
-import { whenAppliedLocally } from './queryEvaluator.js';
+import { type Respond, whenAppliedLocally } from './queryEvaluator.js';
 
 /** One step of a backup. `id` is the backup's random name. */
 export type BackupRequest = { readonly id: string } & BackupStep;
@@ -52,7 +52,6 @@ interface View {
   cancelExpiry: Cancel;
 }
 
-type Respond = (response: ForwardAnswer) => void;
 type RequestOf<T extends BackupRequest['type']> = BackupRequest & { readonly type: T };
 
 const noBytes = new Uint8Array(0);

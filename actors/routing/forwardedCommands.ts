@@ -22,7 +22,7 @@ import { SequenceMap } from '../pending/sequenceMap.js';
 import type { Applied, ServerActor } from '../serverActor.js';
 import type { Cancel, Clock } from '../time/clock.js';
 import type { ForwardAnswer, ForwardRequest } from '../transport/transport.js';
-import { type QueryEvaluator, whenAppliedLocally } from './queryEvaluator.js';
+import { type QueryEvaluator, type Respond, whenAppliedLocally } from './queryEvaluator.js';
 import { encodeResult, isCommand } from './requestHandler.js';
 
 export interface ForwardedCommandsOptions {
@@ -37,8 +37,6 @@ export interface ForwardedCommandsOptions {
    */
   readonly random?: (() => number) | undefined;
 }
-
-type Respond = (response: ForwardAnswer) => void;
 
 /** The result of an applied entry that has the tag of a command. */
 interface CapturedResult {

@@ -25,7 +25,7 @@ export const forwardedResultBytesMax = 64 * 1024;
 /** Backpressure: calls `run` when the client can accept a response. */
 export type Backpressure = (run: () => void) => void;
 
-type Respond = (response: ForwardAnswer) => void;
+export type Respond = (response: ForwardAnswer) => void;
 
 /** A query for which the leader has confirmed a read index. */
 export interface ConfirmedQuery {

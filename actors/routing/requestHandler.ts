@@ -25,7 +25,7 @@ import type {
   Transport,
 } from '../transport/transport.js';
 import { BackupRequests } from './backupRequests.js';
-import { forwardedResultBytesMax, type QueryEvaluator } from './queryEvaluator.js';
+import { forwardedResultBytesMax, type QueryEvaluator, type Respond } from './queryEvaluator.js';
 
 /** Omits a large result from the response if the forwarding server can compute it locally. */
 function omitLargeResult(
@@ -50,8 +50,6 @@ export interface RequestHandlerOptions {
   readonly watches?: Partial<WatchLimits> | undefined;
   readonly queries: QueryEvaluator;
 }
-
-type Respond = (response: ForwardAnswer) => void;
 
 export class RequestHandler {
   readonly #options: RequestHandlerOptions;

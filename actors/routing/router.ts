@@ -20,6 +20,7 @@ import {
   type Backpressure,
   backpressureOf,
   QueryEvaluator,
+  type Respond,
   withResultLimit,
 } from './queryEvaluator.js';
 import { needsNoLeader, RequestHandler, type RequestHandlerOptions } from './requestHandler.js';
@@ -103,11 +104,7 @@ export class Router {
    * Routes a request and calls `done` once. `whenRoom` is a backpressure hook that signals when the
    * client can accept a response. No deadline applies while a query waits for that signal.
    */
-  request(
-    payload: ForwardRequest,
-    done: (response: ForwardAnswer) => void,
-    whenRoom = noBackpressure,
-  ): void {
+  request(payload: ForwardRequest, done: Respond, whenRoom = noBackpressure): void {
     if (needsNoLeader(payload)) return this.#localHandler.handle(payload, done);
     if (this.#isStopped) return done({ type: 'notDone', reason: 'the server stopped' });
     const deadlineMs = this.#options.clock.monotonicMs() + this.#timeoutMs;
@@ -286,11 +283,8 @@ export class Router {
       this.#forwarded.forget(requestId);
     }
     this.#scheduleExpiryCheck();
-    for (const {
-      done,
-      lastRejection: rejection = 'no leader was found in time',
-    } of expiredUnsent) {
-      done({ type: 'notDone', reason: rejection });
+    for (const { done, lastRejection } of expiredUnsent) {
+      done({ type: 'notDone', reason: lastRejection ?? 'no leader was found in time' });
     }
     const reason = `no answer within ${this.#timeoutMs} ms`;
     for (const { payload, done } of expiredInFlight) {

@@ -37,7 +37,7 @@ export class LocalSnapshots {
       if (error !== undefined) return this.#finishAttempt(() => this.#options.onFailed(error));
       if (this.#isStopped) return writer.abandon();
       this.#writer = writer;
-      this.#writeFrames(writer, content, encodeSnapshot(content), 0);
+      this.#writeFrames(writer, content);
     });
   }
 
@@ -46,12 +46,9 @@ export class LocalSnapshots {
     this.#writer?.abandon();
   }
 
-  #writeFrames(
-    writer: SnapshotWriter,
-    { base, configuration }: SnapshotContent,
-    frames: Iterator<Uint8Array>,
-    initialBytes: number,
-  ): void {
+  #writeFrames(writer: SnapshotWriter, content: SnapshotContent): void {
+    const { base, configuration } = content;
+    const frames: Iterator<Uint8Array> = encodeSnapshot(content);
     const { clock, onTaken } = this.#options;
     const fail = (error: Error) => {
       // Close the iterator so that the state machine can release its point-in-time view of the
@@ -81,7 +78,7 @@ export class LocalSnapshots {
         else fail(failure);
       });
     };
-    writeNext(initialBytes);
+    writeNext(0);
   }
 
   #finishAttempt(notify: () => void): void {

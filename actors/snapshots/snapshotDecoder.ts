@@ -44,7 +44,7 @@ export class SnapshotDecoder {
   #crc = 0;
   #isComplete = false;
   #failure: Error | undefined;
-  #head: Omit<SnapshotHead, 'configuration' | 'sessions'> | undefined;
+  #base: SnapshotHead['base'] | undefined;
   #configurationIndex = 0;
   readonly #configuration = new ByteWriter();
   readonly #sessions = new ByteFeed(decodeSessions());
@@ -84,11 +84,9 @@ export class SnapshotDecoder {
     for (let previousCode = 0; previousCode !== sectionCodes.end; ) {
       this.#frameOffset = this.#feed.offset;
       const frameHeader = yield frameHeaderBytes;
-      const [length, code, crc] = [
-        loadU32(frameHeader, 0),
-        frameHeader[4]!,
-        loadU32(frameHeader, 5),
-      ];
+      const length = loadU32(frameHeader, 0);
+      const code = frameHeader[4]!;
+      const crc = loadU32(frameHeader, 5);
       this.#checkFrameHeader(length, code, previousCode);
       // Copy the header: it may be a view of a chunk that is reused before the body arrives.
       const headerCopy = new Uint8Array(frameHeader);
@@ -147,8 +145,7 @@ export class SnapshotDecoder {
 
   #readHead(reader: ByteReader): void {
     reader.u32(); // Skip the field that is reserved for a Raft group id.
-    const base = { index: reader.u53(), term: reader.u53(), stampMs: reader.u53() };
-    this.#head = { base };
+    this.#base = { index: reader.u53(), term: reader.u53(), stampMs: reader.u53() };
     this.#configurationIndex = reader.u53();
     if (reader.remaining > 0) throw new RangeError(`${reader.remaining} bytes after the head`);
   }
@@ -168,7 +165,7 @@ export class SnapshotDecoder {
     );
     const sessions = this.#sessions.result;
     if (sessions === undefined) throw this.#damagedError('the end of the sessions is missing');
-    this.#listener.head({ ...this.#head!, configuration, sessions });
+    this.#listener.head({ base: this.#base!, configuration, sessions });
   }
 
   /** Runs `read`, and converts any error to a {@link SnapshotDamaged} at the current frame. */

@@ -68,11 +68,6 @@ export class SnapshotSender {
     if (this.#transfers.get(to)?.isBusy === false) this.end(to);
   }
 
-  /** Size in bytes of the snapshot being sent to `to`, once it is open. */
-  snapshotBytesFor(to: ServerId): number | undefined {
-    return this.#transfers.get(to)?.reader?.length;
-  }
-
   end(to: ServerId): void {
     const transfer = this.#transfers.get(to);
     if (transfer === undefined) return;
@@ -89,14 +84,12 @@ export class SnapshotSender {
     const existingTransfer = this.#transfers.get(to);
     if (existingTransfer?.base.index === base.index) return existingTransfer;
     this.end(to);
-    const reader = undefined;
-    const message = undefined;
     const transfer: OutgoingTransfer = {
       base,
-      reader,
+      reader: undefined,
       verifier: createVerifier(base),
       verifiedBytes: 0,
-      message,
+      message: undefined,
       isBusy: false,
       isEnded: false,
     };

@@ -99,10 +99,9 @@ describe('sending a snapshot', () => {
       ['S2', 0, bytes7.slice(0, 400), false],
       ['S3', 400, bytes9.slice(400), true],
     ]);
-    expect([sender.snapshotBytesFor('S2'), sender.snapshotBytesFor('S3')]).toEqual([1_000, 500]);
     expect(store.openSnapshots).toBe(2);
     sender.end('S2');
-    expect([sender.snapshotBytesFor('S2'), store.openSnapshots]).toEqual([undefined, 1]);
+    expect(store.openSnapshots).toBe(1);
   });
 
   it('keeps reading an open snapshot after the store has deleted it', () => {

@@ -96,7 +96,7 @@ export class Snapshots {
   #isStopped = false;
 
   constructor(options: SnapshotsOptions) {
-    const { store, clock, settings, send, emit } = options;
+    const { store, clock, settings, send, post, emit } = options;
     this.#options = options;
     this.#localSnapshots = new LocalSnapshots({
       store,
@@ -114,7 +114,16 @@ export class Snapshots {
       send,
       onFailed: (error, to, base) => this.#onUnreadable(error, to, base),
     });
-    this.#receiver = this.#createReceiver(options);
+    const now = () => clock.monotonicMs();
+    this.#receiver = new SnapshotReceiver({
+      store,
+      onChunkStored: (base, offset) => post({ type: 'chunkStored', base, offset, atMs: now() }),
+      onSnapshotStored: (snapshot) => post({ type: 'snapshotStored', snapshot, atMs: now() }),
+      onFailed: (base, error) => {
+        emit({ type: 'snapshotFailed', during: 'receiving', error });
+        post({ type: 'snapshotFailed', base, atMs: now() });
+      },
+    });
   }
 
   get isRestoring(): boolean {
@@ -214,12 +223,10 @@ export class Snapshots {
     this.#options.emit({ type: 'snapshotSent', to: from, index: installing.base.index });
   }
 
-  /** Ends all outgoing transfers when this server loses leadership. */
   onLeadershipLost(): void {
     this.#sender.stop();
   }
 
-  /** Abandons the incoming transfer when this server becomes leader. */
   onLeadershipGained(): void {
     this.#receiver.stop();
   }
@@ -228,19 +235,6 @@ export class Snapshots {
 
   receive(effect: StoreChunk): void {
     this.#receiver.store(effect);
-  }
-
-  #createReceiver({ store, clock, post, emit }: SnapshotsOptions): SnapshotReceiver {
-    const now = () => clock.monotonicMs();
-    return new SnapshotReceiver({
-      store,
-      onChunkStored: (base, offset) => post({ type: 'chunkStored', base, offset, atMs: now() }),
-      onSnapshotStored: (snapshot) => post({ type: 'snapshotStored', snapshot, atMs: now() }),
-      onFailed: (base, error) => {
-        emit({ type: 'snapshotFailed', during: 'receiving', error });
-        post({ type: 'snapshotFailed', base, atMs: now() });
-      },
-    });
   }
 
   // ---- restoring
