@@ -46,7 +46,7 @@ export async function runTrial<Cluster extends ProcessCluster>(
     print(roundLine(gaps!, count!));
   };
   await waitFor('an acknowledgement', firstAckTimeoutMs, () => acknowledgedMs[0]);
-  const rounds = await runRounds(cluster, options, onRound).finally(() => workers.stop());
+  const rounds = await withCleanup(runRounds(cluster, options, onRound), () => workers.stop());
   return { history, gaps: gapsOfRounds(rounds, acknowledgedMs) };
 }
 
@@ -214,5 +214,14 @@ export class StallMonitor {
     const nowMs = performance.now();
     this.#longestMs = Math.max(this.#longestMs, nowMs - this.#lastTickMs - stallSampleMs);
     this.#lastTickMs = nowMs;
+  }
+}
+
+/** Awaits `work`, and then `cleanUp`, also if `work` has failed. */
+export async function withCleanup<T>(work: Promise<T>, cleanUp?: () => Promise<void>): Promise<T> {
+  try {
+    return await work;
+  } finally {
+    await cleanUp?.();
   }
 }

@@ -116,9 +116,9 @@ export function textOf(reply: RedisReply | undefined): string {
 }
 
 /** Parses a bulk string as JSON. Returns undefined for invalid JSON, and for any other reply. */
-export function jsonOf<T>(reply: RedisReply): T | undefined {
+export function jsonOf(reply: RedisReply): unknown {
   try {
-    return reply.type === 'bytes' ? (JSON.parse(textOf(reply)) as T) : undefined;
+    return reply.type === 'bytes' ? JSON.parse(textOf(reply)) : undefined;
   } catch {
     return undefined;
   }

@@ -49,7 +49,7 @@ export async function fetchReport(
   const reply = await sendAdminCommand(address, ['STATUS', group], access, timeoutMs);
   const isOtherProduct = reply.type === 'error' && reply.text.startsWith('ERR unknown command');
   if (!isOtherProduct) assertNoError(address, reply);
-  const report = jsonOf<KvReport | null>(reply);
+  const report = jsonOf(reply) as KvReport | null | undefined;
   if (typeof report?.id === 'string') return report;
   throw new CliError(`the server at ${addressText(address)} is not a raftchart server`);
 }

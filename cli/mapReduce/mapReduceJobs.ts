@@ -25,9 +25,11 @@ async function withCluster(
   use: (connection: ActorConnection) => Promise<void>,
 ): Promise<void> {
   const connection = mapReduceClient(options);
-  await use(connection)
-    .catch(throwAsCliError)
-    .finally(() => connection.stop());
+  try {
+    await use(connection).catch(throwAsCliError);
+  } finally {
+    await connection.stop();
+  }
 }
 
 async function printJobs(connection: ActorConnection, job: string | undefined): Promise<void> {

@@ -10,7 +10,7 @@ import { addAppenders, addEtcdAppenders, tagKeys } from '../appending/workers.js
 import { gapMs, gapsWithin } from '../availabilityGaps.js';
 import type { KillOptions } from '../killOptions.js';
 import { takeReadings } from '../readFinalValues.js';
-import { runTrial, type TrialResult } from '../trial.js';
+import { runTrial, type TrialResult, withCleanup } from '../trial.js';
 import { type ValuesReading, verifyReadings } from '../verify.js';
 import { EtcdClient } from './etcdClient.js';
 import type { BackgroundContext, EtcdSetup, KillCase, SystemClient } from './killCases.js';
@@ -49,7 +49,10 @@ async function runRaftchartTrial(
   const cluster = await RaftchartCluster.create(folder, nodeArgs);
   return withCluster(cluster, async () => {
     const background = await startBackground?.({ cluster, client: redisClient, folder });
-    const result = await runTrial(cluster, addAppenders, options, print).finally(background?.stop);
+    const result = await withCleanup(
+      runTrial(cluster, addAppenders, options, print),
+      background?.stop,
+    );
     const readings = await takeReadings(cluster, [...tagKeys, ...(background?.keys ?? [])]);
     const verifyBackground = ({ source, values }: ValuesReading) =>
       background?.verify(values).map((line) => `${source}: ${line}`) ?? [];
@@ -81,7 +84,7 @@ async function runEtcdTrial(
     const context: BackgroundContext = { cluster, client: etcdClient, folder };
     const background =
       etcdSetup.unsupportedReason === undefined ? await startBackground?.(context) : undefined;
-    return runTrial(cluster, addEtcdAppenders, options, print).finally(background?.stop);
+    return withCleanup(runTrial(cluster, addEtcdAppenders, options, print), background?.stop);
   });
 }
 

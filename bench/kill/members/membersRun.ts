@@ -10,7 +10,7 @@ import { repeatUnderKills } from '../periodicKiller.js';
 import { takeReadings } from '../readFinalValues.js';
 import { retryCommand } from '../retryCommand.js';
 import { outcomeLines } from '../summary.js';
-import { StallMonitor } from '../trial.js';
+import { StallMonitor, withCleanup } from '../trial.js';
 import { verifyReadings } from '../verify.js';
 import { ChangingCluster } from './changingCluster.js';
 import {
@@ -49,10 +49,13 @@ export async function runMembers(options: KillOptions, folder: string, print: Pr
     const workers = new Workers({ history, seed: options.seed, pauseMs: options.pauseMs });
     print(`${addAppenders(workers, cluster, options.seed)}; seed ${options.seed}`);
     const context = { cluster, folder, history, workers, stallMonitor, print };
-    const { rounds, violations, baselineGapMs } = await runChanges(context, options).finally(() => {
-      stallMonitor.stop();
-      return workers.stop();
-    });
+    const { rounds, violations, baselineGapMs } = await withCleanup(
+      runChanges(context, options),
+      () => {
+        stallMonitor.stop();
+        return workers.stop();
+      },
+    );
     for (const line of ['', ...outcomeLines(history), '']) print(line);
     for (const line of formatGapsAndRetries(rounds, acknowledgedMs)) print(line);
     return [

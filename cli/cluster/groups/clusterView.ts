@@ -217,5 +217,8 @@ function markIfOtherCluster(
 /** Returns the JSON reply of a RAFTCHART command, or undefined if there is none. */
 function fetchJson<T>(address: Address, name: string, access: RedisAccess, timeoutMs?: number) {
   // Ignore a failure: the process's status report already says why it does not respond.
-  return sendAdminCommand(address, [name], access, timeoutMs).then(jsonOf<T>, () => undefined);
+  return sendAdminCommand(address, [name], access, timeoutMs).then(
+    (reply) => jsonOf(reply) as T | undefined,
+    () => undefined,
+  );
 }

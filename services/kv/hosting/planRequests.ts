@@ -33,7 +33,7 @@ const exampleEvent = '{"type":"join","groups":{"main/2":["10.0.0.4:7101"]}}';
 
 /** Parses the JSON of RAFTCHART PLAN. Returns the request, or a one-line validation error. */
 export function decodePlanRequest(text: string, cluster: string): PlanRequest | string {
-  const request = parseRequest<PlanRequest>(text);
+  const request = parseRequest(text) as PlanRequest | undefined;
   if (request === undefined) return `a change of the plan is JSON, such as ${exampleEvent}`;
   if (!requestTypes.includes(request.type))
     return `type: give ${requestTypes.join(', ')}, as in ${exampleEvent}`;
@@ -56,9 +56,9 @@ function validateJoiningGroups(groups: ShardGroups, cluster: string): string | u
 }
 
 /** Parses a request without validating it. Returns undefined for invalid JSON and for `null`. */
-export function parseRequest<T>(text: string): T | undefined {
+export function parseRequest(text: string): unknown {
   try {
-    return (JSON.parse(text) as T | null) ?? undefined;
+    return JSON.parse(text) ?? undefined;
   } catch {
     return undefined;
   }

@@ -28,7 +28,7 @@ export function runRepairRequest(
   done: PlanCallback,
   otherwise: () => void,
 ): void {
-  const request = parseRequest<Request>(text);
+  const request = parseRequest(text) as Request | undefined;
   if (request?.type === 'repair') {
     const { groups } = request;
     if (!Array.isArray(groups) || groups.length === 0) return done('repair: name a group at least');
