@@ -328,11 +328,14 @@ export class RedisConnection implements RedisSession {
 function newClient(
   frontEnd: FrontEnd,
   options: RedisConnectionOptions,
-  socketAccess: Pick<ClientState, 'buffered' | 'kill'>,
+  { buffered, kill }: Pick<ClientState, 'buffered' | 'kill'>,
 ): ClientState {
   const nowMs = frontEnd.port.wallMs();
+  // Use no spread: V8 would give each client its own hidden class, which slows down every command.
   return {
-    ...options,
+    id: options.id,
+    address: options.address,
+    localAddress: options.localAddress,
     location: locateClient(options.localAddress, frontEnd.announce),
     connectedMs: nowMs,
     lastActiveMs: nowMs,
@@ -352,6 +355,7 @@ function newClient(
     watchedKeys: undefined,
     subscriber: undefined,
     waiter: undefined,
-    ...socketAccess,
+    buffered,
+    kill,
   };
 }

@@ -181,9 +181,7 @@ function createFrontEnd(
     usesTls: options.tls !== undefined,
     settings,
     clients,
-    get tcpPort() {
-      return tcpPort();
-    },
+    tcpPort,
     announce: options.announce,
     report,
     pubSub:

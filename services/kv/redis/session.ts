@@ -112,7 +112,7 @@ export interface FrontEnd {
   readonly usesTls: boolean;
   readonly settings: ConfigSettings;
   readonly clients: ReadonlyMap<number, ClientState>;
-  readonly tcpPort: number;
+  tcpPort(): number;
   /** The `host:port` to announce to cluster clients, if the operator configured one. */
   readonly announce?: string | undefined;
   /** Logs a one-line notice for the operator. */

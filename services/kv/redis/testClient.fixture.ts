@@ -76,7 +76,7 @@ export function testFrontEnd(port: CommandPort, options: FrontEndOptions = {}) {
     usesTls: false,
     settings: new ConfigSettings({ maxclients: String(limits.clientsMax) }),
     clients,
-    tcpPort: 6379,
+    tcpPort: () => 6379,
     announce: options.announce,
     report: (line) => notices.push(line),
     waiters: new Waiters(port, options.waiterClock ?? new ManualClock()),

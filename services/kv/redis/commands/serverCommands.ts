@@ -111,7 +111,7 @@ function serverLines(frontEnd: FrontEnd): readonly InfoLine[] {
     ['redis_version', redisVersion],
     ['redis_mode', redisModeOf(frontEnd.port.slots)],
     ['arch_bits', 64],
-    ['tcp_port', frontEnd.tcpPort],
+    ['tcp_port', frontEnd.tcpPort()],
     ['uptime_in_seconds', upSeconds],
     ['uptime_in_days', Math.floor(upSeconds / 86_400)],
   ];
