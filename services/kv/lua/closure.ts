@@ -1,7 +1,7 @@
 /** A Lua function at run time: compiled code and the variables that it has captured. */
 import { type Cell, Frame, thread } from './callStack.js';
 import { charge } from './meter.js';
-import { LuaFunction, type Results, type Value } from './values.js';
+import { LuaFunction, nils, type Results, type Value } from './values.js';
 
 /** How a statement ended. */
 export const completion = { normal: 0, break: 1, return: 2, tailCall: 3 } as const;
@@ -45,10 +45,9 @@ export class Closure extends LuaFunction {
   #enter(caller: Frame, args: Value[]): Frame {
     const { parameterCount, isVararg, slotCount } = this.prototype;
     charge(8 + (slotCount >> 2));
-    const slots: Value[] = [];
-    for (let slot = 0; slot < slotCount; slot++) {
-      slots.push(slot < parameterCount && slot < args.length ? args[slot] : undefined);
-    }
+    const slots = nils(slotCount);
+    for (let slot = 0; slot < parameterCount && slot < args.length; slot++)
+      slots[slot] = args[slot];
     const varargs = isVararg ? args.slice(parameterCount) : noValues;
     return (thread.frame = new Frame(caller, slots, this.upvalues, varargs));
   }

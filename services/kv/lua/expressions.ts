@@ -15,7 +15,7 @@ import type {
   Unary,
   Variable,
 } from './syntax.js';
-import { firstOf, isTrue, type Results, Table, type Value } from './values.js';
+import { firstOf, isTrue, nils, type Results, Table, type Value } from './values.js';
 
 export type Evaluate<T = Value> = (frame: Frame) => T;
 
@@ -84,9 +84,14 @@ export abstract class ExpressionCompiler {
   protected cellOf(variable: Variable): Evaluate<Cell> {
     const { slot } = variable;
     if (this.locals.has(variable)) return (frame) => frame.slots[slot] as Cell;
+    const position = this.#upvalueIndex(variable);
+    return (frame) => frame.upvalues[position]!;
+  }
+
+  #upvalueIndex(variable: Variable): number {
     const position = this.upvalues.get(variable) ?? this.upvalues.size;
     this.upvalues.set(variable, position);
-    return (frame) => frame.upvalues[position]!;
+    return position;
   }
 
   /** Compiles an expression whose result is truncated to exactly one value. */
@@ -126,8 +131,8 @@ export abstract class ExpressionCompiler {
       return (frame) => [a(frame), b(frame), c(frame)];
     }
     return (frame) => {
-      const values: Value[] = [];
-      for (let i = 0; i < fixed.length; i++) values.push(fixed[i]!(frame));
+      const values = nils(fixed.length);
+      for (let i = 0; i < fixed.length; i++) values[i] = fixed[i]!(frame);
       return rest === undefined ? values : appendAll(values, rest(frame));
     };
   }
@@ -178,15 +183,16 @@ export abstract class ExpressionCompiler {
         return this.#variable(node.variable);
       case 'global': {
         const { name } = node;
-        return compileIndex(
-          () => thread.globals,
-          () => name,
-          this.site(node.line),
-        );
+        const site = this.site(node.line);
+        return (frame) => indexAt(frame, site, thread.globals, name);
       }
       case 'index': {
         const [object, key] = [this.value(node.object), this.value(node.key)];
-        return compileIndex(object, key, this.site(node.line), this.describe(node.object));
+        const [site, name] = [this.site(node.line), this.describe(node.object)];
+        if (node.key.kind !== 'constant')
+          return (frame) => indexAt(frame, site, object(frame), key(frame), name);
+        const { value } = node.key;
+        return (frame) => indexAt(frame, site, object(frame), value, name);
       }
       case 'call':
         return this.call(node, callForValue);
@@ -202,11 +208,12 @@ export abstract class ExpressionCompiler {
   }
 
   #variable(variable: Variable): Evaluate {
-    if (variable.isCaptured) {
-      const cell = this.cellOf(variable);
-      return (frame) => cell(frame).value;
-    }
     const { slot } = variable;
+    if (variable.isCaptured) {
+      if (this.locals.has(variable)) return (frame) => (frame.slots[slot] as Cell).value;
+      const position = this.#upvalueIndex(variable);
+      return (frame) => frame.upvalues[position]!.value;
+    }
     const debtSlot = this.debtSlotOf(variable);
     if (debtSlot === undefined) return (frame) => frame.slots[slot] as Value;
     return ({ slots }) => {
@@ -338,17 +345,13 @@ function appendAll(values: Value[], results: Results | readonly Value[]): Value[
   return values;
 }
 
-function compileIndex(object: Evaluate, key: Evaluate, site: Site, objectName?: string): Evaluate {
-  return (frame) => {
-    const table = object(frame);
-    const name = key(frame);
-    if (table instanceof Table) {
-      const value = table.get(name);
-      if (value !== undefined || table.metatable === undefined) return value;
-    }
-    frame.site = site;
-    return index(table, name, objectName);
-  };
+function indexAt(frame: Frame, site: Site, object: Value, key: Value, objectName?: string): Value {
+  if (object instanceof Table) {
+    const value = object.get(key);
+    if (value !== undefined || object.metatable === undefined) return value;
+  }
+  frame.site = site;
+  return index(object, key, objectName);
 }
 
 function compileComparison(

@@ -15,6 +15,10 @@ export class Userdata {
   readonly isUserdata = true;
 }
 
+/** Returns a list of `length` nils. It is allocated once, unlike a list that grows. */
+// oxlint-disable-next-line unicorn/no-new-array
+export const nils = (length: number): Value[] => new Array<Value>(length);
+
 export const isTrue = (value: Value): boolean => value !== undefined && value !== false;
 export const firstOf = (results: Results): Value => (Array.isArray(results) ? results[0] : results);
 export const listOf = (results: Results): Value[] => (Array.isArray(results) ? results : [results]);
@@ -53,7 +57,7 @@ export class Table {
 
   static of(fields: Readonly<Record<string, Value>>): Table {
     const table = new Table();
-    for (const [key, value] of Object.entries(fields)) table.set(key, value);
+    for (const key in fields) table.set(key, fields[key]);
     return table;
   }
 

@@ -46,9 +46,9 @@ export function toValue(version: RespVersion, bytes: Reply, start = 0, end = byt
     case replyType.nestedMap:
     case replyType.pairs: {
       const items: Value[] = [];
-      for (const reader = new FieldReader(bytes.subarray(start + 1, end)); reader.hasMore; ) {
+      for (const reader = new FieldReader(bytes, start + 1); reader.offset < end; ) {
         reader.next();
-        items.push(toValue(version, bytes, start + 1 + reader.start, start + 1 + reader.end));
+        items.push(toValue(version, bytes, reader.start, reader.end));
       }
       return aggregateValue(version, type, items);
     }
