@@ -112,6 +112,12 @@ export class FieldReader {
   }
 
   varint(): number {
+    const { bytes, offset } = this;
+    if (offset < bytes.length && bytes[offset]! < 0x80) return bytes[this.offset++]!;
+    return this.longVarint();
+  }
+
+  private longVarint(): number {
     let value = 0;
     for (let scale = 1; this.offset < this.bytes.length; scale *= 0x80) {
       const byte = this.bytes[this.offset++]!;

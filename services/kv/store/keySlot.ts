@@ -61,8 +61,16 @@ export const hashCount = slotCount << lowHashBits;
  */
 export function keyHash(bytes: Uint8Array, start = 0, end = bytes.length): number {
   // Hash with FNV-1a. A client can provoke collisions, but they only cost extra key comparisons.
-  let hash = 0x811c9dc5;
-  for (let offset = start; offset < end; offset++)
-    hash = Math.imul(hash ^ bytes[offset]!, 0x01000193);
-  return (keySlot(bytes, start, end) << lowHashBits) | ((hash ^ (hash >>> lowHashBits)) & 0xffff);
+  let hash = 0x811c9dc5 | 0;
+  // Compute the CRC in the same loop, where the processor can overlap the two.
+  let crc = 0;
+  let mayHaveTag = false;
+  for (let offset = start; offset < end; offset++) {
+    const byte = bytes[offset]!;
+    hash = Math.imul(hash ^ byte, 0x01000193);
+    crc = updateCrc(crc, byte);
+    if (byte === openBrace) mayHaveTag = true;
+  }
+  const slot = mayHaveTag ? keySlot(bytes, start, end) : crc & (slotCount - 1);
+  return (slot << lowHashBits) | ((hash ^ (hash >>> lowHashBits)) & 0xffff);
 }
