@@ -1,7 +1,7 @@
 /**
  * An append-only log of records in one buffer. Written bytes never change, so earlier replies and
  * frozen leaves can share the buffer. Overwritten and removed records are dead. When the buffer is
- * full or more than half dead, the live records are compacted into a new one.
+ * full or mostly dead, the live records are compacted into a new one.
  *
  * The log does not know which records are live. Methods that may compact take the leaf's index, and
  * update its offsets.
@@ -30,6 +30,9 @@ import {
  * split and should not be reallocated often.
  */
 const spareBytesMin = 512;
+/** The spare capacity also fits a few more records of the size being appended, up to a limit. */
+const spareRecordCount = 8;
+const spareRecordBytesMax = 4 * 1024;
 
 const emptyBuffer = new Uint8Array(0);
 
@@ -130,9 +133,9 @@ export class RecordLog {
     else this.#releasedBytes += sequence?.sharedBytes ?? 0;
   }
 
-  /** Compacts the log if more than half of it is dead, and updates the offsets in `keys`. */
+  /** Compacts the log if that frees enough memory, and updates the offsets in `keys`. */
   compactIfSparse(keys: LeafKeys): void {
-    if (2 * this.#deadBytes > this.#usedBytes) this.#reallocate(keys, 0);
+    if (this.#deadBytes > Math.max(this.liveBytes, spareRecordBytesMax)) this.#reallocate(keys, 0);
   }
 
   /** Returns a writable log that shares this buffer. This log must not be modified afterwards. */
@@ -261,7 +264,8 @@ export class RecordLog {
   /** Moves the live records to a new buffer with capacity for at least `size` more bytes. */
   #reallocate(keys: LeafKeys, size: number): void {
     const neededBytes = this.liveBytes + size;
-    const spareBytes = Math.max(neededBytes >>> 1, spareBytesMin);
+    const recordBytes = Math.min(spareRecordCount * size, spareRecordBytesMax);
+    const spareBytes = Math.max(neededBytes >>> 1, spareBytesMin, recordBytes);
     const bytes = new Uint8Array(neededBytes + spareBytes);
     if (this.#deadBytes === 0) copyBytes(this.#buffer, 0, this.#usedBytes, bytes, 0);
     else this.#copyLiveRecords(keys, bytes);
