@@ -24,11 +24,22 @@ export const dataTypeMutants: readonly Mutant[] = [
     id: 'view-shares-tree',
     bug: "A write changes a collection's tree in place, although a view of the keyspace shares it.",
     breaks: [...replyLaws, deliveryLaw, 'Snapshots Agree'],
-    needsRequest: /EVAL_ROLLED_BACK [^"]*<\d+>/u,
+    needsRequest: /<\d+>/u,
     text: replaceIn(
       'services/kv/store/collections/sequence.ts',
       'if (generation === this.generation) return this;',
       'if (this.generation >= 0) return this;',
+    ),
+  },
+  {
+    id: 'rollback-skips-tree',
+    bug: "A rollback restores a script's keys, but keeps the changes inside a large collection.",
+    breaks: [...replyLaws, deliveryLaw, 'Snapshots Agree'],
+    needsRequest: /EVAL_ROLLED_BACK [^"]*<\d+>/u,
+    text: replaceIn(
+      'services/kv/store/commands/collections/access.ts',
+      'this.sequence.undoLog = context.keyspace.undoLog;',
+      'this.sequence.undoLog = undefined;',
     ),
   },
   {

@@ -23,12 +23,15 @@ import {
   type Value,
 } from './record.js';
 import { emptyRegions, Region, regionCount, regionFirstHash, regionOf } from './region.js';
+import type { UndoLog } from './undoLog.js';
 
 export class Keyspace {
   /** Records when keys were created, for WATCH. Undefined until `trackCreations` is applied. */
   creations: KeyCreations | undefined;
   /** The group's scripts and subscriptions. The value is immutable, so a change replaces it. */
   groupState = emptyGroupState;
+  /** If set, receives a reversal for each change of a key. Log time must not advance meanwhile. */
+  undoLog: UndoLog | undefined = undefined;
   #regions: (Region | undefined)[];
   #expiringLeaves = new ExpiringLeaves();
   #generation = 0;
@@ -114,12 +117,31 @@ export class Keyspace {
     const region = this.#writableRegion(regionOf(hash));
     const leafIndex = region.indexOf(hash);
     const leaf = this.#writableLeaf(region, leafIndex);
+    if (this.undoLog !== undefined) this.#logReversal(leaf, leaf.find(hash, key), hash, key);
     this.#subtractFromTotals(leaf);
     const previousSize = leaf.size;
     leaf.put(hash, key, value, version, expiresAt);
     const isNew = leaf.size > previousSize;
     this.#addToTotalsAndSplit(region, leafIndex, leaf);
     return isNew;
+  }
+
+  /** Logs how to restore a key that is about to change. `index` is negative if it is missing. */
+  #logReversal(leaf: Leaf, index: number, hash: number, { bytes, start, end }: ByteSpan): void {
+    // The key's bytes belong to a command, so they do not change.
+    const key = { bytes, start, end };
+    const item = index < 0 ? undefined : leaf.item(index);
+    this.undoLog!.add(() => {
+      if (item === undefined) this.remove(key);
+      else this.#insert(hash, key, item, item.version, item.expiresAt);
+    });
+  }
+
+  /** Logs how to restore all keys, before a change of too many to log them one by one. */
+  #logCheckpoint(): void {
+    if (this.undoLog === undefined) return;
+    const view = this.view();
+    this.undoLog.add(() => this.revertTo(view));
   }
 
   /**
@@ -174,14 +196,17 @@ export class Keyspace {
     const region = this.#regions[regionIndex];
     if (region === undefined) return false;
     const leafIndex = region.indexOf(hash);
-    const index = region.leaves[leafIndex]!.find(hash, key);
+    const leaf = region.leaves[leafIndex]!;
+    const index = leaf.find(hash, key);
     if (index < 0) return false;
-    this.removeFromLeaf(regionIndex, leafIndex, (leaf) => leaf.remove(index));
+    if (this.undoLog !== undefined) this.#logReversal(leaf, index, hash, key);
+    this.#removeFromLeaf(regionIndex, leafIndex, (writable) => writable.remove(index));
     return true;
   }
 
   /** Removes all keys with a hash in `[begin, end)`. */
   removeHashRange(begin: number, end: number): void {
+    this.#logCheckpoint();
     for (let regionIndex = regionOf(begin); regionFirstHash(regionIndex) < end; regionIndex++) {
       // Iterate backwards, because emptied leaves are removed from the region.
       for (
@@ -193,7 +218,7 @@ export class Keyspace {
         const [first, last] = [leaf.indexOf(begin), leaf.indexOf(end)];
         if (last - first === leaf.size) this.#removeLeaf(regionIndex, leafIndex);
         else if (first < last)
-          this.removeFromLeaf(regionIndex, leafIndex, (writable) => writable.remove(first, last));
+          this.#removeFromLeaf(regionIndex, leafIndex, (writable) => writable.remove(first, last));
       }
     }
   }
@@ -245,6 +270,7 @@ export class Keyspace {
   }
 
   clear(): void {
+    this.#logCheckpoint();
     this.countReleasedBytes(this.#leafBytes);
     this.#leafBytes = 0;
     this.#regions = emptyRegions();
@@ -272,7 +298,7 @@ export class Keyspace {
       const leaf = this.#expiringLeaves.first();
       if (leaf === undefined || leaf.expiresAt > this.#nowMs) break;
       const leafIndex = this.#regions[leaf.regionIndex]!.leaves.indexOf(leaf);
-      this.removeFromLeaf(leaf.regionIndex, leafIndex, (writable) =>
+      this.#removeFromLeaf(leaf.regionIndex, leafIndex, (writable) =>
         writable.removeExpired(this.#nowMs),
       );
       onExpired?.(regionFirstHash(leaf.regionIndex), regionFirstHash(leaf.regionIndex + 1));
@@ -351,7 +377,7 @@ export class Keyspace {
   }
 
   /** Applies a removal to a leaf, and drops the leaf if it becomes empty. */
-  removeFromLeaf(regionIndex: number, leafIndex: number, change: (leaf: Leaf) => void): void {
+  #removeFromLeaf(regionIndex: number, leafIndex: number, change: (leaf: Leaf) => void): void {
     const region = this.#writableRegion(regionIndex);
     const leaf = this.#writableLeaf(region, leafIndex);
     this.#subtractFromTotals(leaf);

@@ -15,6 +15,7 @@ import {
 } from '../protocol/fields.js';
 import { parseInteger } from '../protocol/integer.js';
 import type { Request } from '../protocol/request.js';
+import { SlabAllocator } from './slab.js';
 
 /**
  * The opcodes of the commands that the front end parses. Each comment lists the fields. Opcodes
@@ -265,32 +266,8 @@ export class CommandReader extends FieldReader {
   }
 }
 
-const slabBytes = 32 * 1024;
-/** V8 keeps typed arrays up to this size on its heap, which is faster than using the slab. */
-const onHeapBytesMax = 64;
-/**
- * Buffers above this size are not taken from the slab, because allocating them costs little
- * compared with copying data into them.
- */
-const slabAllocationBytesMax = 4 * 1024;
+/** Commands leave the log roughly in the order they entered it, so their slabs waste little. */
+const commandBytes = new SlabAllocator();
 
-let slab = new Uint8Array(0);
-let slabUsedBytes = 0;
-
-/**
- * Returns `length` zeroed bytes for the caller's exclusive use.
- *
- * Medium-sized buffers come from a slab, because a separate array costs several times as much once
- * it is too large for V8's heap. A slab lives as long as its last command. Commands leave the log
- * roughly in the order they entered it, so little memory is wasted.
- */
-export function allocateCommand(length: number): Uint8Array {
-  if (length <= onHeapBytesMax || length > slabAllocationBytesMax) return new Uint8Array(length);
-  if (slabUsedBytes + length > slab.length) {
-    slab = new Uint8Array(slabBytes);
-    slabUsedBytes = 0;
-  }
-  const bytes = slab.subarray(slabUsedBytes, slabUsedBytes + length);
-  slabUsedBytes += length;
-  return bytes;
-}
+/** Returns `length` zeroed bytes for a command. */
+export const allocateCommand = (length: number): Uint8Array => commandBytes.allocate(length);

@@ -12,6 +12,7 @@
  * - `leaf.ts` holds about 512 keys or 64 KiB at most, as an append-only buffer of records
  *   (`recordLog.ts`, `record.ts`) and a sorted index (`leafKeys.ts`). No object exists per key.
  * - `collections/sequence.ts` holds hashes, lists, sets, sorted sets and streams.
+ * - `undoLog.ts` reverses the writes of an aborted script.
  * - `expiryQueue.ts` orders the leaves by their earliest expiry.
  * - `kvSnapshot.ts` streams a frozen view, which is taken in constant time, while writes continue.
  *

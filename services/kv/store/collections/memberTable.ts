@@ -52,6 +52,10 @@ export class MemberTable {
     const found = this.#find(entry);
     entry.raw(value);
     const wasSmall = this.isSmall;
+    if (found >= 0 && !wasSmall) {
+      sequence.replace(found, entry);
+      return false;
+    }
     let rank = found < 0 ? ~found : found;
     if (found >= 0) sequence.remove(rank);
     if (wasSmall && !isSmall(sequence.size + 1, sequence.contentBytes + fieldSize(entry.end))) {

@@ -32,6 +32,7 @@ const change = fc.oneof(
     count: fc.constantFrom(1, 7, 150),
     length: fc.constantFrom(0, 60, 300, 1100, 2500),
   }),
+  fc.record({ kind: fc.constant('replace'), at: position, length: fc.constantFrom(60, 300) }),
   fc.record({ kind: fc.constant('remove'), at: position, count: fc.constantFrom(1, 5, 40, 200) }),
   fc.record({ kind: fc.constantFrom('generation', 'copy', 'repack', 'borrow') }),
 );
@@ -51,6 +52,10 @@ it('behaves like an array, and leaves older versions and copies unchanged', () =
             sequence.insert(rank, span(entry));
             model.splice(rank, 0, entry);
           }
+        } else if (step.kind === 'replace') {
+          if (rank === model.length) continue;
+          model[rank] = String(serial++).padEnd(step.length, '.');
+          sequence.replace(rank, span(model[rank]));
         } else if (step.kind === 'remove') {
           const from = Math.max(0, Math.min(rank, model.length - step.count));
           sequence.remove(from, from + model.splice(from, step.count).length);
@@ -99,6 +104,15 @@ function filled(count: number): Sequence {
   for (let rank = 0; rank < count; rank++) sequence.insert(rank, numbered(rank));
   return sequence;
 }
+
+it('finds the entries that have replaced others of the same length', () => {
+  const sequence = new Sequence(0);
+  const entry = (number: number) => span(String(number).padStart(6, '0').padEnd(100, '.'));
+  for (let rank = 0; rank < 500; rank++) sequence.insert(rank, entry(10 * rank + 5));
+  for (let rank = 0; rank < 500; rank++) sequence.replace(rank, entry(10 * rank));
+  for (let rank = 0; rank < 500; rank++)
+    expect(sequence.countBefore(entry(10 * rank + 1))).toBe(rank + 1);
+});
 
 it('copies only one path for the first write of a generation', () => {
   const sequence = filled(20_000).writable(1);

@@ -25,8 +25,9 @@
  * - A key never holds an empty sequence.
  */
 
-import { fieldEnd, MalformedDataError, varintEnd } from '../../protocol/fields.js';
-import type { ByteSpan } from '../byteSpan.js';
+import { fieldEnd, MalformedDataError, putBytes, varintEnd } from '../../protocol/fields.js';
+import { type ByteSpan, spanOf } from '../byteSpan.js';
+import type { UndoLog } from '../undoLog.js';
 import {
   Block,
   Branch,
@@ -41,6 +42,8 @@ export class Sequence {
   readonly generation: number;
   /** An object that all copy-on-write versions of one key's sequence share, to identify them. */
   readonly lineage: object;
+  /** If set, receives a reversal for each change. */
+  undoLog: UndoLog | undefined = undefined;
   #root: TreeNode;
   #editor: Editor = { releasedBytes: 0 };
   /** The number of bytes that this version shared with the previous version when it was created. */
@@ -97,9 +100,13 @@ export class Sequence {
 
   /** Returns an independent sequence with the same entries. Takes constant time. */
   copy(): Sequence {
-    // Take a new copy-on-write token, so that the shared nodes are copied before the next write.
+    return new Sequence(-1, this.#freezeRoot());
+  }
+
+  /** Returns the root, and takes a new copy-on-write token so that its nodes never change again. */
+  #freezeRoot(): TreeNode {
     this.#editor = { releasedBytes: this.#editor.releasedBytes };
-    return new Sequence(-1, this.#root);
+    return this.#root;
   }
 
   /** Returns the entry at `rank`. The view is valid until the sequence changes. */
@@ -121,17 +128,49 @@ export class Sequence {
 
   /** Inserts a copy of `entry`, which must not be a view of this sequence. */
   insert(rank: number, entry: ByteSpan): void {
+    this.undoLog?.add(() => this.#remove(rank, rank + 1));
+    this.#insert(rank, entry);
+  }
+
+  #insert(rank: number, entry: ByteSpan): void {
     this.#setRoot(this.#root.insert(this.#editor, rank, entry));
   }
 
   replace(rank: number, entry: ByteSpan): void {
-    this.remove(rank);
-    this.insert(rank, entry);
+    this.undoLog?.add(this.#reversal(rank, rank + 1, (saved) => this.#replace(rank, saved)));
+    this.#replace(rank, entry);
+  }
+
+  #replace(rank: number, entry: ByteSpan): void {
+    const { block, index } = locate(this.#root, rank);
+    if (block.tryOverwrite(this.#editor, index, entry)) return;
+    this.#remove(rank, rank + 1);
+    this.#insert(rank, entry);
   }
 
   /** Removes the entries `[from, to)`. */
   remove(from: number, to = from + 1): void {
     if (from >= to) return;
+    this.undoLog?.add(this.#reversal(from, to, (saved) => this.#insert(from, saved)));
+    this.#remove(from, to);
+  }
+
+  /**
+   * Returns a function that brings back the entries `[from, to)`. It passes a copy of a single
+   * short entry to `restore`. For anything larger, it restores the whole tree, which is frozen.
+   */
+  #reversal(from: number, to: number, restore: (entry: ByteSpan) => void): () => void {
+    const { bytes, start, end } = this.at(from);
+    if (to - from > 1 || end - start > blockBytesMax) {
+      const root = this.#freezeRoot();
+      return () => this.#setRoot(root);
+    }
+    const entry = new Uint8Array(end - start);
+    putBytes(entry, 0, bytes, start, end);
+    return () => restore(spanOf(entry));
+  }
+
+  #remove(from: number, to: number): void {
     if (to - from === this.size) {
       this.#root.release(this.#editor);
       this.#root = emptyBlock;

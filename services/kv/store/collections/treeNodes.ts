@@ -9,12 +9,15 @@
  * quarters of one, so memory stays proportional to the content.
  */
 
-import { fieldEnd, fieldSize, putField, varintEnd } from '../../protocol/fields.js';
+import { fieldEnd, fieldSize, putBytes, putField, varintEnd } from '../../protocol/fields.js';
 import { type ByteSpan, compareBytes } from '../byteSpan.js';
+import { temporaryBytes } from '../slab.js';
 
 /** The size limit for a block, in bytes. Only a block with a single entry may exceed it. */
 export const blockBytesMax = 2048;
 const childrenMax = 32;
+/** The most entries that the search in a block skips between two comparisons. */
+const searchDistance = 8;
 const mergedFractionMax = 3 / 4;
 /** Approximate size of a node's objects on the JavaScript heap, in bytes. */
 const nodeOverheadBytes = 256;
@@ -33,8 +36,13 @@ export class Block {
   bytes: Uint8Array;
   readonly start: number;
   end: number;
+  /** Whether `bytes` belongs to a record or a slab, which a stored tree must not keep alive. */
+  #isBorrowed: boolean;
   /** The number of entries in this block. */
   size: number;
+  /** The entry that was located last. A command usually finds an entry and then accesses it. */
+  #cachedRank = 0;
+  #cachedOffset: number;
 
   constructor(editor: Editor | undefined, { bytes, start, end }: ByteSpan, size: number) {
     this.editor = editor;
@@ -42,6 +50,8 @@ export class Block {
     this.start = start;
     this.end = end;
     this.size = size;
+    this.#cachedOffset = start;
+    this.#isBorrowed = editor === undefined;
   }
 
   /** Returns a block with a copy of `size` encoded entries, and `spareBytes` of free capacity. */
@@ -62,7 +72,11 @@ export class Block {
 
   /** Returns the byte offset at which the length prefix of the entry at `rank` starts. */
   offsetOf(rank: number): number {
-    return rank === this.size ? this.end : skipFields(this.bytes, this.start, rank);
+    if (rank === this.size) this.#cachedOffset = this.end;
+    else if (rank < this.#cachedRank) this.#cachedOffset = skipFields(this.bytes, this.start, rank);
+    else this.#cachedOffset = skipFields(this.bytes, this.#cachedOffset, rank - this.#cachedRank);
+    this.#cachedRank = rank;
+    return this.#cachedOffset;
   }
 
   /** The first six bytes of the first entry, as a number; see `prefixOf`. */
@@ -78,11 +92,13 @@ export class Block {
 
   countBefore(key: ByteSpan): number {
     const { bytes } = this;
-    // Binary search. Reaching the middle entry takes linear time, but is cheaper than comparing.
+    if (this.size > searchDistance) prefetch(bytes, this.start, this.end);
+    // Reaching an entry takes linear time, but is cheaper than comparing. So the search compares
+    // at regular distances, and then bisects the last of them.
     let low = 0;
     let lowOffset = this.start;
     for (let high = this.size; low < high; ) {
-      const middle = (low + high) >>> 1;
+      const middle = Math.min(low + searchDistance, (low + high) >>> 1);
       const offset = skipFields(bytes, lowOffset, middle - low);
       const end = fieldEnd(bytes, offset);
       if (compareBytes(bytes, varintEnd(bytes, offset), end, key) < 0) {
@@ -90,6 +106,8 @@ export class Block {
         lowOffset = end;
       } else high = middle;
     }
+    this.#cachedRank = low;
+    this.#cachedOffset = lowOffset;
     return low;
   }
 
@@ -116,6 +134,17 @@ export class Block {
     block.end -= end - begin;
     block.size -= to - from;
     return block;
+  }
+
+  /** Overwrites an entry in place. Returns false if its length differs or the block is shared. */
+  tryOverwrite(editor: Editor, rank: number, entry: ByteSpan): boolean {
+    const offset = this.offsetOf(rank);
+    const end = offset + fieldSize(entry.end - entry.start);
+    if (this.editor !== editor || fieldEnd(this.bytes, offset) !== end) return false;
+    // The parent caches the prefix of the first entry.
+    if (rank === 0 && prefixOf(entry.bytes, entry.start, entry.end) !== this.prefix) return false;
+    putField(this.bytes, offset, entry.bytes, entry.start, entry.end);
+    return true;
   }
 
   append(_editor: Editor, block: Block): TreeNode | TreeNode[] {
@@ -146,10 +175,8 @@ export class Block {
    */
   #splitAndInsert(editor: Editor, rank: number, entry: ByteSpan): TreeNode[] {
     if (rank === 0 || rank === this.size) {
-      // Copy the buffer if a keyspace record owns it, so that the tree does not keep it alive.
-      const existingBlock =
-        this.editor === undefined ? Block.copyOf(editor, this, this.size) : this;
-      const newBlock = emptyBlock.insert(editor, 0, entry) as Block;
+      const existingBlock = this.#isBorrowed ? Block.copyOf(editor, this, this.size) : this;
+      const newBlock = Block.copyOf(editor, emptyBlock, 0).insert(editor, 0, entry) as Block;
       return rank === 0 ? [newBlock, existingBlock] : [existingBlock, newBlock];
     }
     const isLong = entry.end - entry.start > blockBytesMax / 2;
@@ -169,7 +196,14 @@ export class Block {
     this.release(editor);
     const neededBytes = this.contentBytes + addedBytes;
     const spareBytes = Math.max(0, Math.min(neededBytes >>> 1, blockBytesMax - neededBytes));
-    return Block.copyOf(editor, this, this.size, addedBytes + spareBytes);
+    if (!this.#isBorrowed || neededBytes > blockBytesMax)
+      return Block.copyOf(editor, this, this.size, addedBytes + spareBytes);
+    // A packed collection is usually packed again, so a cheap temporary buffer suffices.
+    const bytes = temporaryBytes.allocate(neededBytes + spareBytes);
+    const end = putBytes(bytes, 0, this.bytes, this.start, this.end);
+    const block = new Block(editor, { bytes, start: 0, end }, this.size);
+    block.#isBorrowed = true;
+    return block;
   }
 }
 
@@ -179,6 +213,20 @@ function prefixOf(bytes: Uint8Array, start: number, end: number): number {
   for (let offset = start; offset < start + 6; offset++)
     prefix = prefix * 256 + (offset < end ? bytes[offset]! : 0);
   return prefix;
+}
+
+const cacheLineBytes = 64;
+/** Receives what `prefetch` reads, so that the compiler cannot remove the reads. */
+const prefetchSink = new Uint8Array(1);
+
+/**
+ * Loads bytes into the processor's cache. These reads overlap, whereas each step from one entry to
+ * the next would wait for memory. In a large sorted set, this saves a quarter of an update's time.
+ */
+function prefetch(bytes: Uint8Array, start: number, end: number): void {
+  let bits = 0;
+  for (let offset = start; offset < end; offset += cacheLineBytes) bits |= bytes[offset]!;
+  prefetchSink[0] = bits;
 }
 
 function skipFields(bytes: Uint8Array, start: number, count: number): number {

@@ -4,6 +4,7 @@ import { parseInteger } from '../../protocol/integer.js';
 import { latin1, putLatin1 } from '../../protocol/latin1.js';
 import type { Request } from '../../protocol/request.js';
 import type { ByteSpan } from '../record.js';
+import { temporaryBytes } from '../slab.js';
 
 /** Bytes left free before each argument, where `commandFromRequest` can write its length prefix. */
 const gapBytes = 6;
@@ -43,14 +44,10 @@ export class Arguments implements Request {
   static fromWords(words: readonly string[]): Arguments {
     let length = 0;
     for (const word of words) length += gapBytes + word.length;
-    const bytes = new Uint8Array(length);
-    const [starts, ends]: [number[], number[]] = [[], []];
+    const bytes = temporaryBytes.allocate(length);
     let offset = 0;
-    for (const word of words) {
-      starts.push(offset + gapBytes);
-      offset = putLatin1(bytes, offset + gapBytes, word);
-      ends.push(offset);
-    }
+    const ends = words.map((word) => (offset = putLatin1(bytes, offset + gapBytes, word)));
+    const starts = words.map((word, index) => ends[index]! - word.length);
     return new Arguments(bytes, starts, ends);
   }
 

@@ -95,6 +95,8 @@ export interface ScriptCaller {
   isPermitted(words: readonly string[]): boolean | undefined;
   /** Undoes the writes and events of all calls, including a call that is still in progress. */
   rollBack(): void;
+  /** Keeps the writes that have not been rolled back. Must be called when the script has ended. */
+  commit(): void;
   readonly hasWritten: boolean;
   readonly isMemoryFull: boolean;
 }
@@ -228,14 +230,15 @@ function encodeWithCaller(
   request: Request,
   caller: Caller,
 ): Uint8Array {
+  let flags = runsCommands && caller.isMemoryFull() ? callerFlag.memoryFull : 0;
+  const rules = runsCommands ? caller.aclRules() : undefined;
+  if (!isRandom && rules === undefined) return commandFromRequest(opcode, flags, request);
   const fields: Uint8Array[] = [];
   for (let index = 1; index < request.count; index++) fields.push(argument(request, index));
-  let flags = runsCommands && caller.isMemoryFull() ? callerFlag.memoryFull : 0;
   if (isRandom) {
     flags |= callerFlag.seed;
     fields.push(latin1Bytes(String(Math.floor(caller.random() * 2 ** 32))));
   }
-  const rules = runsCommands ? caller.aclRules() : undefined;
   if (rules !== undefined) {
     flags |= callerFlag.aclRules;
     fields.push(latin1Bytes(rules));

@@ -94,7 +94,7 @@ export class Execution implements CommandContext {
   beginScript({ keys, isReadOnly, ignoresMemoryLimit }: ScriptOptions): ScriptCaller {
     const eventCount = this.events?.length ?? 0;
     return new StoreScriptCaller({
-      ...this.#caller,
+      aclRules: this.#caller.aclRules,
       isMemoryFull: this.#caller.isMemoryFull && ignoresMemoryLimit !== true,
       discardEvents: () => void this.events?.splice(eventCount),
       // Replies to a script's calls do not count towards the size limit of a transaction's reply.

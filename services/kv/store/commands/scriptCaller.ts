@@ -2,10 +2,11 @@
 import type { Steps } from '../../../../actors/applying/slicing.js';
 import { outOfMemoryError, ReplyError } from '../../protocol/errors.js';
 import { errorReply, type Reply } from '../../protocol/reply.js';
+import type { GroupState } from '../groupState/groupState.js';
 import { keySlot } from '../keySlot.js';
-import type { Keyspace } from '../keyspace.js';
 import { CommandReader } from '../kvCommand.js';
 import type { ByteSpan } from '../record.js';
+import { UndoLog } from '../undoLog.js';
 import { Arguments } from './arguments.js';
 import {
   type Caller,
@@ -21,7 +22,7 @@ import { hasArity } from './commandInfo.js';
 import { operationsByOpcode, storeCommandsByName } from './commandTable.js';
 import { type Denial, type Permissions, permissionsOf } from './permissions.js';
 
-export interface StoreScriptCallerOptions extends CallerFields {
+export interface StoreScriptCallerOptions extends Omit<CallerFields, 'seed'> {
   readonly context: CommandContext;
   /** The keys whose slots the script may access, or undefined if it may access all slots. */
   readonly declaredKeys: readonly ByteSpan[] | undefined;
@@ -53,13 +54,15 @@ export class StoreScriptCaller implements ScriptCaller {
   readonly #options: StoreScriptCallerOptions;
   readonly #caller: Caller;
   readonly #slots: ReadonlySet<number> | undefined;
-  /** A view of the keyspace from before the script's first write. A rollback restores it. */
-  #checkpoint: Keyspace | undefined;
+  /** Created at the script's first write. */
+  #undoLog: UndoLog | undefined;
+  readonly #groupStateBefore: GroupState;
   readonly #permissions: Permissions | undefined;
 
   constructor(options: StoreScriptCallerOptions) {
     const { context, declaredKeys, aclRules, isMemoryFull } = options;
     this.#options = options;
+    this.#groupStateBefore = context.keyspace.groupState;
     this.#slots =
       declaredKeys &&
       new Set(declaredKeys.map(({ bytes, start, end }) => keySlot(bytes, start, end)));
@@ -74,7 +77,7 @@ export class StoreScriptCaller implements ScriptCaller {
   }
 
   get hasWritten(): boolean {
-    return this.#checkpoint !== undefined;
+    return this.#undoLog !== undefined;
   }
 
   get isMemoryFull(): boolean {
@@ -89,8 +92,17 @@ export class StoreScriptCaller implements ScriptCaller {
   }
 
   rollBack(): void {
-    if (this.#checkpoint !== undefined) this.#options.context.keyspace.revertTo(this.#checkpoint);
+    const { keyspace } = this.#options.context;
+    keyspace.undoLog = undefined;
+    this.#undoLog?.rollBack();
+    // PUBLISH removes expired subscribers, and the events that report it are discarded.
+    keyspace.groupState = this.#groupStateBefore;
     this.#options.discardEvents();
+  }
+
+  commit(): void {
+    this.#options.context.keyspace.undoLog = undefined;
+    this.#undoLog?.commit();
   }
 
   call(words: readonly string[]): Result {
@@ -99,7 +111,8 @@ export class StoreScriptCaller implements ScriptCaller {
     const args = Arguments.fromWords(words);
     const rejection = this.#rejectionOf(command, args);
     if (rejection !== undefined) return rejection;
-    if (command.flags.includes('write')) this.#checkpoint ??= this.#options.context.keyspace.view();
+    if (!this.hasWritten && command.flags.includes('write'))
+      this.#options.context.keyspace.undoLog = this.#undoLog = new UndoLog();
     try {
       const replyOrSteps = this.#start(command, args);
       return replyOrSteps instanceof Uint8Array ? replyOrSteps : catchReplyError(replyOrSteps);
@@ -151,7 +164,21 @@ export class StoreScriptCaller implements ScriptCaller {
   }
 }
 
-function findCommand([name = '', subcommand = '']: readonly string[]): StoreCommand | undefined {
+/** The commands other than subcommands, by their names in lower case and in upper case. */
+let commandsByUsualName: ReadonlyMap<string, StoreCommand> | undefined;
+
+function findCommand(words: readonly string[]): StoreCommand | undefined {
+  commandsByUsualName ??= new Map(
+    [...storeCommandsByName]
+      .filter(([name]) => !name.includes('|'))
+      .flatMap(([name, command]) => [name, name.toUpperCase()].map((key) => [key, command])),
+  );
+  return commandsByUsualName.get(words[0] ?? '') ?? findIgnoringCase(words);
+}
+
+function findIgnoringCase([name = '', subcommand = '']: readonly string[]):
+  | StoreCommand
+  | undefined {
   if (name.length > nameLengthMax || name.includes('|')) return undefined;
   const lowerCaseName = name.toLowerCase();
   return (

@@ -5,7 +5,7 @@
  * limit is rolled back, because Redis would have let it finish and its author does not expect a
  * partial run.
  */
-import type { CompiledScript } from '../../lua/engine.js';
+import type { CompiledScript, ScriptInput } from '../../lua/engine.js';
 import { loadEngine } from '../../lua/loadEngine.js';
 import { notAnInteger, outOfMemoryError, ReplyError } from '../../protocol/errors.js';
 import { latin1, latin1Bytes } from '../../protocol/latin1.js';
@@ -57,8 +57,8 @@ const runSteps = 200;
 const storeSteps = 2_000;
 /** The steps charged each time that a command pauses, which it does after about 256 elements. */
 const stepsPerPause = 5_000;
-/** The steps charged for the rollback checkpoint, which is taken before a script's first write. */
-const checkpointSteps = 400;
+/** The steps charged for starting the undo log, at a script's first write. */
+const firstWriteSteps = 400;
 const rollBackSteps = 500_000;
 /** A batch starts no further script once its replies exceed this size, so a script's reply fits. */
 const earlierRepliesBytesMax = 1024 * 1024;
@@ -141,7 +141,7 @@ function callCommand(
 ): Reply {
   const { hasWritten } = caller;
   const replyOrSteps = caller.call(words);
-  if (caller.hasWritten !== hasWritten) charge(checkpointSteps);
+  if (caller.hasWritten !== hasWritten) charge(firstWriteSteps);
   if (replyOrSteps instanceof Uint8Array) return replyOrSteps;
   for (let step = replyOrSteps.next(); ; step = replyOrSteps.next()) {
     if (step.done === true) return step.value;
@@ -154,19 +154,20 @@ function evaluate(
   context: CommandContext,
   { isBySha, isReadOnly }: { readonly isBySha: boolean; readonly isReadOnly: boolean },
 ): Reply {
-  if (isBySha && shaArgument(args, 1) === '') return noScript;
+  const sha = isBySha ? shaArgument(args, 1) : undefined;
+  if (sha === '') return noScript;
   const keyCount = args.integer(2);
   if (keyCount === undefined) return notAnInteger;
   if (keyCount > args.count - 3) return tooManyKeys;
   if (keyCount < 0) return negativeKeyCount;
   const stepsMax = availableSteps(context);
-  const script = isBySha
-    ? findScript(shaArgument(args, 1), context)
-    : storeSource(args.view(1), false, context);
+  const script =
+    sha === undefined ? storeSource(args.view(1), false, context) : findScript(sha, context);
   const flags = readShebang(script.source)?.flags;
   const declaresWrites = flags?.includes('no-writes') === false;
   if (declaresWrites && isReadOnly) return writeFlagError;
-  const words = Array.from({ length: args.count - 3 }, (_, i) => args.text(3 + i));
+  const words: string[] = [];
+  for (let index = 3; index < args.count; index++) words.push(args.text(index));
   const keys = words.splice(0, Number(keyCount));
   const caller = context.beginScript({
     keys: keys.map((_, i) => args.span(3 + i)),
@@ -174,15 +175,24 @@ function evaluate(
     ignoresMemoryLimit: flags?.includes('allow-oom') === true,
   });
   if (declaresWrites && caller.isMemoryFull) return outOfMemoryError;
-  const { reply, steps, isAborted } = loadEngine().runScript(
-    compiledCodeOf(script),
-    { sha: script.sha, keys, args: words, stepsMax },
-    {
-      call: (command, charge) => callCommand(caller, command, charge),
-      isPermitted: (command) => caller.isPermitted(command),
-      random: () => context.random(),
-    },
-  );
+  try {
+    return runOrRollBack(script, { sha: script.sha, keys, args: words, stepsMax }, caller, context);
+  } finally {
+    caller.commit();
+  }
+}
+
+function runOrRollBack(
+  script: StoredScript,
+  input: ScriptInput,
+  caller: ScriptCaller,
+  context: CommandContext,
+): Reply {
+  const { reply, steps, isAborted } = loadEngine().runScript(compiledCodeOf(script), input, {
+    call: (command, charge) => callCommand(caller, command, charge),
+    isPermitted: (command) => caller.isPermitted(command),
+    random: () => context.random(),
+  });
   context.scriptSteps += runSteps + steps;
   const isTooLong = reply.length > context.replyBytesMax;
   if (!isAborted && !isTooLong) return reply;

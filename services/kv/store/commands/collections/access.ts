@@ -70,6 +70,8 @@ export class OpenKey {
   constructor(context: CommandContext, key: ByteSpan, type: number) {
     const item = itemOfType(context.keyspace, key, type);
     this.sequence = writableSequenceOf(item, context.keyspace.generation);
+    // Only a tree changes in place. A packed collection is restored with its key.
+    if (item?.tree !== undefined) this.sequence.undoLog = context.keyspace.undoLog;
     this.#context = context;
     this.#key = key;
     this.#type = type;

@@ -3,9 +3,10 @@ import type { Steps } from '../../../../../actors/applying/slicing.js';
 import { ArrayBuilder } from '../../../protocol/arrayBuilder.js';
 import { noSuchKey, notAnInteger, syntaxError, wrongArity } from '../../../protocol/errors.js';
 import { FieldReader } from '../../../protocol/fields.js';
+import { latin1Bytes } from '../../../protocol/latin1.js';
 import {
   array,
-  bulkText,
+  bulk,
   emptyArray,
   errorReply,
   integer,
@@ -67,7 +68,7 @@ const readStream = (context: CommandContext, key: ByteSpan): Stream =>
 const openStream = (context: CommandContext, key: ByteSpan): OpenKey =>
   new OpenKey(context, key, valueType.stream);
 
-const idReply = (id: StreamId): Reply => bulkText(formatId(id));
+const idReply = (id: StreamId): Reply => bulk(latin1Bytes(formatId(id)));
 
 function entryReply(entry: ByteSpan): Reply {
   const values = new ArrayBuilder();
