@@ -34,7 +34,7 @@ export const dataTypeMutants: readonly Mutant[] = [
   {
     id: 'rollback-skips-tree',
     bug: "A rollback restores a script's keys, but keeps the changes inside a large collection.",
-    breaks: [...replyLaws, deliveryLaw, 'Snapshots Agree'],
+    breaks: [...replyLaws, deliveryLaw, 'Snapshots Agree', 'Equal State'],
     needsRequest: /EVAL_ROLLED_BACK [^"]*<\d+>/u,
     text: replaceIn(
       'services/kv/store/commands/collections/access.ts',

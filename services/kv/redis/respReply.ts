@@ -45,7 +45,7 @@ export class ReplyWriter {
   /** `[#start, #end)` is the part of the output buffer that `take` has not returned yet. */
   #start = 0;
   #offset = 0;
-  /** Completed buffers that precede the slab's current range and have not been taken yet. */
+  /** Completed buffers that precede the slab's current range and that `take` has not returned. */
   #buffers: Uint8Array[] = [];
   #bufferedBytes = 0;
   readonly #errors: ErrorCounts | undefined;
