@@ -163,7 +163,10 @@ export const differences: readonly Difference[] = [
   },
   {
     name: 'zero bytes',
-    explains: (words, ours) => words.includes('1\0') && isError(ours),
+    explains: (words, ours, redis) =>
+      isOneOf('sort sort_ro', words) && hasOption('alpha', words) && !isError(ours)
+        ? agreeIn((reply) => mapScalars(reply, (text) => text.split('\0')[0]!), ours, redis)
+        : words.includes('1\0') && isError(ours),
     changesData: true,
   },
   {
