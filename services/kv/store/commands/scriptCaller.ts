@@ -164,21 +164,7 @@ export class StoreScriptCaller implements ScriptCaller {
   }
 }
 
-/** The commands other than subcommands, by their names in lower case and in upper case. */
-let commandsByUsualName: ReadonlyMap<string, StoreCommand> | undefined;
-
-function findCommand(words: readonly string[]): StoreCommand | undefined {
-  commandsByUsualName ??= new Map(
-    [...storeCommandsByName]
-      .filter(([name]) => !name.includes('|'))
-      .flatMap(([name, command]) => [name, name.toUpperCase()].map((key) => [key, command])),
-  );
-  return commandsByUsualName.get(words[0] ?? '') ?? findIgnoringCase(words);
-}
-
-function findIgnoringCase([name = '', subcommand = '']: readonly string[]):
-  | StoreCommand
-  | undefined {
+function findCommand([name = '', subcommand = '']: readonly string[]): StoreCommand | undefined {
   if (name.length > nameLengthMax || name.includes('|')) return undefined;
   const lowerCaseName = name.toLowerCase();
   return (
