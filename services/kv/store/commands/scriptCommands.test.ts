@@ -3,6 +3,7 @@ import { latin1Bytes } from '../../protocol/latin1.js';
 import { sha1Hex } from '../../protocol/sha1.js';
 import { commandFromFields, operation } from '../kvCommand.js';
 import { TransactionEncoder } from '../transactionEncoder.js';
+import { encodeUpdate } from './pubSubCommands.js';
 import { plainReply, TestStore } from './testStore.fixture.js';
 
 const shaOf = (source: string) => sha1Hex(latin1Bytes(source));
@@ -74,6 +75,22 @@ describe('EVAL', () => {
     evaluate(twin, source);
     for (const item of [store, twin]) item.run('HSET h f2 later');
     expect(snapshotOf(store).equals(snapshotOf(twin))).toBe(true);
+  });
+
+  it('restores the expired subscribers that a rolled-back PUBLISH has removed', () => {
+    const store = new TestStore();
+    const expiredIds: string[] = [];
+    store.machine.whenEmitted((event) => {
+      if (event.type === 'registrationExpired') expiredIds.push(event.id);
+    });
+    store.submit(
+      encodeUpdate({ id: 'p', sequence: 1, isFirst: true, receivedIndex: 0, changes: [] }),
+    );
+    store.nowMs += 60_000;
+    expect(evaluate(store, `redis.call('PUBLISH', 'c', 'm') ${recurse}`)).toContain('limit');
+    expect(expiredIds).toEqual([]);
+    store.run('PUBLISH c m');
+    expect(expiredIds).toEqual(['p']);
   });
 
   it('stores a large value in the memory that a rolled-back script has used', () => {
