@@ -105,12 +105,12 @@ export {
   type RestoreServerOptions,
   restoreServer,
   verifyBackup,
-} from './services/backup/backup.js';
+} from './services/operations/backup/backup.js';
 export {
   BackupError,
   type BackupGroup,
   type BackupHeader,
-} from './services/backup/backupFormat.js';
+} from './services/operations/backup/backupFormat.js';
 export {
   type ActivityCall,
   type ActivityOptions,
@@ -143,36 +143,42 @@ export type {
 } from './services/replicated/replicatedLogic.js';
 export { NotReplicable } from './services/replicated/validation/notReplicable.js';
 export { now, random } from './services/replicated/validation/stepContext.js';
-export type { ShardHolder } from './services/shardable/shardable.js';
+export type { ShardHolder } from './services/sharding/shardable/shardable.js';
 export {
   type Shardable,
   ShardElsewhere,
   type ShardObjection,
   type ShardPiece,
-} from './services/shardable/shardable.js';
-export type { ShardRange, Shards } from './services/shardable/shardRanges.js';
-export type { ShardOrder, ShardVerdict } from './services/shards/controlCommands.js';
-export { fromShardReducer, type ShardReducer } from './services/shards/fromShardReducer.js';
+} from './services/sharding/shardable/shardable.js';
+export type { ShardRange, Shards } from './services/sharding/shardable/shardRanges.js';
+export type { ShardOrder, ShardVerdict } from './services/sharding/shards/controlCommands.js';
+export {
+  fromShardReducer,
+  type ShardReducer,
+} from './services/sharding/shards/fromShardReducer.js';
 export {
   moveShards,
   type PlanShardsOptions,
   planShards,
   type ShardConnection,
   shardsAt,
-} from './services/shards/moveShards.js';
-export type { ShardsEvent } from './services/shards/planning/nextConfiguration.js';
-export type { ShardNeighbours } from './services/shards/planning/planExchange.js';
-export type { ShardCodec } from './services/shards/shardCodec.js';
-export type { ShardConfiguration, ShardGroups } from './services/shards/shardConfiguration.js';
+} from './services/sharding/shards/moveShards.js';
+export type { ShardsEvent } from './services/sharding/shards/planning/nextConfiguration.js';
+export type { ShardNeighbours } from './services/sharding/shards/planning/planExchange.js';
+export type { ShardCodec } from './services/sharding/shards/shardCodec.js';
+export type {
+  ShardConfiguration,
+  ShardGroups,
+} from './services/sharding/shards/shardConfiguration.js';
 export {
   type ShardedOptions,
   type ShardedStateMachine,
   sharded,
-} from './services/shards/sharded.js';
+} from './services/sharding/shards/sharded.js';
 export {
   ShardedClient,
   type ShardedClientOptions,
   TransactionRefused,
-} from './services/shards/shardedClient.js';
-export type { OpenMove, ShardStatus } from './services/shards/shardStatus.js';
-export type { TransactionCodec } from './services/transactions/transactionCodec.js';
+} from './services/sharding/shards/shardedClient.js';
+export type { OpenMove, ShardStatus } from './services/sharding/shards/shardStatus.js';
+export type { TransactionCodec } from './services/sharding/transactions/transactionCodec.js';

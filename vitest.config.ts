@@ -20,7 +20,7 @@ const slowFiles = [
   'cli/cluster/(maxmemory|stopping|tls)',
   'cli/(cluster/start|mapReduce/mapReduceCluster|mapReduce/mapReduceLab|simulator/simulate)',
   'examples/(document(s|Commands)|examples|programs|recipes)',
-  'sim/page/page',
+  'ui/runPage/page',
   'bankUnderVitest',
 ];
 const slowFilePattern = new RegExp(`(${slowFiles.join('|')})(?:[.]\\w+)*[.]test[.]`, 'u');
@@ -44,7 +44,7 @@ const allModeOnlyFiles = [
   'cli/cluster/{operating,serve,stopping,tls}.e2e.test.ts',
   'examples/{documentLinks,examples,programs,recipes,testing}.e2e.test.ts',
   'fixtures/folders.all.e2e.test.ts',
-  'services/kv/groups/clusterClients.e2e.test.ts',
+  'services/kv/routing/clusterClients.e2e.test.ts',
   'diagram/wellFormed.e2e.test.ts',
   'cli/mapReduce/mapReduce{,Apps,Cluster,Folder,Input,Lab.all,Tls}.e2e.test.ts',
   'cli/simulator/simulate.all.e2e.test.ts',
@@ -53,7 +53,7 @@ const allModeOnlyFiles = [
   'services/kv/faultTests/{caches,clocks,realFullDisk,standstills}.e2e.test.ts',
   'services/kv/faultTests/{disks,folders}.all.e2e.test.ts',
   'services/replicated/react.e2e.test.ts',
-  'sim/page/page.e2e.test.ts',
+  'ui/runPage/page.e2e.test.ts',
   'tools/{buildCheckout.all,mutants}.e2e.test.ts',
 ];
 const isPropertyTest = (file: string) => file.startsWith('properties/');

@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { configuration, decodeConfiguration } from '../machines/configuration.js';
 import { noSnapshot } from '../machines/context.js';
-import { ManualClock } from '../properties/support/manualClock.js';
+import { ManualClock } from '../properties/testSupport/manualClock.js';
 import {
   bootstrapFingerprint,
   bootstrapServer,

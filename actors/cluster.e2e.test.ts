@@ -1,6 +1,6 @@
 /** Tests an in-process cluster through its public API, in real time. */
 import { describe, expect, it } from 'vitest';
-import { hangTimeoutMs } from '../properties/support/eventually.js';
+import { hangTimeoutMs } from '../properties/testSupport/eventually.js';
 import { fromReducer } from './applying/fromReducer.js';
 import { type Cluster, createCluster } from './cluster.js';
 import type { RaftEvent } from './server.js';

@@ -1,7 +1,7 @@
 /** Tests the public server API. */
 import { describe, expect, it } from 'vitest';
-import { ManualClock } from '../properties/support/manualClock.js';
-import { WatchedStore } from '../properties/support/watchedStore.js';
+import { ManualClock } from '../properties/testSupport/manualClock.js';
+import { WatchedStore } from '../properties/testSupport/watchedStore.js';
 import { fromReducer } from './applying/fromReducer.js';
 import { type Codec, jsonCodec } from './applying/stateMachine.js';
 import {

@@ -4,8 +4,8 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { proposal } from '../machines/entry.js';
-import { ActorHarness } from '../properties/support/actorHarness.js';
-import { appendEntries, appended, entry, requestVote } from '../properties/support/script.js';
+import { ActorHarness } from '../properties/testSupport/actorHarness.js';
+import { appendEntries, appended, entry, requestVote } from '../properties/testSupport/script.js';
 
 const uncommittedBytesMax = 100;
 

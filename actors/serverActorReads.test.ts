@@ -4,8 +4,8 @@ import {
   ActorHarness,
   type ActorHarnessOptions,
   stateMachineOf,
-} from '../properties/support/actorHarness.js';
-import { appendEntries, appended, conflicted } from '../properties/support/script.js';
+} from '../properties/testSupport/actorHarness.js';
+import { appendEntries, appended, conflicted } from '../properties/testSupport/script.js';
 
 /**
  * Returns a leader whose state machine has a timer at `dueMs`. A tick fires it; a command resets

@@ -1,7 +1,11 @@
 /** Tests how a server actor takes snapshots and starts from them (§7). */
 import { describe, expect, it } from 'vitest';
 import type { LogBase } from '../machines/log.js';
-import { ActorHarness, listHarness, listStateMachine } from '../properties/support/actorHarness.js';
+import {
+  ActorHarness,
+  listHarness,
+  listStateMachine,
+} from '../properties/testSupport/actorHarness.js';
 
 /**
  * Returns a leader that takes a snapshot every `entries` entries, and keeps no trailing entries.

@@ -6,8 +6,8 @@ import { createRequire } from 'node:module';
 import process from 'node:process';
 
 export const actions = {
-  start: lazy(async () => (await import('./cluster/startCluster.js')).startCluster),
-  init: lazy(async () => (await import('./cluster/init.js')).init),
+  start: lazy(async () => (await import('./cluster/start/startCluster.js')).startCluster),
+  init: lazy(async () => (await import('./cluster/serve/init.js')).init),
   serve: lazy(async () => (await loadServe()).serve),
   listMembers: lazy(async () => (await import('./cluster/members/member.js')).listMembers),
   changeMembers: lazy(async () => (await import('./cluster/members/member.js')).changeMembers),
@@ -15,15 +15,15 @@ export const actions = {
   changeShards: lazy(async () => (await import('./cluster/shards/shards.js')).changeShards),
   repairShards: lazy(async () => (await import('./cluster/shards/repair.js')).repairShards),
   recover: lazy(async () => (await import('./cluster/members/recover.js')).recover),
-  status: lazy(async () => (await import('./cluster/status.js')).showStatus),
-  transfer: lazy(async () => (await import('./cluster/transfer.js')).transferLeadership),
-  snapshot: lazy(async () => (await import('./cluster/snapshot.js')).takeSnapshots),
+  status: lazy(async () => (await import('./cluster/admin/status.js')).showStatus),
+  transfer: lazy(async () => (await import('./cluster/admin/transfer.js')).transferLeadership),
+  snapshot: lazy(async () => (await import('./cluster/admin/snapshot.js')).takeSnapshots),
   backup: lazy(async () => (await import('./cluster/backup/backup.js')).backUp),
   restore: lazy(async () => (await import('./cluster/backup/restore.js')).restore),
   importKeys: lazy(async () => (await import('./cluster/backup/importKeys.js')).importKeys),
   exportKeys: lazy(async () => (await import('./cluster/backup/exportKeys.js')).exportKeys),
-  get: lazy(async () => (await import('./cluster/keyCommands.js')).getKey),
-  set: lazy(async () => (await import('./cluster/keyCommands.js')).setKey),
+  get: lazy(async () => (await import('./cluster/admin/keyCommands.js')).getKey),
+  set: lazy(async () => (await import('./cluster/admin/keyCommands.js')).setKey),
   playground: lazy(async () => (await import('./simulator/playground.js')).playground),
   simulate: lazy(async () => (await import('./simulator/simulate.js')).simulate),
   replay: lazy(async () => (await import('./simulator/replay.js')).replay),
@@ -50,7 +50,7 @@ function lazy<Args extends unknown[]>(load: () => Promise<(...args: Args) => Pro
  * Loads the `serve` command, which consists of hundreds of modules. Where Node can require an ES
  * module, its synchronous loader is used, because it takes a quarter less time than `import`.
  */
-async function loadServe(): Promise<typeof import('./cluster/serve.js')> {
-  if (!process.features.require_module) return import('./cluster/serve.js');
-  return createRequire(import.meta.url)('./cluster/serve.js');
+async function loadServe(): Promise<typeof import('./cluster/serve/serve.js')> {
+  if (!process.features.require_module) return import('./cluster/serve/serve.js');
+  return createRequire(import.meta.url)('./cluster/serve/serve.js');
 }

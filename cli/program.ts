@@ -1,32 +1,32 @@
 /** Defines the commands, options and help of `raftchart`. `Actions` implements the commands. */
 import { Command, Option } from 'commander';
-import { logFormats, logLevels } from '../services/monitoring/logger.js';
+import { logFormats, logLevels } from '../services/operations/monitoring/logger.js';
 import type { Actions } from './actions.js';
+import type { KeyOptions } from './cluster/admin/keyCommands.js';
+import type { StatusOptions } from './cluster/admin/status.js';
+import type { TransferOptions } from './cluster/admin/transfer.js';
 import { addBackupCommands } from './cluster/backup/backupCommands.js';
-import type { InitOptions } from './cluster/init.js';
-import type { KeyOptions } from './cluster/keyCommands.js';
-import { addMemberCommands } from './cluster/members/memberCommands.js';
-import type { RecoverOptions } from './cluster/members/recover.js';
-import { addRedisLogin, addRedisProtection } from './cluster/redisOptions.js';
+import { addRedisLogin, addRedisProtection } from './cluster/client/redisOptions.js';
+import type { ServersOptions } from './cluster/client/serverReports.js';
+import { addLiveViewOptions } from './cluster/config/liveViewOptions.js';
 import {
   addClientProtection,
   addServerProtection,
   assertClientTls,
   assertServerTls,
   type ProtectionOptions,
-} from './cluster/securityOptions.js';
-import { addLiveViewOptions } from './cluster/serve/liveViewOptions.js';
-import type { ServeOptions } from './cluster/serve.js';
+} from './cluster/config/securityOptions.js';
 import {
   addBootstrapOption,
   addServerCommand,
   assertListedInServers,
-} from './cluster/serverOptions.js';
-import type { ServersOptions } from './cluster/serverReports.js';
+} from './cluster/config/serverOptions.js';
+import { addMemberCommands } from './cluster/members/memberCommands.js';
+import type { RecoverOptions } from './cluster/members/recover.js';
+import type { InitOptions } from './cluster/serve/init.js';
+import type { ServeOptions } from './cluster/serve/serve.js';
 import { addShardsCommands } from './cluster/shards/shardsCommands.js';
-import type { StartOptions } from './cluster/startCluster.js';
-import type { StatusOptions } from './cluster/status.js';
-import type { TransferOptions } from './cluster/transfer.js';
+import type { StartOptions } from './cluster/start/startCluster.js';
 import { addDiagram } from './diagram/diagramCommand.js';
 import { bindEnvironment, environmentHelp } from './environment.js';
 import { addMapReduce } from './mapReduce/mapReduceCommands.js';

@@ -2,12 +2,12 @@ import { describe, expect, it } from 'vitest';
 import { createMachine } from 'xstate';
 import { chartOf } from './chart.js';
 import { toSvg } from './drawing/toSvg.js';
-import { everything, expectedFragments } from './everything.fixture.js';
 import { toDot } from './formats/toDot.js';
 import { toJson } from './formats/toJson.js';
 import { toMermaid } from './formats/toMermaid.js';
 import { toPlantUml } from './formats/toPlantUml.js';
 import { toScxml } from './formats/toScxml.js';
+import { everything, expectedFragments } from './testSupport/everything.fixture.js';
 
 const chart = chartOf(everything);
 

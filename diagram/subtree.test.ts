@@ -6,8 +6,8 @@ import { toDot } from './formats/toDot.js';
 import { mermaidSizeProblem, toMermaid } from './formats/toMermaid.js';
 import { toPlantUml } from './formats/toPlantUml.js';
 import { toScxml } from './formats/toScxml.js';
-import { workflow, wristwatch } from './largeCharts.fixture.js';
 import { subtreeOf, withDepth } from './subtree.js';
+import { workflow, wristwatch } from './testSupport/largeCharts.fixture.js';
 import { withInstances } from './withInstances.js';
 
 describe('a large chart', () => {

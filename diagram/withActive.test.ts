@@ -2,10 +2,10 @@ import { describe, expect, it } from 'vitest';
 import { server } from '../machines/server.js';
 import { chartOf, statesOf } from './chart.js';
 import { toSvg } from './drawing/toSvg.js';
-import { everything } from './everything.fixture.js';
 import { toDot } from './formats/toDot.js';
 import { toMermaid } from './formats/toMermaid.js';
 import { toPlantUml } from './formats/toPlantUml.js';
+import { everything } from './testSupport/everything.fixture.js';
 import { withActive } from './withActive.js';
 
 const activeIn = (...names: string[]) =>

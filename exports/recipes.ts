@@ -14,19 +14,27 @@ export {
   holdersOf,
   type SemaphoreLogic,
   tryAcquire,
-} from '../services/recipes/acquire.js';
-export { type Claim, claimLimits } from '../services/recipes/claim.js';
-export { type Counter, counter, counterOf } from '../services/recipes/counter.js';
+} from '../services/replicated/recipes/acquire.js';
+export { type Claim, claimLimits } from '../services/replicated/recipes/claim.js';
+export { type Counter, counter, counterOf } from '../services/replicated/recipes/counter.js';
 export {
   type Cron,
   type CronContext,
   type CronEvent,
   type CronRun,
   cron,
-} from '../services/recipes/cron.js';
-export { type FollowShardsOptions, followShards } from '../services/recipes/forwardShardPlan.js';
-export { election, lead, leaderOf, type Office } from '../services/recipes/leaderElection.js';
-export { type Lease, LeaseLost, type LeaseTimes } from '../services/recipes/lease.js';
+} from '../services/replicated/recipes/cron.js';
+export {
+  type FollowShardsOptions,
+  followShards,
+} from '../services/replicated/recipes/forwardShardPlan.js';
+export {
+  election,
+  lead,
+  leaderOf,
+  type Office,
+} from '../services/replicated/recipes/leaderElection.js';
+export { type Lease, LeaseLost, type LeaseTimes } from '../services/replicated/recipes/lease.js';
 export {
   type MapContext,
   type MapEntry,
@@ -34,7 +42,7 @@ export {
   map,
   mapOf,
   type ReplicatedMap,
-} from '../services/recipes/map.js';
+} from '../services/replicated/recipes/map.js';
 export {
   itemsMax,
   type Queue,
@@ -43,14 +51,14 @@ export {
   type QueueItem,
   queue,
   type TakenItem,
-} from '../services/recipes/queue.js';
+} from '../services/replicated/recipes/queue.js';
 export {
   queueOf,
   type ReplicatedQueue,
   type Taken,
   type TakeOptions,
-} from '../services/recipes/queueClient.js';
-export type { OwnerOptions } from '../services/recipes/recipeClient.js';
+} from '../services/replicated/recipes/queueClient.js';
+export type { OwnerOptions } from '../services/replicated/recipes/recipeClient.js';
 export {
   type CronLogic,
   every,
@@ -60,7 +68,7 @@ export {
   runnerOf,
   type Schedule,
   type Work,
-} from '../services/recipes/runCron.js';
+} from '../services/replicated/recipes/runCron.js';
 export {
   type Holder,
   lock,
@@ -70,9 +78,15 @@ export {
   semaphore,
   type Waiter,
   waitersMax,
-} from '../services/recipes/semaphore.js';
-export { type ShardController, shardsOf } from '../services/recipes/shardControllerClient.js';
-export { ownerOf, type ShardRange } from '../services/shardable/shardRanges.js';
-export type { ShardsEvent } from '../services/shards/planning/nextConfiguration.js';
-export { type ShardsContext, shards } from '../services/shards/planning/shardController.js';
-export type { ShardConfiguration } from '../services/shards/shardConfiguration.js';
+} from '../services/replicated/recipes/semaphore.js';
+export {
+  type ShardController,
+  shardsOf,
+} from '../services/replicated/recipes/shardControllerClient.js';
+export { ownerOf, type ShardRange } from '../services/sharding/shardable/shardRanges.js';
+export type { ShardsEvent } from '../services/sharding/shards/planning/nextConfiguration.js';
+export {
+  type ShardsContext,
+  shards,
+} from '../services/sharding/shards/planning/shardController.js';
+export type { ShardConfiguration } from '../services/sharding/shards/shardConfiguration.js';

@@ -1,4 +1,9 @@
 /** `raftchart/sim`: simulates whole clusters in virtual time, in Node or in a browser. */
+
+export { type Futures, type FuturesOptions, futuresOf } from '../sim/analysis/forkAnalysis.js';
+export type { Linearization } from '../sim/analysis/linearization.js';
+export { type Film, type FilmOptions, type Frame, film } from '../sim/analysis/runRecording.js';
+export type { StateChange } from '../sim/analysis/stateChanges.js';
 export * from '../sim/explore/explore.js';
 export * from '../sim/faults/fault.js';
 export { BadInput } from '../sim/format/parseJson.js';
@@ -25,13 +30,6 @@ export { type Reducer, reducerModel } from '../sim/linearizability/reducerModel.
 export { register } from '../sim/linearizability/register.js';
 export { runningSum as runningSumModel } from '../sim/linearizability/runningSum.js';
 export type { Verdict } from '../sim/linearizability/verdict.js';
-export { type Futures, type FuturesOptions, futuresOf } from '../sim/page/forkAnalysis.js';
-export type { Linearization } from '../sim/page/linearization.js';
-export { type Film, type FilmOptions, type Frame, film } from '../sim/page/runRecording.js';
-export type { PageOptions } from '../sim/page/runViewModel.js';
-export type { StateChange } from '../sim/page/stateChanges.js';
-export { toHtml } from '../sim/page/toHtml.js';
-export { type TimeRange, toSvg } from '../sim/page/toSvg.js';
 export { type Recording, record } from '../sim/recording.js';
 export type { FaultCount, Operation, Refusal, Run, ServerView } from '../sim/run.js';
 export * from '../sim/schedule.js';
@@ -46,3 +44,6 @@ export * from '../sim/trace.js';
 export type { AnomalyName, TransactionVerdict, WitnessStep } from '../sim/transactions/anomaly.js';
 export { checkTransactions } from '../sim/transactions/checkTransactions.js';
 export type { ListStep, ListValue, Transaction } from '../sim/transactions/transaction.js';
+export type { PageOptions } from '../ui/runPage/runViewModel.js';
+export { toHtml } from '../ui/runPage/toHtml.js';
+export { type TimeRange, toSvg } from '../ui/runPage/toSvg.js';

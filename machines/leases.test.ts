@@ -3,7 +3,7 @@
  * that majority withholds its votes until the lease ends (thesis §6.4.1).
  */
 import { expect } from 'vitest';
-import { type Cases, runCases } from '../properties/support/cases.js';
+import { type Cases, runCases } from '../properties/testSupport/cases.js';
 import {
   appendEntries,
   appended,
@@ -14,8 +14,8 @@ import {
   members,
   requestPreVote,
   requestVote,
-} from '../properties/support/script.js';
-import type { ServerHarness, StartServer } from '../properties/support/serverHarness.js';
+} from '../properties/testSupport/script.js';
+import type { ServerHarness, StartServer } from '../properties/testSupport/serverHarness.js';
 
 const leaseReads = { leaseReads: true };
 

@@ -3,14 +3,14 @@
  * fall below the settings.
  */
 import { expect } from 'vitest';
-import { type Cases, runCases } from '../properties/support/cases.js';
+import { type Cases, runCases } from '../properties/testSupport/cases.js';
 import {
   appendEntries,
   preVote,
   requestPreVote,
   requestVote,
-} from '../properties/support/script.js';
-import type { ServerHarness } from '../properties/support/serverHarness.js';
+} from '../properties/testSupport/script.js';
+import type { ServerHarness } from '../properties/testSupport/serverHarness.js';
 
 const electionTimers = (minMs: number, maxMs: number) => [
   { type: 'setTimer', timer: 'election', minMs, maxMs },

@@ -4,8 +4,8 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { createActor, createMachine, type EventFrom } from 'xstate';
-import { type StateConfig, withoutOnePart } from '../properties/support/chartMutants.js';
-import { installSnapshot, logBase } from '../properties/support/script.js';
+import { type StateConfig, withoutOnePart } from '../properties/testSupport/chartMutants.js';
+import { installSnapshot, logBase } from '../properties/testSupport/script.js';
 import {
   afterChunkAccepted,
   afterChunkStored,

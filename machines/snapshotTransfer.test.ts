@@ -4,10 +4,10 @@
  */
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { start } from '../properties/support/cases.js';
-import { appended } from '../properties/support/script.js';
-import type { ServerHarness } from '../properties/support/serverHarness.js';
-import { leaderOfTen, noTrailingEntries } from '../properties/support/snapshotFixtures.js';
+import { start } from '../properties/testSupport/cases.js';
+import { appended } from '../properties/testSupport/script.js';
+import type { ServerHarness } from '../properties/testSupport/serverHarness.js';
+import { leaderOfTen, noTrailingEntries } from '../properties/testSupport/snapshotFixtures.js';
 import type { Snapshot } from './context.js';
 import type { Effect, StoreChunk } from './effects.js';
 import type { ServerId } from './entry.js';

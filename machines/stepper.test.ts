@@ -2,8 +2,8 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { createActor, enqueueActions } from 'xstate';
-import { type EventBuilder, eventHistories } from '../properties/support/eventHistories.js';
-import { appendEntries, entry, logOfTerms } from '../properties/support/script.js';
+import { type EventBuilder, eventHistories } from '../properties/testSupport/eventHistories.js';
+import { appendEntries, entry, logOfTerms } from '../properties/testSupport/script.js';
 import { noSnapshot, type ServerInput } from './context.js';
 import type { Effect } from './effects.js';
 import { logStart } from './log.js';

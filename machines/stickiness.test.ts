@@ -3,13 +3,13 @@
  * newer term (thesis §4.2.3, §6.2).
  */
 import { expect } from 'vitest';
-import { type Cases, runCases } from '../properties/support/cases.js';
+import { type Cases, runCases } from '../properties/testSupport/cases.js';
 import {
   appendEntries,
   fiveServers,
   requestPreVote,
   requestVote,
-} from '../properties/support/script.js';
+} from '../properties/testSupport/script.js';
 
 const granted = { type: 'RequestVoteResponse', voteGranted: true };
 

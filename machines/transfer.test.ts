@@ -3,9 +3,9 @@
  * (thesis §3.10).
  */
 import { expect } from 'vitest';
-import { type Cases, runCases } from '../properties/support/cases.js';
-import { appended, logOfTerms, members, requestVote } from '../properties/support/script.js';
-import type { ServerHarness } from '../properties/support/serverHarness.js';
+import { type Cases, runCases } from '../properties/testSupport/cases.js';
+import { appended, logOfTerms, members, requestVote } from '../properties/testSupport/script.js';
+import type { ServerHarness } from '../properties/testSupport/serverHarness.js';
 
 /** Returns the recipients of TimeoutNow in the last step. */
 const timeoutNowTargets = (s1: ServerHarness) => s1.sent('TimeoutNowRequest').map(({ to }) => to);

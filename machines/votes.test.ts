@@ -1,8 +1,8 @@
 /** Elections from the voter's side (§5.2, §5.4.1; pre-vote, thesis §9.6). */
 import { expect } from 'vitest';
-import { type Cases, runCases } from '../properties/support/cases.js';
-import { requestPreVote, requestVote } from '../properties/support/script.js';
-import type { ServerHarness, StartServer } from '../properties/support/serverHarness.js';
+import { type Cases, runCases } from '../properties/testSupport/cases.js';
+import { requestPreVote, requestVote } from '../properties/testSupport/script.js';
+import type { ServerHarness, StartServer } from '../properties/testSupport/serverHarness.js';
 
 const electionTimer = { type: 'setTimer', timer: 'election', minMs: 200, maxMs: 400 };
 

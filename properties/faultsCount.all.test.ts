@@ -15,7 +15,7 @@ import { type Campaign, campaign } from './search/campaign.js';
 import { play } from './search/play.js';
 import { faultAt } from './search/scheduleBuilders.js';
 import { faultKinds, type Schedules, schedules } from './search/schedules.js';
-import { sampleOf, triesAll } from './support/sampling.js';
+import { sampleOf, triesAll } from './testSupport/sampling.js';
 
 /** The kinds that cause no such situation in a short campaign, each with the reason. */
 const exceptions: Partial<Readonly<Record<FaultKind, string>>> = {

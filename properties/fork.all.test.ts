@@ -5,7 +5,7 @@ import { Simulation, type SimulationOptions } from '../sim/simulation.js';
 import type { TraceEvent } from '../sim/trace.js';
 import { runningSum } from './search/assertLaws.js';
 import { schedules } from './search/schedules.js';
-import { triesAll } from './support/sampling.js';
+import { triesAll } from './testSupport/sampling.js';
 
 const cases = fc.record({
   schedule: schedules({ forMs: 500, windowsMax: 6, loadMax: 12 }),

@@ -8,15 +8,19 @@ import { basename, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
 import { withMutant } from './mutants/mutant.js';
-import { runScript } from './support/golden/goldenCommands.js';
-import { intactMachines, machinesWithout, type Removal } from './support/golden/goldenRemoval.js';
+import { runScript } from './testSupport/golden/goldenCommands.js';
+import {
+  intactMachines,
+  machinesWithout,
+  type Removal,
+} from './testSupport/golden/goldenRemoval.js';
 import {
   firstDifference,
   type GoldenScript,
   parseScript,
   printScript,
   type ScriptResult,
-} from './support/golden/goldenScript.js';
+} from './testSupport/golden/goldenScript.js';
 
 const folder = fileURLToPath(new URL('scripts', import.meta.url));
 const topics = [

@@ -4,14 +4,17 @@
  */
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { type BadRecord, inputPositions } from '../services/mapReduce/simulatedFiles.fixture.js';
+import {
+  type BadRecord,
+  inputPositions,
+} from '../services/mapReduce/testSupport/simulatedFiles.fixture.js';
 import {
   checkJob,
   type JobSchedule,
   type SimulatedEnd,
   simulateJob,
   type WorkerFault,
-} from '../services/mapReduce/simulatedJob.fixture.js';
+} from '../services/mapReduce/testSupport/simulatedJob.fixture.js';
 import type { Fault, FaultWindow } from '../sim/faults/fault.js';
 
 const mapTasks = 6;

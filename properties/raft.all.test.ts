@@ -5,7 +5,7 @@ import { parseSchedule } from '../sim/format/scheduleFormat.js';
 import { requiredSituations } from './laws/requiredSituations.js';
 import { assertLaws, assertTried, type Case, play } from './search/assertLaws.js';
 import { faultKinds, schedules } from './search/schedules.js';
-import { sampleOf, triesAll } from './support/sampling.js';
+import { sampleOf, triesAll } from './testSupport/sampling.js';
 
 const counterexamples = new URL('./counterexamples/', import.meta.url);
 

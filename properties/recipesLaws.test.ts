@@ -2,9 +2,17 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { assign } from 'xstate';
-import { counter } from '../services/recipes/counter.js';
-import { type CronContext, cron } from '../services/recipes/cron.js';
-import { cronLaw } from '../services/recipes/cronLaw.fixture.js';
+import { counter } from '../services/replicated/recipes/counter.js';
+import { type CronContext, cron } from '../services/replicated/recipes/cron.js';
+import { type MapContext, map } from '../services/replicated/recipes/map.js';
+import { type QueueContext, queue } from '../services/replicated/recipes/queue.js';
+import {
+  lock,
+  type SemaphoreContext,
+  semaphore,
+} from '../services/replicated/recipes/semaphore.js';
+import { replicate } from '../services/replicated/replicate.js';
+import { cronLaw } from '../services/replicated/testSupport/cronLaw.fixture.js';
 import {
   counterEvent,
   cronEvent,
@@ -12,17 +20,16 @@ import {
   queueEvent,
   semaphoreEvent,
   shardsEvent,
-} from '../services/recipes/events.fixture.js';
-import { type MapContext, map } from '../services/recipes/map.js';
-import { counterLaw, mapLaw } from '../services/recipes/mapLaw.fixture.js';
-import { type QueueContext, queue } from '../services/recipes/queue.js';
-import { queueLaw } from '../services/recipes/queueLaw.fixture.js';
-import { lock, type SemaphoreContext, semaphore } from '../services/recipes/semaphore.js';
-import { semaphoreLaw } from '../services/recipes/semaphoreLaw.fixture.js';
-import { shardsLaw } from '../services/recipes/shardsLaw.fixture.js';
-import { replicate } from '../services/replicated/replicate.js';
+} from '../services/replicated/testSupport/events.fixture.js';
+import { counterLaw, mapLaw } from '../services/replicated/testSupport/mapLaw.fixture.js';
+import { queueLaw } from '../services/replicated/testSupport/queueLaw.fixture.js';
+import { semaphoreLaw } from '../services/replicated/testSupport/semaphoreLaw.fixture.js';
+import { shardsLaw } from '../services/replicated/testSupport/shardsLaw.fixture.js';
 import { now } from '../services/replicated/validation/stepContext.js';
-import { type ShardsContext, shards } from '../services/shards/planning/shardController.js';
+import {
+  type ShardsContext,
+  shards,
+} from '../services/sharding/shards/planning/shardController.js';
 import { equalState } from './laws/raft/replicasAgree.js';
 import { assertLaws } from './search/assertLaws.js';
 

@@ -36,7 +36,7 @@ import { transfers } from '../machines/transfer.test.js';
 import { takingOver } from '../machines/transferTarget.test.js';
 import { votes } from '../machines/votes.test.js';
 import { redundantParts } from './mutants/equivalentMutants.js';
-import type { Cases } from './support/cases.js';
+import type { Cases } from './testSupport/cases.js';
 import {
   type ChartMutant,
   type StateConfig,
@@ -44,9 +44,9 @@ import {
   transitionListOf,
   withoutOneField,
   withoutOnePart,
-} from './support/chartMutants.js';
-import { sampleOf, triesAll } from './support/sampling.js';
-import { ServerHarness, type ServerSetup, type StartServer } from './support/serverHarness.js';
+} from './testSupport/chartMutants.js';
+import { sampleOf, triesAll } from './testSupport/sampling.js';
+import { ServerHarness, type ServerSetup, type StartServer } from './testSupport/serverHarness.js';
 
 const roles: Readonly<Record<Role, StateConfig>> = { follower, preCandidate, candidate, leader };
 

@@ -12,10 +12,10 @@ import { rule } from '../machines/rule.js';
 import * as following from '../machines/rules/following.js';
 import * as leading from '../machines/rules/leading.js';
 import * as reading from '../machines/rules/reads.js';
-import { type KvCommand, kvMachine } from '../sim/scenarios/lab/kvMachine.js';
-import { playScenario } from '../sim/scenarios/lab/runScenario.js';
-import type { Scenario } from '../sim/scenarios/scenario.js';
-import { scenarios } from '../sim/scenarios/scenarios.js';
+import { type KvCommand, kvMachine } from './labScenarios/lab/kvMachine.js';
+import { playScenario } from './labScenarios/lab/runScenario.js';
+import type { Scenario } from './labScenarios/raft/scenario.js';
+import { scenarios } from './labScenarios/raft/scenarios.js';
 import { type Mutant, provide, withMutant } from './mutants/mutant.js';
 
 interface ScenarioMutant extends Pick<Mutant, 'machine' | 'part'> {

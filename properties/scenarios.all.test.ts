@@ -3,11 +3,11 @@
  * with `ROWS=R17,K11`.
  */
 import { describe, expect, it } from 'vitest';
-import { playScenario } from '../sim/scenarios/lab/runScenario.js';
-import { scenarios } from '../sim/scenarios/scenarios.js';
+import { playScenario } from './labScenarios/lab/runScenario.js';
+import { scenarios } from './labScenarios/raft/scenarios.js';
 import { clientLaws } from './laws/clients/clientLaws.js';
 import { raftLaws } from './laws/raft/raftLaws.js';
-import { playedRows } from './support/scenarioRows.js';
+import { playedRows } from './testSupport/scenarioRows.js';
 
 const laws = [...raftLaws, ...clientLaws];
 /** A few fast rows from each lab. */

@@ -13,7 +13,7 @@ import {
   serverModel,
 } from '../machines/roleModels.js';
 import { server } from '../machines/server.js';
-import { ActorHarness } from './support/actorHarness.js';
+import { ActorHarness } from './testSupport/actorHarness.js';
 import {
   appendEntries,
   appended,
@@ -22,7 +22,7 @@ import {
   requestPreVote,
   requestVote,
   vote,
-} from './support/script.js';
+} from './testSupport/script.js';
 
 /** The events that bring a new follower to the start of each model. */
 const toCandidate: RoleModelEvent[] = [{ type: 'electionTimeout' }, { type: 'PreVoteResponse' }];

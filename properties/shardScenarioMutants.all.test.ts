@@ -2,16 +2,19 @@
 import { describe, expect, it } from 'vitest';
 import { Keyspace } from '../services/kv/store/keyspace.js';
 import { HostedMachine } from '../services/replicated/hostedMachine.js';
-import type { MoveCommand } from '../services/shards/controlCommands.js';
-import { GroupShards, type PackedGroupShards } from '../services/shards/groupShardMetadata.js';
-import { IncomingMoves } from '../services/shards/moves/incomingMoves.js';
-import { Rebalancer } from '../services/shards/moves/rebalancer.js';
-import type { ShardsEvent } from '../services/shards/planning/nextConfiguration.js';
-import { ShardTable } from '../services/shards/shardTable.js';
+import type { MoveCommand } from '../services/sharding/shards/controlCommands.js';
+import {
+  GroupShards,
+  type PackedGroupShards,
+} from '../services/sharding/shards/groupShardMetadata.js';
+import { IncomingMoves } from '../services/sharding/shards/moves/incomingMoves.js';
+import { Rebalancer } from '../services/sharding/shards/moves/rebalancer.js';
+import type { ShardsEvent } from '../services/sharding/shards/planning/nextConfiguration.js';
+import { ShardTable } from '../services/sharding/shards/shardTable.js';
+import { playShardScenario } from './labScenarios/shards/shardScenario.js';
+import { shardScenarios } from './labScenarios/shards/shardScenarios.js';
 import { type Mutant, withMutant } from './mutants/mutant.js';
-import { playShardScenario } from './shardScenarios/shardScenario.js';
-import { shardScenarios } from './shardScenarios/shardScenarios.js';
-import { triesAll } from './support/sampling.js';
+import { triesAll } from './testSupport/sampling.js';
 
 interface ScenarioMutant extends Required<Pick<Mutant, 'part'>> {
   /** `npm test` plays the first row, and `npm run test:all` plays all. */

@@ -37,8 +37,7 @@ const commentsAndStrings = new RegExp(
 
 const files = filesBelow(root).map((path): File => {
   const text = readFileSync(join(root, path), 'utf8');
-  const isTest =
-    /\.(test|contract|fixture)\.[jt]s$/u.test(path) || path.startsWith('properties/support/');
+  const isTest = /\.(test|contract|fixture)\.[jt]s$/u.test(path) || path.includes('/testSupport/');
   return { path, folder: folderOf(path), text, code: codeOf(text), isTest };
 });
 const sources = files.filter(({ path }) => /\.(tsx?|js)$/u.test(path) && !path.endsWith('.d.ts'));
@@ -93,17 +92,17 @@ function cyclesIn(graph: ReadonlyMap<string, Iterable<string>>): string[] {
 
 describe('imports', () => {
   /** For each top-level folder, the other folders and the packages that it may import. */
-  const parts = ['machines', 'actors', 'services', 'testing', 'sim', 'properties'];
+  const parts = ['machines', 'actors', 'services', 'testing', 'sim', 'ui', 'properties'];
   const allowed: Readonly<Record<string, readonly string[]>> = {
     machines: ['xstate'],
     actors: ['machines', 'rxjs'],
     services: ['machines', 'actors', 'xstate'],
-    sim: ['machines', 'actors', 'services', 'rxjs', 'preact'],
+    sim: ['machines', 'actors', 'services', 'rxjs'],
+    ui: ['machines', 'actors', 'services', 'sim', 'preact'],
     diagram: ['machines', 'xstate', 'elkjs'],
     testing: [...parts, 'rxjs', 'xstate', 'fast-check'],
-    properties: ['machines', 'actors', 'services', 'sim', 'diagram', 'xstate', 'fast-check'],
+    properties: ['machines', 'actors', 'services', 'sim', 'ui', 'diagram', 'xstate', 'fast-check'],
     examples: ['raftchart', 'xstate', '@xstate/test', 'rxjs', 'fast-check', 'fastify', 'vite'],
-    deploy: ['examples', 'yaml'],
     exports: [...parts, 'diagram'],
     fixtures: ['raftchart', 'xstate', 'ioredis', 'exports', ''],
     bench: [...parts, 'cli', 'ioredis', 'bullmq', 'xstate'],
@@ -191,10 +190,10 @@ describe('imports', () => {
     expect(violations).toEqual([]);
   });
 
-  it('go one way between the folders of services, at every depth', () => {
+  it('go one way between the folders of services, ui and cli, at every depth', () => {
     const graph = new Map<string, Set<string>>();
-    for (const file of shipped.filter(({ folder }) => folder === 'services')) {
-      for (const target of localImports(file).filter((path) => path.startsWith('services/'))) {
+    for (const file of shipped.filter(({ folder }) => /^(services|ui|cli)$/u.test(folder))) {
+      for (const target of localImports(file).filter((path) => folderOf(path) === file.folder)) {
         const [from, to] = [dirname(file.path).split('/'), dirname(target).split('/')];
         const depth = from.findIndex((name, i) => name !== to[i]) + 1;
         // Imports between a folder and its own subfolders are internal to that folder.
@@ -209,7 +208,7 @@ describe('imports', () => {
 
   it('of shipped code never refer to test code', () => {
     expect(
-      matchingLines(shipped, /from '.*(\.(test|contract|fixture)\.js|properties\/support\/)/u),
+      matchingLines(shipped, /from '.*(\.(test|contract|fixture)\.js|\/testSupport\/)/u),
     ).toEqual([]);
   });
 
@@ -267,15 +266,16 @@ describe('time, randomness and I/O', () => {
     'actors/time/clock.ts',
     'actors/time/cpuLoad.ts',
     'actors/random.ts',
-    'properties/replicated/messagingMachines.ts', // its steps get log time from `Date`
+    'properties/testSupport/actorSearch/messagingMachines.ts', // its steps get log time from `Date`
     'services/replicated/activities/reportActionError.ts',
     'services/replicated/sandbox/nondeterminismGuards.ts',
-    'services/web/platform.ts',
+    'services/replicated/web/platform.ts',
   ]);
 
   it('do not exist in machines and sim', () => {
     const pure = shipped.filter(
-      ({ path, folder }) => ['machines', 'sim'].includes(folder) && !path.includes('/browser/'),
+      ({ path, folder }) =>
+        ['machines', 'sim', 'ui'].includes(folder) && !/\/(browser|components)\//u.test(path),
     );
     expect(matchingLines(pure, platform, 'code')).toEqual([]);
   });
@@ -346,13 +346,13 @@ describe('spreading an array into a call overflows the stack if it is large, so'
     const bounded = [
       'actors/store/wal/walSnapshots.ts: splice',
       'actors/transport/tcp/nodeTcpForwardStream.ts: request',
-      'services/nodeCgroupLimits.ts: join',
+      'services/operations/memory/nodeCgroupLimits.ts: join',
       'sim/clients/clients.ts: readAnswered',
       'sim/groups/simulatedGroups.ts: request',
       'sim/network/connection.ts: draw',
     ];
     const product = shipped.filter(({ path }) =>
-      /^(machines|actors|services|diagram|testing|cli|sim\/(?!scenarios))/u.test(path),
+      /^(machines|actors|services|diagram|testing|cli|sim|ui)/u.test(path),
     );
     expect(product.flatMap(spreadCalls).sort()).toEqual(bounded);
   });
@@ -400,7 +400,7 @@ describe('tests must pass on a busy machine, so they', () => {
   it('measure no time: benchmarks do that', () => {
     const isExempt = isIn(
       'actors/transport/tcp/nodeTcpClient.e2e.test.ts', // checks a minimum backoff
-      'examples/fastify.e2e.test.ts', // retries after a cache entry expires
+      'tools/docTests/fastify.e2e.test.ts', // retries after a cache entry expires
       // checks that machines cannot read the clock
       'services/replicated/sandbox/nondeterminismGuards.test.ts',
     );
@@ -408,7 +408,7 @@ describe('tests must pass on a busy machine, so they', () => {
   });
 
   it('use the shared timeouts, and wait for conditions instead of sleeping', () => {
-    const isExempt = isIn('properties/support/eventually.ts');
+    const isExempt = isIn('properties/testSupport/eventually.ts');
     const forbidden = [
       /\bvi\.wait(?:For|Until)\(/u, // its default timeout is one second
       /^\s*\}, \d+_\d{3}\);$/u, // a per-test timeout

@@ -2,7 +2,7 @@ import { createServer as createTcpServer } from 'node:net';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { fromReducer } from '../actors/applying/fromReducer.js';
 import type { AppliedEntry } from '../actors/applying/stateMachine.js';
-import { shortSleep } from '../properties/support/eventually.js';
+import { shortSleep } from '../properties/testSupport/eventually.js';
 import {
   createTestCluster,
   type TestCluster,

@@ -1,11 +1,11 @@
 /** Model-based tests of the MapReduce machines as servers host them, over every transition. */
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { examplePlan } from '../services/mapReduce/job/examplePlan.fixture.js';
 import { job } from '../services/mapReduce/job/job.js';
 import type { JobEvent } from '../services/mapReduce/job/jobContext.js';
 import { board } from '../services/mapReduce/job/jobQueue.js';
-import { hostedSut, logTimeMs } from './hostedSut.fixture.js';
+import { examplePlan } from '../services/mapReduce/testSupport/examplePlan.fixture.js';
 import { testPaths } from './testPaths.js';
+import { hostedSut, logTimeMs } from './testSupport/hostedSut.fixture.js';
 
 beforeEach(() => void vi.spyOn(Date, 'now').mockReturnValue(logTimeMs));
 afterEach(() => void vi.restoreAllMocks());

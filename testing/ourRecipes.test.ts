@@ -3,17 +3,20 @@
  * instance of itself, which is serialized and deserialized at every step.
  */
 import { afterEach, beforeEach, describe, it, vi } from 'vitest';
-import { counter } from '../services/recipes/counter.js';
-import { type CronContext, type CronEvent, cron } from '../services/recipes/cron.js';
-import { map } from '../services/recipes/map.js';
-import { type QueueEvent, queue } from '../services/recipes/queue.js';
-import { type SemaphoreEvent, semaphore } from '../services/recipes/semaphore.js';
-import { balanceShards, isOwnedBy } from '../services/shardable/shardRanges.js';
-import type { ShardsEvent } from '../services/shards/planning/nextConfiguration.js';
-import { shards } from '../services/shards/planning/shardController.js';
-import { type ShardConfiguration, unplanned } from '../services/shards/shardConfiguration.js';
-import { hostedSut, logTimeMs } from './hostedSut.fixture.js';
+import { counter } from '../services/replicated/recipes/counter.js';
+import { type CronContext, type CronEvent, cron } from '../services/replicated/recipes/cron.js';
+import { map } from '../services/replicated/recipes/map.js';
+import { type QueueEvent, queue } from '../services/replicated/recipes/queue.js';
+import { type SemaphoreEvent, semaphore } from '../services/replicated/recipes/semaphore.js';
+import { balanceShards, isOwnedBy } from '../services/sharding/shardable/shardRanges.js';
+import type { ShardsEvent } from '../services/sharding/shards/planning/nextConfiguration.js';
+import { shards } from '../services/sharding/shards/planning/shardController.js';
+import {
+  type ShardConfiguration,
+  unplanned,
+} from '../services/sharding/shards/shardConfiguration.js';
 import { testPaths } from './testPaths.js';
+import { hostedSut, logTimeMs } from './testSupport/hostedSut.fixture.js';
 
 beforeEach(() => void vi.spyOn(Date, 'now').mockReturnValue(logTimeMs));
 afterEach(() => void vi.restoreAllMocks());

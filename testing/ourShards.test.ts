@@ -1,15 +1,15 @@
 /** Model-based tests of the charts for shard moves and cross-group transactions. */
 import { describe, expect, it } from 'vitest';
 import { createActor } from 'xstate';
-import { moveMachine } from '../services/shards/moves/moveMachine.js';
+import { moveMachine } from '../services/sharding/shards/moves/moveMachine.js';
 import {
   type RebalanceEvent,
   rebalanceMachine,
-} from '../services/shards/moves/rebalanceMachine.js';
+} from '../services/sharding/shards/moves/rebalanceMachine.js';
 import {
   type CoordinatorEvent,
   coordinatorMachine,
-} from '../services/transactions/coordinatorMachine.js';
+} from '../services/sharding/transactions/coordinatorMachine.js';
 import { testPaths } from './testPaths.js';
 
 describe('a shard move', () => {

@@ -10,16 +10,16 @@ import {
   sendTo,
   setup,
 } from 'xstate';
-import { eventually } from '../properties/support/eventually.js';
+import { eventually } from '../properties/testSupport/eventually.js';
 import { type ActivityCall, activity } from '../services/replicated/activities/activity.js';
 import type { ActorConnection } from '../services/replicated/changes/followChanges.js';
 import type { Instances } from '../services/replicated/instances.js';
-import { InstancesLog } from '../services/replicated/instancesLog.fixture.js';
 import {
   type MachinesByName,
   type ReplicateOptions,
   replicate,
 } from '../services/replicated/replicate.js';
+import { InstancesLog } from '../services/replicated/testSupport/instancesLog.fixture.js';
 import { now } from '../services/replicated/validation/stepContext.js';
 import { createTestCluster } from './createTestCluster.js';
 

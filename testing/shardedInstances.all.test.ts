@@ -3,8 +3,8 @@ import { assign, createActor, createMachine, emit, setup } from 'xstate';
 import { type ActivityCall, activity } from '../services/replicated/activities/activity.js';
 import { sendToInstance } from '../services/replicated/messages/sendToInstance.js';
 import { type Replicated, replicate } from '../services/replicated/replicate.js';
-import { sharded } from '../services/shards/sharded.js';
-import { ShardedClient } from '../services/shards/shardedClient.js';
+import { sharded } from '../services/sharding/shards/sharded.js';
+import { ShardedClient } from '../services/sharding/shards/shardedClient.js';
 import { createTestCluster, type TestCluster } from './createTestCluster.js';
 
 const names = ['west', 'mid', 'east'];

@@ -11,8 +11,8 @@ import {
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { TempWorkspace } from '../cli/commandRun.fixture.js';
-import { triesAll } from '../properties/support/sampling.js';
+import { TempWorkspace } from '../cli/testSupport/commandRun.fixture.js';
+import { triesAll } from '../properties/testSupport/sampling.js';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
 const compilerOptions = {

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
-import { triesAll } from '../properties/support/sampling.js';
+import { triesAll } from '../properties/testSupport/sampling.js';
 import { figureEight, figureEightPath } from './figureEight.js';
 
 const root = fileURLToPath(new URL('..', import.meta.url));

@@ -17,7 +17,7 @@ import { recordCase } from '../properties/search/recordCase.js';
 import type { FaultWindow } from '../sim/faults/fault.js';
 import { triggerDescriptions } from '../sim/faults/trigger.js';
 import type { Law } from '../sim/law.js';
-import { type LogMark, toSvg } from '../sim/page/toSvg.js';
+import { type LogMark, toSvg } from '../ui/runPage/toSvg.js';
 
 export const figureEightPath = path.join('docs', 'pictures', 'figure-eight.svg');
 

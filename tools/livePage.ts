@@ -4,14 +4,14 @@ import { bundle } from './bundle.js';
 import { htmlPage, readStyles } from './htmlPage.js';
 
 export async function livePage(project: string): Promise<string> {
-  const style = readStyles(project, ['sim/browser/theme.css', 'sim/live/browser/live.css']);
+  const style = readStyles(project, ['ui/components/theme.css', 'ui/liveView/browser/live.css']);
   return htmlPage({
     title: 'raftchart live view',
     style,
     body: `<!-- Includes Preact (MIT licence). -->
 <noscript>This page needs JavaScript.</noscript>
 <div id="app"></div>`,
-    script: await bundle(path.join(project, 'sim/live/browser/main.tsx'), 'browser'),
+    script: await bundle(path.join(project, 'ui/liveView/browser/main.tsx'), 'browser'),
     // Allow connections to any host, because the peers' addresses are known only at run time.
     allow: 'connect-src http: https:',
   });

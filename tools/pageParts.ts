@@ -8,9 +8,9 @@ import { inlineScript, readStyles } from './htmlPage.js';
 
 /** The sources of each generated module, by the module's path. */
 export const pageSources: Readonly<Record<string, { entry: string; styles: readonly string[] }>> = {
-  'sim/page/pageParts.js': {
-    entry: 'sim/page/browser/main.tsx',
-    styles: ['sim/browser/theme.css', 'sim/page/browser/page.css'],
+  'ui/runPage/pageParts.js': {
+    entry: 'ui/runPage/browser/main.tsx',
+    styles: ['ui/components/theme.css', 'ui/runPage/browser/page.css'],
   },
   'diagram/page/pageParts.js': {
     entry: 'diagram/page/browser/page.js',

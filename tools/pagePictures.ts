@@ -8,7 +8,7 @@ import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { recordCase } from '../properties/search/recordCase.js';
 import { parseSchedule } from '../sim/format/scheduleFormat.js';
-import { toSvg } from '../sim/page/toSvg.js';
+import { toSvg } from '../ui/runPage/toSvg.js';
 
 const schedules = ['run-forgotten'];
 

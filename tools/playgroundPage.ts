@@ -6,12 +6,12 @@ import { htmlPage, inlineScript, readStyles } from './htmlPage.js';
 export async function playgroundPage(project: string): Promise<string> {
   const file = (name: string) => path.join(project, name);
   const [script, worker] = await Promise.all([
-    bundle(file('sim/playground/browser/main.tsx'), 'browser'),
+    bundle(file('ui/playground/browser/main.tsx'), 'browser'),
     bundle(file('properties/playground/browser/worker.ts'), 'browser'),
   ]);
   const style = readStyles(project, [
-    'sim/browser/theme.css',
-    'sim/playground/browser/playground.css',
+    'ui/components/theme.css',
+    'ui/playground/browser/playground.css',
   ]);
   const body = `<!-- Includes Preact and XState (MIT licence), and RxJS (Apache licence 2.0). -->
 <p id="loading">Starting the servers… This page needs JavaScript.</p>

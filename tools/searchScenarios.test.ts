@@ -1,6 +1,6 @@
 import { afterEach, expect, it, vi } from 'vitest';
-import { ScenarioFailed } from '../sim/scenarios/lab/scenarioAssertions.js';
-import { scenarios } from '../sim/scenarios/scenarios.js';
+import { ScenarioFailed } from '../properties/labScenarios/lab/scenarioAssertions.js';
+import { scenarios } from '../properties/labScenarios/raft/scenarios.js';
 import { searchScenarios } from './searchScenarios.js';
 
 afterEach(() => {

@@ -9,11 +9,11 @@ import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { moveCommand } from '../properties/shards/runShardSchedule.js';
 import { allReads, transactionsRun } from '../properties/transactions/runTransactionSchedule.js';
-import { jsonShardCodec } from '../services/shards/shardCodec.js';
-import type { ParticipantResult } from '../services/transactions/transactionCommand.js';
+import { jsonShardCodec } from '../services/sharding/shards/shardCodec.js';
+import type { ParticipantResult } from '../services/sharding/transactions/transactionCommand.js';
 import { benignGroups } from '../sim/groups/groupsSchedule.js';
-import { svgStyle } from '../sim/page/svgStyle.js';
-import { escapeXml } from '../sim/page/svgText.js';
+import { svgStyle } from '../ui/runPage/svgStyle.js';
+import { escapeXml } from '../ui/runPage/svgText.js';
 
 export const transactionPicturePath = path.join('docs', 'pictures', 'transaction.svg');
 

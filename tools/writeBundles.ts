@@ -12,8 +12,9 @@ const dist = fileURLToPath(new URL('..', import.meta.url));
 
 /** Maps each path in `dist` to a function that generates the file, given the project folder. */
 const bundles: Readonly<Record<string, (project: string) => Promise<string | Uint8Array>>> = {
-  'services/monitoring/live/page.html.gz': async (project) => gzipSync(await livePage(project)),
-  'sim/playground/page.html.gz': async (project) => gzipSync(await playgroundPage(project)),
+  'services/operations/monitoring/live/page.html.gz': async (project) =>
+    gzipSync(await livePage(project)),
+  'ui/playground/page.html.gz': async (project) => gzipSync(await playgroundPage(project)),
   ...lazyLuaEngineFiles,
   ...Object.fromEntries(
     Object.keys(pageSources).map((name) => [name, (project: string) => pageParts(project, name)]),

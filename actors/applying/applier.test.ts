@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { encodeConfiguration, noConfiguration } from '../../machines/configuration.js';
 import { type Entry, type EntryKind, entryKinds, proposal } from '../../machines/entry.js';
 import { Log } from '../../machines/log.js';
-import { entry } from '../../properties/support/script.js';
+import { entry } from '../../properties/testSupport/script.js';
 import type { EntryOutcome } from '../outcome.js';
 import type { SnapshotHead } from '../snapshots/snapshotFormat.js';
 import { Applier } from './applier.js';

@@ -6,7 +6,7 @@ import { describe, expect, it } from 'vitest';
 import { encodeConfiguration } from '../../machines/configuration.js';
 import { type Entry, type ProposedEntry, proposal } from '../../machines/entry.js';
 import { Log } from '../../machines/log.js';
-import { members, threeServers } from '../../properties/support/script.js';
+import { members, threeServers } from '../../properties/testSupport/script.js';
 import type { EntryOutcome } from '../outcome.js';
 import { SnapshotDecoder } from '../snapshots/snapshotDecoder.js';
 import { encodeSnapshot, type SnapshotHead } from '../snapshots/snapshotFormat.js';

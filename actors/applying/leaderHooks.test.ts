@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { ActorHarness, stateMachineOf } from '../../properties/support/actorHarness.js';
-import { appended } from '../../properties/support/script.js';
+import { ActorHarness, stateMachineOf } from '../../properties/testSupport/actorHarness.js';
+import { appended } from '../../properties/testSupport/script.js';
 import type { Office } from './leaderContext.js';
 import { CannotApply } from './stateMachine.js';
 

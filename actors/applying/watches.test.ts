@@ -1,6 +1,6 @@
 /** Tests the server side of watches. */
 import { describe, expect, it } from 'vitest';
-import { ManualClock } from '../../properties/support/manualClock.js';
+import { ManualClock } from '../../properties/testSupport/manualClock.js';
 import type { ForwardAnswer } from '../transport/transport.js';
 import { Watches, type WatchLimits } from './watches.js';
 

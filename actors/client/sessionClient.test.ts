@@ -5,7 +5,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { CallOutcome } from '../../machines/client/clientContext.js';
-import { ManualClock } from '../../properties/support/manualClock.js';
+import { ManualClock } from '../../properties/testSupport/manualClock.js';
 import { SessionTable } from '../applying/sessions.js';
 import type { ForwardAnswer, ForwardRequest } from '../transport/transport.js';
 import { SessionClient } from './sessionClient.js';

@@ -1,7 +1,7 @@
 /** Tests the client side of watches, including retries. */
 import { describe, expect, it } from 'vitest';
 import type { CallOutcome } from '../../machines/client/clientContext.js';
-import { ManualClock } from '../../properties/support/manualClock.js';
+import { ManualClock } from '../../properties/testSupport/manualClock.js';
 import type { ForwardAnswer, ForwardRequest } from '../transport/transport.js';
 import { WatchRequests } from './watchRequests.js';
 

@@ -4,8 +4,6 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { freePorts } from '../../cli/freePorts.js';
 import { eventually } from '../../testing/contracts/transportPair.js';
 import { systemRandom } from '../random.js';
-import { systemClock } from '../time/clock.js';
-import { tcpTransport } from '../transport/tcp/nodeTcpTransport.js';
 import {
   ChangingCluster,
   findsMovedPeers,
@@ -14,7 +12,9 @@ import {
   removesLeader,
   replacesServer,
   type TestEnvironment,
-} from './memberChanges.fixture.js';
+} from '../testSupport/memberChanges.fixture.js';
+import { systemClock } from '../time/clock.js';
+import { tcpTransport } from '../transport/tcp/nodeTcpTransport.js';
 
 async function tcpEnvironment(): Promise<TestEnvironment> {
   const ports = await freePorts(5);

@@ -1,15 +1,15 @@
 /** Membership changes over the in-memory network, in virtual time. */
 import { describe, it } from 'vitest';
-import { ManualClock } from '../../properties/support/manualClock.js';
+import { ManualClock } from '../../properties/testSupport/manualClock.js';
 import { serverRandom } from '../../sim/random.js';
-import { memoryNetwork } from '../transport/memoryTransport.js';
 import {
   findsPeersInLog,
   findsReplacedPeers,
   removesLeader,
   replacesServer,
   type TestEnvironment,
-} from './memberChanges.fixture.js';
+} from '../testSupport/memberChanges.fixture.js';
+import { memoryNetwork } from '../transport/memoryTransport.js';
 
 function memoryEnvironment(seed: number): TestEnvironment {
   const clock = new ManualClock();

@@ -9,8 +9,8 @@ import {
   preVote,
   requestVote,
   vote,
-} from '../../properties/support/script.js';
-import { ServerHarness, type ServerSetup } from '../../properties/support/serverHarness.js';
+} from '../../properties/testSupport/script.js';
+import { ServerHarness, type ServerSetup } from '../../properties/testSupport/serverHarness.js';
 import { detectLostEntries, leadershipEventsOf, type RaftEvent } from './raftEvents.js';
 
 /** A test server that records the events of its latest step. */

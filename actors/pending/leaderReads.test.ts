@@ -1,8 +1,8 @@
 /** Tests reads at the leader, and the ticks that advance log time. */
 import { describe, expect, it } from 'vitest';
 import type { ProposedEntry } from '../../machines/entry.js';
-import { stateMachineOf } from '../../properties/support/actorHarness.js';
-import { ManualClock } from '../../properties/support/manualClock.js';
+import { stateMachineOf } from '../../properties/testSupport/actorHarness.js';
+import { ManualClock } from '../../properties/testSupport/manualClock.js';
 import type { SettleCallback } from '../outcome.js';
 import { LeaderReads } from './leaderReads.js';
 

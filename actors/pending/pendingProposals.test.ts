@@ -1,8 +1,8 @@
 /** Tests that each proposal is settled exactly once, and that definite outcomes are true. */
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { ManualClock } from '../../properties/support/manualClock.js';
-import { entry } from '../../properties/support/script.js';
+import { ManualClock } from '../../properties/testSupport/manualClock.js';
+import { entry } from '../../properties/testSupport/script.js';
 import type { EntryOutcome } from '../outcome.js';
 import { PendingProposals } from './pendingProposals.js';
 

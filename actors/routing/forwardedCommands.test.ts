@@ -1,6 +1,11 @@
 /** Tests how a server finds the outcome of a forwarded command whose response is lost. */
 import { describe, expect, it } from 'vitest';
-import { lost, requested, startRouter, timeoutMs } from '../../properties/support/routerHarness.js';
+import {
+  lost,
+  requested,
+  startRouter,
+  timeoutMs,
+} from '../../properties/testSupport/routerHarness.js';
 import type { ForwardAnswer } from '../transport/transport.js';
 
 /** Returns a router that has applied entry 1, and has forwarded the commands 1 to 3 to `b`. */

@@ -1,7 +1,7 @@
 /** Tests where the router sends requests, and in which order. */
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { done, refused, startRouter } from '../../properties/support/routerHarness.js';
+import { done, refused, startRouter } from '../../properties/testSupport/routerHarness.js';
 import type { ForwardAnswer } from '../transport/transport.js';
 
 describe('a request', () => {

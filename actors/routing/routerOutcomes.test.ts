@@ -9,7 +9,7 @@ import {
   requested,
   startRouter,
   timeoutMs,
-} from '../../properties/support/routerHarness.js';
+} from '../../properties/testSupport/routerHarness.js';
 import type { ForwardAnswer, Forwarded } from '../transport/transport.js';
 
 describe('a deadline', () => {

@@ -1,7 +1,12 @@
 /** Tests that the router serves watches locally. */
 import type { Subject } from 'rxjs';
 import { describe, expect, it } from 'vitest';
-import { done, requested, startRouter, timeoutMs } from '../../properties/support/routerHarness.js';
+import {
+  done,
+  requested,
+  startRouter,
+  timeoutMs,
+} from '../../properties/testSupport/routerHarness.js';
 import type { ForwardAnswer, Forwarded } from '../transport/transport.js';
 
 describe('a watch', () => {

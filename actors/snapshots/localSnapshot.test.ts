@@ -2,8 +2,8 @@
 import { describe, expect, it } from 'vitest';
 import { noConfiguration } from '../../machines/configuration.js';
 import type { Snapshot } from '../../machines/context.js';
-import { ManualClock } from '../../properties/support/manualClock.js';
-import { type FailingCall, WatchedStore } from '../../properties/support/watchedStore.js';
+import { ManualClock } from '../../properties/testSupport/manualClock.js';
+import { type FailingCall, WatchedStore } from '../../properties/testSupport/watchedStore.js';
 import { memoryStore } from '../store/memoryStore.js';
 import { LocalSnapshots } from './localSnapshot.js';
 import { encodeSnapshot, type SnapshotContent } from './snapshotFormat.js';

@@ -2,9 +2,9 @@
 import { describe, expect, it } from 'vitest';
 import { noConfiguration } from '../../machines/configuration.js';
 import type { LogBase } from '../../machines/log.js';
-import { stateMachineOf } from '../../properties/support/actorHarness.js';
-import { ManualClock } from '../../properties/support/manualClock.js';
-import { WatchedStore } from '../../properties/support/watchedStore.js';
+import { stateMachineOf } from '../../properties/testSupport/actorHarness.js';
+import { ManualClock } from '../../properties/testSupport/manualClock.js';
+import { WatchedStore } from '../../properties/testSupport/watchedStore.js';
 import type { BytesStateMachine } from '../applying/bytesStateMachine.js';
 import { memoryStore } from '../store/memoryStore.js';
 import { restoreSnapshot } from './restoreSnapshot.js';

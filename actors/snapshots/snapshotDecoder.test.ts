@@ -5,7 +5,7 @@ import {
   decodeInChunks,
   encodedSnapshot,
   snapshotContent,
-} from '../../properties/support/writtenSnapshot.js';
+} from '../../properties/testSupport/writtenSnapshot.js';
 import { sessionLimits } from '../applying/sessions.js';
 import { SnapshotDamaged, SnapshotDecoder } from './snapshotDecoder.js';
 import { encodeSnapshot, frameCrc, sectionCodes, snapshotFormat } from './snapshotFormat.js';

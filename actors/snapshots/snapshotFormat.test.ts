@@ -6,7 +6,7 @@ import {
   encodedSnapshot,
   head,
   snapshotContent,
-} from '../../properties/support/writtenSnapshot.js';
+} from '../../properties/testSupport/writtenSnapshot.js';
 import { SnapshotDecoder } from './snapshotDecoder.js';
 import { encodeSnapshot, snapshotFormat } from './snapshotFormat.js';
 

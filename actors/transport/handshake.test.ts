@@ -1,7 +1,11 @@
 import { describe, expect, it } from 'vitest';
+import {
+  certifiedIdentity,
+  handshakeSide,
+  reasonOf,
+} from '../testSupport/handshakeSide.fixture.js';
 import { ClientHandshake, Handshake } from './handshake.js';
 import type { HandshakeReply, Hello } from './handshakeFormat.js';
-import { certifiedIdentity, handshakeSide, reasonOf } from './handshakeSide.fixture.js';
 import {
   certificateName,
   type PeerIdentity,

@@ -33,7 +33,7 @@ export const newerCommandLevel = 2;
 
 /**
  * The feature level that introduced entries of kind `level4Command`. The key-value store uses such
- * an entry to start tracking key creations (`services/kv/server/creationTracking.ts`).
+ * an entry to start tracking key creations (`services/kv/process/server/creationTracking.ts`).
  */
 export const creationTrackingLevel = 4;
 

@@ -1,7 +1,11 @@
 /** Tests of which peers a server admits, and at which addresses it dials them. */
 import { describe, expect, it } from 'vitest';
+import {
+  certifiedIdentity,
+  handshakeSide,
+  reasonOf,
+} from '../testSupport/handshakeSide.fixture.js';
 import type { HandshakeReply, Hello } from './handshakeFormat.js';
-import { certifiedIdentity, handshakeSide, reasonOf } from './handshakeSide.fixture.js';
 import { certificateName, plainTextIdentity } from './peerIdentity.js';
 import type { Newcomer, Reach, TransportOptions } from './transport.js';
 

@@ -1,7 +1,7 @@
 /** Clients of the Redis protocol: a load generator, and a plain client for untimed requests. */
 
-import { RedisConnection } from '../../cli/cluster/redisClient.js';
-import { encodeCommands, type RedisReply } from '../../cli/cluster/resp.js';
+import { RedisConnection } from '../../cli/cluster/client/redisClient.js';
+import { encodeCommands, type RedisReply } from '../../cli/cluster/client/resp.js';
 import { type Load, type LoadGenerator, type LoadProtocol, openClosedLoop } from './closedLoop.js';
 import { ReplyScanner, replyAt } from './respReply.js';
 import { benchValue, type OperationKind, RequestBlock, valueBytes } from './workload.js';

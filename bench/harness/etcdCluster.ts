@@ -1,9 +1,9 @@
 /** An etcd cluster of three processes on this machine, with etcd's default durability. */
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
-import type { ClusterStatus, ServerStatus } from '../../cli/cluster/clusterPolling.js';
 import { freePorts } from '../../cli/freePorts.js';
 import type { ManagedProcess } from '../../cli/managedProcess.js';
+import type { ClusterStatus, ServerStatus } from './clusterPolling.js';
 import { ProcessCluster, type ServerIndex, serverIdOf } from './processCluster.js';
 import { spawnLogged } from './processes.js';
 

@@ -1,11 +1,12 @@
 /** Base class of the benchmarks' clusters: starts, kills and suspends one process per server. */
+
+import type { ManagedProcess } from '../../cli/managedProcess.js';
 import {
   ClusterPoller,
   type ClusterStatus,
   fetchStatus,
   type ServerStatus,
-} from '../../cli/cluster/clusterPolling.js';
-import type { ManagedProcess } from '../../cli/managedProcess.js';
+} from './clusterPolling.js';
 
 /** Timeout for electing a leader or catching up after a fault, in ms. */
 const recoveryTimeoutMs = 60_000;

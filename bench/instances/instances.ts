@@ -12,7 +12,7 @@ import { fileURLToPath } from 'node:url';
 import { freePorts } from '../../cli/freePorts.js';
 import { ManagedProcess } from '../../cli/managedProcess.js';
 import { waitFor } from '../../cli/polling.js';
-import { nodeOptions } from '../../services/kv/nodeProcessFlags.js';
+import { nodeOptions } from '../../services/kv/process/nodeProcessFlags.js';
 import { processCpuSeconds } from '../cpuTime.js';
 import { makeBenchFolder } from '../harness/processes.js';
 import { formatNumber, type Print, tableLines } from '../table.js';

@@ -1,6 +1,7 @@
 /** Runs a trial: injects one fault per round under load, and records what clients observe. */
-import type { ServerStatus } from '../../cli/cluster/clusterPolling.js';
+
 import { sleep, waitFor } from '../../cli/polling.js';
+import type { ServerStatus } from '../harness/clusterPolling.js';
 import { type ProcessCluster, type ServerIndex, serverIndexOf } from '../harness/processCluster.js';
 import type { Print } from '../table.js';
 import { Workers } from './appending/workers.js';

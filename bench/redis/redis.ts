@@ -5,7 +5,7 @@
 import { execFile, spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { sendRedisCommands } from '../../cli/cluster/redisClient.js';
+import { sendRedisCommands } from '../../cli/cluster/client/redisClient.js';
 import { freePorts } from '../../cli/freePorts.js';
 import { sleep } from '../../cli/polling.js';
 import { processCpuSeconds } from '../cpuTime.js';

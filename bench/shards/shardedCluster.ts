@@ -1,13 +1,13 @@
 /** Helpers for sharded clusters: query the groups, move slots, and find keys by slot. */
 
-import { textOf } from '../../cli/cluster/resp.js';
+import { textOf } from '../../cli/cluster/client/resp.js';
 import { waitFor } from '../../cli/polling.js';
-import type { ShardGroupReport, ShardsReport } from '../../services/kv/hosting/shardsReport.js';
 import { latin1Bytes } from '../../services/kv/protocol/latin1.js';
 import { keySlot } from '../../services/kv/store/keySlot.js';
-import { rangeContaining, type Shards } from '../../services/shardable/shardRanges.js';
-import type { ShardsEvent } from '../../services/shards/planning/nextConfiguration.js';
-import type { ShardConfiguration } from '../../services/shards/shardConfiguration.js';
+import type { ShardGroupReport, ShardsReport } from '../../services/sharding/admin/shardsReport.js';
+import { rangeContaining, type Shards } from '../../services/sharding/shardable/shardRanges.js';
+import type { ShardsEvent } from '../../services/sharding/shards/planning/nextConfiguration.js';
+import type { ShardConfiguration } from '../../services/sharding/shards/shardConfiguration.js';
 import { withClient } from '../cluster/respLoad.js';
 import { keyName } from '../cluster/workload.js';
 import { serverIndexOf } from '../harness/processCluster.js';

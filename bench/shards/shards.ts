@@ -2,7 +2,7 @@
 import { sleep } from '../../cli/polling.js';
 import { maxOf } from '../../machines/arrays.js';
 import { slotCount } from '../../services/kv/store/keySlot.js';
-import { subtractRange } from '../../services/shardable/shardRanges.js';
+import { subtractRange } from '../../services/sharding/shardable/shardRanges.js';
 import { type Load, type LoadResult, runAndClose } from '../cluster/closedLoop.js';
 import { RespClient, respGenerator } from '../cluster/respLoad.js';
 import { benchKeys, valueBytes } from '../cluster/workload.js';

@@ -11,7 +11,7 @@ import { storeCommandsByName } from '../../services/kv/store/commands/commandTab
 import { slotCount } from '../../services/kv/store/keySlot.js';
 import { commandFromRequest } from '../../services/kv/store/kvCommand.js';
 import { shardableKvStateMachine } from '../../services/kv/store/kvStore.js';
-import { chunkBytesMax } from '../../services/shards/moves/moveWindow.js';
+import { chunkBytesMax } from '../../services/sharding/shards/moves/moveWindow.js';
 import { formatNumber, type Print, tableLines } from '../table.js';
 import { LoopPauses, liveBytes, pauseMsMax, readSnapshot } from './eventLoopPauses.js';
 

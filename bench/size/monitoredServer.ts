@@ -4,15 +4,15 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { parseSnapshotFileName } from '../../actors/store/wal/walSnapshotName.js';
-import { ClusterPoller } from '../../cli/cluster/clusterPolling.js';
 import { freePorts } from '../../cli/freePorts.js';
 import type { ManagedProcess } from '../../cli/managedProcess.js';
 import { waitFor } from '../../cli/polling.js';
 import { maxOf } from '../../machines/arrays.js';
 import type { Settings } from '../../machines/settings.js';
-import { foundKvServer } from '../../services/kv/nodeKvFolder.js';
-import type { KvServerOptions } from '../../services/kv/server/kvServerOptions.js';
+import { foundKvServer } from '../../services/kv/process/nodeKvFolder.js';
+import type { KvServerOptions } from '../../services/kv/process/server/kvServerOptions.js';
 import { withClient } from '../cluster/respLoad.js';
+import { ClusterPoller } from '../harness/clusterPolling.js';
 import { spawnNode } from '../harness/processes.js';
 import {
   epochMs,

@@ -5,7 +5,7 @@
  */
 
 import { maxOf, minOf, pushAll } from '../../machines/arrays.js';
-import type { ShardGroupReport } from '../../services/kv/hosting/shardsReport.js';
+import type { ShardGroupReport } from '../../services/sharding/admin/shardsReport.js';
 import { type Load, runAndClose } from '../cluster/closedLoop.js';
 import { type GrpcOperation, grpcGenerator, openGrpcLoad } from '../cluster/grpcLoad.js';
 import { concatenate, putAllRequest, rangeToRequest } from '../cluster/grpcMessage.js';

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { eventually } from '../../properties/support/eventually.js';
-import { TempWorkspace } from '../commandRun.fixture.js';
-import { ServeCluster } from './serveCluster.fixture.js';
+import { eventually } from '../../properties/testSupport/eventually.js';
+import { TempWorkspace } from '../testSupport/commandRun.fixture.js';
+import { ServeCluster } from '../testSupport/serveCluster.fixture.js';
 
 let workspace: TempWorkspace;
 let cluster: ServeCluster;

@@ -1,10 +1,10 @@
 import { readdirSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { eventually } from '../../properties/support/eventually.js';
-import { type CommandRun, mainPath, TempWorkspace } from '../commandRun.fixture.js';
-import { runInProcess } from './inProcess.fixture.js';
-import { ServeCluster, type ServeClusterMember } from './serveCluster.fixture.js';
+import { eventually } from '../../properties/testSupport/eventually.js';
+import { type CommandRun, mainPath, TempWorkspace } from '../testSupport/commandRun.fixture.js';
+import { runInProcess } from '../testSupport/inProcess.fixture.js';
+import { ServeCluster, type ServeClusterMember } from '../testSupport/serveCluster.fixture.js';
 
 // The tests share one cluster and run in order, because processes are slow to start.
 let workspace: TempWorkspace;

@@ -1,8 +1,8 @@
 import { connect } from 'node:net';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { eventually } from '../../properties/support/eventually.js';
-import { TempWorkspace } from '../commandRun.fixture.js';
-import { ServeCluster, type ServeClusterMember } from './serveCluster.fixture.js';
+import { eventually } from '../../properties/testSupport/eventually.js';
+import { TempWorkspace } from '../testSupport/commandRun.fixture.js';
+import { ServeCluster, type ServeClusterMember } from '../testSupport/serveCluster.fixture.js';
 
 let workspace: TempWorkspace;
 let cluster: ServeCluster;

@@ -2,13 +2,13 @@ import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { createClient } from '../../actors/client/createClient.js';
+import { createAuthority } from '../../actors/testSupport/nodeTlsCertificates.fixture.js';
 import { tcpClientPort } from '../../actors/transport/tcp/nodeTcpClient.js';
-import { createAuthority } from '../../actors/transport/tcp/nodeTlsCertificates.fixture.js';
-import { eventually } from '../../properties/support/eventually.js';
+import { eventually } from '../../properties/testSupport/eventually.js';
 import { Clerk } from '../../services/kv/clerk.js';
 import { bytesCodec } from '../../services/kv/store/kvStore.js';
-import { TempWorkspace } from '../commandRun.fixture.js';
-import { ServeCluster } from './serveCluster.fixture.js';
+import { TempWorkspace } from '../testSupport/commandRun.fixture.js';
+import { ServeCluster } from '../testSupport/serveCluster.fixture.js';
 
 const serverCa = createAuthority('servers');
 let workspace: TempWorkspace;

@@ -8,15 +8,15 @@ import { server } from '../../machines/server.js';
 import { installationMachine } from '../../machines/snapshotInstallation.js';
 import { job } from '../../services/mapReduce/job/job.js';
 import { board } from '../../services/mapReduce/job/jobQueue.js';
-import { counter } from '../../services/recipes/counter.js';
-import { cron } from '../../services/recipes/cron.js';
-import { map } from '../../services/recipes/map.js';
-import { queue } from '../../services/recipes/queue.js';
-import { lock } from '../../services/recipes/semaphore.js';
-import { moveMachine } from '../../services/shards/moves/moveMachine.js';
-import { rebalanceMachine } from '../../services/shards/moves/rebalanceMachine.js';
-import { shards } from '../../services/shards/planning/shardController.js';
-import { coordinatorMachine } from '../../services/transactions/coordinatorMachine.js';
+import { counter } from '../../services/replicated/recipes/counter.js';
+import { cron } from '../../services/replicated/recipes/cron.js';
+import { map } from '../../services/replicated/recipes/map.js';
+import { queue } from '../../services/replicated/recipes/queue.js';
+import { lock } from '../../services/replicated/recipes/semaphore.js';
+import { moveMachine } from '../../services/sharding/shards/moves/moveMachine.js';
+import { rebalanceMachine } from '../../services/sharding/shards/moves/rebalanceMachine.js';
+import { shards } from '../../services/sharding/shards/planning/shardController.js';
+import { coordinatorMachine } from '../../services/sharding/transactions/coordinatorMachine.js';
 import type { BuiltInChartName } from './diagramNames.js';
 
 export interface BuiltInChart {

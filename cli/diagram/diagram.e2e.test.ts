@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import process from 'node:process';
 import { afterAll, describe, expect, it } from 'vitest';
-import { mainPath } from '../commandRun.fixture.js';
+import { mainPath } from '../testSupport/commandRun.fixture.js';
 
 const folder = mkdtempSync(path.join(tmpdir(), 'raftchart-diagram-'));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));

@@ -5,12 +5,15 @@ import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { eventually } from '../../properties/support/eventually.js';
+import { eventually } from '../../properties/testSupport/eventually.js';
 import { wordCount } from '../../services/mapReduce/apps/wordCount.js';
-import { exampleNames, writeExampleTexts } from '../../services/mapReduce/exampleText.fixture.js';
-import { readOutputs } from '../../services/mapReduce/outputs.fixture.js';
-import { runSequentially } from '../../services/mapReduce/sequential.fixture.js';
-import { mainPath, TempWorkspace } from '../commandRun.fixture.js';
+import {
+  exampleNames,
+  writeExampleTexts,
+} from '../../services/mapReduce/testSupport/exampleText.fixture.js';
+import { readOutputs } from '../../services/mapReduce/testSupport/outputs.fixture.js';
+import { runSequentially } from '../../services/mapReduce/testSupport/sequential.fixture.js';
+import { mainPath, TempWorkspace } from '../testSupport/commandRun.fixture.js';
 
 const slow = fileURLToPath(
   new URL('../../services/mapReduce/testApps/slow.fixture.js', import.meta.url),

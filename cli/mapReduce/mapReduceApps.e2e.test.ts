@@ -2,9 +2,9 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { eventually } from '../../properties/support/eventually.js';
-import { readOutputs } from '../../services/mapReduce/outputs.fixture.js';
-import { mainPath, TempWorkspace } from '../commandRun.fixture.js';
+import { eventually } from '../../properties/testSupport/eventually.js';
+import { readOutputs } from '../../services/mapReduce/testSupport/outputs.fixture.js';
+import { mainPath, TempWorkspace } from '../testSupport/commandRun.fixture.js';
 
 const workplace = new TempWorkspace();
 const inFolder = (name: string) => path.join(workplace.folder, name);

@@ -5,7 +5,7 @@ import {
   type JobsConnection,
 } from '../../services/mapReduce/node/nodeConnect.js';
 import { throwAsCliError } from '../cliError.js';
-import { readTokenFile, tlsPathsOf } from '../cluster/securityOptions.js';
+import { readTokenFile, tlsPathsOf } from '../cluster/config/securityOptions.js';
 import { addressText } from '../optionValues.js';
 import type { JobClusterOptions } from './mapReduceOptions.js';
 

@@ -7,13 +7,13 @@ import {
   addServerProtection,
   assertClientTls,
   assertServerTls,
-} from '../cluster/securityOptions.js';
+} from '../cluster/config/securityOptions.js';
 import {
   addBootstrapOption,
   addServerCommand,
   assertListedInServers,
   requireServersOption,
-} from '../cluster/serverOptions.js';
+} from '../cluster/config/serverOptions.js';
 import {
   addressesValue,
   addressValue,

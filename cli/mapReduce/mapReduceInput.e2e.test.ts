@@ -3,8 +3,8 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { readOutputs } from '../../services/mapReduce/outputs.fixture.js';
-import { mainPath, TempWorkspace } from '../commandRun.fixture.js';
+import { readOutputs } from '../../services/mapReduce/testSupport/outputs.fixture.js';
+import { mainPath, TempWorkspace } from '../testSupport/commandRun.fixture.js';
 
 const workplace = new TempWorkspace();
 const inFolder = (name: string) => path.join(workplace.folder, name);

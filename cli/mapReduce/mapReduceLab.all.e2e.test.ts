@@ -3,18 +3,18 @@ import { cpSync, readdirSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { triesAll } from '../../properties/support/sampling.js';
+import { triesAll } from '../../properties/testSupport/sampling.js';
 import { indexer } from '../../services/mapReduce/apps/indexer.js';
 import { wordCount } from '../../services/mapReduce/apps/wordCount.js';
+import type { MapReduceApp } from '../../services/mapReduce/job/app.js';
 import {
   exampleNames,
   labBytesEach,
   writeExampleTexts,
-} from '../../services/mapReduce/exampleText.fixture.js';
-import type { MapReduceApp } from '../../services/mapReduce/job/app.js';
-import { readOutputs } from '../../services/mapReduce/outputs.fixture.js';
-import { runSequentially } from '../../services/mapReduce/sequential.fixture.js';
-import { TempWorkspace } from '../commandRun.fixture.js';
+} from '../../services/mapReduce/testSupport/exampleText.fixture.js';
+import { readOutputs } from '../../services/mapReduce/testSupport/outputs.fixture.js';
+import { runSequentially } from '../../services/mapReduce/testSupport/sequential.fixture.js';
+import { TempWorkspace } from '../testSupport/commandRun.fixture.js';
 
 const appsFolder = fileURLToPath(new URL('../../services/mapReduce/testApps/', import.meta.url));
 const testApp = (name: string) => path.join(appsFolder, `${name}.fixture.js`);

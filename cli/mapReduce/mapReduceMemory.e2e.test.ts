@@ -3,8 +3,8 @@ import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, describe, expect, it } from 'vitest';
-import { readOutputs } from '../../services/mapReduce/outputs.fixture.js';
-import { TempWorkspace } from '../commandRun.fixture.js';
+import { readOutputs } from '../../services/mapReduce/testSupport/outputs.fixture.js';
+import { TempWorkspace } from '../testSupport/commandRun.fixture.js';
 
 const app = fileURLToPath(
   new URL('../../services/mapReduce/testApps/manyPairs.fixture.js', import.meta.url),

@@ -1,8 +1,8 @@
 /** The parsed options of the `raftchart mapreduce` subcommands. */
 import type { Address } from '../../actors/transport/address.js';
 import type { Parameters } from '../../services/mapReduce/job/app.js';
-import type { InitOptions } from '../cluster/init.js';
-import type { ProtectionOptions } from '../cluster/securityOptions.js';
+import type { ProtectionOptions } from '../cluster/config/securityOptions.js';
+import type { InitOptions } from '../cluster/serve/init.js';
 
 /** A running cluster's addresses and the client's credentials. */
 export interface JobClusterOptions extends Omit<ProtectionOptions, 'tlsClientCa'> {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { examplePlan } from '../../services/mapReduce/job/examplePlan.fixture.js';
 import type { JobProgress } from '../../services/mapReduce/job/jobProgress.js';
+import { examplePlan } from '../../services/mapReduce/testSupport/examplePlan.fixture.js';
 import {
   jobProgressLines,
   jobSummaryLines,

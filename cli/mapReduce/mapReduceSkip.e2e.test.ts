@@ -3,8 +3,8 @@ import { existsSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { readOutputs } from '../../services/mapReduce/outputs.fixture.js';
-import { TempWorkspace } from '../commandRun.fixture.js';
+import { readOutputs } from '../../services/mapReduce/testSupport/outputs.fixture.js';
+import { TempWorkspace } from '../testSupport/commandRun.fixture.js';
 
 const badLines = fileURLToPath(
   new URL('../../services/mapReduce/testApps/badLines.fixture.js', import.meta.url),

@@ -2,14 +2,17 @@
 import { readdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { createAuthority } from '../../actors/transport/tcp/nodeTlsCertificates.fixture.js';
-import { eventually } from '../../properties/support/eventually.js';
+import { createAuthority } from '../../actors/testSupport/nodeTlsCertificates.fixture.js';
+import { eventually } from '../../properties/testSupport/eventually.js';
 import { wordCount } from '../../services/mapReduce/apps/wordCount.js';
-import { exampleNames, writeExampleTexts } from '../../services/mapReduce/exampleText.fixture.js';
-import { readOutputs } from '../../services/mapReduce/outputs.fixture.js';
-import { runSequentially } from '../../services/mapReduce/sequential.fixture.js';
-import { TempWorkspace } from '../commandRun.fixture.js';
+import {
+  exampleNames,
+  writeExampleTexts,
+} from '../../services/mapReduce/testSupport/exampleText.fixture.js';
+import { readOutputs } from '../../services/mapReduce/testSupport/outputs.fixture.js';
+import { runSequentially } from '../../services/mapReduce/testSupport/sequential.fixture.js';
 import { freePorts } from '../freePorts.js';
+import { TempWorkspace } from '../testSupport/commandRun.fixture.js';
 
 const workplace = new TempWorkspace();
 const { folder } = workplace;

@@ -4,8 +4,8 @@ import path from 'node:path';
 import process from 'node:process';
 import { pathToFileURL } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { readOutputs } from '../../services/mapReduce/outputs.fixture.js';
-import { TempWorkspace } from '../commandRun.fixture.js';
+import { readOutputs } from '../../services/mapReduce/testSupport/outputs.fixture.js';
+import { TempWorkspace } from '../testSupport/commandRun.fixture.js';
 
 const workplace = new TempWorkspace();
 const inFolder = (name: string) => path.join(workplace.folder, name);

@@ -10,16 +10,16 @@ import { fileURLToPath, pathToFileURL } from 'node:url';
 import { deflateRawSync } from 'node:zlib';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, inject, it, onTestFinished } from 'vitest';
-import { eventually } from '../../properties/support/eventually.js';
+import { eventually } from '../../properties/testSupport/eventually.js';
+import { initialScenario } from '../../ui/playground/edits.js';
+import { lessons } from '../../ui/playground/lessons.js';
 import {
   axeFindings,
   hasChromium,
   launchChromium,
   openPage,
   SharedPage,
-} from '../../sim/browser.fixture.js';
-import { initialScenario } from '../../sim/playground/edits.js';
-import { lessons } from '../../sim/playground/lessons.js';
+} from '../../ui/testSupport/browser.fixture.js';
 
 const main = fileURLToPath(new URL('../../dist/cli/main.js', import.meta.url));
 const folder = mkdtempSync(path.join(tmpdir(), 'raftchart-playground-'));

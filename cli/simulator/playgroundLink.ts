@@ -1,6 +1,6 @@
 /** Decodes the schedule that is embedded in a playground URL. The URL is never fetched. */
 import { inflateRawSync } from 'node:zlib';
-import { linkErrors, parseFragment, scheduleBytesMax } from '../../sim/playground/link.js';
+import { linkErrors, parseFragment, scheduleBytesMax } from '../../ui/playground/link.js';
 import { badInput } from '../cliError.js';
 
 export function isLink(argument: string): boolean {

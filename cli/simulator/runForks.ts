@@ -1,7 +1,7 @@
 /** Simulates alternative continuations of a run (forks, or "futures"), and shows the progress. */
 import process from 'node:process';
-import { type Futures, futuresOfRun } from '../../sim/page/forkAnalysis.js';
-import type { Film } from '../../sim/page/runRecording.js';
+import { type Futures, futuresOfRun } from '../../sim/analysis/forkAnalysis.js';
+import type { Film } from '../../sim/analysis/runRecording.js';
 import { LinesInPlace } from '../terminal/redrawLines.js';
 import { simulationOf } from './simulatedSystem.js';
 

@@ -3,10 +3,10 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { afterEach, describe, expect, it } from 'vitest';
-import { sampleOf, triesAll } from '../../properties/support/sampling.js';
+import { sampleOf, triesAll } from '../../properties/testSupport/sampling.js';
 import { parseJsonLines } from '../../sim/format/parseJson.js';
 import { traceSchema } from '../../sim/format/traceFormat.js';
-import { CommandRun, mainPath } from '../commandRun.fixture.js';
+import { CommandRun, mainPath } from '../testSupport/commandRun.fixture.js';
 
 const folders: string[] = [];
 

@@ -1,7 +1,7 @@
 /** Defines the simulator's commands, with their help. */
 import { type Command, InvalidArgumentError, Option } from 'commander';
+import { defaultForkCount } from '../../sim/analysis/defaultForkCount.js';
 import { historySchemas } from '../../sim/format/historySchema.js';
-import { defaultForkCount } from '../../sim/page/defaultForkCount.js';
 import type { Actions } from '../actions.js';
 import {
   clusterSizesValue,

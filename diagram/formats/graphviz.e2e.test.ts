@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { createMachine } from 'xstate';
 import { server } from '../../machines/server.js';
 import { chartOf } from '../chart.js';
-import { everything, hostile } from '../everything.fixture.js';
+import { everything, hostile } from '../testSupport/everything.fixture.js';
 import { withActive } from '../withActive.js';
 import { withCoverage } from '../withCoverage.js';
 import { toDot } from './toDot.js';

@@ -4,7 +4,7 @@ import { clientMachine } from '../../machines/client/client.js';
 import { progressMachine } from '../../machines/progress.js';
 import { server } from '../../machines/server.js';
 import { type ChartState, type ChartTransition, chartOf } from '../chart.js';
-import { everything, hostile } from '../everything.fixture.js';
+import { everything, hostile } from '../testSupport/everything.fixture.js';
 import { withActive } from '../withActive.js';
 import { withCoverage } from '../withCoverage.js';
 import { toScxml } from './toScxml.js';

@@ -5,7 +5,7 @@ import { chromium } from 'playwright-core';
 import { expect, inject, it, onTestFinished } from 'vitest';
 import { createActor, SimulatedClock } from 'xstate';
 import { chartOf } from '../chart.js';
-import { wristwatch } from '../largeCharts.fixture.js';
+import { wristwatch } from '../testSupport/largeCharts.fixture.js';
 import { toHtml } from './toHtml.js';
 
 const executablePath = process.env['CHROMIUM'] ?? '/usr/bin/chromium';

@@ -7,7 +7,7 @@ import {
   noBytes,
   refused,
   threw,
-} from '../../properties/support/clientHarness.js';
+} from '../../properties/testSupport/clientHarness.js';
 import { openRequestId } from '../client/clientRequests.js';
 
 describe('a command', () => {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
+import { historyOf, type Row } from '../testSupport/history.fixture.js';
 import { Deliveries } from './delivery.js';
-import { historyOf, type Row } from './history.fixture.js';
 
 const push: Row = [0, 0, 1, 'RPUSH q v1.', 1];
 const deliveriesOf = (...rows: Row[]) => new Deliveries(historyOf([push, ...rows]), new Map());

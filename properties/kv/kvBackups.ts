@@ -3,18 +3,18 @@ import { restoreSnapshot } from '../../actors/snapshots/restoreSnapshot.js';
 import { memoryStore } from '../../actors/store/memoryStore.js';
 import { ByteWriter } from '../../actors/wire/bytes.js';
 import { ByteFeed, type ByteParser } from '../../actors/wire/incrementalParser.js';
-import type { BackupGroup } from '../../services/backup/backupFormat.js';
+import { slotCount } from '../../services/kv/store/keySlot.js';
+import { shardableKvStateMachine } from '../../services/kv/store/kvStore.js';
+import { slotCodec } from '../../services/kv/store/slots.js';
+import type { BackupGroup } from '../../services/operations/backup/backupFormat.js';
 import {
   BackupInspector,
   RestoreWriter,
   type VerifiedBackup,
-} from '../../services/backup/restoreWriter.js';
-import { slotCount } from '../../services/kv/store/keySlot.js';
-import { shardableKvStateMachine } from '../../services/kv/store/kvStore.js';
-import { slotCodec } from '../../services/kv/store/slots.js';
-import { type Shards, subtractRange } from '../../services/shardable/shardRanges.js';
-import { sharded } from '../../services/shards/sharded.js';
-import type { ShardStatus } from '../../services/shards/shardStatus.js';
+} from '../../services/operations/backup/restoreWriter.js';
+import { type Shards, subtractRange } from '../../services/sharding/shardable/shardRanges.js';
+import { sharded } from '../../services/sharding/shards/sharded.js';
+import type { ShardStatus } from '../../services/sharding/shards/shardStatus.js';
 import type { GroupsLaw, GroupsWatch } from '../../sim/groups/groupsLaw.js';
 import type { WorkloadContext } from '../../sim/groups/workload.js';
 import { encodeRequests } from './respClient.js';

@@ -13,11 +13,11 @@
  */
 import { maxOf } from '../../machines/arrays.js';
 import { keySlot } from '../../services/kv/store/keySlot.js';
+import type { Linearization } from '../../sim/analysis/linearization.js';
 import { checkLinearizable } from '../../sim/linearizability/checkLinearizable.js';
 import type { Model } from '../../sim/linearizability/model.js';
 import { linearizationPointsOf, type Operation } from '../../sim/linearizability/operation.js';
 import type { Verdict } from '../../sim/linearizability/verdict.js';
-import type { Linearization } from '../../sim/page/linearization.js';
 import { blockingStepsOf } from './blockingSteps.js';
 import { findGuidedOrder, type GuidedStep, replyTimesOf } from './guidedSearch.js';
 import type { KvOperation } from './kvClients.js';

@@ -6,12 +6,12 @@ import {
   AdminClient,
   type AdminReply,
   type SendAdminCommand,
-} from '../../services/kv/hosting/adminClient.js';
-import type { PlanRequest } from '../../services/kv/hosting/planRequests.js';
+} from '../../services/sharding/admin/adminClient.js';
+import type { PlanRequest } from '../../services/sharding/admin/planRequests.js';
 import {
   type ProcedureOutcome,
   ShardsProcedure,
-} from '../../services/kv/hosting/shardsProcedure.js';
+} from '../../services/sharding/admin/shardsProcedure.js';
 import type { WorkloadContext } from '../../sim/groups/workload.js';
 import { exactClock } from '../../sim/time/exactClock.js';
 import { encodeRequests, isError, ReplyParser } from './respClient.js';

@@ -4,9 +4,9 @@
  * commands and keys. `loadWriter.ts` writes the requests.
  */
 import * as fc from 'fast-check';
-import { groupName } from '../../services/kv/hosting/groupName.js';
 import { slotCount } from '../../services/kv/store/keySlot.js';
-import type { ShardsEvent } from '../../services/shards/planning/nextConfiguration.js';
+import { groupName } from '../../services/sharding/admin/groupName.js';
+import type { ShardsEvent } from '../../services/sharding/shards/planning/nextConfiguration.js';
 import type { FaultKind } from '../../sim/faults/fault.js';
 import { serverAddresses } from '../../sim/groups/groupPlacement.js';
 import type { GroupsSchedule } from '../../sim/groups/groupsSchedule.js';

@@ -1,10 +1,10 @@
 /** The clients and the operator of a simulated key-value cluster, and the checks on replies. */
 import { slotCount } from '../../services/kv/store/keySlot.js';
+import type { Linearization } from '../../sim/analysis/linearization.js';
 import { type SiteProcess, sitesOf } from '../../sim/groups/groupPlacement.js';
 import type { AppliedInGroup, GroupsLaw, GroupsWatch } from '../../sim/groups/groupsLaw.js';
 import type { GroupLoadItem, GroupLoss } from '../../sim/groups/groupsSchedule.js';
 import type { Workload, WorkloadContext } from '../../sim/groups/workload.js';
-import type { Linearization } from '../../sim/page/linearization.js';
 import { NewestShardStatuses, statusView } from '../laws/shards/moveLaws.js';
 import { hasPermanentFault } from '../shards/groupSituations.js';
 import { withCoWrittenParts } from '../shards/lostData.js';

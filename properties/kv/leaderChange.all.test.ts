@@ -1,6 +1,6 @@
 /** Replaces a leader under a stream of writes, in several layouts of groups and processes. */
 import { describe, expect, it } from 'vitest';
-import { triesAll } from '../support/sampling.js';
+import { triesAll } from '../testSupport/sampling.js';
 import { leaderChangeSchedule } from './leaderChangeSchedule.js';
 import { playKv } from './playKv.js';
 

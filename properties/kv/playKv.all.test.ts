@@ -3,7 +3,7 @@ import { parseSchedule, scheduleText } from '../../sim/format/scheduleFormat.js'
 import { benignGroups } from '../../sim/groups/groupsSchedule.js';
 import { requiredOfGroups } from '../laws/requiredSituations.js';
 import { drawn } from '../search/campaign.js';
-import { triesAll } from '../support/sampling.js';
+import { triesAll } from '../testSupport/sampling.js';
 import { type KvSchedule, kvSchedules } from './kvSchedules.js';
 import { filmKv, type KvCase, playKv } from './playKv.js';
 

@@ -19,9 +19,9 @@
  * All processes run the same release, and the members of a group do not change.
  */
 
+import { type Film, filmGroups } from '../../sim/analysis/runRecording.js';
 import { sitesOf } from '../../sim/groups/groupPlacement.js';
 import { type SimulatedGroupsOptions, simulateGroups } from '../../sim/groups/simulatedGroups.js';
-import { type Film, filmGroups } from '../../sim/page/runRecording.js';
 import type { Run } from '../../sim/run.js';
 import { electionSafety } from '../laws/raft/electionSafety.js';
 import { moveLaws } from '../laws/shards/moveLaws.js';

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { simulateGroups } from '../../sim/groups/simulatedGroups.js';
 import type { WorkloadContext } from '../../sim/groups/workload.js';
 import { drawn } from '../search/campaign.js';
-import { triesAll } from '../support/sampling.js';
+import { triesAll } from '../testSupport/sampling.js';
 import { kvSchedules } from './kvSchedules.js';
 import { type KvCase, kvSimulation } from './playKv.js';
 import { encodeRequests, ReplyParser, type RespValue } from './respClient.js';

@@ -1,7 +1,7 @@
 /** Runs the production key-value process on the simulator's sockets, disks and clocks. */
 import type { Slicing, Steps } from '../../actors/applying/slicing.js';
-import type { KvPlatform } from '../../services/kv/hosting/platform.js';
-import { KvProcess } from '../../services/kv/kvProcess.js';
+import { KvProcess } from '../../services/kv/process/kvProcess.js';
+import type { KvPlatform } from '../../services/kv/process/platform.js';
 import type { ClientListener, ListenerHandlers } from '../../services/kv/redis/platform.js';
 import type { SiteProcess } from '../../sim/groups/groupPlacement.js';
 import type { GroupsSchedule } from '../../sim/groups/groupsSchedule.js';

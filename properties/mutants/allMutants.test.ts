@@ -10,7 +10,7 @@ import type { AnyStateMachine } from 'xstate';
 import { server } from '../../machines/server.js';
 import { implementationsOf } from '../../machines/xstateInternals.js';
 import { job } from '../../services/mapReduce/job/job.js';
-import { mapReduceMutants } from '../../services/mapReduce/mapReduceMutants.fixture.js';
+import { mapReduceMutants } from '../../services/mapReduce/testSupport/mapReduceMutants.fixture.js';
 import { allMutants } from './allMutants.js';
 import { type Mutant, withMutant } from './mutant.js';
 import { applyTextChange } from './sourceReplacement.js';

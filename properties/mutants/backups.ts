@@ -3,7 +3,7 @@ import type { Mutant } from './mutant.js';
 import { keyValueSpace } from './searchSpace.js';
 import { replaceIn } from './sourceReplacement.js';
 
-const cutFile = 'services/backup/consistentCut.ts';
+const cutFile = 'services/operations/backup/consistentCut.ts';
 const breaks = ['Consistent Backup'];
 
 export const backupMutants: readonly Mutant[] = [
@@ -15,14 +15,14 @@ export const backupMutants: readonly Mutant[] = [
   {
     id: 'backup-not-validated',
     bug: 'A backup trusts the pauses, although a pause can expire or end with its leader.',
-    unitTest: 'services/backup/backup.test.ts',
+    unitTest: 'services/operations/backup/backup.test.ts',
     text: replaceIn(cutFile, 'if (changedGroup === undefined) return', 'if (links) return'),
   },
   {
     id: 'restore-keeps-identity',
     bug: 'A restored group keeps the id and the sites of its original.',
     text: replaceIn(
-      'services/backup/restoredMetadata.ts',
+      'services/operations/backup/restoredMetadata.ts',
       '{ identity: { id: cluster.idOf(group) } }',
       '{ identity }',
     ),

@@ -6,8 +6,8 @@ import type { Mutant } from './mutant.js';
 import { keyValueSpace } from './searchSpace.js';
 import { replaceIn } from './sourceReplacement.js';
 
-const routerFile = 'services/shards/routing/shardRouter.ts';
-const sequencerFile = 'services/shards/routing/shardSequencer.ts';
+const routerFile = 'services/sharding/shards/routing/shardRouter.ts';
+const sequencerFile = 'services/sharding/shards/routing/shardSequencer.ts';
 const pipelineFile = 'services/kv/redis/pipeline.ts';
 
 const serializabilityLaw = 'Strict Serializability';
@@ -62,7 +62,7 @@ const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text' | 
     bug: 'A read across groups ignores that a slot changed after it was read.',
     breaks: [serializabilityLaw, orderLaw],
     text: replaceIn(
-      'services/kv/groups/crossGroupReads.ts',
+      'services/kv/routing/crossGroupReads.ts',
       'onResponse(isUnchanged);',
       'onResponse(true);',
     ),
@@ -71,7 +71,7 @@ const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text' | 
     bug: 'When KEYS or FLUSHALL meets a moved slot, only half of the slots are retried.',
     breaks: [serializabilityLaw, orderLaw],
     text: replaceIn(
-      'services/kv/groups/scatterGather.ts',
+      'services/kv/routing/scatterGather.ts',
       'sendPart(slots.slice(length), position > 0 ? waitingSpanMin : 2 * waitingSpan);',
       '',
     ),
@@ -80,7 +80,7 @@ const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text' | 
     bug: 'The client of a remote group repeats a write outside its session.',
     breaks: [serializabilityLaw],
     text: replaceIn(
-      'services/kv/hosting/remoteGroup.ts',
+      'services/kv/process/remoteGroup.ts',
       'ticket?.session.number(message, ticket) ?? message',
       'message',
     ),
@@ -96,7 +96,7 @@ const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text' | 
     breaks: [serializabilityLaw],
     pinned: writeOnStalledDisk as never,
     text: replaceIn(
-      'services/kv/hosting/commandOutcome.ts',
+      'services/kv/process/commandOutcome.ts',
       "response.type === 'notDone' ? 'notDone' : 'unknown'",
       "'notDone'",
     ),
@@ -105,7 +105,7 @@ const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text' | 
     bug: 'A hosted group answers a read from its own state, without asking the leader.',
     breaks: [serializabilityLaw, orderLaw],
     text: replaceIn(
-      'services/kv/groups/slotRouter.ts',
+      'services/kv/routing/slotRouter.ts',
       "if (kind === 'query') access(group).query(message, done, whenRoom);",
       "if (kind === 'query' && access(group).peek) done(access(group).peek(message)); " +
         "else if (kind === 'query') access(group).query(message, done, whenRoom);",

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { type Found, play, search } from '../search/assertLaws.js';
-import { sampleOf } from '../support/sampling.js';
+import { sampleOf } from '../testSupport/sampling.js';
 import { allMutants } from './allMutants.js';
 import { type Mutant, withMutant } from './mutant.js';
 import { playPinned, violationWith } from './mutantSearch.js';

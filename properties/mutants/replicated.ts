@@ -1,7 +1,8 @@
 /** Mutants of replicated actors: bugs in messages, activities, upgrades and moves of instances. */
-import { actorLawNames } from '../replicated/actorLaws.js';
-import { actorSchedules, playActors } from '../replicated/actorSearch.js';
+
 import type { Schedules } from '../search/schedules.js';
+import { actorLawNames } from '../testSupport/actorSearch/actorLaws.js';
+import { actorSchedules, playActors } from '../testSupport/actorSearch/actorSearch.js';
 import type { Mutant } from './mutant.js';
 import type { SearchSpace } from './searchSpace.js';
 import { replaceIn } from './sourceReplacement.js';

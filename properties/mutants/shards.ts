@@ -4,11 +4,11 @@ import type { Mutant } from './mutant.js';
 import { shardMoveSpace } from './searchSpace.js';
 import { replaceIn } from './sourceReplacement.js';
 
-const moveFile = 'services/shards/moves/moveMachine.ts';
-const tableFile = 'services/shards/shardTable.ts';
-const incomingMovesFile = 'services/shards/moves/incomingMoves.ts';
-const moverFile = 'services/shards/moves/shardMover.ts';
-const shardedFile = 'services/shards/sharded.ts';
+const moveFile = 'services/sharding/shards/moves/moveMachine.ts';
+const tableFile = 'services/sharding/shards/shardTable.ts';
+const incomingMovesFile = 'services/sharding/shards/moves/incomingMoves.ts';
+const moverFile = 'services/sharding/shards/moves/shardMover.ts';
+const shardedFile = 'services/sharding/shards/sharded.ts';
 
 /** The test file that tries all event orders. It catches bugs that random runs rarely hit. */
 const exhaustiveTest = 'properties/shards/interleavings.all.test.ts';
@@ -55,7 +55,7 @@ const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text' | 
     bug: 'Snapshots omit which shards a group owns.',
     breaks: [oneOwnerLaw, 'Equal State'],
     text: replaceIn(
-      'services/shards/shardedSnapshot.ts',
+      'services/sharding/shards/shardedSnapshot.ts',
       'if (table === undefined) return state;',
       'return state;',
     ),

@@ -49,15 +49,15 @@ const readsWhileLocked: GroupsSchedule = {
   ],
 };
 
-const tableFile = 'services/transactions/participant.ts';
-const coordinatorFile = 'services/transactions/coordinatorMachine.ts';
-const recoveryFile = 'services/transactions/recoveryCoordinator.ts';
-const participantFile = 'services/transactions/shardTransactions.ts';
-const batchingFile = 'services/transactions/transactionBatcher.ts';
-const shardedFile = 'services/shards/sharded.ts';
+const tableFile = 'services/sharding/transactions/participant.ts';
+const coordinatorFile = 'services/sharding/transactions/coordinatorMachine.ts';
+const recoveryFile = 'services/sharding/transactions/recoveryCoordinator.ts';
+const participantFile = 'services/sharding/transactions/shardTransactions.ts';
+const batchingFile = 'services/sharding/transactions/transactionBatcher.ts';
+const shardedFile = 'services/sharding/shards/sharded.ts';
 
 /** The test file that tries all event orders. It catches bugs that random search rarely hits. */
-const unitTest = 'services/transactions/interleavings.test.ts';
+const unitTest = 'services/sharding/transactions/interleavings.test.ts';
 
 function mutant(
   id: string,
@@ -79,7 +79,7 @@ function searchOnlyMutant(...args: Parameters<typeof mutant>): Mutant {
 
 /** Builds a mutant of read-only transactions. These transactions have their own exhaustive test. */
 function readMutant(id: string, bug: string, text: TextChange): Mutant {
-  const readTest = 'services/transactions/readTransaction.test.ts';
+  const readTest = 'services/sharding/transactions/readTransaction.test.ts';
   return { ...mutant(id, bug, [serializabilityLaw], text), unitTest: readTest };
 }
 
@@ -103,7 +103,7 @@ export const transactionMutants: readonly Mutant[] = [
     'Locked shards can be moved.',
     [serializabilityLaw, atomicityLaw],
     {
-      file: 'services/shards/moves/shardMover.ts',
+      file: 'services/sharding/shards/moves/shardMover.ts',
       find: 'if (isLocked(this.#move)) return',
       replace: 'if (isLocked === undefined) return',
     },
@@ -184,7 +184,7 @@ export const transactionMutants: readonly Mutant[] = [
     'A coordinator does not retry after a missing response.',
     [atomicityLaw],
     {
-      file: 'services/transactions/coordinator.ts',
+      file: 'services/sharding/transactions/coordinator.ts',
       find: "this.#sendEvent({ type: 'wake' });",
       replace: '',
     },
@@ -194,12 +194,16 @@ export const transactionMutants: readonly Mutant[] = [
     'Locks are taken in any order, and waiting for them never times out.',
     [atomicityLaw],
     {
-      file: 'services/transactions/transact.ts',
+      file: 'services/sharding/transactions/transact.ts',
       find: '(a.group < b.group ? -1 : 1)',
       replace: '(a.commands.length - b.commands.length)',
     },
     { file: tableFile, find: '|| !isInOrder', replace: '' },
-    { file: 'services/transactions/coordinator.ts', find: '> lockTimeoutMs', replace: '> 1e9' },
+    {
+      file: 'services/sharding/transactions/coordinator.ts',
+      find: '> lockTimeoutMs',
+      replace: '> 1e9',
+    },
   ),
   {
     ...searchOnlyMutant(
@@ -212,10 +216,10 @@ export const transactionMutants: readonly Mutant[] = [
         replace: 'groupResults',
       },
     ),
-    unitTest: 'services/transactions/transactionBatcher.test.ts',
+    unitTest: 'services/sharding/transactions/transactionBatcher.test.ts',
   },
   readMutant('read-once', 'A read of several groups does not validate its results.', {
-    file: 'services/transactions/readTransaction.ts',
+    file: 'services/sharding/transactions/readTransaction.ts',
     find: 'this.#validate(parts, results, ',
     replace: "((whole) => this.#done({ type: 'read', whole, isRepeated: false }))(",
   }),
@@ -229,7 +233,7 @@ export const transactionMutants: readonly Mutant[] = [
     pinned: readsWhileLocked as Schedule as Schedule<number>,
   },
   readMutant('read-restored', 'A restored state counts as unchanged.', {
-    file: 'services/transactions/shardChanges.ts',
+    file: 'services/sharding/transactions/shardChanges.ts',
     find: '#firstTrackedIndex = Number.POSITIVE_INFINITY;',
     replace: '#firstTrackedIndex = 0;',
   }),

@@ -1,14 +1,14 @@
 /** Tests the playground without a browser: recordings, tools, limits and the challenge. */
 import { describe, expect, inject, it } from 'vitest';
 import { parseSchedule } from '../../sim/format/scheduleFormat.js';
-import { extendRun, initialScenario, withoutLaterFaults } from '../../sim/playground/edits.js';
-import { knownBugs, lostWriteLaw } from '../../sim/playground/knownBugs.js';
-import { lessons } from '../../sim/playground/lessons.js';
-import { leaderAmong, type Recording } from '../../sim/playground/recording.js';
-import { tools } from '../../sim/playground/tools.js';
+import { extendRun, initialScenario, withoutLaterFaults } from '../../ui/playground/edits.js';
+import { knownBugs, lostWriteLaw } from '../../ui/playground/knownBugs.js';
+import { lessons } from '../../ui/playground/lessons.js';
+import { leaderAmong, type Recording } from '../../ui/playground/recording.js';
+import { tools } from '../../ui/playground/tools.js';
 import { play } from '../search/play.js';
+import { record, serversAt, use, useAll } from '../testSupport/scenarios.fixture.js';
 import { recordFile } from './recordFile.js';
-import { record, serversAt, use, useAll } from './scenarios.fixture.js';
 import { challengeCase, lostWriteIn, shrinkCase } from './searchLostWrite.js';
 
 const isSampling = !inject('triesAll');

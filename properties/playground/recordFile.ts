@@ -4,10 +4,10 @@
  */
 import type { server } from '../../machines/server.js';
 import { parseSchedule } from '../../sim/format/scheduleFormat.js';
-import { runMsMax } from '../../sim/playground/edits.js';
-import { knownBugs } from '../../sim/playground/knownBugs.js';
-import type { Recording } from '../../sim/playground/recording.js';
-import { recordScenario } from '../../sim/playground/recordScenario.js';
+import { runMsMax } from '../../ui/playground/edits.js';
+import { knownBugs } from '../../ui/playground/knownBugs.js';
+import type { Recording } from '../../ui/playground/recording.js';
+import { recordScenario } from '../../ui/playground/recordScenario.js';
 import { allLaws } from '../laws/allLaws.js';
 import { readMutants } from '../mutants/reads.js';
 import { replicationMutants } from '../mutants/replication.js';

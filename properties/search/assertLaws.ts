@@ -30,14 +30,14 @@
  */
 import type { MakeStateMachine } from '../../actors/applying/stateMachine.js';
 import type { server } from '../../machines/server.js';
+import { defaultForkCount } from '../../sim/analysis/defaultForkCount.js';
+import { type Futures, futuresOf } from '../../sim/analysis/forkAnalysis.js';
+import { type Film, film } from '../../sim/analysis/runRecording.js';
 import { scheduleText } from '../../sim/format/scheduleFormat.js';
 import type { Law, Violation } from '../../sim/law.js';
 import type { Model } from '../../sim/linearizability/model.js';
-import { defaultForkCount } from '../../sim/page/defaultForkCount.js';
-import { failureReport, type ReportOptions, reportName } from '../../sim/page/failureReport.js';
-import { type Futures, futuresOf } from '../../sim/page/forkAnalysis.js';
-import { type Film, film } from '../../sim/page/runRecording.js';
 import { spaceTime } from '../../sim/spaceTimeDiagram.js';
+import { failureReport, type ReportOptions, reportName } from '../../ui/runPage/failureReport.js';
 import { allLaws, lawsFor } from '../laws/allLaws.js';
 import {
   type Campaign,

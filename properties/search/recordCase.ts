@@ -1,6 +1,7 @@
 /** Simulates a case with the default state machine, and records the run for its HTML page. */
+
+import { type Film, film } from '../../sim/analysis/runRecording.js';
 import { runningSum as runningSumModel } from '../../sim/linearizability/runningSum.js';
-import { type Film, film } from '../../sim/page/runRecording.js';
 import { allLaws } from '../laws/allLaws.js';
 import type { Case } from './campaign.js';
 import { type PlayOptions, runningSum } from './play.js';

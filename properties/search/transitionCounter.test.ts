@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { createActor, setup } from 'xstate';
 import { initialProgress, progressMachine } from '../../machines/progress.js';
 import { server } from '../../machines/server.js';
-import { ScriptedDiskRun } from '../support/scriptedDiskRun.js';
+import { ScriptedDiskRun } from '../testSupport/scriptedDiskRun.js';
 import { play, search } from './assertLaws.js';
 import { subchartCoverage } from './subchartCoverage.js';
 import { mergeCoverage, TransitionCounter } from './transitionCounter.js';

@@ -5,8 +5,9 @@
  * groups.
  */
 import * as fc from 'fast-check';
-import type { Shardable } from '../../services/shardable/shardable.js';
-import { sharded } from '../../services/shards/sharded.js';
+import type { Shardable } from '../../services/sharding/shardable/shardable.js';
+import { sharded } from '../../services/sharding/shards/sharded.js';
+import { filmGroups } from '../../sim/analysis/runRecording.js';
 import type { FaultKind } from '../../sim/faults/fault.js';
 import type { GroupsLaw } from '../../sim/groups/groupsLaw.js';
 import type { GroupLoadItem, GroupsSchedule } from '../../sim/groups/groupsSchedule.js';
@@ -16,7 +17,6 @@ import {
   simulateGroups,
 } from '../../sim/groups/simulatedGroups.js';
 import type { Model } from '../../sim/linearizability/model.js';
-import { filmGroups } from '../../sim/page/runRecording.js';
 import { moveLaws, statusView } from '../laws/shards/moveLaws.js';
 import { brokenLaw, runSearch, type Search, type SearchResult } from '../search/assertLaws.js';
 import type { Case } from '../search/campaign.js';

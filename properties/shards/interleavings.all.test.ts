@@ -1,9 +1,12 @@
 /** Model-checks single and repeated shard moves over every interleaving. */
 import { describe, expect, it } from 'vitest';
-import { sampleOf } from '../support/sampling.js';
-import { type ExploreOptions, exploreMoves } from './interleavings.fixture.js';
-import type { MakeMachine } from './leaderModel.fixture.js';
-import { shardedText } from './shardedText.fixture.js';
+import { sampleOf } from '../testSupport/sampling.js';
+import {
+  type ExploreOptions,
+  exploreMoves,
+} from '../testSupport/shardModel/interleavings.fixture.js';
+import type { MakeMachine } from '../testSupport/shardModel/leaderModel.fixture.js';
+import { shardedText } from '../testSupport/shardModel/shardedText.fixture.js';
 
 /** Each case has a minimum state count, so that a shrinking search is noticed. */
 const cases: readonly (readonly [ExploreOptions, worldsMin: number])[] = [

@@ -6,22 +6,22 @@
 import { jsonCodec } from '../../actors/applying/stateMachine.js';
 import { RaftError } from '../../actors/raftError.js';
 import type { CallOutcome } from '../../machines/client/clientContext.js';
-import { parseRedirect, type Shardable } from '../../services/shardable/shardable.js';
-import type { ShardsEvent } from '../../services/shards/planning/nextConfiguration.js';
+import { parseRedirect, type Shardable } from '../../services/sharding/shardable/shardable.js';
+import type { ShardsEvent } from '../../services/sharding/shards/planning/nextConfiguration.js';
 import {
   MachineRouter,
   type Settled,
   TransactionRefused,
-} from '../../services/shards/routing/machineRouter.js';
-import { OwnerLoader } from '../../services/shards/routing/ownerLoader.js';
-import { jsonShardCodec, type ShardCodec } from '../../services/shards/shardCodec.js';
-import type { ShardStatus } from '../../services/shards/shardStatus.js';
+} from '../../services/sharding/shards/routing/machineRouter.js';
+import { OwnerLoader } from '../../services/sharding/shards/routing/ownerLoader.js';
+import { jsonShardCodec, type ShardCodec } from '../../services/sharding/shards/shardCodec.js';
+import type { ShardStatus } from '../../services/sharding/shards/shardStatus.js';
+import { type Linearization, linearizationOf } from '../../sim/analysis/linearization.js';
 import { GroupClient } from '../../sim/groups/groupClients.js';
 import type { GroupsLaw } from '../../sim/groups/groupsLaw.js';
 import type { GroupLoadItem, GroupLoss } from '../../sim/groups/groupsSchedule.js';
 import type { Workload, WorkloadContext } from '../../sim/groups/workload.js';
 import type { Model } from '../../sim/linearizability/model.js';
-import { type Linearization, linearizationOf } from '../../sim/page/linearization.js';
 import type { Operation } from '../../sim/run.js';
 import { exactClock } from '../../sim/time/exactClock.js';
 import { NewestShardStatuses, statusView } from '../laws/shards/moveLaws.js';

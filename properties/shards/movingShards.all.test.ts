@@ -2,13 +2,13 @@
  * Checks the invariants of shard moves in random runs, and with a fault at every step of a move.
  */
 import { describe, expect, it } from 'vitest';
-import { jsonShardCodec } from '../../services/shards/shardCodec.js';
+import { jsonShardCodec } from '../../services/sharding/shards/shardCodec.js';
 import type { Fault } from '../../sim/faults/fault.js';
 import { benignGroups, type GroupsSchedule } from '../../sim/groups/groupsSchedule.js';
 import { SimulatedGroups } from '../../sim/groups/simulatedGroups.js';
 import { movesFinish } from '../laws/shards/moveLaws.js';
 import { campaign } from '../search/campaign.js';
-import { sampleOf, triesAll } from '../support/sampling.js';
+import { sampleOf, triesAll } from '../testSupport/sampling.js';
 import {
   moveCommand,
   playShards,

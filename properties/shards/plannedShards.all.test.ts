@@ -3,16 +3,16 @@
  * end up where the plan assigns it.
  */
 import { describe, expect, it } from 'vitest';
-import type { ShardsEvent } from '../../services/shards/planning/nextConfiguration.js';
-import { jsonShardCodec } from '../../services/shards/shardCodec.js';
-import type { ShardStatus } from '../../services/shards/shardStatus.js';
+import type { ShardsEvent } from '../../services/sharding/shards/planning/nextConfiguration.js';
+import { jsonShardCodec } from '../../services/sharding/shards/shardCodec.js';
+import type { ShardStatus } from '../../services/sharding/shards/shardStatus.js';
 import type { Fault } from '../../sim/faults/fault.js';
 import { benignGroups, type GroupLoadItem } from '../../sim/groups/groupsSchedule.js';
 import { SimulatedGroups } from '../../sim/groups/simulatedGroups.js';
 import { draw } from '../../sim/random.js';
 import type { Operation } from '../../sim/run.js';
 import { planConvergence } from '../laws/shards/planConvergence.js';
-import { triesAll } from '../support/sampling.js';
+import { triesAll } from '../testSupport/sampling.js';
 import { sumShardCount } from './expiringSums.js';
 import {
   playShards,

@@ -1,11 +1,11 @@
 /** Runs schedules with shard moves, checking all sharding invariants. */
 import type { StateMachine } from '../../actors/applying/stateMachine.js';
 import type { server as serverMachine } from '../../machines/server.js';
-import { parseRedirect } from '../../services/shardable/shardable.js';
-import type { Shards } from '../../services/shardable/shardRanges.js';
-import type { ShardsEvent } from '../../services/shards/planning/nextConfiguration.js';
-import { jsonShardCodec } from '../../services/shards/shardCodec.js';
-import { sharded } from '../../services/shards/sharded.js';
+import { parseRedirect } from '../../services/sharding/shardable/shardable.js';
+import type { Shards } from '../../services/sharding/shardable/shardRanges.js';
+import type { ShardsEvent } from '../../services/sharding/shards/planning/nextConfiguration.js';
+import { jsonShardCodec } from '../../services/sharding/shards/shardCodec.js';
+import { sharded } from '../../services/sharding/shards/sharded.js';
 import { type Directions } from '../../sim/groups/groupClients.js';
 import type { GroupsLaw } from '../../sim/groups/groupsLaw.js';
 import type { GroupsSchedule } from '../../sim/groups/groupsSchedule.js';

@@ -1,6 +1,6 @@
 /** Generates random schedules with shard moves, load, faults and partitions between groups. */
 import * as fc from 'fast-check';
-import type { ShardsEvent } from '../../services/shards/planning/nextConfiguration.js';
+import type { ShardsEvent } from '../../services/sharding/shards/planning/nextConfiguration.js';
 import type { FaultKind } from '../../sim/faults/fault.js';
 import type { GroupLoadItem, GroupsSchedule } from '../../sim/groups/groupsSchedule.js';
 import {

@@ -1,7 +1,7 @@
 /** Runs schedules of cross-group transactions, checking all transaction invariants. */
 import type { StateMachine } from '../../actors/applying/stateMachine.js';
-import { jsonShardCodec } from '../../services/shards/shardCodec.js';
-import { sharded } from '../../services/shards/sharded.js';
+import { jsonShardCodec } from '../../services/sharding/shards/shardCodec.js';
+import { sharded } from '../../services/sharding/shards/sharded.js';
 import type { AppliedInGroup, GroupsLaw, GroupsWatch } from '../../sim/groups/groupsLaw.js';
 import type { GroupLoadItem } from '../../sim/groups/groupsSchedule.js';
 import { type GroupServer, SimulatedGroups } from '../../sim/groups/simulatedGroups.js';

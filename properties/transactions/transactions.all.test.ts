@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { defaultSettings } from '../../machines/settings.js';
 import { benignGroups } from '../../sim/groups/groupsSchedule.js';
 import { moveCommand } from '../shards/runShardSchedule.js';
-import { triesAll } from '../support/sampling.js';
+import { triesAll } from '../testSupport/sampling.js';
 import { allReads, playTransactions, transactionsRun } from './runTransactionSchedule.js';
 import { transactionSchedules } from './transactionSchedules.js';
 

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { SessionTable } from '../../actors/applying/sessions.js';
 import { AsyncClient } from '../../actors/client/asyncClient.js';
 import type { ForwardAnswer, ForwardRequest } from '../../actors/transport/transport.js';
-import { ManualClock } from '../../properties/support/manualClock.js';
+import { ManualClock } from '../../properties/testSupport/manualClock.js';
 import { Clerk, KvError } from './clerk.js';
 import { errorReply } from './protocol/reply.js';
 import { encodeCommand, operation } from './store/kvCommand.js';

@@ -1,10 +1,10 @@
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { type Cluster, createCluster } from '../../actors/cluster.js';
 import { systemClock } from '../../actors/time/clock.js';
-import { examplePlan } from './job/examplePlan.fixture.js';
 import type { JobEvent } from './job/jobContext.js';
 import { JobEndWatcher } from './jobEndWatcher.js';
 import { jobAt, mapReduceMachines } from './mapReduceMachines.js';
+import { examplePlan } from './testSupport/examplePlan.fixture.js';
 
 let cluster: Cluster<any, any, any, any>;
 beforeEach(async () => {

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { type Cluster, createCluster } from '../../actors/cluster.js';
-import { examplePlan } from './job/examplePlan.fixture.js';
 import { jobAt, mapReduceMachines } from './mapReduceMachines.js';
+import { examplePlan } from './testSupport/examplePlan.fixture.js';
 import { waitForState, workOn } from './worker.js';
 
 let cluster: Cluster<any, any, any, any>;

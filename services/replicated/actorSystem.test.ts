@@ -15,10 +15,10 @@ import {
 import { createTestCluster } from '../../testing/createTestCluster.js';
 import { activity } from './activities/activity.js';
 import { withClusterTime } from './clusterTime.js';
-import { DraftedInstance, releaseOf } from './drafts.fixture.js';
 import { HostedMachine } from './hostedMachine.js';
 import { replicate } from './replicate.js';
 import { type Delivery, unpackActivityInput } from './stepResult.js';
+import { DraftedInstance, releaseOf } from './testSupport/drafts.fixture.js';
 
 const machineOf = (config: object, actors: object = {}) =>
   createMachine(config as never, { actors } as never);

@@ -2,10 +2,15 @@
 import * as fc from 'fast-check';
 import { expect, inject, it, vi } from 'vitest';
 import { type AnyActorRef, createActor } from 'xstate';
-import { DraftedInstance, releaseOf } from './drafts.fixture.js';
 import type { Draft } from './instanceDraft.js';
-import { buildMachine, chartFamily, eventTypes, type World } from './randomCharts.fixture.js';
 import { limits } from './sandbox/limits.js';
+import { DraftedInstance, releaseOf } from './testSupport/drafts.fixture.js';
+import {
+  buildMachine,
+  chartFamily,
+  eventTypes,
+  type World,
+} from './testSupport/randomCharts.fixture.js';
 
 const operation = fc.oneof(
   { weight: 3, arbitrary: fc.record({ send: fc.constantFrom(...eventTypes) }) },

@@ -3,8 +3,8 @@ import { assign, setup } from 'xstate';
 import { CannotApply } from '../../actors/applying/stateMachine.js';
 import { createCluster } from '../../actors/cluster.js';
 import { RecentDigests } from './divergenceDetection.js';
-import { InstancesLog } from './instancesLog.fixture.js';
 import { replicate } from './replicate.js';
+import { InstancesLog } from './testSupport/instancesLog.fixture.js';
 
 const counter = setup({ types: { context: {} as { count: number } } }).createMachine({
   context: { count: 0 },

@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
 import { assign, createActor, setup, waitFor } from 'xstate';
 import { CannotApply } from '../../actors/applying/stateMachine.js';
-import { eventually } from '../../properties/support/eventually.js';
+import { eventually } from '../../properties/testSupport/eventually.js';
 import { activity } from './activities/activity.js';
-import { createActivityLog } from './activities/activityLog.fixture.js';
 import type { Instances } from './instances.js';
-import { InstancesLog } from './instancesLog.fixture.js';
 import { replicate } from './replicate.js';
-import { RollingCluster, serverIds } from './rollingCluster.fixture.js';
+import { createActivityLog } from './testSupport/activityLog.fixture.js';
+import { InstancesLog } from './testSupport/instancesLog.fixture.js';
+import { RollingCluster, serverIds } from './testSupport/rollingCluster.fixture.js';
 
 /** Stores the receipt of a charge, and has no `onError`. */
 const orderMachine = (receiptOf: (output: unknown) => unknown) =>

@@ -3,10 +3,10 @@ import { describe, expect, inject, it } from 'vitest';
 import { type AnyStateMachine, assign, createMachine, raise, sendTo, spawnChild } from 'xstate';
 import { activeStateNodes } from '../../machines/xstateInternals.js';
 import { activity } from './activities/activity.js';
-import { DraftedInstance, releaseOf } from './drafts.fixture.js';
 import { upgradeDraft } from './instanceUpgrade.js';
 import type { Migrate } from './machineVersions.js';
-import { buildMachine, chartFamily, eventTypes } from './randomCharts.fixture.js';
+import { DraftedInstance, releaseOf } from './testSupport/drafts.fixture.js';
+import { buildMachine, chartFamily, eventTypes } from './testSupport/randomCharts.fixture.js';
 
 const work = activity(() => new Promise(() => {}));
 

@@ -14,8 +14,12 @@ import {
   type IncrementalRestore,
 } from '../../actors/applying/stateMachine.js';
 import type { FailedInstance, Failures } from '../../actors/failedActors.js';
-import type { Shardable, ShardPiece } from '../shardable/shardable.js';
-import type { Shards } from '../shardable/shardRanges.js';
+import type {
+  HasMachineOverviews,
+  MachineOverview,
+} from '../operations/monitoring/machineOverview.js';
+import type { Shardable, ShardPiece } from '../sharding/shardable/shardable.js';
+import type { Shards } from '../sharding/shardable/shardRanges.js';
 import { claimActivities } from './activities/activityClaims.js';
 import { type ActivityExecutor, ActivityRunner } from './activities/activityRunner.js';
 import {
@@ -36,7 +40,6 @@ import type { Draft } from './instanceDraft.js';
 import { InstanceSteps, type InstanceStepsOptions } from './instanceSteps.js';
 import { InstancesSnapshotReader, writeInstancesSnapshot } from './instancesSnapshot.js';
 import { describeMachines } from './listing/describeMachines.js';
-import type { HasMachineOverviews, MachineOverview } from './listing/machineOverview.js';
 import { type ScanQuery, scanInstances } from './listing/scanInstances.js';
 import { OutboxSender, type RouteCommand } from './messages/outboxSender.js';
 import { limits } from './sandbox/limits.js';

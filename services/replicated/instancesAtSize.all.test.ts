@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { setup } from 'xstate';
-import { triesAll } from '../../properties/support/sampling.js';
+import { triesAll } from '../../properties/testSupport/sampling.js';
 import type { Instances } from './instances.js';
-import { InstancesLog } from './instancesLog.fixture.js';
 import { replicate } from './replicate.js';
 import { limits } from './sandbox/limits.js';
+import { InstancesLog } from './testSupport/instancesLog.fixture.js';
 
 const turnstile = setup({}).createMachine({
   initial: 'locked',

@@ -5,8 +5,8 @@ import { createServer, foundServer, type RaftEvent } from '../../actors/server.j
 import { memoryStore } from '../../actors/store/memoryStore.js';
 import { systemClock } from '../../actors/time/clock.js';
 import { memoryNetwork } from '../../actors/transport/memoryTransport.js';
-import { eventually } from '../../properties/support/eventually.js';
-import { triesAll } from '../../properties/support/sampling.js';
+import { eventually } from '../../properties/testSupport/eventually.js';
+import { triesAll } from '../../properties/testSupport/sampling.js';
 import type { Instances } from './instances.js';
 import { replicate } from './replicate.js';
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { assign, cancel, raise, setup } from 'xstate';
-import { InstancesLog as Log } from './instancesLog.fixture.js';
 import { limits } from './sandbox/limits.js';
+import { InstancesLog as Log } from './testSupport/instancesLog.fixture.js';
 import { now } from './validation/stepContext.js';
 
 describe('the timers of an instance', () => {

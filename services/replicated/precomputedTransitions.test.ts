@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { expect, inject, it, vi } from 'vitest';
 import { assign, createActor, createMachine } from 'xstate';
-import { DraftedInstance, releaseOf } from './drafts.fixture.js';
+import { DraftedInstance, releaseOf } from './testSupport/drafts.fixture.js';
 
 const ids = ['m', 'a', 'a1', 'a2', 'b', 'b1', 'b11', 'b12', 'b2', 'c'];
 const transition = fc.record({

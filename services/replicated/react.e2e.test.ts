@@ -1,7 +1,12 @@
 /** Replicated actors with `@xstate/react`, under StrictMode, in a real browser. */
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { buildPage, isWithoutBrowser, type OpenPage, openPage } from './reactPage.fixture.js';
+import {
+  buildPage,
+  isWithoutBrowser,
+  type OpenPage,
+  openPage,
+} from './testSupport/reactPage.fixture.js';
 
 const script = fileURLToPath(new URL('reactHooks.jsx', import.meta.url));
 

@@ -1,10 +1,10 @@
 /** Tests how a server replays its log at startup. */
 import { describe, expect, it } from 'vitest';
 import { assign, createActor, createMachine, emit, setup } from 'xstate';
-import { eventually } from '../../properties/support/eventually.js';
-import { InstancesLog } from './instancesLog.fixture.js';
+import { eventually } from '../../properties/testSupport/eventually.js';
 import { replicate } from './replicate.js';
-import { RollingCluster, serverIds } from './rollingCluster.fixture.js';
+import { InstancesLog } from './testSupport/instancesLog.fixture.js';
+import { RollingCluster, serverIds } from './testSupport/rollingCluster.fixture.js';
 
 const shop = setup({ types: { context: {} as { sold: number } } }).createMachine({
   context: { sold: 0 },

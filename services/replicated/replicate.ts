@@ -42,7 +42,7 @@ import type { Surroundings } from '../../actors/applying/stateMachine.js';
 import type { CallOptions } from '../../actors/client/asyncClient.js';
 import type { ReadOptions } from '../../actors/server.js';
 import type { ServerId } from '../../machines/entry.js';
-import type { Shardable } from '../shardable/shardable.js';
+import type { Shardable } from '../sharding/shardable/shardable.js';
 import type { ActivityExecutor } from './activities/activityRunner.js';
 import { reportActionError } from './activities/reportActionError.js';
 import type { ActorConnection } from './changes/followChanges.js';

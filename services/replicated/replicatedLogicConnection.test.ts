@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { assign, createActor, setup, toPromise, waitFor } from 'xstate';
 import { type Cluster, createCluster } from '../../actors/cluster.js';
-import { eventually } from '../../properties/support/eventually.js';
+import { eventually } from '../../properties/testSupport/eventually.js';
 import type { ActorConnection } from './changes/followChanges.js';
 import { replicate } from './replicate.js';
 

@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest';
 import { assign, createMachine } from 'xstate';
 import { activity } from './activities/activity.js';
 import type { Instances } from './instances.js';
-import { InstancesLog } from './instancesLog.fixture.js';
 import { replicate } from './replicate.js';
+import { InstancesLog } from './testSupport/instancesLog.fixture.js';
 import { upgrade } from './upgrade.js';
 
 const on = { pack: 'packing', send: { target: 'sent' } } as const;

@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
 import { assign, createActor, setup } from 'xstate';
 import { CannotApply } from '../../actors/applying/stateMachine.js';
-import { eventually } from '../../properties/support/eventually.js';
+import { eventually } from '../../properties/testSupport/eventually.js';
 import type { Instances } from './instances.js';
-import { InstancesLog } from './instancesLog.fixture.js';
 import type { OldInstance } from './machineVersions.js';
 import { type Replicated, replicate } from './replicate.js';
 import type { ReplicatedLogic } from './replicatedLogic.js';
-import { RollingCluster, serverIds } from './rollingCluster.fixture.js';
+import { InstancesLog } from './testSupport/instancesLog.fixture.js';
+import { RollingCluster, serverIds } from './testSupport/rollingCluster.fixture.js';
 import { now } from './validation/stepContext.js';
 
 /** Counts cups. */

@@ -7,8 +7,13 @@ import { Log } from '../../machines/log.js';
 import { server as productionMachine, roleOf } from '../../machines/server.js';
 import { defaultSettings } from '../../machines/settings.js';
 import { createStepper } from '../../machines/stepper.js';
-import { type EventBuilder, eventHistories } from '../../properties/support/eventHistories.js';
-import { appendEntries, entry, logOfTerms, requestVote } from '../../properties/support/script.js';
+import { type EventBuilder, eventHistories } from '../../properties/testSupport/eventHistories.js';
+import {
+  appendEntries,
+  entry,
+  logOfTerms,
+  requestVote,
+} from '../../properties/testSupport/script.js';
 import { bootstrappedState, type ExploredServer, lateMs, ServerStepper } from './exploredServer.js';
 
 const durable = {

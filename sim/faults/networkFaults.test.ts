@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Message } from '../../machines/messages.js';
-import { networkFaultHarness } from '../../properties/support/networkFaultHarness.js';
-import { appendEntries, vote } from '../../properties/support/script.js';
+import { networkFaultHarness } from '../../properties/testSupport/networkFaultHarness.js';
+import { appendEntries, vote } from '../../properties/testSupport/script.js';
 import { Network } from '../network/network.js';
 import { VirtualClock } from '../time/virtualClock.js';
 import type { Fault } from './fault.js';

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import type { Disk, GrowingFile, ReadableFile, Release } from '../../actors/store/disk.js';
 import { SectorDisk } from '../../sim/disks/disk.js';
+import { type ContractFault, failureOf, faulty } from '../testSupport/faultInjection.fixture.js';
 import { resultOf } from './contractHelpers.js';
 import { type DiskUnderTest, diskContract } from './diskContract.js';
-import { type ContractFault, failureOf, faulty } from './faultInjection.fixture.js';
 
 /** A correct disk with an injected fault that persists across crashes. */
 async function diskWith(fault: ContractFault<Disk>[2]): Promise<DiskUnderTest> {

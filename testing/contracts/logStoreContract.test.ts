@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { LogStore, SnapshotWriter } from '../../actors/store/logStore.js';
 import { memoryStore } from '../../actors/store/memoryStore.js';
-import { type ContractFault, failureOf, faulty } from './faultInjection.fixture.js';
+import { type ContractFault, failureOf, faulty } from '../testSupport/faultInjection.fixture.js';
 import { logStoreContract } from './logStoreContract.js';
 
 const faults: readonly ContractFault<LogStore>[] = [

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { keySlot } from '../../services/kv/store/keySlot.js';
 import { encodeCommand, operation } from '../../services/kv/store/kvCommand.js';
 import { shardableKvStateMachine } from '../../services/kv/store/kvStore.js';
-import { shardedCounters } from '../../services/shards/shardedCounters.fixture.js';
+import { shardedCounters } from '../../services/sharding/testSupport/shardedCounters.fixture.js';
 import { type ShardableUnderTest, shardableContract } from './shardableContract.js';
 
 const counters: ShardableUnderTest = {

@@ -1,7 +1,7 @@
 /** The contract tests that any `Shardable` state machine must pass, in any test runner. */
 import type { AppliedEntry } from '../../actors/applying/stateMachine.js';
-import type { Shardable, ShardPiece } from '../../services/shardable/shardable.js';
-import type { Shards } from '../../services/shardable/shardRanges.js';
+import type { Shardable, ShardPiece } from '../../services/sharding/shardable/shardable.js';
+import type { Shards } from '../../services/sharding/shardable/shardRanges.js';
 import { check } from './contractHelpers.js';
 import { type ContractTests, type Runner, registerTests } from './runner.js';
 

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { systemClock } from '../../actors/time/clock.js';
 import { memoryNetwork } from '../../actors/transport/memoryTransport.js';
 import type { ForwardAnswer, ForwardStream, Transport } from '../../actors/transport/transport.js';
-import { type ContractFault, failureOf, faulty } from './faultInjection.fixture.js';
+import { type ContractFault, failureOf, faulty } from '../testSupport/faultInjection.fixture.js';
 import { transportContract } from './transportContract.js';
 import { closeTransport, type TransportPair } from './transportPair.js';
 

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { SectorDisk } from '../../../sim/disks/disk.js';
+import { entry, identity, nonZeroBytes } from '../../testSupport/walHistory.fixture.js';
 import type { Identity, Recovered } from '../logStore.js';
 import { StoreDamaged } from '../logStore.js';
 import { segmentName } from './walFormat.js';
-import { entry, identity, nonZeroBytes } from './walHistory.fixture.js';
 import { encodeIdentity } from './walIdentity.js';
 import { walStore } from './walStore.js';
 

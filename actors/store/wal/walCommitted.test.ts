@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
+import { WalHarness } from '../../testSupport/walHarness.fixture.js';
 import type { Recovered } from '../logStore.js';
-import { WalHarness } from './walHarness.fixture.js';
 
 const recoveredCommitIndex = (harness: WalHarness) =>
   (harness.reopen() as { commitIndex?: number }).commitIndex;

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import type { LogBase } from '../../../machines/log.js';
+import { firstSegment, secondSegment, WalHarness } from '../../testSupport/walHarness.fixture.js';
+import { nonZeroBytes } from '../../testSupport/walHistory.fixture.js';
 import type { SnapshotWriter } from '../logStore.js';
 import { StoreDamaged } from '../logStore.js';
 import { segmentName } from './walFormat.js';
-import { firstSegment, secondSegment, WalHarness } from './walHarness.fixture.js';
-import { nonZeroBytes } from './walHistory.fixture.js';
 import { snapshotFileName } from './walSnapshotName.js';
 
 const baseAt = (index: number, term = 1): LogBase => ({ index, term, stampMs: 0 });

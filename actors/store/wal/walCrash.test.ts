@@ -3,8 +3,8 @@ import { describe, expect, it } from 'vitest';
 import type { Entry } from '../../../machines/entry.js';
 import type { LogBase } from '../../../machines/log.js';
 import { SectorDisk } from '../../../sim/disks/disk.js';
+import { entry, identity, nonZeroBytes } from '../../testSupport/walHistory.fixture.js';
 import type { LogStore, Recovered, Write } from '../logStore.js';
-import { entry, identity, nonZeroBytes } from './walHistory.fixture.js';
 import { walStore } from './walStore.js';
 
 /** One step of a random crash test. */

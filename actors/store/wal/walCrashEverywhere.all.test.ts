@@ -3,11 +3,11 @@
 import { describe, expect, it } from 'vitest';
 import type { Entry } from '../../../machines/entry.js';
 import type { LogBase } from '../../../machines/log.js';
-import { sampleOf } from '../../../properties/support/sampling.js';
+import { sampleOf } from '../../../properties/testSupport/sampling.js';
 import { SectorDisk } from '../../../sim/disks/disk.js';
 import type { KeepSector } from '../../../sim/disks/diskPolicies.js';
+import { entry, identity, nonZeroBytes } from '../../testSupport/walHistory.fixture.js';
 import type { LogStore, Recovered } from '../logStore.js';
-import { entry, identity, nonZeroBytes } from './walHistory.fixture.js';
 import type { WalLimits } from './walLimits.js';
 import { snapshotFileName } from './walSnapshotName.js';
 import { walStore } from './walStore.js';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
+import { firstSegment, secondSegment, WalHarness } from '../../testSupport/walHarness.fixture.js';
 import type { Recovered } from '../logStore.js';
-import { firstSegment, secondSegment, WalHarness } from './walHarness.fixture.js';
 
 const thirdSegment = 'wal-0000000003.log';
 const diskError = (code = 'ENOSPC'): Error =>

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { firstSegment, secondSegment, WalHarness } from './walHarness.fixture.js';
+import { firstSegment, secondSegment, WalHarness } from '../../testSupport/walHarness.fixture.js';
 import { walStore } from './walStore.js';
 
 describe('opening', () => {

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
+import { WalHarness } from '../../testSupport/walHarness.fixture.js';
 import { crc32 } from '../../wire/crc32.js';
 import { StoreDamaged } from '../logStore.js';
 import { FormatTooNew } from './walFormat.js';
-import { WalHarness } from './walHarness.fixture.js';
 import { decodeIdentity, encodeIdentity, identityName } from './walIdentity.js';
 
 const identity = { clusterId: 'kv "quoted"', serverId: 's1', storeId: 'd7f3ä' };

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
+import { WalHarness } from '../../testSupport/walHarness.fixture.js';
 import { ByteWriter } from '../../wire/bytes.js';
 import { batchHeaderBytes, segmentHeaderBytes, segmentName } from './walFormat.js';
-import { WalHarness } from './walHarness.fixture.js';
 import { walLimits } from './walLimits.js';
 import { writeCheckpointRecord, writeVoteRecord } from './walRecords.js';
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
+import { entry, nonZeroBytes } from '../../testSupport/walHistory.fixture.js';
 import { ByteReader, ByteWriter } from '../../wire/bytes.js';
-import { entry, nonZeroBytes } from './walHistory.fixture.js';
 import {
   entryRecordBytes,
   smallRecordBytesMax,

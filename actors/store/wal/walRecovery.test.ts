@@ -1,8 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { countZeroSectors, isZero, sectorBytes, sectorEnd } from '../sectors.js';
-import { isInterruptedBootstrap } from './walBootstrap.js';
-import { batchHeaderBytes, segmentHeaderBytes } from './walFormat.js';
-import { entry, type History, nonZeroBytes, recordHistory } from './walHistory.fixture.js';
+import {
+  entry,
+  type History,
+  nonZeroBytes,
+  recordHistory,
+} from '../../testSupport/walHistory.fixture.js';
 import {
   batches,
   folder,
@@ -14,7 +16,10 @@ import {
   segmentBytes,
   segments,
   withChangedSegment,
-} from './walRecovery.fixture.js';
+} from '../../testSupport/walRecovery.fixture.js';
+import { countZeroSectors, isZero, sectorBytes, sectorEnd } from '../sectors.js';
+import { isInterruptedBootstrap } from './walBootstrap.js';
+import { batchHeaderBytes, segmentHeaderBytes } from './walFormat.js';
 import type { SegmentContents } from './walRecovery.js';
 
 describe('the sample log', () => {

@@ -1,14 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { loadU32 } from '../../wire/bytes.js';
-import { sectorBytes } from '../sectors.js';
 import {
-  type BatchEnd,
-  batchHeaderBytes,
-  checksumSeed,
-  sealBatch,
-  segmentName,
-} from './walFormat.js';
-import { identity, nonZeroBytes, recordHistory, smallLog } from './walHistory.fixture.js';
+  identity,
+  nonZeroBytes,
+  recordHistory,
+  smallLog,
+} from '../../testSupport/walHistory.fixture.js';
 import {
   batches,
   folder,
@@ -19,7 +15,16 @@ import {
   segmentBytes,
   segments,
   withChangedSegment,
-} from './walRecovery.fixture.js';
+} from '../../testSupport/walRecovery.fixture.js';
+import { loadU32 } from '../../wire/bytes.js';
+import { sectorBytes } from '../sectors.js';
+import {
+  type BatchEnd,
+  batchHeaderBytes,
+  checksumSeed,
+  sealBatch,
+  segmentName,
+} from './walFormat.js';
 import { recoverLog, type SegmentContents } from './walRecovery.js';
 
 /** A vote record for group 0 and term 9, without a candidate. */

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { LogBase } from '../../../machines/log.js';
+import { entry, nonZeroBytes } from '../../testSupport/walHistory.fixture.js';
 import { ByteReader, ByteWriter } from '../../wire/bytes.js';
-import { entry, nonZeroBytes } from './walHistory.fixture.js';
 import {
   type Checkpoint,
   writeBaseRecord,

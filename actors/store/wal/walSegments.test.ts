@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
+import { WalHarness } from '../../testSupport/walHarness.fixture.js';
 import type { Disk } from '../disk.js';
-import { WalHarness } from './walHarness.fixture.js';
 
 /** About 1,700 bytes of the second segment are used, and creating the third never completes. */
 function creatingSpare() {

@@ -1,9 +1,14 @@
 import { describe, expect, it } from 'vitest';
 import { SectorDisk } from '../../../sim/disks/disk.js';
 import { logStoreContract } from '../../../testing/contracts/logStoreContract.js';
+import {
+  firstSegment,
+  secondSegment,
+  segmentBytes,
+  WalHarness,
+} from '../../testSupport/walHarness.fixture.js';
+import { entry, identity, nonZeroBytes } from '../../testSupport/walHistory.fixture.js';
 import { type Recovered, StoreDamaged } from '../logStore.js';
-import { firstSegment, secondSegment, segmentBytes, WalHarness } from './walHarness.fixture.js';
-import { entry, identity, nonZeroBytes } from './walHistory.fixture.js';
 import type { WalLimits } from './walLimits.js';
 import { walStore } from './walStore.js';
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { WalHarness } from './walHarness.fixture.js';
+import { WalHarness } from '../../testSupport/walHarness.fixture.js';
 
 describe('a disk that fails', () => {
   for (const kind of ['write', 'sync'] as const) {

@@ -8,18 +8,18 @@ import {
   openTransport,
   sessionlessRequest,
 } from '../../../testing/contracts/transportPair.js';
-import { certificateName } from '../peerIdentity.js';
-import type { ForwardAnswer, Forwarded, Transport } from '../transport.js';
-import { type TcpClientOptions, type TcpClientPort, tcpClientPort } from './nodeTcpClient.js';
-import { startSilentServer } from './nodeTcpFakePeers.fixture.js';
+import { startSilentServer } from '../../testSupport/nodeTcpFakePeers.fixture.js';
 import {
   closeRawServer,
   loopback,
   pairOf,
   startRawServer,
   type TcpPair,
-} from './nodeTcpPair.fixture.js';
-import { createAuthority } from './nodeTlsCertificates.fixture.js';
+} from '../../testSupport/nodeTcpPair.fixture.js';
+import { createAuthority } from '../../testSupport/nodeTlsCertificates.fixture.js';
+import { certificateName } from '../peerIdentity.js';
+import type { ForwardAnswer, Forwarded, Transport } from '../transport.js';
+import { type TcpClientOptions, type TcpClientPort, tcpClientPort } from './nodeTcpClient.js';
 
 const fastReconnect = { reconnectMinMs: 1, reconnectMaxMs: 10 };
 

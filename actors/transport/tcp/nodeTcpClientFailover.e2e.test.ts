@@ -4,9 +4,9 @@ import {
   openPair,
   sessionlessRequest,
 } from '../../../testing/contracts/transportPair.js';
+import { loopback, pairOf } from '../../testSupport/nodeTcpPair.fixture.js';
 import type { ForwardAnswer, Forwarded } from '../transport.js';
 import { type TcpClientPort, tcpClientPort } from './nodeTcpClient.js';
-import { loopback, pairOf } from './nodeTcpPair.fixture.js';
 
 function sendCommand(client: TcpClientPort): ForwardAnswer[] {
   const responses: ForwardAnswer[] = [];

@@ -4,10 +4,10 @@ import {
   openTransport,
   sessionlessRequest,
 } from '../../../testing/contracts/transportPair.js';
+import { startSilentServer } from '../../testSupport/nodeTcpFakePeers.fixture.js';
+import { loopback, pairOf } from '../../testSupport/nodeTcpPair.fixture.js';
 import type { ForwardAnswer } from '../transport.js';
 import { tcpClientPort } from './nodeTcpClient.js';
-import { startSilentServer } from './nodeTcpFakePeers.fixture.js';
-import { loopback, pairOf } from './nodeTcpPair.fixture.js';
 
 function clientOf(port: number) {
   const client = tcpClientPort({ servers: [`${loopback}:${port}`], cluster: 'contract' });

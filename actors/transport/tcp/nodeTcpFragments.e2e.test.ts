@@ -8,12 +8,15 @@ import {
   openTransport,
   sessionlessRequest,
 } from '../../../testing/contracts/transportPair.js';
+import {
+  type SilentServer,
+  startSilentServer,
+} from '../../testSupport/nodeTcpFakePeers.fixture.js';
+import { noticesOf, pairOf, reasonsOf } from '../../testSupport/nodeTcpPair.fixture.js';
 import { ByteReader } from '../../wire/bytes.js';
 import { FragmentAssembler } from '../../wire/frameFragments.js';
 import { decodeMessage } from '../../wire/wire.js';
 import type { Transport } from '../transport.js';
-import { type SilentServer, startSilentServer } from './nodeTcpFakePeers.fixture.js';
-import { noticesOf, pairOf, reasonsOf } from './nodeTcpPair.fixture.js';
 
 const mebibyte = 1024 * 1024;
 

@@ -6,8 +6,6 @@ import {
   openTransport,
   sessionlessRequest,
 } from '../../../testing/contracts/transportPair.js';
-import { encodeMessage } from '../../wire/wire.js';
-import { decodeReply, type Hello } from '../handshakeFormat.js';
 import {
   connectedPair,
   expectClosedAndPairHealthy,
@@ -15,8 +13,10 @@ import {
   helloFrame,
   RawClient,
   randomBytes,
-} from './nodeTcpFakePeers.fixture.js';
-import { closeRawServer, pairOf, startRawServer } from './nodeTcpPair.fixture.js';
+} from '../../testSupport/nodeTcpFakePeers.fixture.js';
+import { closeRawServer, pairOf, startRawServer } from '../../testSupport/nodeTcpPair.fixture.js';
+import { encodeMessage } from '../../wire/wire.js';
+import { decodeReply, type Hello } from '../handshakeFormat.js';
 
 /** A frame header with the largest possible length. */
 const sixteenMiB = Uint8Array.of(255, 255, 255, 0);

@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import { awaitConnection, eventually } from '../../../testing/contracts/transportPair.js';
-import { decodeReply } from '../handshakeFormat.js';
 import {
   connectedPair,
   expectClosedAndPairHealthy,
   helloFrame,
   RawClient,
-} from './nodeTcpFakePeers.fixture.js';
+} from '../../testSupport/nodeTcpFakePeers.fixture.js';
+import { decodeReply } from '../handshakeFormat.js';
 
 describe('many untrusted connections', () => {
   const clientHello = helloFrame({ kind: 'client', serverId: '', storeId: '', receiverId: '' });

@@ -1,13 +1,13 @@
 import dns, { type LookupAddress } from 'node:dns';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { eventually } from '../../../properties/support/eventually.js';
+import { eventually } from '../../../properties/testSupport/eventually.js';
 import {
   awaitConnection,
   closeTransport,
   openPair,
   openTransport,
 } from '../../../testing/contracts/transportPair.js';
-import { loopback, noticesOf, pairOf, reasonsOf } from './nodeTcpPair.fixture.js';
+import { loopback, noticesOf, pairOf, reasonsOf } from '../../testSupport/nodeTcpPair.fixture.js';
 
 type LookupCallback = (error: Error | null, addresses?: LookupAddress[]) => void;
 

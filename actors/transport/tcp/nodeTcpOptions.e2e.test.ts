@@ -8,9 +8,9 @@ import {
   openTransport,
   sessionlessRequest,
 } from '../../../testing/contracts/transportPair.js';
+import { startSilentServer } from '../../testSupport/nodeTcpFakePeers.fixture.js';
+import { noticesOf, pairOf, reasonsOf } from '../../testSupport/nodeTcpPair.fixture.js';
 import type { ForwardAnswer } from '../transport.js';
-import { startSilentServer } from './nodeTcpFakePeers.fixture.js';
-import { noticesOf, pairOf, reasonsOf } from './nodeTcpPair.fixture.js';
 
 function bigMessage(bytes: number): Message {
   const positions = { index: 41, term: 1, stampMs: 0, sessionId: 0, sequence: 0 };

@@ -5,8 +5,6 @@ import {
   heartbeat,
   sessionlessRequest,
 } from '../../../testing/contracts/transportPair.js';
-import { encodeMessage } from '../../wire/wire.js';
-import { encodeForwardRequest } from '../forwardFormat.js';
 import {
   connectedPair,
   expectClosedAndPairHealthy,
@@ -14,7 +12,9 @@ import {
   helloFrame,
   RawClient,
   randomBytes,
-} from './nodeTcpFakePeers.fixture.js';
+} from '../../testSupport/nodeTcpFakePeers.fixture.js';
+import { encodeMessage } from '../../wire/wire.js';
+import { encodeForwardRequest } from '../forwardFormat.js';
 
 describe('a valid stream', () => {
   const message = (term: number) => frame((writer) => encodeMessage(writer, heartbeat('b', term)));

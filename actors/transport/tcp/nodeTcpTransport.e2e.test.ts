@@ -9,7 +9,7 @@ import {
   openTransport,
   sessionlessRequest,
 } from '../../../testing/contracts/transportPair.js';
-import { startSilentServer } from './nodeTcpFakePeers.fixture.js';
+import { startSilentServer } from '../../testSupport/nodeTcpFakePeers.fixture.js';
 import {
   closeRawServer,
   loopback,
@@ -18,7 +18,7 @@ import {
   reasonsOf,
   startRawServer,
   tcpPair,
-} from './nodeTcpPair.fixture.js';
+} from '../../testSupport/nodeTcpPair.fixture.js';
 
 const countResources = (kind: RegExp): number =>
   process.getActiveResourcesInfo().filter((name) => kind.test(name)).length;

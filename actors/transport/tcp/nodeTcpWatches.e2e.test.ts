@@ -5,10 +5,10 @@ import {
   openPair,
   sessionlessRequest,
 } from '../../../testing/contracts/transportPair.js';
+import { startSilentServer } from '../../testSupport/nodeTcpFakePeers.fixture.js';
+import { loopback, pairOf } from '../../testSupport/nodeTcpPair.fixture.js';
 import type { ForwardAnswer, Forwarded, Transport } from '../transport.js';
 import { type TcpClientOptions, tcpClientPort } from './nodeTcpClient.js';
-import { startSilentServer } from './nodeTcpFakePeers.fixture.js';
-import { loopback, pairOf } from './nodeTcpPair.fixture.js';
 
 const echo = (request: Forwarded) =>
   request.answer({ type: 'done', index: 1, bytes: request.bytes });

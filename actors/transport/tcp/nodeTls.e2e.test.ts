@@ -10,10 +10,11 @@ import {
   openPair,
   openTransport,
 } from '../../../testing/contracts/transportPair.js';
-import { decodeReply, type Hello } from '../handshakeFormat.js';
-import { certificateName } from '../peerIdentity.js';
-import { helloFrame, RawClient, startTlsServer } from './nodeTcpFakePeers.fixture.js';
-import type { TcpOptions } from './nodeTcpOptions.js';
+import {
+  helloFrame,
+  RawClient,
+  startTlsServer,
+} from '../../testSupport/nodeTcpFakePeers.fixture.js';
 import {
   loopback,
   noticesOf,
@@ -21,9 +22,12 @@ import {
   reasonsOf,
   type TcpPair,
   tcpPair,
-} from './nodeTcpPair.fixture.js';
+} from '../../testSupport/nodeTcpPair.fixture.js';
+import { type Claims, createAuthority } from '../../testSupport/nodeTlsCertificates.fixture.js';
+import { decodeReply, type Hello } from '../handshakeFormat.js';
+import { certificateName } from '../peerIdentity.js';
+import type { TcpOptions } from './nodeTcpOptions.js';
 import { type TlsOptions, tlsFiles } from './nodeTls.js';
-import { type Claims, createAuthority } from './nodeTlsCertificates.fixture.js';
 
 const ca = createAuthority('the servers');
 const clientCa = createAuthority('the clients');

@@ -1,8 +1,8 @@
 import { X509Certificate } from 'node:crypto';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { createAuthority } from '../../testSupport/nodeTlsCertificates.fixture.js';
 import { certificateName } from '../peerIdentity.js';
 import { serverNamesIn, TlsCredentials } from './nodeTls.js';
-import { createAuthority } from './nodeTlsCertificates.fixture.js';
 
 const ca = createAuthority('the servers');
 const nameOfA = certificateName('north', 'a');

@@ -3,10 +3,10 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { createAuthority } from '../../testSupport/nodeTlsCertificates.fixture.js';
 import { readSecretFile } from './nodeSecretFile.js';
 import { createTokenCheck } from './nodeTcpSecurity.js';
 import { TlsCredentials, tlsFiles } from './nodeTls.js';
-import { createAuthority } from './nodeTlsCertificates.fixture.js';
 
 type Files = Readonly<Record<string, string | Uint8Array>>;
 

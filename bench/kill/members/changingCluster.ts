@@ -1,10 +1,10 @@
 /** A raftchart cluster whose membership changes. Servers start with the commands a user runs. */
 import { join } from 'node:path';
-import { fetchStatus } from '../../../cli/cluster/clusterPolling.js';
 import { freePorts } from '../../../cli/freePorts.js';
 import type { ManagedProcess } from '../../../cli/managedProcess.js';
 import { waitFor } from '../../../cli/polling.js';
 import { pushAll } from '../../../machines/arrays.js';
+import { fetchStatus } from '../../harness/clusterPolling.js';
 import { ProcessCluster, type ServerIndex, serverIdOf } from '../../harness/processCluster.js';
 import { spawnRaftchart } from '../../harness/processes.js';
 

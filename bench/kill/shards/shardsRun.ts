@@ -3,7 +3,7 @@ import type { Redis } from 'ioredis';
 import { sleep, waitFor } from '../../../cli/polling.js';
 import { pushAll } from '../../../machines/arrays.js';
 import { slotCount } from '../../../services/kv/store/keySlot.js';
-import { rangeContaining } from '../../../services/shardable/shardRanges.js';
+import { rangeContaining } from '../../../services/sharding/shardable/shardRanges.js';
 import { draw } from '../../../sim/random.js';
 import { withCluster } from '../../harness/processCluster.js';
 import { RaftchartCluster } from '../../harness/raftchartCluster.js';

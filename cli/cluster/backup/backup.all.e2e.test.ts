@@ -7,11 +7,16 @@ import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import type { Redis } from 'ioredis';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { eventually, shortSleep } from '../../../properties/support/eventually.js';
-import { triesAll } from '../../../properties/support/sampling.js';
-import { mainPath } from '../../commandRun.fixture.js';
+import { eventually, shortSleep } from '../../../properties/testSupport/eventually.js';
+import { triesAll } from '../../../properties/testSupport/sampling.js';
 import { freePorts } from '../../freePorts.js';
-import { outputOf, Processes, redisClient, testWorkspace } from './processes.fixture.js';
+import { mainPath } from '../../testSupport/commandRun.fixture.js';
+import {
+  outputOf,
+  Processes,
+  redisClient,
+  testWorkspace,
+} from '../../testSupport/processes.fixture.js';
 
 const raftchart = `"${process.execPath}" "${mainPath}"`;
 const fixture = fileURLToPath(new URL('../../../fixtures/backups/groups.backup', import.meta.url));

@@ -1,14 +1,17 @@
 /** `raftchart backup`: downloads a backup through one process, and verifies it while writing. */
 import { createHash } from 'node:crypto';
 import type { Address } from '../../../actors/transport/address.js';
-import { verifyBackup } from '../../../services/backup/backup.js';
-import { BackupDecoder, type BackupHeader } from '../../../services/backup/backupFormat.js';
+import { verifyBackup } from '../../../services/operations/backup/backup.js';
+import {
+  BackupDecoder,
+  type BackupHeader,
+} from '../../../services/operations/backup/backupFormat.js';
 import { CliError, throwAsCliError } from '../../cliError.js';
 import { addressText } from '../../optionValues.js';
 import { countText } from '../../terminal/formatCount.js';
-import { ConnectionError, RedisConnection, replyError } from '../redisClient.js';
-import { textOf } from '../resp.js';
-import type { ServersOptions } from '../serverReports.js';
+import { ConnectionError, RedisConnection, replyError } from '../client/redisClient.js';
+import { textOf } from '../client/resp.js';
+import type { ServersOptions } from '../client/serverReports.js';
 import { sizeText } from '../shards/shardsTable.js';
 import { isPipe, openInput, Progress, runInterruptible, writeOutput } from './streams.js';
 

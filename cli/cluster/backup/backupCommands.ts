@@ -1,9 +1,13 @@
 /** Defines the commands `backup`, `restore`, `import` and `export`. */
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import { firstGroup } from '../../../services/kv/hosting/groupName.js';
+import { firstGroup } from '../../../services/sharding/admin/groupName.js';
 import type { Actions } from '../../actions.js';
 import { groupValue, serversValue } from '../../optionValues.js';
-import { addServerCommand, assertListedInServers, requireServersOption } from '../serverOptions.js';
+import {
+  addServerCommand,
+  assertListedInServers,
+  requireServersOption,
+} from '../config/serverOptions.js';
 import type { BackupCommandOptions } from './backup.js';
 import type { ExportOptions } from './exportKeys.js';
 import type { ImportOptions } from './importKeys.js';

@@ -4,13 +4,18 @@ import { join } from 'node:path';
 import process from 'node:process';
 import type { Redis } from 'ioredis';
 import { describe, expect, it } from 'vitest';
-import { createAuthority } from '../../../actors/transport/tcp/nodeTlsCertificates.fixture.js';
-import { eventually } from '../../../properties/support/eventually.js';
-import { triesAll } from '../../../properties/support/sampling.js';
-import { areToolsMissing, runTool } from '../../../services/kv/redis/redisTools.fixture.js';
-import { mainPath, type TempWorkspace } from '../../commandRun.fixture.js';
+import { createAuthority } from '../../../actors/testSupport/nodeTlsCertificates.fixture.js';
+import { eventually } from '../../../properties/testSupport/eventually.js';
+import { triesAll } from '../../../properties/testSupport/sampling.js';
+import { areToolsMissing, runTool } from '../../../services/kv/testSupport/redisTools.fixture.js';
 import { freePorts } from '../../freePorts.js';
-import { outputOf, Processes, redisClient, testWorkspace } from './processes.fixture.js';
+import { mainPath, type TempWorkspace } from '../../testSupport/commandRun.fixture.js';
+import {
+  outputOf,
+  Processes,
+  redisClient,
+  testWorkspace,
+} from '../../testSupport/processes.fixture.js';
 
 const hasRedis = !areToolsMissing && (await runTool('redis-server', ['--version'])).error === null;
 

@@ -10,8 +10,8 @@ import { Buffer } from 'node:buffer';
 import { type Address, parseAddress } from '../../../actors/transport/address.js';
 import { CliError } from '../../cliError.js';
 import { countText } from '../../terminal/formatCount.js';
-import { assertNoError, type RedisAccess, RedisConnection } from '../redisClient.js';
-import { itemsOf, type RedisCommand, type RedisReply, textOf } from '../resp.js';
+import { assertNoError, type RedisAccess, RedisConnection } from '../client/redisClient.js';
+import { itemsOf, type RedisCommand, type RedisReply, textOf } from '../client/resp.js';
 import {
   batchesOf,
   collectionReaders,

@@ -1,9 +1,9 @@
 /** `raftchart export`: writes all keys as commands in the Redis protocol. */
 import { PassThrough } from 'node:stream';
 import { countText } from '../../terminal/formatCount.js';
-import { connectToAny } from '../redisClient.js';
-import { encodeCommands } from '../resp.js';
-import type { ServersOptions } from '../serverReports.js';
+import { connectToAny } from '../client/redisClient.js';
+import { encodeCommands } from '../client/resp.js';
+import type { ServersOptions } from '../client/serverReports.js';
 import { KeyCopier, type KeySink } from './copyKeys.js';
 import { runInterruptible, writeOutput } from './streams.js';
 

@@ -14,9 +14,9 @@ import {
   type RedisAccess,
   RedisConnection,
   replyError,
-} from '../redisClient.js';
-import { type RedisCommand, textOf } from '../resp.js';
-import type { ServersOptions } from '../serverReports.js';
+} from '../client/redisClient.js';
+import { type RedisCommand, textOf } from '../client/resp.js';
+import type { ServersOptions } from '../client/serverReports.js';
 import { KeyCopier, type KeySink, nodeAddress, WriteUncertain } from './copyKeys.js';
 import { pageTimeoutMs } from './readCollection.js';
 import { runInterruptible } from './streams.js';

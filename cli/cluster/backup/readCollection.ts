@@ -1,6 +1,6 @@
 /** Reads the value of one collection, page by page, as the commands that recreate it. */
-import type { RedisConnection } from '../redisClient.js';
-import { itemsOf, type RedisCommand, type RedisReply, textOf } from '../resp.js';
+import type { RedisConnection } from '../client/redisClient.js';
+import { itemsOf, type RedisCommand, type RedisReply, textOf } from '../client/resp.js';
 
 /** The error for a key that cannot be copied. The report groups such keys by this message. */
 export class KeySkipped extends Error {}

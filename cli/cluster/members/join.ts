@@ -12,18 +12,18 @@ import { walStore } from '../../../actors/store/wal/walStore.js';
 import { isSameAddress } from '../../../actors/transport/address.js';
 import { type TcpClientPort, tcpClientPort } from '../../../actors/transport/tcp/nodeTcpClient.js';
 import { tlsFiles } from '../../../actors/transport/tcp/nodeTls.js';
-import { groupName, groupNumber } from '../../../services/kv/hosting/groupName.js';
-import { groupFolder } from '../../../services/kv/nodeKvFolder.js';
+import { groupFolder } from '../../../services/kv/process/nodeKvFolder.js';
 import { slotCodec } from '../../../services/kv/store/slots.js';
+import { groupName, groupNumber } from '../../../services/sharding/admin/groupName.js';
 import {
   type ShardConfiguration,
   supersedes,
-} from '../../../services/shards/shardConfiguration.js';
-import type { ShardStatus } from '../../../services/shards/shardStatus.js';
+} from '../../../services/sharding/shards/shardConfiguration.js';
+import type { ShardStatus } from '../../../services/sharding/shards/shardStatus.js';
 import { CliError, throwAsCliError } from '../../cliError.js';
 import { addressText } from '../../optionValues.js';
-import { groupAddress, groupAddresses } from '../groups/groupPorts.js';
-import { type ProtectionOptions, readTokenFile, tlsPathsOf } from '../securityOptions.js';
+import { groupAddress, groupAddresses } from '../config/groupPorts.js';
+import { type ProtectionOptions, readTokenFile, tlsPathsOf } from '../config/securityOptions.js';
 import { type JoiningServer, validateJoin } from './joinAdvice.js';
 
 export interface JoinClusterOptions extends JoiningServer, ProtectionOptions {

@@ -3,7 +3,7 @@ import type { MembersReport } from '../../../actors/membersFormat.js';
 import { type Address, isSameAddress, parseAddress } from '../../../actors/transport/address.js';
 import type { ServerId } from '../../../machines/entry.js';
 import { addressText, raftPortOffset } from '../../optionValues.js';
-import { nextServerId, shellWord } from '../localClusterLayout.js';
+import { nextServerId, shellWord } from '../config/localClusterLayout.js';
 
 export interface JoiningServer {
   readonly id: ServerId;

@@ -3,13 +3,13 @@ import { rmSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { MembersChange } from '../../../actors/membersFormat.js';
-import { eventually } from '../../../properties/support/eventually.js';
-import { type CommandRun, TempWorkspace } from '../../commandRun.fixture.js';
+import { eventually } from '../../../properties/testSupport/eventually.js';
 import { freePorts } from '../../freePorts.js';
 import { addressesValue } from '../../optionValues.js';
-import { outputOf } from '../inProcess.fixture.js';
-import { sendRedisCommands } from '../redisClient.js';
-import { ServeCluster, type ServeClusterMember } from '../serveCluster.fixture.js';
+import { type CommandRun, TempWorkspace } from '../../testSupport/commandRun.fixture.js';
+import { outputOf } from '../../testSupport/inProcess.fixture.js';
+import { ServeCluster, type ServeClusterMember } from '../../testSupport/serveCluster.fixture.js';
+import { sendRedisCommands } from '../client/redisClient.js';
 import { changeMembers, listMembers } from './member.js';
 
 const loopback = '127.0.0.1';

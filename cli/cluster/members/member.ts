@@ -9,8 +9,8 @@ import { repeatUntilAborted } from '../../polling.js';
 import type { JsonOption } from '../../terminal/printResult.js';
 import { createProgressPrinter } from '../../terminal/progressPrinter.js';
 import { StopSignals } from '../../terminal/stopSignals.js';
-import { changeForGroup, type GroupOptions, selectGroups } from '../groups/selectGroups.js';
-import { sendAdminCommand, unknownOutcomeExitCode } from '../redisClient.js';
+import { sendAdminCommand, unknownOutcomeExitCode } from '../client/redisClient.js';
+import { changeForGroup, type GroupOptions, selectGroups } from '../client/selectGroups.js';
 import { changeProgressText, membersDocument, membersTable } from './membersReport.js';
 import { fetchMembersView, isSettled, type MembersView, targetVoters } from './membersView.js';
 

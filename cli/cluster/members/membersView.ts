@@ -7,12 +7,12 @@ import type { MembersReport } from '../../../actors/membersFormat.js';
 import type { FollowerStatus } from '../../../actors/observing/status.js';
 import type { Address } from '../../../actors/transport/address.js';
 import type { ServerId } from '../../../machines/entry.js';
-import type { KvReport } from '../../../services/kv/server/kvReport.js';
+import type { KvReport } from '../../../services/kv/process/server/kvReport.js';
 import { CliError } from '../../cliError.js';
 import { addressText } from '../../optionValues.js';
-import type { GroupOptions } from '../groups/selectGroups.js';
-import { assertNoError, sendRedisCommands } from '../redisClient.js';
-import type { RedisReply } from '../resp.js';
+import { assertNoError, sendRedisCommands } from '../client/redisClient.js';
+import type { RedisReply } from '../client/resp.js';
+import type { GroupOptions } from '../client/selectGroups.js';
 
 export interface MembersView extends MembersReport {
   /** The address of the server that reported this membership. */

@@ -3,9 +3,9 @@ import path from 'node:path';
 import { promisify } from 'node:util';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { nodeDisk } from '../../../actors/store/nodeDisk.js';
-import { foundKvServer, groupFolder } from '../../../services/kv/nodeKvFolder.js';
+import { foundKvServer, groupFolder } from '../../../services/kv/process/nodeKvFolder.js';
 import { CliError } from '../../cliError.js';
-import { TempWorkspace } from '../../commandRun.fixture.js';
+import { TempWorkspace } from '../../testSupport/commandRun.fixture.js';
 import { type RecoverOptions, recover } from './recover.js';
 
 const servers = { s1: 'h:1', s2: 'h:2', s3: 'h:3' };

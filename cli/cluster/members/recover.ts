@@ -18,7 +18,7 @@ import { maxOf } from '../../../machines/arrays.js';
 import { serversOf } from '../../../machines/configuration.js';
 import { CliError, throwAsCliError } from '../../cliError.js';
 import { wrapText } from '../../terminal/wrapText.js';
-import { readFolderContent, readGroupFolders } from '../dataFolder.js';
+import { readFolderContent, readGroupFolders } from '../config/dataFolder.js';
 
 export interface RecoverOptions {
   /** The folder of the surviving server. */

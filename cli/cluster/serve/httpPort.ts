@@ -2,7 +2,7 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Address } from '../../../actors/transport/address.js';
-import type { MonitoringHandler } from '../../../services/monitoring/nodeMonitoringHandler.js';
+import type { MonitoringHandler } from '../../../services/operations/monitoring/nodeMonitoringHandler.js';
 import { CliError } from '../../cliError.js';
 import { addressText } from '../../optionValues.js';
 

@@ -4,16 +4,16 @@ import process from 'node:process';
 import { Redis } from 'ioredis';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
-import { eventually } from '../../../properties/support/eventually.js';
-import { triesAll } from '../../../properties/support/sampling.js';
+import { eventually } from '../../../properties/testSupport/eventually.js';
+import { triesAll } from '../../../properties/testSupport/sampling.js';
 import {
   axeFindings,
   hasChromium,
   launchChromium,
   openPage,
-} from '../../../sim/browser.fixture.js';
-import { TempWorkspace } from '../../commandRun.fixture.js';
+} from '../../../ui/testSupport/browser.fixture.js';
 import { freeBasePort, freePorts } from '../../freePorts.js';
+import { TempWorkspace } from '../../testSupport/commandRun.fixture.js';
 
 const token = 'a-token-of-the-tests';
 let workspace: TempWorkspace;

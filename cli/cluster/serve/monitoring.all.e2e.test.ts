@@ -3,10 +3,10 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import { Redis } from 'ioredis';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
-import { eventually } from '../../../properties/support/eventually.js';
-import { triesAll } from '../../../properties/support/sampling.js';
-import { TempWorkspace } from '../../commandRun.fixture.js';
+import { eventually } from '../../../properties/testSupport/eventually.js';
+import { triesAll } from '../../../properties/testSupport/sampling.js';
 import { freeBasePort, freePorts } from '../../freePorts.js';
+import { TempWorkspace } from '../../testSupport/commandRun.fixture.js';
 import { connectionsMax } from './httpPort.js';
 
 let workspace: TempWorkspace;

@@ -8,7 +8,7 @@ import { StoreLocked } from '../../../actors/store/disk.js';
 import { nodeDisk } from '../../../actors/store/nodeDisk.js';
 import type { ServerId } from '../../../machines/entry.js';
 import { throwAsCliError } from '../../cliError.js';
-import { readFolderContent } from '../dataFolder.js';
+import { readFolderContent } from '../config/dataFolder.js';
 
 const pollIntervalMs = 200;
 /** How many times to check that `init` has unlocked the folder, once the identity file exists. */

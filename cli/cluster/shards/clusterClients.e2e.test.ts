@@ -2,12 +2,12 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll } from 'vitest';
-import { eventually } from '../../../properties/support/eventually.js';
-import { clusterClientsContract } from '../../../services/kv/groups/clusterClients.contract.js';
-import { TempWorkspace } from '../../commandRun.fixture.js';
+import { eventually } from '../../../properties/testSupport/eventually.js';
+import { clusterClientsContract } from '../../../services/kv/testSupport/clusterClients.contract.js';
 import { freeBasePort } from '../../freePorts.js';
 import { raftPortOffset } from '../../optionValues.js';
-import { groupPortOffset } from '../groups/groupPorts.js';
+import { TempWorkspace } from '../../testSupport/commandRun.fixture.js';
+import { groupPortOffset } from '../config/groupPorts.js';
 
 let workspace: TempWorkspace;
 let ports: readonly number[];

@@ -1,12 +1,12 @@
 /** Large collections in real processes. `COLLECTION_ELEMENTS` sets their size. */
 import type { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, inject, it } from 'vitest';
-import { eventually } from '../../../properties/support/eventually.js';
-import { TempWorkspace } from '../../commandRun.fixture.js';
-import { outputOf, Processes } from '../backup/processes.fixture.js';
-import { fetchStatus, type ServerStatus } from '../clusterPolling.js';
-import { runInProcess } from '../inProcess.fixture.js';
-import { ServeCluster, type ServeClusterMember } from '../serveCluster.fixture.js';
+import { fetchStatus, type ServerStatus } from '../../../bench/harness/clusterPolling.js';
+import { eventually } from '../../../properties/testSupport/eventually.js';
+import { TempWorkspace } from '../../testSupport/commandRun.fixture.js';
+import { runInProcess } from '../../testSupport/inProcess.fixture.js';
+import { outputOf, Processes } from '../../testSupport/processes.fixture.js';
+import { ServeCluster, type ServeClusterMember } from '../../testSupport/serveCluster.fixture.js';
 
 const size = Number(process.env.COLLECTION_ELEMENTS ?? 50_000);
 /** The default is long enough that a busy machine causes no elections. */

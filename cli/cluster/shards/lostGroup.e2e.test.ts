@@ -7,12 +7,12 @@ import path from 'node:path';
 import { promisify } from 'node:util';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { eventually } from '../../../properties/support/eventually.js';
-import type { PlanRequest } from '../../../services/kv/hosting/planRequests.js';
-import { foundKvServer } from '../../../services/kv/nodeKvFolder.js';
-import { type KvServer, kvServer } from '../../../services/kv/nodeKvServer.js';
+import { eventually } from '../../../properties/testSupport/eventually.js';
+import { foundKvServer } from '../../../services/kv/process/nodeKvFolder.js';
+import { type KvServer, kvServer } from '../../../services/kv/process/nodeKvServer.js';
+import type { PlanRequest } from '../../../services/sharding/admin/planRequests.js';
 import { freePorts } from '../../freePorts.js';
-import { outputOf } from '../inProcess.fixture.js';
+import { outputOf } from '../../testSupport/inProcess.fixture.js';
 import { changeShards, showShards } from './shards.js';
 
 const host = '127.0.0.1';

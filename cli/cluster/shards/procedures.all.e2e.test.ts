@@ -1,12 +1,12 @@
 /** Tests the procedures on groups in separate processes, some of which are killed meanwhile. */
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, inject, it } from 'vitest';
-import { eventually } from '../../../properties/support/eventually.js';
-import type { MovesPreview } from '../../../services/kv/hosting/movePreview.js';
-import type { ShardsReport } from '../../../services/kv/hosting/shardsReport.js';
-import { type CommandRun, TempWorkspace } from '../../commandRun.fixture.js';
+import { eventually } from '../../../properties/testSupport/eventually.js';
+import type { MovesPreview } from '../../../services/sharding/admin/movePreview.js';
+import type { ShardsReport } from '../../../services/sharding/admin/shardsReport.js';
 import { freePorts } from '../../freePorts.js';
-import { runInProcess } from '../inProcess.fixture.js';
+import { type CommandRun, TempWorkspace } from '../../testSupport/commandRun.fixture.js';
+import { runInProcess } from '../../testSupport/inProcess.fixture.js';
 
 describe.runIf(inject('triesAll'))('four groups of one process each', () => {
   const names = ['main', 'main/2', 'main/3', 'main/4'];

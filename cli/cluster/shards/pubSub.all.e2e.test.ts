@@ -1,12 +1,12 @@
 /** Pub/sub and writes between real processes that host different groups. */
 import { expect, it, onTestFinished } from 'vitest';
-import { eventually, shortSleep } from '../../../properties/support/eventually.js';
-import { triesAll } from '../../../properties/support/sampling.js';
+import { eventually, shortSleep } from '../../../properties/testSupport/eventually.js';
+import { triesAll } from '../../../properties/testSupport/sampling.js';
 import { latin1Bytes } from '../../../services/kv/protocol/latin1.js';
 import { keySlot } from '../../../services/kv/store/keySlot.js';
-import { testWorkspace } from '../backup/processes.fixture.js';
-import { runInProcess } from '../inProcess.fixture.js';
-import { ServeCluster } from '../serveCluster.fixture.js';
+import { runInProcess } from '../../testSupport/inProcess.fixture.js';
+import { testWorkspace } from '../../testSupport/processes.fixture.js';
+import { ServeCluster } from '../../testSupport/serveCluster.fixture.js';
 
 const numbersUpTo = (count: number) => Array.from({ length: count }, (_, index) => index + 1);
 

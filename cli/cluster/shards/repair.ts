@@ -1,13 +1,13 @@
 /** `raftchart shards check`, `locate` and `repair`. Each ends with a check of the cluster. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { AdminClient } from '../../../services/kv/hosting/adminClient.js';
-import type { RepairRequest } from '../../../services/kv/hosting/repairRequests.js';
-import type { CheckReport } from '../../../services/kv/hosting/shardsCheck.js';
+import type { AdminClient } from '../../../services/sharding/admin/adminClient.js';
+import type { RepairRequest } from '../../../services/sharding/admin/repairRequests.js';
+import type { CheckReport } from '../../../services/sharding/admin/shardsCheck.js';
 import { CliError } from '../../cliError.js';
 import { addressText } from '../../optionValues.js';
 import { type JsonOption, printResult } from '../../terminal/printResult.js';
-import { unknownOutcomeExitCode } from '../redisClient.js';
-import type { ServersOptions } from '../serverReports.js';
+import { unknownOutcomeExitCode } from '../client/redisClient.js';
+import type { ServersOptions } from '../client/serverReports.js';
 import { requestJson, withAdminClient } from './shards.js';
 
 export interface RepairOptions extends ServersOptions, JsonOption {

@@ -1,13 +1,13 @@
 /** Tests the `shards` commands and their errors on three processes with three groups. */
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { eventually } from '../../../properties/support/eventually.js';
-import type { ShardsReport } from '../../../services/kv/hosting/shardsReport.js';
-import { type CommandRun, TempWorkspace } from '../../commandRun.fixture.js';
+import { eventually } from '../../../properties/testSupport/eventually.js';
+import type { ShardsReport } from '../../../services/sharding/admin/shardsReport.js';
 import { freeBasePort, freePorts } from '../../freePorts.js';
 import { raftPortOffset } from '../../optionValues.js';
-import { groupPortOffset } from '../groups/groupPorts.js';
-import { type CommandResult, runInProcess } from '../inProcess.fixture.js';
+import { type CommandRun, TempWorkspace } from '../../testSupport/commandRun.fixture.js';
+import { type CommandResult, runInProcess } from '../../testSupport/inProcess.fixture.js';
+import { groupPortOffset } from '../config/groupPorts.js';
 
 let workspace: TempWorkspace;
 let port: number;

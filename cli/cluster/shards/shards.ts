@@ -8,21 +8,24 @@ import {
   AdminClient,
   type AdminReply,
   type SendAdminCommand,
-} from '../../../services/kv/hosting/adminClient.js';
-import type { MovesPreview } from '../../../services/kv/hosting/movePreview.js';
-import type { PlanRequest } from '../../../services/kv/hosting/planRequests.js';
+} from '../../../services/sharding/admin/adminClient.js';
+import type { MovesPreview } from '../../../services/sharding/admin/movePreview.js';
+import type { PlanRequest } from '../../../services/sharding/admin/planRequests.js';
 import {
   type ProcedureOutcome,
   ShardsProcedure,
-} from '../../../services/kv/hosting/shardsProcedure.js';
-import { type ShardsReport, unsettledSlots } from '../../../services/kv/hosting/shardsReport.js';
+} from '../../../services/sharding/admin/shardsProcedure.js';
+import {
+  type ShardsReport,
+  unsettledSlots,
+} from '../../../services/sharding/admin/shardsReport.js';
 import { CliError } from '../../cliError.js';
 import { addressText } from '../../optionValues.js';
 import { type JsonOption, printResult } from '../../terminal/printResult.js';
 import { createProgressPrinter } from '../../terminal/progressPrinter.js';
 import { StopSignals } from '../../terminal/stopSignals.js';
-import { sendRedisCommands, unknownOutcomeExitCode } from '../redisClient.js';
-import type { ServersOptions } from '../serverReports.js';
+import { sendRedisCommands, unknownOutcomeExitCode } from '../client/redisClient.js';
+import type { ServersOptions } from '../client/serverReports.js';
 import { outcomeLines, previewTable, progressText, shardsTable } from './shardsTable.js';
 
 export interface ShardsOptions extends ServersOptions, JsonOption {

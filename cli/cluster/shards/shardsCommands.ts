@@ -1,7 +1,7 @@
 /** Defines the subcommands of `raftchart shards` and their help. */
 import { type Command, InvalidArgumentError } from 'commander';
-import type { Shards } from '../../../services/shardable/shardRanges.js';
-import type { ShardGroups } from '../../../services/shards/shardConfiguration.js';
+import type { Shards } from '../../../services/sharding/shardable/shardRanges.js';
+import type { ShardGroups } from '../../../services/sharding/shards/shardConfiguration.js';
 import type { Actions } from '../../actions.js';
 import { addressesValue, addressText, groupValue, memorySizeValue } from '../../optionValues.js';
 import type { RepairOptions } from './repair.js';

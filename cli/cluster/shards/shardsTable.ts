@@ -1,14 +1,14 @@
 /** Formats the assignment of slots to groups, and the progress of moves. */
-import type { MovesPreview } from '../../../services/kv/hosting/movePreview.js';
-import type { PlanRequest } from '../../../services/kv/hosting/planRequests.js';
-import { areSlotsMoving } from '../../../services/kv/hosting/shardsProgress.js';
+import type { MovesPreview } from '../../../services/sharding/admin/movePreview.js';
+import type { PlanRequest } from '../../../services/sharding/admin/planRequests.js';
+import { areSlotsMoving } from '../../../services/sharding/admin/shardsProgress.js';
 import {
   isPlanned,
   type ShardGroupReport,
   type ShardsReport,
   unsettledSlots,
-} from '../../../services/kv/hosting/shardsReport.js';
-import type { Shards } from '../../../services/shardable/shardRanges.js';
+} from '../../../services/sharding/admin/shardsReport.js';
+import type { Shards } from '../../../services/sharding/shardable/shardRanges.js';
 import { countText } from '../../terminal/formatCount.js';
 import { leftColumn, rightColumn, textTable } from '../../terminal/textTable.js';
 

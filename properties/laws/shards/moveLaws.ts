@@ -5,11 +5,11 @@ import {
   rangeContaining,
   type Shards,
   subtractRange,
-} from '../../../services/shardable/shardRanges.js';
-import { isRecovering } from '../../../services/shards/identity/groupIdentity.js';
-import { supersedes } from '../../../services/shards/shardConfiguration.js';
-import type { ShardedStateMachine } from '../../../services/shards/sharded.js';
-import type { ShardStatus } from '../../../services/shards/shardStatus.js';
+} from '../../../services/sharding/shardable/shardRanges.js';
+import { isRecovering } from '../../../services/sharding/shards/identity/groupIdentity.js';
+import { supersedes } from '../../../services/sharding/shards/shardConfiguration.js';
+import type { ShardedStateMachine } from '../../../services/sharding/shards/sharded.js';
+import type { ShardStatus } from '../../../services/sharding/shards/shardStatus.js';
 import type { AppliedInGroup, GroupsLaw, GroupsWatch } from '../../../sim/groups/groupsLaw.js';
 import type { GroupLoss } from '../../../sim/groups/groupsSchedule.js';
 

@@ -1,5 +1,5 @@
 /** Checks that after the faults, no group keeps shards that its plan assigns to another group. */
-import { clipRanges } from '../../../services/shardable/shardRanges.js';
+import { clipRanges } from '../../../services/sharding/shardable/shardRanges.js';
 import type { GroupsLaw } from '../../../sim/groups/groupsLaw.js';
 import { NewestShardStatuses, type ShardView } from './moveLaws.js';
 

@@ -1,5 +1,5 @@
 /** The playground's Web Worker. It runs the simulator, so that the page stays responsive. */
-import type { WorkerRequest, WorkerResponse } from '../../../sim/playground/workerProtocol.js';
+import type { WorkerRequest, WorkerResponse } from '../../../ui/playground/workerProtocol.js';
 import { recordFile } from '../recordFile.js';
 import { challengeCase, lostWriteIn, shrinkCase } from '../searchLostWrite.js';
 

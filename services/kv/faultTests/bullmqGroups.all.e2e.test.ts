@@ -1,13 +1,13 @@
 /** Runs unchanged BullMQ on three groups, and moves the slot of its hash tag under it. */
 import { afterAll, expect, it } from 'vitest';
-import { groupPortOffset } from '../../../cli/cluster/groups/groupPorts.js';
-import { runInProcess } from '../../../cli/cluster/inProcess.fixture.js';
-import { TempWorkspace } from '../../../cli/commandRun.fixture.js';
+import { groupPortOffset } from '../../../cli/cluster/config/groupPorts.js';
 import { freeBasePort } from '../../../cli/freePorts.js';
 import { raftPortOffset } from '../../../cli/optionValues.js';
-import { eventually } from '../../../properties/support/eventually.js';
-import { triesAll } from '../../../properties/support/sampling.js';
-import type { ShardsReport } from '../hosting/shardsReport.js';
+import { TempWorkspace } from '../../../cli/testSupport/commandRun.fixture.js';
+import { runInProcess } from '../../../cli/testSupport/inProcess.fixture.js';
+import { eventually } from '../../../properties/testSupport/eventually.js';
+import { triesAll } from '../../../properties/testSupport/sampling.js';
+import type { ShardsReport } from '../../sharding/admin/shardsReport.js';
 import { latin1Bytes } from '../protocol/latin1.js';
 import { keySlot } from '../store/keySlot.js';
 import { runBullmq } from './bullmq.fixture.js';

@@ -10,7 +10,7 @@ import { RedisStore } from 'connect-redis';
 import { Keyv } from 'keyv';
 import { createClient } from 'redis';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { eventually } from '../../../properties/support/eventually.js';
+import { eventually } from '../../../properties/testSupport/eventually.js';
 import { FaultyCluster, type TestServerId } from './faultyCluster.fixture.js';
 
 let cluster: FaultyCluster;

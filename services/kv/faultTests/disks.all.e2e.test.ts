@@ -1,8 +1,8 @@
 /** Disks that are slow, hang, fill up, or fail. */
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { replaceServerRemedy } from '../../../actors/store/recoveryAdvice.js';
-import { eventually } from '../../../properties/support/eventually.js';
-import { sampleOf, triesAll } from '../../../properties/support/sampling.js';
+import { eventually } from '../../../properties/testSupport/eventually.js';
+import { sampleOf, triesAll } from '../../../properties/testSupport/sampling.js';
 import { FaultyCluster, redisClient, type TestServerId } from './faultyCluster.fixture.js';
 import { Ledger } from './ledger.fixture.js';
 

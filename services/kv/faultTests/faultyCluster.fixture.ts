@@ -7,9 +7,9 @@ import {
   ClusterPoller,
   fetchStatus,
   type ServerStatus,
-} from '../../../cli/cluster/clusterPolling.js';
+} from '../../../bench/harness/clusterPolling.js';
 import { freePorts } from '../../../cli/freePorts.js';
-import { hangTimeoutMs } from '../../../properties/support/eventually.js';
+import { hangTimeoutMs } from '../../../properties/testSupport/eventually.js';
 import { FaultyServer, type WrapperCommand } from './faultyServer.fixture.js';
 
 const ids = ['s1', 's2', 's3'] as const;

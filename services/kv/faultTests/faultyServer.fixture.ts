@@ -1,8 +1,8 @@
 /** A server process whose disk, clock and event loop a test can disturb over IPC. */
 import process from 'node:process';
-import { mainPath, userEnvironment } from '../../../cli/commandRun.fixture.js';
 import { ManagedProcess } from '../../../cli/managedProcess.js';
-import { hangTimeoutMs } from '../../../properties/support/eventually.js';
+import { mainPath, userEnvironment } from '../../../cli/testSupport/commandRun.fixture.js';
+import { hangTimeoutMs } from '../../../properties/testSupport/eventually.js';
 
 const faultsUrl = new URL('./nodeFaults.mjs', import.meta.url).href;
 

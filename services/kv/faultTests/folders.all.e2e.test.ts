@@ -4,8 +4,8 @@
 import { cpSync, existsSync, renameSync, rmSync } from 'node:fs';
 import { basename } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { eventually } from '../../../properties/support/eventually.js';
-import { triesAll } from '../../../properties/support/sampling.js';
+import { eventually } from '../../../properties/testSupport/eventually.js';
+import { triesAll } from '../../../properties/testSupport/sampling.js';
 import { FaultyCluster, redisClient, type TestServerId } from './faultyCluster.fixture.js';
 import { FaultyServer } from './faultyServer.fixture.js';
 import { Ledger } from './ledger.fixture.js';

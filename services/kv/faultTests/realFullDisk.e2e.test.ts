@@ -7,7 +7,7 @@ import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { eventually } from '../../../properties/support/eventually.js';
+import { eventually } from '../../../properties/testSupport/eventually.js';
 import { FaultyCluster } from './faultyCluster.fixture.js';
 import { Ledger } from './ledger.fixture.js';
 

@@ -11,8 +11,8 @@ import Redlock from 'redlock';
 import { Server } from 'socket.io';
 import { io } from 'socket.io-client';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
-import { eventually, shortSleep } from '../../../properties/support/eventually.js';
-import { triesAll } from '../../../properties/support/sampling.js';
+import { eventually, shortSleep } from '../../../properties/testSupport/eventually.js';
+import { triesAll } from '../../../properties/testSupport/sampling.js';
 import { FaultyCluster, type TestServerId } from './faultyCluster.fixture.js';
 
 describe.runIf(triesAll)('while the leader is killed', () => {

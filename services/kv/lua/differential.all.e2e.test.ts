@@ -4,18 +4,18 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { triesAll } from '../../../properties/support/sampling.js';
+import { triesAll } from '../../../properties/testSupport/sampling.js';
 import { latin1 } from '../protocol/latin1.js';
 import {
   hasRedis70,
   parseReplies,
   type RealRedis,
   startRealRedis,
-} from '../redis/differential/realRedis.fixture.js';
+} from '../redis/differentialTests/realRedis.fixture.js';
 import { ReplyWriter } from '../redis/respReply.js';
-import { chunks, scripts } from './corpus.fixture.js';
-import { mutate, randomChunk, seededRandom } from './programs.fixture.js';
-import { runLua } from './runLua.fixture.js';
+import { chunks, scripts } from '../testSupport/corpus.fixture.js';
+import { mutate, randomChunk, seededRandom } from '../testSupport/programs.fixture.js';
+import { runLua } from '../testSupport/runLua.fixture.js';
 
 const programCount = Number(process.env.LUA_PROGRAMS ?? (triesAll ? 1500 : 50));
 const seed = Number(process.env.LUA_SEED ?? 1);

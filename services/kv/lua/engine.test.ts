@@ -2,10 +2,10 @@ import { createHash } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import { latin1, latin1Bytes } from '../protocol/latin1.js';
 import { sha1Hex } from '../protocol/sha1.js';
-import { chunks } from './corpus.fixture.js';
+import { chunks } from '../testSupport/corpus.fixture.js';
+import { mutate, randomChunk, seededRandom } from '../testSupport/programs.fixture.js';
+import { echoHost, runLua, textOfRun } from '../testSupport/runLua.fixture.js';
 import { type CompiledScript, compileScript, runScript } from './engine.js';
-import { mutate, randomChunk, seededRandom } from './programs.fixture.js';
-import { echoHost, runLua, textOfRun } from './runLua.fixture.js';
 
 describe('a script', () => {
   it('traverses a table in order of insertion, and sees no addresses', () => {

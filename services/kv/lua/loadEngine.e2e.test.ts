@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
-import { TestStore } from '../store/commands/testStore.fixture.js';
+import { TestStore } from '../testSupport/testStore.fixture.js';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
 

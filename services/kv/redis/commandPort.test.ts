@@ -1,4 +1,4 @@
-import { commandPortContract, localPort } from './commandPort.contract.js';
+import { commandPortContract, localPort } from '../testSupport/commandPort.contract.js';
 
 commandPortContract('the local port', async () => {
   const port = localPort();

@@ -1,9 +1,9 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { localPort } from './commandPort.contract.js';
+import { localPort } from '../testSupport/commandPort.contract.js';
+import { encodeWords, type TestClient, testFrontEnd } from '../testSupport/testClient.fixture.js';
 import type { CommandPort, PortOutcome } from './commandPort.js';
 import type { RedisLimits } from './limits.js';
-import { encodeWords, type TestClient, testFrontEnd } from './testClient.fixture.js';
 
 interface Call {
   readonly isWrite: boolean;

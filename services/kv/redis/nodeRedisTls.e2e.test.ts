@@ -7,17 +7,17 @@ import { promisify } from 'node:util';
 import { Redis } from 'ioredis';
 import { createClient } from 'redis';
 import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
-import { tlsFiles } from '../../../actors/transport/tcp/nodeTls.js';
 import {
   type CertificateWithKey,
   createAuthority,
-} from '../../../actors/transport/tcp/nodeTlsCertificates.fixture.js';
-import { eventually } from '../../../properties/support/eventually.js';
-import { loadRedisUsers } from '../checkRedisAuth.js';
-import { aclFile } from '../nodeAclFile.js';
-import { localPort } from './commandPort.contract.js';
+} from '../../../actors/testSupport/nodeTlsCertificates.fixture.js';
+import { tlsFiles } from '../../../actors/transport/tcp/nodeTls.js';
+import { eventually } from '../../../properties/testSupport/eventually.js';
+import { loadRedisUsers } from '../process/checkRedisAuth.js';
+import { aclFile } from '../process/nodeAclFile.js';
+import { localPort } from '../testSupport/commandPort.contract.js';
+import { areToolsMissing, runTool } from '../testSupport/redisTools.fixture.js';
 import { type RedisServerOptions, redisServer } from './nodeRedisServer.js';
-import { areToolsMissing, runTool } from './redisTools.fixture.js';
 
 const authority = createAuthority('redis');
 const ca = authority.cert;

@@ -1,7 +1,7 @@
 /** Replies while the data exceeds the memory limit, worded as in Redis 7. */
 import { describe, expect, it } from 'vitest';
-import { localPort } from './commandPort.contract.js';
-import { testFrontEnd } from './testClient.fixture.js';
+import { localPort } from '../testSupport/commandPort.contract.js';
+import { testFrontEnd } from '../testSupport/testClient.fixture.js';
 
 const oom = "OOM command not allowed when used memory > 'maxmemory'.";
 

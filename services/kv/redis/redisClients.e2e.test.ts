@@ -3,12 +3,12 @@ import { connect, createServer } from 'node:net';
 import { Redis } from 'ioredis';
 import { createClient } from 'redis';
 import { afterEach, describe, expect, it } from 'vitest';
-import { hangTimeoutMs } from '../../../properties/support/eventually.js';
-import { type LocalPort, localPort } from './commandPort.contract.js';
+import { hangTimeoutMs } from '../../../properties/testSupport/eventually.js';
+import { type LocalPort, localPort } from '../testSupport/commandPort.contract.js';
+import { areToolsMissing, runTool } from '../testSupport/redisTools.fixture.js';
+import { encodeWords } from '../testSupport/testClient.fixture.js';
 import type { CommandPort } from './commandPort.js';
 import { type RedisServer, type RedisServerOptions, redisServer } from './nodeRedisServer.js';
-import { areToolsMissing, runTool } from './redisTools.fixture.js';
-import { encodeWords } from './testClient.fixture.js';
 
 const cleanups: (() => Promise<void> | void)[] = [];
 

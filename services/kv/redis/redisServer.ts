@@ -27,7 +27,7 @@
  * Limits: there is one database, and no eviction. CONFIG SET stores values but has no effect.
  */
 import type { Cancel, Clock } from '../../../actors/time/clock.js';
-import type { RedisStatistics } from '../../monitoring/observation.js';
+import type { RedisStatistics } from '../../operations/monitoring/observation.js';
 import { AccessControl } from './access/accessControl.js';
 import { type AclUsers, usersWithPassword } from './access/aclFile.js';
 import { Waiters } from './blocking/waiters.js';

@@ -4,12 +4,12 @@ import { promisify } from 'node:util';
 import { Cluster, Redis } from 'ioredis';
 import { createClient, createCluster } from 'redis';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { eventually, hangTimeoutMs } from '../../../properties/support/eventually.js';
-import { localPort } from './commandPort.contract.js';
+import { eventually, hangTimeoutMs } from '../../../properties/testSupport/eventually.js';
+import { localPort } from '../testSupport/commandPort.contract.js';
+import { runTool } from '../testSupport/redisTools.fixture.js';
+import { testFrontEnd } from '../testSupport/testClient.fixture.js';
 import type { CommandPort } from './commandPort.js';
 import { redisServer } from './nodeRedisServer.js';
-import { runTool } from './redisTools.fixture.js';
-import { testFrontEnd } from './testClient.fixture.js';
 
 /** Starts a server whose first write takes effect but is reported with an unknown outcome. */
 async function startLosingFirstReply() {

@@ -3,7 +3,7 @@
  * and MOVED redirects.
  */
 import { type Address, isLoopback } from '../../../actors/transport/address.js';
-import type { Shards } from '../../shardable/shardRanges.js';
+import type { Shards } from '../../sharding/shardable/shardRanges.js';
 import type { Reply } from '../protocol/reply.js';
 import { slotCount } from '../store/keySlot.js';
 

@@ -1,10 +1,10 @@
 /** Throws on each path that serves a connection, and checks that only that connection suffers. */
 import { expect, it } from 'vitest';
 import { array, bulkText } from '../protocol/reply.js';
-import { localPort } from './commandPort.contract.js';
+import { localPort } from '../testSupport/commandPort.contract.js';
+import { encodeWords, testFrontEnd } from '../testSupport/testClient.fixture.js';
 import type { CommandPort } from './commandPort.js';
 import { standaloneSlotMap } from './slotMap.js';
-import { encodeWords, testFrontEnd } from './testClient.fixture.js';
 
 const fail = (): never => {
   throw new TypeError('a bug');

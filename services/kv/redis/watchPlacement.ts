@@ -2,7 +2,7 @@
  * Decides whether a pipelined WATCH may go through the log, right behind the writes before it.
  *
  * Watching a missing key requires the group to track key creations, and only a WATCH that runs as a
- * query can turn that on (`../server/creationTracking.ts`). So a WATCH goes through the log only if
+ * query can turn that on (`../process/server/creationTracking.ts`). So a WATCH goes through the log only if
  * tracking is on, or if its keys almost certainly exist. If a key is missing after all, it counts
  * as changed.
  */

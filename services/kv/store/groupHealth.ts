@@ -1,6 +1,6 @@
-/** Encodes the health query. A group's leader answers it locally (`../server/healthQuery.ts`). */
+/** Encodes the health query. A group's leader answers it locally (`../process/server/healthQuery.ts`). */
 import type { ServerId } from '../../../machines/entry.js';
-import type { DestinationReport } from '../../shards/moves/destinations.js';
+import type { DestinationReport } from '../../sharding/shards/moves/destinations.js';
 import { bulkText, type Reply, replyType } from '../protocol/reply.js';
 import { CommandReader, encodeCommand, reservedOpcodes } from './kvCommand.js';
 

@@ -1,7 +1,7 @@
 /** WATCH of a missing key, in the store: snapshots, slot moves and logs of earlier releases. */
 import { describe, expect, it } from 'vitest';
-import { formatReply } from '../groups/formatReply.fixture.js';
 import { latin1Bytes } from '../protocol/latin1.js';
+import { formatReply } from '../testSupport/formatReply.fixture.js';
 import { encodeCommand, operation } from './kvCommand.js';
 import { shardableKvStateMachine } from './kvStore.js';
 import { TransactionEncoder } from './transactionEncoder.js';

@@ -13,7 +13,7 @@
  *
  * This is replicated state, so its size and its hash function must never change.
  */
-import type { Shards } from '../../shardable/shardRanges.js';
+import type { Shards } from '../../sharding/shardable/shardRanges.js';
 import { keySlot, slotCount } from './keySlot.js';
 import type { ByteSpan } from './record.js';
 

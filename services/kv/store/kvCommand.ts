@@ -64,7 +64,7 @@ export const firstQueryOpcode = 128;
  * in `operation`, so the two sets must not overlap.
  */
 export const reservedOpcodes = {
-  /** Shard control commands. `services/shards` encodes them with this opcode. */
+  /** Shard control commands. `services/sharding/shards` encodes them with this opcode. */
   shardControl: 120,
   /** Control commands of cross-group transactions. */
   transactionControl: 121,

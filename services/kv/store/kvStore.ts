@@ -37,8 +37,8 @@
 import { finishSteps } from '../../../actors/applying/slicing.js';
 import type { AppliedEntry, Codec, StateMachine } from '../../../actors/applying/stateMachine.js';
 import type { ServerId } from '../../../machines/entry.js';
-import type { Shardable } from '../../shardable/shardable.js';
-import type { Shards } from '../../shardable/shardRanges.js';
+import type { Shardable } from '../../sharding/shardable/shardable.js';
+import type { Shards } from '../../sharding/shardable/shardRanges.js';
 import type { Reply } from '../protocol/reply.js';
 import { versionsPerGroup } from './commands/command.js';
 import { featureLevelTests, onlyReads } from './commands/commandTraits.js';

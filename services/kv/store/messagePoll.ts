@@ -4,7 +4,7 @@ import { latin1, latin1Bytes } from '../protocol/latin1.js';
 import { array, bulk, integer, nil, type Reply, replyType } from '../protocol/reply.js';
 import { CommandReader, commandFromFields } from './kvCommand.js';
 
-/** The opcode of the poll. `../server/messageFeed.ts` handles it, not the store. */
+/** The opcode of the poll. `../process/server/messageFeed.ts` handles it, not the store. */
 export const pollOpcode = 249;
 
 /** A position in a process's message feed: a log index, and an item's number within that entry. */

@@ -8,7 +8,7 @@
  * never changes a state or a result.
  */
 import type { Steps } from '../../../actors/applying/slicing.js';
-import type { Shards } from '../../shardable/shardRanges.js';
+import type { Shards } from '../../sharding/shardable/shardRanges.js';
 import { ok, type Reply } from '../protocol/reply.js';
 import { Execution, type ExecutionOptions } from './commands/execution.js';
 import type { StoreEvent } from './commands/storeEvent.js';

@@ -1,5 +1,5 @@
 /** Encodes slot ranges as command arguments, and finds the keys in slot ranges. */
-import type { Shards } from '../../shardable/shardRanges.js';
+import type { Shards } from '../../sharding/shardable/shardRanges.js';
 import { latin1Bytes } from '../protocol/latin1.js';
 import { hashCount, slotCount } from './keySlot.js';
 import type { Keyspace } from './keyspace.js';

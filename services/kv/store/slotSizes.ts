@@ -1,5 +1,5 @@
 /** Measures the data in slot ranges. Rebalancing and the memory limit use these sizes. */
-import type { Shards } from '../../shardable/shardRanges.js';
+import type { Shards } from '../../sharding/shardable/shardRanges.js';
 import { FieldReader } from '../protocol/fields.js';
 import { latin1 } from '../protocol/latin1.js';
 import { type Reply, replyType } from '../protocol/reply.js';

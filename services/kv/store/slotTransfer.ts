@@ -1,6 +1,6 @@
 /** Exports, imports and drops the data of slots that move between groups. */
-import type { ShardPiece } from '../../shardable/shardable.js';
-import type { Shards } from '../../shardable/shardRanges.js';
+import type { ShardPiece } from '../../sharding/shardable/shardable.js';
+import type { Shards } from '../../sharding/shardable/shardRanges.js';
 import { FieldReader, fieldSize, putField, putVarint, varintSize } from '../protocol/fields.js';
 import { compareBytes } from './byteSpan.js';
 import { Fragment } from './collections/fragments.js';

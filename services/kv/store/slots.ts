@@ -3,16 +3,16 @@
  * finds the slots that a command touches, and encodes redirects.
  */
 
-import type { ShardObjection } from '../../shardable/shardable.js';
+import type { ShardObjection } from '../../sharding/shardable/shardable.js';
 import {
   decodeShardOrder,
   encodeShardOrder,
   type ShardVerdict,
-} from '../../shards/controlCommands.js';
-import type { ShardCodec } from '../../shards/shardCodec.js';
-import type { ShardStatus } from '../../shards/shardStatus.js';
-import { bytesReadingsCodec } from '../../transactions/readValidationCodec.js';
-import { bytesTransactionCodec } from '../../transactions/transactionCodec.js';
+} from '../../sharding/shards/controlCommands.js';
+import type { ShardCodec } from '../../sharding/shards/shardCodec.js';
+import type { ShardStatus } from '../../sharding/shards/shardStatus.js';
+import { bytesReadingsCodec } from '../../sharding/transactions/readValidationCodec.js';
+import { bytesTransactionCodec } from '../../sharding/transactions/transactionCodec.js';
 import { fieldEnd, MalformedDataError, varintEnd } from '../protocol/fields.js';
 import { latin1 } from '../protocol/latin1.js';
 import { errorReply, mayBeRedirect, type Reply } from '../protocol/reply.js';

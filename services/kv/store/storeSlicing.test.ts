@@ -4,9 +4,9 @@
  */
 import { describe, expect, it } from 'vitest';
 import { finishSteps, type Slicing } from '../../../actors/applying/slicing.js';
-import type { ShardOrder } from '../../shards/controlCommands.js';
-import { sharded } from '../../shards/sharded.js';
-import type { TransactionCommand } from '../../transactions/transactionCommand.js';
+import type { ShardOrder } from '../../sharding/shards/controlCommands.js';
+import { sharded } from '../../sharding/shards/sharded.js';
+import type { TransactionCommand } from '../../sharding/transactions/transactionCommand.js';
 import { latin1, latin1Bytes } from '../protocol/latin1.js';
 import { commandFromFields, operation, setFlag } from './kvCommand.js';
 import { shardableKvStateMachine } from './kvStore.js';

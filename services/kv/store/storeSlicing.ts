@@ -1,7 +1,7 @@
 /** Decides which log entries and reads take so long that they run in time slices. */
 
 import type { Steps } from '../../../actors/applying/slicing.js';
-import type { ShardSlicing } from '../../shardable/shardSlicing.js';
+import type { ShardSlicing } from '../../sharding/shardable/shardSlicing.js';
 import type { Reply } from '../protocol/reply.js';
 import { onlyReads, slotScopeOf, workOf } from './commands/commandTraits.js';
 import { startQuery } from './commands/execution.js';

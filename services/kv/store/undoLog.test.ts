@@ -1,9 +1,9 @@
 /** Rolls back scripts of random commands, and compares the store with one that never ran them. */
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { callsOf, largeSize } from '../redis/differential/commands.fixture.js';
+import { callsOf, largeSize } from '../redis/differentialTests/commands.fixture.js';
+import { TestStore } from '../testSupport/testStore.fixture.js';
 import { storeCommands } from './commands/commandTable.js';
-import { TestStore } from './commands/testStore.fixture.js';
 
 const write = fc.oneof(
   ...storeCommands

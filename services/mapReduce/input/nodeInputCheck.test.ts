@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { Assignment } from '../job/assignment.js';
-import { examplePlan } from '../job/examplePlan.fixture.js';
+import { examplePlan } from '../testSupport/examplePlan.fixture.js';
 import { withInputCheck } from './nodeInputCheck.js';
 
 let inFolder: string;

@@ -1,8 +1,8 @@
 /** Tests the transitions of the job statechart. */
 
 import { describe, expect, it } from 'vitest';
+import { TestJob } from '../testSupport/testJob.fixture.js';
 import { failureMessage } from './jobFailures.js';
-import { TestJob } from './testJob.fixture.js';
 
 describe('a job', () => {
   it('maps, then reduces, then publishes, then is done', () => {

@@ -1,10 +1,10 @@
 /** Tests retries of failed tasks and the skipping of bad records. */
 
 import { describe, expect, it } from 'vitest';
+import { TestJob } from '../testSupport/testJob.fixture.js';
 import { assignmentOf } from '../worker.js';
 import { failureMessage, skippedMax } from './jobFailures.js';
 import type { ByteRange } from './jobPlan.js';
-import { TestJob } from './testJob.fixture.js';
 
 const first = { from: 0, to: 10 };
 const second = { from: 10, to: 20 };

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { examplePlan } from './examplePlan.fixture.js';
+import { examplePlan } from '../testSupport/examplePlan.fixture.js';
 import { mapTaskCount, planLimits, splitOf, validateJobPlan } from './jobPlan.js';
 
 describe('a plan', () => {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { createActor } from 'xstate';
-import { examplePlan } from './examplePlan.fixture.js';
+import { examplePlan } from '../testSupport/examplePlan.fixture.js';
 import { job } from './job.js';
 import type { JobEvent } from './jobContext.js';
 import { jobProgress, leftOut } from './jobProgress.js';

@@ -12,7 +12,7 @@ import {
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { eventually } from '../../../properties/support/eventually.js';
+import { eventually } from '../../../properties/testSupport/eventually.js';
 import { JobFolder } from './jobFolder.js';
 import { JobRefused } from './jobRefused.js';
 import {

@@ -9,7 +9,7 @@ import type { ActorConnection } from '../../replicated/changes/followChanges.js'
 import type { JobSnapshot } from '../job/job.js';
 import { JobRefused } from '../job/jobRefused.js';
 import { boardAt, jobAt, mapReduceMachines } from '../mapReduceMachines.js';
-import { readOutputs } from '../outputs.fixture.js';
+import { readOutputs } from '../testSupport/outputs.fixture.js';
 import { watchState } from '../watchState.js';
 import { cancelJob } from './nodeCancelJob.js';
 import { createJobPlan, submit } from './nodeSubmit.js';

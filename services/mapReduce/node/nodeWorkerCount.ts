@@ -1,6 +1,9 @@
 /** Determines the default and the maximum number of worker processes. */
 import { availableParallelism } from 'node:os';
-import { type CgroupFileReader, lowestCgroupLimit } from '../../nodeCgroupLimits.js';
+import {
+  type CgroupFileReader,
+  lowestCgroupLimit,
+} from '../../operations/memory/nodeCgroupLimits.js';
 
 /** The most workers that one command or call may start. Each process needs its own memory. */
 export const workersMax = 256;

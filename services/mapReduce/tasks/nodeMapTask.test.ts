@@ -4,8 +4,8 @@ import path from 'node:path';
 import { afterAll, beforeEach, describe, expect, it } from 'vitest';
 import { type ContentsApp, type LinesApp, linesOf, type MapReduceApp } from '../job/app.js';
 import { type Assignment, RecordFailure } from '../job/assignment.js';
-import { examplePlan } from '../job/examplePlan.fixture.js';
 import { JobFolder } from '../job/jobFolder.js';
+import { examplePlan } from '../testSupport/examplePlan.fixture.js';
 import { CrashNote } from './nodeCrashNote.js';
 import { mapTask, type TaskEnvironment } from './nodeMapTask.js';
 

@@ -11,8 +11,8 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { Assignment } from '../job/assignment.js';
-import { examplePlan } from '../job/examplePlan.fixture.js';
 import { JobFolder } from '../job/jobFolder.js';
+import { examplePlan } from '../testSupport/examplePlan.fixture.js';
 import { publish } from './nodePublish.js';
 
 let folder: JobFolder;

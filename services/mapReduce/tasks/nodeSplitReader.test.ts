@@ -2,8 +2,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
-import { examplePlan } from '../job/examplePlan.fixture.js';
 import { mapTaskCount, splitOf } from '../job/jobPlan.js';
+import { examplePlan } from '../testSupport/examplePlan.fixture.js';
 import { readSplit } from './nodeSplitReader.js';
 
 const folder = mkdtempSync(path.join(tmpdir(), 'raftchart-'));

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { assign, createActor, fromPromise, setup, toPromise } from 'xstate';
-import { InstancesLog as Log } from '../instancesLog.fixture.js';
 import { limits } from '../sandbox/limits.js';
+import { charge, createActivityLog } from '../testSupport/activityLog.fixture.js';
+import { InstancesLog as Log } from '../testSupport/instancesLog.fixture.js';
 import { activity } from './activity.js';
-import { charge, createActivityLog } from './activityLog.fixture.js';
 
 describe('an activity', () => {
   it('is started only by the leader, once its claim is committed', () => {

@@ -2,12 +2,12 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Instances } from '../instances.js';
-import { InstancesLog as Log } from '../instancesLog.fixture.js';
 import type { OldInstance } from '../machineVersions.js';
 import { replicate } from '../replicate.js';
 import { limits } from '../sandbox/limits.js';
 import type { InstanceChanges } from '../state/instanceCommand.js';
-import { counter } from './changesCounter.fixture.js';
+import { counter } from '../testSupport/changesCounter.fixture.js';
+import { InstancesLog as Log } from '../testSupport/instancesLog.fixture.js';
 
 const query = { machine: 'm', key: 'k', watch: true } as const;
 

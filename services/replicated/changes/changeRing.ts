@@ -6,7 +6,7 @@
  * All watchers share the buffer, and a slow watcher never causes backpressure.
  */
 import type { EventObject } from 'xstate';
-import type { Shards } from '../../shardable/shardRanges.js';
+import type { Shards } from '../../sharding/shardable/shardRanges.js';
 import { pack } from '../packing/pack.js';
 import { parseState } from '../packing/packedState.js';
 import { limits } from '../sandbox/limits.js';

@@ -8,7 +8,7 @@ import type { Instances } from '../instances.js';
 import { pack } from '../packing/pack.js';
 import { replicate } from '../replicate.js';
 import type { InstanceChange, InstanceChanges } from '../state/instanceCommand.js';
-import { counter } from './changesCounter.fixture.js';
+import { counter } from '../testSupport/changesCounter.fixture.js';
 import type { InstanceUpdate } from './watchable.js';
 
 const query = { machine: 'm', key: 'k', watch: true } as const;

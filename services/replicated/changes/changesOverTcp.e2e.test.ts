@@ -4,12 +4,12 @@ import { assign, createActor, emit, setup, waitFor } from 'xstate';
 import { createClient } from '../../../actors/client/createClient.js';
 import { createServer, foundServer, type Server } from '../../../actors/server.js';
 import { memoryStore } from '../../../actors/store/memoryStore.js';
+import { loopback } from '../../../actors/testSupport/nodeTcpPair.fixture.js';
 import { systemClock } from '../../../actors/time/clock.js';
 import { tcpClientPort } from '../../../actors/transport/tcp/nodeTcpClient.js';
-import { loopback } from '../../../actors/transport/tcp/nodeTcpPair.fixture.js';
 import { tcpTransport } from '../../../actors/transport/tcp/nodeTcpTransport.js';
 import { freePorts } from '../../../cli/freePorts.js';
-import { hangTimeoutMs } from '../../../properties/support/eventually.js';
+import { hangTimeoutMs } from '../../../properties/testSupport/eventually.js';
 import { replicate } from '../replicate.js';
 
 const counter = setup({

@@ -1,14 +1,14 @@
 /** Describes each machine's chart, with the number of this server's instances in each state. */
 import type { AnyStateNode } from 'xstate';
 import { transitionsByEvent } from '../../../machines/xstateInternals.js';
-import type { InstanceViews } from '../instanceViews.js';
-import { summarize } from './listInstances.js';
 import type {
   ChartOutline,
   MachineOverview,
   OutlineState,
   OutlineTransition,
-} from './machineOverview.js';
+} from '../../operations/monitoring/machineOverview.js';
+import type { InstanceViews } from '../instanceViews.js';
+import { summarize } from './listInstances.js';
 import { scanInstances } from './scanInstances.js';
 
 /**

@@ -3,9 +3,9 @@ import { describe, expect, it } from 'vitest';
 import { createMachine } from 'xstate';
 import type { ActorConnection } from '../changes/followChanges.js';
 import type { Instances } from '../instances.js';
-import { InstancesLog } from '../instancesLog.fixture.js';
 import { replicate } from '../replicate.js';
 import { labelOf, SortedAddresses } from '../state/instanceIndex.js';
+import { InstancesLog } from '../testSupport/instancesLog.fixture.js';
 
 const chart = createMachine({
   initial: 'open',

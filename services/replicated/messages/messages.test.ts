@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { assign, enqueueActions, setup } from 'xstate';
-import { InstancesLog } from '../instancesLog.fixture.js';
 import { messageLimits } from '../state/outbox.js';
+import { InstancesLog } from '../testSupport/instancesLog.fixture.js';
 import { sendToInstance } from './sendToInstance.js';
 
 type PeerEvent =

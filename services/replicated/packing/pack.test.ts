@@ -1,6 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { decodeBase64, depthMax, encodeBase64, NotPackable, pack, unpack } from './pack.js';
+import { decodeBase64, encodeBase64 } from '../../../actors/wire/base64.js';
+import { depthMax, NotPackable, pack, unpack } from './pack.js';
 
 function throughJson(value: unknown): unknown {
   return unpack(JSON.parse(JSON.stringify(pack(value, 'context'))), 'context');

@@ -8,8 +8,8 @@
  */
 import { jsonCodec } from '../../../actors/applying/stateMachine.js';
 import { minOf } from '../../../machines/arrays.js';
-import type { ShardPiece } from '../../shardable/shardable.js';
-import type { Shards } from '../../shardable/shardRanges.js';
+import type { ShardPiece } from '../../sharding/shardable/shardable.js';
+import type { Shards } from '../../sharding/shardable/shardRanges.js';
 import { withAttemptFields } from '../activities/activityClaims.js';
 import type { ShardArrival } from '../changes/changeRing.js';
 import { instanceLine, parseInstanceLine, restoreRecord } from '../instancesSnapshot.js';

@@ -1,11 +1,15 @@
 /** Users of an ACL file, as a client sees them. */
 import { createHash } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
-import { checkRedisAuth } from '../../checkRedisAuth.js';
-import { localPort } from '../commandPort.contract.js';
+import { checkRedisAuth } from '../../process/checkRedisAuth.js';
+import { localPort } from '../../testSupport/commandPort.contract.js';
+import {
+  type FrontEndOptions,
+  type TestClient,
+  testFrontEnd,
+} from '../../testSupport/testClient.fixture.js';
 import { withSubcommands } from '../commands/command.js';
 import { redisCommands } from '../commands/commandTable.js';
-import { type FrontEndOptions, type TestClient, testFrontEnd } from '../testClient.fixture.js';
 
 const acl = [
   'user admin on >root ~* &* +@all',

@@ -1,8 +1,12 @@
 /** Blocking commands on two groups, whose requests take 1 ms in each direction. */
 import { describe, expect, it } from 'vitest';
-import { MovingGroups } from '../../groups/movingGroups.fixture.js';
 import { slotCount } from '../../store/keySlot.js';
-import { encodeWords, type TestClient, testFrontEnd } from '../testClient.fixture.js';
+import { MovingGroups } from '../../testSupport/movingGroups.fixture.js';
+import {
+  encodeWords,
+  type TestClient,
+  testFrontEnd,
+} from '../../testSupport/testClient.fixture.js';
 
 /** The key `b` is in the lower half of the slots, and `a` and `d` are in the upper half. */
 const upperHalf = { first: slotCount / 2, last: slotCount - 1 };

@@ -10,7 +10,7 @@
  * 2. For each key with waiters, a `KeyQueue` reads the key's state from the leader, and wakes as
  *    many waiters as the key has elements, in order of arrival.
  * 3. The queue then watches that state at a server of the group that answered
- *    (`../../server/keyWatches.ts`), and returns to step 2 when the watch ends. A watch is only a
+ *    (`../../process/server/keyWatches.ts`), and returns to step 2 when the watch ends. A watch is only a
  *    hint: it also ends when the slot moves, and after a short time.
  *
  * Invariants:

@@ -2,9 +2,9 @@ import { describe, expect, it } from 'vitest';
 import { latin1Bytes } from '../../protocol/latin1.js';
 import { errorReply } from '../../protocol/reply.js';
 import { keySlot } from '../../store/keySlot.js';
-import { localPort } from '../commandPort.contract.js';
+import { localPort } from '../../testSupport/commandPort.contract.js';
+import { type FrontEndOptions, testFrontEnd } from '../../testSupport/testClient.fixture.js';
 import type { SlotGroup, SlotMap } from '../slotMap.js';
-import { type FrontEndOptions, testFrontEnd } from '../testClient.fixture.js';
 
 const [first, second] = ['1'.repeat(40), '2'.repeat(40)];
 

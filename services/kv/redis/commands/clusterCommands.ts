@@ -3,7 +3,7 @@
  * leader of the group that owns the command's keys. Clients need not use them, because any process
  * can forward any command.
  */
-import { coalesceRanges, type Shards } from '../../../shardable/shardRanges.js';
+import { coalesceRanges, type Shards } from '../../../sharding/shardable/shardRanges.js';
 import { notAnInteger } from '../../protocol/errors.js';
 import { FieldReader } from '../../protocol/fields.js';
 import { latin1Bytes } from '../../protocol/latin1.js';

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { latin1Bytes } from '../../protocol/latin1.js';
-import { localPort } from '../commandPort.contract.js';
+import { localPort } from '../../testSupport/commandPort.contract.js';
+import { type FrontEndOptions, testFrontEnd } from '../../testSupport/testClient.fixture.js';
 import type { Subscriber } from '../pubSub/pubSub.js';
-import { type FrontEndOptions, testFrontEnd } from '../testClient.fixture.js';
 import { withSubcommands } from './command.js';
 import { findCommand, redisCommands } from './commandTable.js';
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { localPort } from '../commandPort.contract.js';
+import { localPort } from '../../testSupport/commandPort.contract.js';
+import { type FrontEndOptions, testFrontEnd } from '../../testSupport/testClient.fixture.js';
 import type { ProcessAdmin, ServerAdmin } from '../commandPort.js';
-import { type FrontEndOptions, testFrontEnd } from '../testClient.fixture.js';
 
 /** A client of a fake server that records admin commands, and fails them with `error` if given. */
 function client(error?: string, options?: FrontEndOptions) {

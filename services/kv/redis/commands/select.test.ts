@@ -1,7 +1,7 @@
 /** A client that ignores a rejected SELECT must not use database 0 in place of its own. */
 import { describe, expect, it } from 'vitest';
-import { localPort } from '../commandPort.contract.js';
-import { type FrontEndOptions, testFrontEnd } from '../testClient.fixture.js';
+import { localPort } from '../../testSupport/commandPort.contract.js';
+import { type FrontEndOptions, testFrontEnd } from '../../testSupport/testClient.fixture.js';
 import { noKeys } from './command.js';
 import { redisCommands } from './commandTable.js';
 

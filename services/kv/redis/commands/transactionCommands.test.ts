@@ -1,7 +1,11 @@
 /** MULTI, EXEC and WATCH, with replies worded as in Redis 7. */
 import { describe, expect, it } from 'vitest';
-import { localPort } from '../commandPort.contract.js';
-import { encodeWords, type FrontEndOptions, testFrontEnd } from '../testClient.fixture.js';
+import { localPort } from '../../testSupport/commandPort.contract.js';
+import {
+  encodeWords,
+  type FrontEndOptions,
+  testFrontEnd,
+} from '../../testSupport/testClient.fixture.js';
 
 function clients(options: FrontEndOptions = {}) {
   const port = localPort();

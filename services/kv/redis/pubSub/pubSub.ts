@@ -10,7 +10,7 @@
  * 1. The store finds the registrations that match, and emits an event
  *    (`../../store/commands/pubSubCommands.ts`).
  * 2. Every server of the group appends the message to a queue for each of them
- *    (`../../server/messageFeed.ts`).
+ *    (`../../process/server/messageFeed.ts`).
  * 3. The process long-polls one server of each group, its own if it has one (`groupLink.ts`).
  * 4. This file passes the message to the connections.
  *

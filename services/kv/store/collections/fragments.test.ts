@@ -1,8 +1,8 @@
 /** Large collections in snapshots and moves. */
 import { createHash } from 'node:crypto';
 import { expect, it } from 'vitest';
-import { fill, numbers, typeNames } from '../commands/collections/transcript.fixture.js';
-import { TestStore } from '../commands/testStore.fixture.js';
+import { TestStore } from '../../testSupport/testStore.fixture.js';
+import { fill, numbers, typeNames } from '../../testSupport/transcript.fixture.js';
 import { keyHash } from '../keySlot.js';
 import { hasCollections } from '../migratedRecords.js';
 

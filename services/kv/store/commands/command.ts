@@ -6,7 +6,7 @@
  * Each of their encodings is an `Operation`, and `encodedCommand` maps command names to it.
  */
 import type { Steps } from '../../../../actors/applying/slicing.js';
-import type { Shards } from '../../../shardable/shardRanges.js';
+import type { Shards } from '../../../sharding/shardable/shardRanges.js';
 import { wrongArity } from '../../protocol/errors.js';
 import { FieldReader } from '../../protocol/fields.js';
 import { latin1, latin1Bytes } from '../../protocol/latin1.js';

@@ -1,7 +1,8 @@
 /** What the store and the routing derive from the command table. */
 import { describe, expect, it } from 'vitest';
-import { encodeShardOrder, type ShardOrder } from '../../../shards/controlCommands.js';
+import { encodeShardOrder, type ShardOrder } from '../../../sharding/shards/controlCommands.js';
 import { latin1Bytes } from '../../protocol/latin1.js';
+import { TestStore } from '../../testSupport/testStore.fixture.js';
 import { keySlot } from '../keySlot.js';
 import { commandFromFields, operation } from '../kvCommand.js';
 import { decodeRedirect, slotsOf } from '../slots.js';
@@ -9,7 +10,6 @@ import { TransactionEncoder } from '../transactionEncoder.js';
 import { constantWork, defineCommand, oneKey, zeroReply } from './command.js';
 import { storeCommandsByName } from './commandTable.js';
 import { mayHaveLongReply, requestKindOf } from './commandTraits.js';
-import { TestStore } from './testStore.fixture.js';
 
 const encode = (line: string | readonly string[]) => new TestStore().encode(line) as Uint8Array;
 

@@ -1,6 +1,6 @@
 /** Looks up the properties of an encoded command that pipelining, routing and the log depend on. */
 import { commandKindOf } from '../../../../actors/applying/stateMachine.js';
-import { decodeShardOrder } from '../../../shards/controlCommands.js';
+import { decodeShardOrder } from '../../../sharding/shards/controlCommands.js';
 import { MalformedDataError } from '../../protocol/fields.js';
 import type { Keyspace } from '../keyspace.js';
 import {

@@ -10,7 +10,7 @@ import { constantWork, type Operation, oneKey } from './command.js';
 import { readArgument } from './encodedFields.js';
 
 export const keyStateOpcode = 245;
-/** The opcode of a key watch. `../../server/keyWatches.ts` handles it, not the store. */
+/** The opcode of a key watch. `../../process/server/keyWatches.ts` handles it, not the store. */
 export const keyWatchOpcode = 248;
 
 export interface KeyState {

@@ -1,6 +1,6 @@
 /** Operations on the whole keyspace or on slot ranges. */
 import type { Steps } from '../../../../actors/applying/slicing.js';
-import type { Shards } from '../../../shardable/shardRanges.js';
+import type { Shards } from '../../../sharding/shardable/shardRanges.js';
 import { ArrayBuilder } from '../../protocol/arrayBuilder.js';
 import { globFilter } from '../../protocol/globMatch.js';
 import { latin1 } from '../../protocol/latin1.js';

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { expectTranscript } from './collections/transcript.fixture.js';
-import { TestStore } from './testStore.fixture.js';
+import { TestStore } from '../../testSupport/testStore.fixture.js';
+import { expectTranscript } from '../../testSupport/transcript.fixture.js';
 
 it('returns the longest common subsequence, its length or its ranges', () => {
   expectTranscript([

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { fill } from './collections/transcript.fixture.js';
-import { TestStore } from './testStore.fixture.js';
+import { TestStore } from '../../testSupport/testStore.fixture.js';
+import { fill } from '../../testSupport/transcript.fixture.js';
 
 it.each([
   ['hash', 'hashtable'],

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { latin1Bytes } from '../../protocol/latin1.js';
 import { sha1Hex } from '../../protocol/sha1.js';
+import { plainReply, TestStore } from '../../testSupport/testStore.fixture.js';
 import { commandFromFields, operation } from '../kvCommand.js';
 import { TransactionEncoder } from '../transactionEncoder.js';
 import { encodeUpdate } from './pubSubCommands.js';
-import { plainReply, TestStore } from './testStore.fixture.js';
 
 const shaOf = (source: string) => sha1Hex(latin1Bytes(source));
 const evaluate = (store: TestStore, source: string, ...rest: string[]) =>

@@ -1,7 +1,12 @@
 /** The commands on lists. The transcripts were recorded with Redis 7.0. */
 import { expect, it } from 'vitest';
-import { TestStore } from '../testStore.fixture.js';
-import { expectTranscript, fill, numbers, wrongType } from './transcript.fixture.js';
+import { TestStore } from '../../../testSupport/testStore.fixture.js';
+import {
+  expectTranscript,
+  fill,
+  numbers,
+  wrongType,
+} from '../../../testSupport/transcript.fixture.js';
 
 it('pushes and pops at both ends', () => {
   expectTranscript([

@@ -1,7 +1,7 @@
 /** SORT. The transcripts were recorded with Redis 7.0. */
 import { expect, it } from 'vitest';
-import { TestStore } from '../testStore.fixture.js';
-import { expectTranscript, wrongType } from './transcript.fixture.js';
+import { TestStore } from '../../../testSupport/testStore.fixture.js';
+import { expectTranscript, wrongType } from '../../../testSupport/transcript.fixture.js';
 
 it('sorts by number or by text', () => {
   expectTranscript([

@@ -1,7 +1,13 @@
 /** The commands on sorted sets. The transcripts were recorded with Redis 7.0. */
 import { expect, it } from 'vitest';
-import { TestStore } from '../testStore.fixture.js';
-import { expectTranscript, fill, numbers, scanAll, wrongType } from './transcript.fixture.js';
+import { TestStore } from '../../../testSupport/testStore.fixture.js';
+import {
+  expectTranscript,
+  fill,
+  numbers,
+  scanAll,
+  wrongType,
+} from '../../../testSupport/transcript.fixture.js';
 
 it('adds members under conditions', () => {
   expectTranscript([

@@ -1,7 +1,7 @@
 /** The commands on streams. The transcripts were recorded with Redis 7.0. */
 import { expect, it } from 'vitest';
-import { TestStore } from '../testStore.fixture.js';
-import { expectTranscript, fill, wrongType } from './transcript.fixture.js';
+import { TestStore } from '../../../testSupport/testStore.fixture.js';
+import { expectTranscript, fill, wrongType } from '../../../testSupport/transcript.fixture.js';
 
 it('assigns and checks ids', () => {
   expectTranscript([

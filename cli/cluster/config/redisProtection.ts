@@ -1,0 +1,34 @@
+/** Converts the command-line options that secure the Redis port into server options. */
+import { tlsFiles } from '../../../actors/transport/tcp/nodeTls.js';
+import { loadRedisUsers } from '../../../services/kv/process/checkRedisAuth.js';
+import { aclFile } from '../../../services/kv/process/nodeAclFile.js';
+import type { KvServerOptions } from '../../../services/kv/process/server/kvServerOptions.js';
+import { loadRedisTls } from '../../../services/kv/redis/nodeRedisTls.js';
+import { throwAsCliError } from '../../cliError.js';
+import type { RedisProtectionOptions } from '../client/redisOptions.js';
+
+interface CommandOptions extends RedisProtectionOptions {
+  readonly redis?: { readonly host: string };
+  readonly password?: string;
+  readonly redisWithoutPassword?: boolean;
+}
+
+/** Loads the user and TLS files now. Throws a `CliError` if a server could not start with them. */
+export function loadRedisProtection(
+  options: CommandOptions,
+): Pick<KvServerOptions, 'password' | 'acl' | 'redisTls' | 'noPasswordBeyondLoopback'> {
+  const { redisTlsCert: cert, redisTlsKey: key = '', redisTlsClientCa: clientCa } = options;
+  const protection = {
+    password: options.password,
+    acl: options.aclFile === undefined ? undefined : aclFile(options.aclFile),
+    redisTls: cert === undefined ? undefined : tlsFiles({ cert, key, clientCa }),
+    noPasswordBeyondLoopback: options.redisWithoutPassword,
+  };
+  try {
+    loadRedisUsers({ ...protection, redisHost: options.redis?.host });
+    if (protection.redisTls !== undefined) loadRedisTls(protection.redisTls, () => {});
+  } catch (error) {
+    throwAsCliError(error);
+  }
+  return protection;
+}

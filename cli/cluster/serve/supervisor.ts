@@ -1,0 +1,112 @@
+/**
+ * Connects a `serve` process to its supervisor, which is either the terminal or the parent `start`
+ * process. The supervisor receives the server's reports and tells it when to stop.
+ */
+import process from 'node:process';
+import type { Address } from '../../../actors/transport/address.js';
+import type { ServerId } from '../../../machines/entry.js';
+import { StateChangeTracker } from '../../../services/operations/monitoring/eventLogging.js';
+import type {
+  LogFormat,
+  LogLevel,
+  LogRecord,
+} from '../../../services/operations/monitoring/logger.js';
+import { nodeLogger } from '../../../services/operations/monitoring/nodeLogging.js';
+import { addressText } from '../../optionValues.js';
+import type { ServerMessage, SupervisorCommand } from './supervisorMessages.js';
+
+/** How a server stops: `handOver` transfers leadership first, and `now` does not. */
+export type StopMode = 'handOver' | 'now';
+
+export interface Supervisor {
+  report(report: ServerMessage): void;
+  /** Calls `stop` when the server should stop, possibly more than once. */
+  onStopRequest(stop: (mode: StopMode) => void): void;
+  close(): void;
+}
+
+/**
+ * A signal that arrives within this time of the first signal counts as a duplicate. Duplicates
+ * occur because the terminal signals both npm and npm's children, and npm then forwards the signal
+ * to the children.
+ */
+const duplicateSignalWindowMs = 300;
+
+export interface LogFlags {
+  readonly logFormat?: LogFormat;
+  readonly logLevel?: LogLevel;
+}
+
+type ServeLogOptions = LogFlags & { readonly cluster: string; readonly redis: Address };
+
+/**
+ * Returns a supervisor that logs the server's reports. State changes go to stdout, and everything
+ * else to stderr. The first signal stops the server gracefully, and a second one exits immediately.
+ */
+export function terminalSupervisor(options: ServeLogOptions, id: () => ServerId): Supervisor {
+  const { cluster, redis, logFormat: format, logLevel: level } = options;
+  const clientsText = `Redis clients on ${addressText(redis)}`;
+  const states = new StateChangeTracker();
+  const logger = nodeLogger({
+    format,
+    level,
+    sourceOf({ server, group, isProcessWide }) {
+      const name = `server ${server} of cluster ${cluster} (${clientsText})`;
+      return (states.hasSeveralGroups || group !== cluster) && !isProcessWide
+        ? `${name}: ${group}`
+        : name;
+    },
+    write: (line, { isState }) => (isState === true ? console.log(line) : console.error(line)),
+  });
+  const logForProcess = (record: Pick<LogRecord, 'level' | 'message' | 'isState'>) =>
+    logger.log({ server: id(), group: cluster, isProcessWide: true, ...record });
+  return {
+    report(report) {
+      if (report.type === 'log') logger.log(report.record);
+      else if (report.type === 'status')
+        for (const record of states.changesIn(report.groups)) logger.log(record);
+      else if (report.type === 'listening')
+        logForProcess({ level: 'info', message: 'up; Ctrl-C stops it', isState: true });
+    },
+    onStopRequest(stop) {
+      let firstSignalMs: number | undefined;
+      const onSignal = (): void => {
+        firstSignalMs ??= performance.now();
+        if (performance.now() - firstSignalMs < duplicateSignalWindowMs) return stop('handOver');
+        const message = 'exiting immediately; requests in flight may still take effect';
+        logForProcess({ level: 'error', message });
+        process.exit(1);
+      };
+      for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, onSignal);
+    },
+    close: () => logger.flush(),
+  };
+}
+
+/** Reports to `start` over IPC. The server stops if the parent process exits. */
+export function ipcSupervisor(server: ServerId, group: string): Supervisor {
+  const report = (message: ServerMessage): void => {
+    if (process.connected) process.send?.(message, undefined, undefined, () => {});
+  };
+  process.on('warning', ({ message }) => {
+    const record = { server, group, about: 'node', message, isProcessWide: true };
+    report({ type: 'log', record: { ...record, level: 'warn' } });
+  });
+  return {
+    report,
+    onStopRequest(stop) {
+      // Ignore these signals: the terminal sends them to the whole process group, but the parent
+      // process decides the order in which the servers stop.
+      for (const signal of ['SIGINT', 'SIGHUP'] as const) process.on(signal, () => {});
+      process.on('SIGTERM', () => stop('handOver'));
+      process.on('message', (command: SupervisorCommand) => {
+        if (command.type === 'stop') stop('now');
+      });
+      process.on('disconnect', () => stop('now'));
+      if (!process.connected) stop('now');
+    },
+    close() {
+      if (process.connected) process.disconnect();
+    },
+  };
+}

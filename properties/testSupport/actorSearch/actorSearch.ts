@@ -1,0 +1,134 @@
+/**
+ * The random search of replicated actors. Sharded instances exchange messages, invoke children, run
+ * activities and are upgraded twice, under the faults and moves of `raftchart simulate --groups`.
+ *
+ * Parts:
+ * - `messagingMachines.ts`: the machines, in three versions.
+ * - `peerObserver.ts`: reads each instance after every entry, and records activity attempts.
+ * - `actorLaws.ts`: the invariants, each with the situations that must sometimes occur.
+ * - `../../mutants/replicated.ts`: bugs that this search must find.
+ *
+ * Each group is upgraded at its own time, so that shards move between versions. In half of the
+ * runs, every record of a move gets a chunk of its own.
+ *
+ * Limits: no group is lost, because its instances would be lost with it. The clients use the router
+ * of `ShardedClient` and raw commands, because the simulator cannot run the promises of `actor`.
+ */
+import * as fc from 'fast-check';
+import { shardOf } from '../../../services/replicated/sharding/shardsOfRequest.js';
+import type { SendCommand } from '../../../services/replicated/state/instanceCommand.js';
+import { shardCount } from '../../../services/replicated/state/shardMapping.js';
+import { sharded } from '../../../services/sharding/shards/sharded.js';
+import { GroupClient } from '../../../sim/groups/groupClients.js';
+import type { GroupLoadItem, GroupsSchedule } from '../../../sim/groups/groupsSchedule.js';
+import { simulateGroups } from '../../../sim/groups/simulatedGroups.js';
+import type { Workload, WorkloadContext } from '../../../sim/groups/workload.js';
+import type { Run } from '../../../sim/run.js';
+import { exactClock } from '../../../sim/time/exactClock.js';
+import { moveLaws, statusView } from '../../laws/shards/moveLaws.js';
+import type { Case } from '../../search/campaign.js';
+import { clusterFaults, draftTime } from '../../shards/clusterFaults.js';
+import { snapshotSituations } from '../../shards/groupSituations.js';
+import {
+  MachineWorkload,
+  type MachineWorkloadOptions,
+  operatorLoad,
+} from '../../shards/machineWorkload.js';
+import { perGroupLaws } from '../../shards/runShardSchedule.js';
+import { actorLaws } from './actorLaws.js';
+import { peerKeys, peerMachines } from './messagingMachines.js';
+import { PeerObserver } from './peerObserver.js';
+
+type Requests = readonly unknown[];
+
+const groups = ['g1', 'g2', 'g3'];
+const clientCount = 5;
+const upgradeClientId = 8;
+
+export function actorSchedules(): fc.Arbitrary<GroupsSchedule<Requests>> {
+  const busyShards = peerKeys.map((key) => shardOf('peer', key));
+  const cluster = clusterFaults({ groups, shardCount, busyShards, mayRecover: false });
+  const key = fc.constantFrom(...peerKeys);
+  const workRequest = fc.record({
+    time: draftTime(),
+    client: fc.nat(clientCount - 1),
+    key,
+    route: fc.array(key, { minLength: 1, maxLength: 3 }),
+    // Draw from few job ids, so that some events are duplicates of much earlier ones.
+    job: fc.nat(11),
+  });
+  const upgrade = fc.record({
+    time: draftTime(),
+    group: fc.constantFrom(...groups),
+    release: fc.constantFrom(2, 2, 3),
+  });
+  const parts = fc.tuple(
+    cluster,
+    fc.array(workRequest, { minLength: 20, maxLength: 50, size: 'max' }),
+    fc.array(upgrade, { maxLength: 6, size: 'max' }),
+  );
+  return parts.map(([drawnFaults, workRequests, upgrades]) => {
+    const { schedule, timeOf } = drawnFaults;
+    const load: GroupLoadItem<Requests>[] = [
+      ...operatorLoad(drawnFaults),
+      ...upgrades.map(({ time, group, release }) => {
+        const command = [{ duty: 'upgrade', release, since: 0 }];
+        return { at: timeOf(time), client: upgradeClientId, group, command };
+      }),
+      ...workRequests.map(({ time, client, key: to, route, job }) => {
+        const id = `job${job}`;
+        const events = [{ type: 'work', job: id, route }];
+        const command: SendCommand = { duty: 'send', machine: 'peer', key: to, id, events };
+        return { at: timeOf(time), client, command: [command] };
+      }),
+    ];
+    return { ...schedule, losses: [], load: load.sort((a, b) => a.at - b.at) };
+  });
+}
+
+/** Runs one case to its end, or to the first violation. */
+export function playActors({ schedule, seed }: Case<Requests>): Run {
+  const observer = new PeerObserver();
+  const machines = new Map(
+    groups.map((group) => [group, peerMachines(observer.executorIn(group))]),
+  );
+  const chunkBytesMax = seed % 2 === 0 ? Number.POSITIVE_INFINITY : 1;
+  const view = statusView(shardCount);
+  const options = { machine: machines.get('g1')!(), model: undefined, batching: seed % 4 < 2 };
+  return simulateGroups({
+    schedule: schedule as GroupsSchedule<Requests>,
+    seed,
+    stateMachine({ group, id, execute }) {
+      const machine = machines.get(group)!(id, { isSimulated: true });
+      const isFirst = group === groups[0];
+      // Start the log at version 1, as if the newer versions had been deployed afterwards.
+      const entry = { index: 0, term: 0, at: 0, random: () => 0 };
+      if (isFirst) machine.apply({ duty: 'upgrade', release: 1 } as never, entry);
+      const inspectable = observer.wrap(machine, chunkBytesMax);
+      return sharded(inspectable, { group, isFirst, neighbours: { execute } });
+    },
+    workload: (context) => createWorkload(options, context),
+    laws: [...perGroupLaws, snapshotSituations],
+    groupsLaws: [...actorLaws(observer), ...moveLaws(view)],
+  });
+}
+
+/** Creates the clients of `MachineWorkload`, plus one that sends upgrades to a given group. */
+function createWorkload(options: MachineWorkloadOptions, context: WorkloadContext): Workload {
+  const workload = new MachineWorkload(options, context);
+  const [clock, timeoutMs] = [exactClock(context.clock), 2_000];
+  const client = new GroupClient({
+    client: upgradeClientId,
+    groups: context.groups,
+    clock,
+    timeoutMs,
+  });
+  return {
+    history: workload.history,
+    laws: workload.laws,
+    request(item: GroupLoadItem<Requests>) {
+      if (item.group === undefined) workload.request(item);
+      else client.send(item.group, 'command', item.command![0], () => {});
+    },
+  };
+}

@@ -1,0 +1,189 @@
+/**
+ * Defines the replicated machines that `actorSearch.ts` tests, in three versions. A peer does one
+ * job for each `work` event: it waits for a deadline, then invokes a child, which waits too and
+ * then runs an activity. Peers send each other numbered messages, called notes. Each version has
+ * different delays, and version 2 renames a state that has a timer.
+ */
+import { type AnyStateMachine, assign, createMachine, sendParent } from 'xstate';
+import { activity } from '../../../services/replicated/activities/activity.js';
+import type { ActivityExecutor } from '../../../services/replicated/activities/activityRunner.js';
+import type { Migrate } from '../../../services/replicated/machineVersions.js';
+import { sendToInstance } from '../../../services/replicated/messages/sendToInstance.js';
+import {
+  activityExecutorOption,
+  type Replicated,
+  replicate,
+} from '../../../services/replicated/replicate.js';
+
+export const peerKeys = ['a', 'b', 'c', 'd', 'e', 'f'] as const;
+
+/** For each machine version: the name of the state with a timer, and the timer delays. */
+export const peerVersions = {
+  1: { timedState: 'waiting', peerDelayMs: 150, childDelayMs: 40 },
+  2: { timedState: 'pausing', peerDelayMs: 60, childDelayMs: 120 },
+  3: { timedState: 'pausing', peerDelayMs: 240, childDelayMs: 20 },
+} as const;
+
+export type PeerVersion = keyof typeof peerVersions;
+
+/** Asks a peer to do a job. The peer sends a message along `route` at the start and at the end. */
+export interface WorkEvent {
+  readonly type: 'work';
+  readonly job: string;
+  readonly route: readonly string[];
+}
+
+export interface PeerContext {
+  readonly key: string;
+  readonly jobs: readonly WorkEvent[];
+  /** For each finished job, the output of its activity, which is the attempt's fencing token. */
+  readonly tokens: readonly number[];
+  /** The number of `paying` events that this peer has received from its child actors. */
+  readonly announced: number;
+  /** The log time at which the peer entered its state. */
+  readonly enteredMs: number;
+  /** The number of `note` messages sent to each peer. */
+  readonly sent: Readonly<Record<string, number>>;
+  /** The sequence numbers of the `note` messages from each peer, in arrival order. */
+  readonly received: Readonly<Record<string, readonly number[]>>;
+}
+
+export interface ChildContext {
+  /** The input of the activity: the peer's key and the position of the job. */
+  readonly invocation: string;
+  readonly enteredMs: number;
+  readonly token?: number;
+}
+
+export function invocationOf(key: string, position: number): string {
+  return `${key}${position}`;
+}
+
+interface PeerArgs {
+  readonly context: PeerContext;
+  readonly event: any;
+}
+
+const pay = activity(() => Promise.reject(new Error('the search replaces this function')), {
+  retry: { attempts: 1_000, delayMs: 20, factor: 1 },
+  timeoutMs: 200,
+  concurrency: 2,
+});
+
+function createChild(version: PeerVersion): AnyStateMachine {
+  return createMachine(
+    {
+      context: ({ input }: { readonly input: unknown }): ChildContext => ({
+        invocation: input as string,
+        enteredMs: Date.now(),
+      }),
+      initial: 'preparing',
+      states: {
+        preparing: { after: { [peerVersions[version].childDelayMs]: 'paying' } },
+        paying: {
+          entry: sendParent({ type: 'paying' }),
+          invoke: {
+            id: 'pay',
+            src: 'pay',
+            input: ({ context }) => context.invocation,
+            onDone: { target: 'paid', actions: assign({ token: ({ event }) => event.output }) },
+          },
+        },
+        paid: { type: 'final' },
+      },
+      output: ({ context }) => context.token,
+    },
+    { actors: { pay } },
+  );
+}
+
+/** Returns the actions that send a numbered `note` message to the first peer of a route. */
+function sendNote(routeOf: (args: PeerArgs) => readonly string[]): any[] {
+  const to = (args: PeerArgs) => routeOf(args)[0]!;
+  const numberOf = (args: PeerArgs) => (args.context.sent[to(args)] ?? 0) + 1;
+  return [
+    sendToInstance('peer', to, (args: PeerArgs) => ({
+      type: 'note',
+      from: args.context.key,
+      number: numberOf(args),
+      route: routeOf(args).slice(1),
+    })),
+    assign((args: PeerArgs) => ({ sent: { ...args.context.sent, [to(args)]: numberOf(args) } })),
+  ];
+}
+
+function createPeer(version: PeerVersion): AnyStateMachine {
+  const { timedState, peerDelayMs } = peerVersions[version];
+  const update = (change: (args: PeerArgs) => Partial<PeerContext>): any => assign(change);
+  const passNote = sendNote(({ event }) => event.route);
+  const receive = update(({ context: { received }, event: { from, number } }) => ({
+    received: { ...received, [from]: [...(received[from] ?? []), number] },
+  }));
+  return createMachine(
+    {
+      context: ({ input }: { readonly input: unknown }): PeerContext => ({
+        key: (input as { readonly key: string }).key,
+        jobs: [],
+        tokens: [],
+        announced: 0,
+        enteredMs: 0,
+        sent: {},
+        received: {},
+      }),
+      initial: 'idle',
+      on: {
+        work: {
+          actions: [
+            update(({ context, event }) => ({ jobs: [...context.jobs, event] })),
+            ...passNote,
+          ],
+        },
+        note: [
+          { guard: ({ event }) => event.route.length > 0, actions: [receive, ...passNote] },
+          { actions: receive },
+        ],
+        paying: { actions: update(({ context }) => ({ announced: context.announced + 1 })) },
+      },
+      states: {
+        idle: {
+          always: {
+            guard: ({ context }) => context.tokens.length < context.jobs.length,
+            target: timedState,
+          },
+        },
+        [timedState]: {
+          entry: update(() => ({ enteredMs: Date.now() })),
+          after: { [peerDelayMs]: 'working' },
+        },
+        working: {
+          invoke: {
+            id: 'child',
+            src: 'child',
+            input: ({ context }) => invocationOf(context.key, context.tokens.length),
+            onDone: {
+              target: 'idle',
+              actions: [
+                ...sendNote(({ context }) => context.jobs[context.tokens.length]!.route),
+                update(({ context, event }) => ({ tokens: [...context.tokens, event.output] })),
+              ],
+            },
+          },
+        },
+      },
+    },
+    { actors: { child: createChild(version) } },
+  );
+}
+
+const charts = { 1: createPeer(1), 2: createPeer(2), 3: createPeer(3) };
+
+const migrate: Migrate = (old) =>
+  old.value === peerVersions[1].timedState ? { ...old, value: peerVersions[2].timedState } : old;
+
+/** Returns all three versions. `executor` runs the activities. */
+export function peerMachines(executor: ActivityExecutor): Replicated<any> {
+  const options = { compareEveryMs: 200, [activityExecutorOption]: executor };
+  const first = replicate({ peer: charts[1] }, options);
+  const second = replicate({ peer: charts[2] }, { ...options, version: 2, before: first, migrate });
+  return replicate({ peer: charts[3] }, { ...options, version: 3, before: second, migrate });
+}

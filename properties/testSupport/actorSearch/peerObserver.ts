@@ -1,0 +1,124 @@
+/** Records the instances and activity attempts that the invariants of replicated actors check. */
+import type { ActivityCall } from '../../../services/replicated/activities/activity.js';
+import type { ActivityExecutor } from '../../../services/replicated/activities/activityRunner.js';
+import { parseInstanceLine } from '../../../services/replicated/instancesSnapshot.js';
+import { type PackedState, parseState } from '../../../services/replicated/packing/packedState.js';
+import { shardOf } from '../../../services/replicated/sharding/shardsOfRequest.js';
+import type { Instance } from '../../../services/replicated/state/instance.js';
+import { boundMembers } from '../../../services/sharding/shardable/delegateMembers.js';
+import type { Shardable } from '../../../services/sharding/shardable/shardable.js';
+import { rangeContaining } from '../../../services/sharding/shardable/shardRanges.js';
+import type { ShardedStateMachine } from '../../../services/sharding/shards/sharded.js';
+import type { AppliedInGroup } from '../../../sim/groups/groupsLaw.js';
+import { type PeerContext, peerKeys } from './messagingMachines.js';
+
+type AnyShardable = Shardable<any, any, any, any>;
+
+/** The stored form of one `peer` instance, with the group that serves it. */
+export interface Peer extends Omit<Instance, 'digest'> {
+  readonly key: string;
+  readonly group: string;
+  readonly state: PackedState;
+  readonly context: PeerContext;
+}
+
+export interface Attempt extends Pick<ActivityCall<string>, 'input' | 'id' | 'attempt' | 'token'> {
+  readonly group: string;
+}
+
+/** The accessors that the observer adds to a server's state machine. */
+interface Inspectable {
+  readonly inspect: {
+    /** Exports a peer as a shard move would. Returns the header line and the instance's line. */
+    linesOf(key: string): readonly [header: string, instance: string | undefined];
+    logTimeMs(): number;
+  };
+}
+
+const decoder = new TextDecoder();
+
+export class PeerObserver {
+  readonly peers = new Map<string, Peer>();
+  /** The attempts that have begun, by the input of their activity. */
+  readonly attempts = new Map<string, Attempt[]>();
+  /** The log time of each group's latest entry, in ms. */
+  readonly logTimesMs = new Map<string, number>();
+  /** The version of the machines in each group's log. */
+  readonly releases = new Map<string, number>();
+  /** The number of chunks that shard moves have sent, not counting the last chunk of each move. */
+  partialChunks = 0;
+  /** The peers that changed in the latest call of `record`, each with its previous state. */
+  changes: readonly (readonly [peer: Peer, previous: Peer | undefined])[] = [];
+  readonly #lastIndexes = new Map<string, number>();
+  readonly #lines = new Map<string, string>();
+
+  /** Returns an executor whose attempts take up to 120 ms. Some fail, and some hang. */
+  executorIn(group: string): ActivityExecutor {
+    return (_, call, done, clock) => {
+      const { input, id, attempt, token } = call as ActivityCall<string>;
+      const attempts = this.attempts.get(input) ?? [];
+      this.attempts.set(input, [...attempts, { input, id, attempt, token, group }]);
+      const kind = attempt > 3 ? undefined : (['fails', 'hangs'] as const)[token % 8];
+      if (kind === 'hangs') return;
+      // An aborted attempt still reports its outcome, which must be ignored.
+      clock.schedule(1 + ((token * 37) % 120), () =>
+        done(kind === 'fails' ? { error: new Error('declined') } : { output: token }),
+      );
+    };
+  }
+
+  /** Makes a state machine inspectable, and limits the chunks of its moves to `chunkBytesMax`. */
+  wrap(machine: AnyShardable, chunkBytesMax: number): AnyShardable & Inspectable {
+    let logTimeMs = 0;
+    return {
+      ...boundMembers(machine),
+      apply(command, entry) {
+        logTimeMs = entry.at;
+        return machine.apply(command, entry);
+      },
+      tick(atMs, index) {
+        logTimeMs = atMs;
+        machine.tick!(atMs, index);
+      },
+      give: (shards, from, bytesMax) => {
+        const chunk = machine.give(shards, from, Math.min(bytesMax, chunkBytesMax));
+        if (chunk.next !== undefined) this.partialChunks++;
+        return chunk;
+      },
+      inspect: {
+        logTimeMs: () => logTimeMs,
+        linesOf(key) {
+          const shard = shardOf('peer', key);
+          // A chunk always holds at least one record. Here that is the shard's only peer.
+          const { piece } = machine.give({ first: shard, last: shard }, undefined, 1);
+          const [header, line] = decoder.decode(piece).split('\n');
+          return [header!, line?.startsWith('[') === true ? line : undefined];
+        },
+      },
+    };
+  }
+
+  /** Updates a group's recorded peers. Does nothing if another server applied the entry first. */
+  record({ group, index, machine }: AppliedInGroup): void {
+    this.changes = [];
+    if (index <= (this.#lastIndexes.get(group) ?? 0)) return;
+    this.#lastIndexes.set(group, index);
+    const { inspect } = machine as unknown as Inspectable;
+    const { owned, open } = (machine as ShardedStateMachine<any, any, any, any>).shardStatus();
+    this.logTimesMs.set(group, inspect.logTimeMs());
+    this.changes = peerKeys.flatMap((key) => {
+      const shard = shardOf('peer', key);
+      if (!rangeContaining(owned, shard) || rangeContaining(open, shard)) return [];
+      const [header, line] = inspect.linesOf(key);
+      this.releases.set(group, (JSON.parse(header) as Pick<Instance, 'release'>).release);
+      if (line === undefined || line === this.#lines.get(key)) return [];
+      const instance = parseInstanceLine(line);
+      const state = parseState(instance.text);
+      const context = state.context as unknown as PeerContext;
+      const [peer, previous] = [{ ...instance, key, group, state, context }, this.peers.get(key)];
+      this.#lines.set(key, line);
+      this.peers.set(key, peer);
+      return [[peer, previous] as const];
+    });
+  }
+}

@@ -1,0 +1,68 @@
+/** Loads the Redis users, and checks that other machines cannot connect without a password. */
+import { isLoopback } from '../../../actors/transport/address.js';
+import {
+  type AclUsers,
+  defaultUserName,
+  fromBytewise,
+  parseAclFile,
+  toBytewise,
+  usersWithPassword,
+} from '../redis/access/aclFile.js';
+import { withSubcommands } from '../redis/commands/command.js';
+import { redisCommands } from '../redis/commands/commandTable.js';
+
+interface RedisAuthOptions {
+  readonly redisHost?: string | undefined;
+  readonly password?: string | undefined;
+  readonly acl?: string | (() => string) | undefined;
+  readonly noPasswordBeyondLoopback?: boolean | undefined;
+}
+
+/**
+ * Returns an error message if the users cannot be loaded, or if clients on other machines could
+ * connect without a password.
+ */
+export function checkRedisAuth(options: RedisAuthOptions): string | undefined {
+  try {
+    loadRedisUsers(options);
+    return undefined;
+  } catch (error) {
+    return (error as Error).message;
+  }
+}
+
+/** Loads the Redis users. Throws if that fails, or if remote clients would need no password. */
+export function loadRedisUsers(options: RedisAuthOptions): AclUsers {
+  const { redisHost: host = '127.0.0.1', password, acl, noPasswordBeyondLoopback } = options;
+  const users =
+    acl === undefined ? usersWithPassword(password) : loadAcl(acl, password || undefined);
+  const openUser = [...users.values()].find(
+    ({ isEnabled, isOpen, passwords }) => isEnabled && (isOpen || passwords.includes('')),
+  );
+  if (openUser === undefined || noPasswordBeyondLoopback || isLoopback({ host, port: 0 }))
+    return users;
+  const asUser = acl === undefined ? '' : ` as user ${fromBytewise(openUser.name)}`;
+  throw new Error(
+    `Redis clients on ${host} can come from other machines, and need no password${asUser}; ` +
+      'set a password, or, in a network where you trust everybody, noPasswordBeyondLoopback',
+  );
+}
+
+/** Parses an ACL file. Unlike in Redis, clients must log in if the file has no `default` user. */
+function loadAcl(acl: string | (() => string), password: string | undefined): AclUsers {
+  const commandNames = new Set(withSubcommands(redisCommands).map(({ name }) => name));
+  let users: AclUsers;
+  try {
+    users = parseAclFile(typeof acl === 'function' ? acl() : acl, commandNames);
+  } catch (cause) {
+    throw new Error(`the ACL file cannot be used: ${(cause as Error).message}`, { cause });
+  }
+  if (password === undefined) return users;
+  const defaultUser = users.get(defaultUserName);
+  if (defaultUser === undefined) return new Map([...users, ...usersWithPassword(password)]);
+  if (defaultUser.passwords.includes(toBytewise(password))) return users;
+  throw new Error(
+    'the ACL file defines the user default, and the password option sets another password for ' +
+      'that user; remove one of them',
+  );
+}

@@ -1,0 +1,385 @@
+/**
+ * The server of one group: a Raft server that has a write-ahead log and a transport, and holds
+ * the group's share of the keys. A process hosts one or more such servers behind a single Redis
+ * front end.
+ */
+import type { Office } from '../../../actors/applying/leaderContext.js';
+import type { AppliedEntry } from '../../../actors/applying/stateMachine.js';
+import type { RequestPort } from '../../../actors/client/sessionClient.js';
+import type { MembersReport } from '../../../actors/membersFormat.js';
+import type { RaftEvent } from '../../../actors/observing/raftEvents.js';
+import type { Status } from '../../../actors/observing/status.js';
+import type { Backpressure } from '../../../actors/routing/queryEvaluator.js';
+import { Router } from '../../../actors/routing/router.js';
+import type { ServerActor } from '../../../actors/serverActor.js';
+import type { ForwardAnswer, ForwardRequest } from '../../../actors/transport/transport.js';
+import { proposal, type ServerId } from '../../../machines/entry.js';
+import { defaultSettings } from '../../../machines/settings.js';
+import { EventLogger } from '../../operations/monitoring/eventLogging.js';
+import type { LogLevel } from '../../operations/monitoring/logger.js';
+import type { GroupClient } from '../../sharding/admin/fetchGroupStates.js';
+import { groupNumber } from '../../sharding/admin/groupName.js';
+import type { ReconciledGroup } from '../../sharding/admin/groupReconciler.js';
+import type { IdentifiedGroup } from '../../sharding/admin/hostedGroupIdentities.js';
+import { withStampCheck } from '../../sharding/admin/identityStamp.js';
+import type { Shards } from '../../sharding/shardable/shardRanges.js';
+import type { ShardOrder } from '../../sharding/shards/controlCommands.js';
+import { identityLevel } from '../../sharding/shards/identity/groupIdentity.js';
+import { PeerMonitor } from '../../sharding/shards/identity/peerMonitor.js';
+import type { ProbeDestination } from '../../sharding/shards/moves/destinations.js';
+import { needsLevel4 } from '../../sharding/shards/planning/nextConfiguration.js';
+import type { ShardNeighbours } from '../../sharding/shards/planning/planExchange.js';
+import type { ShardActivity } from '../../sharding/shards/shardActivity.js';
+import { sharded } from '../../sharding/shards/sharded.js';
+import type { ShardStatus } from '../../sharding/shards/shardStatus.js';
+import { upgradeError } from '../../sharding/shards/shardTable.js';
+import type { OnOutcome, PortSuccess, ServerAdmin } from '../redis/commandPort.js';
+import type { HostedGroup } from '../routing/hostedGroup.js';
+import { requestKindOf } from '../store/commands/commandTraits.js';
+import { decodeHealth, encodeHealthQuery } from '../store/groupHealth.js';
+import { bytesCodec, shardableKvStateMachine } from '../store/kvStore.js';
+import { slotCodec } from '../store/slots.js';
+import { errorTextOf, toPortOutcome } from './commandOutcome.js';
+import { kvGroupPeers } from './kvGroupPeers.js';
+import type { KvPlatform } from './platform.js';
+import { AdminCommands } from './server/adminCommands.js';
+import { withCreationTracking } from './server/creationTracking.js';
+import { withHealthQuery } from './server/healthQuery.js';
+import { statusLines } from './server/infoFields.js';
+import { withKeyWatches } from './server/keyWatches.js';
+import type { KvReport } from './server/kvReport.js';
+import type { KvGroupOptions, KvServerOptions } from './server/kvServerOptions.js';
+import { MemoryLimit } from './server/memoryLimit.js';
+import { withMessageFeed } from './server/messageFeed.js';
+
+type OnDone = (error: Error | undefined) => void;
+
+/** The options that all groups of a process share. */
+export type HostOptions = Omit<KvServerOptions, keyof KvGroupOptions | 'groups'>;
+
+/** What a process provides to each of its group servers. */
+export interface GroupHost {
+  readonly platform: KvPlatform;
+  /** Whether the process hosts several groups, which share a CPU and use smaller batches. */
+  readonly hasSeveralGroups: boolean;
+  /** The memory limit for the data of all hosted groups. `heldBytes` returns the current usage. */
+  readonly dataBytesMax: number;
+  readonly heldBytes: () => number;
+  readonly hostedGroups: () => readonly string[];
+  readonly redisAddress: string;
+  readonly neighbours: ShardNeighbours<Uint8Array> & { connectionTo(group: string): GroupClient };
+  readonly randomId: () => string;
+  /** Whether this is the process's first group. Only that group logs process-wide events. */
+  readonly isFirst: boolean;
+  /** Logs a one-line notice for the operator; `about` names its subject. */
+  readonly log: (about: string, line: string, level?: LogLevel) => void;
+}
+
+/** One group's Raft server in this process. It opens no file, socket or timer before `start`. */
+export class KvGroupServer implements HostedGroup, ReconciledGroup, IdentifiedGroup, GroupClient {
+  /** The group's name, which is also its Raft cluster id. */
+  readonly name: string;
+  readonly serverId: ServerId;
+  readonly startup: IdentifiedGroup['startup'];
+  /** The `CommandPort` for this group's commands and queries, which is this object itself. */
+  readonly port = this;
+  readonly #shardedStore: ReturnType<typeof shardedStore>;
+  readonly actor: ServerActor;
+  readonly adminCommands: AdminCommands;
+  readonly memory: MemoryLimit;
+  readonly #router: Router;
+  readonly #store: ReturnType<typeof shardableKvStateMachine>;
+  /** The leader context, while this server leads. */
+  #office: Office<Uint8Array> | undefined;
+  #isIdentifying = false;
+
+  constructor(options: HostOptions & KvGroupOptions, host: GroupHost) {
+    const { id, settings, cluster, servers } = options;
+    const { platform, log } = host;
+    const { clock } = platform;
+    this.name = cluster;
+    this.serverId = id;
+    this.startup = options;
+    this.#store = shardableKvStateMachine(groupNumber(cluster), platform.longWorkMin);
+    this.memory = this.#createMemoryLimit(id, host);
+    this.#shardedStore = withCreationTracking(shardedStore(this.#store, cluster, host.neighbours), {
+      group: cluster,
+      store: this.#store,
+      propose: (entry, onSettled) => 'index' in this.actor.propose(entry, onSettled),
+    });
+    const actorOptions = {
+      id,
+      clusterId: cluster,
+      front: host.redisAddress,
+      rejectsLostProposals: true,
+      servers,
+      stateMachine: this.#createStateMachine(host),
+      settings: { thrifty: host.hasSeveralGroups, ...settings },
+    };
+    const warn = (line: string) => log(id, line);
+    const { actor, transport } = platform.createServer(actorOptions, options, warn);
+    this.actor = actor;
+    const encodeValue = (value: unknown) => bytesCodec.encode(value);
+    const random = () => platform.random();
+    this.#router = new Router({ actor, transport, clock, encodeValue, random });
+    const { electionTimeoutMaxMs } = { ...defaultSettings, ...settings };
+    this.adminCommands = new AdminCommands(actor, clock, electionTimeoutMaxMs);
+    const notices = new EventLogger(
+      () => clock.monotonicMs(),
+      (line, level) => log(id, line, level),
+    );
+    const processWideEvents = new Set<RaftEvent['type']>(['stalled', 'clockJumped', 'clockApart']);
+    actor.events$.subscribe((event) => {
+      if (host.isFirst || !processWideEvents.has(event.type)) notices.onEvent(event);
+      // The server has stopped, so fail the pending requests immediately.
+      if (event.type === 'failed' || event.type === 'removed') this.#router.stop();
+    });
+    transport.notices$.subscribe((notice) => {
+      if (notice.type === 'refused') log(notice.peer, notice.reason);
+    });
+  }
+
+  start(done: OnDone): void {
+    this.actor.start(done);
+  }
+
+  stop(done: () => void): void {
+    this.memory.stop();
+    this.#router.stop();
+    this.actor.stop(done);
+  }
+
+  status(): Status {
+    return this.actor.status();
+  }
+
+  get events$() {
+    return this.actor.events$;
+  }
+
+  /** The port that accepts every kind of Raft client request, not just commands and queries. */
+  get requests(): RequestPort {
+    return this.#router;
+  }
+
+  get isLeader(): boolean {
+    return this.actor.isLeader;
+  }
+
+  leaderId(): ServerId | undefined {
+    return this.actor.leaderId;
+  }
+
+  shardStatus(): ShardStatus {
+    return this.#shardedStore.shardStatus();
+  }
+
+  shardActivity(): ShardActivity {
+    return this.#shardedStore.shardActivity!();
+  }
+
+  transfer(to: ServerId): void {
+    this.adminCommands.beginTransfer(to);
+  }
+
+  identify(id: string): void {
+    if (this.#isIdentifying || (this.#office?.level?.() ?? 0) < identityLevel) return;
+    const entry = proposal('level4Command', slotCodec.order({ order: 'identify', id }));
+    const result = this.actor.propose(entry, () => {
+      this.#isIdentifying = false;
+    });
+    this.#isIdentifying = 'index' in result;
+  }
+
+  submitControl(command: ShardOrder, done: (error: string | undefined) => void): void {
+    this.execute(slotCodec.order(command), (outcome) => {
+      if (outcome.type !== 'done') return done(outcome.reason);
+      const result = slotCodec.readAnswer(outcome.value);
+      if (result === undefined) return done(errorTextOf(outcome.value));
+      done('reason' in result ? result.reason : undefined);
+    });
+  }
+
+  /** Memory used by this group's data, in bytes. */
+  get heldBytes(): number {
+    return this.#store.heldBytes();
+  }
+
+  /** Appends a command to the group's log, as `CommandPort.execute` describes. */
+  execute(bytes: Uint8Array, done: OnOutcome): void {
+    this.#submit(requestKindOf(bytes), bytes, done);
+  }
+
+  query(bytes: Uint8Array, done: OnOutcome, whenRoom?: Backpressure): void {
+    this.#submit('query', bytes, done, whenRoom);
+  }
+
+  /** Runs a long-polling query on this server's state. */
+  watch(bytes: Uint8Array, done: OnOutcome): void {
+    this.#submit('watch', bytes, done);
+  }
+
+  lowestFeatureLevel(): number {
+    return this.actor.lowestFeatureLevel();
+  }
+
+  flush(): void {
+    this.actor.flush();
+  }
+
+  peek(query: Uint8Array): PortSuccess {
+    return { type: 'done', index: this.actor.lastApplied, value: this.#shardedStore.query!(query) };
+  }
+
+  members(done: (report: MembersReport | undefined) => void): void {
+    done(this.actor.members());
+  }
+
+  /** The number of keys, and the number of keys with an expiry. */
+  counts() {
+    return this.#store.counts();
+  }
+
+  /** Returns this server's fields for the Redis INFO command. */
+  statusLines(): Record<string, string | number> {
+    const { snapshotError: snapshot_error = '' } = this.adminCommands;
+    const full_servers = this.memory.fullServers.join(',');
+    return { ...statusLines(this.status()), snapshot_error, full_servers, ...this.#store.counts() };
+  }
+
+  /** Implements the RAFTCHART admin commands for this server. */
+  readonly admin: ServerAdmin = {
+    transfer: (to) => this.adminCommands.beginTransfer(to),
+    snapshot: () => this.adminCommands.beginSnapshot(),
+    report: () => this.report(),
+    members: () => this.actor.members(),
+    changeMembers: (change, done) => this.#changeMembers(change, done),
+  };
+
+  report(): KvReport {
+    const status = this.status();
+    const { snapshotError = null, isSnapshotPending } = this.adminCommands;
+    return {
+      ...status,
+      leaderId: status.leaderId ?? null,
+      transferTo: status.transferTo ?? null,
+      snapshotError,
+      ...(isSnapshotPending && { isSnapshotPending }),
+      dataBytes: this.memory.usedBytes,
+      dataBytesMax: this.memory.maxBytes,
+      fullServers: this.memory.fullServers,
+      ...this.counts(),
+    };
+  }
+
+  #changeMembers: ServerAdmin['changeMembers'] = (change, done) => {
+    this.#request('changeMembers', new TextEncoder().encode(change), (response) => {
+      if (response.type === 'done') return done(undefined, response.index);
+      if (response.type === 'threw') return done(response.message);
+      const isUnknown = response.type === 'unknown';
+      done(
+        isUnknown ? `the change may or may not have started: ${response.reason}` : response.reason,
+      );
+    });
+  };
+
+  /** Returns the state machine of the Raft server: the sharded store, with its identity checks. */
+  #createStateMachine({ platform, neighbours, randomId, log }: GroupHost) {
+    const server = () => this.actor;
+    const watchOptions = { store: this.#store, clock: platform.clock, server };
+    const withKeys = withKeyWatches(this.memory.wrap(this.#shardedStore), watchOptions);
+    const withFeed = withMessageFeed(withKeys, watchOptions);
+    const store = withHealthQuery(withFeed, { server, memory: this.memory });
+    const [group, status] = [this.name, () => this.shardStatus()];
+    const apply = (command: Uint8Array, entry: AppliedEntry) => {
+      const control = status().identity === undefined ? slotCodec.readOrder(command) : undefined;
+      if (control?.order !== 'plan' || !needsLevel4(control.event))
+        return store.apply(command, entry);
+      // Older servers would reject this plan change. Try to give the group an id, which works only
+      // if all its servers are upgraded. The client's retry then succeeds.
+      platform.clock.defer(() => this.identify(randomId()));
+      store.tick?.(entry.at, entry.index);
+      return slotCodec.answer({ verdict: 'notPlanned', reason: upgradeError(group) });
+    };
+    return {
+      ...withStampCheck({ ...store, apply }, group, status),
+      recovered: (id: string, entry: AppliedEntry) =>
+        void store.apply(slotCodec.order({ order: 'recovered', id }), entry),
+      lead: (office: Office<Uint8Array>) => {
+        this.#office = office;
+        const stopLeading = store.lead?.(office);
+        const monitor = new PeerMonitor({
+          group,
+          clock: platform.clock,
+          status,
+          peers: kvGroupPeers((name) => (name === group ? this : neighbours.connectionTo(name))),
+          randomId,
+          noun: 'slots',
+          log: (line) => log(this.serverId, line),
+        });
+        return () => {
+          this.#office = undefined;
+          monitor.stop();
+          stopLeading?.();
+        };
+      },
+    };
+  }
+
+  #createMemoryLimit(id: ServerId, host: GroupHost) {
+    const { platform, dataBytesMax: maxBytes, heldBytes, isFirst, log } = host;
+    return new MemoryLimit({
+      id,
+      maxBytes,
+      usedBytes: heldBytes,
+      groupBytes: () => this.heldBytes,
+      hostedGroups: host.hostedGroups,
+      clock: platform.clock,
+      queryLeader: (query, done) =>
+        this.query(query, (outcome) => done(outcome.type === 'done' ? outcome.value : undefined)),
+      // Only the first group logs memory notices, because all groups count the same bytes against
+      // the same limit.
+      report: (line) => isFirst && log(id, line),
+    });
+  }
+
+  #submit(
+    kind: ForwardRequest['kind'],
+    bytes: Uint8Array,
+    done: OnOutcome,
+    whenRoom?: Backpressure,
+  ): void {
+    this.#request(kind, bytes, (response) => done(toPortOutcome(response)), whenRoom);
+  }
+
+  #request(
+    kind: ForwardRequest['kind'],
+    bytes: Uint8Array,
+    done: (response: ForwardAnswer) => void,
+    whenRoom?: Backpressure,
+  ): void {
+    const request = { kind, sessionId: 0, sequence: 0, firstUnacknowledged: 0, bytes };
+    this.#router.request(request, done, whenRoom);
+  }
+}
+
+/** Wraps the store with shard ownership. The first group starts with all slots. */
+function shardedStore(
+  store: ReturnType<typeof shardableKvStateMachine>,
+  group: string,
+  neighbours: GroupHost['neighbours'],
+) {
+  const isFirst = groupNumber(group) === 1;
+  const probe: ProbeDestination = (destination, done) =>
+    neighbours.connectionTo(destination).query(encodeHealthQuery(group), (outcome) => {
+      if (outcome.type !== 'done') return done(undefined);
+      const health = decodeHealth(outcome.value);
+      // Refuse a move that the destination cannot finish: it would leave the slots unavailable.
+      const obstacleFor = (slots: Shards) =>
+        health.storesCollections !== true && store.holdsCollections(slots)
+          ? `${destination} has a server that is too old to store collections; upgrade it`
+          : undefined;
+      done({ ...health, obstacleFor });
+    });
+  return sharded(store, { group, isFirst, neighbours, probe, codec: slotCodec });
+}

@@ -1,0 +1,55 @@
+/** Runs a key-value process (`kvProcess.ts`) on Node's sockets, disks and clocks. */
+import { systemRandom } from '../../../actors/random.js';
+import { ServerActor } from '../../../actors/serverActor.js';
+import { nodeDisk } from '../../../actors/store/nodeDisk.js';
+import { walStore } from '../../../actors/store/wal/walStore.js';
+import { tcpClientPort } from '../../../actors/transport/tcp/nodeTcpClient.js';
+import { tcpTransport } from '../../../actors/transport/tcp/nodeTcpTransport.js';
+import { nodeRedisPlatform } from '../redis/nodeRedisServer.js';
+import { KvProcess, type KvServer } from './kvProcess.js';
+import { dataBytesMax } from './nodeMemoryLimit.js';
+import { capClients, openFilesMax } from './nodeOpenFiles.js';
+import type { KvPlatform } from './platform.js';
+import type { KvServerOptions } from './server/kvServerOptions.js';
+
+export type { KvServer, Notice } from './kvProcess.js';
+
+/** Creates a key-value server. Call `start` to run it. */
+export function kvServer(options: KvServerOptions): KvServer {
+  return new KvProcess(options, nodePlatform(options));
+}
+
+function nodePlatform(options: KvServerOptions): KvPlatform {
+  const { tls, clientToken, password, plainTextBeyondLoopback = false } = options;
+  const redisPlatform = nodeRedisPlatform();
+  const { clock } = redisPlatform;
+  // If a Redis password is set, remote clients of the Raft port must present that password too.
+  // Otherwise the Raft port would expose the data without a password.
+  const security = { tls, clientToken, remoteClientToken: password, plainTextBeyondLoopback };
+  const token = clientToken ?? (tls === undefined ? password : undefined);
+  const credentials = { ...(tls && { tls }), ...(token !== undefined && { token }) };
+  return {
+    ...redisPlatform,
+    createServer(serverOptions, { listen, folder }, warn) {
+      const transport = tcpTransport({ listen, ...security });
+      const store = walStore({ disk: nodeDisk(folder, warn) });
+      const random = systemRandom();
+      const actor = new ServerActor({ ...serverOptions, transport, store, clock, random });
+      return { actor, transport };
+    },
+    connect(target, onRejected) {
+      const port = tcpClientPort({ ...target, ...credentials, plainTextBeyondLoopback });
+      port.notices$.subscribe((notice) => {
+        if (notice.type === 'refused') onRejected(notice.peer, notice.reason);
+      });
+      return port;
+    },
+    createPromise: (executor) => new Promise(executor),
+    dataBytesMax: () => dataBytesMax(),
+    capClients(wanted) {
+      const filesMax = openFilesMax();
+      const clientsMax = capClients(filesMax, wanted);
+      return { clientsMax, ...(filesMax !== undefined && { filesMax }) };
+    },
+  };
+}

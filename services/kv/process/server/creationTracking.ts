@@ -1,0 +1,70 @@
+/**
+ * Turns on a group's tracking of key creations (`../../store/keyCreations.ts`) when a client first
+ * watches a missing key.
+ *
+ * Servers below feature level 4 do not track creations, and would disagree on the result of EXEC.
+ * So the leader enables tracking with a log entry that such servers refuse to read, and only once
+ * all servers have level 4. Until the entry is applied, WATCH gets a `busy` redirect, which the
+ * front ends of all releases retry. If no client ever watches a missing key, the group writes
+ * nothing that prevents a downgrade.
+ */
+import type { Office } from '../../../../actors/applying/leaderContext.js';
+import type { Slicing } from '../../../../actors/applying/slicing.js';
+import type { StateMachine } from '../../../../actors/applying/stateMachine.js';
+import { creationTrackingLevel } from '../../../../actors/transport/handshake.js';
+import { type ProposedEntry, proposal } from '../../../../machines/entry.js';
+import type { Reply } from '../../protocol/reply.js';
+import { watchOutlook } from '../../redis/watchPlacement.js';
+import { encodeCommand, operation, versionsFlag } from '../../store/kvCommand.js';
+import type { KvStateMachine } from '../../store/kvStore.js';
+import { encodeRedirect, slotsOf } from '../../store/slots.js';
+
+export interface GroupStateMachine extends StateMachine<Uint8Array, Reply, Uint8Array, Reply> {
+  readonly slicing?: Slicing<Uint8Array, Reply> | undefined;
+}
+
+export interface CreationTrackingOptions {
+  readonly group: string;
+  readonly store: Pick<KvStateMachine, 'needsCreationTracking' | 'recordsCreations'>;
+  /** Proposes a log entry. Returns false, without calling `onSettled`, if it was not appended. */
+  readonly propose: (entry: ProposedEntry, onSettled: () => void) => boolean;
+}
+
+/** Wraps a group's state machine, so that the first WATCH of a missing key enables tracking. */
+export function withCreationTracking<M extends GroupStateMachine>(
+  stateMachine: M,
+  { group, store, propose }: CreationTrackingOptions,
+): M {
+  let leaderContext: Office<Uint8Array> | undefined;
+  let isProposed = false;
+  const hasOlderServer = () => (leaderContext?.level?.() ?? Infinity) < creationTrackingLevel;
+  return {
+    ...stateMachine,
+    lead(office: Office<Uint8Array>) {
+      leaderContext = office;
+      const stopLeading = stateMachine.lead?.(office);
+      return () => {
+        leaderContext = undefined;
+        stopLeading?.();
+      };
+    },
+    query(query: Uint8Array) {
+      if (query[0] === operation.versions && query[1] === versionsFlag.outlook) {
+        if (store.recordsCreations()) return watchOutlook.creationsRecorded;
+        return store.needsCreationTracking(query)
+          ? watchOutlook.keyMissing
+          : watchOutlook.keysExist;
+      }
+      if (!store.needsCreationTracking(query) || hasOlderServer())
+        return stateMachine.query!(query);
+      if (leaderContext !== undefined && !isProposed) {
+        const entry = proposal('level4Command', encodeCommand(operation.trackCreations, 0));
+        isProposed = propose(entry, () => {
+          isProposed = false;
+        });
+      }
+      const [slot = 0] = slotsOf(query) as readonly number[];
+      return encodeRedirect('busy', slot, group);
+    },
+  };
+}

@@ -1,0 +1,44 @@
+/** Answers the query for a group's health (`../../store/groupHealth.ts`) on the group's leader. */
+import type { Status } from '../../../../actors/observing/status.js';
+import { creationTrackingLevel } from '../../../../actors/transport/handshake.js';
+import { encodeHealth, sourceOfHealthQuery } from '../../store/groupHealth.js';
+import { reservedOpcodes } from '../../store/kvCommand.js';
+import type { GroupStateMachine } from './creationTracking.js';
+import type { MemoryLimit } from './memoryLimit.js';
+
+/** A follower counts as failed once it has not responded to the leader for this many ms. */
+const silentMsMin = 2_000;
+
+export interface HealthQueryOptions {
+  readonly server: () => {
+    status(): Pick<Status, 'followers'>;
+    wallMs(): number;
+    lowestFeatureLevel(): number;
+  };
+  readonly memory: Pick<MemoryLimit, 'roomFor'>;
+}
+
+export function withHealthQuery<M extends GroupStateMachine>(
+  stateMachine: M,
+  { server, memory }: HealthQueryOptions,
+): M {
+  const answer = (query: Uint8Array) => {
+    const followers = Object.entries(server().status().followers);
+    const silentServers = followers.flatMap(([id, { silentMs }]) =>
+      silentMs >= silentMsMin ? [id] : [],
+    );
+    const responsiveServers = followers
+      .map(([id]) => id)
+      .filter((id) => !silentServers.includes(id));
+    const room = memory.roomFor(sourceOfHealthQuery(query), responsiveServers);
+    // The feature level is 0 until all servers have connected. That must not block slot moves.
+    const level = server().lowestFeatureLevel();
+    const storesCollections = level === 0 || level >= creationTrackingLevel;
+    return encodeHealth({ wallMs: server().wallMs(), room, silentServers, storesCollections });
+  };
+  return {
+    ...stateMachine,
+    query: (query: Uint8Array) =>
+      query[0] === reservedOpcodes.health ? answer(query) : stateMachine.query!(query),
+  };
+}

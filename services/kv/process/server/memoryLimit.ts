@@ -1,0 +1,228 @@
+/**
+ * Enforces `maxmemory`, the memory limit for the data.
+ *
+ * Front ends reject writes before proposing them, so a rejection is definite and no stored format
+ * depends on the limit. If the state machine enforced the limit, the limit would have to be the
+ * same on every server forever.
+ *
+ * Every server holds all the data, so the smallest limit must apply to all. Once a second, each
+ * server reports to the leader whether it is full and receives the list of full servers. While that
+ * list is not empty, every front end rejects growing writes. The leader's process answers this
+ * query itself. A leader of an earlier release replies with an error, which counts as an empty
+ * list.
+ *
+ * Each report also says how much room the server has left, so that other groups stop moving slots
+ * to this one before it is full (`roomFor`).
+ *
+ * The limit is soft: about two seconds of writes can exceed it. Native clients ignore the limit,
+ * and so do front ends of earlier releases. A server's limit is not enforced while it is down.
+ */
+import type { StateMachine } from '../../../../actors/applying/stateMachine.js';
+import type { Cancel, Clock } from '../../../../actors/time/clock.js';
+import type { ServerId } from '../../../../machines/entry.js';
+import type { DestinationReport } from '../../../sharding/shards/moves/destinations.js';
+import { bulkText, type Reply, replyType } from '../../protocol/reply.js';
+import type { DataMemory } from '../../redis/commandPort.js';
+import { CommandReader, commandFromFields, reservedOpcodes } from '../../store/kvCommand.js';
+
+const pollIntervalMs = 1_000;
+/** How long the leader remembers a server's report, in ms. */
+const reportTtlMs = 5_000;
+/**
+ * Incoming slots may fill this fraction of the memory limit. The rest is left for client writes.
+ */
+const moveFillFraction = 0.9;
+/** A full server logs that state again only after usage drops this fraction below the limit. */
+const logHysteresis = 0.1;
+
+export interface MemoryLimitOptions {
+  readonly id: ServerId;
+  /** The memory limit for the data, in bytes. 0 means no limit. */
+  readonly maxBytes: number;
+  /** Returns the memory used by the data. */
+  readonly usedBytes: () => number;
+  /** Returns the part of `usedBytes` that belongs to this server's group. Default: all. */
+  readonly groupBytes?: () => number;
+  /** Returns the groups that share this process's memory. */
+  readonly hostedGroups?: () => readonly string[];
+  readonly clock: Clock;
+  /** Sends a query to the leader. `done` receives undefined if there is no reply. */
+  readonly queryLeader: (query: Uint8Array, done: (reply: Reply | undefined) => void) => void;
+  /** Logs a one-line notice for the operator. */
+  readonly report: (line: string) => void;
+}
+
+/** The bytes that a server has free for incoming slots, and the groups that its process hosts. */
+interface FreeMemory {
+  readonly bytes: number;
+  readonly groups: readonly string[];
+}
+
+/** A server's latest report, as the leader keeps it. */
+interface MemoryReport {
+  readonly isFull: boolean;
+  /** The server's free memory. Undefined if it has no limit, or runs an earlier release. */
+  readonly room: FreeMemory | undefined;
+  /** When the report arrived, in monotonic ms, and the leader's own memory use at that time. */
+  readonly receivedMs: number;
+  readonly usedBytes: number;
+  readonly groupBytes: number;
+}
+
+export class MemoryLimit implements DataMemory {
+  readonly maxBytes: number;
+  readonly #options: MemoryLimitOptions;
+  /** On the leader: the latest report of each server. */
+  readonly #reports = new Map<ServerId, MemoryReport>();
+  /** The other servers that are over their memory limit, according to the leader's latest reply. */
+  #otherFullServers: readonly ServerId[] = [];
+  #hasLoggedFull = false;
+  #isStopped = false;
+  #cancelNextPoll: Cancel | undefined;
+
+  constructor(options: MemoryLimitOptions) {
+    this.#options = options;
+    this.maxBytes = options.maxBytes;
+  }
+
+  get usedBytes(): number {
+    return this.#options.usedBytes();
+  }
+
+  get isFull(): boolean {
+    return this.#otherFullServers.length > 0 || this.#isSelfFull;
+  }
+
+  /** The servers known to exceed their limits. */
+  get fullServers(): readonly ServerId[] {
+    return this.#isSelfFull
+      ? [this.#options.id, ...this.#otherFullServers]
+      : this.#otherFullServers;
+  }
+
+  /** Polls the leader until `stop` is called. */
+  start(): void {
+    if (this.#isStopped) return;
+    this.logIfNewlyFull();
+    const { id, clock, queryLeader } = this.#options;
+    const query = encodeFullServersQuery(id, this.#isSelfFull, this.#ownFreeMemory);
+    queryLeader(query, (reply) => {
+      if (reply !== undefined)
+        this.#otherFullServers = decodeFullServers(reply).filter((other) => other !== id);
+      if (!this.#isStopped)
+        this.#cancelNextPoll = clock.schedule(pollIntervalMs, () => this.start());
+    });
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#cancelNextPoll?.();
+  }
+
+  /** Wraps a state machine to answer queries about which servers exceed their memory limit. */
+  wrap<M extends Pick<StateMachine<Uint8Array, Reply, Uint8Array, Reply>, 'query'>>(
+    stateMachine: M,
+  ): M {
+    const isFullServersQuery = (query: Uint8Array) => query[0] === reservedOpcodes.fullServers;
+    return {
+      ...stateMachine,
+      query: (query: Uint8Array) =>
+        isFullServersQuery(query) ? this.#handleQuery(query) : stateMachine.query!(query),
+    };
+  }
+
+  /**
+   * On the leader: returns the smallest free memory among the group's servers for slots arriving
+   * from the group `source`, or undefined if there is no limit. Processes that also host `source`
+   * are skipped, because a move frees as much of their memory as it uses. The result is 0 until all
+   * `followers` have reported.
+   */
+  roomFor(source: string, followers: readonly ServerId[]): DestinationReport['room'] {
+    this.#forgetOldReports();
+    const unreportedServer = followers.find((server) => !this.#reports.has(server));
+    if (unreportedServer !== undefined)
+      return { bytes: 0, server: unreportedServer, isPending: true };
+    const { id, usedBytes, groupBytes = usedBytes } = this.#options;
+    let leastFree: DestinationReport['room'];
+    const consider = (server: ServerId, room: FreeMemory | undefined, growth: number) => {
+      if (room === undefined || room.groups.includes(source)) return;
+      const bytes = Math.max(0, room.bytes - growth);
+      if (leastFree === undefined || bytes < leastFree.bytes) leastFree = { bytes, server };
+    };
+    consider(id, this.#ownFreeMemory, 0);
+    for (const [server, report] of this.#reports) {
+      // Assume that the follower's data has grown as much as the leader's since its report.
+      const growth = Math.max(this.usedBytes - report.usedBytes, groupBytes() - report.groupBytes);
+      if (server !== id) consider(server, report.room, Math.max(0, growth));
+    }
+    return leastFree;
+  }
+
+  #handleQuery(query: Uint8Array): Reply {
+    const { clock, usedBytes, groupBytes = usedBytes } = this.#options;
+    const reader = new CommandReader(query);
+    const fields: string[] = [];
+    while (reader.hasMore) fields.push(decoder.decode(reader.field()));
+    const [id = '', bytes, ...groups] = fields;
+    this.#reports.set(id, {
+      isFull: reader.flags !== 0,
+      room: bytes === undefined ? undefined : { bytes: Number(bytes), groups },
+      receivedMs: clock.monotonicMs(),
+      usedBytes: this.usedBytes,
+      groupBytes: groupBytes(),
+    });
+    this.#forgetOldReports();
+    const fullServers = [...this.#reports].filter(([, { isFull }]) => isFull);
+    return bulkText(fullServers.map(([server]) => server).join(','));
+  }
+
+  #forgetOldReports(): void {
+    const nowMs = this.#options.clock.monotonicMs();
+    for (const [server, { receivedMs }] of this.#reports)
+      if (nowMs - receivedMs >= reportTtlMs) this.#reports.delete(server);
+  }
+
+  get #ownFreeMemory(): FreeMemory | undefined {
+    if (this.maxBytes === 0) return undefined;
+    const bytes = Math.max(0, Math.floor(this.maxBytes * moveFillFraction) - this.usedBytes);
+    return { bytes, groups: this.#options.hostedGroups?.() ?? [] };
+  }
+
+  get #isSelfFull(): boolean {
+    return this.maxBytes > 0 && this.usedBytes > this.maxBytes;
+  }
+
+  logIfNewlyFull(): void {
+    const { maxBytes, usedBytes } = this;
+    if (this.#isSelfFull && !this.#hasLoggedFull) {
+      const usage = `the data takes ${usedBytes} bytes of memory, and maxmemory is ${maxBytes}`;
+      this.#options.report(`${usage}: writes that add data are refused; delete keys, or raise it`);
+      this.#hasLoggedFull = true;
+    } else if (usedBytes < maxBytes * (1 - logHysteresis)) {
+      this.#hasLoggedFull = false;
+    }
+  }
+}
+
+const encoder = new TextEncoder();
+const decoder = new TextDecoder();
+
+/**
+ * Encodes the query that asks which servers of a group are over their memory limit. The query also
+ * tells the leader whether server `id` is over its own limit.
+ */
+export function encodeFullServersQuery(
+  id: ServerId,
+  isFull: boolean,
+  room?: FreeMemory,
+): Uint8Array {
+  const texts = room === undefined ? [id] : [id, String(room.bytes), ...room.groups];
+  const fields = texts.map((text) => encoder.encode(text));
+  return commandFromFields(reservedOpcodes.fullServers, Number(isFull), fields);
+}
+
+/** Decodes the reply to the query from `encodeFullServersQuery`. */
+export function decodeFullServers(reply: Reply): readonly ServerId[] {
+  if (reply[0] !== replyType.bulk || reply.length === 1) return [];
+  return decoder.decode(reply.subarray(1)).split(',');
+}

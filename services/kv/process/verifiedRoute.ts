@@ -1,0 +1,102 @@
+/**
+ * The route to a remote group of the plan. It stamps each request with the group's identity
+ * (`identityStamp.ts`), and reconnects when the plan names other addresses.
+ */
+import type { Clock } from '../../../actors/time/clock.js';
+import { isStampMismatch, stampFor, withStamp } from '../../sharding/admin/identityStamp.js';
+import { addressesOf, type ShardConfiguration } from '../../sharding/shards/shardConfiguration.js';
+import type { GroupConnection } from './remoteGroup.js';
+
+export interface VerifiedRouteOptions {
+  readonly group: string;
+  readonly clock: Clock;
+  /** Returns the newest plan known to this process. */
+  readonly plan: () => ShardConfiguration;
+  /** Opens a connection. Returns undefined if the addresses are unusable. */
+  readonly connect: (servers: readonly string[]) => GroupConnection | undefined;
+  readonly log: (line: string) => void;
+}
+
+/** After a request has reached the wrong group, new requests fail immediately for this many ms. */
+const mismatchBackoffMs = 500;
+/** The kinds of request that do not reach the state machine. */
+const unstampedKinds: ReadonlySet<string> = new Set(['members', 'changeMembers', 'openSession']);
+
+export class VerifiedRoute {
+  readonly #options: VerifiedRouteOptions;
+  #plan: ShardConfiguration | undefined;
+  #stamp: Uint8Array | undefined;
+  /** The addresses and the epoch for which the latest connection was opened. */
+  #connectedTo:
+    | { readonly servers: readonly string[]; readonly epoch?: string | undefined }
+    | undefined;
+  #isOutdated = false;
+  /** When a request last reached the wrong group, in monotonic ms. A plan change clears it. */
+  #lastMismatchMs: number | undefined;
+
+  constructor(options: VerifiedRouteOptions) {
+    this.#options = options;
+  }
+
+  /** Whether the latest connection was opened to addresses that the group no longer uses. */
+  get isOutdated(): boolean {
+    this.#refresh();
+    return this.#isOutdated;
+  }
+
+  /** Why no request should be sent now, if there is a reason. */
+  get obstacle(): string | undefined {
+    this.#refresh();
+    if (this.#lastMismatchMs === undefined) return undefined;
+    const isRecent = this.#options.clock.monotonicMs() < this.#lastMismatchMs + mismatchBackoffMs;
+    return isRecent ? this.#mismatchText() : undefined;
+  }
+
+  connect(): GroupConnection | undefined {
+    const { group, connect } = this.#options;
+    const plan = this.#refresh();
+    const servers = addressesOf(plan, group);
+    this.#connectedTo = { servers, epoch: plan.epoch };
+    this.#isOutdated = false;
+    const connection = connect(servers);
+    if (connection === undefined) return undefined;
+    return {
+      close: (done) => connection.close(done),
+      request: (request, done) => {
+        const stamp = this.#stamp;
+        if (stamp === undefined || unstampedKinds.has(request.kind))
+          return connection.request(request, done);
+        connection.request({ ...request, bytes: withStamp(stamp, request.bytes) }, (response) => {
+          if (response.type !== 'done' || !isStampMismatch(response.bytes)) return done(response);
+          if (stamp === this.#stamp) this.#onMismatch();
+          done({ type: 'notDone', reason: this.#mismatchText() });
+        });
+      },
+    };
+  }
+
+  #onMismatch(): void {
+    if (this.#lastMismatchMs === undefined) this.#options.log(this.#mismatchText());
+    this.#lastMismatchMs = this.#options.clock.monotonicMs();
+  }
+
+  #mismatchText(): string {
+    const { group } = this.#options;
+    return `another group answers at the addresses of ${group}; run "raftchart shards check"`;
+  }
+
+  #refresh(): ShardConfiguration {
+    const { group } = this.#options;
+    const plan = this.#options.plan();
+    if (plan === this.#plan) return plan;
+    this.#plan = plan;
+    this.#stamp = stampFor(plan, group);
+    this.#lastMismatchMs = undefined;
+    const connectedTo = this.#connectedTo;
+    const isStillListed = addressesOf(plan, group).some((server) =>
+      connectedTo?.servers.includes(server),
+    );
+    this.#isOutdated = connectedTo?.epoch !== plan.epoch || !isStillListed;
+    return plan;
+  }
+}

@@ -1,0 +1,113 @@
+/** Adapts the generic shard router to the redirects, errors and batches of the key-value store. */
+import { olderReleaseMessage } from '../../../actors/transport/requestFeatureLevels.js';
+import type { ShardObjection } from '../../sharding/shardable/shardable.js';
+import { ShardRouter, type ShardRouterOptions } from '../../sharding/shards/routing/shardRouter.js';
+import type { Batching } from '../../sharding/shards/routing/shardSequencer.js';
+import { FieldReader } from '../protocol/fields.js';
+import { latin1 } from '../protocol/latin1.js';
+import { errorReply, type Reply, replyType } from '../protocol/reply.js';
+import type { OnOutcome, PortOutcome, PortSuccess } from '../redis/commandPort.js';
+import { operationsByOpcode } from '../store/commands/commandTable.js';
+import { mayHaveLongReply } from '../store/commands/commandTraits.js';
+import { commandFromFields, firstQueryOpcode, operation } from '../store/kvCommand.js';
+import { decodeRedirect } from '../store/slots.js';
+import type { GroupAccess } from './hostedGroup.js';
+
+export type SlotRouter = ShardRouter<Uint8Array, PortOutcome>;
+
+export interface SlotRouterOptions
+  extends Pick<
+    ShardRouterOptions<Uint8Array, PortOutcome>,
+    'routingTable' | 'clock' | 'timeoutMs' | 'runAcrossGroups' | 'flush'
+  > {
+  readonly access: (group: string) => GroupAccess;
+  /**
+   * Sends a command to a group. By default it is sent over the connection that `access` returns.
+   */
+  readonly execute?: (group: string, command: Uint8Array, done: OnOutcome) => void;
+}
+
+export function slotRouter({ access, execute, ...options }: SlotRouterOptions): SlotRouter {
+  return new ShardRouter({
+    ...options,
+    send(group, { kind, message, whenRoom }, done) {
+      if (kind === 'query') access(group).query(message, done, whenRoom);
+      else if (execute === undefined) access(group).execute(message, done);
+      else execute(group, message, done);
+    },
+    redirectOf,
+    annotate: (outcome, logName, wasRedirected) =>
+      outcome.type === 'done'
+        ? { type: 'done', index: outcome.index, value: outcome.value, logName, wasRedirected }
+        : outcome,
+    timedOut,
+    batching: storeBatching,
+  });
+}
+
+/** Returns the redirect if a group rejected a request because its slots moved or are busy. */
+export function redirectOf(outcome: PortOutcome): ShardObjection | undefined {
+  return outcome.type === 'done' ? decodeRedirect(outcome.value) : undefined;
+}
+
+/** Wraps a reply that no single log entry produced, so its log index is 0. */
+export function outcomeWithReply(value: Reply): PortOutcome {
+  return { type: 'done', index: 0, value };
+}
+
+/** Wraps a reply merged from several reads. `wasSplit` says whether a redirect split any read. */
+export function mergedResultOf(
+  value: Reply,
+  parts: readonly PortSuccess[],
+  wasSplit: boolean,
+): PortSuccess {
+  return {
+    type: 'done',
+    index: 0,
+    value,
+    readStates: parts.map(({ logName, index }) => ({
+      logName,
+      firstIndex: index,
+      lastIndex: index,
+    })),
+    wasRedirected: wasSplit || parts.some(({ wasRedirected }) => wasRedirected),
+  };
+}
+
+function timedOut({ why, shard }: ShardObjection): PortOutcome {
+  const error =
+    why === 'busy'
+      ? `TRYAGAIN slot ${shard} is migrating`
+      : `CLUSTERDOWN no group was found that has slot ${shard}`;
+  return outcomeWithReply(errorReply(`${error}; nothing was done, try again`));
+}
+
+const isOlderReleaseError = (reply: Reply): boolean =>
+  reply[0] === replyType.error && latin1(reply).endsWith(olderReleaseMessage(''));
+
+export const storeBatching: Batching<Uint8Array, PortOutcome> = {
+  sizeOf: (command) => command.length,
+  // Reads can be batched, because a batch stops before its replies get too long. Writes of feature
+  // level 4, such as scripts, can too, because they limit their own replies. WATCH cannot be
+  // batched: a later write in the same entry would leave the key's version unchanged.
+  mayBatch: (command) =>
+    (command[0]! >= firstQueryOpcode && command[0] !== operation.versions) ||
+    (command[0]! < firstQueryOpcode && !mayHaveLongReply(command)) ||
+    operationsByOpcode[command[0]!]?.level === 4,
+  // The reply to a read can be megabytes long, and a batch would copy it on every server.
+  mayMixShards: (command) => command[0]! < firstQueryOpcode && !mayHaveLongReply(command),
+  join: (commands) => commandFromFields(operation.batch, 0, commands),
+  split(outcome, length) {
+    // Unbatch, so that a command that is too new for a server does not fail the other commands.
+    if (outcome.type === 'done' && isOlderReleaseError(outcome.value)) return [];
+    // If the batch failed, every command gets that failure.
+    if (outcome.type !== 'done' || outcome.value[0] !== replyType.array) {
+      return Array.from({ length }, () => outcome);
+    }
+    const outcomes: PortOutcome[] = [];
+    const { index, value } = outcome;
+    const reader = new FieldReader(value, 1);
+    while (reader.hasMore) outcomes.push({ type: 'done', index, value: reader.field() });
+    return outcomes;
+  },
+};

@@ -1,0 +1,238 @@
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { createMachine } from 'xstate';
+import { fromReducer } from '../../../actors/applying/fromReducer.js';
+import type { MakeStateMachine } from '../../../actors/applying/stateMachine.js';
+import { createClient } from '../../../actors/client/createClient.js';
+import type { RequestPort } from '../../../actors/client/sessionClient.js';
+import { encodeBackupRequest } from '../../../actors/routing/backupRequests.js';
+import { bootstrapServer, createServer, internalsOf, type Server } from '../../../actors/server.js';
+import type { LogStore } from '../../../actors/store/logStore.js';
+import { memoryStore } from '../../../actors/store/memoryStore.js';
+import { systemClock } from '../../../actors/time/clock.js';
+import { memoryNetwork } from '../../../actors/transport/memoryTransport.js';
+import { eventually } from '../../../properties/testSupport/eventually.js';
+import { replicate } from '../../replicated/replicate.js';
+import { fromShardReducer } from '../../sharding/shards/fromShardReducer.js';
+import { sharded } from '../../sharding/shards/sharded.js';
+import { ShardedClient } from '../../sharding/shards/shardedClient.js';
+import { type BackupSource, backup, restoreServer, verifyBackup } from './backup.js';
+
+type AnyServer = Server<any, any, any, any>;
+type Machine = MakeStateMachine<any, any, any, any>;
+
+const clock = systemClock();
+const defer = (run: () => void) => clock.defer(run);
+const settings = {
+  electionTimeoutMinMs: 40,
+  electionTimeoutMaxMs: 80,
+  heartbeatMs: 10,
+  retryMaxMs: 30,
+  retryMinMs: 10,
+};
+const identity = { id: 's1', cluster: 'test', servers: { s1: 's1' } };
+const timeoutMs = 100_000;
+
+async function start(stateMachine: Machine, store: LogStore): Promise<AnyServer> {
+  // Programs bootstrap at every start, which must not fail in a restored store.
+  await bootstrapServer({ ...identity, store });
+  const transport = memoryNetwork({ defer }).transport('s1');
+  const server = createServer({ ...identity, stateMachine, store, transport, settings, timeoutMs });
+  onTestFinished(() => server.stop());
+  await server.start();
+  return server;
+}
+
+async function bytesOf(source: BackupSource, timeoutMs = 100_000): Promise<Uint8Array> {
+  const chunks: Uint8Array[] = [];
+  for await (const chunk of backup(source, { timeoutMs })) chunks.push(chunk);
+  return new Uint8Array(Buffer.concat(chunks));
+}
+
+async function restored(bytes: Uint8Array, group?: string): Promise<LogStore> {
+  const store = memoryStore({ defer });
+  await restoreServer({ ...identity, backup: () => [bytes], store, group });
+  return store;
+}
+
+/** Starts the groups `east` and `west`, empty or from a backup. */
+async function startGroups(machine: any, bytes?: Uint8Array) {
+  const groups: Record<string, AnyServer> = {};
+  const neighbours = {
+    execute: async (group: string, command: unknown) => groups[group]!.execute(command),
+  };
+  for (const group of ['east', 'west']) {
+    const stateMachine = () => sharded(machine(), { group, isFirst: group === 'east', neighbours });
+    const store = bytes ? await restored(bytes, group) : memoryStore({ defer });
+    groups[group] = await start(stateMachine, store);
+  }
+  const client = new ShardedClient<any, any, any, any>({ groups, machine: machine(), timeoutMs });
+  return { groups, client };
+}
+
+const texts = fromReducer<string, string, number>({
+  initial: '',
+  apply: (text, more) => ({ state: text + more, result: text.length + more.length }),
+});
+
+const accounts = fromShardReducer<number, { shard: number; by: number }, number>({
+  shardCount: 4,
+  shardOf: ({ shard }) => shard,
+  initial: 0,
+  apply: (sum, { by }) => ({ state: sum + by, result: sum + by }),
+});
+
+describe('the backup of one group', () => {
+  it('has the state of its start, while writes go on', async () => {
+    const server = await start(texts, memoryStore({ defer }));
+    const { port } = internalsOf(server);
+    const client = createClient({ port: { request: port.request.bind(port), close: defer } });
+    onTestFinished(() => client.stop());
+    await server.execute('x'.repeat(700_000));
+    const chunks: Uint8Array[] = [];
+    for await (const chunk of backup(client)) {
+      chunks.push(chunk);
+      await server.execute('later');
+    }
+    expect(chunks.length).toBeGreaterThan(1);
+    const copy = await start(texts, await restored(Buffer.concat(chunks)));
+    expect(await copy.execute('y')).toBe(700_001);
+  });
+
+  it('is refused before the store is opened if any byte is changed or missing', async () => {
+    const server = await start(texts, memoryStore({ defer }));
+    await server.execute('hello');
+    const bytes = await bytesOf(server);
+    const store = { open: () => expect.unreachable() } as unknown as LogStore;
+    const damaged = [...bytes].flatMap((byte, offset) => [
+      bytes.subarray(0, offset),
+      bytes.with(offset, byte ^ 1),
+    ]);
+    for (const copy of [...damaged, Buffer.concat([bytes, Uint8Array.of(0)])]) {
+      const restoring = restoreServer({ ...identity, store, backup: () => [copy] });
+      await expect(restoring).rejects.toMatchObject({ name: 'BackupError' });
+    }
+    const header = await verifyBackup(() => [...bytes].map((byte) => Uint8Array.of(byte)));
+    expect(header.groups).toHaveLength(1);
+  });
+
+  it('can be restored again after a failure, but not over a server', async () => {
+    const bytes = await bytesOf(await start(texts, memoryStore({ defer })));
+    const store = memoryStore({ defer });
+    const passes = [bytes, bytes.subarray(0, -1)];
+    await expect(
+      restoreServer({ ...identity, store, backup: () => [passes.shift()!] }),
+    ).rejects.toThrow('truncated');
+    const restore = () => restoreServer({ ...identity, store, backup: () => [bytes] });
+    await restore();
+    await expect(restore()).rejects.toThrow('the store holds server s1 of cluster test');
+  });
+
+  it('releases its view when the reader stops', async () => {
+    let openCount = 0;
+    function* snapshot(): Generator<Uint8Array> {
+      openCount++;
+      try {
+        for (;;) yield new Uint8Array(65_536);
+      } finally {
+        openCount--;
+      }
+    }
+    const server = await start(() => ({ ...texts('s1'), snapshot }), memoryStore({ defer }));
+    const chunks = backup(server);
+    await chunks.next();
+    expect(openCount).toBe(1);
+    await chunks.return();
+    await eventually(() => expect(openCount).toBe(0));
+  });
+});
+
+describe('the backup of several groups', () => {
+  it('keeps the sum under transfers and moves', async () => {
+    const { groups, client } = await startGroups(accounts);
+    await client.move({ first: 2, last: 3, to: 'west' });
+    let isRunning = true;
+    const repeat = async (step: (round: number) => Promise<unknown>) => {
+      for (let round = 0; isRunning; round++) await step(round);
+    };
+    const transfer = (from: number, to: number) =>
+      client.transaction([
+        { shard: from, by: -1 },
+        { shard: to, by: 1 },
+      ]);
+    await transfer(0, 3);
+    const load = Promise.all([
+      repeat(() => transfer(0, 3)),
+      repeat(() => transfer(2, 1)),
+      repeat((round) => client.move({ first: 1, last: 1, to: round % 2 ? 'east' : 'west' })),
+    ]);
+    const backups: Uint8Array[] = [];
+    for (let count = 0; count < 4; count++) backups.push(await bytesOf({ groups }));
+    isRunning = false;
+    await load;
+    const check = async (bytes: Uint8Array) => {
+      const copy = await startGroups(accounts, bytes);
+      const [a, b, c, d] = await copy.client.read([0, 1, 2, 3]);
+      expect([a + d, b + c, d > 0]).toEqual([0, 0, true]);
+    };
+    await Promise.all(backups.map(check));
+  });
+
+  it('holds sharded instances, which go on in the restored cluster', async () => {
+    const states = { off: { on: { flip: 'on' } }, on: { on: { flip: 'worn' } }, worn: {} };
+    const machines = replicate({ lamp: createMachine({ initial: 'off', states }) });
+    const flipAll = (client: ShardedClient<any, any, any, any>) =>
+      Promise.all(
+        'abcdefgh'.split('').map(async (key) => {
+          const { snapshot } = await machines.actor(client, 'lamp', key).execute({ type: 'flip' });
+          return snapshot.value;
+        }),
+      );
+    const { groups, client } = await startGroups(machines);
+    await client.move({ first: 0, last: 127, to: 'west' });
+    await flipAll(client);
+    const copy = await startGroups(machines, await bytesOf({ groups }));
+    expect(new Set(await flipAll(copy.client))).toEqual(new Set(['worn']));
+  });
+
+  it('starts over if a pause ends before every group is captured', async () => {
+    const { groups, client } = await startGroups(accounts);
+    await client.move({ first: 3, last: 3, to: 'west' });
+    const west = internalsOf(groups.west!);
+    const writeToBoth = async () => {
+      await new Promise<void>(defer);
+      // The first write waits until the pause of the other group has expired.
+      for (const shard of [0, 3]) await client.execute({ shard, by: 1 });
+    };
+    let writing: Promise<void> | undefined;
+    const request: RequestPort['request'] = (message, done) => {
+      if (!Buffer.from(message.bytes).includes('"pause"')) return west.port.request(message, done);
+      void (writing ??= writeToBoth()).then(() => west.port.request(message, done));
+    };
+    const slowWest = createClient({ port: { request, close: defer } });
+    const bytes = await bytesOf({ groups: { ...groups, west: slowWest } });
+    const copy = await startGroups(accounts, bytes);
+    expect(await copy.client.read([0, 3])).toEqual([1, 1]);
+  });
+
+  it('is refused if a group is left out', async () => {
+    const { groups, client } = await startGroups(accounts);
+    await client.move({ first: 3, last: 3, to: 'west' });
+    await expect(bytesOf(groups.east!, 0)).rejects.toThrow('shard 3 is in a group that was not');
+    await expect(bytesOf(groups.west!, 0)).rejects.toThrow('shard 0 is in a group that was not');
+  });
+
+  it('holds writes in order, and only until the pause of a vanished client expires', async () => {
+    const server = await start(texts, memoryStore({ defer }));
+    await server.execute('');
+    const { port, actor } = internalsOf(server);
+    const results = await new Promise<Promise<number[]>[]>((resolve) =>
+      port.request(encodeBackupRequest({ id: 'gone', type: 'pause', ms: 30 }), () =>
+        resolve([Promise.all(['a', 'bb', 'ccc'].map((text) => server.execute(text)))]),
+      ),
+    );
+    const wasPaused: boolean[] = [];
+    actor.applied$.subscribe(() => wasPaused.push(actor.pause.isHolding));
+    expect(await results[0]).toEqual([1, 3, 6]);
+    expect(wasPaused).toEqual([false, false, false]);
+  });
+});

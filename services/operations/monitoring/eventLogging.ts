@@ -1,0 +1,171 @@
+/**
+ * Turns a server's events into rate-limited log lines. Only events that an operator may need to act
+ * on are logged.
+ */
+import type { RaftEvent } from '../../../actors/observing/raftEvents.js';
+import type { Status } from '../../../actors/observing/status.js';
+import type { LogLevel, LogRecord } from './logger.js';
+
+/** Minimum interval between two lines of the same kind, in ms. */
+export const noticeIntervalMs = 10_000;
+
+interface RateLimitState {
+  loggedMs: number;
+  /** Number of lines suppressed since `loggedMs`. */
+  suppressedCount: number;
+}
+
+/** Logs the noteworthy events of one server. */
+export class EventLogger {
+  readonly #monotonicMs: () => number;
+  readonly #log: (line: string, level: LogLevel) => void;
+  readonly #stateByKind = new Map<string, RateLimitState>();
+  /** The term of the election in which this server is a candidate, until its result is known. */
+  #candidateTerm: number | undefined;
+
+  constructor(monotonicMs: () => number, log: (line: string, level: LogLevel) => void) {
+    this.#monotonicMs = monotonicMs;
+    this.#log = log;
+  }
+
+  onEvent(event: RaftEvent): void {
+    this.#trackElection(event);
+    const line = logLineOf(event);
+    if (line !== undefined) this.#logRateLimited(rateLimitKeyOf(event), line, levelOf(event));
+  }
+
+  /** Logs a lost election, once another election starts or another leader is known. */
+  #trackElection(event: RaftEvent): void {
+    if (event.type === 'electionWon') this.#candidateTerm = undefined;
+    const isElectionOver =
+      event.type === 'electionStarted' ||
+      (event.type === 'changed' && event.status.leaderId !== undefined);
+    if (isElectionOver && this.#candidateTerm !== undefined) {
+      this.#logRateLimited(
+        'electionLost',
+        `was not elected in term ${this.#candidateTerm}`,
+        'info',
+      );
+      this.#candidateTerm = undefined;
+    }
+    if (event.type === 'electionStarted') this.#candidateTerm = event.term;
+  }
+
+  #logRateLimited(kind: string, line: string, level: LogLevel): void {
+    const nowMs = this.#monotonicMs();
+    const state = this.#stateByKind.get(kind);
+    if (state !== undefined && nowMs - state.loggedMs < noticeIntervalMs) {
+      state.suppressedCount++;
+      return;
+    }
+    this.#stateByKind.set(kind, { loggedMs: nowMs, suppressedCount: 0 });
+    const suppressedCount = state?.suppressedCount ?? 0;
+    this.#log(
+      suppressedCount === 0 ? line : `${line} (and ${suppressedCount} more of this kind before it)`,
+      level,
+    );
+  }
+}
+
+/**
+ * Returns the key by which an event is rate-limited. Each disk condition and each membership has
+ * its own key, so that a recovery or a further change is never suppressed.
+ */
+function rateLimitKeyOf(event: RaftEvent): string {
+  if (event.type === 'membersChanged') return `members at ${event.status.membersIndex}`;
+  return event.type === 'diskChanged' ? `disk ${event.cause ?? event.disk}` : event.type;
+}
+
+/** Watches the statuses of a process's servers, and logs each change of role, term or leader. */
+export class StateChangeTracker {
+  readonly #lastMessageByGroup = new Map<string, string>();
+
+  get hasSeveralGroups(): boolean {
+    return this.#lastMessageByGroup.size > 1;
+  }
+
+  changesIn(statusByGroup: Readonly<Record<string, Status>>): readonly LogRecord[] {
+    return Object.entries(statusByGroup).flatMap(([group, { id, role, term, leaderId }]) => {
+      const leader = leaderId === undefined ? 'no leader known' : `${leaderId} leads`;
+      const message = `${role} in term ${term}, ${leader}`;
+      const isNew = message !== this.#lastMessageByGroup.get(group) && role !== 'stopped';
+      this.#lastMessageByGroup.set(group, message);
+      return isNew ? { level: 'info', server: id, group, message, isState: true } : [];
+    });
+  }
+}
+
+function levelOf(event: RaftEvent): LogLevel {
+  switch (event.type) {
+    case 'diskChanged':
+      return ({ ok: 'info', stalled: 'warn', full: 'error' } as const)[event.disk];
+    case 'snapshotInstalled':
+    case 'membersChanged':
+    case 'removed':
+    case 'transferStarted':
+      return 'info';
+    case 'snapshotFailed':
+    case 'entriesForgotten':
+    case 'instanceFailed':
+      return 'error';
+    default:
+      return 'warn';
+  }
+}
+
+const diskLines = {
+  ok: 'the disk serves again',
+  full: 'the disk has no room: writes are refused until there is some; make room',
+  stalled: 'the disk has not answered for an election timeout; look for what keeps it busy',
+  threadPool:
+    "writes wait for Node's thread pool, which other work of this process occupies (crypto, " +
+    'zlib, files or DNS); run less of it at once, or raise UV_THREADPOOL_SIZE',
+} as const;
+
+function clockLine(aheadMs: number): string {
+  const offset = `${Math.abs(aheadMs)} ms ${aheadMs < 0 ? 'behind' : 'ahead of'}`;
+  return `the wall clock is ${offset} the others, and is not followed: set it, or theirs`;
+}
+
+function logLineOf(event: RaftEvent): string | undefined {
+  switch (event.type) {
+    case 'diskChanged':
+      return diskLines[event.cause ?? event.disk];
+    case 'stalled':
+      return `the process stood still for about ${event.ms} ms; give it more CPU or memory`;
+    case 'clockJumped': {
+      const jump = `the wall clock jumped by ${Math.round(event.ms)} ms`;
+      return `${jump}; expiries are not affected: check the clock`;
+    }
+    case 'clockApart':
+      return clockLine(event.ms);
+    case 'snapshotFailed':
+      return `${event.during} a snapshot failed: ${event.error.message}; retrying`;
+    case 'snapshotInstalled':
+      return `was too far behind for the log, and installed a snapshot up to index ${event.index}`;
+    case 'membersChanged': {
+      const { members, membersWanted } = event.status;
+      const isDone = membersWanted.length === 0;
+      return isDone ? `the members are ${members.map(({ id }) => id).join(', ')}` : undefined;
+    }
+    case 'removed':
+      return 'was removed from its cluster, and has stopped for good; its folder is not needed';
+    case 'entriesForgotten': {
+      const cause = 'its folder is an older copy, or its disk does not keep what it confirms';
+      const summary = `${event.by} has lost entries up to ${event.index}, and gets them again`;
+      return `${summary}: ${cause}; if nobody has put a copy back, replace its disk`;
+    }
+    case 'instanceFailed':
+      return `instance ${event.key} of ${event.machine} failed: ${event.error}`;
+    case 'transferStarted':
+      return `hands leadership over to ${event.to}`;
+    case 'transferAborted':
+      return `${event.to} did not take over in time; remains leader`;
+    case 'leadershipLost':
+      return event.reason === 'noQuorum'
+        ? `lost leadership in term ${event.term}: too few of the others answered`
+        : undefined;
+    default:
+      return undefined;
+  }
+}

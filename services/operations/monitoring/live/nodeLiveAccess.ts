@@ -1,0 +1,109 @@
+/** Decides who may see the live view: checks the token, and the headers `Host` and `Origin`. */
+import { createHash, timingSafeEqual } from 'node:crypto';
+import type { IncomingMessage } from 'node:http';
+import { isIP, type Server } from 'node:net';
+import { isLoopback } from '../../../../actors/transport/address.js';
+import type { WebRequest } from '../../http/httpExchange.js';
+import type { RouteRequest, RouteResponse } from '../routes.js';
+import { isHttpUrl, type PeerViews } from './peerViews.js';
+
+export interface AccessOptions {
+  /** The secret that viewers must present. If it is unset, the page is served on loopback only. */
+  readonly token?: string | undefined;
+  /** The host names that viewers use, besides `localhost` and IP addresses. */
+  readonly hosts?: readonly string[] | undefined;
+  /** The URLs of the other processes' live views. The page fails over to them. */
+  readonly peers?: readonly string[] | undefined;
+  /**
+   * The URL of this process's page. Members exchange these URLs, which makes `peers` unnecessary.
+   * The host `0.0.0.0` or `[::]` is replaced with the host of the server's address.
+   */
+  readonly url?: string | undefined;
+}
+
+const tokenPattern = /^[\w.~-]{16,}$/u;
+const proxyHeaders = ['forwarded', 'x-forwarded-for', 'x-forwarded-host', 'x-real-ip'];
+
+export class LiveAccess {
+  readonly #tokenDigest: Buffer | undefined;
+  readonly #hosts: ReadonlySet<string>;
+  readonly #peers: readonly string[];
+  readonly #peerViews: PeerViews;
+
+  /** Throws a RangeError for an invalid option. */
+  constructor({ token, hosts = [], peers = [] }: AccessOptions, peerViews: PeerViews) {
+    if (token !== undefined && !tokenPattern.test(token))
+      throw new RangeError('token: use at least 16 letters, digits or characters of . _ ~ -');
+    const badHost = hosts.find((host) => hostNameOf(host) === undefined);
+    if (badHost !== undefined) throw new RangeError(`hosts: ${badHost} is not a host name`);
+    const badPeer = peers.find((peer) => !isHttpUrl(peer));
+    if (badPeer !== undefined) throw new RangeError(`peers: ${badPeer} is not an HTTP URL`);
+    const urls = peers.map((peer) => new URL(peer));
+    this.#tokenDigest = token === undefined ? undefined : digestOf(token);
+    this.#hosts = new Set([...hosts, ...urls.map(({ host }) => host)].map((it) => hostNameOf(it)!));
+    this.#peers = peers;
+    this.#peerViews = peerViews;
+  }
+
+  /** Returns an error response if the request may not see the view, and undefined otherwise. */
+  rejectionOf({ query, exchange: { request } }: RouteRequest): RouteResponse | undefined {
+    const host = hostNameOf(hostHeaderOf(request)) ?? '';
+    // A name that an attacker controls can resolve to this server (DNS rebinding).
+    if (host !== 'localhost' && isIP(host) === 0 && !this.#isKnownHost(host)) {
+      const remedy = 'list its name in --http-hosts, or in the option hosts';
+      return { status: 403, body: `the live view does not answer to this Host; ${remedy}\n` };
+    }
+    if (this.#tokenDigest === undefined) {
+      if (isLoopback({ host, port: 0 }) && isDirectlyOnLoopback(request)) return undefined;
+      const remedy = 'set --http-token, or the option token';
+      return { status: 403, body: `beyond loopback the live view needs a token; ${remedy}\n` };
+    }
+    const bearer = /^Bearer (.+)$/iu.exec(request.header('authorization') ?? '')?.[1];
+    const presentedToken = query.get('token') ?? bearer ?? '';
+    if (timingSafeEqual(digestOf(presentedToken), this.#tokenDigest)) return undefined;
+    const body = 'the token is missing or wrong; add ?token=... to the address\n';
+    return { status: 401, headers: { 'www-authenticate': 'Bearer' }, body };
+  }
+
+  /** Whether a page from `origin` may read the stream. Check `rejectionOf` before this. */
+  allowsOrigin(origin: string, request: WebRequest): boolean {
+    if (this.#tokenDigest !== undefined) return true;
+    if (!URL.canParse(origin)) return false;
+    const { host, port } = new URL(origin);
+    const isLocal = isLoopback({ host: hostNameOf(host) ?? '', port: 0 });
+    const peers = [...this.#peers, ...this.#peerViews.viewerUrls];
+    const isPeer = isLocal && peers.some((peer) => new URL(peer).port === port);
+    return host === hostHeaderOf(request) || isPeer;
+  }
+
+  #isKnownHost(name: string): boolean {
+    const { ownUrl } = this.#peerViews;
+    return this.#hosts.has(name) || (ownUrl !== undefined && new URL(ownUrl).hostname === name);
+  }
+}
+
+function digestOf(text: string): Buffer {
+  return createHash('sha256').update(text).digest();
+}
+
+function hostHeaderOf(request: WebRequest): string {
+  if (request.raw instanceof Request) return new URL(request.raw.url).host;
+  return request.header('host') ?? request.header(':authority') ?? '';
+}
+
+/** Returns the name or IP address in `host[:port]`, or undefined if the text has another form. */
+function hostNameOf(text: string): string | undefined {
+  const match = /^(?:\[([\d.:a-f]+)\]|([\w.-]+))(?::\d+)?$/u.exec(text.toLowerCase());
+  return match?.[1] ?? match?.[2];
+}
+
+/** Whether the HTTP server listens only on loopback, and no proxy has passed the request on. */
+function isDirectlyOnLoopback(request: WebRequest): boolean {
+  const socket = (request.raw as Partial<IncomingMessage>).socket as
+    | { server?: Server }
+    | undefined;
+  const address = socket?.server?.address();
+  if (typeof address !== 'object' || address === null) return false;
+  const isProxied = proxyHeaders.some((name) => request.header(name) !== undefined);
+  return isLoopback({ host: address.address, port: address.port }) && !isProxied;
+}

@@ -1,0 +1,157 @@
+/** Monitors one Raft server: counts its events, and decides whether it is live and ready. */
+import type { RaftEvent } from '../../../actors/observing/raftEvents.js';
+import type { Status } from '../../../actors/observing/status.js';
+import type { ServerActor, ServerStep } from '../../../actors/serverActor.js';
+import type { DiskSpace } from '../../../actors/store/disk.js';
+import { hasLostQuorum } from '../../../machines/rules/election.js';
+import { followerTimer } from '../../../machines/rules/timeouts.js';
+import { Histogram } from './histogram.js';
+import { type EventCounts, noEvents, type ServerObservation } from './observation.js';
+import type { MonitoredServer } from './source.js';
+
+/** A server is not ready if it takes this long to apply an entry that it knows to be committed. */
+export const applyDelayMsMax = 5_000;
+
+const counterByEvent: Partial<Record<RaftEvent['type'], keyof EventCounts>> = {
+  electionStarted: 'elections',
+  snapshotTaken: 'snapshotsTaken',
+  snapshotInstalled: 'snapshotsInstalled',
+  snapshotFailed: 'snapshotFailures',
+  stalled: 'stalls',
+  instanceFailed: 'instanceFailures',
+};
+
+export class ServerMonitor {
+  readonly #server: MonitoredServer;
+  readonly #actor: ServerActor;
+  readonly #subscriptions: readonly { unsubscribe(): void }[];
+  readonly #syncs = new Histogram();
+  readonly #counts = { ...noEvents };
+  /** The term in which the most recently counted leader change happened. */
+  #leaderTerm: number;
+  #knownCommitIndex: number;
+  /** The commit index that the server must catch up to. It became known at `#targetSinceMs`. */
+  #targetIndex: number;
+  #targetSinceMs: number;
+  /** Whether the server has reached `#targetIndex` since it started or installed a snapshot. */
+  #hasCaughtUp = false;
+  #stopReason = 'has stopped';
+  #diskSpace: DiskSpace | undefined;
+  /** The callbacks that wait for the current measurement of free disk space, if one is running. */
+  #diskCallbacks: Set<() => void> | undefined;
+
+  constructor(server: MonitoredServer) {
+    const { actor } = server;
+    this.#server = server;
+    this.#actor = actor;
+    this.#leaderTerm = actor.leaderId === undefined ? 0 : actor.term;
+    this.#knownCommitIndex = actor.commitIndex;
+    this.#targetIndex = actor.commitIndex;
+    this.#targetSinceMs = actor.dependencies.clock.monotonicMs();
+    this.#subscriptions = [
+      actor.events$.subscribe((event) => this.#onEvent(event)),
+      actor.steps$.subscribe((step) => this.#onStep(step)),
+      actor.syncs$.subscribe((ms) => this.#syncs.record(ms)),
+    ];
+  }
+
+  observe(): ServerObservation {
+    const actor = this.#actor;
+    const status = actor.status();
+    const activity = this.#server.shardActivity?.();
+    return {
+      group: this.#server.name,
+      status,
+      notLive: actor.isStopped ? this.#stopReason : undefined,
+      notReady: this.#whyNotReady(status),
+      clusterTimeMs: actor.wallMs(),
+      knownCommitIndex: this.#knownCommitIndex,
+      isInstallingSnapshot: actor.isInstallingSnapshot,
+      counts: { ...this.#counts },
+      syncs: this.#syncs.data(),
+      diskSpace: this.#diskSpace,
+      transport: actor.dependencies.transport.statistics?.(),
+      shards: activity && { ...activity, status: this.#server.shardStatus!() },
+    };
+  }
+
+  /**
+   * Measures the free disk space for later observations. Returns a function that cancels the call
+   * of `done`. Only one measurement runs at a time, so that a hung disk cannot occupy all I/O
+   * threads.
+   */
+  measureDisk(done: () => void): () => void {
+    const { store } = this.#actor.dependencies;
+    const isInProgress = this.#diskCallbacks !== undefined;
+    const callbacks = (this.#diskCallbacks ?? new Set()).add(done);
+    this.#diskCallbacks = callbacks;
+    const onMeasured = (space: DiskSpace | undefined) => {
+      this.#diskSpace = space;
+      this.#diskCallbacks = undefined;
+      for (const callback of callbacks) callback();
+    };
+    if (store.space === undefined) onMeasured(undefined);
+    else if (!isInProgress) store.space(onMeasured);
+    return () => callbacks.delete(done);
+  }
+
+  stop(): void {
+    for (const subscription of this.#subscriptions) subscription.unsubscribe();
+  }
+
+  #whyNotReady({ id, role, leaderId, members, lastApplied }: Status): string | undefined {
+    const actor = this.#actor;
+    if (actor.isStopped) return this.#stopReason;
+    const context = actor.snapshot?.context;
+    if (context === undefined) return 'is starting';
+    if (actor.isInstallingSnapshot) return 'is installing a snapshot';
+    if (role !== 'leader' && !members.some((member) => member.id === id))
+      return 'is not a member yet';
+    const atMs = actor.dependencies.clock.monotonicMs();
+    if (role === 'leader') {
+      if (hasLostQuorum(context, { atMs })) return 'does not reach a majority';
+    } else if (leaderId === undefined) {
+      return 'knows no leader';
+    } else if (atMs - context.leaderContactMs > followerTimer(context).maxMs) {
+      return `does not hear from the leader, ${leaderId}`;
+    }
+    const mayLag = this.#hasCaughtUp && atMs - this.#targetSinceMs < applyDelayMsMax;
+    if (lastApplied < this.#targetIndex && !mayLag)
+      return `is catching up, ${this.#knownCommitIndex - lastApplied} entries behind`;
+    // A new leader learns what is committed only by committing an entry of its own term (§8).
+    return this.#hasCaughtUp || actor.committedTerm === context.currentTerm
+      ? undefined
+      : 'waits for the first commit of this term';
+  }
+
+  #onEvent(event: RaftEvent): void {
+    const counter = counterByEvent[event.type];
+    if (counter !== undefined) this.#counts[counter]++;
+    if (event.type === 'failed') this.#stopReason = `has failed: ${event.error.message}`;
+    else if (event.type === 'removed') this.#stopReason = 'was removed from its cluster';
+    else if (event.type === 'snapshotInstalled') this.#restartCatchUp();
+  }
+
+  #onStep({ event, before, after: { context } }: ServerStep): void {
+    const { currentTerm, leaderId, commitIndex } = context;
+    if (before !== undefined && before.context.currentTerm !== currentTerm)
+      this.#counts.termChanges++;
+    if (leaderId !== undefined && currentTerm !== this.#leaderTerm) {
+      this.#leaderTerm = currentTerm;
+      this.#counts.leaderChanges++;
+    }
+    const leaderCommit = event?.type === 'AppendEntriesRequest' ? event.leaderCommit : 0;
+    this.#knownCommitIndex = Math.max(this.#knownCommitIndex, commitIndex, leaderCommit);
+    if (this.#actor.lastApplied < this.#targetIndex) return;
+    this.#hasCaughtUp ||=
+      context.log.termAt(this.#targetIndex) === currentTerm && leaderId !== undefined;
+    if (this.#targetIndex === this.#knownCommitIndex) return;
+    this.#targetIndex = this.#knownCommitIndex;
+    this.#targetSinceMs = this.#actor.dependencies.clock.monotonicMs();
+  }
+
+  #restartCatchUp(): void {
+    this.#hasCaughtUp = false;
+    this.#targetIndex = this.#knownCommitIndex;
+  }
+}

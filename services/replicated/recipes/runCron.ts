@@ -1,0 +1,225 @@
+/** The cron client. Every server runs it, and competes for each scheduled run of a job. */
+import type { SnapshotFrom } from 'xstate';
+import type { ReplicatedLogic } from '../replicatedLogic.js';
+import type { Cron, CronContext, CronRun } from './cron.js';
+import { Lease, type LeaseTimes, validateLeaseTimes } from './lease.js';
+import { type OwnerOptions, RecipeClient } from './recipeClient.js';
+
+/** The XState actor logic that represents one replicated cron job. */
+export type CronLogic = ReplicatedLogic<Cron>;
+
+export interface Schedule {
+  /** Returns the first scheduled time after `ms`, in ms since the Unix epoch. Must be pure. */
+  next(ms: number): number;
+}
+
+export interface RunCronOptions extends OwnerOptions, LeaseTimes {
+  readonly schedule: Schedule;
+  /** A display name for the runner. Default: *anonymous*. */
+  readonly runner?: string | undefined;
+  /**
+   * How to handle missed runs. With `once` (the default), a single run replaces all the missed
+   * ones. With `skip`, they are dropped.
+   */
+  readonly missed?: 'once' | 'skip' | undefined;
+  /** How late a run may still start if `missed` is `skip`, in ms. Default: 5,000. */
+  readonly graceMs?: number | undefined;
+  /**
+   * The delivery guarantee. With `atLeastOnce`, a run is repeated if its runner died, threw or lost
+   * its lease. With the default, `atMostOnce`, it is not.
+   */
+  readonly delivery?: 'atMostOnce' | 'atLeastOnce' | undefined;
+}
+
+/** The argument that a cron job's function receives for each run. */
+export interface Run {
+  /** The scheduled time, in Unix ms. A late run also covers later runs that are already due. */
+  readonly tickMs: number;
+  /** A fencing token, higher than that of every earlier run, even one for the same `tickMs`. */
+  readonly token: number;
+  /** Aborts when the run's lease is lost or the caller's signal aborts. */
+  readonly signal: AbortSignal;
+}
+
+/** The function that a cron job runs. If it returns a promise, the run lasts until that settles. */
+export type Work = (run: Run) => unknown;
+
+const graceMsDefault = 5_000;
+/** The delay before claiming a run again that is due locally but not yet in the cluster, in ms. */
+const claimRetryDelayMs = 100;
+/** The longest sleep between checks of the wall clock, which may jump. */
+const sleepMsMax = 60_000;
+
+/** Returns a schedule that fires every `periodMs`, counted from the Unix epoch plus `offsetMs`. */
+export function every(periodMs: number, offsetMs = 0): Schedule {
+  if (!(Number.isSafeInteger(periodMs) && periodMs >= 1 && Number.isSafeInteger(offsetMs))) {
+    throw new RangeError(
+      `every: ${periodMs} and ${offsetMs} must be integers, the period at least 1`,
+    );
+  }
+  return { next: (ms) => (Math.floor((ms - offsetMs) / periodMs) + 1) * periodMs + offsetMs };
+}
+
+/**
+ * Runs `work` for each scheduled time that this runner claims, one run at a time. Resolves once the
+ * signal has aborted and the last run has ended. Rejects with a `RaftError` if the connection
+ * stops. Also rejects if `work` throws, so `work` must catch errors that should not stop the
+ * runner.
+ */
+export async function runCron(
+  logic: CronLogic,
+  work: Work,
+  options: RunCronOptions,
+): Promise<void> {
+  const runner = new CronRunner(logic, work, options);
+  try {
+    await runner.run();
+  } catch (error) {
+    const { signal } = options;
+    if (!(signal?.aborted === true && error === signal.reason)) throw error;
+  }
+}
+
+class CronRunner {
+  readonly #logic: CronLogic;
+  readonly #work: Work;
+  readonly #options: RunCronOptions;
+  readonly #client: RecipeClient;
+  readonly #leaseTimes: ReturnType<typeof validateLeaseTimes>;
+  #claimCount = 0;
+
+  constructor(logic: CronLogic, work: Work, options: RunCronOptions) {
+    this.#logic = logic;
+    this.#work = work;
+    this.#options = options;
+    this.#client = new RecipeClient(options);
+    this.#leaseTimes = validateLeaseTimes(options);
+  }
+
+  async run(): Promise<void> {
+    let context = await this.#fetchContext();
+    while (this.#client.signal?.aborted !== true) {
+      context = await this.#step(context);
+    }
+  }
+
+  async #step(context: CronContext): Promise<CronContext> {
+    if (context.run !== undefined) return this.#waitForRunEnd(context.run);
+    const { clock } = this.#client;
+    const tickMs = this.#nextTick(context);
+    const waitMs = tickMs - clock.wallMs();
+    if (waitMs > 0) return this.#waitForChange(context, Math.min(waitMs, sleepMsMax));
+    return this.#claimTick(context, tickMs);
+  }
+
+  #nextTick({ lastMs, owedMs }: CronContext): number {
+    const { schedule, missed = 'once', graceMs = graceMsDefault } = this.#options;
+    if (owedMs !== undefined) return owedMs;
+    const fromMs = this.#client.clock.wallMs() - graceMs - 1;
+    return schedule.next(missed === 'skip' ? Math.max(lastMs, fromMs) : lastMs);
+  }
+
+  /** Waits for the job's state to change and returns the new context, or `context` on timeout. */
+  async #waitForChange(context: CronContext, timeoutMs: number): Promise<CronContext> {
+    const { lastToken, owedMs } = context;
+    const newContext = await this.#client.watch(this.#logic, timeoutMs, ({ context: current }) =>
+      current.lastToken > lastToken ||
+      (current.lastToken === lastToken && current.owedMs !== owedMs)
+        ? current
+        : undefined,
+    );
+    return newContext ?? context;
+  }
+
+  async #waitForRunEnd({ token }: CronRun): Promise<CronContext> {
+    const { leaseMs } = this.#leaseTimes;
+    const newContext = await this.#client.watch(this.#logic, leaseMs, ({ context: current }) => {
+      const hasRunEnded =
+        current.lastToken > token || (current.lastToken === token && current.run === undefined);
+      return hasRunEnded ? current : undefined;
+    });
+    // If the watch timed out, fetch the current state by sending a no-op event through the log.
+    return newContext ?? this.#fetchContext();
+  }
+
+  async #fetchContext(): Promise<CronContext> {
+    const { snapshot } = await this.#client.executeWithRetry(this.#logic, { type: 'look' });
+    return snapshot.context;
+  }
+
+  /** Only a run that may be skipped and is not a repeat has a deadline for its claim. */
+  #claimDeadline(tickMs: number, { owedMs }: CronContext): number | undefined {
+    const { missed, graceMs = graceMsDefault } = this.#options;
+    return missed === 'skip' && tickMs !== owedMs ? tickMs + graceMs : undefined;
+  }
+
+  async #claimTick(previous: CronContext, tickMs: number): Promise<CronContext> {
+    const { runner = 'anonymous', delivery } = this.#options;
+    const { leaseMs, validForMs } = this.#leaseTimes;
+    // Use a new claim id for each run, so that a delayed earlier claim is not mistaken for this
+    // one.
+    const claim = `${this.#client.claim}.${++this.#claimCount}`;
+    const atMs = Math.floor(this.#client.clock.wallMs());
+    const mayRepeat = delivery === 'atLeastOnce';
+    const ticks = { tickMs, atMs, latestMs: this.#claimDeadline(tickMs, previous) };
+    const event = { type: 'claim', claim, runner, ...ticks, leaseMs, mayRepeat } as const;
+    const retryOptions = { validForMs, isUninterruptible: true };
+    const { snapshot, sentMs } = await this.#client.executeWithRetry(
+      this.#logic,
+      event,
+      retryOptions,
+    );
+    const { context } = snapshot;
+    if (context.run?.claim === claim) return this.#runOrDecline(context, sentMs);
+    const isRefused = context.run === undefined && context.lastToken === previous.lastToken;
+    if (isRefused) await this.#client.sleep(claimRetryDelayMs);
+    return context;
+  }
+
+  async #runOrDecline(context: CronContext, sentMs: number): Promise<CronContext> {
+    const run = context.run!;
+    if (this.#client.signal?.aborted !== true) return this.#runWork(run, sentMs);
+    const { claim, token } = run;
+    await this.#logic.execute({ type: 'decline', claim, token }).catch(() => {});
+    return context;
+  }
+
+  async #runWork(run: CronRun, sentMs: number): Promise<CronContext> {
+    const lease = this.#createLease(run, sentMs);
+    const { signal: callerSignal } = this.#client;
+    const signal =
+      callerSignal === undefined ? lease.signal : AbortSignal.any([lease.signal, callerSignal]);
+    try {
+      await this.#work({ tickMs: run.tickMs, token: run.token, signal });
+    } catch (error) {
+      if (run.mayRepeat) lease.end(new Error('the work has failed'));
+      else await lease.release();
+      throw error;
+    }
+    await lease.release();
+    return this.#fetchContext();
+  }
+
+  #createLease({ claim, token }: CronRun, sentMs: number): Lease {
+    const logic = this.#logic;
+    const { leaseMs } = this.#leaseTimes;
+    return new Lease({
+      ...this.#leaseTimes,
+      clock: this.#client.clock,
+      sentMs,
+      renew: async (timeoutMs) => {
+        const event = { type: 'renew', claim, token, leaseMs } as const;
+        const { snapshot } = await logic.execute(event, { timeoutMs });
+        const { run } = snapshot.context;
+        return run?.claim === claim && run.token === token;
+      },
+      giveBack: () => logic.execute({ type: 'done', claim, token }),
+    });
+  }
+}
+
+/** Returns the runner, token and scheduled time of the job's current run, if there is one. */
+export function runnerOf({ context: { run } }: SnapshotFrom<Cron>) {
+  if (run === undefined) return undefined;
+  return { name: run.runner, token: run.token, tickMs: run.tickMs };
+}

@@ -1,0 +1,90 @@
+/** Runs one instance through its drafts, without a cluster. Only JSON is kept between steps. */
+import type { AnyStateMachine, EventObject } from 'xstate';
+import { HostedMachine } from '../hostedMachine.js';
+import {
+  beginDraft,
+  type Draft,
+  type DraftBase,
+  type DraftOptions,
+  removeTimer,
+  stepDraft,
+} from '../instanceDraft.js';
+import type { MachineRelease, Migrate } from '../machineVersions.js';
+import { pack } from '../packing/pack.js';
+import { withErrors } from '../packing/packExtensions.js';
+import { parseState, resolveSnapshot } from '../packing/packedState.js';
+import { newestRules } from '../semanticsVersions.js';
+import type { Activity, Timer } from '../state/instance.js';
+import { activityDelivery, type Delivery } from '../stepResult.js';
+
+export function releaseOf(
+  machine: AnyStateMachine,
+  version = 1,
+  migrate?: Migrate,
+): MachineRelease {
+  const options = { input: () => ({ path: '' }), traps: undefined, effects: 'leader' } as const;
+  const machines = new Map([['m', new HostedMachine({ name: 'm', machine, ...options })]]);
+  return { version, machines, migrate, traps: undefined };
+}
+
+export class DraftedInstance {
+  release: MachineRelease;
+  rules: number;
+  nowMs = 1_000;
+  stored!: DraftBase;
+  /** The draft of the latest step. */
+  draft!: Draft;
+  #lastNumber = 0;
+  #stepCount = 0;
+
+  constructor(release: MachineRelease, rules = newestRules) {
+    this.release = release;
+    this.rules = rules;
+    this.store(beginDraft(release, 'm/k', undefined, this.options()));
+  }
+
+  get snapshot() {
+    const { original } = this.release.machines.get('m')!.chart;
+    return resolveSnapshot(original, parseState(this.stored.text));
+  }
+
+  get nextTimer(): Timer | undefined {
+    return this.stored.timers.toSorted((a, b) => a.dueMs - b.dueMs || a.number - b.number)[0];
+  }
+
+  options(): DraftOptions {
+    const stepContext = { at: this.nowMs, seed: ++this.#stepCount };
+    return { stepContext, rules: this.rules, finalKeptMs: 1e9, lastNumber: this.#lastNumber };
+  }
+
+  store(draft: Draft): Draft {
+    const { address, text, timers, activities, release } = draft;
+    this.stored = JSON.parse(JSON.stringify({ address, text, timers, activities, release }));
+    this.#lastNumber = draft.lastNumber;
+    this.draft = draft;
+    return draft;
+  }
+
+  // oxlint-disable-next-line typescript/no-unnecessary-type-parameters -- allows any payload
+  send<Event extends EventObject>(event: Event): Draft {
+    return this.deliver({ event: pack(event, 'event') });
+  }
+
+  deliver(delivery: Delivery, base = this.stored): Draft {
+    return this.store(stepDraft(this.release, base, delivery, this.options()));
+  }
+
+  fireNextTimer(): Draft {
+    const timer = this.nextTimer!;
+    this.nowMs = Math.max(this.nowMs, timer.dueMs);
+    const timers = removeTimer(this.stored.timers, timer);
+    return this.deliver({ event: timer.event!, to: timer.to }, { ...this.stored, timers });
+  }
+
+  report(activity: Activity, kind: Parameters<typeof activityDelivery>[1], value?: unknown): Draft {
+    const hasEnded = kind === 'done' || kind === 'error';
+    const activities = this.stored.activities.filter((other) => !hasEnded || other !== activity);
+    const delivery = activityDelivery(activity, kind, pack(value, 'value', withErrors));
+    return this.deliver(delivery, { ...this.stored, activities });
+  }
+}

@@ -1,0 +1,103 @@
+/** Test fixture: the instances of one server, driven by a fake log. */
+import type { LeaveOffice } from '../../../actors/applying/leaderContext.js';
+import { ManualClock } from '../../../properties/testSupport/manualClock.js';
+import type { SystemCommand } from '../activities/systemCommand.js';
+import type { InstanceUpdate } from '../changes/watchable.js';
+import { Instances } from '../instances.js';
+import { replicate } from '../replicate.js';
+import { encodeRelease, newestRules } from '../semanticsVersions.js';
+import type { InstanceResult } from '../state/instanceCommand.js';
+
+/** Applies each command as one entry. `at` is the log time, in ms. */
+export class InstancesLog {
+  readonly instances: Instances;
+  readonly clock = new ManualClock();
+  #index = 0;
+  #term = 1;
+  #proposed: { readonly duty: SystemCommand; readonly ended: (isApplied: boolean) => void }[] = [];
+  #stepDown: LeaveOffice | undefined;
+
+  /** Takes a machine, which is replicated as `m`, or existing `Instances`. */
+  constructor(machine: object, options: object = {}) {
+    if (machine instanceof Instances) {
+      this.instances = machine;
+      return;
+    }
+    const createInstances = replicate(
+      { m: machine as never },
+      { finalKeptMs: 100, traps: true, ...options },
+    );
+    this.instances = createInstances('s1') as unknown as Instances;
+  }
+
+  send(event: { type: string }, at = 0, key = 'k'): InstanceResult {
+    return this.apply({ machine: 'm', key, event }, at) as InstanceResult;
+  }
+
+  /** Applies any command as the next entry. */
+  apply(command: object, at = 0) {
+    const entry = { index: ++this.#index, term: this.#term, at, random: () => 0 };
+    return this.instances.apply(command as never, entry);
+  }
+
+  /** Moves the log to the newest rules. */
+  adoptNewestRules(): this {
+    this.apply({ duty: 'upgrade', release: encodeRelease({ release: 0, rules: newestRules }) });
+    return this;
+  }
+
+  get index(): number {
+    return this.#index;
+  }
+
+  // ---- leadership
+
+  /** Makes the server the leader. Its proposals are queued until `commit`. */
+  becomeLeader(term = this.#term): this {
+    this.#term = term;
+    this.#stepDown = this.instances.lead({
+      term,
+      clock: this.clock,
+      propose: (duty, ended = () => {}) =>
+        this.#proposed.push({ duty: duty as SystemCommand, ended }),
+    });
+    return this;
+  }
+
+  stepDown(): this {
+    this.#stepDown?.();
+    return this;
+  }
+
+  /** The proposals that are not committed yet. */
+  get proposed(): readonly SystemCommand[] {
+    return this.#proposed.map(({ duty }) => duty);
+  }
+
+  /** Applies the queued proposals, including those that they trigger. */
+  commit(at = 0): this {
+    this.clock.settle();
+    for (let next = this.#proposed.shift(); next !== undefined; next = this.#proposed.shift()) {
+      this.apply(next.duty, at);
+      next.ended(true);
+      this.clock.settle();
+    }
+    return this;
+  }
+
+  /** Fails all queued proposals. */
+  dropProposals(): this {
+    for (const { ended } of this.#proposed.splice(0)) ended(false);
+    return this;
+  }
+
+  state(key = 'k') {
+    return this.instances.query({ machine: 'm', key })?.snapshot;
+  }
+
+  watch(key = 'k'): InstanceUpdate[] {
+    const updates: InstanceUpdate[] = [];
+    this.instances.observe('m', key, (update) => updates.push(update));
+    return updates;
+  }
+}

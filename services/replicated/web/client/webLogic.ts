@@ -1,0 +1,252 @@
+/** The XState actor logic of one instance, for a client that reaches it over HTTP. */
+import type {
+  ActorLogic,
+  AnyActor,
+  AnyActorScope,
+  AnyMachineSnapshot,
+  AnyStateMachine,
+  EmittedFrom,
+  EventFromLogic,
+  EventObject,
+  InputFrom,
+} from 'xstate';
+import type { CallOptions } from '../../../../actors/client/asyncClient.js';
+import type { RaftError } from '../../../../actors/raftError.js';
+import type { Cancel } from '../../../../actors/time/clock.js';
+import { withClusterTime } from '../../clusterTime.js';
+import { copyJson, type Packed, pack, unpack } from '../../packing/pack.js';
+import {
+  type ActorSelf,
+  failureUpdate,
+  ProxyActors,
+  type ProxyUpdate,
+  reportRejection,
+  withoutError,
+} from '../../proxyLogic.js';
+import type { CompactedEvent, RejectedEvent } from '../../replicatedLogic.js';
+import { type Address, idOf, type VisibleChange, type VisibleState } from '../protocol.js';
+import type { HttpChannel } from './httpChannel.js';
+import { type SendQueue, timeoutMsMax } from './sendQueue.js';
+import type { Subscriptions } from './subscriptions.js';
+import {
+  type AnyWebSnapshot,
+  type PartialContext,
+  placeholderSnapshot,
+  snapshotOf,
+  stateOf,
+  type WebSnapshot,
+} from './webSnapshot.js';
+
+export interface WebCallOptions {
+  readonly signal?: AbortSignal | undefined;
+  /** Timeout for the call including retries, in ms (default 30,000). */
+  readonly timeoutMs?: number | undefined;
+}
+
+export interface WebExecuteOptions extends WebCallOptions {
+  /**
+   * An idempotency key of 1 to 128 characters. A call with an id that this user has sent to this
+   * instance before is not applied again, and has the outcome of the first call. Default: random.
+   */
+  readonly id?: string | undefined;
+}
+
+/** Actor logic for `createActor` and `@xstate/react`. Its methods reject with a `RaftError`. */
+export interface WebLogic<M extends AnyStateMachine, Context = PartialContext<M>>
+  extends Omit<
+    ActorLogic<
+      WebSnapshot<M, Context>,
+      EventFromLogic<M>,
+      InputFrom<M> | undefined,
+      any,
+      EmittedFrom<M> | RejectedEvent | CompactedEvent
+    >,
+    'start'
+  > {
+  /** Creates the instance with this input, unless it already exists. */
+  start(
+    options?: { readonly input?: InputFrom<M> } & WebExecuteOptions,
+  ): Promise<{ readonly snapshot: WebSnapshot<M, Context>; readonly created: boolean }>;
+  /** Called by XState when an actor starts. */
+  start(snapshot: WebSnapshot<M, Context>, scope: AnyActorScope): void;
+  /**
+   * Sends an event, and resolves when it is applied. If the user may not read the instance, the
+   * snapshot is empty and its `exists` is undefined.
+   */
+  execute(
+    event: EventFromLogic<M>,
+    options?: WebExecuteOptions,
+  ): Promise<{ readonly snapshot: WebSnapshot<M, Context>; readonly handled: boolean }>;
+  /** Reads the instance linearizably. `snapshot.exists` tells whether the instance exists. */
+  read(options?: WebCallOptions): Promise<WebSnapshot<M, Context>>;
+}
+
+export interface ClientServices {
+  readonly channel: HttpChannel;
+  readonly subscriptions: Subscriptions;
+  readonly queue: SendQueue;
+}
+
+interface PendingEvents {
+  count: number;
+  onDrained?: (() => void) | undefined;
+}
+
+const callTimeoutMs = 30_000;
+
+export class WebProxy {
+  readonly #parts: ClientServices;
+  readonly #address: Address;
+  readonly #chart: AnyStateMachine | undefined;
+  readonly #pending = new WeakMap<ActorSelf, PendingEvents>();
+
+  constructor(parts: ClientServices, address: Address, chart: AnyStateMachine | undefined) {
+    this.#parts = parts;
+    this.#address = address;
+    this.#chart = chart;
+  }
+
+  /** Returns the XState actor logic. `clientId` lets React tell different clients' logic apart. */
+  logic(clientId: string): object {
+    const actors = new ProxyActors({
+      follow: (self, onUpdate) => this.#follow((self as AnyActor).options.input, onUpdate),
+      send: (self, event) => this.#send(self, event),
+      drain: (self, _, done) => this.#drain(self, done),
+    });
+    // React's hooks replace their actor when `config` changes, and restore it from the old one.
+    const config = `${clientId} ${idOf(this.#address)}`;
+    return {
+      config,
+      transition: actors.transition.bind(actors),
+      getInitialSnapshot: (_: unknown, input: unknown) => this.#initialSnapshot(input),
+      // XState calls `start` with a snapshot and a scope. Users call it with options.
+      start: (options?: object, scope?: AnyActorScope) =>
+        scope?.self === undefined ? this.#start(options) : actors.start(scope.self),
+      getPersistedSnapshot: (snapshot: AnyWebSnapshot) => ({
+        instance: idOf(this.#address),
+        state: stateOf(snapshot),
+      }),
+      restoreSnapshot: (persisted: object) => this.#restore(persisted),
+      execute: (event: EventObject, options?: WebExecuteOptions) => this.#execute(event, options),
+      read: async (options: WebCallOptions = {}) => {
+        const request = { op: 'read', ...this.#address } as const;
+        const call = this.#parts.channel.call(request, withTimeout(options));
+        return this.#snapshotOrPlaceholder((await call).response.state, false);
+      },
+    };
+  }
+
+  #snapshotOrPlaceholder(
+    state: VisibleState | undefined,
+    exists: false | undefined,
+    input?: unknown,
+  ) {
+    const chart = this.#chart;
+    const snapshot = state ? snapshotOf(state, chart) : placeholderSnapshot(exists, chart, input);
+    return withClusterTime(snapshot, this.#parts.channel.clusterNowMs);
+  }
+
+  #initialSnapshot(input?: unknown): AnyWebSnapshot {
+    const latest = this.#parts.subscriptions.latest(this.#address);
+    return withoutError(this.#snapshotOrPlaceholder(latest?.state, latest && false, input));
+  }
+
+  /** Restores a snapshot from `read` (possibly via JSON) or from `getPersistedSnapshot`. */
+  #restore(persisted: object): AnyWebSnapshot {
+    if ('matches' in persisted) return withoutError(persisted as AnyWebSnapshot);
+    const { instance, state } = persisted as { instance?: string; state?: VisibleState };
+    const ownState = instance === idOf(this.#address) ? state : undefined;
+    const restored = instance === undefined ? stateOf(persisted as AnyWebSnapshot) : ownState;
+    return restored
+      ? withoutError(this.#snapshotOrPlaceholder(restored, false))
+      : this.#initialSnapshot();
+  }
+
+  async #start({ input, id, ...options }: { readonly input?: unknown } & WebExecuteOptions = {}) {
+    const start = input === undefined ? {} : { input: packCopy(input, 'input') };
+    const submission = { start, events: [], id };
+    const result = await this.#parts.queue.submit(this.#address, submission, withTimeout(options));
+    return {
+      snapshot: this.#snapshotOrPlaceholder(result.state, undefined),
+      created: result.created,
+    };
+  }
+
+  async #execute(event: EventObject, { id, ...options }: WebExecuteOptions = {}) {
+    const submission = { events: [packCopy(event, 'event')], id };
+    const result = await this.#parts.queue.submit(this.#address, submission, withTimeout(options));
+    const [handled = false] = result.outcomes;
+    if (typeof handled !== 'boolean') throw handled;
+    return { snapshot: this.#snapshotOrPlaceholder(result.state, undefined), handled };
+  }
+
+  #send(self: ActorSelf, event: EventObject): void {
+    const packed = packCopy(event, 'event');
+    const pending = this.#pending.get(self) ?? { count: 0 };
+    this.#pending.set(self, pending);
+    pending.count++;
+    this.#parts.queue.send(this.#address, packed, (error) => {
+      if (error !== undefined) reportRejection(self, event, error);
+      if (--pending.count === 0) pending.onDrained?.();
+    });
+  }
+
+  #drain(self: ActorSelf, done: () => void): boolean {
+    const pending = this.#pending.get(self);
+    if (pending === undefined || pending.count === 0) return false;
+    pending.onDrained = done;
+    return true;
+  }
+
+  /** Subscribes to the instance. If `input` is given, also creates the instance if needed. */
+  #follow(input: unknown, onUpdate: (update: ProxyUpdate) => void): Cancel {
+    let isCancelled = false;
+    let hasExisted = false;
+    let unsubscribe: Cancel = () => {};
+    const fail = (error: unknown) => {
+      if (!isCancelled) onUpdate(failureUpdate(error));
+    };
+    const onChange = (change: VisibleChange, isCompacted: boolean) => {
+      if (change.state === undefined && hasExisted) {
+        return fail(new Error(`${idOf(this.#address)} was removed`));
+      }
+      hasExisted = change.state !== undefined;
+      onUpdate(this.#updateOf(change, isCompacted && hasExisted, input));
+    };
+    const subscribe = (onError: (error: RaftError) => void) => {
+      if (isCancelled) return;
+      unsubscribe = this.#parts.subscriptions.add(this.#address, { onChange, onError });
+    };
+    if (input === undefined) subscribe(fail);
+    else {
+      // The app may allow reading only once the instance exists, so retry after it has started.
+      subscribe(() => void started.then(() => subscribe(fail), fail));
+      const started = this.#start({ input, timeoutMs: timeoutMsMax });
+      started.catch(fail);
+    }
+    return () => {
+      isCancelled = true;
+      unsubscribe();
+    };
+  }
+
+  #updateOf(change: VisibleChange, isCompacted: boolean, input: unknown): ProxyUpdate {
+    const events = (change.emitted ?? []).map((event) => unpack(event, 'event') as EventObject);
+    try {
+      const snapshot: AnyMachineSnapshot = this.#snapshotOrPlaceholder(change.state, false, input);
+      return { emitted: isCompacted ? [{ type: '@compacted' }] : events, snapshot: () => snapshot };
+    } catch (error) {
+      return failureUpdate(error);
+    }
+  }
+}
+
+function withTimeout({ signal, timeoutMs = callTimeoutMs }: CallOptions) {
+  if (timeoutMs > 0 && timeoutMs <= timeoutMsMax) return { signal, timeoutMs };
+  throw new RangeError(`timeoutMs: ${timeoutMs} is not from 1 to ${timeoutMsMax}`);
+}
+
+/** Encodes a copy of a value, because the caller may change the original while it is queued. */
+function packCopy(value: unknown, name: string): Packed {
+  return copyJson(pack(value, name));
+}

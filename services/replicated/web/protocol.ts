@@ -1,0 +1,134 @@
+/**
+ * Defines the messages between the web client and the handler. Each request is one POST with a JSON
+ * body. Old pages stay open across deployments, so a field's meaning must never change.
+ */
+import type { StateValue } from 'xstate';
+import { RaftError, type RaftErrorCode } from '../../../actors/raftError.js';
+import type { Packed } from '../packing/pack.js';
+
+/** The header that carries the host name the client used, because proxies rewrite `Host`. */
+export const hostHeader = 'raftchart-host';
+
+export const eventsMax = 64;
+
+export const idLengthMax = 128;
+
+export interface Address {
+  readonly machine: string;
+  readonly key: string;
+}
+
+export function idOf({ machine, key }: Address): string {
+  return `${machine}/${key}`;
+}
+
+export interface ReadRequest extends Address {
+  readonly op: 'read';
+}
+
+/** Starts an instance, sends it events, or both. The cluster applies each `id` once. */
+export interface SendRequest extends Address {
+  readonly op: 'send';
+  readonly id: string;
+  readonly start?: { readonly input?: Packed };
+  readonly events: readonly Packed[];
+}
+
+/** A client's position in an instance's change feed. `after` is absent in the first poll. */
+export interface Cursor extends Address {
+  readonly after?: number | undefined;
+}
+
+/** Requests the changes of several instances, and waits up to `waitMs` for the first one. */
+export interface PollRequest {
+  readonly op: 'poll';
+  readonly waitMs: number;
+  readonly cursors: readonly Cursor[];
+}
+
+export type ClientRequest = ReadRequest | SendRequest | PollRequest;
+
+/** The part of an instance's state that one client may see. */
+export interface VisibleState {
+  readonly status: 'active' | 'done' | 'error' | 'stopped';
+  readonly value: StateValue;
+  readonly tags: readonly string[];
+  readonly context: Packed;
+  readonly output?: Packed;
+  readonly error?: string;
+}
+
+export interface WireError {
+  readonly code: RaftErrorCode;
+  readonly outcome: RaftError['outcome'];
+  readonly message: string;
+}
+
+/** The body of every response whose status is not 200. */
+export interface ErrorResponse {
+  readonly error: WireError;
+}
+
+export interface TimedResponse {
+  /** The cluster's time when the response was sent, in ms. */
+  readonly at: number;
+}
+
+export interface ReadResponse {
+  /** The instance's state. Absent if the instance does not exist. */
+  readonly state?: VisibleState | undefined;
+}
+
+export interface SendResponse {
+  /** The instance's state. Absent if the instance does not exist or the client may not read it. */
+  readonly state?: VisibleState | undefined;
+  readonly created: boolean;
+  readonly outcomes: readonly ({ readonly handled: boolean } | ErrorResponse)[];
+}
+
+export interface VisibleChange {
+  /** The instance's state after the change. Absent if the instance does not exist. */
+  readonly state?: VisibleState | undefined;
+  readonly emitted?: readonly Packed[];
+}
+
+export interface CursorChanges {
+  /** The version to send as `after` in the next poll. */
+  readonly after: number;
+  readonly changes: readonly VisibleChange[];
+  /** Set if earlier changes were skipped, so that `changes` holds only the current state. */
+  readonly compacted?: true;
+}
+
+export type CursorResult = CursorChanges | ErrorResponse;
+
+export interface PollResponse {
+  /** One result per cursor, in order. If a result is null or missing, the client polls again. */
+  readonly results: readonly (CursorResult | null)[];
+}
+
+export type ResponseTo<R extends ClientRequest> = {
+  read: ReadResponse;
+  send: SendResponse;
+  poll: PollResponse;
+}[R['op']];
+
+const statusByPermanentCode: Partial<Record<RaftErrorCode, number>> = {
+  RAFT_BAD_REQUEST: 400,
+  RAFT_FORBIDDEN: 403,
+  RAFT_APPLY_THREW: 409,
+  RAFT_TOO_LARGE: 413,
+};
+
+/** Whether the same request would fail again, on any server. */
+export function isPermanent({ code }: WireError): boolean {
+  return statusByPermanentCode[code] !== undefined;
+}
+
+export function statusOf({ code }: WireError): number {
+  return statusByPermanentCode[code] ?? (code === 'RAFT_HANDLER_THREW' ? 500 : 503);
+}
+
+export function toRaftError({ code, outcome, message }: WireError): RaftError {
+  return new RaftError(code, outcome, message);
+}

@@ -1,0 +1,200 @@
+/**
+ * The app's access rules, and their enforcement. Every state, event and error message that a
+ * client receives about an instance is built in this file, from what the app's functions return.
+ */
+import type {
+  AnyMachineSnapshot,
+  EmittedFrom,
+  EventFromLogic,
+  EventObject,
+  InputFrom,
+  SnapshotFrom,
+} from 'xstate';
+import type { WebRequest } from '../../../operations/http/httpExchange.js';
+import { type Extension, type Packed, pack } from '../../packing/pack.js';
+import type { MachinesByName } from '../../replicate.js';
+import { RejectedRequest } from '../clientError.js';
+import type { Address, VisibleState } from '../protocol.js';
+
+/** Identifies a user and the instance that the user wants to access. */
+export interface Subject<Name, User> {
+  /** The user that the app's `identify` function returned; undefined if it has no `identify`. */
+  readonly user: User;
+  readonly machine: Name;
+  readonly key: string;
+}
+
+/** What a client wants to do. Checking `machine` and `action` narrows the other fields. */
+export type AccessRequest<Ms extends MachinesByName, User> = {
+  [K in keyof Ms & string]: Subject<K, User> & {
+    /**
+     * Reads the instance's full state; undefined if it does not exist. When a `read` is authorized,
+     * this returns the state that the client is about to receive.
+     */
+    readonly find: () => Promise<SnapshotFrom<Ms[K]> | undefined>;
+  } & (
+      | { readonly action: 'read'; readonly event?: undefined; readonly input?: undefined }
+      | {
+          readonly action: 'send';
+          readonly event: EventFromLogic<Ms[K]>;
+          readonly input?: undefined;
+        }
+      | { readonly action: 'start'; readonly event?: undefined; readonly input: InputFrom<Ms[K]> }
+    );
+}[keyof Ms & string];
+
+export type ViewRequest<Ms extends MachinesByName, User> = {
+  [K in keyof Ms & string]: Subject<K, User> & { readonly snapshot: SnapshotFrom<Ms[K]> };
+}[keyof Ms & string];
+
+export type EmittedRequest<Ms extends MachinesByName, User> = {
+  [K in keyof Ms & string]: Subject<K, User> & { readonly event: EmittedFrom<Ms[K]> };
+}[keyof Ms & string];
+
+/** The parts of a snapshot that a client may see. They must be serializable, like a context. */
+export interface View {
+  readonly context?: unknown;
+  readonly output?: unknown;
+}
+
+/** The functions through which an app grants access. Everything is denied by default. */
+export interface AccessRules<Ms extends MachinesByName, User> {
+  /**
+   * Returns the user of a request, for example from a cookie. If it returns undefined or null, the
+   * request is rejected. If the user is a string or has an `id`, idempotency keys and the limit on
+   * open requests apply per user.
+   */
+  readonly identify?: (
+    request: WebRequest,
+  ) => User | undefined | null | PromiseLike<User | undefined | null>;
+  /**
+   * Allows an action by returning `true`. Events and input come from the client unchecked, whatever
+   * their declared types. Default: everything is refused.
+   */
+  readonly authorize?: (request: AccessRequest<Ms, User>) => boolean | PromiseLike<boolean>;
+  /**
+   * Selects the context and output that a reader sees. By default, readers see only the state
+   * value, tags and status.
+   */
+  readonly view?: (request: ViewRequest<Ms, User>) => View | undefined;
+  /** Returns an emitted event as a reader sees it, or undefined to hide it. Default: all hidden. */
+  readonly emitted?: (request: EmittedRequest<Ms, User>) => EventObject | undefined;
+  /**
+   * Returns the message that a client sees when a machine rejects an event or an instance fails.
+   * Default: a message without details.
+   */
+  readonly explain?: (
+    request: Subject<keyof Ms & string, User> & { readonly message: string },
+  ) => string | undefined;
+}
+
+export type Action =
+  | { readonly action: 'read' }
+  | { readonly action: 'send'; readonly event: EventObject }
+  | { readonly action: 'start'; readonly input: unknown };
+
+type FindSnapshot = () => Promise<AnyMachineSnapshot | undefined>;
+
+export class InstanceAccess {
+  readonly #rules: AccessRules<any, unknown>;
+  readonly #subject: Subject<string, unknown>;
+  readonly #find: FindSnapshot;
+
+  constructor(
+    rules: AccessRules<any, unknown>,
+    user: unknown,
+    { machine, key }: Address,
+    find: FindSnapshot,
+  ) {
+    this.#rules = rules;
+    this.#subject = { user, machine, key };
+    this.#find = find;
+  }
+
+  /** Throws RAFT_FORBIDDEN unless the app allows the action in the instance's current state. */
+  async assertAllowed(action: Action): Promise<void> {
+    if (!(await this.#allows(action, this.#find))) throw this.refusal(action);
+  }
+
+  /**
+   * Whether the user may see all these states. If the app's decision depends on the state, each
+   * state is authorized separately. A client chooses its own cursor, so it could otherwise read
+   * states from a time when it had no access, or from a removed instance with the same key.
+   */
+  async mayRead(snapshots: readonly (AnyMachineSnapshot | undefined)[]): Promise<boolean> {
+    for (const snapshot of snapshots) {
+      let dependsOnState = false;
+      const find = async () => {
+        dependsOnState = true;
+        return snapshot;
+      };
+      if (!(await this.#allows({ action: 'read' }, find))) return false;
+      if (!dependsOnState) break;
+    }
+    return true;
+  }
+
+  refusal(action: Action): RejectedRequest {
+    const { machine, key } = this.#subject;
+    const verb = action.action === 'send' ? `send ${action.event.type} to` : action.action;
+    const hint = this.#rules.authorize === undefined ? ': the handler has no authorize option' : '';
+    return new RejectedRequest('RAFT_FORBIDDEN', `not allowed to ${verb} ${machine}/${key}${hint}`);
+  }
+
+  async #allows(action: Action, find: FindSnapshot): Promise<boolean> {
+    const request = { ...this.#subject, ...action, find };
+    const decision: unknown = await this.#rules.authorize?.(request as never);
+    return decision === true;
+  }
+
+  visibleState(snapshot: AnyMachineSnapshot): VisibleState {
+    const view = this.#rules.view?.({ ...this.#subject, snapshot } as never);
+    assertView(view, snapshot);
+    const { context = {}, output } = view ?? {};
+    const { status, value, tags, error } = snapshot;
+    const message = () => String((error as Partial<Error> | undefined)?.message);
+    return {
+      status,
+      value: value as VisibleState['value'],
+      tags: [...tags],
+      context: pack(context, 'the context from view()', clientExtension),
+      ...(output === undefined
+        ? {}
+        : { output: pack(output, 'the output from view()', clientExtension) }),
+      ...(status === 'error' ? { error: this.explain(message(), 'has failed') } : {}),
+    };
+  }
+
+  visibleEvents(events: readonly EventObject[]): Packed[] {
+    return events.flatMap((event) => {
+      const visible = this.#rules.emitted?.({ ...this.#subject, event } as never);
+      if (visible === undefined) return [];
+      if (typeof visible?.type === 'string') return [pack(visible, 'the event from emitted()')];
+      throw new TypeError('emitted() must return an event or undefined, and must not be async');
+    });
+  }
+
+  /** Returns the text that the client sees in place of a machine's error message. */
+  explain(message: string, fallback: string): string {
+    const { machine, key } = this.#subject;
+    const explanation = this.#rules.explain?.({ ...this.#subject, message });
+    return typeof explanation === 'string' ? explanation : `${machine}/${key} ${fallback}`;
+  }
+}
+
+/** Serializes child actors as just their id, and errors as just their name and message. */
+const clientExtension: Extension = {
+  pack(value): Packed | undefined {
+    if (value instanceof Error) return { name: value.name, message: value.message };
+    return 'getSnapshot' in value && 'id' in value ? { id: String(value.id) } : undefined;
+  },
+  unpack: () => undefined,
+};
+
+/** Throws if the app's `view` function returned a bare context or a promise by mistake. */
+function assertView(view: unknown, snapshot: AnyMachineSnapshot): void {
+  if (view === undefined || view === snapshot) return;
+  const isObject = typeof view === 'object' && view !== null && !('then' in view);
+  if (isObject && Object.keys(view).every((name) => ['context', 'output'].includes(name))) return;
+  throw new TypeError('view() must return { context, output } or undefined, and must not be async');
+}

@@ -1,0 +1,208 @@
+/** Serves reads and events of clients from the cluster, under the app's access rules. */
+import type { AnyMachineSnapshot, AnyStateMachine } from 'xstate';
+import { RaftError } from '../../../../actors/raftError.js';
+import type { Clock } from '../../../../actors/time/clock.js';
+import { type WebRequest } from '../../../operations/http/httpExchange.js';
+import type { ActorConnection } from '../../changes/followChanges.js';
+import { type Packed, pack } from '../../packing/pack.js';
+import type { PackedState } from '../../packing/packedState.js';
+import type { Replicated } from '../../replicate.js';
+import type { ReplicatedLogic } from '../../replicatedLogic.js';
+import {
+  isUnsupported,
+  level4MissingReason,
+  type ReleaseTag,
+  type SendCommand,
+  type SendResult,
+} from '../../state/instanceCommand.js';
+import { badRequest, RejectedRequest } from '../clientError.js';
+import { decodeEvent, decodeValue } from '../parseRequest.js';
+import {
+  type Address,
+  idLengthMax,
+  type ReadRequest,
+  type ReadResponse,
+  type SendRequest,
+  type SendResponse,
+} from '../protocol.js';
+import { type AccessRules, InstanceAccess } from './access.js';
+import { SharedWatches } from './sharedWatches.js';
+
+export interface Caller {
+  readonly user: unknown;
+  /** The user's id, or undefined if the app does not give its users ids. */
+  readonly userId: string | undefined;
+}
+
+export interface InstanceHandle {
+  readonly access: InstanceAccess;
+  /** Reads the instance linearizably. Later calls return the cached result. */
+  readonly find: () => Promise<AnyMachineSnapshot | undefined>;
+  resolve(state: PackedState | undefined, tag: ReleaseTag): AnyMachineSnapshot | undefined;
+}
+
+/** The timeout of a read, in ms. It leaves time for an election. */
+export const readTimeoutMs = 3_000;
+
+type Outcome = SendResponse['outcomes'][number];
+
+export class ActorService {
+  readonly connection: ActorConnection;
+  readonly watches: SharedWatches;
+  readonly #machines: Replicated<any>;
+  readonly #rules: AccessRules<any, unknown>;
+  readonly #clock: Clock;
+  /** How far the cluster's time was ahead of the local clock in the latest result, in ms. */
+  #clockOffsetMs = 0;
+
+  constructor(
+    machines: Replicated<any>,
+    connection: ActorConnection,
+    rules: AccessRules<any, unknown>,
+    clock: Clock,
+  ) {
+    this.#clock = clock;
+    this.#machines = machines;
+    this.connection = connection;
+    this.watches = new SharedWatches(connection);
+    this.#rules = rules;
+  }
+
+  /** Returns the cluster's time, in ms. */
+  nowMs(): number {
+    return Math.round(this.#clock.wallMs() + this.#clockOffsetMs);
+  }
+
+  async identify(request: WebRequest): Promise<Caller> {
+    if (this.#rules.identify === undefined) return { user: undefined, userId: undefined };
+    const user = await this.#rules.identify(request);
+    if (!user && user !== 0)
+      throw new RejectedRequest('RAFT_FORBIDDEN', 'the request has no known user');
+    const id = typeof user === 'object' ? (user as { readonly id?: unknown }).id : user;
+    const hasId = typeof id === 'string' || typeof id === 'number';
+    return { user, userId: hasId ? String(id) : undefined };
+  }
+
+  open({ user }: Caller, address: Address): InstanceHandle {
+    const logic = this.#logicOf(address);
+    let snapshotPromise: Promise<AnyMachineSnapshot | undefined> | undefined;
+    const find = () => (snapshotPromise ??= logic.find({ timeoutMs: readTimeoutMs }));
+    const access = new InstanceAccess(this.#rules, user, address, find);
+    return { access, find, resolve: (state, tag) => state && logic.resolve(state, tag) };
+  }
+
+  async read(caller: Caller, request: ReadRequest): Promise<ReadResponse> {
+    const { access, find } = this.open(caller, request);
+    await access.assertAllowed({ action: 'read' });
+    const snapshot = await find();
+    return { state: snapshot && access.visibleState(snapshot) };
+  }
+
+  /** Proposes the allowed events of a request as one log entry. */
+  async send(caller: Caller, request: SendRequest, signal: AbortSignal): Promise<SendResponse> {
+    const { machine, key } = request;
+    const instance = this.open(caller, request);
+    const { access } = instance;
+    const start = await authorizeStart(access, request);
+    const { events, refusals } = await authorizeEvents(access, request);
+    if (start === undefined && events.length === 0) {
+      return { created: false, outcomes: refusals as Outcome[] };
+    }
+    // The prefix keeps a client's ids from colliding with those of other users or of server code.
+    const scope = encodeURIComponent(caller.userId ?? '').slice(-(250 - idLengthMax));
+    const id = `web/${scope}/${request.id}`;
+    const release = this.#machines.version;
+    const command: SendCommand = { duty: 'send', machine, key, events, id, release };
+    const result = await this.#execute(start ? { ...command, start } : command, access, signal);
+    this.#clockOffsetMs = result.at - this.#clock.wallMs();
+    const outcomes = result.outcomes.map((outcome): Outcome => {
+      if (!('error' in outcome)) return { handled: outcome.handled };
+      const message = access.explain(outcome.error, 'rejected the event');
+      return { error: { code: 'RAFT_APPLY_THREW', outcome: 'done', message } };
+    });
+    const snapshot = instance.resolve(result.snapshot, result);
+    const mayRead = await access.mayRead([snapshot]).catch(rethrowAsUnknown);
+    return {
+      state: mayRead ? snapshot && access.visibleState(snapshot) : undefined,
+      created: result.created === true,
+      outcomes: mergeOutcomes(refusals, outcomes),
+    };
+  }
+
+  async #execute(
+    command: SendCommand,
+    access: InstanceAccess,
+    signal: AbortSignal,
+  ): Promise<SendResult> {
+    try {
+      return (await this.connection.execute(command as never, { signal })) as unknown as SendResult;
+    } catch (error) {
+      if (isUnsupported(error))
+        throw new RejectedRequest(
+          'RAFT_VERSION',
+          `sending needs feature level 4: ${level4MissingReason}`,
+        );
+      if (!(error instanceof RaftError) || error.code !== 'RAFT_APPLY_THREW') throw error;
+      throw new RejectedRequest(error.code, access.explain(error.message, 'rejected the request'));
+    }
+  }
+
+  #logicOf({ machine, key }: Address): ReplicatedLogic<AnyStateMachine> {
+    try {
+      return this.#machines.actor(this.connection, machine, key);
+    } catch {
+      // Replace the original message, because it would reveal the names of all machines.
+      throw badRequest(`there is no machine ${machine}`);
+    }
+  }
+}
+
+async function authorizeStart(
+  access: InstanceAccess,
+  { start }: SendRequest,
+): Promise<SendRequest['start']> {
+  if (start === undefined) return undefined;
+  const input = decodeValue(start.input, 'input');
+  await access.assertAllowed({ action: 'start', input });
+  return input === undefined ? {} : { input: pack(input, 'input') };
+}
+
+/** Authorizes each event of a request. Returns the allowed events, and errors for the others. */
+async function authorizeEvents(access: InstanceAccess, request: SendRequest) {
+  const events: Packed[] = [];
+  const refusals: (Outcome | undefined)[] = [];
+  for (const packed of request.events) {
+    try {
+      const event = decodeEvent(packed);
+      await access.assertAllowed({ action: 'send', event });
+      events.push(pack(event, 'event'));
+      refusals.push(undefined);
+    } catch (error) {
+      if (!(error instanceof RejectedRequest)) throw error;
+      refusals.push({ error: { code: error.code, outcome: 'notDone', message: error.message } });
+    }
+  }
+  return { events, refusals };
+}
+
+/**
+ * Merges the errors of denied events with the outcomes of applied events, in request order. For a
+ * retried request, `applied` comes from the first attempt, which may have allowed different events.
+ */
+function mergeOutcomes(
+  refusals: readonly (Outcome | undefined)[],
+  applied: readonly Outcome[],
+): readonly Outcome[] {
+  if (applied.length === refusals.length) return applied;
+  if (applied.length === refusals.filter((refusal) => refusal === undefined).length) {
+    let next = 0;
+    return refusals.map((refusal) => refusal ?? applied[next++]!);
+  }
+  const message = 'this id was used before, with other events or other permissions';
+  return refusals.map(() => ({ error: { code: 'RAFT_FORBIDDEN', outcome: 'unknown', message } }));
+}
+
+/** Rethrows an error with its outcome set to `unknown`, because the events were already applied. */
+function rethrowAsUnknown(error: unknown): never {
+  throw error instanceof RaftError ? new RaftError(error.code, 'unknown', error.message) : error;
+}

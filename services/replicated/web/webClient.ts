@@ -1,0 +1,127 @@
+/** The browser's side of `raftchart/web`. See `webHandler.ts` for an overview. */
+import { RaftError } from '../../../actors/raftError.js';
+import { type Random, systemRandom } from '../../../actors/random.js';
+import { type Clock, systemClock } from '../../../actors/time/clock.js';
+import { encodeBase64 } from '../../../actors/wire/base64.js';
+import type { MachinesByName, Replicated } from '../replicate.js';
+import { HttpChannel } from './client/httpChannel.js';
+import { SendQueue } from './client/sendQueue.js';
+import { Subscriptions, type WebClientStatus } from './client/subscriptions.js';
+import { type WebLogic, WebProxy } from './client/webLogic.js';
+import type { PartialContext } from './client/webSnapshot.js';
+import { parseAddress } from './parseRequest.js';
+import { type FetchOption, logError, pageUrl, randomBytes, systemFetch } from './platform.js';
+
+export interface WebClientOptions extends FetchOption {
+  /** Headers for each request, such as `authorization`. A function is called for each request. */
+  readonly headers?:
+    | Readonly<Record<string, string>>
+    | (() => Readonly<Record<string, string>> | PromiseLike<Readonly<Record<string, string>>>);
+  /** The `credentials` mode of `fetch`. Default: `include`, which sends cookies cross-origin. */
+  readonly credentials?: 'omit' | 'same-origin' | 'include';
+  readonly clock?: Clock;
+  /** The random source for request ids and retry jitter. Default: the platform's generator. */
+  readonly random?: Random;
+}
+
+type MachinesOf<R> = R extends Replicated<infer Ms> ? Ms : MachinesByName;
+
+/**
+ * A browser client for replicated actors. `R` is the type of the server's `replicate(...)`.
+ * `Contexts` optionally maps each machine to the context type that the server's `view` returns.
+ */
+export interface WebClient<R = unknown, Contexts = object> {
+  /**
+   * Returns actor logic for an instance. The browser needs the statechart only for `snapshot.can`.
+   * To use that, pass the statechart as `chart`, without the implementations of its activities.
+   */
+  actor<K extends keyof MachinesOf<R> & string>(
+    machine: K,
+    key: string,
+    options?: { readonly chart?: MachinesOf<R>[K] },
+  ): WebLogic<
+    MachinesOf<R>[K],
+    K extends keyof Contexts ? Partial<Contexts[K]> : PartialContext<MachinesOf<R>[K]>
+  >;
+  readonly getStatus: () => WebClientStatus;
+  /** Calls `listener` when the status changes. Returns a function that unsubscribes. */
+  readonly onStatus: (listener: (status: WebClientStatus) => void) => () => void;
+  /** Ends all requests. Pending calls and running actors fail with RAFT_STOPPED. */
+  close(): void;
+}
+
+/**
+ * Creates a client for the handler at a URL, or at several URLs, which it tries in turn. One client
+ * per page is enough, because it watches all instances with a single long poll.
+ *
+ * @example
+ * const client = createWebClient<typeof machines>('/actors');
+ * const cart = createActor(client.actor('cart', 'ann')).start();
+ * cart.send({ type: 'add', item: 'tea' });
+ */
+export function createWebClient<R = unknown, Contexts = object>(
+  url: string | URL | readonly (string | URL)[],
+  options: WebClientOptions = {},
+): WebClient<R, Contexts> {
+  const { headers = {}, credentials = 'include', clock = systemClock() } = options;
+  const channel = new HttpChannel({
+    urls: parseUrls(url),
+    headers,
+    credentials,
+    fetch: options.fetch ?? systemFetch,
+    clock,
+    random: options.random ?? systemRandom(),
+  });
+  const listeners = new Set<(status: WebClientStatus) => void>();
+  const subscriptions = new Subscriptions(channel, (status) => {
+    for (const listener of listeners) {
+      try {
+        listener(status);
+      } catch (error) {
+        logError(error);
+      }
+    }
+  });
+  const clientId = createClientId(options.random);
+  let idCount = 0;
+  const queue = new SendQueue(channel, subscriptions, () => `${clientId}.${++idCount}`);
+  return {
+    actor(machine, key, { chart } = {}) {
+      const address = parseAddress({ machine, key });
+      return new WebProxy({ channel, subscriptions, queue }, address, chart).logic(
+        clientId,
+      ) as never;
+    },
+    getStatus: () => subscriptions.status,
+    onStatus(listener) {
+      listeners.add(listener);
+      return () => void listeners.delete(listener);
+    },
+    close() {
+      const error = new RaftError('RAFT_STOPPED', 'notDone', 'the web client is closed');
+      channel.close(error);
+      subscriptions.close(error);
+    },
+  };
+}
+
+function parseUrls(urlOrUrls: string | URL | readonly (string | URL)[]): readonly URL[] {
+  const urls = [urlOrUrls].flat().map((url: unknown) => {
+    const isUrl = typeof url === 'string' || url instanceof URL;
+    try {
+      const parsed = isUrl ? new URL(url, pageUrl()) : undefined;
+      if (parsed?.protocol.startsWith('http') === true) return parsed;
+    } catch {
+      // Fall through to the error below, which names the invalid URL.
+    }
+    throw new TypeError(`${String(url)} is not an HTTP URL; outside a page it must be absolute`);
+  });
+  if (urls.length === 0) throw new TypeError('a web client needs at least one URL');
+  return urls;
+}
+
+/** Returns 96 random bits, which make the ids of this client unique. */
+function createClientId(random: Random | undefined): string {
+  const draw = () => Uint8Array.from({ length: 12 }, () => random!.integer(256, 'web.clientId'));
+  return encodeBase64(random === undefined ? randomBytes(12) : draw());
+}

@@ -1,0 +1,240 @@
+/** Tests what clients may do and see, in virtual time. */
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { createTestCluster } from '../../../testing/createTestCluster.js';
+import { type JournalOptions, machines, openRules, write } from '../testSupport/journal.fixture.js';
+import { observe, VirtualWeb } from '../testSupport/virtualWeb.fixture.js';
+import { createWebHandler } from './webHandler.js';
+
+async function setUp(options: JournalOptions) {
+  const cluster = createTestCluster({ stateMachine: machines });
+  onTestFinished(() => cluster.stop());
+  const web = new VirtualWeb([cluster], { ...options, clock: cluster.clock });
+  const stored = machines.actor(cluster, 'journal', 'k');
+  await cluster.settled(machines.actor(cluster, 'journal', 'other').start());
+  const lines = async () => (await cluster.settled(stored.find()))?.context.lines;
+  return { cluster, web, stored, lines, logic: web.client().actor('journal', 'k') };
+}
+
+const forbidden = { code: 'RAFT_FORBIDDEN', outcome: 'notDone' };
+const identify: JournalOptions['identify'] = (request) => request.header('user');
+const as = (user: string) => ({ headers: { user } });
+
+describe('access', () => {
+  it.each([
+    ['is missing', {}],
+    ['returns something other than true', { authorize: () => 'yes' as never }],
+    ['is not reached by an unknown user', { ...openRules, identify }],
+  ])('is refused if authorize %s', async (_, options) => {
+    const { cluster, logic, lines } = await setUp(options);
+    await expect(cluster.settled(logic.read())).rejects.toMatchObject(forbidden);
+    await expect(cluster.settled(logic.start())).rejects.toMatchObject(forbidden);
+    await expect(cluster.settled(logic.execute(write('a')))).rejects.toMatchObject(forbidden);
+    const { errors } = observe(logic);
+    expect(await cluster.eventually(() => errors[0])).toMatchObject(forbidden);
+    expect(await lines()).toBeUndefined();
+  });
+
+  it('is decided for each event of a burst', async () => {
+    const authorize: JournalOptions['authorize'] = ({ event }) => event?.type !== 'close';
+    const { cluster, logic, lines } = await setUp({ ...openRules, authorize });
+    const { actor, emitted } = observe(logic);
+    for (const event of [write('a'), { type: 'close' } as const, write('b')]) actor.send(event);
+    await cluster.eventually(() => emitted.length === 3);
+    expect(await lines()).toEqual(['a', 'b']);
+    const rejected = emitted.filter(({ type }) => type === '@rejected');
+    expect(rejected).toMatchObject([{ event: { type: 'close' }, error: forbidden }]);
+  });
+
+  it('can depend on the state, and an actor with input then starts its instance', async () => {
+    const authorize: JournalOptions['authorize'] = async ({ action, user, input, find }) =>
+      user === (action === 'start' ? input.owner : (await find())?.context.owner);
+    const { cluster, web } = await setUp({ ...openRules, identify, authorize });
+    const ann = observe(web.client(as('ann')).actor('journal', 'k'), { owner: 'ann' });
+    ann.actor.send(write('a'));
+    await cluster.eventually(() => ann.actor.getSnapshot().context.lines?.length === 1);
+    expect(ann.emitted).toEqual([{ type: 'written', line: 'a' }]);
+    const bob = observe(web.client(as('bob')).actor('journal', 'k'), { owner: 'bob' });
+    expect(await cluster.eventually(() => bob.errors[0])).toMatchObject(forbidden);
+    expect(bob.actor.getSnapshot().context).toEqual({});
+  });
+
+  it('that depends on the state does not extend to an earlier instance of the key', async () => {
+    const authorize: JournalOptions['authorize'] = async ({ find }) =>
+      (await find())?.context.owner !== 'ann';
+    const { cluster, web, stored } = await setUp({ ...openRules, authorize });
+    await cluster.settled(stored.start({ input: { owner: 'ann' } }));
+    await cluster.settled(stored.execute(write('confidential')));
+    await cluster.settled(stored.forget());
+    await cluster.advance(500);
+    const cursors = [{ machine: 'journal', key: 'k', after: 0 }];
+    const { body } = await cluster.settled(web.post({ op: 'poll', waitMs: 0, cursors }));
+    expect(body).toMatchObject({ results: [{ error: forbidden }] });
+  });
+
+  it('ends before the next change when it is revoked during a poll', async () => {
+    let isAllowed = true;
+    const { cluster, web, logic, stored } = await setUp({
+      ...openRules,
+      authorize: () => isAllowed,
+    });
+    const { errors } = observe(logic);
+    await cluster.advance(500);
+    isAllowed = false;
+    await cluster.settled(stored.execute(write('confidential')));
+    expect(await cluster.eventually(() => errors[0])).toMatchObject(forbidden);
+    expect(web.responses.join()).not.toContain('confidential');
+  });
+
+  it('to send does not include access to read', async () => {
+    const authorize: JournalOptions['authorize'] = ({ action }) => action === 'send';
+    const { cluster, web, logic } = await setUp({ ...openRules, authorize });
+    const { snapshot, handled } = await cluster.settled(logic.execute(write('confidential')));
+    expect([snapshot.exists, handled]).toEqual([undefined, true]);
+    expect(web.responses.join()).not.toMatch(/confidential|open/u);
+  });
+
+  it('keeps the ids of users and of server code apart', async () => {
+    const { cluster, web, stored, lines } = await setUp({ ...openRules, identify });
+    for (const user of ['ann', 'bob', 'ann']) {
+      const logic = web.client(as(user)).actor('journal', 'k');
+      await cluster.settled(logic.execute(write(user), { id: '1' }));
+    }
+    await cluster.settled(stored.execute(write('server'), { id: '1' }));
+    expect(await lines()).toEqual(['ann', 'bob', 'server']);
+  });
+});
+
+describe('a client sees', () => {
+  it.each(['close', 'break'] as const)('nothing that is not granted, up to %s', async (type) => {
+    const { cluster, web, logic } = await setUp({ authorize: () => true });
+    const { actor, emitted } = observe(logic);
+    await cluster.settled(logic.execute(write('secret line')));
+    await cluster.settled(logic.execute({ type: 'spawn' }));
+    await expect(cluster.settled(logic.execute({ type: 'throw' }))).rejects.toMatchObject({
+      code: 'RAFT_APPLY_THREW',
+      message: 'journal/k rejected the event',
+    });
+    actor.send({ type });
+    await cluster.eventually(() => actor.getSnapshot().status !== 'active');
+    await expect(cluster.settled(logic.execute(write('late')))).rejects.toThrow('rejected');
+    const { status, context } = await cluster.settled(logic.read());
+    expect([status, context, emitted]).toEqual([type === 'close' ? 'done' : 'error', {}, []]);
+    expect(web.responses.join()).not.toContain('secret');
+  });
+
+  it('only the id of a child in the context', async () => {
+    const view: JournalOptions['view'] = ({ snapshot }) => ({ context: [snapshot.context.child] });
+    const { cluster, logic } = await setUp({ ...openRules, view });
+    const { snapshot } = await cluster.settled(logic.execute({ type: 'spawn' }));
+    expect(snapshot.context).toEqual([{ id: 'vault' }]);
+  });
+
+  it('what view, emitted and explain return', async () => {
+    const { cluster, logic } = await setUp({
+      ...openRules,
+      view: ({ snapshot }) => ({ context: { at: new Date(5) }, output: snapshot.output }),
+      explain: ({ message }) => message.toUpperCase(),
+    });
+    const { actor, emitted } = observe(logic);
+    for (const type of ['write', 'throw', 'close'] as const)
+      actor.send({ type, line: 'a' } as never);
+    await cluster.eventually(() => actor.getSnapshot().status === 'done');
+    expect(actor.getSnapshot()).toMatchObject({
+      context: { at: new Date(5) },
+      output: 'secret output',
+    });
+    expect(emitted).toContainEqual({ type: 'written', line: 'a' });
+    expect(emitted.find(({ error }) => error)?.['error'].message).toContain('SECRET OF AN ERROR');
+  });
+
+  it.each<JournalOptions>([
+    { authorize: () => Promise.reject(new Error('secret')) },
+    { view: ({ snapshot }) => snapshot.context as never },
+    { view: (async () => ({ context: {} })) as never },
+  ])('no error of the app, which goes to onError', async (options) => {
+    const { cluster, web, logic, stored } = await setUp({ ...openRules, ...options });
+    await cluster.settled(stored.start());
+    const reading = cluster.settled(logic.read({ timeoutMs: 200 }));
+    await expect(reading).rejects.toThrow('the handler threw an error');
+    expect(web.errors[0]).toBeInstanceOf(Error);
+    expect(web.responses.join()).not.toContain('secret');
+  });
+});
+
+describe('the handler', () => {
+  const address = { machine: 'journal', key: 'k' };
+  const send = { op: 'send', ...address, id: 'x', events: [write('b')] };
+
+  it('accepts no internal command', async () => {
+    const { cluster, web, stored, lines } = await setUp(openRules);
+    await cluster.settled(stored.execute(write('a')));
+    for (const body of [{ ...address }, { op: 'forget', ...address }]) {
+      expect((await cluster.settled(web.post({ ...body, duty: 'forget' }))).status).toBe(400);
+    }
+    await cluster.settled(web.post({ ...send, duty: 'forget', release: 9 }));
+    expect(await lines()).toEqual(['a', 'b']);
+  });
+
+  it('accepts no internal or malformed event', async () => {
+    const { cluster, web, lines } = await setUp(openRules);
+    const types = ['xstate.after.86400000.(machine).open', 'xstate.done.actor.x', 'xstate.stop'];
+    const events = [
+      ...[...types, 'xstate.error.actor.x', '*', '@rejected', '', 7].map((type) => ({ type })),
+      { $object: { type: 'xstate.init' } },
+      { type: 'write', line: { $actor: 'x' } },
+      { duty: 'forget' },
+      null,
+    ];
+    const { body } = await cluster.settled(web.post({ ...send, events }));
+    expect(body.outcomes).toMatchObject(
+      events.map(() => ({ error: { code: 'RAFT_BAD_REQUEST' } })),
+    );
+    expect(await lines()).toBeUndefined();
+  });
+
+  it('names what is wrong with a request', async () => {
+    const { cluster, web } = await setUp(openRules);
+    const poll = { op: 'poll', waitMs: 0 };
+    const cases: readonly (readonly [unknown, string])[] = [
+      [null, 'the body must be an object'],
+      [{ ...send, machine: 'constructor' }, 'there is no machine constructor'],
+      [{ ...send, key: '' }, 'key must be a string'],
+      [{ ...send, id: 'x'.repeat(129) }, 'id must be a string'],
+      [{ ...send, events: Array.from({ length: 65 }, () => write('a')) }, 'events must be a list'],
+      [{ ...poll, cursors: [{ ...address, after: -1 }] }, 'after must be an integer'],
+      [{ ...poll, cursors: [address, address] }, 'distinct instances'],
+    ];
+    for (const [request, message] of cases) {
+      const { status, body } = await cluster.settled(web.post(request));
+      expect([status, body.error.message]).toEqual([400, expect.stringContaining(message)]);
+    }
+  });
+
+  it('fails only the actors beyond actorsMax', async () => {
+    const { cluster, web } = await setUp({ ...openRules, limits: { actorsMax: 2 } });
+    const client = web.client();
+    const all = ['a', 'b', 'c'].map((key) => observe(client.actor('journal', key)));
+    await cluster.eventually(() => client.getStatus() === 'connected');
+    expect(all.map(({ errors }) => errors)).toMatchObject([[], [], [{ code: 'RAFT_TOO_LARGE' }]]);
+  });
+
+  it('spreads many large states over several responses', async () => {
+    const { cluster, web } = await setUp({ ...openRules, limits: { responseBytesMax: 2_000 } });
+    const keys = Array.from({ length: 6 }, (_, index) => `k${index}`);
+    const fill = (key: string) =>
+      machines.actor(cluster, 'journal', key).execute(write('x'.repeat(1_500)));
+    await cluster.settled(Promise.all(keys.map(fill)));
+    const client = web.client();
+    const all = keys.map((key) => observe(client.actor('journal', key)));
+    await cluster.eventually(() => all.every(({ actor }) => actor.getSnapshot().exists));
+    expect(web.responses.filter(({ length }) => length > 4_000)).toEqual([]);
+  });
+
+  it('rejects invalid options', async () => {
+    const { cluster } = await setUp({});
+    const create = (options: JournalOptions) => () => createWebHandler(machines, cluster, options);
+    expect(create({ origins: ['*'] })).toThrow('origins: * is not an origin');
+    expect(create({ origins: ['https://a.example/'] })).toThrow('is not an origin');
+    expect(create({ limits: { requestsMax: 0 } })).toThrow('limits.requestsMax: 0');
+  });
+});

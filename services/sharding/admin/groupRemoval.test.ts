@@ -1,0 +1,72 @@
+import { expect, it } from 'vitest';
+import { ManualClock } from '../../../properties/testSupport/manualClock.js';
+import { integer } from '../../kv/protocol/reply.js';
+import { slotCodec } from '../../kv/store/slots.js';
+import { type ShardConfiguration, unplanned } from '../shards/shardConfiguration.js';
+import type { GroupClient } from './fetchGroupStates.js';
+import { GroupRemoval, type RemovableGroup } from './groupRemoval.js';
+
+const base = { ranges: [], planner: 'main', groups: { main: ['a:1'] } };
+const active: ShardConfiguration = { ...base, number: 2, groups: { main: [], 'main/2': [] } };
+const leaving: ShardConfiguration = { ...base, number: 3, leaving: { 'main/2': [] } };
+const drained: ShardConfiguration = { ...base, number: 4, emptied: { 'main/2': 1 } };
+const rejoined: ShardConfiguration = { ...drained, number: 5, groups: active.groups };
+const lost: ShardConfiguration = { ...base, number: 4, lost: { 'main/2': [] } };
+
+function hosted(name: string, plan: ShardConfiguration, lastIndex = 9, hasLeader = true) {
+  return {
+    name,
+    shardStatus: () => ({ owned: [], open: [], plan, fronts: {} }),
+    leaderId: () => (hasLeader ? 's1' : undefined),
+    status: () => ({ lastIndex, lastApplied: hasLeader ? lastIndex : 0 }),
+  } satisfies RemovableGroup;
+}
+
+/** Returns the groups that a process stops within 10 s. Its first group has the newest plan. */
+function stopped(groups: readonly RemovableGroup[], plannerPlan: ShardConfiguration | undefined) {
+  const clock = new ManualClock();
+  const names: string[] = [];
+  const clientFor = (name: string): GroupClient & { close(): void } => ({
+    execute: () => {},
+    query(query, done) {
+      if (plannerPlan === undefined || name !== plannerPlan.planner) return;
+      const status = slotCodec.answer({ owned: [], open: [], plan: plannerPlan, fronts: {} });
+      done({ type: 'done', index: 1, value: slotCodec.isStatusQuery(query) ? status : integer(0) });
+    },
+    members: (done) => done(undefined),
+    close: () => {},
+  });
+  new GroupRemoval({
+    plan: () => groups[0]!.shardStatus().plan,
+    ownGroup: groups[0]!.name,
+    connectionTo: clientFor,
+    openAt: clientFor,
+    clock,
+    groups: () => groups.filter(({ name }) => !names.includes(name)),
+    onRemoved: (removed) => removed.forEach(({ name }) => void names.push(name)),
+  }).start();
+  for (let step = 0; step < 100; step++) clock.advance(100);
+  return names;
+}
+
+const main = hosted('main', drained);
+
+it.each<[string, readonly RemovableGroup[], ShardConfiguration]>([
+  ['was drained', [hosted('main/2', leaving)], drained],
+  ['was given up', [hosted('main/2', lost)], lost],
+  ['was removed while this server was down', [hosted('main/2', active, 9, false)], drained],
+  ['cannot apply its log any more', [main, hosted('main/2', unplanned, 9, false)], drained],
+])('stops a group that %s', (_, groups, plan) => {
+  expect(stopped(groups, plan)).toEqual(['main/2']);
+});
+
+it.each<[string, readonly RemovableGroup[], ShardConfiguration | undefined]>([
+  ['is still leaving', [hosted('main/2', leaving)], leaving],
+  ['has joined again', [hosted('main/2', drained)], rejoined],
+  ['cannot ask the planner', [hosted('main/2', drained)], undefined],
+  ['is new and waits for its peers', [main, hosted('main/2', unplanned, 1, false)], drained],
+  ['is new and waits to join', [main, hosted('main/2', unplanned)], drained],
+  ['owns the folders of another one', [hosted('main/2', drained), main], drained],
+])('keeps a group that %s', (_, groups, plan) => {
+  expect(stopped(groups, plan)).toEqual([]);
+});

@@ -1,0 +1,123 @@
+/**
+ * Identity stamps. A request to a remote group is prefixed with checksums of the id and the epoch
+ * that the sender's plan has for that group (`../shards/identity/groupIdentity.ts`). The group's
+ * state machine checks the stamp in log order, so a request that reaches the wrong group has no
+ * effect.
+ *
+ * Layout: opcode, CRC-32 of the id, CRC-32 of the epoch (both big-endian), then the request.
+ */
+import type { AppliedEntry } from '../../../actors/applying/stateMachine.js';
+import { crc32 } from '../../../actors/wire/crc32.js';
+import type { GroupStateMachine } from '../../kv/process/server/creationTracking.js';
+import type { Reply } from '../../kv/protocol/reply.js';
+import { plannedIdOf } from '../shards/identity/groupIdentity.js';
+import type { ShardConfiguration } from '../shards/shardConfiguration.js';
+import type { ShardStatus } from '../shards/shardStatus.js';
+
+/** The first byte of a stamped request. The store uses this opcode for nothing else. */
+const stampOpcode = 123;
+const stampBytes = 9;
+
+/** The one-byte response to a request with a wrong stamp. No normal reply starts with this byte. */
+const mismatchType = 2;
+
+const encoder = new TextEncoder();
+
+function stampOf(id: string, epoch = ''): Uint8Array {
+  const stamp = new Uint8Array(stampBytes);
+  const view = new DataView(stamp.buffer);
+  view.setUint8(0, stampOpcode);
+  view.setUint32(1, crc32(encoder.encode(id)));
+  view.setUint32(5, crc32(encoder.encode(epoch)));
+  return stamp;
+}
+
+/** Returns the stamp for requests to a group. Undefined while the plan has no id for the group. */
+export function stampFor(plan: ShardConfiguration, group: string): Uint8Array | undefined {
+  const id = plannedIdOf(plan, group);
+  return id === undefined ? undefined : stampOf(id, plan.epoch);
+}
+
+export function withStamp(stamp: Uint8Array, request: Uint8Array): Uint8Array {
+  const stamped = new Uint8Array(stampBytes + request.length);
+  stamped.set(stamp);
+  stamped.set(request, stampBytes);
+  return stamped;
+}
+
+export function isStampMismatch(result: Uint8Array): boolean {
+  return result.length === 1 && result[0] === mismatchType;
+}
+
+/** Whether a disaster recovery has removed the log entries that confirm a group's id. */
+function hasForgottenId(group: string, { recovery, plan }: ShardStatus): boolean {
+  return recovery !== undefined && plannedIdOf(plan, group) === undefined;
+}
+
+/** Whether the group id in `status` matches the id that `plan` records for `group`. */
+export function hasPlannedId(
+  plan: ShardConfiguration,
+  group: string,
+  status: ShardStatus,
+): boolean {
+  const id = plannedIdOf(plan, group);
+  return id === undefined || id === status.identity?.id || hasForgottenId(group, status);
+}
+
+/** Wraps a group's state machine so that it checks and removes the stamps of requests. */
+export function withStampCheck<M extends GroupStateMachine>(
+  stateMachine: M,
+  group: string,
+  shardStatus: () => ShardStatus,
+): M {
+  let ownIdentity: { readonly id: string; readonly epoch?: string | undefined } | undefined;
+  let ownStamp: Uint8Array = new Uint8Array(0);
+  const hasOwnStamp = (request: Uint8Array): boolean => {
+    const status = shardStatus();
+    if (hasForgottenId(group, status)) return true;
+    const [id, epoch] = [status.identity?.id, status.plan.epoch];
+    if (id === undefined) return false;
+    if (ownIdentity?.id !== id || ownIdentity.epoch !== epoch)
+      [ownIdentity, ownStamp] = [{ id, epoch }, stampOf(id, epoch)];
+    return ownStamp.every((byte, offset) => byte === request[offset]);
+  };
+  /** Returns the request without its stamp, or undefined if the stamp is wrong. */
+  const stripStamp = (request: Uint8Array): Uint8Array | undefined => {
+    if (request[0] !== stampOpcode) return request;
+    return hasOwnStamp(request) ? request.subarray(stampBytes) : undefined;
+  };
+  const { slicing } = stateMachine;
+  return {
+    ...stateMachine,
+    slicing:
+      slicing &&
+      ({
+        prepare: (command, index, at) => slicing.prepare(command && stripStamp(command), index, at),
+        read(request, entry) {
+          const read = stripStamp(request);
+          return read && slicing.read(read, entry);
+        },
+      } satisfies GroupStateMachine['slicing']),
+    isMisdirected: (command: Uint8Array) => stripStamp(command) === undefined,
+    apply(command: Uint8Array, entry: AppliedEntry): Reply {
+      if (command[0] !== stampOpcode) return stateMachine.apply(command, entry);
+      if (hasOwnStamp(command)) return stateMachine.apply(command.subarray(stampBytes), entry);
+      stateMachine.tick?.(entry.at, entry.index);
+      return Uint8Array.of(mismatchType);
+    },
+    watch:
+      stateMachine.watch &&
+      (((stamped, answer, fail) => {
+        const query = stripStamp(stamped);
+        if (query !== undefined) return stateMachine.watch!(query, answer, fail);
+        answer(Uint8Array.of(mismatchType));
+        return () => {};
+      }) satisfies GroupStateMachine['watch']),
+    query(query: Uint8Array): Reply {
+      if (query[0] !== stampOpcode) return stateMachine.query!(query);
+      return hasOwnStamp(query)
+        ? stateMachine.query!(query.subarray(stampBytes))
+        : Uint8Array.of(mismatchType);
+    },
+  };
+}

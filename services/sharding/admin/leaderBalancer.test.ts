@@ -1,0 +1,87 @@
+import { describe, expect, it } from 'vitest';
+import type { RaftEvent } from '../../../actors/observing/raftEvents.js';
+import { Subject } from '../../../actors/observing/rxjsImports.js';
+import type { Status } from '../../../actors/observing/status.js';
+import { ManualClock } from '../../../properties/testSupport/manualClock.js';
+import { type BalancedGroup, LeaderBalancer } from './leaderBalancer.js';
+
+/** Three processes, each with a server of every group. */
+function cluster(leaders: string[]) {
+  const clock = new ManualClock();
+  const ids = ['s1', 's2', 's3'];
+  /** For each server that is down, the time of its failure in ms. */
+  const down = new Map<string, number>();
+  const silentMs = (id: string) => clock.monotonicMs() - (down.get(id) ?? clock.monotonicMs());
+  const events = leaders.map(() => new Subject<RaftEvent>());
+  const processes = ids.map((id) => {
+    const groups = leaders.map((_, index): BalancedGroup => {
+      return {
+        name: `main/${index + 1}`,
+        get isLeader() {
+          return leaders[index] === id;
+        },
+        leaderId: () => leaders[index],
+        status: () => statusOf(ids, silentMs),
+        events$: id === 's1' ? events[index]! : new Subject<RaftEvent>(),
+        transfer: (to) => void (leaders[index] = to),
+      };
+    });
+    return new LeaderBalancer({ id, groups, clock });
+  });
+  const runBalancers = (seconds = 10) => {
+    for (let i = 0; i < seconds; i++) {
+      for (const balancer of processes) balancer.balance();
+      clock.advance(1_000);
+    }
+    return [...leaders];
+  };
+  /** Emits a won election for every group on s1, with the given reason. */
+  const elect = (reason: 'leaderSilent' | 'transfer') => {
+    for (const subject of events) {
+      subject.next({ type: 'electionStarted', term: 2, reason });
+      subject.next({ type: 'electionWon', term: 2 });
+    }
+  };
+  return { runBalancers, elect, down, clock };
+}
+
+function statusOf(ids: readonly string[], silentMs: (id: string) => number): Status {
+  const follower = (id: string) => ({
+    state: 'replicating',
+    silentMs: silentMs(id),
+    lagEntries: 0,
+  });
+  return {
+    members: ids.map((id) => ({ id, role: 'voter' })),
+    followers: Object.fromEntries(ids.map((id) => [id, follower(id)])),
+  } as unknown as Status;
+}
+
+describe('leaders of several groups', () => {
+  it('are balanced across the processes after elections', () => {
+    const { runBalancers, elect } = cluster(['s1', 's1', 's1']);
+    elect('leaderSilent');
+    expect(runBalancers().toSorted()).toEqual(['s1', 's2', 's3']);
+  });
+
+  it('stay where an operator has transferred them', () => {
+    const { runBalancers, elect } = cluster(['s1', 's1', 's1']);
+    elect('transfer');
+    expect(runBalancers()).toEqual(['s1', 's1', 's1']);
+  });
+
+  it('are rebalanced when a server returns', () => {
+    const { runBalancers, down } = cluster(['s1', 's2', 's1']);
+    down.set('s3', -5_000);
+    expect(runBalancers()).toEqual(['s1', 's2', 's1']);
+    down.delete('s3');
+    expect(runBalancers().toSorted()).toEqual(['s1', 's2', 's3']);
+  });
+
+  it('are not transferred to a server whose failure caused the election', () => {
+    const { runBalancers, elect, down, clock } = cluster(['s1', 's1', 's1']);
+    for (const id of ['s2', 's3']) down.set(id, clock.monotonicMs());
+    elect('leaderSilent');
+    expect(runBalancers()).toEqual(['s1', 's1', 's1']);
+  });
+});

@@ -1,0 +1,189 @@
+import { describe, expect, it, vi } from 'vitest';
+import { ManualClock } from '../../../properties/testSupport/manualClock.js';
+import { errorReply, integer } from '../../kv/protocol/reply.js';
+import type { PortOutcome } from '../../kv/redis/commandPort.js';
+import { slotCodec } from '../../kv/store/slots.js';
+import type { ShardVerdict } from '../shards/controlCommands.js';
+import type { ShardsEvent } from '../shards/planning/nextConfiguration.js';
+import type { ShardConfiguration } from '../shards/shardConfiguration.js';
+import type { ShardStatus } from '../shards/shardStatus.js';
+import type { GroupClient } from './fetchGroupStates.js';
+import { decodePlanRequest, type PlanRequest } from './planRequests.js';
+import { ShardsAdmin } from './shardsAdmin.js';
+
+const plan: ShardConfiguration = {
+  number: 3,
+  groups: { main: ['a:1'], 'main/2': ['b:1'], 'main/3': ['c:1'] },
+  ranges: [
+    { first: 0, last: 99, group: 'main' },
+    { first: 100, last: 16_383, group: 'main/2' },
+  ],
+  planner: 'main',
+};
+const emptyStatus: ShardStatus = { owned: [], open: [], plan, fronts: {} };
+const done = (value: Uint8Array): PortOutcome => ({ type: 'done', index: 1, value });
+
+/** Groups that respond with a status or not at all, and a record of the planner's requests. */
+function setUp(statuses: Readonly<Record<string, ShardStatus>>, ...results: ShardVerdict[]) {
+  const clock = new ManualClock();
+  const planned: [group: string, event: ShardsEvent][] = [];
+  const clientFor = (name: string): GroupClient & { close(): void } => ({
+    execute(command, respond) {
+      const control = slotCodec.readOrder(command) as { readonly event: ShardsEvent };
+      planned.push([name, control.event]);
+      const result = results.shift();
+      respond(
+        done(result === undefined ? errorReply('ERR s2 is too old') : slotCodec.answer(result)),
+      );
+    },
+    query(query, respond) {
+      const status = statuses[name];
+      if (status === undefined) return;
+      respond(done(slotCodec.isStatusQuery(query) ? slotCodec.answer(status) : integer(5)));
+    },
+    members: (respond) => respond(undefined),
+    close: () => {},
+  });
+  const admin = new ShardsAdmin({
+    plan: () => plan,
+    firstGroup: 'main',
+    ownGroup: 'main',
+    connectionTo: clientFor,
+    openAt: clientFor,
+    clock,
+  });
+  /** Runs a change past all timeouts. Resolves with the plan's number or the error message. */
+  const change = (request: PlanRequest) => {
+    let result: string | number | undefined;
+    admin.change(request, (error, changed) => {
+      result = error ?? changed!.number;
+    });
+    clock.advance(10_000);
+    return result;
+  };
+  return { planned, change, clock, admin };
+}
+
+const move = { type: 'move', first: 0, last: 9, group: 'main/2' } as const;
+
+describe('a change of the plan', () => {
+  const allUp = { main: emptyStatus, 'main/2': emptyStatus, 'main/3': emptyStatus };
+
+  it('is applied by the group that holds the plan', () => {
+    const redirect = { verdict: 'notPlanned', reason: 'ask there', planner: 'main/3' } as const;
+    const configuration = { ...plan, number: 4 };
+    const { change, planned } = setUp(allUp, redirect, { verdict: 'planned', configuration });
+    expect(change(move)).toBe(4);
+    expect(planned).toEqual([
+      ['main', move],
+      ['main/3', move],
+    ]);
+  });
+
+  it('is applied by another group if the planner is lost', () => {
+    const configuration = { ...plan, number: 4 };
+    const { change, planned } = setUp(
+      { 'main/2': emptyStatus },
+      { verdict: 'planned', configuration },
+    );
+    const lose = { type: 'lose', groups: ['main'] } as const;
+    expect(change(lose)).toBe(4);
+    expect(planned).toEqual([['main/2', lose]]);
+  });
+
+  it("fails with the planner's reason, or with the error of an older server", () => {
+    const rejection = { verdict: 'notPlanned', reason: 'main/9 is no group here' } as const;
+    const { change } = setUp(allUp, rejection);
+    expect(change({ ...move, group: 'main/9' })).toBe('main/9 is no group here');
+    expect(change(move)).toBe('s2 is too old');
+  });
+
+  it.each<[string, Partial<typeof allUp>, PlanRequest, RegExp]>([
+    [
+      'to a group without a majority',
+      { main: emptyStatus },
+      move,
+      /^main\/2 does not answer: a majo/u,
+    ],
+    [
+      'that passes the plan on to a silent group',
+      { main: emptyStatus },
+      { type: 'leave', groups: ['main'] },
+      /^main\/2 does not answer: .*, since it would take over the plan$/u,
+    ],
+    [
+      'of a migrating slot',
+      {
+        ...allUp,
+        main: { ...emptyStatus, open: [{ move: 1, at: 0, to: 'main/3', first: 5, last: 7 }] },
+      },
+      move,
+      /^slots 5 to 7 are migrating to main\/3; wait until that move has ended$/u,
+    ],
+    [
+      'that takes slots from a silent group',
+      { main: emptyStatus },
+      { type: 'leave', groups: ['main/2'] },
+      /^main\/2 does not answer.* if it is lost for good, add --accept-loss/u,
+    ],
+    [
+      'that declares a reachable group lost',
+      allUp,
+      { type: 'lose', groups: ['main/2'] },
+      /^main\/2 answers: remove it without a loss$/u,
+    ],
+    [
+      'by a group that does not run',
+      { main: emptyStatus },
+      { type: 'join', groups: { 'main/4': ['d:1'] } },
+      /^main\/4 at d:1 does not answer: start its servers first, under that name$/u,
+    ],
+    [
+      'by a group that has slots',
+      { ...allUp, 'main/4': { ...emptyStatus, owned: [{ first: 0, last: 9 }] } } as object,
+      { type: 'join', groups: { 'main/4': ['d:1'] } },
+      /^main\/4 at d:1 has slots already/u,
+    ],
+  ])('fails validation: %s', (_, statuses, event, reason) => {
+    const { change, planned } = setUp(statuses as typeof allUp);
+    expect(change(event)).toMatch(reason);
+    expect(planned).toEqual([]);
+  });
+
+  it('leaves no timer behind', () => {
+    const { admin, clock } = setUp(allUp);
+    const onReport = vi.fn();
+    admin.report(({ groups }) => onReport(groups.map(({ keys }) => keys)));
+    expect(onReport.mock.calls).toEqual([[[5, 5, 5]]]);
+    expect(clock.timers).toBe(0);
+  });
+});
+
+it('accepts the events that operators may send', () => {
+  for (const event of [
+    { type: 'join', groups: { 'main/2': ['10.0.0.4:7101', '10.0.0.5:7101'] } },
+    { type: 'join', groups: { main: ['10.0.0.4:7101'] } },
+    { type: 'leave', groups: ['main/2'] },
+    { type: 'move', first: 0, last: 99, group: 'main/2' },
+    { type: 'lose', groups: ['main/2'] },
+  ]) {
+    expect(decodePlanRequest(JSON.stringify(event), 'main')).toEqual(event);
+  }
+});
+
+it.each([
+  ['join', /is JSON, such as/u],
+  ['null', /is JSON, such as/u],
+  ['{}', /^type: give join/u],
+  ['{"type":"emptied","groups":["main"]}', /^type: give join/u],
+  [
+    '{"type":"join","groups":{"north/2":["h:1"]}}',
+    /^north\/2 is not a group name of this cluster/u,
+  ],
+  ['{"type":"join","groups":{"main/2":["nowhere"]}}', /^main\/2: name its servers/u],
+  ['{"type":"join","groups":{"main/2":[]}}', /^main\/2: name its servers/u],
+  ['{"type":"join"}', /^join: groups/u],
+  ['{"type":"move","first":"0","last":1,"group":"main"}', /^move: first/u],
+])('reports a one-line error for %s', (text, reason) => {
+  expect(decodePlanRequest(text, 'main')).toMatch(reason);
+});

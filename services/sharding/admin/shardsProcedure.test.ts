@@ -1,0 +1,169 @@
+import { describe, expect, it } from 'vitest';
+import { ManualClock } from '../../../properties/testSupport/manualClock.js';
+import { AdminClient, type AdminReply } from './adminClient.js';
+import type { PlanRequest } from './planRequests.js';
+import { type ProcedureOutcome, ShardsProcedure } from './shardsProcedure.js';
+import type { ShardGroupReport, ShardsReport } from './shardsReport.js';
+
+const lastSlot = 16_383;
+const move: PlanRequest = { type: 'move', first: 0, last: 99, group: 'main/2' };
+
+/** A cluster in which main/2 owns the first `owned` slots, and is assigned the first `planned`. */
+function cluster(
+  owned: number,
+  planned: number,
+  second: Partial<ShardGroupReport> = {},
+): ShardsReport {
+  const below = (count: number) => (count === 0 ? [] : [{ first: 0, last: count - 1 }]);
+  const common = {
+    servers: [],
+    leaderId: 's1',
+    error: null,
+    isLeaving: false,
+    keys: 0,
+    waiting: [],
+  };
+  const main: ShardGroupReport = {
+    ...common,
+    name: 'main',
+    fronts: ['a:1'],
+    founding: 'north',
+    slots: lastSlot + 1 - owned,
+    ranges: [{ first: owned, last: lastSlot }],
+    slotsPlanned: lastSlot + 1 - planned,
+    rangesPlanned: [{ first: planned, last: lastSlot }],
+    leaving: planned > owned ? [{ to: 'main/2', slots: planned - owned, now: 1 }] : [],
+  };
+  const other: ShardGroupReport = {
+    ...common,
+    name: 'main/2',
+    fronts: ['b:1'],
+    slots: owned,
+    ranges: below(owned),
+    slotsPlanned: planned,
+    rangesPlanned: below(planned),
+    leaving: [],
+    ...second,
+  };
+  return { plan: planned === 0 ? 1 : 2, groups: [main, other], left: [] };
+}
+
+const silentGroup = { error: 'main/2 does not answer', slots: null, ranges: [] };
+const json = (value: object): AdminReply => ({ type: 'json', text: JSON.stringify(value) });
+const silent: AdminReply = { type: 'silent', text: 'no server' };
+
+interface Processes {
+  /** Returns the report of the process at `address`, or undefined if that process is down. */
+  report(address: string, nowMs: number, planCount: number): ShardsReport | undefined;
+  plan?(planCount: number): AdminReply;
+}
+
+/** Runs a procedure against scripted processes, starting at `a:1`. */
+// oxlint-disable-next-line typescript/unbound-method -- these are plain functions
+function run(request: PlanRequest, { report, plan = () => json({ number: 2 }) }: Processes) {
+  const clock = new ManualClock();
+  const startMs = clock.monotonicMs();
+  const outcomes: ProcedureOutcome[] = [];
+  let planCount = 0;
+  const client = new AdminClient(['a:1'], (address, [, name], _timeoutMs, done) => {
+    const current = report(address, clock.monotonicMs() - startMs, planCount);
+    const reply = name === 'PLAN' ? plan(planCount++) : current && json(current);
+    clock.schedule(1, () => done(reply ?? silent));
+  });
+  void new ShardsProcedure(request, { client, clock }, (outcome) => outcomes.push(outcome));
+  for (let step = 0; step < 3_000 && clock.timers > 0; step++) clock.advance(100);
+  expect(outcomes).toHaveLength(1);
+  expect(clock.timers).toBe(0);
+  return { ...outcomes[0]!, planCount };
+}
+
+describe('a change is done', () => {
+  it('when the slots have arrived, however long that takes', () => {
+    const report: Processes['report'] = (_, nowMs, planCount) =>
+      planCount === 0 ? cluster(0, 0) : cluster(Math.min(100, Math.floor(nowMs / 1_500)), 100);
+    expect(run(move, { report })).toMatchObject({ type: 'done', wasDone: false, planCount: 1 });
+  });
+
+  it('at once if it is repeated, even while an unrelated group is down', () => {
+    const finished = cluster(100, 100);
+    const third = { ...finished.groups[1]!, ...silentGroup, name: 'main/3', rangesPlanned: [] };
+    const report = () => ({ ...finished, groups: [...finished.groups, third] });
+    expect(run(move, { report })).toMatchObject({ type: 'done', wasDone: true, planCount: 0 });
+  });
+
+  it('at another process, if the named one dies before it replies', () => {
+    const report: Processes['report'] = (address, _, planCount) => {
+      if (planCount === 0) return cluster(0, 0);
+      return address === 'b:1' ? cluster(100, 100) : undefined;
+    };
+    expect(run(move, { report, plan: () => silent })).toMatchObject({ type: 'done', planCount: 1 });
+  });
+
+  it("after a retry, if the planner's leader dies", () => {
+    const report: Processes['report'] = (_, __, planCount) =>
+      planCount < 2 ? cluster(0, 0) : cluster(100, 100);
+    const error = { type: 'error', text: 'ERR cannot reach main, which holds the plan' } as const;
+    const plan = (planCount: number) => (planCount === 0 ? error : json({ number: 2 }));
+    expect(run(move, { report, plan })).toMatchObject({ type: 'done', planCount: 2 });
+  });
+});
+
+it('gives up a group that died while it was leaving', () => {
+  const leaving = cluster(0, 0, { ...silentGroup, isLeaving: true });
+  const lost = { plan: 2, groups: [leaving.groups[0]!], left: ['main/2'] };
+  const report: Processes['report'] = (_, __, planCount) => (planCount === 0 ? leaving : lost);
+  const request = { type: 'lose', groups: ['main/2'] } as const;
+  expect(run(request, { report })).toMatchObject({ type: 'done', planCount: 1 });
+});
+
+const paused = cluster(10, 100);
+const pausedMoves = [{ to: 'main/2', slots: 90, now: 0, paused: 'main/2 is full' }];
+const foreign = cluster(100, 100);
+
+it.each<[string, (address: string) => ShardsReport | undefined, string, RegExp]>([
+  ['all processes die', () => undefined, 'undecided', /^the change is accepted, but its progress/u],
+  [
+    "another cluster has a dead process's address",
+    (address) =>
+      address === 'b:1'
+        ? { ...foreign, groups: foreign.groups.map((it) => ({ ...it, founding: 'south' })) }
+        : undefined,
+    'undecided',
+    /its progress is unknown/u,
+  ],
+  [
+    'the destination dies',
+    () => cluster(10, 100, silentGroup),
+    'undecided',
+    /main\/2 does not answer; .*"raftchart shards remove main\/2 --accept-loss"$/u,
+  ],
+  [
+    'the destination is full',
+    () => ({
+      ...paused,
+      groups: paused.groups.with(0, { ...paused.groups[0]!, leaving: pausedMoves }),
+    }),
+    'undecided',
+    /cannot continue: main\/2 is full; raise --maxmemory/u,
+  ],
+  ['nothing moves', () => cluster(10, 100), 'undecided', /^no slot has moved for 60 s/u],
+  [
+    'it is cancelled',
+    () => ({ ...cluster(10, 10), plan: 3, cancelled: 3 }),
+    'failed',
+    /cancelled/u,
+  ],
+  ['it is replaced', () => ({ ...cluster(10, 10), plan: 3 }), 'failed', /^a later change/u],
+])('an accepted change ends if %s', (_, reportAfter, type, message) => {
+  const report: Processes['report'] = (address, __, planCount) =>
+    planCount === 0 ? cluster(0, 0) : reportAfter(address);
+  expect(run(move, { report })).toMatchObject({ type, message: expect.stringMatching(message) });
+});
+
+it.each<[AdminReply, string, RegExp]>([
+  [{ type: 'error', text: 'ERR main/2 is no group here' }, 'failed', /^main\/2 is no group here$/u],
+  [silent, 'undecided', /^it is unknown whether the change was accepted: no server/u],
+])('a change that is not accepted ends: %j', (reply, type, message) => {
+  const outcome = run(move, { report: () => cluster(0, 0), plan: () => reply });
+  expect(outcome).toMatchObject({ type, message: expect.stringMatching(message) });
+});

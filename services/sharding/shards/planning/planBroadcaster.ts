@@ -1,0 +1,222 @@
+/**
+ * Broadcasts the shard plan. The broadcaster runs on the leader of the planner, which is the group
+ * that holds the plan. It also runs on the leader of a group that has just handed the planner role
+ * over. Each group receives a plan once. While groups are leaving or a lost group is being
+ * recovered, the broadcaster also polls all groups for their shards.
+ */
+import type { Office } from '../../../../actors/applying/leaderContext.js';
+import type { Cancel } from '../../../../actors/time/clock.js';
+import type { ShardOrder } from '../controlCommands.js';
+import { isRecovering } from '../identity/groupIdentity.js';
+import { hasProvisionalPlan } from '../identity/provisionalPlan.js';
+import type { ShardCodec } from '../shardCodec.js';
+import { isMember, type ShardConfiguration } from '../shardConfiguration.js';
+import type { ShardStatus } from '../shardStatus.js';
+import type { ShardsEvent } from './nextConfiguration.js';
+import type { PlanExchange } from './planExchange.js';
+
+export interface PlanBroadcasterOptions<C> {
+  readonly office: Office<C>;
+  readonly group: string;
+  readonly codec: ShardCodec<C, unknown>;
+  readonly exchange: Pick<PlanExchange<C>, 'sendPlan'>;
+  readonly status: () => ShardStatus;
+  /** Called when every group has received the plan or failed to respond. */
+  readonly onBroadcast: () => void;
+}
+
+/** Exponential backoff for resending the plan to an unresponsive group, in ms. */
+const backoffMinMs = 200;
+const backoffMaxMs = 5_000;
+
+/** How long an unresponsive group may delay rebalancing, in ms. */
+const broadcastTimeoutMs = 1_000;
+
+/**
+ * The interval at which groups are polled for their shards while a group is leaving or being
+ * recovered, in ms. It grows by half each round up to the maximum, because each poll is an entry in
+ * every group's log.
+ */
+const pollMinMs = 400;
+const pollMaxMs = 10_000;
+
+export class PlanBroadcaster<C> {
+  readonly #options: PlanBroadcasterOptions<C>;
+  #plan: ShardConfiguration | undefined;
+  /** Each group's latest response to the current plan. Undefined if it did not respond. */
+  readonly #statusByGroup = new Map<string, ShardStatus | undefined>();
+  readonly #timers = new Set<Cancel>();
+  #isAwaitingResponses = true;
+  #isPollScheduled = false;
+  #pollMs = pollMinMs;
+  #isStopped = false;
+
+  constructor(options: PlanBroadcasterOptions<C>) {
+    this.#options = options;
+    this.reconcile();
+  }
+
+  /**
+   * Whether every group has received the plan or failed to respond. Shard moves wait for the
+   * broadcast to complete. If this group is lost later, the other groups then know every group that
+   * may own shards.
+   */
+  get isBroadcastComplete(): boolean {
+    return (
+      !this.#isAwaitingResponses ||
+      this.#otherMembers().every((group) => this.#statusByGroup.has(group))
+    );
+  }
+
+  /** Broadcasts the plan if it has changed. Call after applying a control command or a snapshot. */
+  reconcile(): void {
+    const { group } = this.#options;
+    const status = this.#options.status();
+    const { plan } = status;
+    const isAuthor = plan.planner === group || plan.passedOnBy === group;
+    const planToSend = isAuthor && !hasProvisionalPlan(group, status) ? plan : undefined;
+    if (planToSend !== undefined && planToSend === this.#plan) return;
+    this.#cancelTimers();
+    this.#plan = planToSend;
+    this.#statusByGroup.clear();
+    this.#pollMs = pollMinMs;
+    this.#isAwaitingResponses = this.#plan !== undefined;
+    if (this.#plan === undefined) return;
+    for (const group of this.#recipients()) this.#sendPlan(group, backoffMinMs);
+    // Check right away whether a drain or recovery is complete, because there may be no other group
+    // to wait for.
+    this.#schedule(0, () => this.#evaluateReports());
+    this.#schedule(broadcastTimeoutMs, () => {
+      this.#isAwaitingResponses = false;
+      this.#options.onBroadcast();
+    });
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#cancelTimers();
+  }
+
+  #cancelTimers(): void {
+    for (const cancel of this.#timers) cancel();
+    this.#timers.clear();
+    this.#isPollScheduled = false;
+  }
+
+  #otherMembers(): readonly string[] {
+    const { groups = {}, leaving = {} } = this.#plan ?? {};
+    const names = [...Object.keys(groups), ...Object.keys(leaving)];
+    return names.filter((name) => name !== this.#options.group);
+  }
+
+  /** Returns the groups to send the plan to. Lost groups are included, in case they come back. */
+  #recipients(): readonly string[] {
+    return [...this.#otherMembers(), ...Object.keys(this.#plan?.lost ?? {})];
+  }
+
+  #sendPlan(group: string, backoffMs: number): void {
+    const plan = this.#plan;
+    this.#options.exchange.sendPlan(group, (status) => {
+      if (this.#isStopped || this.#plan !== plan) return;
+      const isNewResponse = status !== undefined || !this.#statusByGroup.has(group);
+      if (isNewResponse) this.#statusByGroup.set(group, status);
+      if (status === undefined) {
+        this.#schedule(backoffMs, () =>
+          this.#sendPlan(group, Math.min(2 * backoffMs, backoffMaxMs)),
+        );
+      }
+      if (!isNewResponse) return;
+      this.#evaluateReports();
+      if (this.isBroadcastComplete) this.#options.onBroadcast();
+    });
+  }
+
+  #schedule(ms: number, run: () => void): void {
+    const cancel = this.#options.office.clock.schedule(ms, () => {
+      this.#timers.delete(cancel);
+      run();
+    });
+    this.#timers.add(cancel);
+  }
+
+  /**
+   * Does nothing until all groups have reported their shards. Then proposes the event that ends a
+   * recovery or marks leaving groups as empty, if such an event is due. Finally schedules the next
+   * poll.
+   */
+  #evaluateReports(): void {
+    const { office, codec, group, status } = this.#options;
+    const { planner, seeking, leaving = {} } = this.#plan!;
+    const needsReports = seeking !== undefined || Object.keys(leaving).length > 0;
+    if (planner !== group || !needsReports || this.#isPollScheduled) return;
+    const reports = this.#otherMembers().map(
+      (name) => [name, this.#statusByGroup.get(name)] as const,
+    );
+    if (reports.some(([, report]) => report === undefined)) return;
+    const statuses = new Map([
+      [group, status()],
+      ...(reports as (readonly [string, ShardStatus])[]),
+    ]);
+    const command = nextPlanChange(this.#plan!, statuses);
+    if (command !== undefined) office.propose(codec.order(command));
+    this.#isPollScheduled = true;
+    this.#schedule(this.#pollMs, () => {
+      this.#pollMs = Math.min(1.5 * this.#pollMs, pollMaxMs);
+      this.#isPollScheduled = false;
+      for (const [name] of reports) this.#statusByGroup.delete(name);
+      for (const [name] of reports) this.#sendPlan(name, backoffMinMs);
+      this.#evaluateReports();
+    });
+  }
+}
+
+function nextPlanChange(
+  plan: ShardConfiguration,
+  statuses: ReadonlyMap<string, ShardStatus>,
+): ShardOrder | undefined {
+  const { seeking, leaving = {}, planner } = plan;
+  const hasRecoveringGroup = [...statuses.values()].some(isRecovering);
+  if (seeking === undefined) {
+    // A recovering group may seem drained only because it has forgotten its shards.
+    const event = hasRecoveringGroup ? undefined : drainedEvent(statuses, leaving);
+    return event && { order: 'plan', event };
+  }
+  if (!hasRecoveringGroup || statuses.get(planner!)!.identity === undefined)
+    return { order: 'plan', event: recoveryEvent(statuses, seeking) };
+  // Wait for moves between healthy groups. Ending any other move by a plan needs feature level 4.
+  const isIntact = (group: string) => isMember(plan, group) && !isRecovering(statuses.get(group)!);
+  const isReady = ({ recovery, identity, open }: ShardStatus) =>
+    recovery === undefined
+      ? open.every(({ to }) => !isIntact(to) && (identity !== undefined || !isMember(plan, to)))
+      : recovery.isSettled === true;
+  if (![...statuses.values()].every(isReady)) return undefined;
+  const reports = [...statuses].map(([name, { owned, open, recovery, nextMove }]) => [
+    name,
+    { owned, open, recovery, nextMove },
+  ]);
+  const amendment = { type: 'reconciled', seeking, reports: Object.fromEntries(reports) } as const;
+  return { order: 'amend', amendment };
+}
+
+function recoveryEvent(statuses: ReadonlyMap<string, ShardStatus>, seeking: number): ShardsEvent {
+  const shardsByGroup = [...statuses].map(([name, { owned, open }]) => [name, { owned, open }]);
+  return { type: 'found', seeking, has: Object.fromEntries(shardsByGroup) };
+}
+
+/** Returns an `emptied` event for the leaving groups without shards, moves or transactions. */
+function drainedEvent(
+  statuses: ReadonlyMap<string, ShardStatus>,
+  leaving: ShardConfiguration['groups'],
+): ShardsEvent | undefined {
+  const neededGroups = new Set(
+    [...statuses.values()].flatMap(({ open, transactions = [] }) => [
+      ...open.map(({ to }) => to),
+      ...transactions.flatMap(({ from, groups = [] }) => [from, ...groups]),
+    ]),
+  );
+  const groups = Object.keys(leaving).filter((name) => {
+    const { owned = [], open = [] } = statuses.get(name) ?? {};
+    return owned.length + open.length === 0 && !neededGroups.has(name);
+  });
+  return groups.length === 0 ? undefined : { type: 'emptied', groups };
+}

@@ -1,0 +1,409 @@
+/**
+ * The shard router for any `Shardable` whose groups throw redirects as errors. It routes commands
+ * (in per-shard order), queries, watches, transactions, and consistent reads across groups. It uses
+ * callbacks, so it also runs in the simulator. `ShardedClient` wraps it in promises.
+ *
+ * A batch is a one-phase transaction (`run`), which every release can apply. A group checks all of
+ * its commands before it runs any, so a rejected batch has no effect.
+ */
+
+import { RaftError } from '../../../../actors/raftError.js';
+import type { ReadOptions } from '../../../../actors/server.js';
+import type { Clock } from '../../../../actors/time/clock.js';
+import {
+  parseRedirect,
+  type Shardable,
+  ShardElsewhere,
+  type ShardObjection,
+} from '../../shardable/shardable.js';
+import { LivenessProbe } from '../../transactions/livenessProbe.js';
+import {
+  type PartReadResult,
+  type ReadOutcome,
+  type ReadPart,
+  readTransaction,
+} from '../../transactions/readTransaction.js';
+import { ReadValidationBatcher } from '../../transactions/readValidationBatcher.js';
+import { type TransactionOutcome, transact } from '../../transactions/transact.js';
+import type {
+  CommandResult,
+  ParticipantResponse,
+  TransactionCommand,
+} from '../../transactions/transactionCommand.js';
+import type { ShardCodec } from '../shardCodec.js';
+import { GroupSplit } from './groupSplit.js';
+import type { RoutingTable } from './routingTable.js';
+import type { ShardRequest } from './shardRequest.js';
+import { ShardRouter } from './shardRouter.js';
+import type { Batching } from './shardSequencer.js';
+
+export type Settled<T = unknown> = { readonly value: T } | { readonly error: unknown };
+
+type RequestKind = ShardRequest<unknown, unknown>['kind'];
+
+export interface MachineRouterOptions<C, R, Q> {
+  readonly machine: Pick<Shardable<C, R, Q, unknown>, 'shardsOf' | 'refuses'>;
+  readonly codec: ShardCodec<C, R>;
+  readonly routingTable: RoutingTable;
+  readonly clock: Clock;
+  /** How long a request is retried, in ms. */
+  readonly timeoutMs: number;
+  /** Whether commands may share a log entry. If they may not, a shard move can reorder them. */
+  readonly batching: boolean;
+  /** Sends a request to one group. A failure is a `RaftError` if its outcome is known. */
+  readonly send: (
+    group: string,
+    kind: RequestKind,
+    request: unknown,
+    done: (outcome: Settled) => void,
+    options?: ReadOptions,
+  ) => void;
+}
+
+/** The transaction was aborted because a command's precondition failed. Nothing was applied. */
+export class TransactionRefused extends Error {
+  /** The result that the state machine's `refuses` returned. */
+  readonly refusal: unknown;
+
+  constructor(refusal: unknown) {
+    super(`the transaction was rejected: ${JSON.stringify(refusal)}`);
+    this.name = 'TransactionRefused';
+    this.refusal = refusal;
+  }
+}
+
+interface Call {
+  readonly request: unknown;
+  readonly options?: ReadOptions | undefined;
+  readonly members?: readonly Call[];
+  /** The encoded size of the request, in bytes. Undefined until it has been measured. */
+  bytes?: number;
+  isInFlight?: boolean;
+  /** Set when the caller has given up. The command is then never sent again. */
+  isCancelled?: boolean;
+}
+
+/** The outcome of a batch that a group has applied, or has rejected without any effect. */
+type CallOutcome = Settled | { readonly results: readonly Settled[] };
+
+const rejectedBatch: CallOutcome = { results: [] };
+
+/** Pause before a read that failed validation starts over, in ms. */
+const readRetryDelayMs = 5;
+
+export class MachineRouter<C, R, Q = never, A = never> {
+  readonly #options: MachineRouterOptions<C, R, Q>;
+  readonly #router: ShardRouter<Call, CallOutcome>;
+  readonly #livenessProbe: LivenessProbe<C, R>;
+  readonly #validations: ReadValidationBatcher;
+
+  constructor(options: MachineRouterOptions<C, R, Q>) {
+    const { routingTable, clock, timeoutMs, codec, send } = options;
+    this.#options = options;
+    this.#router = new ShardRouter<Call, CallOutcome>({
+      routingTable,
+      clock,
+      timeoutMs,
+      send: (group, { kind, message }, done) => this.#sendCall(group, kind, message, done),
+      redirectOf,
+      batching: codec.transactions && options.batching ? this.#batching() : undefined,
+    });
+    this.#livenessProbe = new LivenessProbe(
+      (group, command, onResponse) => this.#sendToParticipant(group, command, onResponse),
+      clock,
+    );
+    this.#validations = new ReadValidationBatcher((group, readings, onValidated) => {
+      send(group, 'query', codec.readings!.query(readings), (outcome) =>
+        onValidated('error' in outcome ? undefined : codec.readings!.readAnswer(outcome.value)),
+      );
+    }, clock);
+  }
+
+  /** Executes a command exactly once in the group that owns its shards. */
+  execute(command: C, done: (outcome: Settled<R>) => void, options?: ReadOptions): void {
+    const { codec, batching } = this.#options;
+    if (!batching || codec.transactions === undefined)
+      return this.#route('execute', command, done, options);
+    options?.signal?.throwIfAborted();
+    const shards = this.#shardsOf(command);
+    const call: Call = { request: command };
+    const settle = options === undefined ? done : this.#makeCancellable(call, options, done);
+    this.#router.execute(call, shards, settle as (outcome: CallOutcome) => void);
+  }
+
+  query(query: Q, done: (outcome: Settled<A>) => void, options?: ReadOptions): void {
+    this.#route('query', query, done, options);
+  }
+
+  /** Runs a watch without a timeout. If its shards move, it continues in the new group. */
+  watch(query: Q, done: (outcome: Settled<A>) => void, options?: ReadOptions): void {
+    this.#route('watch', query, done, options);
+  }
+
+  /** Runs the commands atomically, and returns their results in order. */
+  transaction(commands: readonly C[], done: (outcome: Settled<readonly R[]>) => void): void {
+    const { routingTable, clock, timeoutMs, codec } = this.#options;
+    if (codec.transactions === undefined)
+      throw new Error('this codec does not support transactions');
+    const split = new GroupSplit(commands, (item) => this.#shardsOf(item)[0]!, routingTable);
+    transact<C, R>(
+      {
+        parts: () => split.parts(),
+        onRedirect: (redirect) => routingTable.learnRedirect(redirect),
+        probe: this.#livenessProbe,
+        clock,
+        timeoutMs,
+      },
+      (outcome) => done(settledOf(outcome, split)),
+    );
+  }
+
+  /**
+   * Runs the queries as one consistent snapshot read, without locks or log entries. If their shards
+   * keep changing, calls `fallback`. Without a fallback, retries until the timeout.
+   */
+  read(
+    queries: readonly Q[],
+    done: (outcome: Settled<readonly A[]>) => void,
+    fallback?: () => void,
+  ): void {
+    const { clock, timeoutMs, codec, machine } = this.#options;
+    if (queries.some((query) => machine.shardsOf(query) === 'all'))
+      throw new RangeError('a query accesses all shards');
+    if (codec.readings?.indexed === undefined) {
+      if (fallback === undefined)
+        throw new Error('this codec does not support reads across groups');
+      return fallback();
+    }
+    const deadlineMs = clock.monotonicMs() + timeoutMs;
+    const attempt = () =>
+      this.#readOnce(queries, (outcome, error) => {
+        if (outcome.type === 'read') return done({ value: outcome.whole });
+        const mayFallBack = outcome.type === 'changing' || error instanceof UnsupportedRead;
+        if (mayFallBack && fallback !== undefined) return fallback();
+        if (outcome.type === 'silent')
+          return done({ error: error ?? timeoutError(`group ${outcome.group} does not answer`) });
+        if (clock.monotonicMs() < deadlineMs) clock.schedule(readRetryDelayMs, attempt);
+        else done({ error: timeoutError('the shards kept changing during the read') });
+      });
+    attempt();
+  }
+
+  #readOnce(
+    queries: readonly Q[],
+    done: (outcome: ReadOutcome<readonly A[]>, error: unknown) => void,
+  ): void {
+    const { routingTable, clock } = this.#options;
+    const split = new GroupSplit(queries, (item) => this.#shardsOf(item)[0]!, routingTable);
+    let parts: readonly ReadPart<readonly Q[]>[] = [];
+    let firstError: unknown;
+    readTransaction<readonly Q[], readonly A[], readonly A[]>(
+      {
+        clock,
+        parts: () =>
+          (parts = split.parts().map(({ group, commands }) => ({
+            group,
+            query: commands,
+            shards: commands.flatMap((query) => this.#shardsOf(query)),
+          }))),
+        readPart: (part, _, onRead) =>
+          this.#readPart(part, parts.length > 1, (result, error) => {
+            firstError ??= error;
+            onRead(result);
+          }),
+        join: (answers) =>
+          split.merge((group) => answers[parts.findIndex((part) => part.group === group)]!),
+        // A single linearizable query is already consistent, so it needs no validation.
+        validate: (group, reading, onValidated) =>
+          parts.length === 1
+            ? onValidated(true)
+            : this.#validations.validate(group, reading, onValidated),
+      },
+      (outcome) => done(outcome, firstError),
+    );
+  }
+
+  #readPart(
+    { group, query }: ReadPart<readonly Q[]>,
+    needsIndex: boolean,
+    done: (result: PartReadResult<readonly A[]>, error?: unknown) => void,
+  ): void {
+    const { codec, send, routingTable } = this.#options;
+    const indexed = codec.readings!.indexed!;
+    send(group, 'query', indexed.query(query), (outcome) => {
+      if ('error' in outcome) {
+        const redirect = redirectOf(outcome);
+        if (redirect === undefined) return done('silent', outcome.error);
+        routingTable.learnRedirect(redirect);
+        return done('elsewhere');
+      }
+      const read = indexed.readAnswer(outcome.value);
+      if (read === undefined) return done('silent', new UnsupportedRead(group));
+      if (read.index > 0 || !needsIndex)
+        return done({ index: read.index, answer: read.answers as readonly A[] });
+      // Write an empty entry and retry. A server that has just received a snapshot or its first
+      // shards tracks changes only from the next entry on.
+      this.#sendToParticipant(group, { order: 'run', commands: [] }, () => done('elsewhere'));
+    });
+  }
+
+  #route<T>(
+    kind: RequestKind,
+    request: C | Q,
+    done: (outcome: Settled<T>) => void,
+    options: ReadOptions | undefined,
+  ): void {
+    this.#router.route({
+      kind,
+      message: { request, options },
+      shards: this.#shardsOf(request),
+      done: done as (outcome: CallOutcome) => void,
+      timeoutMs: options?.timeoutMs,
+    });
+  }
+
+  /** A request that names no shard goes to the owner of shard 0. */
+  #shardsOf(request: C | Q): readonly number[] {
+    const shards = this.#options.machine.shardsOf(request);
+    if (shards === 'all' || shards.length === 0) return [0];
+    return shards.length === 1 ? shards : [...new Set(shards)];
+  }
+
+  #makeCancellable(
+    call: Call,
+    { signal, timeoutMs }: ReadOptions,
+    done: (outcome: Settled<R>) => void,
+  ): (outcome: Settled<R>) => void {
+    const settle = (outcome: Settled<R>) => {
+      if (call.isCancelled === true) return;
+      call.isCancelled = true;
+      cancelTimeout?.();
+      signal?.removeEventListener('abort', abort);
+      done(outcome);
+    };
+    const abort = () => {
+      const cause: unknown = signal!.reason;
+      if (call.isInFlight !== true) return settle({ error: cause });
+      settle({
+        error: new RaftError('RAFT_ABORTED', 'unknown', 'the call was aborted', { cause }),
+      });
+    };
+    const expire = () => {
+      const outcome = call.isInFlight === true ? 'unknown' : 'notDone';
+      settle({ error: new RaftError('RAFT_TIMEOUT', outcome, `no result in ${timeoutMs} ms`) });
+    };
+    const cancelTimeout =
+      timeoutMs === undefined ? undefined : this.#options.clock.schedule(timeoutMs, expire);
+    signal?.addEventListener('abort', abort);
+    return settle;
+  }
+
+  #batching(): Batching<Call, CallOutcome> {
+    const { machine, codec } = this.#options;
+    const sizeOf = (call: Call) => (call.bytes ??= batchedSizeOf(call.request as C, machine));
+    return {
+      sizeOf,
+      mayBatch: () => true,
+      mayMixShards: () => true,
+      join(members) {
+        const commands = members.map(({ request }) => request as C);
+        return { request: codec.transactions!.order({ order: 'run', commands }), members };
+      },
+      split: (outcome, length) =>
+        'results' in outcome ? outcome.results : Array.from({ length }, () => outcome),
+    };
+  }
+
+  #sendCall(
+    group: string,
+    kind: RequestKind,
+    call: Call,
+    done: (outcome: CallOutcome) => void,
+  ): void {
+    const calls = call.members ?? [call];
+    if (calls.some(({ isCancelled }) => isCancelled === true)) return done(rejectedBatch);
+    for (const member of calls) member.isInFlight = true;
+    const onOutcome = (outcome: Settled) => {
+      for (const member of calls) member.isInFlight = false;
+      done(call.members === undefined ? outcome : this.#batchOutcomeOf(outcome));
+    };
+    this.#options.send(group, kind, call.request, onOutcome, call.options);
+  }
+
+  #batchOutcomeOf(outcome: Settled): CallOutcome {
+    if ('error' in outcome) return isTooLarge(outcome.error) ? rejectedBatch : outcome;
+    const response = this.#options.codec.transactions!.readAnswer(outcome.value);
+    if (response === undefined) return { error: new Error('this group is not sharded') };
+    if (response.verdict === 'decided') return { results: response.answers!.map(settledResultOf) };
+    const rejection = response.verdict === 'refused' ? response.why : response;
+    if (!('objection' in rejection)) return rejectedBatch;
+    // Report the same error that the command would get outside a batch.
+    const { message } = new ShardElsewhere(rejection.objection);
+    return { error: new RaftError('RAFT_APPLY_THREW', 'done', message) };
+  }
+
+  #sendToParticipant(
+    group: string,
+    command: TransactionCommand<C, R>,
+    onResponse: (response: ParticipantResponse<R>) => void,
+  ): void {
+    const { codec, send } = this.#options;
+    send(group, 'execute', codec.transactions!.order(command), (outcome) => {
+      if (!('error' in outcome)) {
+        const response = codec.transactions!.readAnswer(outcome.value);
+        return onResponse(response ?? { verdict: 'unknown', reason: String(outcome.value) });
+      }
+      const error = outcome.error as Partial<RaftError>;
+      const reason = String(error.message);
+      if (isTooLarge(error)) return onResponse({ verdict: 'malformed', reason });
+      onResponse({ verdict: error.outcome === 'notDone' ? 'notDone' : 'unknown', reason });
+    });
+  }
+}
+
+class UnsupportedRead extends RaftError {
+  constructor(group: string) {
+    super('RAFT_VERSION', 'notDone', `a read across groups needs release 0.3.0 in group ${group}`);
+  }
+}
+
+const timeoutError = (message: string) => new RaftError('RAFT_TIMEOUT', 'notDone', message);
+
+const isTooLarge = (error: unknown) =>
+  (error as Partial<RaftError> | null | undefined)?.code === 'RAFT_TOO_LARGE';
+
+function redirectOf(outcome: CallOutcome): ShardObjection | undefined {
+  return 'error' in outcome ? parseRedirect(outcome.error ?? {}) : undefined;
+}
+
+/** Estimates a command's size. Returns infinity for an invalid command, so it is never batched. */
+function batchedSizeOf<C>(command: C, machine: Pick<Shardable<C, unknown>, 'refuses'>): number {
+  try {
+    machine.refuses?.(command);
+    return command instanceof Uint8Array ? command.length : JSON.stringify(command).length;
+  } catch {
+    return Number.POSITIVE_INFINITY;
+  }
+}
+
+/** Converts a command's result. Checks for `error`, because JSON omits an undefined `result`. */
+function settledResultOf<R>(result: CommandResult<R>): Settled<R> {
+  if (!('error' in result)) return { value: result.result };
+  return { error: new RaftError('RAFT_APPLY_THREW', 'done', result.error) };
+}
+
+function settledOf<C, R>(
+  outcome: TransactionOutcome<R>,
+  split: GroupSplit<C>,
+): Settled<readonly R[]> {
+  if (outcome.type === 'refused') return { error: new TransactionRefused(outcome.refusal) };
+  if (outcome.type === 'invalid') return { error: new RangeError(outcome.reason) };
+  if (outcome.type !== 'done')
+    return { error: new RaftError('RAFT_TIMEOUT', outcome.type, outcome.reason) };
+  const value: R[] = [];
+  for (const result of split.merge((group) => outcome.answers[group]!).map(settledResultOf)) {
+    if ('error' in result) return result;
+    value.push(result.value);
+  }
+  return { value };
+}

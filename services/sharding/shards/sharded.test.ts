@@ -1,0 +1,181 @@
+/** Tests what `sharded` passes on from the machine that it wraps, and how it ends watches. */
+import { describe, expect, it } from 'vitest';
+import { toBytesStateMachine } from '../../../actors/applying/bytesStateMachine.js';
+import { jsonCodec } from '../../../actors/applying/stateMachine.js';
+import { Watches } from '../../../actors/applying/watches.js';
+import { systemClock } from '../../../actors/time/clock.js';
+import type { Shardable, ShardObjection, ShardPiece } from '../shardable/shardable.js';
+import type { Shards } from '../shardable/shardRanges.js';
+import type { ShardOrder } from './controlCommands.js';
+import { jsonShardCodec } from './shardCodec.js';
+import { sharded } from './sharded.js';
+
+interface Request {
+  readonly shard: number;
+  /** The value to write, or the value that a watch already knows. */
+  readonly value: number;
+}
+
+/** One number per shard. Every change of the state notifies the watches, as does a drop. */
+class Numbers implements Shardable<Request, unknown, Request, unknown> {
+  readonly shardCount = 2;
+  readonly watchers = new Set<() => void>();
+  #values = [0, 0];
+
+  shardsOf({ shard }: Request): number[] {
+    return [shard];
+  }
+  apply({ shard, value }: Request): void {
+    this.#replace(this.#values.with(shard, value));
+  }
+  query({ shard }: Request): number {
+    return this.#values[shard]!;
+  }
+  watch(request: Request, answer: (value: number) => void): () => void {
+    const check = () => {
+      if (this.query(request) === request.value) return;
+      this.watchers.delete(check);
+      answer(this.query(request));
+    };
+    this.watchers.add(check);
+    check();
+    return () => this.watchers.delete(check);
+  }
+  dueMs(): number {
+    return this.#values[0]!;
+  }
+  isNewer({ value }: Request): boolean {
+    return value > this.#values[0]!;
+  }
+  give(): ShardPiece {
+    return { piece: new Uint8Array(0) };
+  }
+  take(): void {}
+  drop({ first, last }: Shards): void {
+    this.#replace([...this.#values].fill(0, first, last + 1));
+  }
+  snapshot(): Uint8Array[] {
+    return [Uint8Array.from(this.#values)];
+  }
+  restore(chunks: Iterable<Uint8Array>): void {
+    this.#replace([...chunks].flatMap((chunk) => [...chunk]));
+  }
+  #replace(values: number[]): void {
+    this.#values = values;
+    for (const check of this.watchers) check();
+  }
+}
+
+const neighbours = { execute: () => Promise.reject(new Error('unused')) };
+
+function createGroup(inner: Shardable<Request, unknown, Request, unknown> = new Numbers()) {
+  const machine = sharded(inner, { group: 'west', isFirst: true, neighbours });
+  let index = 0;
+  const apply = (command: Request) =>
+    machine.apply(command, { index: ++index, term: 1, at: 0, random: () => 0 });
+  const control = (command: ShardOrder) => apply(jsonShardCodec.order(command) as Request);
+  const watches = new Watches({
+    stateMachine: toBytesStateMachine(machine, jsonCodec),
+    clock: { ...systemClock(), schedule: () => () => {} },
+    lastApplied: () => index,
+    encodeValue: (value) => jsonCodec.encode(value),
+  });
+  return {
+    machine,
+    apply,
+    beginMove: () => control({ order: 'begin', first: 1, last: 1, to: 'east' }),
+    endMove: () => control({ order: 'end', move: index, isTaken: true }),
+    /** Returns the list that receives the watch's results and error messages. */
+    watch(request: Request): unknown[] {
+      const results: unknown[] = [];
+      watches.add(jsonCodec.encode(request), (response) => {
+        if (response.type === 'done') results.push(jsonCodec.decode(response.bytes));
+        else results.push(response.type === 'threw' ? response.message : response.type);
+      });
+      return results;
+    },
+  };
+}
+
+describe('the wrapped machine', () => {
+  it('keeps the methods of a class instance', () => {
+    const { machine, apply } = createGroup();
+    apply({ shard: 0, value: 7 });
+    expect(machine.dueMs?.()).toBe(7);
+    expect([6, 8].map((value) => machine.isNewer?.({ shard: 0, value }))).toEqual([false, true]);
+  });
+
+  it('is `this` in the methods of a plain object', () => {
+    const inner = {
+      ...createGroup().machine,
+      due: 0,
+      apply({ value }: Request) {
+        this.due = value;
+      },
+      dueMs() {
+        return this.due;
+      },
+    };
+    const { machine, apply } = createGroup(inner as unknown as Numbers);
+    apply({ shard: 0, value: 7 });
+    expect(machine.dueMs?.()).toBe(7);
+  });
+
+  it('learns which shards its group serves', () => {
+    const served: number[][] = [];
+    const whenServing = (serves: (shard: number) => boolean) => served.push([0, 1].filter(serves));
+    createGroup(Object.assign(new Numbers(), { whenServing })).beginMove();
+    expect(served).toEqual([[0, 1], [0]]);
+  });
+
+  it('may come from a factory', () => {
+    const createMachine = sharded(() => new Numbers(), { group: 'e', isFirst: false, neighbours });
+    expect(() => createMachine('s1').query?.({ shard: 0, value: 0 })).toThrow('MOVED 0');
+  });
+});
+
+describe('a watch', () => {
+  it('reports a change of an owned shard while another shard moves', () => {
+    const group = createGroup();
+    const results = group.watch({ shard: 0, value: 0 });
+    group.beginMove();
+    group.endMove();
+    expect(results).toEqual([]);
+    group.apply({ shard: 0, value: 3 });
+    expect(results).toEqual([3]);
+  });
+
+  it('is redirected while its shard migrates, and after it has moved', () => {
+    const inner = new Numbers();
+    const group = createGroup(inner);
+    group.apply({ shard: 1, value: 5 });
+    const pending = group.watch({ shard: 1, value: 5 });
+    group.beginMove();
+    expect(pending).toEqual(['TRYAGAIN 1 east']);
+    expect(inner.watchers.size).toBe(0);
+    expect(group.watch({ shard: 1, value: 0 })).toEqual(['TRYAGAIN 1 east']);
+    group.endMove();
+    expect(group.watch({ shard: 1, value: 5 })).toEqual(['MOVED 1 east']);
+  });
+
+  it('does not report a shard as empty that has moved away in an installed snapshot', () => {
+    const [leader, follower] = [createGroup(), createGroup()];
+    for (const group of [leader, follower]) group.apply({ shard: 1, value: 5 });
+    const moved = follower.watch({ shard: 1, value: 5 });
+    const changed = follower.watch({ shard: 0, value: 0 });
+    leader.apply({ shard: 0, value: 2 });
+    leader.beginMove();
+    leader.endMove();
+    follower.machine.restore(leader.machine.snapshot());
+    expect([moved, changed]).toEqual([['MOVED 1 east'], [2]]);
+  });
+
+  it('gets the refusal of a machine that defines one', () => {
+    const refusal = ({ why }: ShardObjection) => why;
+    const group = createGroup(Object.assign(new Numbers(), { refusal }));
+    const pending = group.watch({ shard: 1, value: 0 });
+    group.beginMove();
+    group.endMove();
+    expect([pending, group.watch({ shard: 1, value: 0 })]).toEqual([['busy'], ['moved']]);
+  });
+});

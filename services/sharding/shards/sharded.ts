@@ -1,0 +1,507 @@
+/**
+ * Sharding: one state machine partitioned over several Raft groups, with live shard migration.
+ *
+ * The state is divided into numbered shards (`Shardable`). `sharded` wraps a group's state machine
+ * with a replicated table of the shards that the group owns. A request for any other shard is
+ * rejected with a redirect before it has any effect. Control commands (`controlCommands.ts`) share
+ * the log with the machine's own commands.
+ *
+ * A move transfers a range of shards from a source group to a destination group:
+ *
+ * 1. `begin`: the source freezes the shards. The entry's index is the move id.
+ * 2. `stage`: the source's leader sends all chunks but the last to the destination's log.
+ * 3. `decide`: with the last chunk, the destination installs or rejects the shards. This entry is
+ *    the commit point.
+ * 4. `end`: the source drops the shards, or serves them again.
+ *
+ * The plan says which group should own which shards. It lives in the log of one group, the planner,
+ * whose leader broadcasts it. Each group's leader moves away the shards assigned elsewhere.
+ *
+ * Parts:
+ * - `groupShardMetadata.ts`, `shardTable.ts`, `incomingMoves.ts`: a group's replicated metadata.
+ * - `shardController.ts`, `nextConfiguration.ts`: the plan and its transitions.
+ * - `shardMover.ts`, `rebalancer.ts`, `planBroadcaster.ts`: the duties of a group's leader.
+ * - `destinations.ts`, `moveRateLimit.ts`, `moveWindow.ts`: when a move may start, and its size.
+ * - `shardedSlicing.ts`: predicts the work of a long entry, so that it can run in slices.
+ * - `shardedWatches.ts`: ends the watches of shards that leave.
+ * - `shardedSnapshot.ts`, `shardCodec.ts`: the stored formats.
+ * - `shardedClient.ts`, `moveShards.ts`: the client side.
+ * - `../transactions/`: atomic commands over shards of several groups.
+ *
+ * Invariants:
+ * - At most one group serves a shard at any time, and a move loses no acknowledged write.
+ * - The destination's first decision is final, and late or duplicate commands have no effect. So a
+ *   new leader can resume any move from the log.
+ * - A shard is not transferred while a transaction has locked it.
+ *
+ * Limits: the shard count is fixed. A migrating shard serves neither reads nor writes, and stays
+ * frozen while its destination has no quorum. When a group is declared lost, the shards that only
+ * it had restart empty. The operator must ensure that such a group no longer serves clients,
+ * because it stops only when it learns the new plan.
+ */
+import type { Office } from '../../../actors/applying/leaderContext.js';
+import type {
+  AppliedEntry,
+  IncrementalRestore,
+  StateMachine,
+  Surroundings,
+} from '../../../actors/applying/stateMachine.js';
+import type { ServerId } from '../../../machines/entry.js';
+import { boundMembers } from '../shardable/delegateMembers.js';
+import {
+  type Shardable,
+  ShardElsewhere,
+  type ShardHolder,
+  type ShardObjection,
+} from '../shardable/shardable.js';
+import type { Shards } from '../shardable/shardRanges.js';
+import type { ShardSlicing } from '../shardable/shardSlicing.js';
+import { ShardChanges, type ShardReading } from '../transactions/shardChanges.js';
+import { ShardTransactions } from '../transactions/shardTransactions.js';
+import type { ShardOrder, ShardVerdict } from './controlCommands.js';
+import { GroupShards, type PackedGroupShards } from './groupShardMetadata.js';
+import { hasProvisionalPlan } from './identity/provisionalPlan.js';
+import { Destinations, type ProbeDestination } from './moves/destinations.js';
+import { Rebalancer } from './moves/rebalancer.js';
+import { ShardMover } from './moves/shardMover.js';
+import { PlanBroadcaster } from './planning/planBroadcaster.js';
+import { PlanExchange, type ShardNeighbours } from './planning/planExchange.js';
+import { leaderRouter } from './routing/leaderRouter.js';
+import type { ShardActivity } from './shardActivity.js';
+import { jsonShardCodec, type ShardCodec } from './shardCodec.js';
+import { isGroupLost, type ShardConfiguration } from './shardConfiguration.js';
+import { ShardedSlicing } from './shardedSlicing.js';
+import { ShardedRestore, withMetadata } from './shardedSnapshot.js';
+import { ShardedWatches } from './shardedWatches.js';
+import type { ShardStatus } from './shardStatus.js';
+
+export interface ShardLeaderOptions<C> {
+  readonly office: Office<C>;
+  readonly group: string;
+  readonly machine: Pick<Shardable<C, unknown>, 'give' | 'fit' | 'bytesOf'>;
+  readonly codec: ShardCodec<C, unknown>;
+  readonly neighbours: ShardNeighbours<C>;
+  readonly probe?: ProbeDestination | undefined;
+  /** Returns the current metadata. Restoring a snapshot replaces the metadata. */
+  readonly shards: () => GroupShards;
+  /** Whether a transaction has locked any of the shards. Locked shards may still change. */
+  readonly isLocked: (shards: Shards) => boolean;
+}
+
+/**
+ * Sends the plan to the first group that responds. From the response, a new leader learns whether
+ * its own group has been declared lost.
+ */
+function refreshPlan<C>(exchange: PlanExchange<C>, [group, ...others]: readonly string[]): void {
+  if (group === undefined) return;
+  exchange.sendPlan(group, (status) => status ?? refreshPlan(exchange, others));
+}
+
+/** Returns the other groups, with the planner first. Returns none if this group is the planner. */
+function groupsToAsk({ planner, groups }: ShardConfiguration, group: string): readonly string[] {
+  if (planner === group) return [];
+  const names = Object.keys(groups).filter((name) => name !== group && name !== planner);
+  return planner === undefined ? names : [planner, ...names];
+}
+
+/** A group leader's sharding tasks: moving and rebalancing shards, and broadcasting the plan. */
+export class ShardLeader<C> {
+  readonly destinations: Destinations;
+  readonly #mover: ShardMover<C>;
+  readonly #broadcaster: PlanBroadcaster<C>;
+  readonly #rebalancer: Rebalancer<C>;
+
+  constructor(options: ShardLeaderOptions<C>) {
+    const { shards } = options;
+    const status = () => shards().status;
+    const exchange = new PlanExchange({
+      ...options,
+      plan: () => status().plan,
+      isProvisional: () => hasProvisionalPlan(options.group, status()),
+    });
+    const destinations = new Destinations(options.office.clock, options.probe);
+    this.destinations = destinations;
+    this.#mover = new ShardMover({
+      ...options,
+      destinations,
+      table: () => shards().table,
+      onDecided: (range, isTaken, bytes) => this.#rebalancer.onDecided(range, isTaken, bytes),
+    });
+    const onBroadcast = () => this.#rebalancer.reconcile();
+    const mayBegin = () => this.#broadcaster.isBroadcastComplete;
+    this.#broadcaster = new PlanBroadcaster({ ...options, exchange, status, onBroadcast });
+    this.#rebalancer = new Rebalancer({ ...options, exchange, destinations, status, mayBegin });
+    refreshPlan(exchange, groupsToAsk(status().plan, options.group));
+  }
+
+  /** Call this after applying a control command or restoring a snapshot. */
+  reconcile(): void {
+    this.#mover.reconcile();
+    this.#broadcaster.reconcile();
+    this.#rebalancer.reconcile();
+  }
+
+  stop(): void {
+    this.#mover.stop();
+    this.#broadcaster.stop();
+    this.#rebalancer.stop();
+  }
+}
+
+export interface ShardedOptions<C, R> {
+  /** The name by which the other groups know this group. */
+  readonly group: string;
+  /** True for the first group, which starts with all shards. Later groups start with none. */
+  readonly isFirst: boolean;
+  readonly neighbours: ShardNeighbours<C>;
+  /** The encoding of control commands. Default: JSON. */
+  readonly codec?: ShardCodec<C, R> | undefined;
+  /**
+   * Asks a destination group for its clock time and free memory before shards move there. By
+   * default, every group is assumed to have enough memory and a synchronized clock.
+   */
+  readonly probe?: ProbeDestination | undefined;
+}
+
+/** A state machine that owns a subset of the shards. */
+export interface ShardedStateMachine<C, R, Q = never, A = never> extends StateMachine<C, R, Q, A> {
+  /** Returns the local shard status, which may be stale. The object is reused until it changes. */
+  shardStatus(): ShardStatus;
+  /** Returns what this server knows of moves and transactions, for monitoring. */
+  shardActivity?(): ShardActivity;
+}
+
+/**
+ * Wraps a shardable state machine so that it serves only the shards that its group owns. Given a
+ * factory of such machines, returns a factory of wrapped ones.
+ */
+export function sharded<C, R, Q = never, A = never>(
+  machine: Shardable<C, R, Q, A>,
+  options: ShardedOptions<C, R>,
+): ShardedStateMachine<C, R, Q, A>;
+export function sharded<C, R, Q = never, A = never>(
+  createMachine: Factory<Shardable<C, R, Q, A>>,
+  options: ShardedOptions<C, R>,
+): Factory<ShardedStateMachine<C, R, Q, A>>;
+export function sharded<C, R, Q, A>(
+  machine: Shardable<C, R, Q, A> | Factory<Shardable<C, R, Q, A>>,
+  options: ShardedOptions<C, R>,
+): ShardedStateMachine<C, R, Q, A> | Factory<ShardedStateMachine<C, R, Q, A>> {
+  if (typeof machine !== 'function') return new Sharded(machine, options).asMachine();
+  return (id, surroundings) => sharded(machine(id, surroundings), options);
+}
+
+type Factory<M> = (id: ServerId, surroundings?: Surroundings) => M;
+
+class Sharded<C, R, Q, A> {
+  readonly #machine: Shardable<C, R, Q, A>;
+  readonly #options: ShardedOptions<C, R>;
+  readonly #codec: ShardCodec<C, R>;
+  #metadata: GroupShards;
+  readonly #transactions: ShardTransactions<C, R>;
+  readonly #watches: ShardedWatches<Q, A>;
+  /** Whether the group owns all shards and none is moving or locked. Checks are then skipped. */
+  #servesAllShards: boolean;
+  #leader: ShardLeader<C> | undefined;
+  readonly #moveOutcomes = { committed: 0, aborted: 0 };
+  /** When each shard last changed. Undefined while no read can span several groups. */
+  #shardChanges: ShardChanges | undefined;
+
+  constructor(machine: Shardable<C, R, Q, A>, options: ShardedOptions<C, R>) {
+    this.#machine = machine;
+    this.#options = options;
+    this.#codec = options.codec ?? (jsonShardCodec as ShardCodec<C, R>);
+    this.#metadata = this.#createMetadata();
+    this.#servesAllShards = options.isFirst;
+    this.#transactions = new ShardTransactions<C, R>({
+      ...options,
+      machine: {
+        shardsOf: (command) => machine.shardsOf(command),
+        refuses: (command) => machine.refuses?.(command),
+        tick: (at) => machine.tick?.(at),
+        onlyReads: (command) => machine.onlyReads?.(command) === true,
+        apply: (command, entry) =>
+          this.#applyAndTrack(command, entry, this.#shardChanges && machine.shardsOf(command)),
+      },
+      codec: this.#codec.transactions,
+      redirectFor: (shard) => this.#ownershipRedirect(shard),
+      incarnation: () => this.#metadata.table.plan.emptied?.[options.group],
+    });
+    this.#watches = new ShardedWatches({
+      watch: (query, answer) => machine.watch!(query, answer),
+      redirectFor: (query) => this.#moveRedirect(machine.shardsOf(query)),
+    });
+    machine.whenAged?.((shards) => this.#shardChanges?.markRangeChanged(shards));
+    machine.whenServing?.(this.#servesShard, () => this.#servesAllShards);
+  }
+
+  readonly #servesShard = (shard: number): boolean => this.#ownershipRedirect(shard) === undefined;
+
+  /** Returns the sharded machine. It reuses the inner methods that sharding does not affect. */
+  asMachine(): ShardedStateMachine<C, R, Q, A> {
+    const machine = this.#machine;
+    return {
+      ...boundMembers(machine),
+      apply: (command, entry) => this.#apply(command, entry),
+      query: (query) => this.#query(query),
+      ...(machine.watch && { watch: (query, answer, fail) => this.#watch(query, answer, fail) }),
+      tick: (at, index) => this.#tick(at, index),
+      ...(machine.shardSlicing && { slicing: this.#createSlicing(machine.shardSlicing) }),
+      snapshot: () => withMetadata(this.#packMetadata(), machine.snapshot()),
+      restore: (chunks) => {
+        const restorer = this.#beginRestore();
+        for (const chunk of chunks) restorer.push(chunk);
+        restorer.finish();
+      },
+      beginRestore: () => this.#beginRestore(),
+      lead: (office) => {
+        machine.whenRouting?.(
+          leaderRouter({
+            ...this.#options,
+            machine,
+            clock: office.clock,
+            status: () => this.#metadata.status,
+            redirectTargetOf: (shard) => this.#ownershipRedirect(shard)?.to ?? '',
+          }),
+        );
+        const stopLeading = machine.lead?.(office);
+        const [codec, shards] = [this.#codec, () => this.#metadata];
+        const isLocked = (range: Shards) => this.#transactions.isAnyLocked(range);
+        const options = { ...this.#options, office, machine, codec, shards, isLocked };
+        const leader = new ShardLeader(options);
+        this.#leader = leader;
+        const stopRecovery = this.#transactions.lead(office);
+        return () => {
+          this.#leader = undefined;
+          leader.stop();
+          stopRecovery();
+          stopLeading?.();
+        };
+      },
+      shardStatus: () => this.#metadata.status,
+      shardActivity: () => ({
+        moves: { ...this.#moveOutcomes },
+        transactions: { ...this.#transactions.outcomes },
+        lockHolders: this.#transactions.lockHolders,
+        blocked: this.#leader?.destinations.blocked ?? [],
+      }),
+    };
+  }
+
+  #tick(at: number, index: number | undefined): void {
+    if (index !== undefined) this.#shardChanges?.beginEntry(index);
+    this.#machine.tick?.(at, index);
+  }
+
+  #createSlicing(machine: ShardSlicing<C, R>): ShardedSlicing<C, R> {
+    return new ShardedSlicing({
+      machine,
+      codec: this.#codec,
+      isRedirected: (request, isQuery) =>
+        !this.#servesAllShards &&
+        this.#redirectFor(this.#machine.shardsOf(request), isQuery) !== undefined,
+      tick: (at, index) => this.#tick(at, index),
+      arrivals: () => this.#metadata.pack().sources,
+      hasLocks: () => this.#transactions.locks.size > 0,
+      transactions: () => this.#transactions.pack(),
+    });
+  }
+
+  #createMetadata(packed?: ConstructorParameters<typeof GroupShards>[2]): GroupShards {
+    const machine = this.#machine;
+    const { shardCount } = machine;
+    const holder: ShardHolder = {
+      // The arriving shards need not be marked as changed. If this group owned them before, `drop`
+      // marked them when they left.
+      take: (chunk, index) => machine.take(chunk, index),
+      drop: (shards) => {
+        this.#shardChanges?.markRangeChanged(shards);
+        machine.drop(shards);
+      },
+    };
+    return new GroupShards(holder, { ...this.#options, shardCount }, packed);
+  }
+
+  /** Returns the metadata for a snapshot, or undefined while it is in its initial state. */
+  #packMetadata(): PackedGroupShards | undefined {
+    const transactions = this.#transactions.pack();
+    if (this.#metadata.isPristine && transactions === undefined) return undefined;
+    return { ...this.#metadata.pack(), ...(transactions && { transactions }) };
+  }
+
+  #apply(command: C, entry: AppliedEntry): R {
+    this.#shardChanges?.beginEntry(entry.index);
+    const controlCommand = this.#codec.readOrder(command);
+    if (controlCommand === undefined) {
+      const result = this.#transactions.apply(command, entry);
+      if (result === undefined) {
+        return this.#serveOrRedirect(command, false, (shards) =>
+          this.#applyAndTrack(command, entry, shards),
+        );
+      }
+      this.#updateFastPath();
+      return result;
+    }
+    return this.#watches.changeOwnership(() => this.#applyControlCommand(controlCommand, entry));
+  }
+
+  #applyControlCommand(command: ShardOrder, entry: AppliedEntry): R {
+    this.#machine.tick?.(entry.at);
+    const openCountBefore = this.#metadata.table.open.length;
+    const result = this.#rejectLockedMove(command, entry) ?? this.#metadata.apply(command, entry);
+    const hasMoveEnded =
+      command.order === 'end' && this.#metadata.table.open.length < openCountBefore;
+    if (hasMoveEnded && this.#leader !== undefined)
+      this.#moveOutcomes[command.isTaken ? 'committed' : 'aborted']++;
+    this.#onMetadataChanged();
+    // Report the lock holders, so that the planner keeps a leaving group that a transaction needs.
+    if (result.verdict !== 'followed' || result.status.identity === undefined)
+      return this.#codec.answer(result);
+    return this.#codec.answer({ ...result, status: this.#withLockHolders(result.status) });
+  }
+
+  #withLockHolders(status: ShardStatus): ShardStatus {
+    const transactions = this.#transactions.lockHolders;
+    return transactions.length === 0 ? status : { ...status, transactions };
+  }
+
+  #rejectLockedMove(command: ShardOrder, { at }: AppliedEntry): ShardVerdict | undefined {
+    if (command.order !== 'begin') return undefined;
+    const shard = this.#transactions.findLongLockedShard(command, at);
+    if (shard === undefined) return undefined;
+    return { verdict: 'notBegun', reason: `shard ${shard} is locked by a transaction` };
+  }
+
+  /** Applies a command and marks its `shards` as changed, unless `shards` is undefined. */
+  #applyAndTrack(
+    command: C,
+    entry: AppliedEntry,
+    shards: readonly number[] | 'all' | undefined,
+  ): R {
+    const machine = this.#machine;
+    if (shards !== undefined && !machine.onlyReads?.(command))
+      this.#shardChanges?.markChanged(shards);
+    return machine.apply(command, entry);
+  }
+
+  #query(query: Q): A {
+    const indexed = this.#codec.readings?.indexed;
+    const queries = indexed?.readQuery(query) as readonly Q[] | undefined;
+    if (queries !== undefined) {
+      const answers = queries.map((part) => this.#query(part));
+      const index = this.#shardChanges?.currentIndex ?? 0;
+      return indexed!.answer({ index, answers }) as unknown as A;
+    }
+    const readings = this.#codec.readings?.readQuery(query);
+    if (readings !== undefined) {
+      return this.#codec.readings!.answer(
+        readings.map((reading) => this.#isUnchanged(reading)),
+      ) as unknown as A;
+    }
+    if (!this.#codec.isStatusQuery(query)) {
+      return this.#serveOrRedirect(query, true, () => this.#machine.query?.(query) as A);
+    }
+    const fullStatus = this.#withLockHolders(this.#metadata.status);
+    const blocked = this.#leader?.destinations.blocked ?? [];
+    return this.#codec.answer(
+      blocked.length === 0 ? fullStatus : { ...fullStatus, blocked },
+    ) as unknown as A;
+  }
+
+  /** Starts a watch if the group serves its shards. Locks do not delay a watch. */
+  #watch(query: Q, answer: (answer: A) => void, fail?: (error: Error) => void): () => void {
+    const machine = this.#machine;
+    const redirect = this.#moveRedirect(machine.shardsOf(query));
+    if (redirect === undefined) {
+      return this.#watches.add(query, answer, (laterRedirect) => {
+        if (machine.refusal === undefined) fail?.(new ShardElsewhere(laterRedirect));
+        else answer(machine.refusal(laterRedirect));
+      });
+    }
+    answer(this.#rejectWithRedirect(redirect));
+    return () => {};
+  }
+
+  #isUnchanged(reading: ShardReading): boolean {
+    return (
+      this.#shardChanges?.isUnchanged(reading) === true && !this.#redirectFor(reading.shards, true)
+    );
+  }
+
+  #serveOrRedirect<T extends R | A>(
+    request: C | Q,
+    isQuery: boolean,
+    run: (shards?: readonly number[] | 'all') => T,
+  ): T {
+    if (this.#servesAllShards) return run();
+    const shards = this.#machine.shardsOf(request);
+    const redirect = this.#redirectFor(shards, isQuery);
+    return redirect === undefined ? run(shards) : (this.#rejectWithRedirect(redirect) as T);
+  }
+
+  /** Encodes a redirect as a result of the machine. Throws if the machine has no such encoding. */
+  #rejectWithRedirect(redirect: ShardObjection): R & A {
+    if (this.#machine.refusal === undefined) throw new ShardElsewhere(redirect);
+    return this.#machine.refusal(redirect);
+  }
+
+  #redirectFor(shards: readonly number[] | 'all', isQuery: boolean): ShardObjection | undefined {
+    return this.#transactions.lockConflict(shards, isQuery) ?? this.#moveRedirect(shards);
+  }
+
+  /** Returns a redirect if one of the shards is migrating or owned by another group. */
+  #moveRedirect(shards: readonly number[] | 'all'): ShardObjection | undefined {
+    const { table } = this.#metadata;
+    if (shards === 'all') {
+      const [open] = table.open;
+      if (table.isExcluded) return { why: 'moved', shard: 0, to: table.redirectFor(0)!.to };
+      return open === undefined ? undefined : { why: 'busy', shard: open.first, to: open.to };
+    }
+    for (const shard of shards) {
+      const redirect = this.#ownershipRedirect(shard);
+      if (redirect !== undefined) return redirect;
+    }
+    return undefined;
+  }
+
+  #ownershipRedirect(shard: number): ShardObjection | undefined {
+    const redirect = this.#metadata.table.redirectFor(shard);
+    if (redirect?.to !== '' || this.#machine.whenRouting === undefined) {
+      return redirect && { ...redirect, shard };
+    }
+    // The owner is unknown, and a leader's router has no list of groups to try. So redirect to the
+    // group from which this group received its first shards. Such redirects lead back to the
+    // cluster's first group, which knows where each shard went.
+    return { ...redirect, shard, to: this.#metadata.pack().sources[0]?.group ?? '' };
+  }
+
+  #onMetadataChanged(): void {
+    const { plan } = this.#metadata.table;
+    this.#transactions.abandonLostGroups((group) => isGroupLost(plan, group));
+    this.#updateFastPath();
+    this.#machine.whenServing?.(this.#servesShard, () => this.#servesAllShards);
+    this.#leader?.reconcile();
+  }
+
+  #updateFastPath(): void {
+    const { owned, open, isExcluded } = this.#metadata.table;
+    const ownsAllShards = owned[0]?.first === 0 && owned[0].last === this.#machine.shardCount - 1;
+    const hasLocks = this.#transactions.locks.size > 0;
+    this.#servesAllShards = ownsAllShards && open.length === 0 && !isExcluded && !hasLocks;
+    if (this.#servesAllShards) this.#shardChanges = undefined;
+    else this.#shardChanges ??= new ShardChanges(this.#machine.shardCount);
+  }
+
+  #beginRestore(): IncrementalRestore {
+    const restorer = new ShardedRestore(this.#machine, (packed) => {
+      this.#metadata = this.#createMetadata(packed);
+      this.#shardChanges = undefined;
+      this.#transactions.restore(packed?.transactions);
+      this.#onMetadataChanged();
+    });
+    return {
+      push: (chunk) => restorer.push(chunk),
+      finish: () => this.#watches.changeOwnership(() => restorer.finish()),
+    };
+  }
+}

@@ -1,0 +1,146 @@
+/** Connects two-phase commit to a sharded state machine, and checks requests for lock conflicts. */
+import type { LeaveOffice, Office } from '../../../actors/applying/leaderContext.js';
+import type { AppliedEntry } from '../../../actors/applying/stateMachine.js';
+import type { Shardable, ShardObjection } from '../shardable/shardable.js';
+import type { Shards } from '../shardable/shardRanges.js';
+import type { LockHolder, ShardLock } from './lockTable.js';
+import { type PackedTransactions, Participant } from './participant.js';
+import { type GroupExecutor, RecoveryCoordinator } from './recoveryCoordinator.js';
+import type { TransactionCodec } from './transactionCodec.js';
+import type { ParticipantResult } from './transactionCommand.js';
+
+/** A shard that has been locked for this long, in ms, cannot start to move. */
+const lockAgeMaxMs = 500;
+
+export interface ShardTransactionsOptions<C, R> {
+  readonly group: string;
+  readonly machine: Pick<Shardable<C, R>, 'shardsOf' | 'onlyReads' | 'refuses' | 'apply' | 'tick'>;
+  /** The codec for protocol commands. If undefined, transactions are disabled. */
+  readonly codec: TransactionCodec<C, R> | undefined;
+  readonly neighbours: GroupExecutor<C>;
+  /** Returns a redirect if the shard is migrating or owned by another group. Ignores locks. */
+  readonly redirectFor: (shard: number) => ShardObjection | undefined;
+  /** Returns how many times this group has left the shard plan. Undefined means 0. */
+  readonly incarnation: () => number | undefined;
+}
+
+export class ShardTransactions<C, R> {
+  /** Outcome counts of the transactions that this group began. Only the leader counts them. */
+  readonly outcomes = { committed: 0, aborted: 0 };
+  readonly #options: ShardTransactionsOptions<C, R>;
+  #participant: Participant<C, R>;
+  #recovery: RecoveryCoordinator<C, R> | undefined;
+  #isGroupLost: (group: string) => boolean = () => false;
+
+  constructor(options: ShardTransactionsOptions<C, R>) {
+    this.#options = options;
+    this.#participant = this.#createParticipant(undefined);
+  }
+
+  get locks(): ReadonlyMap<number, ShardLock> {
+    return this.#participant.locks;
+  }
+
+  get lockHolders(): readonly LockHolder[] {
+    const byId = new Map<string, LockHolder & { readonly shards: number[] }>();
+    for (const [shard, { from, transaction, at }] of this.#participant.locks) {
+      const key = `${transaction} ${from}`;
+      const holder = byId.get(key);
+      if (holder !== undefined) holder.shards.push(shard);
+      else {
+        const groups = this.#groupsOf(from, transaction);
+        byId.set(key, { from, transaction, at, shards: [shard], ...groups });
+      }
+    }
+    return [...byId.values()];
+  }
+
+  #groupsOf(from: string, id: number): Pick<LockHolder, 'groups'> {
+    if (from !== this.#options.group) return {};
+    const open = this.#participant.open.find(({ transaction }) => transaction === id);
+    return { groups: open!.parts.map(({ group }) => group) };
+  }
+
+  /** Applies a command of the transaction protocol. Returns undefined for any other command. */
+  apply(command: C, entry: AppliedEntry): R | undefined {
+    const { codec, machine } = this.#options;
+    const protocolCommand = codec?.readOrder(command);
+    if (protocolCommand === undefined) return undefined;
+    machine.tick?.(entry.at);
+    if (protocolCommand.order === 'close' && this.#recovery !== undefined) {
+      const { transaction, isDone } = protocolCommand;
+      if (this.#participant.isOpen(transaction)) this.outcomes[isDone ? 'committed' : 'aborted']++;
+    }
+    const verdict: ParticipantResult<R> = this.#participant.apply(protocolCommand, entry);
+    this.#recovery?.reconcile();
+    return codec!.answer(verdict);
+  }
+
+  /** Returns a `busy` redirect if one of the shards is locked. Read locks do not block queries. */
+  lockConflict(shards: readonly number[] | 'all', isQuery = false): ShardObjection | undefined {
+    const { locks } = this.#participant;
+    if (locks.size === 0) return undefined;
+    const isBlocked = (candidate: number) =>
+      locks.has(candidate) && !(isQuery && locks.get(candidate)!.isRead);
+    const shard = (shards === 'all' ? [...locks.keys()] : shards).find(isBlocked);
+    return shard === undefined ? undefined : { why: 'busy', shard, to: this.#options.group };
+  }
+
+  /** Abandons the transactions begun by permanently lost groups. Stops contacting those groups. */
+  abandonLostGroups(isLost: (group: string) => boolean): void {
+    this.#isGroupLost = isLost;
+    this.#participant.abandonLostGroups(isLost);
+  }
+
+  /** Whether any of the shards is locked. A locked shard may change, so it cannot move. */
+  isAnyLocked({ first, last }: Shards): boolean {
+    return [...this.#participant.locks.keys()].some((shard) => first <= shard && shard <= last);
+  }
+
+  /** Returns a shard of the range that has been locked for {@link lockAgeMaxMs} or more, if any. */
+  findLongLockedShard({ first, last }: Shards, nowMs: number): number | undefined {
+    for (const [shard, lock] of this.#participant.locks) {
+      if (first <= shard && shard <= last && nowMs - lock.at >= lockAgeMaxMs) return shard;
+    }
+    return undefined;
+  }
+
+  /** Returns the state for a snapshot, or undefined if there has never been a transaction. */
+  pack(): PackedTransactions<C, R> | undefined {
+    return this.#participant.pack();
+  }
+
+  restore(packed: unknown): void {
+    this.#participant = this.#createParticipant(packed as PackedTransactions<C, R> | undefined);
+    this.#recovery?.reconcile();
+  }
+
+  /** Starts the recovery coordinator on the leader. Returns the function that stops it. */
+  lead(office: Office<C>): LeaveOffice {
+    const { codec, neighbours, group } = this.#options;
+    if (codec === undefined) return () => {};
+    const participant = () => this.#participant;
+    const isLost = (other: string) => this.#isGroupLost(other);
+    const options = { office, codec, neighbours, group, participant, isLost };
+    const recovery = new RecoveryCoordinator(options);
+    this.#recovery = recovery;
+    return () => {
+      this.#recovery = undefined;
+      recovery.stop();
+    };
+  }
+
+  #createParticipant(packed: PackedTransactions<C, R> | undefined): Participant<C, R> {
+    const { group, machine, redirectFor, incarnation } = this.#options;
+    const host = {
+      group,
+      incarnation,
+      redirectFor,
+      shardsOf: (command: C) => machine.shardsOf(command),
+      onlyReads: (command: C) => machine.onlyReads?.(command) === true,
+      refuses: (command: C) => machine.refuses?.(command),
+      run: (command: C, entry: AppliedEntry) => machine.apply(command, entry),
+    };
+    return new Participant(host, packed);
+  }
+}

@@ -1,0 +1,149 @@
+/** Tests transaction batching: each member gets its own results and is not blocked by others. */
+import { beforeEach, describe, expect, it } from 'vitest';
+import type { AppliedEntry } from '../../../actors/applying/stateMachine.js';
+import { ManualClock } from '../../../properties/testSupport/manualClock.js';
+import { jsonShardCodec } from '../shards/shardCodec.js';
+import { type ShardedStateMachine, sharded } from '../shards/sharded.js';
+import { type Append, shardedTexts } from '../testSupport/shardedTexts.fixture.js';
+import { LivenessProbe } from './livenessProbe.js';
+import type { TransactionOutcome } from './transact.js';
+import { TransactionBatcher } from './transactionBatcher.js';
+import type { ParticipantResult, TransactionCommand } from './transactionCommand.js';
+
+const codec = jsonShardCodec.transactions!;
+const neighbours = { execute: () => Promise.reject(new Error('These groups have no leader.')) };
+const [roundMs, timeoutMs] = [4, 1_000];
+
+let clock: ManualClock;
+let groups: Record<string, ShardedStateMachine<any, any, any, any>>;
+let appliedCommands: string[];
+/** When each group last began a transaction. */
+let begunMs: Record<string, number>;
+/** A group that does not respond. */
+let unresponsiveGroup: string | undefined;
+let probe: LivenessProbe<Append, string>;
+let batcher: TransactionBatcher<Append, string>;
+
+/** Applies a protocol command immediately. */
+function applyCommand(group: string, order: TransactionCommand<Append, string>) {
+  if (order.order === 'begin') begunMs[group] = clock.monotonicMs();
+  const entry = {
+    index: appliedCommands.push(`${group} ${order.order}`),
+    at: 0,
+    term: 1,
+  } as AppliedEntry;
+  const result: unknown = groups[group]!.apply(codec.order(order), entry);
+  return codec.readAnswer(result) as ParticipantResult<string>;
+}
+
+beforeEach(() => {
+  clock = new ManualClock();
+  appliedCommands = [];
+  begunMs = {};
+  unresponsiveGroup = undefined;
+  const machine = () => shardedTexts(100);
+  groups = Object.fromEntries(
+    ['a', 'b', 'c'].map((group) => [
+      group,
+      sharded(machine(), { group, isFirst: true, neighbours }),
+    ]),
+  );
+  probe = new LivenessProbe((group, order, onResponse) => {
+    if (group === unresponsiveGroup) return;
+    clock.schedule(roundMs, () =>
+      onResponse(applyCommand(group, order) as ParticipantResult<string>),
+    );
+  }, clock);
+  batcher = new TransactionBatcher();
+});
+
+/** Appends a text to the same shard in two groups. `now` of the result is set on completion. */
+function append(shard: number, text: string, names = ['b', 'a'], onEnded = () => {}) {
+  const outcome: { now?: TransactionOutcome<string> } = {};
+  const commands = [{ shard, text }];
+  const parts = () => names.map((group) => ({ group, commands }));
+  const options = {
+    parts,
+    groups: names,
+    size: 1,
+    onRedirect: () => {},
+    probe,
+    clock,
+    timeoutMs,
+  };
+  batcher.transact(options, (now) => {
+    expect(outcome).toEqual({});
+    outcome.now = now;
+    onEnded();
+  });
+  return outcome;
+}
+
+const committed = (before: string) => {
+  const answers = [{ result: before }];
+  return { now: { type: 'done', answers: { a: answers, b: answers } } };
+};
+
+const beginCount = () => appliedCommands.filter((order) => order === 'a begin').length;
+
+describe('many transactions over the same groups', () => {
+  it('are batched once some are in flight, and each gets its own results', () => {
+    const first = Array.from({ length: 100 }, (_, shard) => append(shard, `${shard}`));
+    clock.advance(10 * roundMs);
+    expect(first).toEqual(first.map(() => committed('')));
+    expect(beginCount()).toBe(5);
+    const second = Array.from({ length: 100 }, (_, shard) => append(shard, 'x'));
+    clock.advance(10 * roundMs);
+    expect(second).toEqual(second.map((_, shard) => committed(`${shard}`)));
+    expect(beginCount()).toBe(7);
+  });
+
+  it('run individually again when the load drops', () => {
+    for (let shard = 0; shard < 100; shard++) append(shard, 'x');
+    clock.advance(10 * roundMs);
+    for (let shard = 0; shard < 20; shard++) {
+      append(shard, 'x');
+      clock.advance(4 * roundMs);
+    }
+    const few = [0, 1, 2].map((shard) => append(shard, 'x'));
+    clock.advance(4 * roundMs);
+    expect(few).toEqual(few.map(() => committed('xx')));
+  });
+
+  it('start together with batches over other groups, but do not wait for a stalled one', () => {
+    let endedCount = 0;
+    const appendForever = (shard: number, names: string[]) => {
+      append(shard, '', names, () => {
+        if (names[0] === 'a') endedCount++;
+        appendForever(shard, names);
+      });
+    };
+    for (let shard = 0; shard < 20; shard++) appendForever(shard, ['a', 'b']);
+    clock.advance(roundMs / 2);
+    for (let shard = 20; shard < 40; shard++) appendForever(shard, ['b', 'c']);
+    clock.advance(50 * roundMs);
+    expect(begunMs['a']).toBe(begunMs['b']);
+    unresponsiveGroup = 'c';
+    clock.advance(10 * roundMs);
+    endedCount = 0;
+    clock.advance(60 * roundMs);
+    expect(endedCount).toBeGreaterThan(100);
+  });
+
+  it.each(['a', 'b'])('are not blocked by a member whose shard is locked in group %s', (group) => {
+    const [lockingGroup, next] = group === 'a' ? ['a', 'c'] : ['b', 'c'];
+    const parts = [lockingGroup, next].map((name) => ({
+      group: name,
+      commands: [{ shard: 30, text: '' }],
+    }));
+    const { transaction } = applyCommand(lockingGroup, { order: 'begin', parts }) as {
+      transaction: number;
+    };
+    const all = Array.from({ length: 60 }, (_, shard) => append(shard, `${shard}`));
+    clock.advance(20 * roundMs);
+    expect(all).toEqual(all.map((_, shard) => (shard === 30 ? {} : committed(''))));
+    applyCommand(lockingGroup, { order: 'close', transaction, isDone: false });
+    clock.advance(20 * roundMs);
+    expect(all[30]).toEqual(committed(''));
+  });
+});

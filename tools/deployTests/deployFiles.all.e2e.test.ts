@@ -1,0 +1,130 @@
+/** Validates the files in `deploy` with the tools that read them. A missing tool skips its test. */
+import { spawnSync } from 'node:child_process';
+import { createRequire } from 'node:module';
+import process from 'node:process';
+import { describe, expect, it, type TestContext } from 'vitest';
+import { parse } from 'yaml';
+import { triesAll } from '../../properties/testSupport/sampling.js';
+import { metricFamilies } from '../../services/operations/monitoring/metrics.js';
+import {
+  deployPath,
+  deployText,
+  imageInstructions,
+  kubernetesObjects,
+  statefulSet,
+} from './deployFiles.fixture.js';
+
+/** Returns the output of a program that must succeed. */
+function runTool(test: TestContext, [program, ...args]: readonly string[], input = ''): string {
+  const env = { ...process.env, RAFTCHART_PASSWORD: 'secret' };
+  const result = spawnSync(program!, args, { cwd: deployPath(''), env, input, encoding: 'utf8' });
+  if (result.error !== undefined) test.skip(`${program} is not installed`);
+  expect(result.status, result.stdout + result.stderr).toBe(0);
+  return result.stdout + result.stderr;
+}
+
+const rules: any[] = parse(deployText('alerts.yaml')).groups[0].rules;
+const dashboard = JSON.parse(deployText('dashboard.json'));
+const queries: string[] = dashboard.panels.flatMap(({ targets = [] }) =>
+  targets.map(({ expr }) => expr),
+);
+const families = metricFamilies({ atMs: 0, servers: [], commands: [], services: [] }, []);
+const namesIn = (text: string) => [...new Set(text.match(/\braftchart_\w+/gu))];
+
+describe('the alert rules and the dashboard', () => {
+  it('name only metrics that exist', () => {
+    const series = families.flatMap(({ name, type }) =>
+      type === 'histogram' ? [`${name}_bucket`, `${name}_sum`, `${name}_count`] : name,
+    );
+    const names = namesIn(deployText('alerts.yaml') + deployText('dashboard.json'));
+    expect(names.length).toBeGreaterThan(30);
+    expect(names.filter((name) => !series.includes(name))).toEqual([]);
+  });
+
+  it('have a test that fires and one that is quiet for each rule', () => {
+    const tests: any[] = parse(deployText('alerts.test.yaml')).tests;
+    const cases = tests.map(({ promql_expr_test: [{ expr, exp_samples }] }) => [
+      /alertname="(\w+)"/u.exec(expr)![1],
+      exp_samples.length,
+    ]);
+    expect(cases).toEqual(rules.flatMap(({ alert }) => [1, 0].map((count) => [alert, count])));
+  });
+
+  it('lead to a section of the runbook that names the alert', () => {
+    const sections = deployText('../docs/operations.md').split(/^#+ /mu);
+    const anchorOf = (section: string) =>
+      section.split('\n')[0]!.toLowerCase().replaceAll(' ', '-');
+    for (const { alert, annotations } of rules) {
+      const section = sections.find((text) => annotations.runbook.endsWith(`#${anchorOf(text)}`));
+      expect(section ?? '', alert).toContain(`\`${alert}\``);
+    }
+  });
+
+  it.runIf(triesAll)('pass promtool test rules', (test) => {
+    expect(runTool(test, ['promtool', 'test', 'rules', 'alerts.test.yaml'])).toContain('SUCCESS');
+  });
+
+  it.runIf(triesAll)('have valid queries in all panels', (test) => {
+    const records = queries.map((query) => ({
+      record: `panel_${queries.indexOf(query)}`,
+      expr: query.replaceAll('$__rate_interval', '1m'),
+    }));
+    const file = JSON.stringify({ groups: [{ name: 'dashboard', rules: records }] });
+    // The pipe replaces the socket that Node gives a child as its input, which has no path.
+    runTool(test, ['promtool', '--version']);
+    const output = runTool(test, ['sh', '-c', 'cat | promtool check rules /dev/stdin'], file);
+    expect(output).toContain(`${queries.length} rules found`);
+  });
+});
+
+it('the manual lists exactly the metrics that exist', () => {
+  const table = deployText('../docs/monitoring.md').split('\n## Metrics\n')[1]!.split('\n## ')[0]!;
+  const firstCells = table.match(/^\| `[^|]*/gmu)!.join('');
+  const names = [...firstCells.matchAll(/`(\w+)/gu)].map(([, name]) => `raftchart_${name}`);
+  expect(names.sort()).toEqual(families.map(({ name }) => name).sort());
+});
+
+describe('the files', () => {
+  it.runIf(triesAll)('pass systemd-analyze verify', (test) => {
+    const output = runTool(test, ['systemd-analyze', 'verify', deployPath('raftchart.service')]);
+    expect(output).not.toContain('raftchart.service');
+  });
+
+  it.runIf(triesAll)('pass docker compose config', (test) => {
+    const output = runTool(test, ['docker-compose', '--file', 'compose.yaml', 'config']);
+    expect(Object.keys(parse(output).services)).toEqual(['s1', 's2', 's3']);
+  });
+
+  it.runIf(triesAll)('match the schemas of Kubernetes', (test) => {
+    // The package is large, so it is not a development dependency.
+    const folder = process.env['KUBERNETES_MODELS'];
+    if (folder === undefined) test.skip('KUBERNETES_MODELS names no folder with that package');
+    const require = createRequire(`${folder}/`);
+    for (const object of kubernetesObjects()) {
+      const models = require(`kubernetes-models/${object.apiVersion}/${object.kind}`);
+      expect(() => new models[object.kind](object).validate(), object.kind).not.toThrow();
+    }
+  });
+
+  it('agree on ports, user and version', () => {
+    const { ENV, EXPOSE, USER } = imageInstructions();
+    const { containers, securityContext } = statefulSet().spec.template.spec;
+    const [{ ports, image, startupProbe, livenessProbe, readinessProbe }] = containers;
+    const portOf = (name: string) => ports.find((port: any) => port.name === name).containerPort;
+    expect(ports.map((port: any) => port.containerPort).join(' ')).toBe(EXPOSE);
+    expect(ENV).toContain(`RAFTCHART_REDIS=0.0.0.0:${portOf('redis')}`);
+    for (const { httpGet } of [startupProbe, livenessProbe, readinessProbe])
+      expect(ENV).toContain(`RAFTCHART_HTTP=0.0.0.0:${portOf(httpGet.port)}`);
+    expect(USER).toBe(`${securityContext.runAsUser}:${securityContext.runAsGroup}`);
+    expect(image).toBe(`raftchart:${JSON.parse(deployText('../package.json')).version}`);
+  });
+
+  it('let pods find each other before they are ready', () => {
+    const { serviceName, podManagementPolicy } = statefulSet().spec;
+    const service = kubernetesObjects().find(
+      ({ kind, metadata }) => kind === 'Service' && metadata.name === serviceName,
+    );
+    expect(service.spec).toMatchObject({ clusterIP: 'None', publishNotReadyAddresses: true });
+    expect(podManagementPolicy).toBe('Parallel');
+  });
+});

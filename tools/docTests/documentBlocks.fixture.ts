@@ -1,0 +1,73 @@
+/**
+ * Extracts the code blocks of the manual for tests. An HTML comment before a block configures it:
+ *
+ * - `<!-- checked only: why -->`: the block is type-checked but not run
+ * - `<!-- begins with: code -->`: setup code that runs before the block; on its own line if both
+ *   directives are present
+ * - `<!-- file: name -->`: the file name under which a reader saves the block
+ */
+import { readdirSync, readFileSync } from 'node:fs';
+import { fileURLToPath } from 'node:url';
+
+export interface Block {
+  /** The file and line of the opening fence. */
+  readonly location: string;
+  readonly language: string;
+  readonly text: string;
+  readonly beginsWith: string;
+  readonly file: string | undefined;
+  /** The reason why the block is not run; undefined if it is run. */
+  readonly checkedOnly: string | undefined;
+  /** Whether the block is a vitest test. */
+  readonly isTest: boolean;
+}
+
+const root = fileURLToPath(new URL('../..', import.meta.url));
+
+/** Returns all blocks of the README and the manual that name a language. */
+export function documentBlocks(): readonly Block[] {
+  const pages = readdirSync(`${root}docs`).filter((name) => name.endsWith('.md'));
+  return ['README.md', ...pages.map((name) => `docs/${name}`)].flatMap((file) => blocksOf(file));
+}
+
+const fencePattern = /(?:<!--\s*([^]*?)-->\n+)?```(\w+)\n([^]*?)\n```$/gmu;
+
+function blocksOf(file: string): readonly Block[] {
+  const text = readFileSync(root + file, 'utf8');
+  return [...text.matchAll(fencePattern)].map((match) => {
+    const [whole, comment = '', language, code] = match as unknown as [
+      string,
+      string?,
+      ...string[],
+    ];
+    const fence = match.index + whole.indexOf('```');
+    const line = text.slice(0, fence).split('\n').length;
+    return {
+      location: `${file}:${line}`,
+      language: language!,
+      text: code!,
+      beginsWith: directiveValue(comment, 'begins with:') ?? '',
+      checkedOnly: directiveValue(comment, 'checked only:'),
+      isTest: language === 'ts' && code!.includes("from 'vitest'"),
+      file: /file: (\S+)/u.exec(comment)?.[1],
+    };
+  });
+}
+
+function directiveValue(comment: string, directive: string): string | undefined {
+  const index = comment.indexOf(directive);
+  return index < 0 ? undefined : comment.slice(index + directive.length).trim();
+}
+
+/** Returns a program's documented output: the first word after each `console.log(...); //`. */
+export function expectedOutput(text: string): readonly string[] {
+  return [...text.matchAll(/console\.log\(.*\);? +\/\/ +([^\s:]+)/gu)].map(
+    ([, directive]) => directive!,
+  );
+}
+
+/** Splits a shell block into commands, without comments and line continuations. */
+export function commandsOf(text: string): readonly string[] {
+  const lines = text.replaceAll(/\\\n\s*/gu, '').split('\n');
+  return lines.map((line) => line.replace(/\s+#.*/u, '').trim()).filter((line) => line !== '');
+}

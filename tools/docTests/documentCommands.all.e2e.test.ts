@@ -1,0 +1,112 @@
+/**
+ * Runs every command of the README and the manual, page by page, in real shells and against real
+ * clusters on the documented ports.
+ */
+import { execFileSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { createServer } from 'node:net';
+import process from 'node:process';
+import { fileURLToPath } from 'node:url';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { eventually } from '../../properties/testSupport/eventually.js';
+import { triesAll } from '../../properties/testSupport/sampling.js';
+import { type Block, commandsOf, documentBlocks } from './documentBlocks.fixture.js';
+import { ShellPage } from './shellPage.fixture.js';
+
+const root = fileURLToPath(new URL('../..', import.meta.url));
+const ports = [7001, 7101, 7301, 7401];
+
+/** The expected output of some commands. All others only have to exit with 0. */
+const expectedOutputs: Readonly<Record<string, RegExp>> = {
+  'redis-cli -p 7001 SET greeting hello': /^OK\n$/u,
+  'redis-cli -p 7002 GET greeting': /^hello\n$/u,
+  'redis-cli -p 7003 GET greeting': /^hello\n$/u,
+  'raftchart get greeting': /^hello\n$/u,
+  'node client.js': /^1\n$/u,
+};
+
+/** Commands that query a cluster. They are retried, because an election may interrupt them. */
+const queriesCluster =
+  /^(?:redis-cli|curl) |^raftchart (?:get|member|set|shards|snapshot|status|transfer)\b/u;
+
+/** Commands that are expected to fail, with their error messages. */
+const expectedErrors: Readonly<Record<string, RegExp>> = {
+  'raftchart recover --data ./left': /ended with 1: [^]*raftchart: nothing was changed/u,
+  'raftchart mapreduce cancel 0a1b2c3d4e5f --cluster 127.0.0.1:7301':
+    /ended with 1: raftchart: there is no job 0a1b2c3d4e5f: "mapreduce status" lists/u,
+};
+
+const blocks = documentBlocks().filter(({ language }) => language === 'sh');
+const pageOf = ({ location: place }: Block) => place.split(':')[0]!;
+
+/** Returns the reason why the commands cannot run on this machine, or undefined if they can. */
+async function skipReason(): Promise<string | undefined> {
+  if (process.platform !== 'linux') return 'only Linux has the addresses 127.0.1.N by default';
+  for (const port of ports) {
+    if (!(await isFree(port))) return `port ${port} is in use: stop the process that listens on it`;
+  }
+  try {
+    execFileSync('redis-cli', ['--version']);
+    return undefined;
+  } catch {
+    return 'redis-cli is not installed';
+  }
+}
+
+function isFree(port: number): Promise<boolean> {
+  return new Promise((resolve) => {
+    const server = createServer();
+    server.once('error', () => resolve(false));
+    server.listen({ port, host: '127.0.0.1' }, () => server.close(() => resolve(true)));
+  });
+}
+
+describe('commands that take minutes', () => {
+  const { scripts } = JSON.parse(readFileSync(`${root}package.json`, 'utf8')) as {
+    readonly scripts: Readonly<Record<string, string>>;
+  };
+  const slowBlocks = blocks.filter(({ checkedOnly }) => checkedOnly !== undefined);
+
+  it.each(slowBlocks.flatMap(({ text }) => commandsOf(text)))(
+    '%s: the npm script exists',
+    (line) => {
+      const [, name] = /^(?:\w+=\S+ )*npm (?:run )?(\S+)(?: -- .+)?$/u.exec(line)!;
+      expect(Object.keys(scripts)).toContain(name);
+    },
+  );
+});
+
+const runnableBlocks = blocks.filter(({ checkedOnly }) => checkedOnly === undefined);
+const pages = new Set(runnableBlocks.map(pageOf));
+for (const name of triesAll ? pages : ['README.md'])
+  describe(name, () => {
+    let page: ShellPage | undefined;
+    let reason: string | undefined;
+
+    beforeAll(async () => {
+      reason = await skipReason();
+      if (reason !== undefined) return;
+      page = new ShellPage();
+      if (name === 'README.md') page.checkOut();
+    });
+    afterAll(() => page?.leave());
+
+    for (const { location: place, text, beginsWith } of runnableBlocks.filter(
+      (block) => pageOf(block) === name,
+    )) {
+      const setupCommands = commandsOf(beginsWith);
+      commandsOf(text).forEach((line, i) => {
+        it(`${place}: ${line}`, async (test) => {
+          if (page === undefined) return test.skip(reason);
+          if (i === 0) for (const command of setupCommands) await page.type(command);
+          const expectedError = expectedErrors[line];
+          if (expectedError !== undefined)
+            return expect(page.type(line)).rejects.toThrow(expectedError);
+          const reader = page;
+          const runAndCheck = async () =>
+            expect(await reader.type(line)).toMatch(expectedOutputs[line] ?? /^/u);
+          return queriesCluster.test(line) ? eventually(runAndCheck) : runAndCheck();
+        });
+      });
+    }
+  });

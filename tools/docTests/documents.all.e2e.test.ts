@@ -1,0 +1,100 @@
+/**
+ * Type-checks and runs the programs in the README and the manual, and parses their JSON files.
+ * `documentCommands.all.e2e.test.ts` runs the shell commands.
+ */
+import { execFile } from 'node:child_process';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
+import { afterAll, describe, expect, it } from 'vitest';
+import { freePorts } from '../../cli/freePorts.js';
+import { sampleOf } from '../../properties/testSupport/sampling.js';
+import { parseHistory } from '../../sim/format/historyFormat.js';
+import { parseSchedule } from '../../sim/format/scheduleFormat.js';
+import { type Block, documentBlocks, expectedOutput } from './documentBlocks.fixture.js';
+import { createCertificateFolder } from './documentMachines.fixture.js';
+
+const run = promisify(execFile);
+/** A free port that replaces the documented 8080. */
+const httpPort = String((await freePorts(1))[0]);
+const root = fileURLToPath(new URL('../..', import.meta.url));
+const blocks = documentBlocks();
+const blocksIn = (...languages: readonly string[]) =>
+  blocks.filter(({ language }) => languages.includes(language));
+const withLocations = (selected: readonly Block[]) =>
+  selected.map((block) => [block.location, block] as const);
+
+describe('the programs of the documents', () => {
+  // The folder is inside the project, so that the programs can import `raftchart` by name.
+  const folder = mkdtempSync(`${root}.documents-`);
+  const fileOf = ({ location: place }: Block) => `${folder}/${place.replaceAll(/\W/gu, '_')}`;
+  const builtOf = (block: Block) => `${fileOf(block).replace(folder, `${folder}/built`)}.js`;
+  const programs = blocksIn('ts', 'js');
+  const runnable = programs.filter(({ checkedOnly }) => checkedOnly === undefined);
+  const tests = runnable.filter(({ isTest }) => isTest);
+  // A block with a file name is run by the shell commands of its page.
+  const standalone = runnable.filter(({ isTest, file }) => !isTest && file === undefined);
+  mkdirSync(`${folder}/built`);
+  for (const block of programs) {
+    const end = standalone.includes(block) ? 'process.exit();\n' : '';
+    const text = `${block.beginsWith}\n${block.text}\n${end}export {};\n`.replaceAll(
+      '8080',
+      httpPort,
+    );
+    writeFileSync(block.language === 'ts' ? `${fileOf(block)}.ts` : builtOf(block), text);
+  }
+  const workingFolder = createCertificateFolder(`${folder}/here`, 'north/a');
+
+  const compilerOptions = {
+    target: 'es2023',
+    module: 'nodenext',
+    lib: ['es2023', 'esnext.disposable', 'dom'],
+    strict: true,
+    skipLibCheck: true,
+    types: ['node'],
+    rootDir: '.',
+    outDir: 'built',
+  };
+  const config = { compilerOptions, include: ['*.ts'] };
+  writeFileSync(`${folder}/tsconfig.json`, JSON.stringify(config));
+
+  afterAll(() => rmSync(folder, { recursive: true, force: true }));
+
+  it('pass the type checker', async () => {
+    const tsc = `${root}node_modules/typescript/bin/tsc`;
+    const compiling = run(process.execPath, [tsc, '-p', folder], { cwd: root });
+    const { stdout } = await compiling.catch((error: { readonly stdout: string }) => error);
+    expect(stdout).toBe('');
+  });
+
+  it.each(withLocations(sampleOf(standalone, 5)))(
+    'run, and print the documented output: %s',
+    async (_, block) => {
+      const { stdout } = await run(process.execPath, [builtOf(block)], { cwd: workingFolder });
+      const lines = stdout.split('\n');
+      for (const word of expectedOutput(block.text)) expect(lines.shift()).toContain(word);
+    },
+  );
+
+  describe.each(withLocations(tests))('pass as tests: %s', async (_, block) => {
+    await import(`${fileOf(block)}.ts`);
+  });
+});
+
+describe('the files of the documents', () => {
+  const readers: readonly [RegExp, (text: string, place: string) => unknown][] = [
+    [/^\{\s+"servers"/u, parseSchedule],
+    [/"type":"trace"/u, (text) => text.split('\n').map((line) => JSON.parse(line) as unknown)],
+    [/ line 1": \d/u, (text) => JSON.parse(text)],
+    [/"steps":/u, (text, place) => parseHistory(text, 'transactions', place)],
+    [/"outcome":"done"/u, (text, place) => parseHistory(text, 'kv', place)],
+  ];
+
+  it.each(withLocations(blocksIn('json')))(
+    '%s is accepted by its parser',
+    (_, { text, location: place }) => {
+      const reader = readers.find(([pattern]) => pattern.test(text))![1];
+      expect(reader(text, place)).toBeTruthy();
+    },
+  );
+});

@@ -1,0 +1,131 @@
+/** The side column: the event at the cursor, the servers at that time, and the event's causes. */
+import type { JSX } from 'preact';
+import { Table } from '../../components/panels.js';
+import { StateChart } from '../../components/StateChart.js';
+import { StepDetails } from '../../components/StepDetails.js';
+import { serverChartLayout } from '../chartLayout.js';
+import type { OperationBar } from '../runViewModel.js';
+import type { Navigation } from './navigation.js';
+import { formatTime } from './runModel.js';
+
+const listedCausesMax = 12;
+
+interface Props {
+  readonly navigation: Navigation;
+}
+
+export function EventPanels({ navigation }: Props): JSX.Element {
+  const { model, cursor } = navigation;
+  const { events, bars, futures } = model.run;
+  const event = events[cursor];
+  if (event === undefined) return <section>This run has no events.</section>;
+  const { at, type, summary, guards, changes = [], operation = -1 } = event;
+  const fork = futures?.moments.findLast((moment) => moment.at <= at);
+  return (
+    <>
+      <section class="event">
+        <p class="muted small">
+          event {cursor + 1} of {events.length}, {formatTime(at)} ·{' '}
+          <a href={`#t=${at}&event=${cursor + 1}`}>link to this event</a>
+        </p>
+        <h2 class="title">{model.titleOf(cursor)}</h2>
+        {summary && <p>{summary}</p>}
+        {type === 'step' && <StepDetails guards={guards} changes={changes} />}
+        {bars[operation] && <OperationDetails bar={bars[operation]} />}
+        {fork && (
+          <p class="muted small">
+            {fork.broken} of {futures!.of} forks at {formatTime(fork.at)} fail.
+          </p>
+        )}
+      </section>
+      {event.state !== undefined && <ChartPanel navigation={navigation} />}
+      <ServersPanel navigation={navigation} />
+      <CausesPanel navigation={navigation} />
+    </>
+  );
+}
+
+function OperationDetails({ bar }: { readonly bar: OperationBar }): JSX.Element {
+  const { client, title, output, from, to, outcome, moment, isStuck } = bar;
+  return (
+    <div class="mono">
+      <p>
+        client {client} requested {title} at {formatTime(from)}
+      </p>
+      <p>{to === undefined ? 'still pending' : `outcome ${outcome} at ${formatTime(to)}`}</p>
+      {output !== undefined && <p>result: {output}</p>}
+      {moment !== undefined && <p>linearized at {formatTime(moment)}</p>}
+      {isStuck && <p class="bad">✗ no linearization explains this result</p>}
+    </div>
+  );
+}
+
+function ChartPanel({ navigation: { model, cursor } }: Props): JSX.Element {
+  const { events, lanes } = model.run;
+  const { lane, state, term = 0, title } = events[cursor]!;
+  const previous = title === 'Restart' ? undefined : events[model.lastStep(lane, cursor - 1) ?? -1];
+  const heading = `Statechart of ${lanes[lane]?.id}`;
+  return (
+    <section>
+      <h3>
+        {heading} <span class="mono">{state}</span>
+      </h3>
+      <StateChart
+        layout={serverChartLayout}
+        label={`${heading}: ${state}`}
+        active={[state!]}
+        previous={previous?.state}
+        term={term}
+      />
+    </section>
+  );
+}
+
+function ServersPanel({ navigation: { model, cursor, cursorMs } }: Props): JSX.Element {
+  const rows = model.run.lanes.map(({ id, spans }, lane) => {
+    const last = model.run.events[model.lastStep(lane, cursor) ?? -1];
+    const isUp = spans.some(({ from, to }) => from <= cursorMs && cursorMs <= to);
+    if (!isUp || last === undefined) return [id, 'down', '–', '–', '–'];
+    const state = last.role === 'leader' ? <b>{last.state}</b> : last.state;
+    return [id, state, last.term, last.lastIndex, last.commitIndex];
+  });
+  return (
+    <section>
+      <h3>Servers at this time</h3>
+      <Table
+        label="Servers"
+        columns={['server', 'state', 'term', 'log', 'committed']}
+        rows={rows}
+      />
+    </section>
+  );
+}
+
+function CausesPanel({ navigation }: Props): JSX.Element {
+  const { model, cursor } = navigation;
+  const causes = model.causes(cursor, listedCausesMax).slice(1);
+  const select = (index: number) => {
+    navigation.goTo(index);
+    // The button that was pressed has another meaning now, or is gone.
+    document.getElementById('lanes')!.focus();
+  };
+  return (
+    <section>
+      <h3>Causes</h3>
+      {causes.length === 0 ? (
+        <p class="muted">None: this is a root event.</p>
+      ) : (
+        <ol class="causes">
+          {causes.map((index) => (
+            <li>
+              <button type="button" onClick={() => select(index)}>
+                {model.titleOf(index)}
+              </button>{' '}
+              {formatTime(model.run.events[index]!.at)}
+            </li>
+          ))}
+        </ol>
+      )}
+    </section>
+  );
+}
