@@ -3,8 +3,6 @@
  * the group's share of the keys. A process hosts one or more such servers behind a single Redis
  * front end.
  */
-import type { Office } from '../../../actors/applying/leaderContext.js';
-import type { AppliedEntry } from '../../../actors/applying/stateMachine.js';
 import type { RequestPort } from '../../../actors/client/sessionClient.js';
 import type { MembersReport } from '../../../actors/membersFormat.js';
 import type { RaftEvent } from '../../../actors/observing/raftEvents.js';
@@ -13,7 +11,7 @@ import type { Backpressure } from '../../../actors/routing/queryEvaluator.js';
 import { Router } from '../../../actors/routing/router.js';
 import type { ServerActor } from '../../../actors/serverActor.js';
 import type { ForwardAnswer, ForwardRequest } from '../../../actors/transport/transport.js';
-import { proposal, type ServerId } from '../../../machines/entry.js';
+import type { ProposedEntry, ServerId } from '../../../machines/entry.js';
 import { defaultSettings } from '../../../machines/settings.js';
 import { EventLogger } from '../../operations/monitoring/eventLogging.js';
 import type { LogLevel } from '../../operations/monitoring/logger.js';
@@ -21,18 +19,14 @@ import type { GroupClient } from '../../sharding/admin/fetchGroupStates.js';
 import { groupNumber } from '../../sharding/admin/groupName.js';
 import type { ReconciledGroup } from '../../sharding/admin/groupReconciler.js';
 import type { IdentifiedGroup } from '../../sharding/admin/hostedGroupIdentities.js';
-import { withStampCheck } from '../../sharding/admin/identityStamp.js';
+import { stampRemover } from '../../sharding/admin/identityStamp.js';
 import type { Shards } from '../../sharding/shardable/shardRanges.js';
 import type { ShardOrder } from '../../sharding/shards/controlCommands.js';
-import { identityLevel } from '../../sharding/shards/identity/groupIdentity.js';
-import { PeerMonitor } from '../../sharding/shards/identity/peerMonitor.js';
 import type { ProbeDestination } from '../../sharding/shards/moves/destinations.js';
-import { needsLevel4 } from '../../sharding/shards/planning/nextConfiguration.js';
 import type { ShardNeighbours } from '../../sharding/shards/planning/planExchange.js';
 import type { ShardActivity } from '../../sharding/shards/shardActivity.js';
 import { sharded } from '../../sharding/shards/sharded.js';
 import type { ShardStatus } from '../../sharding/shards/shardStatus.js';
-import { upgradeError } from '../../sharding/shards/shardTable.js';
 import type { OnOutcome, PortSuccess, ServerAdmin } from '../redis/commandPort.js';
 import type { HostedGroup } from '../routing/hostedGroup.js';
 import { requestKindOf } from '../store/commands/commandTraits.js';
@@ -43,14 +37,20 @@ import { errorTextOf, toPortOutcome } from './commandOutcome.js';
 import { kvGroupPeers } from './kvGroupPeers.js';
 import type { KvPlatform } from './platform.js';
 import { AdminCommands } from './server/adminCommands.js';
-import { withCreationTracking } from './server/creationTracking.js';
-import { withHealthQuery } from './server/healthQuery.js';
+import { creationTrackingHooks } from './server/creationTracking.js';
+import {
+  type GroupHooks,
+  type GroupStateMachine,
+  groupStateMachine,
+} from './server/groupStateMachine.js';
+import { healthHooks } from './server/healthQuery.js';
+import { IdentityHooks } from './server/identityHooks.js';
 import { statusLines } from './server/infoFields.js';
-import { withKeyWatches } from './server/keyWatches.js';
+import { keyWatchHooks } from './server/keyWatches.js';
 import type { KvReport } from './server/kvReport.js';
 import type { KvGroupOptions, KvServerOptions } from './server/kvServerOptions.js';
 import { MemoryLimit } from './server/memoryLimit.js';
-import { withMessageFeed } from './server/messageFeed.js';
+import { messageFeedHooks } from './server/messageFeed.js';
 
 type OnDone = (error: Error | undefined) => void;
 
@@ -89,9 +89,8 @@ export class KvGroupServer implements HostedGroup, ReconciledGroup, IdentifiedGr
   readonly memory: MemoryLimit;
   readonly #router: Router;
   readonly #store: ReturnType<typeof shardableKvStateMachine>;
-  /** The leader context, while this server leads. */
-  #office: Office<Uint8Array> | undefined;
-  #isIdentifying = false;
+  readonly #identity: IdentityHooks;
+  readonly #creationTracking: GroupHooks;
 
   constructor(options: HostOptions & KvGroupOptions, host: GroupHost) {
     const { id, settings, cluster, servers } = options;
@@ -102,10 +101,18 @@ export class KvGroupServer implements HostedGroup, ReconciledGroup, IdentifiedGr
     this.startup = options;
     this.#store = shardableKvStateMachine(groupNumber(cluster), platform.longWorkMin);
     this.memory = this.#createMemoryLimit(id, host);
-    this.#shardedStore = withCreationTracking(shardedStore(this.#store, cluster, host.neighbours), {
+    this.#shardedStore = shardedStore(this.#store, cluster, host.neighbours);
+    const propose = (entry: ProposedEntry, onSettled: () => void) =>
+      'index' in this.actor.propose(entry, onSettled);
+    this.#creationTracking = creationTrackingHooks({ group: cluster, store: this.#store, propose });
+    this.#identity = new IdentityHooks({
       group: cluster,
-      store: this.#store,
-      propose: (entry, onSettled) => 'index' in this.actor.propose(entry, onSettled),
+      clock,
+      status: () => this.shardStatus(),
+      peers: kvGroupPeers((name) => (name === cluster ? this : host.neighbours.connectionTo(name))),
+      randomId: host.randomId,
+      log: (line) => log(id, line),
+      propose,
     });
     const actorOptions = {
       id,
@@ -183,12 +190,7 @@ export class KvGroupServer implements HostedGroup, ReconciledGroup, IdentifiedGr
   }
 
   identify(id: string): void {
-    if (this.#isIdentifying || (this.#office?.level?.() ?? 0) < identityLevel) return;
-    const entry = proposal('level4Command', slotCodec.order({ order: 'identify', id }));
-    const result = this.actor.propose(entry, () => {
-      this.#isIdentifying = false;
-    });
-    this.#isIdentifying = 'index' in result;
+    this.#identity.identify(id);
   }
 
   submitControl(command: ShardOrder, done: (error: string | undefined) => void): void {
@@ -228,7 +230,8 @@ export class KvGroupServer implements HostedGroup, ReconciledGroup, IdentifiedGr
   }
 
   peek(query: Uint8Array): PortSuccess {
-    return { type: 'done', index: this.actor.lastApplied, value: this.#shardedStore.query!(query) };
+    const value = this.#creationTracking.answerQuery!(query) ?? this.#shardedStore.query!(query);
+    return { type: 'done', index: this.actor.lastApplied, value };
   }
 
   members(done: (report: MembersReport | undefined) => void): void {
@@ -283,47 +286,20 @@ export class KvGroupServer implements HostedGroup, ReconciledGroup, IdentifiedGr
     });
   };
 
-  /** Returns the state machine of the Raft server: the sharded store, with its identity checks. */
-  #createStateMachine({ platform, neighbours, randomId, log }: GroupHost) {
+  /** Returns the state machine of the Raft server. The hooks run in the order of this list. */
+  #createStateMachine({ platform }: GroupHost): GroupStateMachine {
     const server = () => this.actor;
     const watchOptions = { store: this.#store, clock: platform.clock, server };
-    const withKeys = withKeyWatches(this.memory.wrap(this.#shardedStore), watchOptions);
-    const withFeed = withMessageFeed(withKeys, watchOptions);
-    const store = withHealthQuery(withFeed, { server, memory: this.memory });
-    const [group, status] = [this.name, () => this.shardStatus()];
-    const apply = (command: Uint8Array, entry: AppliedEntry) => {
-      const control = status().identity === undefined ? slotCodec.readOrder(command) : undefined;
-      if (control?.order !== 'plan' || !needsLevel4(control.event))
-        return store.apply(command, entry);
-      // Older servers would reject this plan change. Try to give the group an id, which works only
-      // if all its servers are upgraded. The client's retry then succeeds.
-      platform.clock.defer(() => this.identify(randomId()));
-      store.tick?.(entry.at, entry.index);
-      return slotCodec.answer({ verdict: 'notPlanned', reason: upgradeError(group) });
-    };
-    return {
-      ...withStampCheck({ ...store, apply }, group, status),
-      recovered: (id: string, entry: AppliedEntry) =>
-        void store.apply(slotCodec.order({ order: 'recovered', id }), entry),
-      lead: (office: Office<Uint8Array>) => {
-        this.#office = office;
-        const stopLeading = store.lead?.(office);
-        const monitor = new PeerMonitor({
-          group,
-          clock: platform.clock,
-          status,
-          peers: kvGroupPeers((name) => (name === group ? this : neighbours.connectionTo(name))),
-          randomId,
-          noun: 'slots',
-          log: (line) => log(this.serverId, line),
-        });
-        return () => {
-          this.#office = undefined;
-          monitor.stop();
-          stopLeading?.();
-        };
-      },
-    };
+    const hooks: readonly GroupHooks[] = [
+      this.#identity,
+      healthHooks({ server, memory: this.memory }),
+      messageFeedHooks(watchOptions),
+      keyWatchHooks((query) => this.#shardedStore.query!(query), watchOptions),
+      this.memory,
+      this.#creationTracking,
+    ];
+    const removeStamp = stampRemover(this.name, () => this.shardStatus());
+    return groupStateMachine(this.#shardedStore, hooks, removeStamp);
   }
 
   #createMemoryLimit(id: ServerId, host: GroupHost) {

@@ -1,6 +1,5 @@
 import { expect, it } from 'vitest';
 import { ManualClock } from '../../../properties/testSupport/manualClock.js';
-import { kvStateMachine } from '../store/kvStore.js';
 import { GroupsMemory, RemoteMemory } from './groupsMemoryLimit.js';
 import { MemoryLimit } from './server/memoryLimit.js';
 
@@ -17,11 +16,11 @@ it('is full while a remote server is, even if that server has the same id as the
     });
   let bytes = 50;
   const remoteLimit = limitOf('s1', () => bytes);
-  const leader = remoteLimit.wrap(kvStateMachine());
   const remoteMemory = new RemoteMemory({
     groups: () => ['main/2'],
     connectionTo: () => ({
-      query: (query, done) => done({ type: 'done', index: 1, value: leader.query(query) }),
+      query: (query, done) =>
+        done({ type: 'done', index: 1, value: remoteLimit.answerQuery(query)! }),
     }),
     clock,
   });
@@ -33,7 +32,7 @@ it('is full while a remote server is, even if that server has the same id as the
     maxBytes: 100,
     usedBytes: () => bytes,
     clock,
-    queryLeader: (query, done) => done(leader.query(query)),
+    queryLeader: (query, done) => done(remoteLimit.answerQuery(query)!),
     report: () => {},
   });
   reporter.start();

@@ -6,10 +6,7 @@
  *
  * Layout: opcode, CRC-32 of the id, CRC-32 of the epoch (both big-endian), then the request.
  */
-import type { AppliedEntry } from '../../../actors/applying/stateMachine.js';
 import { crc32 } from '../../../actors/wire/crc32.js';
-import type { GroupStateMachine } from '../../kv/process/server/creationTracking.js';
-import type { Reply } from '../../kv/protocol/reply.js';
 import { plannedIdOf } from '../shards/identity/groupIdentity.js';
 import type { ShardConfiguration } from '../shards/shardConfiguration.js';
 import type { ShardStatus } from '../shards/shardStatus.js';
@@ -45,6 +42,11 @@ export function withStamp(stamp: Uint8Array, request: Uint8Array): Uint8Array {
   return stamped;
 }
 
+/** Returns the response to a request with a wrong stamp. */
+export function stampMismatch(): Uint8Array {
+  return Uint8Array.of(mismatchType);
+}
+
 export function isStampMismatch(result: Uint8Array): boolean {
   return result.length === 1 && result[0] === mismatchType;
 }
@@ -64,12 +66,11 @@ export function hasPlannedId(
   return id === undefined || id === status.identity?.id || hasForgottenId(group, status);
 }
 
-/** Wraps a group's state machine so that it checks and removes the stamps of requests. */
-export function withStampCheck<M extends GroupStateMachine>(
-  stateMachine: M,
-  group: string,
-  shardStatus: () => ShardStatus,
-): M {
+/** Returns a request without its stamp, if it has one, or undefined if the stamp is wrong. */
+export type RemoveStamp = (request: Uint8Array) => Uint8Array | undefined;
+
+/** Returns the function with which a group's state machine checks and removes stamps. */
+export function stampRemover(group: string, shardStatus: () => ShardStatus): RemoveStamp {
   let ownIdentity: { readonly id: string; readonly epoch?: string | undefined } | undefined;
   let ownStamp: Uint8Array = new Uint8Array(0);
   const hasOwnStamp = (request: Uint8Array): boolean => {
@@ -81,43 +82,8 @@ export function withStampCheck<M extends GroupStateMachine>(
       [ownIdentity, ownStamp] = [{ id, epoch }, stampOf(id, epoch)];
     return ownStamp.every((byte, offset) => byte === request[offset]);
   };
-  /** Returns the request without its stamp, or undefined if the stamp is wrong. */
-  const stripStamp = (request: Uint8Array): Uint8Array | undefined => {
+  return (request) => {
     if (request[0] !== stampOpcode) return request;
     return hasOwnStamp(request) ? request.subarray(stampBytes) : undefined;
-  };
-  const { slicing } = stateMachine;
-  return {
-    ...stateMachine,
-    slicing:
-      slicing &&
-      ({
-        prepare: (command, index, at) => slicing.prepare(command && stripStamp(command), index, at),
-        read(request, entry) {
-          const read = stripStamp(request);
-          return read && slicing.read(read, entry);
-        },
-      } satisfies GroupStateMachine['slicing']),
-    isMisdirected: (command: Uint8Array) => stripStamp(command) === undefined,
-    apply(command: Uint8Array, entry: AppliedEntry): Reply {
-      if (command[0] !== stampOpcode) return stateMachine.apply(command, entry);
-      if (hasOwnStamp(command)) return stateMachine.apply(command.subarray(stampBytes), entry);
-      stateMachine.tick?.(entry.at, entry.index);
-      return Uint8Array.of(mismatchType);
-    },
-    watch:
-      stateMachine.watch &&
-      (((stamped, answer, fail) => {
-        const query = stripStamp(stamped);
-        if (query !== undefined) return stateMachine.watch!(query, answer, fail);
-        answer(Uint8Array.of(mismatchType));
-        return () => {};
-      }) satisfies GroupStateMachine['watch']),
-    query(query: Uint8Array): Reply {
-      if (query[0] !== stampOpcode) return stateMachine.query!(query);
-      return hasOwnStamp(query)
-        ? stateMachine.query!(query.subarray(stampBytes))
-        : Uint8Array.of(mismatchType);
-    },
   };
 }

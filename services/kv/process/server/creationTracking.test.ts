@@ -5,16 +5,18 @@ import { latin1Bytes } from '../../protocol/latin1.js';
 import { encodeCommand, operation } from '../../store/kvCommand.js';
 import { kvStateMachine } from '../../store/kvStore.js';
 import { formatReply } from '../../testSupport/formatReply.fixture.js';
-import { type GroupStateMachine, withCreationTracking } from './creationTracking.js';
+import { creationTrackingHooks } from './creationTracking.js';
+import { groupStateMachine } from './groupStateMachine.js';
 
 function server() {
   const store = kvStateMachine();
   const proposed: { entry: ProposedEntry; onSettled: () => void }[] = [];
-  const machine = withCreationTracking<GroupStateMachine>(store, {
+  const hooks = creationTrackingHooks({
     group: 'main',
     store,
     propose: (entry, onSettled) => proposed.push({ entry, onSettled }) > 0,
   });
+  const machine = groupStateMachine(store, [hooks]);
   const key = latin1Bytes('a');
   return {
     proposed,

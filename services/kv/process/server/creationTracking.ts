@@ -9,19 +9,13 @@
  * nothing that prevents a downgrade.
  */
 import type { Office } from '../../../../actors/applying/leaderContext.js';
-import type { Slicing } from '../../../../actors/applying/slicing.js';
-import type { StateMachine } from '../../../../actors/applying/stateMachine.js';
 import { creationTrackingLevel } from '../../../../actors/transport/handshake.js';
 import { type ProposedEntry, proposal } from '../../../../machines/entry.js';
-import type { Reply } from '../../protocol/reply.js';
 import { watchOutlook } from '../../redis/watchPlacement.js';
 import { encodeCommand, operation, versionsFlag } from '../../store/kvCommand.js';
 import type { KvStateMachine } from '../../store/kvStore.js';
 import { encodeRedirect, slotsOf } from '../../store/slots.js';
-
-export interface GroupStateMachine extends StateMachine<Uint8Array, Reply, Uint8Array, Reply> {
-  readonly slicing?: Slicing<Uint8Array, Reply> | undefined;
-}
+import type { GroupHooks } from './groupStateMachine.js';
 
 export interface CreationTrackingOptions {
   readonly group: string;
@@ -30,33 +24,30 @@ export interface CreationTrackingOptions {
   readonly propose: (entry: ProposedEntry, onSettled: () => void) => boolean;
 }
 
-/** Wraps a group's state machine, so that the first WATCH of a missing key enables tracking. */
-export function withCreationTracking<M extends GroupStateMachine>(
-  stateMachine: M,
-  { group, store, propose }: CreationTrackingOptions,
-): M {
+/** Returns the hooks with which the first WATCH of a missing key enables tracking. */
+export function creationTrackingHooks({
+  group,
+  store,
+  propose,
+}: CreationTrackingOptions): GroupHooks {
   let leaderContext: Office<Uint8Array> | undefined;
   let isProposed = false;
   const hasOlderServer = () => (leaderContext?.level?.() ?? Infinity) < creationTrackingLevel;
   return {
-    ...stateMachine,
     lead(office: Office<Uint8Array>) {
       leaderContext = office;
-      const stopLeading = stateMachine.lead?.(office);
       return () => {
         leaderContext = undefined;
-        stopLeading?.();
       };
     },
-    query(query: Uint8Array) {
+    answerQuery(query) {
       if (query[0] === operation.versions && query[1] === versionsFlag.outlook) {
         if (store.recordsCreations()) return watchOutlook.creationsRecorded;
         return store.needsCreationTracking(query)
           ? watchOutlook.keyMissing
           : watchOutlook.keysExist;
       }
-      if (!store.needsCreationTracking(query) || hasOlderServer())
-        return stateMachine.query!(query);
+      if (!store.needsCreationTracking(query) || hasOlderServer()) return undefined;
       if (leaderContext !== undefined && !isProposed) {
         const entry = proposal('level4Command', encodeCommand(operation.trackCreations, 0));
         isProposed = propose(entry, () => {

@@ -3,7 +3,7 @@ import type { Status } from '../../../../actors/observing/status.js';
 import { creationTrackingLevel } from '../../../../actors/transport/handshake.js';
 import { encodeHealth, sourceOfHealthQuery } from '../../store/groupHealth.js';
 import { reservedOpcodes } from '../../store/kvCommand.js';
-import type { GroupStateMachine } from './creationTracking.js';
+import type { GroupHooks } from './groupStateMachine.js';
 import type { MemoryLimit } from './memoryLimit.js';
 
 /** A follower counts as failed once it has not responded to the leader for this many ms. */
@@ -18,10 +18,8 @@ export interface HealthQueryOptions {
   readonly memory: Pick<MemoryLimit, 'roomFor'>;
 }
 
-export function withHealthQuery<M extends GroupStateMachine>(
-  stateMachine: M,
-  { server, memory }: HealthQueryOptions,
-): M {
+/** Returns the hook that answers the health query. */
+export function healthHooks({ server, memory }: HealthQueryOptions): GroupHooks {
   const answer = (query: Uint8Array) => {
     const followers = Object.entries(server().status().followers);
     const silentServers = followers.flatMap(([id, { silentMs }]) =>
@@ -37,8 +35,6 @@ export function withHealthQuery<M extends GroupStateMachine>(
     return encodeHealth({ wallMs: server().wallMs(), room, silentServers, storesCollections });
   };
   return {
-    ...stateMachine,
-    query: (query: Uint8Array) =>
-      query[0] === reservedOpcodes.health ? answer(query) : stateMachine.query!(query),
+    answerQuery: (query) => (query[0] === reservedOpcodes.health ? answer(query) : undefined),
   };
 }

@@ -5,7 +5,6 @@
  * After each tick in which entries were applied, the server rechecks every watched key. Commands
  * therefore need not report what they change, and a watch also ends when its slot moves away.
  */
-import type { AppliedEntry } from '../../../../actors/applying/stateMachine.js';
 import type { ServerActor } from '../../../../actors/serverActor.js';
 import type { Clock } from '../../../../actors/time/clock.js';
 import { latin1 } from '../../protocol/latin1.js';
@@ -16,7 +15,7 @@ import {
   keyStateOpcode,
   keyWatchOpcode,
 } from '../../store/commands/keyState.js';
-import type { GroupStateMachine } from './creationTracking.js';
+import type { GroupHooks } from './groupStateMachine.js';
 
 /** The timeout of a watch, in ms, in case this server is cut off from the leader. */
 const watchTimeoutMs = 1_500;
@@ -89,28 +88,27 @@ class KeyWatches {
   }
 }
 
-/** Wraps a group's state machine to serve key watches. A response tells the client to reread. */
-export function withKeyWatches<M extends GroupStateMachine>(
-  machine: M,
+/**
+ * Returns the hooks that serve key watches. A response tells the client to reread. `read` runs a
+ * query on the sharded store.
+ */
+export function keyWatchHooks(
+  read: (query: Uint8Array) => Reply,
   options: KeyWatchesOptions,
-): M {
+): GroupHooks {
   const watches = new KeyWatches(options);
   return {
-    ...machine,
-    apply(command: Uint8Array, entry: AppliedEntry): Reply {
-      watches.onApply(entry.index);
-      return machine.apply(command, entry);
-    },
-    query(query: Uint8Array): Reply {
+    beforeApply: (entry) => watches.onApply(entry.index),
+    answerQuery(query) {
       if (query[0] === keyStateOpcode) watches.hasWaiters = true;
-      return machine.query!(query);
+      return undefined;
     },
-    watch(query: Uint8Array, answer: (reply: Reply) => void) {
-      if (query[0] !== keyWatchOpcode) throw new Error('this query cannot be watched');
+    startWatch(query, answer) {
+      if (query[0] !== keyWatchOpcode) return undefined;
       const { key, seen, index } = decodeKeyWatch(query);
       const [stateQuery, seenText] = [encodeKeyStateQuery(key), latin1(seen)];
       const hasChanged = (): boolean =>
-        options.server().lastApplied >= index && latin1(machine.query!(stateQuery)) !== seenText;
+        options.server().lastApplied >= index && latin1(read(stateQuery)) !== seenText;
       return watches.add(hasChanged, () => answer(nil));
     },
   };

@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { ManualClock } from '../../../../properties/testSupport/manualClock.js';
 import { errorReply, type Reply } from '../../protocol/reply.js';
-import { kvStateMachine } from '../../store/kvStore.js';
 import { MemoryLimit } from './memoryLimit.js';
 
 /** Servers with the given limits. The first one is the leader. */
@@ -22,8 +21,9 @@ function cluster(...limits: readonly number[]) {
     });
     return { used, limit };
   });
-  const machine = servers[0]!.limit.wrap(kvStateMachine('s1'));
-  const leader = { reply: (query: Uint8Array): Reply | undefined => machine.query(query) };
+  const leader = {
+    reply: (query: Uint8Array): Reply | undefined => servers[0]!.limit.answerQuery(query),
+  };
   for (const { limit } of servers) limit.start();
   return {
     clock,

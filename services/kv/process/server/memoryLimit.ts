@@ -17,13 +17,13 @@
  * The limit is soft: about two seconds of writes can exceed it. Native clients ignore the limit,
  * and so do front ends of earlier releases. A server's limit is not enforced while it is down.
  */
-import type { StateMachine } from '../../../../actors/applying/stateMachine.js';
 import type { Cancel, Clock } from '../../../../actors/time/clock.js';
 import type { ServerId } from '../../../../machines/entry.js';
 import type { DestinationReport } from '../../../sharding/shards/moves/destinations.js';
 import { bulkText, type Reply, replyType } from '../../protocol/reply.js';
 import type { DataMemory } from '../../redis/commandPort.js';
 import { CommandReader, commandFromFields, reservedOpcodes } from '../../store/kvCommand.js';
+import type { GroupHooks } from './groupStateMachine.js';
 
 const pollIntervalMs = 1_000;
 /** How long the leader remembers a server's report, in ms. */
@@ -69,7 +69,7 @@ interface MemoryReport {
   readonly groupBytes: number;
 }
 
-export class MemoryLimit implements DataMemory {
+export class MemoryLimit implements DataMemory, GroupHooks {
   readonly maxBytes: number;
   readonly #options: MemoryLimitOptions;
   /** On the leader: the latest report of each server. */
@@ -119,16 +119,9 @@ export class MemoryLimit implements DataMemory {
     this.#cancelNextPoll?.();
   }
 
-  /** Wraps a state machine to answer queries about which servers exceed their memory limit. */
-  wrap<M extends Pick<StateMachine<Uint8Array, Reply, Uint8Array, Reply>, 'query'>>(
-    stateMachine: M,
-  ): M {
-    const isFullServersQuery = (query: Uint8Array) => query[0] === reservedOpcodes.fullServers;
-    return {
-      ...stateMachine,
-      query: (query: Uint8Array) =>
-        isFullServersQuery(query) ? this.#handleQuery(query) : stateMachine.query!(query),
-    };
+  /** Answers the query about which servers exceed their memory limit, and no other query. */
+  answerQuery(query: Uint8Array): Reply | undefined {
+    return query[0] === reservedOpcodes.fullServers ? this.#handleQuery(query) : undefined;
   }
 
   /**

@@ -5,18 +5,16 @@ import type { CommandPort, OnOutcome } from '../../redis/commandPort.js';
 import { PubSub } from '../../redis/pubSub/pubSub.js';
 import { shardableKvStateMachine } from '../../store/kvStore.js';
 import { type TestClient, testFrontEnd } from '../../testSupport/testClient.fixture.js';
-import type { GroupStateMachine } from './creationTracking.js';
-import { withMessageFeed } from './messageFeed.js';
+import { type GroupStateMachine, groupStateMachine } from './groupStateMachine.js';
+import { messageFeedHooks } from './messageFeed.js';
 
 function setUp() {
   const clock = new ManualClock();
   const store = shardableKvStateMachine();
   const server = { lastApplied: 0, isLeader: false, read: () => {} };
-  const machine = withMessageFeed(store as unknown as GroupStateMachine, {
-    store,
-    clock,
-    server: () => server,
-  });
+  const machine = groupStateMachine(store as unknown as GroupStateMachine, [
+    messageFeedHooks({ store, clock, server: () => server }),
+  ]);
   const execute = (command: Uint8Array, done: OnOutcome) =>
     clock.defer(() => {
       const index = ++server.lastApplied;

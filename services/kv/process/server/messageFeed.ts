@@ -5,7 +5,6 @@
  * The feed is not replicated, but every server derives the same one from the log. A process can
  * therefore continue at any server from the position that it has reached.
  */
-import type { AppliedEntry, IncrementalRestore } from '../../../../actors/applying/stateMachine.js';
 import type { Reply } from '../../protocol/reply.js';
 import type { StoreEvent } from '../../store/commands/storeEvent.js';
 import type { KvStateMachine } from '../../store/kvStore.js';
@@ -20,7 +19,7 @@ import {
   type Poll,
   pollOpcode,
 } from '../../store/messagePoll.js';
-import type { GroupStateMachine } from './creationTracking.js';
+import type { GroupHooks } from './groupStateMachine.js';
 import type { KeyWatchesOptions } from './keyWatches.js';
 
 /** The memory limit for one process's queued messages, including those shared with other queues. */
@@ -145,41 +144,18 @@ class MessageFeed {
   }
 }
 
-/** Wraps a group's state machine so that it answers polls for messages. */
-export function withMessageFeed<M extends GroupStateMachine>(
-  machine: M,
-  options: MessageFeedOptions,
-): M {
+/** Returns the hooks that answer polls for messages. */
+export function messageFeedHooks(options: MessageFeedOptions): GroupHooks {
   const feed = new MessageFeed(options);
   return {
-    ...machine,
-    apply(command: Uint8Array, entry: AppliedEntry): Reply {
-      feed.beginEntry(entry.index);
-      return machine.apply(command, entry);
-    },
-    query(query: Uint8Array): Reply {
-      if (query[0] !== pollOpcode) return machine.query!(query);
+    beforeApply: (entry) => feed.beginEntry(entry.index),
+    answerQuery(query) {
+      if (query[0] !== pollOpcode) return undefined;
       const poll = decodePoll(query);
       return feed.respond(poll) ?? encodePollResult({ items: [], end: poll.after });
     },
-    watch(query: Uint8Array, answer: (reply: Reply) => void, fail?: (error: Error) => void) {
-      if (query[0] === pollOpcode) return feed.watch(decodePoll(query), answer);
-      if (machine.watch === undefined) throw new Error('this query cannot be watched');
-      return machine.watch(query, answer, fail);
-    },
-    restore(chunks: Iterable<Uint8Array>): void {
-      machine.restore(chunks);
-      feed.onRestored();
-    },
-    beginRestore(): IncrementalRestore {
-      const incrementalRestore = machine.beginRestore!();
-      return {
-        push: (chunk) => incrementalRestore.push(chunk),
-        finish() {
-          incrementalRestore.finish();
-          feed.onRestored();
-        },
-      };
-    },
+    startWatch: (query, answer) =>
+      query[0] === pollOpcode ? feed.watch(decodePoll(query), answer) : undefined,
+    afterRestore: () => feed.onRestored(),
   };
 }

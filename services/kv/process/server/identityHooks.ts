@@ -1,0 +1,60 @@
+/**
+ * Gives a group its id, and lets its leader watch the identities of the other groups
+ * (`../../../sharding/shards/identity/groupIdentity.ts`).
+ */
+import type { LeaveOffice, Office } from '../../../../actors/applying/leaderContext.js';
+import { type ProposedEntry, proposal } from '../../../../machines/entry.js';
+import { identityLevel } from '../../../sharding/shards/identity/groupIdentity.js';
+import {
+  PeerMonitor,
+  type PeerMonitorOptions,
+} from '../../../sharding/shards/identity/peerMonitor.js';
+import { needsLevel4 } from '../../../sharding/shards/planning/nextConfiguration.js';
+import { upgradeError } from '../../../sharding/shards/shardTable.js';
+import type { Reply } from '../../protocol/reply.js';
+import { slotCodec } from '../../store/slots.js';
+import type { GroupHooks } from './groupStateMachine.js';
+
+export interface IdentityHooksOptions extends Omit<PeerMonitorOptions, 'noun'> {
+  /** Proposes a log entry. Returns false, without calling `onSettled`, if it was not appended. */
+  readonly propose: (entry: ProposedEntry, onSettled: () => void) => boolean;
+}
+
+export class IdentityHooks implements GroupHooks {
+  readonly #options: IdentityHooksOptions;
+  #leaderContext: Office<Uint8Array> | undefined;
+  #isIdentifying = false;
+
+  constructor(options: IdentityHooksOptions) {
+    this.#options = options;
+  }
+
+  /** Gives the group an id, if this server leads and all servers have feature level 4. */
+  identify(id: string): void {
+    if (this.#isIdentifying || (this.#leaderContext?.level?.() ?? 0) < identityLevel) return;
+    const entry = proposal('level4Command', slotCodec.order({ order: 'identify', id }));
+    this.#isIdentifying = this.#options.propose(entry, () => {
+      this.#isIdentifying = false;
+    });
+  }
+
+  /** Rejects a plan change that older servers would reject, until the group has an id. */
+  rejectCommand(command: Uint8Array): Reply | undefined {
+    const { status, clock, randomId, group } = this.#options;
+    const control = status().identity === undefined ? slotCodec.readOrder(command) : undefined;
+    if (control?.order !== 'plan' || !needsLevel4(control.event)) return undefined;
+    // Try to give the group an id, which works only if all its servers are upgraded. The client's
+    // retry then succeeds.
+    clock.defer(() => this.identify(randomId()));
+    return slotCodec.answer({ verdict: 'notPlanned', reason: upgradeError(group) });
+  }
+
+  lead(leaderContext: Office<Uint8Array>): LeaveOffice {
+    this.#leaderContext = leaderContext;
+    const monitor = new PeerMonitor({ ...this.#options, noun: 'slots' });
+    return () => {
+      this.#leaderContext = undefined;
+      monitor.stop();
+    };
+  }
+}
