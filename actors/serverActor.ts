@@ -40,6 +40,7 @@ import { createStepper } from '../machines/stepper.js';
 import { Applier } from './applying/applier.js';
 import type { BytesStateMachine } from './applying/bytesStateMachine.js';
 import { LeaderHooks } from './applying/leaderHooks.js';
+import { ownFeatureLevel } from './capabilities.js';
 import { connectTransport } from './connectTransport.js';
 import { DiskWrites } from './durability/diskWrites.js';
 import { Mailbox, type MailboxOptions } from './mailbox.js';
@@ -68,7 +69,6 @@ import { Snapshots } from './snapshots/snapshots.js';
 import { Startup } from './startup.js';
 import type { Recovered } from './store/logStore.js';
 import { jumpMinMs } from './time/steadyClock.js';
-import { fixedHandshakeFields } from './transport/handshake.js';
 
 /** One step of the statechart, for observers such as recorders, checkers and diagrams. */
 export interface ServerStep {
@@ -560,12 +560,11 @@ export class ServerActor {
    */
   lowestFeatureLevel(): number {
     const { transport } = this.#options;
-    const { featureLevel: ownLevel } = fixedHandshakeFields;
     const { featureLevels } = transport;
-    if (featureLevels === undefined) return ownLevel;
+    if (featureLevels === undefined) return ownFeatureLevel;
     if (this.#context === undefined) return 0;
     const peerIds = serversOf(this.#context.configuration).filter((id) => id !== this.id);
-    return minOf([ownLevel, ...peerIds.map((id) => featureLevels.get(id) ?? 0)]);
+    return minOf([ownFeatureLevel, ...peerIds.map((id) => featureLevels.get(id) ?? 0)]);
   }
 
   #emit(event: RaftEvent): void {

@@ -6,6 +6,7 @@
  * The applier owns everything that goes into a snapshot: the state, the sessions, the configuration
  * and the log time, as of the last applied entry.
  */
+
 import {
   type Configuration,
   decodeConfiguration,
@@ -14,6 +15,7 @@ import {
 import type { Entry } from '../../machines/entry.js';
 import { invariant } from '../../machines/invariant.js';
 import { type Log, type LogBase, logStart } from '../../machines/log.js';
+import { featureLevelOfKind } from '../capabilities.js';
 import type { EntryOutcome } from '../outcome.js';
 import type { SnapshotContent, SnapshotHead } from '../snapshots/snapshotFormat.js';
 import { tickLimits } from '../tickLimits.js';
@@ -283,7 +285,7 @@ class EntryView implements AppliedEntry {
     this.index = entry.index;
     this.term = entry.term;
     this.at = entry.stampMs;
-    this.featureLevel = entry.kind === 'command' ? 1 : entry.kind === 'newerCommand' ? 2 : 4;
+    this.featureLevel = featureLevelOfKind(entry.kind);
   }
 
   random(): number {

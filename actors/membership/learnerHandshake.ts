@@ -5,7 +5,7 @@
 
 import type { Member } from '../../machines/configuration.js';
 import type { ServerId } from '../../machines/entry.js';
-import { membershipFeatureLevel } from '../../machines/membershipChange.js';
+import { capabilities, supports } from '../capabilities.js';
 import type { Cancel, Clock } from '../time/clock.js';
 import type { Newcomer, Transport } from '../transport/transport.js';
 
@@ -40,7 +40,7 @@ export function handshakeWithLearners(
     if (pendingAddresses.has(id)) finish(`${id} at ${addresses[id]} cannot be added: ${reason}`);
   };
   const onHandshake = (id: ServerId, { storeId, featureLevel }: Newcomer) => {
-    if (featureLevel < membershipFeatureLevel)
+    if (!supports(featureLevel, 'membershipChanges'))
       return rejectServer(id, 'it runs an older release; upgrade it');
     if (!pendingAddresses.delete(id)) return;
     learners.push({ id, address: addresses[id]!, storeId, role: 'learner' });
@@ -58,7 +58,7 @@ export function handshakeWithLearners(
         else rejectServer(id, error?.message ?? 'it does not answer');
       });
     } else if (Object.hasOwn(servers, id))
-      onHandshake(id, { storeId: '', featureLevel: membershipFeatureLevel });
+      onHandshake(id, { storeId: '', featureLevel: capabilities.membershipChanges });
     else rejectServer(id, 'this transport reaches only the servers that it was opened with');
   }
 }

@@ -31,8 +31,9 @@
 import { type Configuration, type Member, serversOf } from '../../machines/configuration.js';
 import type { EventOf, ServerContext } from '../../machines/context.js';
 import type { ServerId } from '../../machines/entry.js';
-import { membershipFeatureLevel, votersOf } from '../../machines/membershipChange.js';
+import { votersOf } from '../../machines/membershipChange.js';
 import { changeRejectionReason } from '../../machines/rules/membership.js';
+import { supports } from '../capabilities.js';
 import type { MembersChange, MembersReport } from '../membersFormat.js';
 import { membersOf } from '../observing/status.js';
 import { IndexWaiters } from '../pending/indexWaiters.js';
@@ -113,7 +114,7 @@ export class MembershipManager {
     const isNewcomer = !serversOf(config).includes(id) && !config.retired.includes(id);
     if (isNewcomer) return { servers, isNewcomer };
     const usesLogAddresses =
-      config.level >= membershipFeatureLevel && transport.reach !== undefined;
+      supports(config.level, 'membershipChanges') && transport.reach !== undefined;
     const loggedMembers = [...config.outgoing, ...config.members].filter(
       (m) => !usesLogAddresses || m.id === id,
     );
@@ -130,7 +131,7 @@ export class MembershipManager {
     this.#lastConfiguration = config;
     this.#isCommitted = commitIndex >= config.index;
     this.#leaderId = leaderId;
-    if (config.level < membershipFeatureLevel) return;
+    if (!supports(config.level, 'membershipChanges')) return;
     const peers = peersOf(context, this.#peerAddresses);
     this.#peerAddresses = peers.servers;
     this.#options.transport.reach?.(peers);
@@ -156,7 +157,7 @@ export class MembershipManager {
 
   /** Called for each committed configuration, from an applied entry or a restored snapshot. */
   onApplied(config: Configuration): void {
-    if (config.index <= this.#reportedIndex || config.level < membershipFeatureLevel) return;
+    if (config.index <= this.#reportedIndex || !supports(config.level, 'membershipChanges')) return;
     this.#reportedIndex = config.index;
     this.#options.onCommitted(config);
   }
@@ -236,7 +237,7 @@ export class MembershipManager {
     return (
       validateChange(change, config, this.#knownMembers(config)) ??
       changeRejectionReason(context, event) ??
-      (config.level < membershipFeatureLevel
+      (!supports(config.level, 'membershipChanges')
         ? this.#checkFeatureLevels(event.wanted, change)
         : undefined)
     );
@@ -288,7 +289,7 @@ export class MembershipManager {
   #checkFeatureLevels(ids: readonly ServerId[], { add = {} }: MembersChange): string | undefined {
     const { featureLevels } = this.#options.transport;
     if (featureLevels === undefined) return undefined;
-    const runsOldRelease = (id: ServerId) => (featureLevels.get(id) ?? 0) < membershipFeatureLevel;
+    const runsOldRelease = (id: ServerId) => !supports(featureLevels.get(id), 'membershipChanges');
     const remainingServers = ids.filter((id) => id !== this.#options.id && !Object.hasOwn(add, id));
     const outdatedId = remainingServers.find(runsOldRelease);
     if (outdatedId === undefined) return undefined;
@@ -307,7 +308,7 @@ export class MembershipManager {
     const { servers } = this.#options;
     return [...config.members, ...config.outgoing].map((member) => {
       const { id, storeId } = member;
-      const startupAddress = config.level < membershipFeatureLevel ? servers[id] : undefined;
+      const startupAddress = !supports(config.level, 'membershipChanges') ? servers[id] : undefined;
       const address = move[id] ?? startupAddress ?? member.address;
       return { ...member, address, storeId: storeId || (this.#storeIds.get(id) ?? '') };
     });

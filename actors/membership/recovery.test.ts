@@ -1,8 +1,9 @@
 import { promisify } from 'node:util';
 import { beforeAll, expect, it } from 'vitest';
-import { changeState, membershipFeatureLevel } from '../../machines/membershipChange.js';
+import { changeState } from '../../machines/membershipChange.js';
 import { SectorDisk } from '../../sim/disks/disk.js';
 import { fromReducer } from '../applying/fromReducer.js';
+import { capabilities } from '../capabilities.js';
 import { bootstrapServer, createServer, type Server } from '../server.js';
 import { walStore } from '../store/wal/walStore.js';
 import { systemClock } from '../time/clock.js';
@@ -63,7 +64,7 @@ it('lets a survivor lead with all its data, and retires the other ids', async ()
   expect([changeState(after.configuration), retired, level, founding]).toEqual([
     'settled',
     ['s1', 's3'],
-    membershipFeatureLevel,
+    capabilities.membershipChanges,
     's1,s2,s3',
   ]);
   const server = createOn('s2', disk!);

@@ -1,9 +1,10 @@
 /** End-to-end membership scenarios that run over any transport. */
+
 import { expect } from 'vitest';
 import type { ServerContext } from '../../machines/context.js';
 import type { ServerId } from '../../machines/entry.js';
-import { membershipFeatureLevel } from '../../machines/membershipChange.js';
 import { fromReducer } from '../applying/fromReducer.js';
+import { supports } from '../capabilities.js';
 import type { MembersChange } from '../membersFormat.js';
 import type { Random } from '../random.js';
 import { bootstrapServer, createServer, internalsOf, joinServer, type Server } from '../server.js';
@@ -152,7 +153,7 @@ function settledMembers(context: ServerContext | undefined): string | undefined 
   const { outgoing, wanted, members, level } = context.configuration;
   if (outgoing.length + wanted.length > 0) return undefined;
   const descriptions = members.map(({ id, address }) => `${id} at ${address}`);
-  return level < membershipFeatureLevel ? 'never changed' : descriptions.sort().join();
+  return !supports(level, 'membershipChanges') ? 'never changed' : descriptions.sort().join();
 }
 
 /** A new server replaces another, which learns of its removal. Commands keep working. */

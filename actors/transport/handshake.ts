@@ -9,6 +9,7 @@
  */
 
 import type { ServerId } from '../../machines/entry.js';
+import { ownFeatureLevel } from '../capabilities.js';
 import { oneLine, quoted } from '../sanitizeText.js';
 import { wireVersion } from '../wire/wire.js';
 import type { ConnectionKind, HandshakeReply, Hello } from './handshakeFormat.js';
@@ -25,22 +26,10 @@ import type { Newcomer, Transport, TransportNotice, TransportOptions } from './t
 
 export const wireVersions = { lowest: wireVersion, highest: wireVersion } as const;
 
-/**
- * The feature level that introduced `newerCommand` entries and requests. It also introduced version
- * 2 of the semantics of replicated machines (`services/replicated/semanticsVersions.ts`).
- */
-export const newerCommandLevel = 2;
-
-/**
- * The feature level that introduced entries of kind `level4Command`. The key-value store uses such
- * an entry to start tracking key creations (`services/kv/process/server/creationTracking.ts`).
- */
-export const creationTrackingLevel = 4;
-
 /** This release's constant handshake fields. `recoveryEpoch` (manual recoveries) is always 0. */
 export const fixedHandshakeFields = {
   recoveryEpoch: 0,
-  featureLevel: creationTrackingLevel,
+  featureLevel: ownFeatureLevel,
 } as const;
 
 const addressRemedy = 'check the addresses of the servers';

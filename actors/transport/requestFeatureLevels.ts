@@ -1,29 +1,17 @@
 /**
- * Defines the feature level that each request kind requires. An older server would close the
+ * Checks the feature level that each request kind requires. An older server would close the
  * connection on an unknown kind, which fails all other requests on that connection. A request is
  * therefore never sent to a server that is too old for it.
  */
 
 import type { ServerId } from '../../machines/entry.js';
-import { membershipFeatureLevel } from '../../machines/membershipChange.js';
-import { creationTrackingLevel, newerCommandLevel } from './handshake.js';
-import type { ForwardAnswer, ForwardRequest } from './transport.js';
-
-const backupLevel = 4;
-
-/** Minimum feature level by request kind. All releases support the kinds that are not listed. */
-const levelByKind: Partial<Record<string, number>> = {
-  newerCommand: newerCommandLevel,
-  level4Command: creationTrackingLevel,
-  members: membershipFeatureLevel,
-  changeMembers: membershipFeatureLevel,
-  backup: backupLevel,
-  pause: backupLevel,
-} satisfies Partial<Record<ForwardRequest['kind'], number>>;
+import { capabilities, featureLevelOfKind } from '../capabilities.js';
+import type { ForwardAnswer } from './transport.js';
 
 /** Returns the feature level that a server needs for this request kind; 0 if all support it. */
 export function requiredFeatureLevel(kind: string): number {
-  return levelByKind[kind] ?? 0;
+  const level = featureLevelOfKind(kind);
+  return level === capabilities.basics ? 0 : level;
 }
 
 /** Returns an error response if a receiving server's release is too old for the request. */

@@ -99,7 +99,7 @@ export class InstanceSteps extends InstanceViews {
     this.#fireInstanceTimers(address, logTimeMs);
     const draft = this.#applyEvent(address, command.event as never, seedOf(index, address));
     const { version, snapshot, release } = this.#viewAfter(draft);
-    const result = this.store.hasLevel4
+    const result = this.store.hasActorSystems
       ? { index, version, snapshot, at: logTimeMs, handled: draft.handled }
       : { index, version, snapshot };
     return release === undefined ? result : { ...result, release };
@@ -232,7 +232,7 @@ export class InstanceSteps extends InstanceViews {
     this.upgrader.adapt(this.store.activities.get(outcome.number));
     const pending = findClaimedActivity(this.store, outcome);
     if (pending === undefined) return;
-    if (outcome.retryInMs !== undefined && this.store.hasLevel4) {
+    if (outcome.retryInMs !== undefined && this.store.hasActorSystems) {
       return scheduleRetry(this.store, pending, logTimeMs + outcome.retryInMs);
     }
     const { instance, activity } = pending;
@@ -425,7 +425,7 @@ export class InstanceSteps extends InstanceViews {
   #draftOptions(seed: number): DraftOptions {
     const { rules, lastNumber } = this.store;
     // Batched commands share a log index, so use the store's version to vary their seeds.
-    const salt = this.store.hasLevel4 ? Math.imul(this.store.version, 0x9e3779b1) : 0;
+    const salt = this.store.hasActorSystems ? Math.imul(this.store.version, 0x9e3779b1) : 0;
     const stepContext = this.stepContext(this.logTimeMs, (seed ^ salt) >>> 0);
     return { stepContext, rules, finalKeptMs: this.#finalKeptMs, lastNumber };
   }

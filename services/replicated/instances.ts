@@ -132,7 +132,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
       }
       if (systemCommand.duty === 'send' || systemCommand.duty === 'batch') {
         const steps = this.#steps;
-        if (!steps.store.hasLevel4)
+        if (!steps.store.hasActorSystems)
           throw new Error(`${systemCommand.duty}: ${earlierReleaseReason}`);
         return (
           systemCommand.duty === 'send'

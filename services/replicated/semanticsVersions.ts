@@ -14,15 +14,17 @@
  * Commands and snapshots encode the rules in the version number of the machines, above any valid
  * version. A server of the first release therefore stops with RAFT_VERSION and asks for newer code.
  */
+
 import type { Office } from '../../actors/applying/leaderContext.js';
+import { capabilities } from '../../actors/capabilities.js';
 import type { SystemCommand } from './activities/systemCommand.js';
 import type { InstanceStore } from './state/instanceStore.js';
 
 /** The first version of the step semantics in which an instance is a system of actors. */
-export const actorSystemRules = 4;
+export const actorSystemRules: number = capabilities.actorSystems;
 
 /** All versions of the step semantics. Each has the number of the feature level that added it. */
-const allRules = [1, 2, actorSystemRules];
+const allRules = [capabilities.basics, capabilities.failedInstances, actorSystemRules];
 
 export const newestRules = actorSystemRules;
 

@@ -1,5 +1,6 @@
 /** The simulated network, with the production codec. A message takes 1 to 2 ms without faults. */
 
+import { capabilities } from '../../actors/capabilities.js';
 import { Subject } from '../../actors/observing/rxjsImports.js';
 import type {
   Forwarded,
@@ -11,7 +12,6 @@ import type {
 import { ByteReader, ByteWriter } from '../../actors/wire/bytes.js';
 import { decodeMessage, encodeMessage } from '../../actors/wire/wire.js';
 import type { ServerId } from '../../machines/entry.js';
-import { membershipFeatureLevel } from '../../machines/membershipChange.js';
 import type { Message } from '../../machines/messages.js';
 import { draw, purposes } from '../random.js';
 import type { Deviation } from '../schedule.js';
@@ -96,7 +96,10 @@ export class Handshakes {
       if (!local.isOpen) return;
       local.hear(() => {
         if (isCut || !remote?.isOpen) return done(new Error('it does not answer'));
-        done(undefined, { storeId: remote.hands!.storeId, featureLevel: membershipFeatureLevel });
+        done(undefined, {
+          storeId: remote.hands!.storeId,
+          featureLevel: capabilities.membershipChanges,
+        });
       });
     });
   }

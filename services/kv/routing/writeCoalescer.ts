@@ -3,8 +3,8 @@
  * tick share a log entry, because the overhead of an entry exceeds the cost of such a write.
  * Commands keep their order, and are submitted within the tick in which they arrive.
  */
+import { supports } from '../../../actors/capabilities.js';
 import type { Clock } from '../../../actors/time/clock.js';
-import { creationTrackingLevel } from '../../../actors/transport/handshake.js';
 import type { OnOutcome } from '../redis/commandPort.js';
 import { mayHaveLongReply, slotScopeOf } from '../store/commands/commandTraits.js';
 import { firstQueryOpcode } from '../store/kvCommand.js';
@@ -44,7 +44,7 @@ export class WriteCoalescer {
 
   #submitCollected(group: GroupAccess): void {
     // Batch only if all servers support it. An older server would fail the whole batch.
-    const mayBatch = (group.lowestFeatureLevel?.() ?? 0) >= creationTrackingLevel;
+    const mayBatch = supports(group.lowestFeatureLevel?.(), 'writeBatches');
     // Iterate over the live arrays, so that commands added by callbacks are submitted in order.
     const [commands, callbacks] = [this.#commands, this.#callbacks];
     for (let from = 0; from < commands.length; ) {

@@ -34,8 +34,10 @@
  * Limits: all data is in memory. A string has at most 8 MiB, and a reply about 15 MiB.
  * Keys are never evicted.
  */
+
 import { finishSteps } from '../../../actors/applying/slicing.js';
 import type { AppliedEntry, Codec, StateMachine } from '../../../actors/applying/stateMachine.js';
+import { supports } from '../../../actors/capabilities.js';
 import type { ServerId } from '../../../machines/entry.js';
 import type { Shardable } from '../../sharding/shardable/shardable.js';
 import type { Shards } from '../../sharding/shardable/shardRanges.js';
@@ -137,7 +139,8 @@ function createStateMachine(
       return keyspace.run(command, {
         version: versionBase + entry.index,
         servesAllSlots: servesAllSlots(),
-        toleratesUnknown: entry.featureLevel !== undefined && entry.featureLevel < 4,
+        toleratesUnknown:
+          entry.featureLevel !== undefined && !supports(entry.featureLevel, 'strictOpcodes'),
       });
     },
     query(query) {

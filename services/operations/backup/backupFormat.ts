@@ -2,9 +2,10 @@
  * The format of a backup (docs/formats.md): a header, followed by the interleaved snapshots of the
  * groups' state machines. It uses the checksummed frames of `actors/snapshots/snapshotFormat.ts`.
  */
+
 import { jsonCodec } from '../../../actors/applying/stateMachine.js';
+import { ownFeatureLevel } from '../../../actors/capabilities.js';
 import { frameCrc, snapshotFormat } from '../../../actors/snapshots/snapshotFormat.js';
-import { fixedHandshakeFields } from '../../../actors/transport/handshake.js';
 import { ByteReader, ByteWriter, loadU32 } from '../../../actors/wire/bytes.js';
 import { crc32 } from '../../../actors/wire/crc32.js';
 import { ByteFeed, type ByteParser } from '../../../actors/wire/incrementalParser.js';
@@ -126,8 +127,7 @@ export class BackupDecoder {
   #decodeHeader(): BackupHeader {
     const header = parseHeader(this.#headerBytes.finish());
     if (header === undefined) throw this.#damaged('the header is invalid');
-    if (header.level > fixedHandshakeFields.featureLevel)
-      throw newerReleaseError(`feature level ${header.level}`);
+    if (header.level > ownFeatureLevel) throw newerReleaseError(`feature level ${header.level}`);
     return header;
   }
 }

@@ -30,12 +30,13 @@
  * leader, but not the loss of a server that holds one of its views: the caller must start over. A
  * view retains the old version of all data that is overwritten while it is open.
  */
+
 import { jsonCodec } from '../../../actors/applying/stateMachine.js';
+import { ownFeatureLevel } from '../../../actors/capabilities.js';
 import type { RequestPort } from '../../../actors/client/sessionClient.js';
 import { pauseMsMax } from '../../../actors/pending/writePause.js';
 import { FrameWriter } from '../../../actors/snapshots/snapshotFormat.js';
 import type { Cancel, Clock } from '../../../actors/time/clock.js';
-import { fixedHandshakeFields } from '../../../actors/transport/handshake.js';
 import { ByteWriter } from '../../../actors/wire/bytes.js';
 import type { LogBase } from '../../../machines/log.js';
 import {
@@ -158,7 +159,7 @@ export class BackupReader {
     const header: BackupHeader = {
       id,
       service,
-      level: fixedHandshakeFields.featureLevel,
+      level: ownFeatureLevel,
       createdMs: Math.floor(clock.wallMs()),
       groups: bases.map((base, position) => ({ name: links[position]!.name, ...base })),
     };

@@ -47,7 +47,8 @@ export function claimActivities(
     if (pending === undefined || pending.activity.claim?.term === term) return [];
     if (!store.isServed(pending.instance.address)) return [];
     const claim = { term, token: index + store.tokenOffset };
-    if (!store.hasLevel4) return [replaceActivity(store, pending, { ...pending.activity, claim })];
+    if (!store.hasActorSystems)
+      return [replaceActivity(store, pending, { ...pending.activity, claim })];
     const { notBeforeMs: _, ...activity } = withAttemptFields(pending.activity, pending.instance);
     const {
       uid = `${idempotencyKeyOf(activity, pending.instance)}-${at.toString(36)}`,

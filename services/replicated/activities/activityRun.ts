@@ -179,7 +179,7 @@ export class ActivityRun {
     this.#abortController = undefined;
     this.#cancelTimer?.();
     const { number, failures = 0 } = this.#pending.activity;
-    const { hasLevel4 } = this.#options.getStore();
+    const { hasActorSystems } = this.#options.getStore();
     const delayMs =
       'error' in outcome
         ? retryDelayMs(
@@ -188,7 +188,7 @@ export class ActivityRun {
             outcome.error,
           )
         : undefined;
-    if (delayMs !== undefined && !hasLevel4) {
+    if (delayMs !== undefined && !hasActorSystems) {
       this.#localFailureCount++;
       this.#cancelTimer = this.#options.leaderContext.clock.schedule(delayMs, () =>
         this.#runAttempt(),
@@ -202,10 +202,10 @@ export class ActivityRun {
 
   #packOutcome(outcome: ActivityOutcome): Pick<SettleCommand, 'output' | 'error'> {
     if ('error' in outcome) {
-      const { hasLevel4 } = this.#options.getStore();
+      const { hasActorSystems } = this.#options.getStore();
       return {
         error:
-          hasLevel4 || this.#isPlainLogic
+          hasActorSystems || this.#isPlainLogic
             ? packThrown(outcome.error, this.#isPlainLogic)
             : packError(outcome.error),
       };

@@ -276,7 +276,7 @@ export class InstanceStore {
   }
 
   /** Whether the log may use the commands and fields of feature level 4. */
-  get hasLevel4(): boolean {
+  get hasActorSystems(): boolean {
     return this.rules >= 4;
   }
 

@@ -8,8 +8,9 @@
  * front ends of all releases retry. If no client ever watches a missing key, the group writes
  * nothing that prevents a downgrade.
  */
+
 import type { Office } from '../../../../actors/applying/leaderContext.js';
-import { creationTrackingLevel } from '../../../../actors/transport/handshake.js';
+import { capabilities } from '../../../../actors/capabilities.js';
 import { type ProposedEntry, proposal } from '../../../../machines/entry.js';
 import { watchOutlook } from '../../redis/watchPlacement.js';
 import { encodeCommand, operation, versionsFlag } from '../../store/kvCommand.js';
@@ -32,7 +33,8 @@ export function creationTrackingHooks({
 }: CreationTrackingOptions): GroupHooks {
   let leaderContext: Office<Uint8Array> | undefined;
   let isProposed = false;
-  const hasOlderServer = () => (leaderContext?.level?.() ?? Infinity) < creationTrackingLevel;
+  const hasOlderServer = () =>
+    (leaderContext?.level?.() ?? Infinity) < capabilities.creationTracking;
   return {
     lead(office: Office<Uint8Array>) {
       leaderContext = office;

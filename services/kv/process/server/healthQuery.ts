@@ -1,6 +1,6 @@
 /** Answers the query for a group's health (`../../store/groupHealth.ts`) on the group's leader. */
+import { supports } from '../../../../actors/capabilities.js';
 import type { Status } from '../../../../actors/observing/status.js';
-import { creationTrackingLevel } from '../../../../actors/transport/handshake.js';
 import { encodeHealth, sourceOfHealthQuery } from '../../store/groupHealth.js';
 import { reservedOpcodes } from '../../store/kvCommand.js';
 import type { GroupHooks } from './groupStateMachine.js';
@@ -31,7 +31,7 @@ export function healthHooks({ server, memory }: HealthQueryOptions): GroupHooks 
     const room = memory.roomFor(sourceOfHealthQuery(query), responsiveServers);
     // The feature level is 0 until all servers have connected. That must not block slot moves.
     const level = server().lowestFeatureLevel();
-    const storesCollections = level === 0 || level >= creationTrackingLevel;
+    const storesCollections = level === 0 || supports(level, 'collections');
     return encodeHealth({ wallMs: server().wallMs(), room, silentServers, storesCollections });
   };
   return {

@@ -2,9 +2,10 @@
  * Gives a group its id, and lets its leader watch the identities of the other groups
  * (`../../../sharding/shards/identity/groupIdentity.ts`).
  */
+
 import type { LeaveOffice, Office } from '../../../../actors/applying/leaderContext.js';
+import { supports } from '../../../../actors/capabilities.js';
 import { type ProposedEntry, proposal } from '../../../../machines/entry.js';
-import { identityLevel } from '../../../sharding/shards/identity/groupIdentity.js';
 import {
   PeerMonitor,
   type PeerMonitorOptions,
@@ -31,7 +32,7 @@ export class IdentityHooks implements GroupHooks {
 
   /** Gives the group an id, if this server leads and all servers have feature level 4. */
   identify(id: string): void {
-    if (this.#isIdentifying || (this.#leaderContext?.level?.() ?? 0) < identityLevel) return;
+    if (this.#isIdentifying || !supports(this.#leaderContext?.level?.(), 'groupIdentity')) return;
     const entry = proposal('level4Command', slotCodec.order({ order: 'identify', id }));
     this.#isIdentifying = this.#options.propose(entry, () => {
       this.#isIdentifying = false;

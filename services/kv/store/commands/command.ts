@@ -5,7 +5,9 @@
  * store parses them. The commands of releases 0.1.0 and 0.2.0 are parsed before they are logged.
  * Each of their encodings is an `Operation`, and `encodedCommand` maps command names to it.
  */
+
 import type { Steps } from '../../../../actors/applying/slicing.js';
+import { capabilities } from '../../../../actors/capabilities.js';
 import type { Shards } from '../../../sharding/shardable/shardRanges.js';
 import { wrongArity } from '../../protocol/errors.js';
 import { FieldReader } from '../../protocol/fields.js';
@@ -117,7 +119,7 @@ export interface Operation {
   /** The first byte of the encoded command. Opcodes from 128 on are read-only. */
   readonly opcode: number;
   /** The feature level that every server of a group needs before its log may hold the opcode. */
-  readonly level: 1 | 2 | 4;
+  readonly level: number;
   /** Which of the command's fields are keys. A command without keys gives its slots instead. */
   readonly keys: Keys | SlotScope;
   /** Whether the reply can contain stored data of any length. May depend on the command's flags. */
@@ -196,7 +198,7 @@ export function defineCommand(definition: CommandDefinition): StoreCommand {
     throw new Error(`The flags of '${name}' do not match its opcode ${opcode}.`);
   const operation: Operation = {
     opcode,
-    level: 4,
+    level: capabilities.level4Commands,
     keys,
     reply,
     work,

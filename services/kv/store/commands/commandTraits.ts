@@ -1,5 +1,7 @@
 /** Looks up the properties of an encoded command that pipelining, routing and the log depend on. */
+
 import { commandKindOf } from '../../../../actors/applying/stateMachine.js';
+import { capabilities } from '../../../../actors/capabilities.js';
 import { decodeShardOrder } from '../../../sharding/shards/controlCommands.js';
 import { MalformedDataError } from '../../protocol/fields.js';
 import type { Keyspace } from '../keyspace.js';
@@ -85,7 +87,8 @@ export function mayHaveLongReply(command: Uint8Array): boolean {
   return (typeof reply === 'function' ? reply(command[1]!) : reply) === 'long';
 }
 
-const isLevel4Opcode = (opcode: number): boolean => operationsByOpcode[opcode]?.level === 4;
+const isLevel4Opcode = (opcode: number): boolean =>
+  operationsByOpcode[opcode]?.level === capabilities.level4Commands;
 const isUnknownOpcode = (opcode: number): boolean => operationsByOpcode[opcode] === undefined;
 
 /**
@@ -115,7 +118,8 @@ function movesCollections(control: Uint8Array): boolean {
 /** Whether a command is a write that a server of 0.1.0 would skip. */
 export function isNewerCommand(command: Uint8Array): boolean {
   const opcode = command[0] ?? 0;
-  return (operationsByOpcode[opcode]?.level ?? (opcode < firstQueryOpcode ? 2 : 1)) > 1;
+  const level = operationsByOpcode[opcode]?.level;
+  return level === undefined ? opcode < firstQueryOpcode : level > capabilities.basics;
 }
 
 /** Returns the kind of request and log entry for a command. Older releases reject newer kinds. */

@@ -1,5 +1,7 @@
 /** Implements the commands that `keyCommands.ts` encodes, and the version query that WATCH uses. */
+
 import type { Steps } from '../../../../actors/applying/slicing.js';
+import { capabilities } from '../../../../actors/capabilities.js';
 import { noSuchKey } from '../../protocol/errors.js';
 import { array, integer, ok, type Reply, statusReply } from '../../protocol/reply.js';
 import {
@@ -123,7 +125,7 @@ const versions: Run = (command, { keyspace }) => {
 export const keyOperations: readonly Operation[] = [
   {
     opcode: operation.remove,
-    level: 1,
+    level: capabilities.basics,
     keys: allArgumentsKeys,
     reply: 'short',
     work: perArgumentWork,
@@ -132,7 +134,7 @@ export const keyOperations: readonly Operation[] = [
   },
   {
     opcode: operation.expire,
-    level: 1,
+    level: capabilities.basics,
     keys: oneKey,
     reply: 'short',
     work: constantWork,
@@ -140,7 +142,7 @@ export const keyOperations: readonly Operation[] = [
   },
   {
     opcode: operation.persist,
-    level: 1,
+    level: capabilities.basics,
     keys: oneKey,
     reply: 'short',
     work: constantWork,
@@ -148,7 +150,7 @@ export const keyOperations: readonly Operation[] = [
   },
   {
     opcode: operation.rename,
-    level: 2,
+    level: capabilities.newerCommands,
     keys: twoKeys,
     reply: 'short',
     work: renameOrCopyWork,
@@ -156,7 +158,7 @@ export const keyOperations: readonly Operation[] = [
   },
   {
     opcode: operation.copy,
-    level: 2,
+    level: capabilities.newerCommands,
     keys: twoKeys,
     reply: 'short',
     work: (args, keyspace) => valueCopyWork(args, keyspace) + renameOrCopyWork(args, keyspace),
@@ -164,7 +166,7 @@ export const keyOperations: readonly Operation[] = [
   },
   {
     opcode: operation.exists,
-    level: 1,
+    level: capabilities.basics,
     keys: allArgumentsKeys,
     reply: 'short',
     work: perArgumentWork,
@@ -173,16 +175,23 @@ export const keyOperations: readonly Operation[] = [
   },
   {
     opcode: operation.expiry,
-    level: 1,
+    level: capabilities.basics,
     keys: oneKey,
     reply: 'short',
     work: constantWork,
     run: expiry,
   },
-  { opcode: operation.type, level: 1, keys: oneKey, reply: 'short', work: constantWork, run: type },
+  {
+    opcode: operation.type,
+    level: capabilities.basics,
+    keys: oneKey,
+    reply: 'short',
+    work: constantWork,
+    run: type,
+  },
   {
     opcode: operation.versions,
-    level: 1,
+    level: capabilities.basics,
     keys: allArgumentsKeys,
     reply: 'short',
     work: perArgumentWork,

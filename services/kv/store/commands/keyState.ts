@@ -1,4 +1,5 @@
 /** Queries and watches a key's state, so that a process knows when to wake its blocked clients. */
+import { capabilities } from '../../../../actors/capabilities.js';
 import { latin1, latin1Bytes } from '../../protocol/latin1.js';
 import { type Reply, statusReply } from '../../protocol/reply.js';
 import { sequenceOf } from '../collections/collection.js';
@@ -33,7 +34,7 @@ function fieldsOf(item: StoredValue | undefined): readonly (number | bigint)[] {
 
 export const keyStateOperation: Operation = {
   opcode: keyStateOpcode,
-  level: 4,
+  level: capabilities.level4Commands,
   keys: oneKey,
   reply: 'short',
   work: constantWork,

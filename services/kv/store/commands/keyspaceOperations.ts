@@ -1,5 +1,7 @@
 /** Operations on the whole keyspace or on slot ranges. */
+
 import type { Steps } from '../../../../actors/applying/slicing.js';
+import { capabilities } from '../../../../actors/capabilities.js';
 import type { Shards } from '../../../sharding/shardable/shardRanges.js';
 import { ArrayBuilder } from '../../protocol/arrayBuilder.js';
 import { globFilter } from '../../protocol/globMatch.js';
@@ -203,7 +205,7 @@ const scanWork: Work = (args, keyspace) => Math.min(Number(args.integer(2) ?? 0)
 export const keyspaceOperations: readonly Operation[] = [
   {
     opcode: operation.clear,
-    level: 1,
+    level: capabilities.basics,
     keys: allSlotsScope,
     reply: 'short',
     work: oneLeafWork,
@@ -211,7 +213,7 @@ export const keyspaceOperations: readonly Operation[] = [
   },
   {
     opcode: operation.clearSlots,
-    level: 2,
+    level: capabilities.newerCommands,
     keys: rangeScopeAfter(0),
     reply: 'short',
     work: perLeafWork,
@@ -219,7 +221,7 @@ export const keyspaceOperations: readonly Operation[] = [
   },
   {
     opcode: operation.trackCreations,
-    level: 4,
+    level: capabilities.level4Commands,
     keys: anyGroupScope,
     reply: 'short',
     work: constantWork,
@@ -227,7 +229,7 @@ export const keyspaceOperations: readonly Operation[] = [
   },
   {
     opcode: operation.count,
-    level: 1,
+    level: capabilities.basics,
     keys: ownedSlotsScope,
     reply: 'short',
     work: constantWork,
@@ -235,7 +237,7 @@ export const keyspaceOperations: readonly Operation[] = [
   },
   {
     opcode: operation.scan,
-    level: 1,
+    level: capabilities.basics,
     keys: scanScope,
     reply: 'long',
     work: scanWork,
@@ -243,7 +245,7 @@ export const keyspaceOperations: readonly Operation[] = [
   },
   {
     opcode: operation.keys,
-    level: 1,
+    level: capabilities.basics,
     keys: rangeScopeAfter(1),
     reply: 'long',
     work: perKeyWork,
@@ -251,7 +253,7 @@ export const keyspaceOperations: readonly Operation[] = [
   },
   {
     opcode: operation.randomKey,
-    level: 1,
+    level: capabilities.basics,
     keys: rangeScopeAfter(1),
     reply: 'long',
     work: perLeafWork,
@@ -259,7 +261,7 @@ export const keyspaceOperations: readonly Operation[] = [
   },
   {
     opcode: operation.countSlots,
-    level: 1,
+    level: capabilities.basics,
     keys: rangeScopeAfter(0),
     reply: 'short',
     work: perLeafWork,
@@ -267,7 +269,7 @@ export const keyspaceOperations: readonly Operation[] = [
   },
   {
     opcode: operation.slotSizes,
-    level: 1,
+    level: capabilities.basics,
     keys: anyGroupScope,
     reply: 'short',
     work: perLeafWork,

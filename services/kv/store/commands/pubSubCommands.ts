@@ -1,5 +1,7 @@
 /** PUBLISH and PUBSUB, and the operation by which a process registers its subscriptions. */
+
 import type { Steps } from '../../../../actors/applying/slicing.js';
+import { capabilities } from '../../../../actors/capabilities.js';
 import { globFilter, globMatch } from '../../protocol/globMatch.js';
 import { latin1, latin1Bytes } from '../../protocol/latin1.js';
 import { array, bulk, errorReply, integer, type Reply } from '../../protocol/reply.js';
@@ -276,7 +278,7 @@ export const pubSubCommands: readonly StoreCommand[] = [
 export const pubSubOperations: readonly Operation[] = [
   {
     opcode: pubSubOpcode.register,
-    level: 4,
+    level: capabilities.pubSub,
     keys: noKeys,
     reply: 'short',
     work: constantWork,

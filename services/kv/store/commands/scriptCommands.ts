@@ -5,6 +5,7 @@
  * limit is rolled back, because Redis would have let it finish and its author does not expect a
  * partial run.
  */
+import { capabilities } from '../../../../actors/capabilities.js';
 import type { CompiledScript, ScriptInput } from '../../lua/engine.js';
 import { loadEngine } from '../../lua/loadEngine.js';
 import { notAnInteger, outOfMemoryError, ReplyError } from '../../protocol/errors.js';
@@ -279,7 +280,7 @@ export const scriptCommands: readonly StoreCommand[] = [
 export const scriptOperations: readonly Operation[] = [
   {
     opcode: scriptOpcode.source,
-    level: 4,
+    level: capabilities.scripts,
     keys: noKeys,
     reply: 'long',
     work: constantWork,

@@ -1,6 +1,7 @@
 /** The operations that `stringCommands.ts` encodes. */
 
 import type { Steps } from '../../../../actors/applying/slicing.js';
+import { capabilities } from '../../../../actors/capabilities.js';
 import { ArrayBuilder } from '../../protocol/arrayBuilder.js';
 import {
   notAFloat,
@@ -268,7 +269,7 @@ const getAllWork: Work = (args, keyspace) => valueCopyWork(args, keyspace) + arg
 export const stringOperations: readonly Operation[] = [
   {
     opcode: operation.set,
-    level: 1,
+    level: capabilities.basics,
     keys: oneKey,
     reply: setReplySize,
     work: constantWork,
@@ -276,7 +277,7 @@ export const stringOperations: readonly Operation[] = [
   },
   {
     opcode: operation.append,
-    level: 1,
+    level: capabilities.basics,
     keys: oneKey,
     reply: 'short',
     work: constantWork,
@@ -284,7 +285,7 @@ export const stringOperations: readonly Operation[] = [
   },
   {
     opcode: operation.increment,
-    level: 1,
+    level: capabilities.basics,
     keys: oneKey,
     reply: 'short',
     work: constantWork,
@@ -292,7 +293,7 @@ export const stringOperations: readonly Operation[] = [
   },
   {
     opcode: operation.setAll,
-    level: 1,
+    level: capabilities.basics,
     keys: keysAndValues,
     reply: 'short',
     work: perArgumentWork,
@@ -301,7 +302,7 @@ export const stringOperations: readonly Operation[] = [
   },
   {
     opcode: operation.getAndRemove,
-    level: 1,
+    level: capabilities.basics,
     keys: oneKey,
     reply: 'long',
     work: constantWork,
@@ -309,7 +310,7 @@ export const stringOperations: readonly Operation[] = [
   },
   {
     opcode: operation.setAllIfAbsent,
-    level: 2,
+    level: capabilities.newerCommands,
     keys: keysAndValues,
     reply: 'short',
     work: perArgumentWork,
@@ -318,7 +319,7 @@ export const stringOperations: readonly Operation[] = [
   },
   {
     opcode: operation.incrementDecimal,
-    level: 2,
+    level: capabilities.newerCommands,
     keys: oneKey,
     reply: 'short',
     work: constantWork,
@@ -326,7 +327,7 @@ export const stringOperations: readonly Operation[] = [
   },
   {
     opcode: operation.setRange,
-    level: 2,
+    level: capabilities.newerCommands,
     keys: oneKey,
     reply: 'short',
     work: valueCopyWork,
@@ -334,17 +335,24 @@ export const stringOperations: readonly Operation[] = [
   },
   {
     opcode: operation.getAndExpire,
-    level: 2,
+    level: capabilities.newerCommands,
     keys: oneKey,
     reply: 'long',
     work: constantWork,
     run: getAndExpire,
   },
   // GET counts as short: its reply shares the store's bytes, so it takes no extra memory.
-  { opcode: operation.get, level: 1, keys: oneKey, reply: 'short', work: constantWork, run: get },
+  {
+    opcode: operation.get,
+    level: capabilities.basics,
+    keys: oneKey,
+    reply: 'short',
+    work: constantWork,
+    run: get,
+  },
   {
     opcode: operation.length,
-    level: 1,
+    level: capabilities.basics,
     keys: oneKey,
     reply: 'short',
     work: constantWork,
@@ -352,7 +360,7 @@ export const stringOperations: readonly Operation[] = [
   },
   {
     opcode: operation.getAll,
-    level: 1,
+    level: capabilities.basics,
     keys: allArgumentsKeys,
     reply: 'long',
     work: getAllWork,
@@ -361,7 +369,7 @@ export const stringOperations: readonly Operation[] = [
   },
   {
     opcode: operation.getRange,
-    level: 1,
+    level: capabilities.basics,
     keys: oneKey,
     reply: 'long',
     work: valueCopyWork,

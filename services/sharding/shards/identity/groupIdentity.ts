@@ -28,8 +28,6 @@ import type { GroupIdentity, GroupRecovery } from './identityRecords.js';
 
 export type { GroupIdentity, GroupRecovery };
 
-export const identityLevel = 4;
-
 export interface SiteReport {
   readonly server: ServerId;
   readonly site: string;

@@ -1,0 +1,77 @@
+/**
+ * The table of capabilities: everything that only some releases support, with the feature level
+ * that added it.
+ *
+ * A server announces its feature level in the handshake. A capability that changes the log stays
+ * off until every server of the group has its level, so that all replicas apply the same rules
+ * during a rolling upgrade. Code names the capability that it needs, and never compares a level
+ * with a number. Levels are stored and sent, so a released row never changes.
+ * `docs/compatibility.md` describes what users see at each level.
+ */
+import { membershipFeatureLevel } from '../machines/membershipChange.js';
+
+/** The feature level that added each capability. */
+export const capabilities = {
+  /** The Raft protocol, and the string and key commands of the first release. */
+  basics: 1,
+
+  /** Entries and requests of kind `newerCommand`: EXEC, more string commands, and groups. */
+  newerCommands: 2,
+  /** A replicated instance whose step throws is retained as failed. */
+  failedInstances: 2,
+
+  /** Changes of members by joint consensus. */
+  membershipChanges: membershipFeatureLevel,
+
+  /** Entries and requests of kind `level4Command`. */
+  level4Commands: 4,
+  /** An unknown opcode in the log stops the server instead of yielding an error reply. */
+  strictOpcodes: 4,
+  /** The store records key creations, for WATCH of a missing key. */
+  creationTracking: 4,
+  /** Hashes, lists, sets, sorted sets and streams. */
+  collections: 4,
+  /** Lua scripts. */
+  scripts: 4,
+  /** PUBLISH and SUBSCRIBE. */
+  pubSub: 4,
+  /** Several small writes share one log entry. */
+  writeBatches: 4,
+  /** A group has an id, and the plan can be rebalanced, cancelled and limited. */
+  groupIdentity: 4,
+  /** Requests that read a backup, or pause a group for one. */
+  backups: 4,
+  /** A replicated instance is a system of actors, with input, event ids and retried activities. */
+  actorSystems: 4,
+
+  /** The time and memory of one log entry are bounded. */
+  boundedEntries: 5,
+} as const;
+
+export type Capability = keyof typeof capabilities;
+
+/** The feature level of this release. */
+export const ownFeatureLevel: number = Object.values(capabilities).reduce<number>(
+  (highest, level) => Math.max(highest, level),
+  0,
+);
+
+/** Whether a feature level includes a capability. An unknown level includes none. */
+export function supports(featureLevel: number | undefined, capability: Capability): boolean {
+  return featureLevel !== undefined && featureLevel >= capabilities[capability];
+}
+
+/** The capability that each kind of entry or request needs, if not every release has it. */
+const capabilityByKind: ReadonlyMap<string, Capability> = new Map([
+  ['newerCommand', 'newerCommands'],
+  ['level4Command', 'level4Commands'],
+  ['members', 'membershipChanges'],
+  ['changeMembers', 'membershipChanges'],
+  ['backup', 'backups'],
+  ['pause', 'backups'],
+]);
+
+/** Returns the feature level that a server needs to read a kind of log entry or request. */
+export function featureLevelOfKind(kind: string): number {
+  return kind === 'command' ? 1 : capabilities[capabilityByKind.get(kind) ?? 'basics'];
+}
