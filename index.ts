@@ -1,7 +1,12 @@
 /** raftchart: Raft as statecharts. Everything in this entry point runs in Node and in browsers. */
 
 export { fromReducer, type Reducer } from './actors/applying/fromReducer.js';
-export type { LeaveOffice, Office } from './actors/applying/leaderContext.js';
+export type {
+  LeaderCleanup,
+  LeaderContext,
+  LeaveOffice,
+  Office,
+} from './actors/applying/leaderContext.js';
 export {
   type AppliedEntry,
   CannotApply,

@@ -30,6 +30,7 @@ export {
 } from '../services/replicated/recipes/forwardShardPlan.js';
 export {
   election,
+  type Leadership,
   lead,
   leaderOf,
   type Office,

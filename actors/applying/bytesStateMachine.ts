@@ -1,5 +1,5 @@
 /** Adapts a typed state machine to the byte-level interface that the server uses. */
-import type { Office } from './leaderContext.js';
+import type { LeaderContext } from './leaderContext.js';
 import type { Slicing } from './slicing.js';
 import type { Codec, MakeStateMachine, StateMachine } from './stateMachine.js';
 
@@ -42,7 +42,10 @@ export function toBytesStateMachine<C, R, Q, A>(
   };
 }
 
-function toTypedContext<C>(leaderContext: Office<Uint8Array>, codec: Codec): Office<C> {
+function toTypedContext<C>(
+  leaderContext: LeaderContext<Uint8Array>,
+  codec: Codec,
+): LeaderContext<C> {
   return {
     ...leaderContext,
     propose: (command, onSettled) => leaderContext.propose(codec.encode(command), onSettled),

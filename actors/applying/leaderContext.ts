@@ -2,7 +2,7 @@
 import type { Clock } from '../time/clock.js';
 
 /** Leader context: passed to `StateMachine.lead`, and valid while the server is the leader. */
-export interface Office<C> {
+export interface LeaderContext<C> {
   readonly term: number;
   /** The server's clock. */
   readonly clock: Clock;
@@ -17,4 +17,10 @@ export interface Office<C> {
 }
 
 /** The leader context's cleanup function, called when the server loses leadership or stops. */
-export type LeaveOffice = () => void;
+export type LeaderCleanup = () => void;
+
+/** @deprecated Use {@link LeaderContext}. */
+export interface Office<C> extends LeaderContext<C> {}
+
+/** @deprecated Use {@link LeaderCleanup}. */
+export type LeaveOffice = LeaderCleanup;

@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import { ActorHarness, stateMachineOf } from '../../properties/testSupport/actorHarness.js';
 import { appended } from '../../properties/testSupport/script.js';
-import type { Office } from './leaderContext.js';
+import type { LeaderContext } from './leaderContext.js';
 import { CannotApply } from './stateMachine.js';
 
 /** Returns a server whose state machine records its `lead` and cleanup calls. */
 function stage() {
-  const contexts: Office<Uint8Array>[] = [];
+  const contexts: LeaderContext<Uint8Array>[] = [];
   const endedTerms: number[] = [];
   const applied: number[] = [];
   const stateMachine = stateMachineOf({
@@ -16,12 +16,12 @@ function stage() {
       return () => endedTerms.push(context.term);
     },
   });
-  return { s1: new ActorHarness({ stateMachine }), offices: contexts, left: endedTerms, applied };
+  return { s1: new ActorHarness({ stateMachine }), contexts, left: endedTerms, applied };
 }
 
 describe('the leader context', () => {
   it('starts once an entry of the leader’s term is applied', () => {
-    const { s1, offices: contexts } = stage();
+    const { s1, contexts } = stage();
     s1.asLeader();
     expect(contexts).toEqual([]);
     const { term } = s1.status;
@@ -34,7 +34,7 @@ describe('the leader context', () => {
   });
 
   it('proposes commands, and reports when they are applied', () => {
-    const { s1, offices: contexts, applied } = stage();
+    const { s1, contexts, applied } = stage();
     s1.asServing();
     const results: boolean[] = [];
     contexts[0]!.propose(Uint8Array.of(7), (isApplied) => results.push(isApplied));
@@ -45,7 +45,7 @@ describe('the leader context', () => {
   });
 
   it('proposes a newer command as a newerCommand entry', () => {
-    const contexts: Office<Uint8Array>[] = [];
+    const contexts: LeaderContext<Uint8Array>[] = [];
     const stateMachine = stateMachineOf({
       isNewer: ([code]) => code === 8,
       lead(context) {
@@ -62,7 +62,7 @@ describe('the leader context', () => {
   });
 
   it('ends with leadership, and then reports proposals as not applied', () => {
-    const { s1, offices: contexts, left: endedTerms } = stage();
+    const { s1, contexts, left: endedTerms } = stage();
     s1.asServing();
     const { term } = s1.status;
     const results: boolean[] = [];
@@ -90,7 +90,7 @@ describe('the leader context', () => {
   });
 
   it('starts again in the next term that the server wins', () => {
-    const { s1, offices: contexts, left: endedTerms } = stage();
+    const { s1, contexts, left: endedTerms } = stage();
     s1.asServing();
     const { term } = s1.status;
     s1.clock.advance(2_000); // no follower responds

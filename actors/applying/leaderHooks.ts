@@ -3,7 +3,7 @@ import { type ProposedEntry, proposal } from '../../machines/entry.js';
 import type { SettleCallback } from '../outcome.js';
 import type { Clock } from '../time/clock.js';
 import type { BytesStateMachine } from './bytesStateMachine.js';
-import type { LeaveOffice } from './leaderContext.js';
+import type { LeaderCleanup } from './leaderContext.js';
 import { commandKindOf } from './stateMachine.js';
 
 export interface LeaderHooksOptions {
@@ -16,7 +16,7 @@ export interface LeaderHooksOptions {
 
 export class LeaderHooks {
   readonly #options: LeaderHooksOptions;
-  #cleanup: LeaveOffice | undefined;
+  #cleanup: LeaderCleanup | undefined;
   #isLeading = false;
 
   constructor(options: LeaderHooksOptions) {

@@ -2,7 +2,7 @@
 import type { ServerId } from '../../machines/entry.js';
 import type { FailedInstance, Failures } from '../failedActors.js';
 import { RaftError, type RaftErrorCode } from '../raftError.js';
-import type { LeaveOffice, Office } from './leaderContext.js';
+import type { LeaderCleanup, LeaderContext } from './leaderContext.js';
 
 /** The entry being applied, as the state machine sees it. It is identical on every server. */
 export interface AppliedEntry {
@@ -73,7 +73,7 @@ export interface StateMachine<C, R, Q = never, A = never> {
   recovered?(id: string, entry: AppliedEntry): void;
   /**
    * Called when this server is elected. May return a command to append before any client's command.
-   * `level` is the lowest feature level in the cluster; see {@link Office}.
+   * `level` is the lowest feature level in the cluster; see {@link LeaderContext}.
    */
   elected?(level: number): C | undefined;
   /** Returns the failed instances that need an operator's attention, for `status()`. */
@@ -89,7 +89,7 @@ export interface StateMachine<C, R, Q = never, A = never> {
    * earlier terms. Returns a cleanup function, which is called once when the server loses
    * leadership or stops.
    */
-  lead?(office: Office<C>): LeaveOffice;
+  lead?(leaderContext: LeaderContext<C>): LeaderCleanup;
 }
 
 /** Returns the entry kind for a command. Releases that would misapply it reject that kind. */

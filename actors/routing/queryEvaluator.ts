@@ -31,7 +31,7 @@ export type Respond = (response: ForwardAnswer) => void;
 export interface ConfirmedQuery {
   readonly payload: { readonly bytes: Uint8Array };
   readonly done: Respond;
-  readonly whenRoom: Backpressure;
+  readonly whenWritable: Backpressure;
   /** The time by which this server must have applied the query's read index, in monotonic ms. */
   readonly deadlineMs: number;
 }
@@ -66,11 +66,11 @@ export class QueryEvaluator {
   }
 
   /** Evaluates a query once `index` has been applied locally. */
-  evaluateAt(index: number, { payload, done, whenRoom, deadlineMs }: ConfirmedQuery): void {
+  evaluateAt(index: number, { payload, done, whenWritable, deadlineMs }: ConfirmedQuery): void {
     const { actor, clock } = this.#options;
-    if (actor.lastApplied >= index) return this.#evaluate(payload.bytes, whenRoom, done);
+    if (actor.lastApplied >= index) return this.#evaluate(payload.bytes, whenWritable, done);
     whenAppliedLocally(index, { actor, clock, deadlineMs }, (rejection) => {
-      if (rejection === undefined) this.#evaluate(payload.bytes, whenRoom, done);
+      if (rejection === undefined) this.#evaluate(payload.bytes, whenWritable, done);
       else done({ type: 'notDone', reason: rejection });
     });
   }
@@ -88,15 +88,15 @@ export class QueryEvaluator {
   }
 
   /** Evaluates a query once the event loop has time for it and the client can accept a response. */
-  #evaluate(query: Uint8Array, whenRoom: Backpressure, respond: Respond): void {
+  #evaluate(query: Uint8Array, whenWritable: Backpressure, respond: Respond): void {
     this.#timeSlicer.run(() => {
       let resultByteCount = 0;
-      whenRoom(() => {
+      whenWritable(() => {
         const response = this.#runQuery(query);
         if (!('type' in response)) {
           // Wait for any other slow read to end, and then check for backpressure again.
           if (this.#stepRunner.isBusy)
-            this.#stepRunner.whenIdle(() => this.#evaluate(query, whenRoom, respond));
+            this.#stepRunner.whenIdle(() => this.#evaluate(query, whenWritable, respond));
           else this.computeInSlices(response, this.#options.actor.lastApplied, respond);
           return;
         }
@@ -123,7 +123,9 @@ export class QueryEvaluator {
 
 /** Returns a request's backpressure hook, or else a hook that calls back immediately. */
 export function backpressureOf(request: Forwarded): Backpressure {
-  return request.whenRoom === undefined ? (run) => run() : (run) => request.whenRoom!(run);
+  // The deprecated name comes first: a wrapper that overrides it may inherit `whenWritable`.
+  if (request.whenRoom !== undefined) return (run) => request.whenRoom!(run);
+  return request.whenWritable === undefined ? (run) => run() : (run) => request.whenWritable!(run);
 }
 
 /** Returns a copy of the query with a size limit for the result that the leader sends back. */

@@ -39,7 +39,7 @@ interface RoutedRequest {
   readonly id: number;
   readonly payload: ForwardRequest;
   readonly done: (response: ForwardAnswer) => void;
-  readonly whenRoom: Backpressure;
+  readonly whenWritable: Backpressure;
   readonly deadlineMs: number;
   lastRejection?: string;
 }
@@ -101,15 +101,21 @@ export class Router {
   }
 
   /**
-   * Routes a request and calls `done` once. `whenRoom` is a backpressure hook that signals when the
-   * client can accept a response. No deadline applies while a query waits for that signal.
+   * Routes a request and calls `done` once. `whenWritable` is a backpressure hook that signals when
+   * the client can accept a response. No deadline applies while a query waits for that signal.
    */
-  request(payload: ForwardRequest, done: Respond, whenRoom = noBackpressure): void {
+  request(payload: ForwardRequest, done: Respond, whenWritable = noBackpressure): void {
     if (needsNoLeader(payload)) return this.#localHandler.handle(payload, done);
     if (this.#isStopped) return done({ type: 'notDone', reason: 'the server stopped' });
     const deadlineMs = this.#options.clock.monotonicMs() + this.#timeoutMs;
     const timedDone = this.timer.time(payload.kind === 'query' ? 'read' : 'write', done);
-    this.#queue.push({ id: ++this.#lastRequestId, payload, done: timedDone, whenRoom, deadlineMs });
+    this.#queue.push({
+      id: ++this.#lastRequestId,
+      payload,
+      done: timedDone,
+      whenWritable,
+      deadlineMs,
+    });
     this.#cancelExpiryCheck ??= this.#options.clock.schedule(this.#timeoutMs, () =>
       this.#failExpired(),
     );

@@ -153,6 +153,8 @@ export interface Forwarded extends ForwardRequest {
    * results do not pile up for a client that does not read. If this method is absent, a response
    * may be sent at any time.
    */
+  whenWritable?(run: () => void): void;
+  /** @deprecated Use `whenWritable`. If a request has both methods, the server calls this one. */
   whenRoom?(run: () => void): void;
 }
 

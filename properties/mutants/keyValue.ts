@@ -106,9 +106,9 @@ const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text' | 
     breaks: [serializabilityLaw, orderLaw],
     text: replaceIn(
       'services/kv/routing/slotRouter.ts',
-      "if (kind === 'query') access(group).query(message, done, whenRoom);",
+      "if (kind === 'query') access(group).query(message, done, whenWritable);",
       "if (kind === 'query' && access(group).peek) done(access(group).peek(message)); " +
-        "else if (kind === 'query') access(group).query(message, done, whenRoom);",
+        "else if (kind === 'query') access(group).query(message, done, whenWritable);",
     ),
   },
   'write-overtakes-read': {

@@ -79,7 +79,7 @@ const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text' | 
     unitTest: exhaustiveTest,
     text: replaceIn(
       moverFile,
-      'office.term * attemptsPerTerm + this.#attemptCount',
+      'leaderContext.term * attemptsPerTerm + this.#attemptCount',
       'this.#attemptCount',
     ),
   },

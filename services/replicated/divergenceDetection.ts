@@ -3,21 +3,25 @@
  * server whose own digest differs stops.
  */
 
-import type { Office } from '../../actors/applying/leaderContext.js';
+import type { LeaderContext } from '../../actors/applying/leaderContext.js';
 import { CannotApply } from '../../actors/applying/stateMachine.js';
 import type { Cancel } from '../../actors/time/clock.js';
 import type { SystemCommand } from './activities/systemCommand.js';
 import { formatDigest, type StateDigest } from './state/instance.js';
 
 export class DigestProposer {
-  readonly #leaderContext: Office<SystemCommand>;
+  readonly #leaderContext: LeaderContext<SystemCommand>;
   readonly #digests: RecentDigests;
   readonly #intervalMs: number;
   #cancelTimer: Cancel | undefined;
   /** The last digest proposed. An unchanged digest is not proposed again. */
   #lastProposedDigest: string | undefined;
 
-  constructor(leaderContext: Office<SystemCommand>, digests: RecentDigests, intervalMs: number) {
+  constructor(
+    leaderContext: LeaderContext<SystemCommand>,
+    digests: RecentDigests,
+    intervalMs: number,
+  ) {
     this.#leaderContext = leaderContext;
     this.#digests = digests;
     this.#intervalMs = intervalMs;

@@ -7,7 +7,7 @@
  * activities. A final instance is retained for `finalKeptMs`, so that readers and watchers see how
  * it ended, and rejects events meanwhile. After that it is removed, and its key can be used again.
  */
-import type { LeaveOffice, Office } from '../../actors/applying/leaderContext.js';
+import type { LeaderCleanup, LeaderContext } from '../../actors/applying/leaderContext.js';
 import {
   type AppliedEntry,
   CannotApply,
@@ -83,7 +83,7 @@ export interface InstancesOptions extends InstanceStepsOptions {
 }
 
 interface LeaderTasks {
-  readonly leaderContext: Office<SystemCommand>;
+  readonly leaderContext: LeaderContext<SystemCommand>;
   readonly runner: ActivityRunner;
   readonly outboxSender: OutboxSender;
   readonly checks: DigestProposer;
@@ -221,7 +221,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
     return rulesUpgradeCommand(this.#steps.store, level);
   }
 
-  lead(leaderContext: Office<InstanceCommand | SystemCommand>): LeaveOffice {
+  lead(leaderContext: LeaderContext<InstanceCommand | SystemCommand>): LeaderCleanup {
     const { releases, compareEveryMs, doWork } = this.#options;
     const { version } = releases.newest;
     const getStore = () => this.#steps.store;
@@ -430,7 +430,7 @@ function withoutEvents(update: InstanceUpdate): InstanceUpdate {
 
 /** Runs a machine's plain function actions on the leader, at most once, after a step is applied. */
 function runLeaderActions(
-  leaderContext: Office<SystemCommand>,
+  leaderContext: LeaderContext<SystemCommand>,
   address: string,
   actions: readonly LeaderAction[],
   onError: ActionErrorListener,

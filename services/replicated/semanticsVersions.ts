@@ -15,7 +15,7 @@
  * version. A server of the first release therefore stops with RAFT_VERSION and asks for newer code.
  */
 
-import type { Office } from '../../actors/applying/leaderContext.js';
+import type { LeaderContext } from '../../actors/applying/leaderContext.js';
 import { capabilities } from '../../actors/capabilities.js';
 import type { SystemCommand } from './activities/systemCommand.js';
 import type { InstanceStore } from './state/instanceStore.js';
@@ -71,7 +71,7 @@ export function rulesUpgradeCommand(
  * or restart with newer code. Returns a function that stops the polling.
  */
 export function adoptNewestRules(
-  leaderContext: Office<SystemCommand>,
+  leaderContext: LeaderContext<SystemCommand>,
   getInstanceStore: () => InstanceStore,
 ): () => void {
   const { first, max } = featureLevelPollMs;

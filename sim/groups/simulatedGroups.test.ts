@@ -1,6 +1,6 @@
 /** Tests the multi-group simulation with a state machine that sends commands to another group. */
 import { describe, expect, it } from 'vitest';
-import type { Office } from '../../actors/applying/leaderContext.js';
+import type { LeaderContext } from '../../actors/applying/leaderContext.js';
 import { jsonCodec, type StateMachine } from '../../actors/applying/stateMachine.js';
 import type { Directions } from './groupClients.js';
 import { benignGroups, type GroupsSchedule } from './groupsSchedule.js';
@@ -18,10 +18,10 @@ function sums({ group, execute }: GroupServer): StateMachine<number, number, unk
     restore: (chunks) => {
       sum = jsonCodec.decode(Uint8Array.from([...chunks].flatMap((chunk) => [...chunk]))) as number;
     },
-    lead(office: Office<number>) {
-      const scheduleNext = () => void office.clock.schedule(everyMs, add);
+    lead(leaderContext: LeaderContext<number>) {
+      const scheduleNext = () => void leaderContext.clock.schedule(everyMs, add);
       const add = () =>
-        void execute('east', 1).then(() => office.propose(1, scheduleNext), scheduleNext);
+        void execute('east', 1).then(() => leaderContext.propose(1, scheduleNext), scheduleNext);
       if (group === 'west') add();
       return () => {};
     },

@@ -73,7 +73,7 @@ const emptyState: State = { currentTerm: 0, votedFor: undefined, entries: [] };
  */
 class CrashTest {
   readonly #segmentRecordsMax: readonly number[];
-  readonly counts = { opened: 0, torn: 0, durable: 0, inPlace: 0, dropped: 0, begunAnew: 0 };
+  readonly counts = { opened: 0, torn: 0, durable: 0, inPlace: 0, dropped: 0, restarted: 0 };
   #pendingOperations: (() => void)[] = [];
   readonly #disk = new SectorDisk((_kind, _file, run) => this.#pendingOperations.push(run));
   #store: LogStore | undefined;
@@ -183,7 +183,7 @@ class CrashTest {
       this.#commitIndex = covered.length;
       this.#states.push({ ...next, entries: before.entries }, { ...next, entries: covered });
       this.#write(store, { ...next, isVote: true, base, entries: [] });
-      this.counts.begunAnew++;
+      this.counts.restarted++;
     });
   }
 
@@ -307,7 +307,7 @@ describe('a store that crashes repeatedly', () => {
     ];
   for (const [variant, segmentRecordsMax, runs] of variants)
     it(`neither loses durable writes nor invents data: ${variant}`, () => {
-      const totals = { opened: 0, torn: 0, durable: 0, inPlace: 0, dropped: 0, begunAnew: 0 };
+      const totals = { opened: 0, torn: 0, durable: 0, inPlace: 0, dropped: 0, restarted: 0 };
       fc.assert(
         fc.property(commands, (sequence) => {
           const crashTest = new CrashTest(segmentRecordsMax);
@@ -324,6 +324,6 @@ describe('a store that crashes repeatedly', () => {
       expect(totals.durable).toBeGreaterThan(runs / 2);
       expect(totals.inPlace).toBeGreaterThan(runs / 3);
       expect(totals.dropped).toBeGreaterThan(runs / 6);
-      expect(totals.begunAnew).toBeGreaterThan(runs / 12);
+      expect(totals.restarted).toBeGreaterThan(runs / 12);
     });
 });

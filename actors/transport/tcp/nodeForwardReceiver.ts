@@ -75,6 +75,11 @@ export class TcpForwardReceiver implements ConnectionHandler {
   }
 
   /** Calls `run` once the send buffer has capacity. Drops `run` if the connection ends first. */
+  /** The deprecated name of `whenWritable`, which wrappers of this transport may call. */
+  whenRoom(run: () => void): void {
+    this.whenWritable(run);
+  }
+
   whenWritable(run: () => void): void {
     if (this.#connection.isEnded) return;
     if (this.#hasCapacity && this.#capacityCallbacks.length === 0) run();
@@ -191,7 +196,7 @@ class TcpForwardedRequest implements Forwarded {
     this.#source?.onDisconnect(this, run);
   }
 
-  whenRoom(run: () => void): void {
+  whenWritable(run: () => void): void {
     this.#source?.whenWritable(run);
   }
 }

@@ -3,7 +3,7 @@
  * The model checker can therefore reuse the result for all states with the same inputs.
  */
 
-import type { Office } from '../../../actors/applying/leaderContext.js';
+import type { LeaderContext } from '../../../actors/applying/leaderContext.js';
 import type { StateMachine } from '../../../actors/applying/stateMachine.js';
 import { SyncPromise } from '../../../sim/groups/syncPromise.js';
 import { ValueInterner } from './valueInterner.fixture.js';
@@ -192,7 +192,7 @@ class LeaderReplay {
     for (let run = this.#deferred.shift(); run !== undefined; run = this.#deferred.shift()) run();
   }
 
-  #leaderContext(term: number): Office<unknown> {
+  #leaderContext(term: number): LeaderContext<unknown> {
     return {
       term,
       clock: {

@@ -212,8 +212,8 @@ export class KvGroupServer implements HostedGroup, ReconciledGroup, IdentifiedGr
     this.#submit(requestKindOf(bytes), bytes, done);
   }
 
-  query(bytes: Uint8Array, done: OnOutcome, whenRoom?: Backpressure): void {
-    this.#submit('query', bytes, done, whenRoom);
+  query(bytes: Uint8Array, done: OnOutcome, whenWritable?: Backpressure): void {
+    this.#submit('query', bytes, done, whenWritable);
   }
 
   /** Runs a long-polling query on this server's state. */
@@ -323,19 +323,19 @@ export class KvGroupServer implements HostedGroup, ReconciledGroup, IdentifiedGr
     kind: ForwardRequest['kind'],
     bytes: Uint8Array,
     done: OnOutcome,
-    whenRoom?: Backpressure,
+    whenWritable?: Backpressure,
   ): void {
-    this.#request(kind, bytes, (response) => done(toPortOutcome(response)), whenRoom);
+    this.#request(kind, bytes, (response) => done(toPortOutcome(response)), whenWritable);
   }
 
   #request(
     kind: ForwardRequest['kind'],
     bytes: Uint8Array,
     done: (response: ForwardAnswer) => void,
-    whenRoom?: Backpressure,
+    whenWritable?: Backpressure,
   ): void {
     const request = { kind, sessionId: 0, sequence: 0, firstUnacknowledged: 0, bytes };
-    this.#router.request(request, done, whenRoom);
+    this.#router.request(request, done, whenWritable);
   }
 }
 

@@ -51,8 +51,8 @@ export function processPort(options: ProcessPortOptions): CommandPort {
 function redirectingIfLost(group: GroupAccess, isLost: () => boolean): GroupAccess {
   return {
     execute: (command, done) => group.execute(command, done),
-    query: (query, done, whenRoom = (run) => run()) =>
-      whenRoom(() => {
+    query: (query, done, whenWritable = (run) => run()) =>
+      whenWritable(() => {
         const slots = isLost() ? slotsOf(query) : 'all';
         if (slots === 'all' || slots.length === 0) group.query(query, done);
         else done(outcomeWithReply(encodeRedirect('moved', slots[0]!, '')));

@@ -94,8 +94,8 @@ export class RemoteGroup implements Pick<CommandPort, 'execute' | 'query'>, Requ
     this.#enqueue(requestKindOf(bytes), bytes, done, needsSession);
   }
 
-  query(bytes: Uint8Array, done: OnOutcome, whenRoom = (run: () => void) => run()): void {
-    whenRoom(() => this.#enqueue('query', bytes, done));
+  query(bytes: Uint8Array, done: OnOutcome, whenWritable = (run: () => void) => run()): void {
+    whenWritable(() => this.#enqueue('query', bytes, done));
   }
 
   /** Sends a long-polling query. Use a separate `RemoteGroup` for these: they delay all retries. */

@@ -17,11 +17,11 @@ export interface CommandPort {
    */
   executeOnce?(command: Uint8Array, done: OnOutcome): void;
   /**
-   * Performs a linearizable read, which sees every write acknowledged before this call. `whenRoom`
-   * provides backpressure. The port passes a callback to `whenRoom`, and does not compute a long
-   * result until that callback is run.
+   * Performs a linearizable read, which sees every write acknowledged before this call.
+   * `whenWritable` provides backpressure. The port passes a callback to `whenWritable`, and does
+   * not compute a long result until that callback is run.
    */
-  query(query: Uint8Array, done: OnOutcome, whenRoom?: (run: () => void) => void): void;
+  query(query: Uint8Array, done: OnOutcome, whenWritable?: (run: () => void) => void): void;
   /**
    * Evaluates a query on this process's state, which may be stale. Returns undefined unless all of
    * the query's keys belong to a single group that this process hosts.

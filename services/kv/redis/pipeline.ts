@@ -80,7 +80,7 @@ export class Pipeline {
             this.#onError(error);
           }
         },
-        (produceReply) => this.produceWhenRoom(request, produceReply),
+        (produceReply) => this.produceWhenWritable(request, produceReply),
       ),
     accept: (request, outcome) => this.#settle(request, outcome),
     onHeldBytes: (change) => {
@@ -349,7 +349,7 @@ export class Pipeline {
     return request === this.#head || this.#byteCount < this.#bytesMax;
   }
 
-  produceWhenRoom(request: PendingRequest, produceReply: () => void): void {
+  produceWhenWritable(request: PendingRequest, produceReply: () => void): void {
     if (this.#hasCapacityFor(request)) return produceReply();
     request.produceReply = produceReply;
     this.#deferredCount++;

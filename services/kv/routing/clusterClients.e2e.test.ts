@@ -31,9 +31,13 @@ async function start(
     const port = groups.process(hostedNames, `s${index + 1}`);
     for (const kind of ['execute', 'query'] as const) {
       const submit: CommandPort['query'] = port[kind].bind(port);
-      port[kind] = (bytes: Uint8Array, done: OnOutcome, whenRoom?: (run: () => void) => void) => {
+      port[kind] = (
+        bytes: Uint8Array,
+        done: OnOutcome,
+        whenWritable?: (run: () => void) => void,
+      ) => {
         requests.push(bytes);
-        submit(bytes, done, whenRoom);
+        submit(bytes, done, whenWritable);
       };
     }
     const server = redisServer({ port, tcpPort: 0, isForClusters });

@@ -29,8 +29,8 @@ function withAutoAdvance(port: CommandPort, { clock }: MovingGroups): CommandPor
       port.execute(command, done);
       advanceSoon();
     },
-    query(query, done, whenRoom) {
-      port.query(query, done, whenRoom);
+    query(query, done, whenWritable) {
+      port.query(query, done, whenWritable);
       advanceSoon();
     },
     status: () => port.status(),

@@ -144,20 +144,20 @@ export class GroupsPort implements CommandPort {
     this.#sessionRouter.route({ kind: 'execute', message: command, shards, done });
   }
 
-  query(query: Uint8Array, done: OnOutcome, whenRoom?: (run: () => void) => void): void {
-    if (!this.#singleGroupPath.isActive) return this.routeQuery(query, done, whenRoom);
+  query(query: Uint8Array, done: OnOutcome, whenWritable?: (run: () => void) => void): void {
+    if (!this.#singleGroupPath.isActive) return this.routeQuery(query, done, whenWritable);
     const onOutcome = (outcome: PortOutcome) => {
-      if (isRedirect(outcome)) this.routeQuery(query, done, whenRoom);
+      if (isRedirect(outcome)) this.routeQuery(query, done, whenWritable);
       else if (!isClusterWideResult(query, outcome)) done(outcome);
       else {
         this.#singleGroupPath.checkCoverage(query, outcome, (coverage) => {
           if (coverage === 'all') done(outcome);
-          else if (coverage === 'part') this.routeQuery(query, done, whenRoom);
+          else if (coverage === 'part') this.routeQuery(query, done, whenWritable);
           else done(unconfirmedRead);
         });
       }
     };
-    this.#options.hosted[0]!.port.query(query, onOutcome, whenRoom);
+    this.#options.hosted[0]!.port.query(query, onOutcome, whenWritable);
   }
 
   peek(query: Uint8Array): Uint8Array | undefined {
@@ -203,14 +203,18 @@ export class GroupsPort implements CommandPort {
     this.#routing.run((routing, onOutcome) => routing.execute(command, onOutcome), done);
   }
 
-  routeQuery(query: Uint8Array, done: OnOutcome, whenRoom?: (run: () => void) => void): void {
+  routeQuery(query: Uint8Array, done: OnOutcome, whenWritable?: (run: () => void) => void): void {
     const shards = query[0] === operation.get ? slotsOf(query) : 'all';
-    if (shards === 'all' || shards.length === 0) this.#superviseQuery(query, done, whenRoom);
-    else this.#getRouter.route({ kind: 'query', message: query, shards, done, whenRoom });
+    if (shards === 'all' || shards.length === 0) this.#superviseQuery(query, done, whenWritable);
+    else this.#getRouter.route({ kind: 'query', message: query, shards, done, whenWritable });
   }
 
-  #superviseQuery(query: Uint8Array, done: OnOutcome, whenRoom?: (run: () => void) => void): void {
-    this.#routing.run((routing, onOutcome) => routing.query(query, onOutcome, whenRoom), done);
+  #superviseQuery(
+    query: Uint8Array,
+    done: OnOutcome,
+    whenWritable?: (run: () => void) => void,
+  ): void {
+    this.#routing.run((routing, onOutcome) => routing.query(query, onOutcome, whenWritable), done);
   }
 
   /**

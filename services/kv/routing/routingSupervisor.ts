@@ -105,7 +105,7 @@ export class RoutingSupervisor<T> {
     const guardedAccess = new WeakMap<GroupAccess, GroupAccess>();
     const guardAccess = (group: GroupAccess): GroupAccess => ({
       execute: (command, done) => group.execute(command, guard(done)),
-      query: (query, done, whenRoom) => group.query(query, guard(done), whenRoom),
+      query: (query, done, whenWritable) => group.query(query, guard(done), whenWritable),
       ...(group.peek && { peek: group.peek.bind(group) }),
       ...(group.flush && { flush: group.flush.bind(group) }),
     });

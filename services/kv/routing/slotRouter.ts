@@ -31,8 +31,8 @@ export interface SlotRouterOptions
 export function slotRouter({ access, execute, ...options }: SlotRouterOptions): SlotRouter {
   return new ShardRouter({
     ...options,
-    send(group, { kind, message, whenRoom }, done) {
-      if (kind === 'query') access(group).query(message, done, whenRoom);
+    send(group, { kind, message, whenWritable }, done) {
+      if (kind === 'query') access(group).query(message, done, whenWritable);
       else if (execute === undefined) access(group).execute(message, done);
       else execute(group, message, done);
     },

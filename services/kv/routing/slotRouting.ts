@@ -89,12 +89,12 @@ export class SlotRouting {
     else this.#router.execute(command, slots, done);
   }
 
-  query(query: Uint8Array, done: OnOutcome, whenRoom = runImmediately): void {
+  query(query: Uint8Array, done: OnOutcome, whenWritable = runImmediately): void {
     const run = this.#keyspaceHandlerFor(query);
-    if (run !== undefined) return whenRoom(() => run(done));
+    if (run !== undefined) return whenWritable(() => run(done));
     const slots = slotsOf(query);
     if (slots === 'all' || slots.length === 0) this.#runOnAnyGroup('query', query, done);
-    else this.#router.route({ kind: 'query', message: query, shards: slots, done, whenRoom });
+    else this.#router.route({ kind: 'query', message: query, shards: slots, done, whenWritable });
   }
 
   /** Returns the handler of a command on the whole keyspace, or undefined for other commands. */
@@ -123,18 +123,18 @@ export class SlotRouting {
   }
 
   #runAcrossGroups(request: ShardRequest<Uint8Array, PortOutcome>, tableVersion: number): void {
-    const { message, shards, done, whenRoom = runImmediately } = request;
+    const { message, shards, done, whenWritable = runImmediately } = request;
     const limitError = crossGroupLimitError(message);
     if (limitError !== undefined) return done(outcomeWithReply(limitError));
     if (!onlyReads(message)) {
       const run = (command: Uint8Array) => this.#writes.run(command, done);
-      return whenRoom(() => this.#scripts.withSources(message, run, done));
+      return whenWritable(() => this.#scripts.withSources(message, run, done));
     }
     const onRead: OnOutcome = (outcome) => {
       const hasMoved = this.#options.routingTable.hasChangedSince(tableVersion, shards);
       done(hasMoved && outcome.type === 'done' ? { ...outcome, wasRedirected: true } : outcome);
     };
-    whenRoom(() => this.#reads.run(message, onRead));
+    whenWritable(() => this.#reads.run(message, onRead));
   }
 
   /** Finds a slot's owner with a query for the slot's key count, which only the owner answers. */

@@ -194,8 +194,8 @@ class MovingGroup {
     };
     return {
       execute: (command, done) => deliver(() => this.#apply(command), done),
-      query: (query, done, whenRoom = (run) => run()) =>
-        whenRoom(() => deliver(() => this.#runQuery(query), done)),
+      query: (query, done, whenWritable = (run) => run()) =>
+        whenWritable(() => deliver(() => this.#runQuery(query), done)),
     };
   }
 

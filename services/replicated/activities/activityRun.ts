@@ -4,7 +4,7 @@
  * taken effect.
  */
 import type { AnyActorLogic, EventObject } from 'xstate';
-import type { Office } from '../../../actors/applying/leaderContext.js';
+import type { LeaderContext } from '../../../actors/applying/leaderContext.js';
 import type { Cancel, Clock } from '../../../actors/time/clock.js';
 import { copyJson, type Extension, type Packed, pack } from '../packing/pack.js';
 import { plainDataExtension, withErrors } from '../packing/packExtensions.js';
@@ -34,7 +34,7 @@ export type ActivityExecutor = (
 export type ActivityOutcome = { readonly output: unknown } | { readonly error: unknown };
 
 export interface RunOptions {
-  readonly leaderContext: Office<SystemCommand>;
+  readonly leaderContext: LeaderContext<SystemCommand>;
   readonly getStore: () => InstanceStore;
   readonly executor: ActivityExecutor | undefined;
 }

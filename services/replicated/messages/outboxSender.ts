@@ -1,5 +1,5 @@
 /** Sends the messages in the outbox (`state/outbox.ts`) to their receivers. Runs on the leader. */
-import type { Office } from '../../../actors/applying/leaderContext.js';
+import type { LeaderContext } from '../../../actors/applying/leaderContext.js';
 import type { SystemCommand } from '../activities/systemCommand.js';
 import type { InstanceStore } from '../state/instanceStore.js';
 import { type NumberedMessage, type Watermark, watermarksOf } from '../state/outbox.js';
@@ -10,7 +10,7 @@ export type RouteCommand = (command: SystemCommand, done: (isApplied: boolean) =
 const retryDelayMs = 100;
 
 export class OutboxSender {
-  readonly #leaderContext: Office<SystemCommand>;
+  readonly #leaderContext: LeaderContext<SystemCommand>;
   readonly #getStore: () => InstanceStore;
   readonly #route: RouteCommand | undefined;
   /** The destination shards for which a batch of messages is in flight or not yet confirmed. */
@@ -22,7 +22,7 @@ export class OutboxSender {
   #isStopped = false;
 
   constructor(
-    leaderContext: Office<SystemCommand>,
+    leaderContext: LeaderContext<SystemCommand>,
     getStore: () => InstanceStore,
     route: RouteCommand | undefined,
   ) {

@@ -40,7 +40,7 @@ describe('on one cluster', () => {
   });
 
   it('a leader works, and a job runs at its ticks', async () => {
-    const leaderElection = machines.actor(cluster, 'election', 'office');
+    const leaderElection = machines.actor(cluster, 'election', 'primary');
     const job = machines.actor(cluster, 'cron', 'job');
     const ticks: number[] = [];
     const abortController = new AbortController();

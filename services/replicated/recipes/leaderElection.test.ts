@@ -2,14 +2,14 @@ import { describe, expect, it } from 'vitest';
 import { createActor } from 'xstate';
 import { type Program, SimulatedClients } from '../testSupport/simulatedClients.fixture.js';
 import type { AcquireOptions } from './acquire.js';
-import { election, lead, leaderOf, type Office } from './leaderElection.js';
+import { election, type Leadership, lead, leaderOf } from './leaderElection.js';
 import type { Semaphore } from './semaphore.js';
 
-type Work = (leaderContext: Office) => Promise<unknown>;
+type Work = (leaderContext: Leadership) => Promise<unknown>;
 
 function campaign(program: Program, work: Work, options: AcquireOptions = {}): Promise<unknown> {
   const times = { leaseMs: 600, clock: program.clock };
-  return lead(program.logic<Semaphore>('office'), work, { ...times, ...options });
+  return lead(program.logic<Semaphore>('primary'), work, { ...times, ...options });
 }
 
 /** Runs until its signal aborts. */
@@ -20,7 +20,7 @@ const untilAborted: Work = ({ signal }) =>
 
 describe('an elected leader', () => {
   it('works alone, and is succeeded when its work ends', async () => {
-    const cluster = new SimulatedClients({ office: election });
+    const cluster = new SimulatedClients({ primary: election });
     const [alice, bob] = [cluster.program(), cluster.program()];
     const tokens: number[] = [];
     let [running, runningMax] = [0, 0];
@@ -42,7 +42,7 @@ describe('an elected leader', () => {
 
   it('is notified when it loses its lease, and campaigns again', async () => {
     const outage = { at: 1_200, dur: 1_500, fault: { kind: 'crashAll', everyMs: 0 } } as const;
-    const cluster = new SimulatedClients({ office: election }, { windows: [outage] });
+    const cluster = new SimulatedClients({ primary: election }, { windows: [outage] });
     const reasons: string[] = [];
     const tokens: number[] = [];
     const work: Work = async (leaderContext) => {
@@ -61,7 +61,7 @@ describe('an elected leader', () => {
   });
 
   it('resigns on abort, but only after its work has ended', async () => {
-    const cluster = new SimulatedClients({ office: election });
+    const cluster = new SimulatedClients({ primary: election });
     const [alice, bob] = [cluster.program(), cluster.program()];
     const abortController = new AbortController();
     let isOver = false;
@@ -85,7 +85,7 @@ describe('an elected leader', () => {
   });
 
   it('rejects with the error of its work, or as a candidate with the abort reason', async () => {
-    const cluster = new SimulatedClients({ office: election });
+    const cluster = new SimulatedClients({ primary: election });
     const [alice, bob] = [cluster.program(), cluster.program()];
     const fail: Work = () => Promise.reject(new Error('broken'));
     const failed = expect(campaign(alice, fail)).rejects.toThrow('broken');
@@ -103,10 +103,10 @@ describe('an elected leader', () => {
   });
 
   it('is visible to watchers, with its name and token', async () => {
-    const cluster = new SimulatedClients({ office: election });
+    const cluster = new SimulatedClients({ primary: election });
     const [alice, bob] = [cluster.program(), cluster.program()];
     void campaign(alice, untilAborted, { holder: 'ann' }).catch(() => {});
-    const actor = createActor(bob.logic<Semaphore>('office')).start();
+    const actor = createActor(bob.logic<Semaphore>('primary')).start();
     await cluster.runUntil(1_500);
     expect(leaderOf(actor.getSnapshot())).toEqual({ name: 'ann', token: 1 });
     actor.stop();

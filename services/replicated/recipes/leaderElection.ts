@@ -12,12 +12,15 @@ import { type Semaphore, semaphore } from './semaphore.js';
 export const election = semaphore(1);
 
 /** The leadership context, which an elected leader's `work` function receives. */
-export interface Office {
+export interface Leadership {
   /** A fencing token, higher than that of every earlier leader. */
   readonly token: number;
   /** Aborts when leadership is lost or the caller's signal aborts. */
   readonly signal: AbortSignal;
 }
+
+/** @deprecated Use {@link Leadership}. */
+export interface Office extends Leadership {}
 
 /**
  * Waits to be elected leader, and then runs `work`. When `work` ends, resigns and returns the
@@ -28,7 +31,7 @@ export interface Office {
  */
 export async function lead<T>(
   logic: SemaphoreLogic,
-  work: (leaderContext: Office) => Promise<T> | T,
+  work: (leaderContext: Leadership) => Promise<T> | T,
   options: AcquireOptions = {},
 ): Promise<T> {
   for (;;) {
@@ -55,7 +58,7 @@ type LeadershipOutcome<T> =
 
 async function runAsLeader<T>(
   grant: Grant,
-  work: (leaderContext: Office) => Promise<T> | T,
+  work: (leaderContext: Leadership) => Promise<T> | T,
   callerSignal: AbortSignal | undefined,
 ): Promise<LeadershipOutcome<T>> {
   const signal =

@@ -1,5 +1,5 @@
 /** Test fixture: the instances of one server, driven by a fake log. */
-import type { LeaveOffice } from '../../../actors/applying/leaderContext.js';
+import type { LeaderCleanup } from '../../../actors/applying/leaderContext.js';
 import { ManualClock } from '../../../properties/testSupport/manualClock.js';
 import type { SystemCommand } from '../activities/systemCommand.js';
 import type { InstanceUpdate } from '../changes/watchable.js';
@@ -15,7 +15,7 @@ export class InstancesLog {
   #index = 0;
   #term = 1;
   #proposed: { readonly duty: SystemCommand; readonly ended: (isApplied: boolean) => void }[] = [];
-  #stepDown: LeaveOffice | undefined;
+  #stepDown: LeaderCleanup | undefined;
 
   /** Takes a machine, which is replicated as `m`, or existing `Instances`. */
   constructor(machine: object, options: object = {}) {

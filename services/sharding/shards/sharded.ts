@@ -39,7 +39,7 @@
  * it had restart empty. The operator must ensure that such a group no longer serves clients,
  * because it stops only when it learns the new plan.
  */
-import type { Office } from '../../../actors/applying/leaderContext.js';
+import type { LeaderContext } from '../../../actors/applying/leaderContext.js';
 import type {
   AppliedEntry,
   IncrementalRestore,
@@ -76,7 +76,7 @@ import { ShardedWatches } from './shardedWatches.js';
 import type { ShardStatus } from './shardStatus.js';
 
 export interface ShardLeaderOptions<C> {
-  readonly office: Office<C>;
+  readonly leaderContext: LeaderContext<C>;
   readonly group: string;
   readonly machine: Pick<Shardable<C, unknown>, 'give' | 'fit' | 'bytesOf'>;
   readonly codec: ShardCodec<C, unknown>;
@@ -119,7 +119,7 @@ export class ShardLeader<C> {
       plan: () => status().plan,
       isProvisional: () => hasProvisionalPlan(options.group, status()),
     });
-    const destinations = new Destinations(options.office.clock, options.probe);
+    const destinations = new Destinations(options.leaderContext.clock, options.probe);
     this.destinations = destinations;
     this.#mover = new ShardMover({
       ...options,
@@ -254,23 +254,23 @@ class Sharded<C, R, Q, A> {
         restorer.finish();
       },
       beginRestore: () => this.#beginRestore(),
-      lead: (office) => {
+      lead: (leaderContext) => {
         machine.whenRouting?.(
           leaderRouter({
             ...this.#options,
             machine,
-            clock: office.clock,
+            clock: leaderContext.clock,
             status: () => this.#metadata.status,
             redirectTargetOf: (shard) => this.#ownershipRedirect(shard)?.to ?? '',
           }),
         );
-        const stopLeading = machine.lead?.(office);
+        const stopLeading = machine.lead?.(leaderContext);
         const [codec, shards] = [this.#codec, () => this.#metadata];
         const isLocked = (range: Shards) => this.#transactions.isAnyLocked(range);
-        const options = { ...this.#options, office, machine, codec, shards, isLocked };
+        const options = { ...this.#options, leaderContext, machine, codec, shards, isLocked };
         const leader = new ShardLeader(options);
         this.#leader = leader;
-        const stopRecovery = this.#transactions.lead(office);
+        const stopRecovery = this.#transactions.lead(leaderContext);
         return () => {
           this.#leader = undefined;
           leader.stop();

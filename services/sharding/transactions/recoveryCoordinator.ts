@@ -1,5 +1,5 @@
 /** Runs on the first participant's leader, and takes over from dead or slow coordinators. */
-import type { Office } from '../../../actors/applying/leaderContext.js';
+import type { LeaderContext } from '../../../actors/applying/leaderContext.js';
 import { SequenceMap } from '../../../actors/pending/sequenceMap.js';
 import type { Cancel } from '../../../actors/time/clock.js';
 import { Coordinator } from './coordinator.js';
@@ -16,7 +16,7 @@ export interface GroupExecutor<C> {
 }
 
 export interface RecoveryCoordinatorOptions<C, R> {
-  readonly office: Office<C>;
+  readonly leaderContext: LeaderContext<C>;
   readonly group: string;
   readonly codec: TransactionCodec<C, R>;
   readonly neighbours: GroupExecutor<C>;
@@ -71,7 +71,7 @@ export class RecoveryCoordinator<C, R> {
       watched.stop();
       this.#watched.take(watched.id);
       if (watched.isRecovering) continue;
-      const durationMs = this.#options.office.clock.monotonicMs() - watched.startMs;
+      const durationMs = this.#options.leaderContext.clock.monotonicMs() - watched.startMs;
       this.#averageDurationMs += (durationMs - this.#averageDurationMs) / 8;
     }
     for (const record of open)
@@ -84,7 +84,7 @@ export class RecoveryCoordinator<C, R> {
 
   #watch(transaction: TransactionRecord<C>, takeoverDelayMs = this.#takeoverDelayMs): void {
     const id = transaction.transaction;
-    const { clock } = this.#options.office;
+    const { clock } = this.#options.leaderContext;
     const stop = clock.schedule(takeoverDelayMs, () => {
       const coordinator = new Coordinator<C, R>({
         transaction,
@@ -117,9 +117,9 @@ export class RecoveryCoordinator<C, R> {
     protocolCommand: TransactionCommand<C, R>,
     onResponse: (result: ParticipantResponse<R>) => void,
   ): void {
-    const { codec, neighbours, office, isLost } = this.#options;
+    const { codec, neighbours, leaderContext, isLost } = this.#options;
     if (isLost(group)) {
-      return office.clock.defer(() =>
+      return leaderContext.clock.defer(() =>
         onResponse(lostGroupResponses[protocolCommand.order as 'hold']),
       );
     }
@@ -128,7 +128,7 @@ export class RecoveryCoordinator<C, R> {
     if (group === this.#options.group) {
       // The result of this local command is ignored. The participant state records the outcome, and
       // only the original coordinator needs results.
-      office.propose(command, (isApplied) =>
+      leaderContext.propose(command, (isApplied) =>
         isApplied ? onResponse({ verdict: 'closed' }) : onNoResponse(),
       );
     } else {

@@ -1,5 +1,5 @@
 /** Connects two-phase commit to a sharded state machine, and checks requests for lock conflicts. */
-import type { LeaveOffice, Office } from '../../../actors/applying/leaderContext.js';
+import type { LeaderCleanup, LeaderContext } from '../../../actors/applying/leaderContext.js';
 import type { AppliedEntry } from '../../../actors/applying/stateMachine.js';
 import type { Shardable, ShardObjection } from '../shardable/shardable.js';
 import type { Shards } from '../shardable/shardRanges.js';
@@ -116,12 +116,12 @@ export class ShardTransactions<C, R> {
   }
 
   /** Starts the recovery coordinator on the leader. Returns the function that stops it. */
-  lead(office: Office<C>): LeaveOffice {
+  lead(leaderContext: LeaderContext<C>): LeaderCleanup {
     const { codec, neighbours, group } = this.#options;
     if (codec === undefined) return () => {};
     const participant = () => this.#participant;
     const isLost = (other: string) => this.#isGroupLost(other);
-    const options = { office, codec, neighbours, group, participant, isLost };
+    const options = { leaderContext, codec, neighbours, group, participant, isLost };
     const recovery = new RecoveryCoordinator(options);
     this.#recovery = recovery;
     return () => {

@@ -16,6 +16,6 @@ export function instrumentPort(port: CommandPort, clock: Clock): RequestTimer {
     const kind = command[0]! < firstQueryOpcode ? 'write' : 'read';
     execute(command, timer.time(kind, done));
   };
-  port.query = (bytes, done, whenRoom) => query(bytes, timer.time('read', done), whenRoom);
+  port.query = (bytes, done, whenWritable) => query(bytes, timer.time('read', done), whenWritable);
   return timer;
 }

@@ -9,7 +9,7 @@
  * nothing that prevents a downgrade.
  */
 
-import type { Office } from '../../../../actors/applying/leaderContext.js';
+import type { LeaderContext } from '../../../../actors/applying/leaderContext.js';
 import { capabilities } from '../../../../actors/capabilities.js';
 import { type ProposedEntry, proposal } from '../../../../machines/entry.js';
 import { watchOutlook } from '../../redis/watchPlacement.js';
@@ -31,13 +31,13 @@ export function creationTrackingHooks({
   store,
   propose,
 }: CreationTrackingOptions): GroupHooks {
-  let leaderContext: Office<Uint8Array> | undefined;
+  let leaderContext: LeaderContext<Uint8Array> | undefined;
   let isProposed = false;
   const hasOlderServer = () =>
     (leaderContext?.level?.() ?? Infinity) < capabilities.creationTracking;
   return {
-    lead(office: Office<Uint8Array>) {
-      leaderContext = office;
+    lead(context: LeaderContext<Uint8Array>) {
+      leaderContext = context;
       return () => {
         leaderContext = undefined;
       };

@@ -14,7 +14,7 @@
  * Within a step, the hooks run in the order of their list (`../groupServer.ts`). The first one that
  * returns a value ends the request. A rejected command still advances the store's time.
  */
-import type { LeaveOffice, Office } from '../../../../actors/applying/leaderContext.js';
+import type { LeaderCleanup, LeaderContext } from '../../../../actors/applying/leaderContext.js';
 import type { Slicing } from '../../../../actors/applying/slicing.js';
 import type { AppliedEntry, StateMachine } from '../../../../actors/applying/stateMachine.js';
 import { type RemoveStamp, stampMismatch } from '../../../sharding/admin/identityStamp.js';
@@ -44,7 +44,7 @@ export interface GroupHooks {
   /** Called after a snapshot has replaced the store's state. */
   afterRestore?(): void;
   /** Called after the store's `lead`. The returned function is called before the store's. */
-  lead?(leaderContext: Office<Uint8Array>): LeaveOffice;
+  lead?(leaderContext: LeaderContext<Uint8Array>): LeaderCleanup;
 }
 
 /** Combines a store with its hooks. Without `removeStamp`, requests must carry no stamp. */

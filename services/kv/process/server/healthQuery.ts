@@ -15,7 +15,7 @@ export interface HealthQueryOptions {
     wallMs(): number;
     lowestFeatureLevel(): number;
   };
-  readonly memory: Pick<MemoryLimit, 'roomFor'>;
+  readonly memory: Pick<MemoryLimit, 'freeMemoryFor'>;
 }
 
 /** Returns the hook that answers the health query. */
@@ -28,7 +28,7 @@ export function healthHooks({ server, memory }: HealthQueryOptions): GroupHooks 
     const responsiveServers = followers
       .map(([id]) => id)
       .filter((id) => !silentServers.includes(id));
-    const room = memory.roomFor(sourceOfHealthQuery(query), responsiveServers);
+    const room = memory.freeMemoryFor(sourceOfHealthQuery(query), responsiveServers);
     // The feature level is 0 until all servers have connected. That must not block slot moves.
     const level = server().lowestFeatureLevel();
     const storesCollections = level === 0 || supports(level, 'collections');

@@ -3,7 +3,7 @@
  * (`../../../sharding/shards/identity/groupIdentity.ts`).
  */
 
-import type { LeaveOffice, Office } from '../../../../actors/applying/leaderContext.js';
+import type { LeaderCleanup, LeaderContext } from '../../../../actors/applying/leaderContext.js';
 import { supports } from '../../../../actors/capabilities.js';
 import { type ProposedEntry, proposal } from '../../../../machines/entry.js';
 import {
@@ -23,7 +23,7 @@ export interface IdentityHooksOptions extends Omit<PeerMonitorOptions, 'noun'> {
 
 export class IdentityHooks implements GroupHooks {
   readonly #options: IdentityHooksOptions;
-  #leaderContext: Office<Uint8Array> | undefined;
+  #leaderContext: LeaderContext<Uint8Array> | undefined;
   #isIdentifying = false;
 
   constructor(options: IdentityHooksOptions) {
@@ -50,7 +50,7 @@ export class IdentityHooks implements GroupHooks {
     return slotCodec.answer({ verdict: 'notPlanned', reason: upgradeError(group) });
   }
 
-  lead(leaderContext: Office<Uint8Array>): LeaveOffice {
+  lead(leaderContext: LeaderContext<Uint8Array>): LeaderCleanup {
     this.#leaderContext = leaderContext;
     const monitor = new PeerMonitor({ ...this.#options, noun: 'slots' });
     return () => {

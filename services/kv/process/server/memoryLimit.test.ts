@@ -73,13 +73,13 @@ describe('the memory limit', () => {
   it('leaves moves the room of the fullest server that does not also host their source', () => {
     const { servers } = cluster(0, 2_000, 1_000);
     const leader = servers[0]!;
-    const roomFor = (source: string) => leader.limit.roomFor(source, ['s2', 's3']);
-    expect(roomFor('main')).toEqual({ bytes: 900, server: 's3' });
-    expect(roomFor('beside s3')).toEqual({ bytes: 1_800, server: 's2' });
+    const freeMemoryFor = (source: string) => leader.limit.freeMemoryFor(source, ['s2', 's3']);
+    expect(freeMemoryFor('main')).toEqual({ bytes: 900, server: 's3' });
+    expect(freeMemoryFor('beside s3')).toEqual({ bytes: 1_800, server: 's2' });
     // The followers have not reported this growth yet.
     leader.used.bytes = 600;
-    expect(roomFor('main')).toEqual({ bytes: 300, server: 's3' });
-    expect(leader.limit.roomFor('main', ['s4'])).toMatchObject({ bytes: 0, isPending: true });
+    expect(freeMemoryFor('main')).toEqual({ bytes: 300, server: 's3' });
+    expect(leader.limit.freeMemoryFor('main', ['s4'])).toMatchObject({ bytes: 0, isPending: true });
   });
 
   it('is logged once, and again only after memory was freed', () => {

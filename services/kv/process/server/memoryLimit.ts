@@ -12,7 +12,7 @@
  * list.
  *
  * Each report also says how much room the server has left, so that other groups stop moving slots
- * to this one before it is full (`roomFor`).
+ * to this one before it is full (`freeMemoryFor`).
  *
  * The limit is soft: about two seconds of writes can exceed it. Native clients ignore the limit,
  * and so do front ends of earlier releases. A server's limit is not enforced while it is down.
@@ -130,7 +130,7 @@ export class MemoryLimit implements DataMemory, GroupHooks {
    * are skipped, because a move frees as much of their memory as it uses. The result is 0 until all
    * `followers` have reported.
    */
-  roomFor(source: string, followers: readonly ServerId[]): DestinationReport['room'] {
+  freeMemoryFor(source: string, followers: readonly ServerId[]): DestinationReport['room'] {
     this.#forgetOldReports();
     const unreportedServer = followers.find((server) => !this.#reports.has(server));
     if (unreportedServer !== undefined)

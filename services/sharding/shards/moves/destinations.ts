@@ -11,12 +11,12 @@ export interface DestinationReport {
   /** The destination's wall clock, with which it stamps its log entries, in ms since 1970. */
   readonly wallMs?: number | undefined;
   /** The lowest amount of free memory among the destination's servers. */
-  readonly room?: DestinationRoom | undefined;
+  readonly room?: DestinationMemory | undefined;
   /** Returns why the destination could not store the data of these shards, if there is a reason. */
   readonly obstacleFor?: ((shards: Shards) => string | undefined) | undefined;
 }
 
-export interface DestinationRoom {
+export interface DestinationMemory {
   readonly bytes: number;
   readonly server: string;
   /** Set until the destination's leader has received a memory report from `server`. */

@@ -4,7 +4,7 @@
  * starts only when the plan's rate limit allows it and the destination has memory for it.
  */
 import { type Actor, createActor } from 'xstate';
-import type { Office } from '../../../../actors/applying/leaderContext.js';
+import type { LeaderContext } from '../../../../actors/applying/leaderContext.js';
 import type { Cancel } from '../../../../actors/time/clock.js';
 import type { Shardable } from '../../shardable/shardable.js';
 import {
@@ -23,7 +23,7 @@ import { MoveWindow } from './moveWindow.js';
 import { type RebalanceEvent, rebalanceMachine } from './rebalanceMachine.js';
 
 export interface RebalancerOptions<C> {
-  readonly office: Office<C>;
+  readonly leaderContext: LeaderContext<C>;
   readonly group: string;
   readonly machine: Pick<Shardable<C, unknown>, 'fit' | 'bytesOf'>;
   readonly codec: ShardCodec<C, unknown>;
@@ -51,7 +51,7 @@ export class Rebalancer<C> {
 
   constructor(options: RebalancerOptions<C>) {
     this.#options = options;
-    this.#rateLimit = new MoveRateLimit(options.office.clock, () => this.#bytesPerSecond());
+    this.#rateLimit = new MoveRateLimit(options.leaderContext.clock, () => this.#bytesPerSecond());
     this.reconcile();
   }
 
@@ -149,7 +149,7 @@ class MoveStream<C> {
 
   constructor(options: MoveStreamOptions<C>) {
     this.#options = options;
-    const { clock } = options.office;
+    const { clock } = options.leaderContext;
     // Defer effects, so that nothing is sent while a log entry or a statechart step is in progress.
     const deferred = (run: () => void) => () => clock.defer(() => this.#isStopped || run());
     this.#actor = createActor(
@@ -189,8 +189,8 @@ class MoveStream<C> {
   #finishMove({ startMs, commitMs }: MoveInFlight, isTaken: boolean): void {
     this.#moveInFlight = undefined;
     if (!isTaken) return this.#send('refused');
-    const { moveWindow, office } = this.#options;
-    moveWindow.recordMove(office.clock.monotonicMs() - startMs, commitMs);
+    const { moveWindow, leaderContext } = this.#options;
+    moveWindow.recordMove(leaderContext.clock.monotonicMs() - startMs, commitMs);
     this.#backoffMs = backoffMinMs;
     this.#send('taken');
   }
@@ -202,29 +202,29 @@ class MoveStream<C> {
   }
 
   #probeDestination(): void {
-    const { exchange, destination, moveWindow, office } = this.#options;
-    const sentMs = office.clock.monotonicMs();
+    const { exchange, destination, moveWindow, leaderContext } = this.#options;
+    const sentMs = leaderContext.clock.monotonicMs();
     exchange.sendPlan(destination, (status) => {
       if (status === undefined) return this.#send('silent');
-      moveWindow.recordResponse(office.clock.monotonicMs() - sentMs);
+      moveWindow.recordResponse(leaderContext.clock.monotonicMs() - sentMs);
       this.#send('alive');
     });
   }
 
   #beginMove(): void {
     const { nextShards, destination: to, moveWindow, rateLimit } = this.#options;
-    const { office, codec, proposed, status } = this.#options;
+    const { leaderContext, codec, proposed, status } = this.#options;
     const misplacedShards = nextShards();
     if (misplacedShards === undefined) return this.#send('nothingDue');
     const shards = moveWindow.nextRange(misplacedShards, rateLimit.moveBytesMax);
     this.#throttleMs = Math.min(this.#admit(shards), throttleMaxMs);
     if (this.#throttleMs > 0) return this.#send('throttled');
     proposed.add(shards);
-    const sentMs = office.clock.monotonicMs();
-    office.propose(codec.order({ order: 'begin', ...shards, to }), () => {
+    const sentMs = leaderContext.clock.monotonicMs();
+    leaderContext.propose(codec.order({ order: 'begin', ...shards, to }), () => {
       proposed.delete(shards);
       const isOpen = status().open.some((move) => overlap(move, shards) && move.to === to);
-      const startMs = office.clock.monotonicMs();
+      const startMs = leaderContext.clock.monotonicMs();
       if (isOpen) this.#moveInFlight = { shards, startMs, commitMs: startMs - sentMs };
       this.#send(isOpen ? 'begun' : 'notBegun');
     });

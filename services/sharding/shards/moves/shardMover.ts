@@ -4,7 +4,7 @@
  * the decision in the log.
  */
 import { type Actor, createActor } from 'xstate';
-import type { Office } from '../../../../actors/applying/leaderContext.js';
+import type { LeaderContext } from '../../../../actors/applying/leaderContext.js';
 import type { Cancel } from '../../../../actors/time/clock.js';
 import { getActorOwner, setActorOwner } from '../../shardable/actorOwner.js';
 import type { Shardable } from '../../shardable/shardable.js';
@@ -20,7 +20,7 @@ import { isMoveResult, type MoveEvent, moveMachine } from './moveMachine.js';
 import { chunkBytesMax } from './moveWindow.js';
 
 export interface ShardMoverOptions<C> {
-  readonly office: Office<C>;
+  readonly leaderContext: LeaderContext<C>;
   readonly group: string;
   readonly machine: Pick<Shardable<C, unknown>, 'give'>;
   readonly codec: ShardCodec<C, unknown>;
@@ -125,14 +125,14 @@ class Transfer<C> {
   }
 
   backOff(): void {
-    this.#cancelTimer = this.#options.office.clock.schedule(retryDelayMs, () =>
+    this.#cancelTimer = this.#options.leaderContext.clock.schedule(retryDelayMs, () =>
       this.#sendEvent({ type: 'wake' }),
     );
   }
 
   /** Defers `run`, so that nothing is sent during a log entry or a statechart step. */
   #defer(run: () => void): void {
-    this.#options.office.clock.defer(() => this.#isStopped || run());
+    this.#options.leaderContext.clock.defer(() => this.#isStopped || run());
   }
 
   /** Called when the entry that ends the move has been applied. */
@@ -153,7 +153,7 @@ class Transfer<C> {
    * locked.
    */
   #awaitTransactions(startMs: number): void {
-    const { clock } = this.#options.office;
+    const { clock } = this.#options.leaderContext;
     if (clock.monotonicMs() - startMs >= lockTimeoutMs) return this.#proposeEnd(false);
     this.#cancelTimer = clock.schedule(lockPollMs, () => {
       if (this.#options.isLocked(this.#move)) this.#awaitTransactions(startMs);
@@ -162,8 +162,8 @@ class Transfer<C> {
   }
 
   #startAttempt(): void {
-    const { office, isLocked, destinations } = this.#options;
-    if (isLocked(this.#move)) return this.#awaitTransactions(office.clock.monotonicMs());
+    const { leaderContext, isLocked, destinations } = this.#options;
+    if (isLocked(this.#move)) return this.#awaitTransactions(leaderContext.clock.monotonicMs());
     destinations.clockOffset(this.#move.to, (offsetMs) => {
       if (this.#isStopped) return;
       if (offsetMs === undefined) return this.#sendEvent({ type: 'lost' });
@@ -205,15 +205,15 @@ class Transfer<C> {
 
   #proposeEnd(isTaken: boolean): void {
     const { move } = this.#move;
-    const { office, codec } = this.#options;
-    office.propose(codec.order({ order: 'end', move, isTaken }), (isApplied) => {
+    const { leaderContext, codec } = this.#options;
+    leaderContext.propose(codec.order({ order: 'end', move, isTaken }), (isApplied) => {
       if (!isApplied) this.#sendEvent({ type: 'lost' });
     });
   }
 
   #moveIdentity() {
-    const { office, group: from, table } = this.#options;
-    const attempt = office.term * attemptsPerTerm + this.#attemptCount;
+    const { leaderContext, group: from, table } = this.#options;
+    const attempt = leaderContext.term * attemptsPerTerm + this.#attemptCount;
     const { floor, plan } = table();
     const life = plan.emptied?.[from];
     return { from, move: this.#move.move, floor, attempt, ...(life === undefined ? {} : { life }) };

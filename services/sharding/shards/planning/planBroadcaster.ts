@@ -4,7 +4,7 @@
  * over. Each group receives a plan once. While groups are leaving or a lost group is being
  * recovered, the broadcaster also polls all groups for their shards.
  */
-import type { Office } from '../../../../actors/applying/leaderContext.js';
+import type { LeaderContext } from '../../../../actors/applying/leaderContext.js';
 import type { Cancel } from '../../../../actors/time/clock.js';
 import type { ShardOrder } from '../controlCommands.js';
 import { isRecovering } from '../identity/groupIdentity.js';
@@ -16,7 +16,7 @@ import type { ShardsEvent } from './nextConfiguration.js';
 import type { PlanExchange } from './planExchange.js';
 
 export interface PlanBroadcasterOptions<C> {
-  readonly office: Office<C>;
+  readonly leaderContext: LeaderContext<C>;
   readonly group: string;
   readonly codec: ShardCodec<C, unknown>;
   readonly exchange: Pick<PlanExchange<C>, 'sendPlan'>;
@@ -132,7 +132,7 @@ export class PlanBroadcaster<C> {
   }
 
   #schedule(ms: number, run: () => void): void {
-    const cancel = this.#options.office.clock.schedule(ms, () => {
+    const cancel = this.#options.leaderContext.clock.schedule(ms, () => {
       this.#timers.delete(cancel);
       run();
     });
@@ -145,7 +145,7 @@ export class PlanBroadcaster<C> {
    * poll.
    */
   #evaluateReports(): void {
-    const { office, codec, group, status } = this.#options;
+    const { leaderContext, codec, group, status } = this.#options;
     const { planner, seeking, leaving = {} } = this.#plan!;
     const needsReports = seeking !== undefined || Object.keys(leaving).length > 0;
     if (planner !== group || !needsReports || this.#isPollScheduled) return;
@@ -158,7 +158,7 @@ export class PlanBroadcaster<C> {
       ...(reports as (readonly [string, ShardStatus])[]),
     ]);
     const command = nextPlanChange(this.#plan!, statuses);
-    if (command !== undefined) office.propose(codec.order(command));
+    if (command !== undefined) leaderContext.propose(codec.order(command));
     this.#isPollScheduled = true;
     this.#schedule(this.#pollMs, () => {
       this.#pollMs = Math.min(1.5 * this.#pollMs, pollMaxMs);

@@ -1,5 +1,5 @@
 /** Exchanges plans between leaders. The receiver responds with its status and newest plan. */
-import type { Office } from '../../../../actors/applying/leaderContext.js';
+import type { LeaderContext } from '../../../../actors/applying/leaderContext.js';
 import type { ShardOrder, ShardVerdict } from '../controlCommands.js';
 import type { ShardCodec } from '../shardCodec.js';
 import { type ShardConfiguration, supersedes } from '../shardConfiguration.js';
@@ -12,7 +12,7 @@ export interface ShardNeighbours<C> {
 }
 
 export interface PlanExchangeOptions<C> {
-  readonly office: Office<C>;
+  readonly leaderContext: LeaderContext<C>;
   readonly codec: ShardCodec<C, unknown>;
   readonly neighbours: ShardNeighbours<C>;
   readonly plan: () => ShardConfiguration;
@@ -33,8 +33,8 @@ export class PlanExchange<C> {
    * different plan is also proposed to the sender's own log.
    */
   sendPlan(group: string, onStatus: (status?: ShardStatus) => void): void {
-    const { neighbours, codec, plan, isProvisional, office } = this.#options;
-    if (isProvisional()) return void office.clock.schedule(0, () => onStatus());
+    const { neighbours, codec, plan, isProvisional, leaderContext } = this.#options;
+    if (isProvisional()) return void leaderContext.clock.schedule(0, () => onStatus());
     const configuration = plan();
     const onResult = (result: unknown) => {
       const response = codec.readAnswer(result) as ShardVerdict | undefined;
@@ -58,11 +58,11 @@ export class PlanExchange<C> {
   }
 
   #mergePlan(theirs: ShardConfiguration): void {
-    const { office, codec, plan } = this.#options;
+    const { leaderContext, codec, plan } = this.#options;
     const isNewer = supersedes(theirs, plan());
     const command: ShardOrder = isNewer
       ? { order: 'follow', configuration: theirs }
       : { order: 'plan', event: { type: 'learn', configuration: theirs } };
-    office.propose(codec.order(command));
+    leaderContext.propose(codec.order(command));
   }
 }

@@ -9,7 +9,7 @@ export interface ShardRequest<M, O> {
   readonly shards: readonly number[];
   readonly done: (outcome: O) => void;
   /** Backpressure: calls `run` when the caller can accept a long response. */
-  readonly whenRoom?: ((run: () => void) => void) | undefined;
+  readonly whenWritable?: ((run: () => void) => void) | undefined;
   /**
    * If set, a redirect calls this function instead of `done`, and the request is not retried. The
    * caller can then split the request. The argument is absent if the router saw in its own routing
