@@ -2,6 +2,7 @@
  * A simulated operator, who adds groups that run in other processes and declares groups lost. The
  * operator runs the code of `raftchart shards`, and retries until the change has taken effect.
  */
+import { slotCount } from '../../services/kv/store/keySlot.js';
 import {
   AdminClient,
   type AdminReply,
@@ -53,7 +54,7 @@ export class KvOperator {
       this.#pending.set(request, `last ended with: ${outcome.message}`);
       clock.schedule(retryDelayMs, () => this.change(request));
     };
-    void new ShardsProcedure(request, options, onOutcome);
+    void new ShardsProcedure(request, { ...options, slotCount }, onOutcome);
   }
 
   readonly #send: SendAdminCommand = (address, command, _timeoutMs, done) => {

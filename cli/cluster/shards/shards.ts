@@ -2,8 +2,10 @@
  * `raftchart shards`: shows or changes how slots are assigned to groups, and prints the progress.
  * The cluster carries out a change on its own, so the command can be interrupted and repeated.
  */
+
 import { systemClock } from '../../../actors/time/clock.js';
 import { parseAddress } from '../../../actors/transport/address.js';
+import { slotCount } from '../../../services/kv/store/keySlot.js';
 import {
   AdminClient,
   type AdminReply,
@@ -128,7 +130,7 @@ async function runProcedure(
   };
   const stopSignals = new StopSignals();
   const outcome = await new Promise<ProcedureOutcome>((resolve) => {
-    const options = { client, clock: systemClock(), onProgress };
+    const options = { client, clock: systemClock(), slotCount, onProgress };
     const procedure = new ShardsProcedure(request, options, resolve);
     stopSignals.signal.addEventListener('abort', () => procedure.interrupt());
   }).finally(() => stopSignals.dispose());

@@ -4,7 +4,7 @@
  * group.
  */
 import { type RequestPort, SessionClient } from '../../../actors/client/sessionClient.js';
-import type { GroupClient } from '../../sharding/admin/fetchGroupStates.js';
+import type { GroupClient } from '../../sharding/admin/storeAccess.js';
 import { plannedIdOf } from '../../sharding/shards/identity/groupIdentity.js';
 import type { ShardNeighbours } from '../../sharding/shards/planning/planExchange.js';
 import { isGroupLost, type ShardConfiguration } from '../../sharding/shards/shardConfiguration.js';

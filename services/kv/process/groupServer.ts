@@ -15,11 +15,12 @@ import type { ProposedEntry, ServerId } from '../../../machines/entry.js';
 import { defaultSettings } from '../../../machines/settings.js';
 import { EventLogger } from '../../operations/monitoring/eventLogging.js';
 import type { LogLevel } from '../../operations/monitoring/logger.js';
-import type { GroupClient } from '../../sharding/admin/fetchGroupStates.js';
 import { groupNumber } from '../../sharding/admin/groupName.js';
 import type { ReconciledGroup } from '../../sharding/admin/groupReconciler.js';
 import type { IdentifiedGroup } from '../../sharding/admin/hostedGroupIdentities.js';
 import { stampRemover } from '../../sharding/admin/identityStamp.js';
+import type { GroupClient } from '../../sharding/admin/storeAccess.js';
+import { groupPeers } from '../../sharding/admin/storeAccess.js';
 import type { Shards } from '../../sharding/shardable/shardRanges.js';
 import type { ShardOrder } from '../../sharding/shards/controlCommands.js';
 import type { ProbeDestination } from '../../sharding/shards/moves/destinations.js';
@@ -34,7 +35,6 @@ import { decodeHealth, encodeHealthQuery } from '../store/groupHealth.js';
 import { bytesCodec, shardableKvStateMachine } from '../store/kvStore.js';
 import { slotCodec } from '../store/slots.js';
 import { errorTextOf, toPortOutcome } from './commandOutcome.js';
-import { kvGroupPeers } from './kvGroupPeers.js';
 import type { KvPlatform } from './platform.js';
 import { AdminCommands } from './server/adminCommands.js';
 import { creationTrackingHooks } from './server/creationTracking.js';
@@ -109,7 +109,9 @@ export class KvGroupServer implements HostedGroup, ReconciledGroup, IdentifiedGr
       group: cluster,
       clock,
       status: () => this.shardStatus(),
-      peers: kvGroupPeers((name) => (name === cluster ? this : host.neighbours.connectionTo(name))),
+      peers: groupPeers(slotCodec, (name) =>
+        name === cluster ? this : host.neighbours.connectionTo(name),
+      ),
       randomId: host.randomId,
       log: (line) => log(id, line),
       propose,

@@ -6,7 +6,7 @@
 
 import type { Cancel, Clock } from '../../../actors/time/clock.js';
 import type { ServerId } from '../../../machines/entry.js';
-import type { GroupClient } from '../../sharding/admin/fetchGroupStates.js';
+import type { GroupClient } from '../../sharding/admin/storeAccess.js';
 import type { DataMemory } from '../redis/commandPort.js';
 import {
   decodeFullServers,

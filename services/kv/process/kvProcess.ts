@@ -6,17 +6,18 @@
  * - `protocol/`: byte encodings, replies and requests.
  * - `store/`: the state machine.
  * - `redis/`: the Redis front end.
- * - `groups/`: routes each command to the group that owns its keys.
- * - `server/`: options, status, admin commands and memory limit of a server.
- * - `hosting/`: runs the groups of a process, and connects to the others.
+ * - `routing/`: routes each command to the group that owns its keys.
+ * - `process/`: runs the groups of a process, and connects to the others. `server/` has the parts
+ *   of one group's server: its state machine and hooks, options, status and admin commands.
  *
- * In `hosting/`, `groupServer.ts` assembles one group's Raft server with its own log and
- * transport, `remoteGroup.ts` is the client for a group hosted elsewhere, and
- * `processCommandPort.ts` combines both for the front end. `groupReconciler.ts` joins new groups to
- * the plan and publishes addresses, `leaderBalancer.ts` spreads leaders over processes, and
- * `shardsAdmin.ts` serves RAFTCHART SHARDS and PLAN. `hostedGroupIdentities.ts`, `identityStamp.ts`
- * and `verifiedRoute.ts` keep requests away from impostors and copies. `relocation.ts` and
- * `shardsCheck.ts` implement the repairs.
+ * `groupServer.ts` assembles one group's Raft server with its own log and transport,
+ * `remoteGroup.ts` is the client for a group hosted elsewhere, and `processCommandPort.ts` combines
+ * both for the front end. `verifiedRoute.ts` keeps requests away from impostors and copies.
+ *
+ * The process also runs the shard administration (`../../sharding/admin/`), which reaches the store
+ * through `kvAdminCodec.ts`. There, `groupReconciler.ts` joins new groups to the plan and publishes
+ * addresses, `leaderBalancer.ts` spreads leaders over processes, `shardsAdmin.ts` serves RAFTCHART
+ * SHARDS and PLAN, and `relocation.ts` and `shardsCheck.ts` implement the repairs.
  *
  * Sockets, disks and clocks come from a `KvPlatform`: Node's in `nodeKvServer.ts`, or the
  * simulator's. A simulated run is synchronous, so the process uses callbacks and never `await`.
@@ -43,6 +44,7 @@ import {
 import { relocate } from '../../sharding/admin/relocation.js';
 import { ShardsAdmin, type ShardsAdminOptions } from '../../sharding/admin/shardsAdmin.js';
 import type { ShardsCheckOptions } from '../../sharding/admin/shardsCheck.js';
+import { groupPeers } from '../../sharding/admin/storeAccess.js';
 import { type ShardConfiguration, supersedes } from '../../sharding/shards/shardConfiguration.js';
 import type { CommandPort } from '../redis/commandPort.js';
 import { defaultRedisLimits } from '../redis/limits.js';
@@ -51,7 +53,7 @@ import { checkRedisAuth, loadRedisUsers } from './checkRedisAuth.js';
 import { GroupConnections } from './groupConnections.js';
 import { type HostOptions, KvGroupServer } from './groupServer.js';
 import { RemoteMemory } from './groupsMemoryLimit.js';
-import { kvGroupPeers } from './kvGroupPeers.js';
+import { kvAdminCodec } from './kvAdminCodec.js';
 import type { KvPlatform } from './platform.js';
 import { ProcessBackups } from './processBackups.js';
 import { processPort } from './processCommandPort.js';
@@ -182,6 +184,7 @@ export class KvProcess implements KvServer, HasMonitoredSource {
     const access: ShardsCheckOptions & ShardsAdminOptions = {
       firstGroup: firstGroup(options.cluster),
       ownGroup: options.cluster,
+      codec: kvAdminCodec,
       connectionTo,
       clock,
       plan,
@@ -189,7 +192,7 @@ export class KvProcess implements KvServer, HasMonitoredSource {
       displacedGroup,
       openAt: (group, servers) => connections.openAt(group, servers),
       randomId: this.#randomId,
-      peers: kvGroupPeers(connectionTo),
+      peers: groupPeers(kvAdminCodec, connectionTo),
     };
     this.#identities = new HostedIdentities({
       ...access,

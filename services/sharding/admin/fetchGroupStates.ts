@@ -5,9 +5,6 @@
  */
 import type { MembersReport } from '../../../actors/membersFormat.js';
 import type { Clock } from '../../../actors/time/clock.js';
-import type { CommandPort } from '../../kv/redis/commandPort.js';
-import { encodeCommand, operation } from '../../kv/store/kvCommand.js';
-import { slotCodec } from '../../kv/store/slots.js';
 import { memberNames } from '../shards/identity/groupIdentity.js';
 import {
   addressesOf,
@@ -16,12 +13,7 @@ import {
   supersedes,
 } from '../shards/shardConfiguration.js';
 import type { ShardStatus } from '../shards/shardStatus.js';
-
-/** A client for one group, hosted or remote. */
-export interface GroupClient extends Pick<CommandPort, 'execute' | 'query'> {
-  /** Fetches the group's members. `done` receives undefined if no server responds. */
-  members(done: (report: MembersReport | undefined) => void): void;
-}
+import type { AdminCodec, GroupClient } from './storeAccess.js';
 
 /** How a process reaches the groups of its cluster. */
 export interface ClusterAccess {
@@ -32,6 +24,7 @@ export interface ClusterAccess {
   readonly connectionTo: (group: string) => GroupClient;
   /** Connects to a group at the given addresses. The caller must close the client. */
   readonly openAt: (group: string, servers: readonly string[]) => GroupClient & { close(): void };
+  readonly codec: AdminCodec;
   readonly clock: Clock;
 }
 
@@ -73,7 +66,7 @@ export function surveyCluster(
   const queryGroup = (name: string): void => {
     responses.set(name, undefined);
     const client = openGroup(access, plan, name);
-    fetchGroupState({ name, client, clock: access.clock, timeoutMs }, (response) => {
+    fetchGroupState(access, { name, client, timeoutMs }, (response) => {
       client.close();
       if (isFinished) return;
       responses.set(name, response);
@@ -108,26 +101,26 @@ export function openGroup(
 export interface GroupRequest {
   readonly name: string;
   readonly client: GroupClient;
-  readonly clock: Clock;
   readonly timeoutMs: number;
 }
 
 export function fetchGroupState(
-  { name, client, clock, timeoutMs }: GroupRequest,
+  { codec, clock }: ClusterAccess,
+  { name, client, timeoutMs }: GroupRequest,
   done: (response: GroupResponse) => void,
 ): void {
   const unreachable = { error: unreachableError(name) };
   const finish = withTimeout<GroupResponse>(clock, timeoutMs, (response) =>
     done(response ?? unreachable),
   );
-  client.query(slotCodec.statusQuery, (outcome) => {
+  client.query(codec.statusQuery, (outcome) => {
     if (outcome.type !== 'done') return finish(unreachable);
-    const status = slotCodec.readAnswer(outcome.value) as ShardStatus | undefined;
+    const status = codec.readAnswer(outcome.value) as ShardStatus | undefined;
     if (status === undefined)
       return finish({ error: `${name} is led by a release that does not support groups` });
-    client.query(encodeCommand(operation.count, 0), (count) => {
+    client.query(codec.countQuery, (count) => {
       if (count.type !== 'done') return finish(unreachable);
-      const keys = Number(new TextDecoder().decode(count.value.subarray(1)));
+      const keys = codec.readCount(count.value);
       client.members((members) => finish({ status, keys, ...(members && { members }) }));
     });
   });

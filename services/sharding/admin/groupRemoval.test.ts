@@ -1,10 +1,11 @@
 import { expect, it } from 'vitest';
 import { ManualClock } from '../../../properties/testSupport/manualClock.js';
+import { kvAdminCodec } from '../../kv/process/kvAdminCodec.js';
 import { integer } from '../../kv/protocol/reply.js';
 import { slotCodec } from '../../kv/store/slots.js';
 import { type ShardConfiguration, unplanned } from '../shards/shardConfiguration.js';
-import type { GroupClient } from './fetchGroupStates.js';
 import { GroupRemoval, type RemovableGroup } from './groupRemoval.js';
+import type { GroupClient } from './storeAccess.js';
 
 const base = { ranges: [], planner: 'main', groups: { main: ['a:1'] } };
 const active: ShardConfiguration = { ...base, number: 2, groups: { main: [], 'main/2': [] } };
@@ -41,6 +42,7 @@ function stopped(groups: readonly RemovableGroup[], plannerPlan: ShardConfigurat
     ownGroup: groups[0]!.name,
     connectionTo: clientFor,
     openAt: clientFor,
+    codec: kvAdminCodec,
     clock,
     groups: () => groups.filter(({ name }) => !names.includes(name)),
     onRemoved: (removed) => removed.forEach(({ name }) => void names.push(name)),

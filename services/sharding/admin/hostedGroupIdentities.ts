@@ -9,7 +9,6 @@ import type { Cancel, Clock } from '../../../actors/time/clock.js';
 import { parseAddress } from '../../../actors/transport/address.js';
 import { formatAddress } from '../../../actors/transport/serverAddresses.js';
 import type { ServerId } from '../../../machines/entry.js';
-import type { KvGroupOptions } from '../../kv/process/server/kvServerOptions.js';
 import {
   isDisplaced,
   memberNames,
@@ -28,7 +27,10 @@ export interface IdentifiedGroup {
   readonly serverId: ServerId;
   readonly isLeader: boolean;
   /** The addresses with which the server was started. */
-  readonly startup: Pick<KvGroupOptions, 'servers' | 'listen'>;
+  readonly startup: {
+    readonly servers: Readonly<Record<ServerId, string>>;
+    readonly listen?: string;
+  };
   status(): Pick<Status, 'members'>;
   shardStatus(): ShardStatus;
   /** Gives the group an id, if this server leads and all servers have feature level 4. */

@@ -1,7 +1,5 @@
 /** Computes what a change of the plan would move, without changing anything (`--dry-run`). */
 
-import { slotCount } from '../../kv/store/keySlot.js';
-import { decodeSizes, encodeSizesQuery } from '../../kv/store/slotSizes.js';
 import {
   clipRanges,
   reassignRange,
@@ -52,7 +50,7 @@ export function previewMoves(
   event: ShardsEvent | undefined,
   done: (error: string | undefined, preview?: MovesPreview) => void,
 ): void {
-  const plan = planAfter(survey.plan, event, access.ownGroup);
+  const plan = planAfter(survey.plan, event, access);
   if (typeof plan === 'string') return done(plan);
   const owners = currentOwners(survey).reduce(reassignRange, survey.plan.ranges);
   const moves = movesBetween(owners, plan);
@@ -67,7 +65,7 @@ export function previewMoves(
 function planAfter(
   plan: ShardConfiguration,
   event: ShardsEvent | undefined,
-  ownGroup: string,
+  { ownGroup, codec: { slotCount } }: ClusterAccess,
 ): ShardConfiguration | string {
   const ranges = [{ first: 0, last: slotCount - 1, group: ownGroup }];
   const implicitPlan = { ...plan, groups: { [ownGroup]: [] }, ranges, planner: ownGroup };
@@ -116,8 +114,8 @@ function measureMove(
     client.close();
     done(measured ?? move);
   });
-  client.query(encodeSizesQuery(move.ranges), (outcome) => {
-    const sizes = outcome.type === 'done' ? decodeSizes(outcome.value) : undefined;
+  client.query(access.codec.sizesQuery(move.ranges), (outcome) => {
+    const sizes = outcome.type === 'done' ? access.codec.readSizes(outcome.value) : undefined;
     if (sizes === undefined) return finish(move);
     const keys = sizes.reduce((sum, size) => sum + size.keys, 0);
     finish({ ...move, keys, bytes: sizes.reduce((sum, size) => sum + size.bytes, 0) });

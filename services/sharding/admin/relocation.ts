@@ -8,10 +8,9 @@
  * Any step may be interrupted: repeating the request finishes the relocation with another epoch.
  */
 
-import { kvGroupPeers } from '../../kv/process/kvGroupPeers.js';
 import type { ShardVerdict } from '../shards/controlCommands.js';
 import { isDisplaced, memberNames, plannedIdOf } from '../shards/identity/groupIdentity.js';
-import { requestFromAll } from '../shards/identity/groupPeers.js';
+import { type GroupPeers, requestFromAll } from '../shards/identity/groupPeers.js';
 import { type NamedPlanStatus, newestValidPlan } from '../shards/identity/provisionalPlan.js';
 import {
   addressesOf,
@@ -20,9 +19,10 @@ import {
   type ShardGroups,
 } from '../shards/shardConfiguration.js';
 import type { ShardStatus } from '../shards/shardStatus.js';
-import { type ClusterAccess, type GroupClient, withTimeout } from './fetchGroupStates.js';
+import { type ClusterAccess, withTimeout } from './fetchGroupStates.js';
 import { voterAddressesIn } from './hostedGroupIdentities.js';
 import { hasPlannedId } from './identityStamp.js';
+import { type GroupClient, groupPeers } from './storeAccess.js';
 
 /** Lets a process reach groups at given addresses, instead of those in the plan. */
 export interface DirectAccess extends ClusterAccess {
@@ -48,7 +48,7 @@ export const probeTimeoutMs = 1_500;
 
 /** Fetches the status of whichever group of this name runs at the addresses. */
 export function probeGroup(
-  { clock, openAt }: DirectAccess,
+  { clock, codec, openAt }: DirectAccess,
   group: string,
   servers: readonly string[],
   done: (status: ShardStatus | undefined) => void,
@@ -58,7 +58,7 @@ export function probeGroup(
     client.close();
     done(status);
   });
-  kvGroupPeers(() => client).status(group, finish);
+  groupPeers(codec, () => client).status(group, finish);
 }
 
 /**
@@ -109,14 +109,14 @@ class Relocation {
   readonly #access: DirectAccess;
   readonly #targets: RelocationTargets;
   readonly #done: PlanCallback;
-  readonly #peers: ReturnType<typeof kvGroupPeers>;
+  readonly #peers: GroupPeers;
   #foundGroups: ReadonlyMap<string, FoundGroup> = new Map();
 
   constructor(access: DirectAccess, targets: RelocationTargets, done: PlanCallback) {
     this.#access = access;
     this.#targets = targets;
     this.#done = done;
-    this.#peers = kvGroupPeers(targets.clientOf);
+    this.#peers = groupPeers(access.codec, targets.clientOf);
   }
 
   begin(names: readonly string[]): void {

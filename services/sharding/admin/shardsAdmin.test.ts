@@ -1,5 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
 import { ManualClock } from '../../../properties/testSupport/manualClock.js';
+import { kvAdminCodec } from '../../kv/process/kvAdminCodec.js';
 import { errorReply, integer } from '../../kv/protocol/reply.js';
 import type { PortOutcome } from '../../kv/redis/commandPort.js';
 import { slotCodec } from '../../kv/store/slots.js';
@@ -7,9 +8,9 @@ import type { ShardVerdict } from '../shards/controlCommands.js';
 import type { ShardsEvent } from '../shards/planning/nextConfiguration.js';
 import type { ShardConfiguration } from '../shards/shardConfiguration.js';
 import type { ShardStatus } from '../shards/shardStatus.js';
-import type { GroupClient } from './fetchGroupStates.js';
 import { decodePlanRequest, type PlanRequest } from './planRequests.js';
 import { ShardsAdmin } from './shardsAdmin.js';
+import type { GroupClient } from './storeAccess.js';
 
 const plan: ShardConfiguration = {
   number: 3,
@@ -50,6 +51,7 @@ function setUp(statuses: Readonly<Record<string, ShardStatus>>, ...results: Shar
     ownGroup: 'main',
     connectionTo: clientFor,
     openAt: clientFor,
+    codec: kvAdminCodec,
     clock,
   });
   /** Runs a change past all timeouts. Resolves with the plan's number or the error message. */

@@ -4,9 +4,6 @@
  * down. `shardsProcedure.ts` is their client.
  */
 import { isSameAddress } from '../../../actors/transport/address.js';
-import { errorTextOf } from '../../kv/process/commandOutcome.js';
-import { decodeSizes, encodeSizesQuery } from '../../kv/store/slotSizes.js';
-import { slotCodec } from '../../kv/store/slots.js';
 import type { ShardVerdict } from '../shards/controlCommands.js';
 import { isForeignPlan } from '../shards/identity/groupIdentity.js';
 import type { ShardsEvent } from '../shards/planning/nextConfiguration.js';
@@ -114,7 +111,8 @@ export class ShardsAdmin {
   }
 
   #submit(event: ShardsEvent, plan: ShardConfiguration, done: Callback<ShardConfiguration>): void {
-    const command = slotCodec.order({ order: 'plan', event });
+    const { codec } = this.#options;
+    const command = codec.order({ order: 'plan', event });
     const triedGroups = new Set<string>();
     const sendTo = (planner: string): void => {
       triedGroups.add(planner);
@@ -128,8 +126,8 @@ export class ShardsAdmin {
             `cannot reach ${planner}, which holds the plan: ${outcome.reason}${effectNote}`,
           );
         }
-        const result = slotCodec.readAnswer(outcome.value) as ShardVerdict | undefined;
-        if (result === undefined) return done(errorTextOf(outcome.value));
+        const result = codec.readAnswer(outcome.value) as ShardVerdict | undefined;
+        if (result === undefined) return done(codec.readError(outcome.value));
         if (result.verdict === 'planned') return done(undefined, result.configuration);
         if (result.verdict !== 'notPlanned') return done(`${planner} returned no plan`);
         // Avoid a redirect loop: while the planner changes, two groups may each name the other.
@@ -189,9 +187,8 @@ export class ShardsAdmin {
     // Skip validation for a lost or already joined group. The planner gives a better error.
     if (isGroupLost(plan, name) || (isActive && plannedServers.some(isListed)))
       return done(undefined);
-    const { openAt, clock } = this.#options;
-    const client = openAt(name, servers);
-    fetchGroupState({ name, client, clock, timeoutMs: responseTimeoutMs }, (response) => {
+    const client = this.#options.openAt(name, servers);
+    fetchGroupState(this.#options, { name, client, timeoutMs: responseTimeoutMs }, (response) => {
       client.close();
       const groupLabel = `${name} at ${servers.join(', ')}`;
       const member = responses.get(name);
@@ -227,8 +224,9 @@ export class ShardsAdmin {
       client.close();
       done(error);
     });
-    client.query(encodeSizesQuery([{ first: 0, last: 0 }]), (outcome) => {
-      const isTooOld = outcome.type === 'done' && decodeSizes(outcome.value) === undefined;
+    const { codec } = this.#options;
+    client.query(codec.sizesQuery([{ first: 0, last: 0 }]), (outcome) => {
+      const isTooOld = outcome.type === 'done' && codec.readSizes(outcome.value) === undefined;
       finish(isTooOld ? `${name} runs a release without rate limits; upgrade it first` : undefined);
     });
   }

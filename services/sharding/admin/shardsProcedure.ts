@@ -25,6 +25,8 @@ export type ProcedureOutcome =
 export interface ProcedureOptions {
   readonly client: Pick<AdminClient, 'fetchReport' | 'request'>;
   readonly clock: Clock;
+  /** The number of slots in the store. */
+  readonly slotCount: number;
   /** Called with each report while the accepted change is incomplete. */
   readonly onProgress?: (report: ShardsReport) => void;
 }
@@ -179,7 +181,7 @@ export class ShardsProcedure {
       // Adding or removing a group may also move slots among the other groups.
       const isRebalancing =
         !wasDone && !['move', 'limit'].includes(request.type) && areSlotsMoving(report);
-      if (hasTakenEffect(report, request) && !isRebalancing)
+      if (hasTakenEffect(report, request, this.#options.slotCount) && !isRebalancing)
         return this.#finish({ type: 'done', report, wasDone });
     }
     this.#hasWaited = true;

@@ -1,6 +1,5 @@
 /** Determines the progress of an accepted plan change from a report of the cluster. */
 
-import { slotCount } from '../../kv/store/keySlot.js';
 import { overlap, type Shards, subtractRange } from '../shardable/shardRanges.js';
 import type { PlanRequest } from './planRequests.js';
 import {
@@ -21,7 +20,11 @@ export function isStillPlanned(report: ShardsReport, request: PlanRequest): bool
 }
 
 /** Whether a request has taken effect. Unresponsive groups are ignored unless they are involved. */
-export function hasTakenEffect(report: ShardsReport, request: PlanRequest): boolean {
+export function hasTakenEffect(
+  report: ShardsReport,
+  request: PlanRequest,
+  slotCount: number,
+): boolean {
   const { groups, left, isRecovering = false } = report;
   switch (request.type) {
     case 'join':

@@ -1,11 +1,13 @@
 /** Tests the reconciliation of ownership after groups have lost the ends of their logs. */
+
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { MembersReport } from '../../../../actors/membersFormat.js';
 import { triesAll } from '../../../../properties/testSupport/sampling.js';
+import { kvAdminCodec } from '../../../kv/process/kvAdminCodec.js';
 import { slotCodec } from '../../../kv/store/slots.js';
-import type { GroupClient } from '../../admin/fetchGroupStates.js';
 import { type DirectAccess, relocate } from '../../admin/relocation.js';
+import type { GroupClient } from '../../admin/storeAccess.js';
 import { ownerOf } from '../../shardable/shardRanges.js';
 import { allShards, RollbackGroups } from '../../testSupport/rollbackGroups.fixture.js';
 import type { ShardVerdict } from '../controlCommands.js';
@@ -205,6 +207,7 @@ describe('a recovered group', () => {
     const access: DirectAccess = {
       plan: () => a.status.plan,
       ownGroup: 'a',
+      codec: kvAdminCodec,
       clock: cluster.clock,
       connectionTo: clientOf,
       openAt: (name) => ({ ...clientOf(name), close() {} }),
