@@ -5,6 +5,9 @@ import { backpressureOf } from './queryEvaluator.js';
 const query: Forwarded = {
   kind: 'query',
   bytes: new Uint8Array(),
+  sessionId: 0,
+  sequence: 0,
+  firstUnacknowledged: 0,
   term: undefined,
   answer: () => {},
   whenGone: () => {},
