@@ -312,7 +312,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
   observe(machine: string, key: string, listener: (update: InstanceUpdate) => void) {
     const address = this.#addressOf({ machine, key });
     listener(this.#steps.updateOf(address));
-    return this.#steps.watchers.add(address, (_, update) => {
+    return this.#steps.watchers.follow(address, -1, (update) => {
       const taggedUpdate = { ...update(), ...this.#steps.releaseTag };
       listener(this.#isReplaying ? withoutEvents(taggedUpdate) : taggedUpdate);
     });

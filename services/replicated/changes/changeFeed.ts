@@ -2,55 +2,32 @@
  * Serves long polls for an instance's changes. If the requested changes are no longer buffered,
  * responds with the instance's current state.
  */
+import { VersionedWatches } from '../../../actors/applying/versionedWatches.js';
 import { parseState } from '../packing/packedState.js';
 import type { InstanceChanges, InstanceQuery, ReleaseTag } from '../state/instanceCommand.js';
 import type { InstanceStore } from '../state/instanceStore.js';
 import { type Change, ChangeRing } from './changeRing.js';
 import type { InstanceUpdate, Unsubscribe } from './watchable.js';
 
-/** Called when an instance changes. `getUpdate` builds the update on demand. */
-export type ChangeListener = (version: number, getUpdate: () => InstanceUpdate) => void;
-
-export class Watchers {
-  /** The buffer of recent changes. It records every change, even one that has no listeners. */
+/** The watches of instances, by address. A change is a function that builds the update. */
+export class Watchers extends VersionedWatches<string, () => InstanceUpdate> {
+  /** The buffer of recent changes. It records every change, even one that has no watches. */
   readonly recent = new ChangeRing();
-  readonly #listenersByAddress = new Map<string, Set<ChangeListener>>();
 
-  add(address: string, listener: ChangeListener): Unsubscribe {
-    const listeners = this.#listenersByAddress.get(address) ?? new Set();
-    this.#listenersByAddress.set(address, listeners);
-    // Wrap the listener, so that the same function can be added twice.
-    const wrapper: ChangeListener = (version, getUpdate) => listener(version, getUpdate);
-    listeners.add(wrapper);
-    return () => {
-      listeners.delete(wrapper);
-      if (listeners.size === 0 && this.#listenersByAddress.get(address) === listeners) {
-        this.#listenersByAddress.delete(address);
-      }
-    };
-  }
-
-  /** Records a change and notifies its listeners. The state is parsed only on demand. */
+  /** Records and publishes a change. The state is parsed only on demand, and only once. */
   notify(change: Change): void {
     this.recent.add(change);
-    this.#notify(change.address, change.version, () => updateOf(change));
+    let update: InstanceUpdate | undefined;
+    this.publish(change.address, change.version, () => (update ??= updateOf(change)));
   }
 
-  /** Notifies all listeners after a snapshot has replaced the state at `version`. */
+  /** Publishes every watched instance after a snapshot has replaced the state at `version`. */
   notifyAll(version: number, updateOf: (address: string) => InstanceUpdate): void {
     this.recent.reset(version);
-    for (const address of this.#listenersByAddress.keys()) {
-      const update = updateOf(address);
-      this.#notify(address, update.version, () => ({ ...update, isCompacted: true }));
+    for (const address of this.topics()) {
+      const update: InstanceUpdate = { ...updateOf(address), isCompacted: true };
+      this.publish(address, update.version, () => update);
     }
-  }
-
-  #notify(address: string, version: number, createUpdate: () => InstanceUpdate): void {
-    const listeners = this.#listenersByAddress.get(address);
-    if (listeners === undefined) return;
-    let cached: InstanceUpdate | undefined;
-    const getUpdate = () => (cached ??= createUpdate());
-    for (const listener of listeners) listener(version, getUpdate);
   }
 }
 
@@ -111,15 +88,11 @@ export class ChangeFeed {
       done(current);
       return () => {};
     }
-    // The instance is known to be unchanged up to this version. That stays true even if the buffer
-    // drops older changes during the wait.
-    const unchangedVersion = current.version;
-    const cancel = this.#source.watchers.add(address, (version) => {
-      if (version <= unchangedVersion) return;
-      cancel();
-      done(this.#responseForChange(address, version));
-    });
-    return cancel;
+    // The instance is known to be unchanged up to `current.version`. That stays true even if the
+    // buffer drops older changes during the wait.
+    return this.#source.watchers.wait(address, current.version, (_, version) =>
+      done(this.#responseForChange(address, version)),
+    );
   }
 
   #responseForChange(address: string, version: number): InstanceChanges {

@@ -61,7 +61,7 @@ class LocalServer implements ActorConnection, Watchable {
 
   observe(machine: string, key: string, listener: (update: InstanceUpdate) => void) {
     listener(this.#current);
-    return this.#watchers.add(`${machine}/${key}`, (_, update) => listener(update()));
+    return this.#watchers.follow(`${machine}/${key}`, -1, (update) => listener(update()));
   }
 
   change(to: InstanceUpdate): void {

@@ -145,6 +145,19 @@ describe('a watch', () => {
     expect(results).toEqual([3]);
   });
 
+  it('ends with the error that the machine reports later', () => {
+    let failWatch: ((error: Error) => void) | undefined;
+    const watch = (_: Request, _answer: unknown, fail?: (error: Error) => void) => {
+      failWatch = fail;
+      return () => {};
+    };
+    const group = createGroup(Object.assign(new Numbers(), { watch }));
+    const results = group.watch({ shard: 1, value: 0 });
+    failWatch?.(new Error('the index is gone'));
+    group.beginMove();
+    expect(results).toEqual(['the index is gone']);
+  });
+
   it('is redirected while its shard migrates, and after it has moved', () => {
     const inner = new Numbers();
     const group = createGroup(inner);

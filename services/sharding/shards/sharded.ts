@@ -228,7 +228,7 @@ class Sharded<C, R, Q, A> {
       incarnation: () => this.#metadata.table.plan.emptied?.[options.group],
     });
     this.#watches = new ShardedWatches({
-      watch: (query, answer) => machine.watch!(query, answer),
+      watch: (query, answer, fail) => machine.watch!(query, answer, fail),
       redirectFor: (query) => this.#moveRedirect(machine.shardsOf(query)),
     });
     machine.whenAged?.((shards) => this.#shardChanges?.markRangeChanged(shards));
@@ -409,12 +409,12 @@ class Sharded<C, R, Q, A> {
   }
 
   /** Starts a watch if the group serves its shards. Locks do not delay a watch. */
-  #watch(query: Q, answer: (answer: A) => void, fail?: (error: Error) => void): () => void {
+  #watch(query: Q, answer: (answer: A) => void, fail = (_: Error): void => {}): () => void {
     const machine = this.#machine;
     const redirect = this.#moveRedirect(machine.shardsOf(query));
     if (redirect === undefined) {
-      return this.#watches.add(query, answer, (laterRedirect) => {
-        if (machine.refusal === undefined) fail?.(new ShardElsewhere(laterRedirect));
+      return this.#watches.add(query, answer, fail, (laterRedirect) => {
+        if (machine.refusal === undefined) fail(new ShardElsewhere(laterRedirect));
         else answer(machine.refusal(laterRedirect));
       });
     }

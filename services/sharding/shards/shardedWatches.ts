@@ -3,6 +3,7 @@
  * shards starts to migrate or leaves the group, because no later change would reach it here.
  */
 import type { StateMachine } from '../../../actors/applying/stateMachine.js';
+import { finalVersion, VersionedWatches } from '../../../actors/applying/versionedWatches.js';
 import type { ShardObjection } from '../shardable/shardable.js';
 
 type Watch<Q, A> = NonNullable<StateMachine<never, never, Q, A>['watch']>;
@@ -12,18 +13,12 @@ export interface ShardedWatchesOptions<Q, A> {
   readonly redirectFor: (query: Q) => ShardObjection | undefined;
 }
 
-interface PendingWatch<Q, A> {
-  readonly query: Q;
-  readonly answer: (answer: A) => void;
-  readonly redirect: (redirect: ShardObjection) => void;
-  cancel: () => void;
-}
-
 export class ShardedWatches<Q, A> {
   readonly #options: ShardedWatchesOptions<Q, A>;
-  readonly #pending = new Set<PendingWatch<Q, A>>();
-  /** The watch results that are held back until the current call of `changeOwnership` ends. */
-  #deferredAnswers: Map<PendingWatch<Q, A>, A> | undefined;
+  /** Waits for the last change of each query in this group, which is the move of its shards. */
+  readonly #moves = new VersionedWatches<Q, ShardObjection>();
+  /** The machine's responses that are held back until the call of `changeOwnership` ends. */
+  #heldResponses: (() => void)[] | undefined;
 
   constructor(options: ShardedWatchesOptions<Q, A>) {
     this.#options = options;
@@ -33,23 +28,35 @@ export class ShardedWatches<Q, A> {
   add(
     query: Q,
     answer: (answer: A) => void,
+    fail: (error: Error) => void,
     redirect: (redirect: ShardObjection) => void,
   ): () => void {
-    const watch: PendingWatch<Q, A> = { query, answer, redirect, cancel: () => {} };
-    this.#pending.add(watch);
+    let isPending = true;
+    let cancelInner = (): void => {};
+    const cancel = (): void => {
+      isPending = false;
+      cancelRedirect();
+      cancelInner();
+    };
+    const end = <T>(respond: (value: T) => void, value: T): void => {
+      if (this.#heldResponses !== undefined) this.#heldResponses.push(() => end(respond, value));
+      else if (isPending) {
+        cancel();
+        respond(value);
+      }
+    };
+    const cancelRedirect = this.#moves.wait(query, 0, (target) => end(redirect, target));
     try {
-      watch.cancel = this.#options.watch(query, (value) => {
-        if (this.#deferredAnswers !== undefined) this.#deferredAnswers.set(watch, value);
-        else if (this.#pending.delete(watch)) answer(value);
-      });
+      cancelInner = this.#options.watch(
+        query,
+        (value) => end(answer, value),
+        (error) => end(fail, error),
+      );
     } catch (error) {
-      this.#pending.delete(watch);
+      cancel();
       throw error;
     }
-    return () => {
-      this.#pending.delete(watch);
-      watch.cancel();
-    };
+    return cancel;
   }
 
   /**
@@ -58,24 +65,17 @@ export class ShardedWatches<Q, A> {
    * dropped shard as empty.
    */
   changeOwnership<T>(change: () => T): T {
-    if (this.#pending.size === 0) return change();
-    const answers = new Map<PendingWatch<Q, A>, A>();
-    this.#deferredAnswers = answers;
+    const heldResponses: (() => void)[] = [];
+    this.#heldResponses = heldResponses;
     try {
       return change();
     } finally {
-      this.#deferredAnswers = undefined;
-      // Iterate over a copy, because a callback may add watches that this change does not affect.
-      const affectedWatches = [...this.#pending];
-      for (const watch of affectedWatches) this.#settle(watch, answers);
+      this.#heldResponses = undefined;
+      for (const query of this.#moves.topics()) {
+        const redirect = this.#options.redirectFor(query);
+        if (redirect !== undefined) this.#moves.publish(query, finalVersion, redirect);
+      }
+      for (const respond of heldResponses) respond();
     }
-  }
-
-  #settle(watch: PendingWatch<Q, A>, answers: ReadonlyMap<PendingWatch<Q, A>, A>): void {
-    const redirect = this.#options.redirectFor(watch.query);
-    if ((redirect === undefined && !answers.has(watch)) || !this.#pending.delete(watch)) return;
-    watch.cancel();
-    if (redirect === undefined) watch.answer(answers.get(watch) as A);
-    else watch.redirect(redirect);
   }
 }

@@ -3,6 +3,7 @@
  * would pile up if each poll made its own. Instead a watch outlives its poll and serves later
  * polls, of any client, until the instance changes or the server's wait ends.
  */
+import { finalVersion, VersionedWatches } from '../../../../actors/applying/versionedWatches.js';
 import type { Cancel } from '../../../../actors/time/clock.js';
 import type { ActorConnection } from '../../changes/followChanges.js';
 import type { InstanceChanges } from '../../state/instanceCommand.js';
@@ -12,21 +13,12 @@ type Position = Address & { readonly after: number };
 
 export type WatchOutcome = { readonly changes: InstanceChanges } | { readonly error: unknown };
 
-interface Waiter {
-  position: Position;
-  readonly done: (outcome: WatchOutcome) => void;
-  watch?: Watch;
-}
-
-interface Watch {
-  readonly after: number;
-  readonly waiters: Set<Waiter>;
-}
-
 export class SharedWatches {
   readonly #connection: ActorConnection;
   /** For each instance, the pending watch that starts at the lowest version. */
-  readonly #watches = new Map<string, Watch>();
+  readonly #watches = new Map<string, Position>();
+  /** The waiting polls. Their topic is the watch that they share, which ends with its response. */
+  readonly #polls = new VersionedWatches<Position, WatchOutcome>();
 
   constructor(connection: ActorConnection) {
     this.#connection = connection;
@@ -34,46 +26,38 @@ export class SharedWatches {
 
   /** Calls `done` once, when the instance has a change that is newer than `position`. */
   wait(position: Position, done: (outcome: WatchOutcome) => void): Cancel {
-    const waiter: Waiter = { position, done };
-    this.#join(waiter);
-    return () => void waiter.watch?.waiters.delete(waiter);
+    let cancel: Cancel;
+    const join = (after: number): void => {
+      const watch = this.#watchFor({ ...position, after });
+      cancel = this.#polls.wait(watch, after, (outcome) => {
+        if ('error' in outcome) return done(outcome);
+        const response = outcome.changes;
+        // If changes were dropped, watch again from the poll's own, later position. The server may
+        // still have the changes after that one.
+        if (!('changes' in response)) return after === watch.after ? done(outcome) : join(after);
+        const changes = response.changes.filter(({ version }) => version > after);
+        if (changes.length > 0) done({ changes: { ...response, changes } });
+        else join(Math.max(after, response.version));
+      });
+    };
+    join(position.after);
+    return () => cancel();
   }
 
-  #join(waiter: Waiter): void {
-    const pending = this.#watches.get(idOf(waiter.position));
-    const canShareWatch = pending !== undefined && pending.after <= waiter.position.after;
-    waiter.watch = canShareWatch ? pending : this.#start(waiter.position);
-    waiter.watch.waiters.add(waiter);
-  }
-
-  #start(position: Position): Watch {
+  /** Returns a pending watch that starts at or before `position`. Starts one if there is none. */
+  #watchFor(position: Position): Position {
     const id = idOf(position);
-    const watch: Watch = { after: position.after, waiters: new Set() };
-    this.#watches.set(id, watch);
+    const pending = this.#watches.get(id);
+    if (pending !== undefined && pending.after <= position.after) return pending;
+    this.#watches.set(id, position);
     const settle = (outcome: WatchOutcome) => {
-      if (this.#watches.get(id) === watch) this.#watches.delete(id);
-      for (const waiter of watch.waiters) {
-        if ('error' in outcome) waiter.done(outcome);
-        else this.#notify(waiter, watch, outcome.changes);
-      }
+      if (this.#watches.get(id) === position) this.#watches.delete(id);
+      this.#polls.publish(position, finalVersion, outcome);
     };
     this.#connection.watch({ ...position, watch: true } as never).then(
       (changes) => settle({ changes: changes as InstanceChanges }),
       (error: unknown) => settle({ error }),
     );
-    return watch;
-  }
-
-  /** Gives a waiting poll the changes that it has not seen. If there are none, it keeps waiting. */
-  #notify(waiter: Waiter, watch: Watch, response: InstanceChanges): void {
-    const { after } = waiter.position;
-    if ('changes' in response) {
-      const changes = response.changes.filter(({ version }) => version > after);
-      if (changes.length > 0) return waiter.done({ changes: { ...response, changes } });
-      waiter.position = { ...waiter.position, after: Math.max(after, response.version) };
-    } else if (after === watch.after) return waiter.done({ changes: response });
-    // Watch again from the waiter's own, later position. The server may still have those changes,
-    // even if it has dropped the earlier ones.
-    this.#join(waiter);
+    return position;
   }
 }
