@@ -79,6 +79,8 @@ export interface KvStateMachine
   recordsCreations(): boolean;
   /** @internal Whether these slots hold collections, which release 0.2.0 cannot store. */
   holdsCollections(slots: Shards): boolean;
+  /** @internal The index of the log entry that last wrote a key, or 0 if the key is missing. */
+  lastWriteIndexOf(key: Uint8Array): number;
   /** @internal Sets the listener for the events of applied commands, such as PUBLISH. */
   whenEmitted(listener: (event: StoreEvent) => void): void;
 }
@@ -161,6 +163,10 @@ function createStateMachine(
     counts: () => ({ keys: keyspace.visible.size, expires: keyspace.visible.expiringCount }),
     heldBytes: () => keyspace.latest.heldBytes,
     holdsCollections: (slots) => holdsCollections(keyspace.visible, slots),
+    lastWriteIndexOf(bytes) {
+      const item = keyspace.visible.get({ bytes, start: 0, end: bytes.length });
+      return item === undefined ? 0 : item.version - versionBase;
+    },
     recordsCreations: () => keyspace.visible.creations !== undefined,
     needsCreationTracking: (query) => needsCreationTracking(keyspace.visible, query),
   };

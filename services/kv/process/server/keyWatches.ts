@@ -2,19 +2,25 @@
  * Serves the long polls that wait for a key to change on behalf of blocked clients
  * (`../../redis/blocking/waiters.ts`).
  *
+ * A key's version is the index of the entry that last wrote it, and a watch names the index at
+ * which its client read the key. So a pop and a push between two checks still end the watch.
+ *
  * After each tick in which entries were applied, the server rechecks every watched key. Commands
  * therefore need not report what they change, and a watch also ends when its slot moves away.
  */
+import { VersionedWatches } from '../../../../actors/applying/versionedWatches.js';
 import type { ServerActor } from '../../../../actors/serverActor.js';
-import type { Clock } from '../../../../actors/time/clock.js';
+import type { Cancel, Clock } from '../../../../actors/time/clock.js';
 import { latin1 } from '../../protocol/latin1.js';
-import { nil, type Reply } from '../../protocol/reply.js';
+import { nil, type Reply, statusReply } from '../../protocol/reply.js';
 import {
   decodeKeyWatch,
   encodeKeyStateQuery,
+  type KeyWatch,
   keyStateOpcode,
   keyWatchOpcode,
 } from '../../store/commands/keyState.js';
+import type { KvStateMachine } from '../../store/kvStore.js';
 import type { GroupHooks } from './groupStateMachine.js';
 
 /** The timeout of a watch, in ms, in case this server is cut off from the leader. */
@@ -23,52 +29,93 @@ const watchTimeoutMs = 1_500;
 const watchesPerMs = 100;
 /** After this many ms without applying an entry, the leader sends followers its commit index. */
 const idleDelayMs = 2;
+/** The state of a key that is missing, or of a type on which no command blocks. */
+const noElementsState = latin1(statusReply('0'));
 
 export interface KeyWatchesOptions {
   readonly clock: Clock;
   readonly server: () => Pick<ServerActor, 'lastApplied' | 'isLeader' | 'read'>;
 }
 
+export interface KeyWatchHooksOptions extends KeyWatchesOptions {
+  readonly store: Pick<KvStateMachine, 'lastWriteIndexOf'>;
+}
+
+/** Runs a query on the sharded store. */
+type Read = (query: Uint8Array) => Reply;
+
+interface WatchedKey {
+  readonly key: Uint8Array;
+  readonly stateQuery: Uint8Array;
+  /** The reply to `stateQuery` that the client has seen, as Latin-1 text. */
+  readonly seen: string;
+}
+
 class KeyWatches {
   /** Whether any client has blocked on a key since this server became leader. */
   hasWaiters = false;
-  readonly #options: KeyWatchesOptions;
-  /** For each watch, a callback that ends the watch if its key has changed. */
-  readonly #checks = new Set<() => void>();
+  readonly #read: Read;
+  readonly #options: KeyWatchHooksOptions;
+  readonly #watches = new VersionedWatches<WatchedKey>();
   #isCheckScheduled = false;
   #isCommitSendScheduled = false;
 
-  constructor(options: KeyWatchesOptions) {
+  constructor(read: Read, options: KeyWatchHooksOptions) {
+    this.#read = read;
     this.#options = options;
   }
 
-  add(hasChanged: () => boolean, answer: () => void): () => void {
+  add({ key, seen, index }: KeyWatch, answer: () => void): Cancel {
+    const watched = { key, stateQuery: encodeKeyStateQuery(key), seen: latin1(seen) };
     const cancel = (): void => {
-      this.#checks.delete(check);
+      cancelWait();
       cancelTimeout();
     };
     const end = (): void => {
       cancel();
       answer();
     };
-    const check = (): void => void (hasChanged() && end());
     const cancelTimeout = this.#options.clock.schedule(watchTimeoutMs, end);
-    this.#checks.add(check);
-    check();
+    const cancelWait = this.#watches.wait(watched, index, end);
+    this.#check(watched);
     return cancel;
   }
 
   onApply(index: number): void {
     if (this.hasWaiters && !this.#isCommitSendScheduled) this.#sendCommitWhenIdle(index);
-    if (this.#checks.size === 0 || this.#isCheckScheduled) return;
+    this.scheduleCheck();
+  }
+
+  scheduleCheck(): void {
+    const watchCount = this.#watches.topicCount;
+    if (watchCount === 0 || this.#isCheckScheduled) return;
     const { clock } = this.#options;
     const checkAll = (): void => {
       this.#isCheckScheduled = false;
-      for (const check of Array.from(this.#checks)) if (this.#checks.has(check)) check();
+      for (const watched of this.#watches.topics()) this.#check(watched);
     };
     this.#isCheckScheduled = true;
-    if (this.#checks.size < watchesPerMs) clock.defer(checkAll);
-    else clock.schedule(this.#checks.size / watchesPerMs, checkAll);
+    if (watchCount < watchesPerMs) clock.defer(checkAll);
+    else clock.schedule(watchCount / watchesPerMs, checkAll);
+  }
+
+  #check(watched: WatchedKey): void {
+    const version = this.#versionOf(watched);
+    if (version > 0) this.#watches.publish(watched, version);
+  }
+
+  /** Returns the log index of the key's latest change, or 0 if there is none to report. */
+  #versionOf({ key, stateQuery, seen }: WatchedKey): number {
+    const { server, store } = this.#options;
+    const { lastApplied } = server();
+    const state = latin1(this.#read(stateQuery));
+    // Some changes leave no newer write: a removal, a move or a lock of the slot, and a write in
+    // the same batch as the client's read. They count as newer than every applied entry.
+    if (state !== seen) return lastApplied + 1;
+    if (state === noElementsState) return 0;
+    const index = store.lastWriteIndexOf(key);
+    // A key from a restored backup may have a version from another log.
+    return index <= lastApplied ? index : 0;
   }
 
   /**
@@ -88,28 +135,19 @@ class KeyWatches {
   }
 }
 
-/**
- * Returns the hooks that serve key watches. A response tells the client to reread. `read` runs a
- * query on the sharded store.
- */
-export function keyWatchHooks(
-  read: (query: Uint8Array) => Reply,
-  options: KeyWatchesOptions,
-): GroupHooks {
-  const watches = new KeyWatches(options);
+/** Returns the hooks that serve key watches. A response tells the client to reread. */
+export function keyWatchHooks(read: Read, options: KeyWatchHooksOptions): GroupHooks {
+  const watches = new KeyWatches(read, options);
   return {
     beforeApply: (entry) => watches.onApply(entry.index),
+    afterRestore: () => watches.scheduleCheck(),
     answerQuery(query) {
       if (query[0] === keyStateOpcode) watches.hasWaiters = true;
       return undefined;
     },
-    startWatch(query, answer) {
-      if (query[0] !== keyWatchOpcode) return undefined;
-      const { key, seen, index } = decodeKeyWatch(query);
-      const [stateQuery, seenText] = [encodeKeyStateQuery(key), latin1(seen)];
-      const hasChanged = (): boolean =>
-        options.server().lastApplied >= index && latin1(read(stateQuery)) !== seenText;
-      return watches.add(hasChanged, () => answer(nil));
-    },
+    startWatch: (query, answer) =>
+      query[0] === keyWatchOpcode
+        ? watches.add(decodeKeyWatch(query), () => answer(nil))
+        : undefined,
   };
 }

@@ -1,9 +1,18 @@
 /** Pub/sub from the bytes of a connection to the feed and back, with two processes and one log. */
 import { describe, expect, it } from 'vitest';
 import { ManualClock } from '../../../../properties/testSupport/manualClock.js';
+import type { Reply } from '../../protocol/reply.js';
 import type { CommandPort, OnOutcome } from '../../redis/commandPort.js';
 import { PubSub } from '../../redis/pubSub/pubSub.js';
+import type { StoreEvent } from '../../store/commands/storeEvent.js';
 import { shardableKvStateMachine } from '../../store/kvStore.js';
+import {
+  decodePollResult,
+  encodePoll,
+  endOfEntry,
+  type FeedItem,
+  gapReply,
+} from '../../store/messagePoll.js';
 import { type TestClient, testFrontEnd } from '../../testSupport/testClient.fixture.js';
 import { type GroupStateMachine, groupStateMachine } from './groupStateMachine.js';
 import { messageFeedHooks } from './messageFeed.js';
@@ -56,7 +65,7 @@ function setUp() {
   const send = (client: TestClient, ...words: readonly string[]) =>
     read(client, client.send(...words));
   const [near, far] = [startProcess(), startProcess()];
-  return { clock, machine, read, send, near, far, publisher: near.connect() };
+  return { clock, machine, server, read, send, near, far, publisher: near.connect() };
 }
 
 describe('a subscriber', () => {
@@ -109,6 +118,37 @@ describe('a subscriber', () => {
     for (let i = 0; i < 5; i++) read(client, send(publisher, 'PUBLISH', 'a', 'x'.repeat(4_000)));
     expect(client.isKilled).toBe(true);
     expect(send(publisher, 'PUBLISH', 'a', 'x')).toBe(':0');
+  });
+});
+
+describe('a pending poll', () => {
+  it('reports a gap as soon as a snapshot has replaced the entries that it waits for', () => {
+    const { clock, machine, server } = setUp();
+    const replies: Reply[] = [];
+    machine.watch!(encodePoll({ id: 'p', after: endOfEntry(0) }), (reply) => replies.push(reply));
+    machine.restore([...machine.snapshot()]);
+    server.lastApplied = 9;
+    clock.advance(0);
+    expect(replies).toEqual([gapReply]);
+  });
+
+  it('gets the rest of an entry from a server that had not applied that entry', () => {
+    const clock = new ManualClock();
+    let emit!: (event: StoreEvent) => void;
+    const hooks = messageFeedHooks({
+      clock,
+      store: { whenEmitted: (listener) => void (emit = listener) },
+      server: () => ({ lastApplied: 0, isLeader: false, read: () => {} }),
+    });
+    const items: FeedItem[] = [];
+    hooks.startWatch!(encodePoll({ id: 'p', after: { index: 1, ordinal: 0 } }), (reply) =>
+      items.push(...decodePollResult(reply).items),
+    );
+    hooks.beforeApply!({ index: 1, term: 1, at: 0, random: () => 0 });
+    for (const topic of ['first', 'second'])
+      emit({ type: 'published', topic, message: Uint8Array.of(), recipients: ['p'] });
+    clock.advance(0);
+    expect(items).toMatchObject([{ topic: 'second' }]);
   });
 });
 

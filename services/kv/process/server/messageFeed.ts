@@ -5,6 +5,7 @@
  * The feed is not replicated, but every server derives the same one from the log. A process can
  * therefore continue at any server from the position that it has reached.
  */
+import { finalVersion, VersionedWatches } from '../../../../actors/applying/versionedWatches.js';
 import type { Reply } from '../../protocol/reply.js';
 import type { StoreEvent } from '../../store/commands/storeEvent.js';
 import type { KvStateMachine } from '../../store/kvStore.js';
@@ -39,8 +40,13 @@ class Queue {
   lastDropped = endOfEntry(0);
   #bytes = 0;
 
+  /** The position of the latest item. */
+  get last(): FeedPosition {
+    return this.items.at(-1) ?? this.lastDropped;
+  }
+
   add(index: number, item: FeedItem): void {
-    const last = this.items.at(-1) ?? this.lastDropped;
+    const { last } = this;
     const bytes =
       itemOverheadBytes + ('topic' in item ? item.topic.length + item.message.length : 0);
     this.items.push({ index, ordinal: last.index === index ? last.ordinal + 1 : 0, item, bytes });
@@ -67,7 +73,8 @@ export interface MessageFeedOptions extends KeyWatchesOptions {
 class MessageFeed {
   readonly #options: MessageFeedOptions;
   readonly #queues = new Map<string, Queue>();
-  readonly #polls = new Map<Poll, (reply: Reply) => void>();
+  /** The pending polls, by process. A queue's version is the log index of its latest item. */
+  readonly #polls = new VersionedWatches<string>();
   /** The index of the entry that is being applied. */
   #index = 0;
   /** The log index after which the feed starts. Undefined between a restore and the next entry. */
@@ -87,10 +94,19 @@ class MessageFeed {
   onRestored(): void {
     this.#queues.clear();
     this.#baseIndex = undefined;
+    // End the polls once the server has the snapshot's index, because they may have missed items.
+    this.#options.clock.defer(() => {
+      for (const id of this.#polls.topics()) this.#polls.publish(id, finalVersion);
+    });
+  }
+
+  /** Returns the response to a poll, without waiting. */
+  read(poll: Poll): Reply {
+    return this.#news(poll) ?? encodePollResult({ items: [], end: poll.after });
   }
 
   /** Returns the response to a poll, or undefined if there is nothing new. */
-  respond({ id, after }: Poll): Reply | undefined {
+  #news({ id, after }: Poll): Reply | undefined {
     const { lastApplied } = this.#options.server();
     const { items, lastDropped: dropped } = this.#queues.get(id) ?? new Queue();
     if (isBefore(after, dropped) || isBefore(after, endOfEntry(this.#baseIndex ?? lastApplied)))
@@ -108,10 +124,15 @@ class MessageFeed {
   }
 
   watch(poll: Poll, answer: (reply: Reply) => void): () => void {
-    const reply = this.respond(poll);
-    if (reply === undefined) this.#polls.set(poll, answer);
-    else answer(reply);
-    return () => void this.#polls.delete(poll);
+    const reply = this.#news(poll);
+    if (reply !== undefined) {
+      answer(reply);
+      return () => {};
+    }
+    const { id, after } = poll;
+    // A poll that has read only a part of an entry has not seen that entry's version.
+    const seenIndex = isBefore(after, endOfEntry(after.index)) ? after.index - 1 : after.index;
+    return this.#polls.wait(id, seenIndex, () => answer(this.read(poll)));
   }
 
   #record(event: StoreEvent): void {
@@ -137,10 +158,8 @@ class MessageFeed {
     const server = this.#options.server();
     // Start a read to trigger heartbeats, so that the followers learn of the commit at once.
     if (server.isLeader) server.read(() => {});
-    for (const [poll, answer] of this.#polls) {
-      const reply = this.respond(poll);
-      if (reply !== undefined && this.#polls.delete(poll)) answer(reply);
-    }
+    for (const id of this.#polls.topics())
+      this.#polls.publish(id, this.#queues.get(id)?.last.index ?? 0);
   }
 }
 
@@ -149,11 +168,7 @@ export function messageFeedHooks(options: MessageFeedOptions): GroupHooks {
   const feed = new MessageFeed(options);
   return {
     beforeApply: (entry) => feed.beginEntry(entry.index),
-    answerQuery(query) {
-      if (query[0] !== pollOpcode) return undefined;
-      const poll = decodePoll(query);
-      return feed.respond(poll) ?? encodePollResult({ items: [], end: poll.after });
-    },
+    answerQuery: (query) => (query[0] === pollOpcode ? feed.read(decodePoll(query)) : undefined),
     startWatch: (query, answer) =>
       query[0] === pollOpcode ? feed.watch(decodePoll(query), answer) : undefined,
     afterRestore: () => feed.onRestored(),

@@ -51,7 +51,7 @@ export function decodeKeyState(reply: Reply): KeyState {
   return { type: Number(type), size: Number(size), ...ids };
 }
 
-/** A request to wait until a key's state differs from `seen`, its state at log index `index`. */
+/** Waits until a key changes after log index `index`, at which its state was `seen`. */
 export interface KeyWatch {
   readonly key: Uint8Array;
   readonly seen: Reply;
