@@ -1,5 +1,5 @@
 /** Adapts a typed state machine to the byte-level interface that the server uses. */
-import type { LeaderContext } from './leaderContext.js';
+import { mapProposals } from './leaderContext.js';
 import type { Slicing } from './slicing.js';
 import type { Codec, MakeStateMachine, StateMachine } from './stateMachine.js';
 
@@ -37,18 +37,8 @@ export function toBytesStateMachine<C, R, Q, A>(
     ...(machine.whenFailed && { whenFailed: (listener) => machine.whenFailed!(listener) }),
     ...(machine.elected && { elected: (level) => encodeIfDefined(machine.elected!(level), codec) }),
     ...(machine.lead && {
-      lead: (leaderContext) => machine.lead!(toTypedContext(leaderContext, codec)),
+      lead: (context) => machine.lead!(mapProposals(context, (command) => codec.encode(command))),
     }),
-  };
-}
-
-function toTypedContext<C>(
-  leaderContext: LeaderContext<Uint8Array>,
-  codec: Codec,
-): LeaderContext<C> {
-  return {
-    ...leaderContext,
-    propose: (command, onSettled) => leaderContext.propose(codec.encode(command), onSettled),
   };
 }
 

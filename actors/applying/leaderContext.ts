@@ -19,6 +19,19 @@ export interface LeaderContext<C> {
 /** The leader context's cleanup function, called when the server loses leadership or stops. */
 export type LeaderCleanup = () => void;
 
+/** Returns a context whose commands pass through `encode` before `context` proposes them. */
+export function mapProposals<C, E>(
+  context: LeaderContext<E>,
+  encode: (command: C) => E,
+): LeaderContext<C> {
+  return {
+    term: context.term,
+    clock: context.clock,
+    ...(context.level && { level: () => context.level!() }),
+    propose: (command, onSettled) => context.propose(encode(command), onSettled),
+  };
+}
+
 /** @deprecated Use {@link LeaderContext}. */
 export interface Office<C> extends LeaderContext<C> {}
 

@@ -1,4 +1,5 @@
 /** Counts the situations that a search of a sharded cluster must reach. It checks nothing. */
+import { lastRecoveryOf } from '../../services/sharding/shards/shardConfiguration.js';
 import type { GroupsLaw } from '../../sim/groups/groupsLaw.js';
 import type { GroupsSchedule } from '../../sim/groups/groupsSchedule.js';
 import type { Law } from '../../sim/law.js';
@@ -76,7 +77,7 @@ export function clusterSituations(view: ShardView, schedule: GroupsSchedule): Gr
           const plans = states.all.map(([, { plan }]) => plan);
           if (plans.some(({ takeovers, lost }) => takeovers !== undefined && lost === undefined))
             sometimes['the planner left']++;
-          if (plans.some(({ anew, lost }) => anew !== undefined && lost !== undefined))
+          if (plans.some((plan) => lastRecoveryOf(plan) !== undefined && plan.lost !== undefined))
             sometimes['a lost group was given up, and its shards got new owners']++;
           if (schedule.settings?.thrifty === true && hasPermanentFault(schedule))
             sometimes['a thrifty cluster went on under a lasting fault']++;

@@ -37,7 +37,7 @@ export class DigestProposer {
       const digest = latest && formatDigest(latest);
       if (digest === undefined || digest === this.#lastProposedDigest) return;
       this.#lastProposedDigest = digest;
-      this.#leaderContext.propose({ duty: 'check', index, digest });
+      this.#leaderContext.propose({ kind: 'check', index, digest });
     });
   }
 
@@ -49,7 +49,7 @@ export class DigestProposer {
 /** Throws {@link CannotApply} if this server's digest at `index` differs from the leader's. */
 export function assertSameDigest(
   digests: RecentDigests,
-  { index, digest: leaderDigest }: SystemCommand & { readonly duty: 'check' },
+  { index, digest: leaderDigest }: SystemCommand & { readonly kind: 'check' },
   term: number,
 ): void {
   const localDigest = digests.get(index);

@@ -6,11 +6,13 @@
  * event-loop tick. A batch has at most one event for each instance, so the events of one instance
  * keep their order and have distinct log indexes.
  */
+
 import type { CallOptions } from '../../actors/client/asyncClient.js';
 import { RaftError } from '../../actors/raftError.js';
 import { type Clock, systemClock } from '../../actors/time/clock.js';
 import type { ActorConnection } from './changes/followChanges.js';
 import { toRejectionError } from './sendQueue.js';
+import { toStored } from './state/commandCodec.js';
 import { addressOf } from './state/instance.js';
 import type { BatchResult, InstanceCommand, InstanceResult } from './state/instanceCommand.js';
 
@@ -99,7 +101,7 @@ export class EventBatcher {
   async #sendBatch(calls: readonly Call[], timeoutMs: number | undefined): Promise<void> {
     let results: BatchResult['results'] = [];
     try {
-      const batch = { duty: 'batch', commands: calls.map(({ command }) => command) };
+      const batch = toStored({ kind: 'batch', commands: calls.map(({ command }) => command) });
       ({ results } = await this.#execute<BatchResult>(batch, timeoutMs));
     } catch (error) {
       // A rejected batch has no effect, so resend its events one by one to get a result for each.

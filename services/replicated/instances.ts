@@ -7,7 +7,9 @@
  * activities. A final instance is retained for `finalKeptMs`, so that readers and watchers see how
  * it ended, and rejects events meanwhile. After that it is removed, and its key can be used again.
  */
+
 import type { LeaderCleanup, LeaderContext } from '../../actors/applying/leaderContext.js';
+import { mapProposals } from '../../actors/applying/leaderContext.js';
 import {
   type AppliedEntry,
   CannotApply,
@@ -57,6 +59,7 @@ import {
   importShards,
   lastShardThatFits,
 } from './sharding/shardTransfer.js';
+import { type Stored, toStored } from './state/commandCodec.js';
 import { addressOf, formatDigest } from './state/instance.js';
 import {
   earlierReleaseReason,
@@ -90,7 +93,7 @@ interface LeaderTasks {
 }
 
 type InstancesStateMachine = Shardable<
-  InstanceCommand | SystemCommand,
+  InstanceCommand | Stored<SystemCommand>,
   InstanceResult | { readonly index: number },
   InstanceQuery,
   InstanceView | InstanceChanges | undefined
@@ -122,7 +125,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
     this.#changeFeed = new ChangeFeed(this.#steps);
   }
 
-  apply(command: InstanceCommand | SystemCommand, entry: AppliedEntry): InstanceResult {
+  apply(command: InstanceCommand | Stored<SystemCommand>, entry: AppliedEntry): InstanceResult {
     const { index, at: logTimeMs } = entry;
     this.#lastIndex = index;
     try {
@@ -130,12 +133,12 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
       if (systemCommand === undefined) {
         return this.#steps.send(command as InstanceCommand, index, logTimeMs);
       }
-      if (systemCommand.duty === 'send' || systemCommand.duty === 'batch') {
+      if (systemCommand.kind === 'send' || systemCommand.kind === 'batch') {
         const steps = this.#steps;
         if (!steps.store.hasActorSystems)
-          throw new Error(`${systemCommand.duty}: ${earlierReleaseReason}`);
+          throw new Error(`${systemCommand.kind}: ${earlierReleaseReason}`);
         return (
-          systemCommand.duty === 'send'
+          systemCommand.kind === 'send'
             ? steps.sendAll(systemCommand, index, logTimeMs)
             : steps.sendBatch(systemCommand, index, logTimeMs)
         ) as InstanceResult;
@@ -217,18 +220,20 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
     this.#onFailure = listener;
   }
 
-  elected(level: number): SystemCommand | undefined {
-    return rulesUpgradeCommand(this.#steps.store, level);
+  elected(level: number): Stored<SystemCommand> | undefined {
+    const command = rulesUpgradeCommand(this.#steps.store, level);
+    return command && toStored(command);
   }
 
-  lead(leaderContext: LeaderContext<InstanceCommand | SystemCommand>): LeaderCleanup {
+  lead(context: LeaderContext<InstanceCommand | Stored<SystemCommand>>): LeaderCleanup {
+    const leaderContext = mapProposals(context, toStored<SystemCommand>);
     const { releases, compareEveryMs, doWork } = this.#options;
     const { version } = releases.newest;
     const getStore = () => this.#steps.store;
     // An empty log starts at the newest version of the machines. A group that has no shards yet
     // waits, and adopts the version of the first shards that migrate to it.
     if (getStore().release === 0 && version > 1 && getStore().servesAnyShard) {
-      leaderContext.propose({ duty: 'upgrade', release: version });
+      leaderContext.propose({ kind: 'upgrade', release: version });
     }
     const runner = new ActivityRunner({
       leaderContext,
@@ -276,8 +281,8 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
     this.#leaderTasks?.outboxSender.reconcile();
   }
 
-  whenRouting(route: RouteCommand): void {
-    this.#route = route;
+  whenRouting(route: RouteCommand<Stored<SystemCommand>>): void {
+    this.#route = (command, done) => route(toStored(command), done);
   }
 
   give(shards: Shards, from: Uint8Array | undefined, bytesMax: number): ShardPiece {
@@ -335,12 +340,12 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
 
   /** Applies a system command, and returns the fields of its result other than `index`. */
   #applySystemCommand(
-    command: Exclude<SystemCommand, { readonly duty: 'send' | 'batch' }>,
+    command: Exclude<SystemCommand, { readonly kind: 'send' | 'batch' }>,
     entry: AppliedEntry,
   ): Partial<InstanceView> | undefined {
     const { index, term, at: logTimeMs } = entry;
     this.#steps.fireDueTimers(logTimeMs, limits.firedPerCommandMax);
-    switch (command.duty) {
+    switch (command.kind) {
       case 'claim':
         for (const number of command.numbers) {
           this.#steps.upgrader.adapt(this.#steps.store.activities.get(number));
@@ -382,7 +387,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
   }
 
   #applyOperatorCommand(command: OperatorCommand, index: number) {
-    const { duty: action, ...query } = command;
+    const { kind: action, ...query } = command;
     const { store } = this.#steps;
     if (store.rules === 1) {
       throw new Error(`${action}: ${earlierReleaseReason}`);
@@ -435,7 +440,7 @@ function runLeaderActions(
   actions: readonly LeaderAction[],
   onError: ActionErrorListener,
 ): void {
-  const send = (delivery: Delivery) => leaderContext.propose({ duty: 'relay', address, delivery });
+  const send = (delivery: Delivery) => leaderContext.propose({ kind: 'relay', address, delivery });
   leaderContext.clock.defer(() => {
     for (const action of actions) {
       new Promise((resolve) => resolve(action(send))).catch((error) => onError(error, address));

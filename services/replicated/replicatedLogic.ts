@@ -15,6 +15,7 @@
  * changes or 16 MiB, across all instances). Actors fail with RAFT_STOPPED when their connection
  * stops, and with the instance's error when the instance fails.
  */
+
 import type {
   ActorLogic,
   AnyActor,
@@ -63,6 +64,7 @@ import {
   withoutError,
 } from './proxyLogic.js';
 import { type EventBatch, SendQueue, toRejectionError } from './sendQueue.js';
+import { toStored } from './state/commandCodec.js';
 import { addressOf } from './state/instance.js';
 import {
   type InstanceResult,
@@ -330,14 +332,14 @@ class InstanceProxy {
 
   #executeBatch(batch: EventBatch, { id, ...options }: ExecuteOptions = {}): Promise<SendResult> {
     const command: SendCommand = {
-      duty: 'send',
+      kind: 'send',
       ...this.#instanceQuery(),
       ...batch,
       ...(id === undefined ? {} : { id }),
       release: this.#options.release.version,
     };
     return this.#batcher
-      .executeUnbatched<SendResult>(command, options)
+      .executeUnbatched<SendResult>(toStored(command), options)
       .then(this.#updateClockOffset);
   }
 
@@ -371,10 +373,10 @@ class InstanceProxy {
   };
 
   async #executeOperatorCommand(
-    duty: OperatorCommand['duty'],
+    kind: OperatorCommand['kind'],
     callOptions?: CallOptions,
   ): Promise<InstanceResult> {
-    const command = { duty, ...this.#instanceQuery() };
+    const command = toStored({ kind, ...this.#instanceQuery() });
     const result = await this.#batcher.executeUnbatched<InstanceResult>(command, callOptions);
     this.#versionMin = result.version;
     return result;

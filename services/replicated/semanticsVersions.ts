@@ -62,7 +62,7 @@ export function rulesUpgradeCommand(
 ): SystemCommand | undefined {
   const allowedRules = allRules.findLast((version) => version <= featureLevel) ?? 1;
   if (rules >= allowedRules) return undefined;
-  return { duty: 'upgrade', release: encodeRelease({ release: 0, rules: allowedRules }) };
+  return { kind: 'upgrade', release: encodeRelease({ release: 0, rules: allowedRules }) };
 }
 
 /**

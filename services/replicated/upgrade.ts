@@ -6,6 +6,7 @@
 import type { CallOptions } from '../../actors/client/asyncClient.js';
 import { RaftError } from '../../actors/raftError.js';
 import { type ActorConnection, groupsOf } from './changes/followChanges.js';
+import { toStored } from './state/commandCodec.js';
 
 /** A query that scans one batch of the instance table for instances that block an upgrade. */
 export interface UpgradeQuery {
@@ -71,7 +72,7 @@ export async function upgrade(
     // Each repetition of the command adapts another batch of instances.
     do
       await group
-        .execute({ duty: 'upgrade', release, since } as never, callOptions)
+        .execute(toStored({ kind: 'upgrade', release, since }) as never, callOptions)
         .catch(rethrowUpgradeError);
     while ((await check(group, 0)).isAdapting === true);
   }

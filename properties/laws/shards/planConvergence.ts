@@ -1,5 +1,11 @@
 /** Checks that after the faults, no group keeps shards that its plan assigns to another group. */
+
 import { clipRanges } from '../../../services/sharding/shardable/shardRanges.js';
+import {
+  incarnationsOf,
+  lastRecoveryOf,
+  pendingRecoveryOf,
+} from '../../../services/sharding/shards/shardConfiguration.js';
 import type { GroupsLaw } from '../../../sim/groups/groupsLaw.js';
 import { NewestShardStatuses, type ShardView } from './moveLaws.js';
 
@@ -23,10 +29,10 @@ export function planConvergence(view: ShardView): GroupsLaw {
           const plans = states.all.map(([, { plan }]) => plan);
           if (mismatch !== undefined || plans.every(({ number }) => number === 0)) return mismatch;
           sometimes['every shard was where the plan had it']++;
-          if (plans.some(({ emptied }) => emptied !== undefined)) {
+          if (plans.some((plan) => incarnationsOf(plan) !== undefined)) {
             sometimes['a group that left became empty']++;
           }
-          if (plans.some(({ anew }) => anew !== undefined)) {
+          if (plans.some((plan) => lastRecoveryOf(plan) !== undefined)) {
             sometimes['what a lost group had was found out']++;
           }
           return undefined;
@@ -38,7 +44,7 @@ export function planConvergence(view: ShardView): GroupsLaw {
 
 function findMismatch(states: NewestShardStatuses): string | undefined {
   for (const [group, { owned, plan }] of states.all) {
-    if (plan.seeking !== undefined)
+    if (pendingRecoveryOf(plan) !== undefined)
       return `${group} is still waiting to learn what other groups own`;
     const foreignRanges = plan.ranges.filter((range) => range.group !== group);
     const [misplacedRange] = owned.flatMap((range) => clipRanges(foreignRanges, range));

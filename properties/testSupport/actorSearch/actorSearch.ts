@@ -14,8 +14,10 @@
  * Limits: no group is lost, because its instances would be lost with it. The clients use the router
  * of `ShardedClient` and raw commands, because the simulator cannot run the promises of `actor`.
  */
+
 import * as fc from 'fast-check';
 import { shardOf } from '../../../services/replicated/sharding/shardsOfRequest.js';
+import { toStored } from '../../../services/replicated/state/commandCodec.js';
 import type { SendCommand } from '../../../services/replicated/state/instanceCommand.js';
 import { shardCount } from '../../../services/replicated/state/shardMapping.js';
 import { sharded } from '../../../services/sharding/shards/sharded.js';
@@ -72,13 +74,19 @@ export function actorSchedules(): fc.Arbitrary<GroupsSchedule<Requests>> {
     const load: GroupLoadItem<Requests>[] = [
       ...operatorLoad(drawnFaults),
       ...upgrades.map(({ time, group, release }) => {
-        const command = [{ duty: 'upgrade', release, since: 0 }];
+        const command = [toStored({ kind: 'upgrade', release, since: 0 })];
         return { at: timeOf(time), client: upgradeClientId, group, command };
       }),
       ...workRequests.map(({ time, client, key: to, route, job }) => {
         const id = `job${job}`;
         const events = [{ type: 'work', job: id, route }];
-        const command: SendCommand = { duty: 'send', machine: 'peer', key: to, id, events };
+        const command = toStored<SendCommand>({
+          kind: 'send',
+          machine: 'peer',
+          key: to,
+          id,
+          events,
+        });
         return { at: timeOf(time), client, command: [command] };
       }),
     ];
@@ -103,7 +111,7 @@ export function playActors({ schedule, seed }: Case<Requests>): Run {
       const isFirst = group === groups[0];
       // Start the log at version 1, as if the newer versions had been deployed afterwards.
       const entry = { index: 0, term: 0, at: 0, random: () => 0 };
-      if (isFirst) machine.apply({ duty: 'upgrade', release: 1 } as never, entry);
+      if (isFirst) machine.apply(toStored({ kind: 'upgrade', release: 1 }) as never, entry);
       const inspectable = observer.wrap(machine, chunkBytesMax);
       return sharded(inspectable, { group, isFirst, neighbours: { execute } });
     },

@@ -3,11 +3,15 @@
  * other group, the process connects as a Raft client to the addresses that the plan lists for that
  * group.
  */
+
 import { type RequestPort, SessionClient } from '../../../actors/client/sessionClient.js';
 import type { GroupClient } from '../../sharding/admin/storeAccess.js';
-import { plannedIdOf } from '../../sharding/shards/identity/groupIdentity.js';
 import type { ShardNeighbours } from '../../sharding/shards/planning/planExchange.js';
-import { isGroupLost, type ShardConfiguration } from '../../sharding/shards/shardConfiguration.js';
+import {
+  isGroupLost,
+  plannedIdOf,
+  type ShardConfiguration,
+} from '../../sharding/shards/shardConfiguration.js';
 import type { OnOutcome } from '../redis/commandPort.js';
 import { requestKindOf } from '../store/commands/commandTraits.js';
 import { toPortOutcome } from './commandOutcome.js';

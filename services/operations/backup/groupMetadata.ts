@@ -1,13 +1,13 @@
 /** Parses the shard metadata at the start of each group's state, and checks it across groups. */
+
 import { maxOf } from '../../../machines/arrays.js';
 import { type Shards, subtractRange } from '../../sharding/shardable/shardRanges.js';
 import type { PackedGroupShards } from '../../sharding/shards/groupShardMetadata.js';
+import { isRecovering, memberNames } from '../../sharding/shards/identity/groupIdentity.js';
 import {
-  isRecovering,
-  memberNames,
+  incarnationOf,
+  pendingRecoveryOf,
   plannedIdOf,
-} from '../../sharding/shards/identity/groupIdentity.js';
-import {
   type ShardConfiguration,
   supersedes,
   unplanned,
@@ -70,7 +70,8 @@ export function validateGroups(groups: MetadataByGroup): string | undefined {
       metadata?.plan && supersedes(metadata.plan, newest) ? metadata.plan : newest,
     unplanned,
   );
-  if (plan.seeking !== undefined) return 'the cluster is recovering from the loss of a group';
+  if (pendingRecoveryOf(plan) !== undefined)
+    return 'the cluster is recovering from the loss of a group';
   for (const [name, metadata] of groups) {
     if (metadata && isRecovering({ recovery: metadata.recovery, plan: metadata.plan ?? unplanned }))
       return `group ${name} is reconciling its shards after a recovery`;
@@ -118,7 +119,7 @@ function validateMoves(groups: MetadataByGroup): string | undefined {
 function shardsOf(name: string, groups: MetadataByGroup): readonly Shards[] {
   const metadata = groups.get(name);
   if (metadata === undefined) return [{ first: 0, last: Number.POSITIVE_INFINITY }];
-  const incarnation = metadata.plan?.emptied?.[name] ?? 0;
+  const incarnation = metadata.plan === undefined ? 0 : incarnationOf(metadata.plan, name);
   const acceptedMoves = metadata.open.filter(({ to, move }) =>
     groups
       .get(to)

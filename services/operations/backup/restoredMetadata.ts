@@ -1,7 +1,16 @@
 /** Rewrites a group's shard metadata for a new cluster, with new names, addresses and ids. */
+
 import type { PackedGroupShards } from '../../sharding/shards/groupShardMetadata.js';
-import { incarnationOf, memberNames } from '../../sharding/shards/identity/groupIdentity.js';
+import { memberNames } from '../../sharding/shards/identity/groupIdentity.js';
 import type { ShardConfiguration, ShardGroups } from '../../sharding/shards/shardConfiguration.js';
+import {
+  identityRecord,
+  incarnationOf,
+  incarnationsOf,
+  plannedIdOf,
+  recoveryFields,
+  withoutLastRecovery,
+} from '../../sharding/shards/shardConfiguration.js';
 import type { PackedTransactions } from '../../sharding/transactions/participant.js';
 
 /** Describes the new cluster. Each function takes a group's name in the backup. */
@@ -51,24 +60,24 @@ function restoredPlan(
   plan: ShardConfiguration,
   { nameOf, addressesOf, idOf }: NewCluster,
 ): Omit<ShardConfiguration, 'ranges'> {
-  const { anew: _, epoch: __, passedOnBy: ___, ...keptFields } = plan;
-  const { groups, leaving, lost, emptied, identities, planner } = plan;
+  const { epoch: _, passedOnBy: __, ...keptFields } = withoutLastRecovery(plan);
+  const { groups, leaving, lost, identities, planner } = plan;
+  const incarnations = incarnationsOf(plan);
   const byNewName = <T>(names: readonly string[], valueOf: (name: string) => T) =>
     Object.fromEntries(names.map((name) => [nameOf(name), valueOf(name)]));
   const withNewAddresses = (old: ShardGroups) => byNewName(Object.keys(old), addressesOf);
   const incarnation = (name: string) => incarnationOf(plan, name);
-  const groupsWithId = memberNames(plan).filter(
-    (name) => identities?.[name]?.life === incarnation(name),
-  );
+  const groupsWithId = memberNames(plan).filter((name) => plannedIdOf(plan, name) !== undefined);
   return {
     ...keptFields,
     groups: withNewAddresses(groups),
     ...(planner !== undefined && { planner: nameOf(planner) }),
     ...(leaving && { leaving: withNewAddresses(leaving) }),
     ...(lost && { lost: byNewName(Object.keys(lost), () => []) }),
-    ...(emptied && { emptied: byNewName(Object.keys(emptied), incarnation) }),
+    ...(incarnations &&
+      recoveryFields({ incarnations: byNewName(Object.keys(incarnations), incarnation) })),
     ...(identities && {
-      identities: byNewName(groupsWithId, (name) => ({ id: idOf(name), life: incarnation(name) })),
+      identities: byNewName(groupsWithId, (name) => identityRecord(idOf(name), incarnation(name))),
     }),
   };
 }

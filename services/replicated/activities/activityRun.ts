@@ -196,7 +196,7 @@ export class ActivityRun {
       return;
     }
     const fields = delayMs === undefined ? this.#packOutcome(outcome) : { retryInMs: delayMs };
-    this.#outcome = { duty: 'settle', number, token: this.token, ...fields };
+    this.#outcome = { kind: 'settle', number, token: this.token, ...fields };
     this.#proposeNext();
   }
 
@@ -259,7 +259,7 @@ export class ActivityRun {
       if (length >= reportsLengthMax) break;
     }
     const { number } = this.#pending.activity;
-    return { duty: 'report', number, token: this.token, after: this.#appliedReportCount, reports };
+    return { kind: 'report', number, token: this.token, after: this.#appliedReportCount, reports };
   }
 }
 

@@ -159,7 +159,7 @@ export class ActivityRunner {
     if (tasks.length === 0) return;
     this.#isClaiming = true;
     const numbers = tasks.map(({ number }) => number);
-    this.#options.leaderContext.propose({ duty: 'claim', numbers }, () => {
+    this.#options.leaderContext.propose({ kind: 'claim', numbers }, () => {
       this.#isClaiming = false;
       for (const task of tasks) {
         if (task.run !== undefined || this.#tasks.get(task.number) !== task) continue;

@@ -1,9 +1,10 @@
 /**
- * Defines system commands: all log entries other than a single event. The field `duty` says which
- * kind of command an entry is. Earlier releases reject the kinds that they do not know.
+ * Defines system commands: all log entries other than a single event. Earlier releases reject the
+ * kinds that they do not know. `commandCodec.ts` defines the stored form.
  */
 
 import type { Packed } from '../packing/pack.js';
+import { fromStored } from '../state/commandCodec.js';
 import { isCount } from '../state/instance.js';
 import { type BatchCommand, commandLimits, type SendCommand } from '../state/instanceCommand.js';
 import {
@@ -16,32 +17,32 @@ import type { Delivery } from '../stepResult.js';
 
 export type SystemCommand =
   /** Assigns these activities to the leader that proposed the entry, which then runs them. */
-  | { readonly duty: 'claim'; readonly numbers: readonly number[] }
+  | { readonly kind: 'claim'; readonly numbers: readonly number[] }
   | SettleCommand
   | ReportCommand
   | SendCommand
   | BatchCommand
   /** Carries an event that a plain function action sent to an actor in the same instance. */
-  | { readonly duty: 'relay'; readonly address: string; readonly delivery: Delivery }
+  | { readonly kind: 'relay'; readonly address: string; readonly delivery: Delivery }
   /** Carries messages from the outbox of another group. */
   | {
-      readonly duty: 'deliver';
+      readonly kind: 'deliver';
       readonly messages: readonly NumberedMessage[];
       /** The sending group's machine version. A receiving group without a version adopts it. */
       readonly release?: number;
     }
   /** Removes messages from the outbox, because another group has applied them. */
-  | { readonly duty: 'delivered'; readonly watermarks: readonly Watermark[] }
+  | { readonly kind: 'delivered'; readonly watermarks: readonly Watermark[] }
   /** Delivers messages from the outbox to this group's own instances. */
-  | { readonly duty: 'flush' }
+  | { readonly kind: 'flush' }
   /** Carries the leader's state digest as of `index`, which each follower compares with its own. */
-  | { readonly duty: 'check'; readonly index: number; readonly digest: string }
+  | { readonly kind: 'check'; readonly index: number; readonly digest: string }
   /**
    * Switches the log to a new version of the machines or of the step semantics. `release` encodes
    * both (see `semanticsVersions.ts`).
    */
   | {
-      readonly duty: 'upgrade';
+      readonly kind: 'upgrade';
       readonly release: number;
       /** The store's change counter at the time of the compatibility check, if one was run. */
       readonly since?: number;
@@ -50,13 +51,13 @@ export type SystemCommand =
 
 /** Resumes a failed instance (`retry`), or removes any instance (`forget`). */
 export interface OperatorCommand {
-  readonly duty: 'retry' | 'forget';
+  readonly kind: 'retry' | 'forget';
   readonly machine: string;
   readonly key: string;
 }
 
 export interface SettleCommand {
-  readonly duty: 'settle';
+  readonly kind: 'settle';
   readonly number: number;
   /** The fencing token of the claim under which the activity ran. */
   readonly token: number;
@@ -68,7 +69,7 @@ export interface SettleCommand {
 
 /** Carries what a running callback or observable has sent to its parent. */
 export interface ReportCommand {
-  readonly duty: 'report';
+  readonly kind: 'report';
   readonly number: number;
   readonly token: number;
   /** The number of reports that this activity sent before these. It reveals duplicate commands. */
@@ -87,20 +88,20 @@ export interface ActivityReport {
 
 /** Parses a system command. Returns undefined for an ordinary event; throws if malformed. */
 export function parseSystemCommand(command: unknown): SystemCommand | undefined {
-  const { duty } = Object(command) as { readonly duty?: unknown };
-  if (duty === undefined) return undefined;
-  const name = duty as SystemCommand['duty'];
+  const decoded = fromStored(command);
+  if (decoded === undefined) return undefined;
+  const name = decoded.kind as SystemCommand['kind'];
   const parse = (Object.hasOwn(parsers, name) ? parsers[name] : undefined) as
     | ((command: never) => SystemCommand | undefined)
     | undefined;
-  const parsed = parse?.(command as never);
+  const parsed = parse?.(decoded as never);
   if (parsed === undefined) throw new Error(`invalid system command: ${JSON.stringify(command)}`);
   return parsed;
 }
 
 const parsers: {
-  readonly [D in SystemCommand['duty']]: (
-    command: SystemCommand & { duty: D },
+  readonly [D in SystemCommand['kind']]: (
+    command: SystemCommand & { kind: D },
   ) => SystemCommand | undefined;
 } = {
   claim: (command) =>

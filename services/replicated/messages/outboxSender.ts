@@ -5,7 +5,10 @@ import type { InstanceStore } from '../state/instanceStore.js';
 import { type NumberedMessage, type Watermark, watermarksOf } from '../state/outbox.js';
 
 /** Executes a command at least once, in the group that owns its shard. */
-export type RouteCommand = (command: SystemCommand, done: (isApplied: boolean) => void) => void;
+export type RouteCommand<C = SystemCommand> = (
+  command: C,
+  done: (isApplied: boolean) => void,
+) => void;
 
 const retryDelayMs = 100;
 
@@ -59,7 +62,7 @@ export class OutboxSender {
 
   #flush(): void {
     this.#isFlushing = true;
-    this.#leaderContext.propose({ duty: 'flush' }, (isApplied) =>
+    this.#leaderContext.propose({ kind: 'flush' }, (isApplied) =>
       this.#continueAfter(isApplied, () => {
         this.#isFlushing = false;
       }),
@@ -68,7 +71,7 @@ export class OutboxSender {
 
   #sendToGroup(to: number, messages: readonly NumberedMessage[]): void {
     this.#busyShards.add(to);
-    this.#route?.({ duty: 'deliver', messages, release: this.#getStore().release }, (isApplied) => {
+    this.#route?.({ kind: 'deliver', messages, release: this.#getStore().release }, (isApplied) => {
       if (!isApplied) return this.#continueAfter(false, () => this.#busyShards.delete(to));
       for (const watermark of watermarksOf(messages)) this.#unconfirmed.push(watermark);
       this.#confirm();
@@ -81,7 +84,7 @@ export class OutboxSender {
     const watermarks = this.#unconfirmed;
     this.#unconfirmed = [];
     this.#isConfirming = true;
-    this.#leaderContext.propose({ duty: 'delivered', watermarks }, (isApplied) =>
+    this.#leaderContext.propose({ kind: 'delivered', watermarks }, (isApplied) =>
       this.#continueAfter(isApplied, () => {
         this.#isConfirming = false;
         for (const [, to] of watermarks) this.#busyShards.delete(to);

@@ -1,5 +1,7 @@
 /** Determines which shards a command or query of replicated machines accesses. */
+
 import type { SystemCommand } from '../activities/systemCommand.js';
+import { fromStored } from '../state/commandCodec.js';
 import { addressOf } from '../state/instance.js';
 import { shardOfAddress } from '../state/shardMapping.js';
 
@@ -13,17 +15,20 @@ export function shardOf(machine: string, key: string): number {
  * such as a scan. Such requests skip the shards that the group does not serve.
  */
 export function shardsOfRequest(request: unknown): readonly number[] {
-  const command = Object(request) as SystemCommand;
-  if (command.duty === 'deliver' && Array.isArray(command.messages)) {
+  const command = fromStored(request) as SystemCommand | undefined;
+  if (command?.kind === 'deliver' && Array.isArray(command.messages)) {
     return [...new Set(command.messages.map((message) => shardOfAddress(String(message?.to))))];
   }
-  if (command.duty === 'batch' && Array.isArray(command.commands)) {
+  if (command?.kind === 'batch' && Array.isArray(command.commands)) {
     const shards = command.commands.map((item) =>
       shardOf(String(item?.machine), String(item?.key)),
     );
     return [...new Set(shards)];
   }
-  const isGroupWide = !['send', 'retry', 'forget', undefined].includes(command.duty);
-  const { machine, key } = command as { readonly machine?: unknown; readonly key?: unknown };
+  const isGroupWide = !['send', 'retry', 'forget', undefined].includes(command?.kind);
+  const { machine, key } = Object(request) as {
+    readonly machine?: unknown;
+    readonly key?: unknown;
+  };
   return isGroupWide || typeof key !== 'string' ? [] : [shardOf(String(machine), key)];
 }

@@ -21,7 +21,7 @@ export interface InstanceCommand {
  * isUnsupported}).
  */
 export interface SendCommand {
-  readonly duty: 'send';
+  readonly kind: 'send';
   readonly machine: string;
   readonly key: string;
   /** The packed events. They are applied in order, and each is accepted or rejected on its own. */
@@ -35,7 +35,7 @@ export interface SendCommand {
 
 /** Carries events for several instances. It needs feature level 4. */
 export interface BatchCommand {
-  readonly duty: 'batch';
+  readonly kind: 'batch';
   readonly commands: readonly InstanceCommand[];
 }
 

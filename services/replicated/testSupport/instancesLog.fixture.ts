@@ -1,4 +1,5 @@
 /** Test fixture: the instances of one server, driven by a fake log. */
+
 import type { LeaderCleanup } from '../../../actors/applying/leaderContext.js';
 import { ManualClock } from '../../../properties/testSupport/manualClock.js';
 import type { SystemCommand } from '../activities/systemCommand.js';
@@ -6,6 +7,7 @@ import type { InstanceUpdate } from '../changes/watchable.js';
 import { Instances } from '../instances.js';
 import { replicate } from '../replicate.js';
 import { encodeRelease, newestRules } from '../semanticsVersions.js';
+import { type Stored } from '../state/commandCodec.js';
 import type { InstanceResult } from '../state/instanceCommand.js';
 
 /** Applies each command as one entry. `at` is the log time, in ms. */
@@ -14,7 +16,10 @@ export class InstancesLog {
   readonly clock = new ManualClock();
   #index = 0;
   #term = 1;
-  #proposed: { readonly duty: SystemCommand; readonly ended: (isApplied: boolean) => void }[] = [];
+  #proposed: {
+    readonly command: Stored<SystemCommand>;
+    readonly ended: (isApplied: boolean) => void;
+  }[] = [];
   #stepDown: LeaderCleanup | undefined;
 
   /** Takes a machine, which is replicated as `m`, or existing `Instances`. */
@@ -58,8 +63,8 @@ export class InstancesLog {
     this.#stepDown = this.instances.lead({
       term,
       clock: this.clock,
-      propose: (duty, ended = () => {}) =>
-        this.#proposed.push({ duty: duty as SystemCommand, ended }),
+      propose: (command, ended = () => {}) =>
+        this.#proposed.push({ command: command as Stored<SystemCommand>, ended }),
     });
     return this;
   }
@@ -70,15 +75,15 @@ export class InstancesLog {
   }
 
   /** The proposals that are not committed yet. */
-  get proposed(): readonly SystemCommand[] {
-    return this.#proposed.map(({ duty }) => duty);
+  get proposed(): readonly Stored<SystemCommand>[] {
+    return this.#proposed.map(({ command }) => command);
   }
 
   /** Applies the queued proposals, including those that they trigger. */
   commit(at = 0): this {
     this.clock.settle();
     for (let next = this.#proposed.shift(); next !== undefined; next = this.#proposed.shift()) {
-      this.apply(next.duty, at);
+      this.apply(next.command, at);
       next.ended(true);
       this.clock.settle();
     }

@@ -2,9 +2,10 @@
  * Lists the servers of all groups with their Redis addresses (RAFTCHART GROUPS), so that the CLI
  * can reach every server from one address. It also covers groups that have no majority.
  */
+
 import type { MembersReport } from '../../../actors/membersFormat.js';
 import type { ServerId } from '../../../machines/entry.js';
-import { addressesOf, isMember } from '../shards/shardConfiguration.js';
+import { addressesOf, incarnationsOf, isMember } from '../shards/shardConfiguration.js';
 import {
   type ClusterAccess,
   type ClusterSurvey,
@@ -45,7 +46,7 @@ export function fetchGroupDirectory(
   if (access.plan().number === 0) return done({ groups: [], left: [] });
   const onSurvey = (survey: ClusterSurvey): void => {
     const { plan, responses } = survey;
-    const removed = Object.keys({ ...plan.emptied, ...plan.lost });
+    const removed = Object.keys({ ...incarnationsOf(plan), ...plan.lost });
     mapConcurrently<string, DirectoryGroup>(
       [...responses.keys()],
       (name, onListed) => listServers(access, survey, name, onListed),

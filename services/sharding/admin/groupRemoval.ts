@@ -4,10 +4,16 @@
  * groups while a hosted group is drained or has no leader. A server thus learns of the removal even
  * if the other servers of its group have already stopped.
  */
+
 import type { Status } from '../../../actors/observing/status.js';
 import type { Cancel } from '../../../actors/time/clock.js';
 import type { ServerId } from '../../../machines/entry.js';
-import { isGroupLost, isMember, type ShardConfiguration } from '../shards/shardConfiguration.js';
+import {
+  incarnationsOf,
+  isGroupLost,
+  isMember,
+  type ShardConfiguration,
+} from '../shards/shardConfiguration.js';
 import type { ShardStatus } from '../shards/shardStatus.js';
 import { type ClusterAccess, type ClusterSurvey, surveyCluster } from './fetchGroupStates.js';
 
@@ -101,7 +107,7 @@ export class GroupRemoval<G extends RemovableGroup> {
 function isRemoved(plan: ShardConfiguration, group: RemovableGroup): boolean {
   const { name } = group;
   if (isGroupLost(plan, name)) return true;
-  const wasDrained = !isMember(plan, name) && Object.hasOwn(plan.emptied ?? {}, name);
+  const wasDrained = !isMember(plan, name) && Object.hasOwn(incarnationsOf(plan) ?? {}, name);
   return wasDrained && !isNew(group);
 }
 

@@ -12,12 +12,16 @@ import type { ServerId } from '../../../machines/entry.js';
 import {
   isDisplaced,
   memberNames,
-  plannedIdOf,
   type SiteReport,
   withSite,
 } from '../shards/identity/groupIdentity.js';
 import type { GroupPeers } from '../shards/identity/groupPeers.js';
-import { addressesOf, isMember, type ShardConfiguration } from '../shards/shardConfiguration.js';
+import {
+  addressesOf,
+  isMember,
+  plannedIdOf,
+  type ShardConfiguration,
+} from '../shards/shardConfiguration.js';
 import type { ShardStatus } from '../shards/shardStatus.js';
 import { hasPlannedId } from './identityStamp.js';
 

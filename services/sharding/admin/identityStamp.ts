@@ -6,9 +6,10 @@
  *
  * Layout: opcode, CRC-32 of the id, CRC-32 of the epoch (both big-endian), then the request.
  */
+
 import { crc32 } from '../../../actors/wire/crc32.js';
-import { plannedIdOf } from '../shards/identity/groupIdentity.js';
 import type { ShardConfiguration } from '../shards/shardConfiguration.js';
+import { plannedIdOf } from '../shards/shardConfiguration.js';
 import type { ShardStatus } from '../shards/shardStatus.js';
 
 /** The first byte of a stamped request. The store uses this opcode for nothing else. */

@@ -9,12 +9,13 @@
  */
 
 import type { ShardVerdict } from '../shards/controlCommands.js';
-import { isDisplaced, memberNames, plannedIdOf } from '../shards/identity/groupIdentity.js';
+import { isDisplaced, memberNames } from '../shards/identity/groupIdentity.js';
 import { type GroupPeers, requestFromAll } from '../shards/identity/groupPeers.js';
 import { type NamedPlanStatus, newestValidPlan } from '../shards/identity/provisionalPlan.js';
 import {
   addressesOf,
   isMember,
+  plannedIdOf,
   type ShardConfiguration,
   type ShardGroups,
 } from '../shards/shardConfiguration.js';

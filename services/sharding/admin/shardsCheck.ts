@@ -1,8 +1,9 @@
 /** Implements `raftchart shards check` and `raftchart shards repair`. */
+
 import type { Shards } from '../shardable/shardRanges.js';
 import type { ShardVerdict } from '../shards/controlCommands.js';
 import { describeLosses, rangesText } from '../shards/identity/describeLosses.js';
-import { isRecovering, memberNames, plannedIdOf } from '../shards/identity/groupIdentity.js';
+import { isRecovering, memberNames } from '../shards/identity/groupIdentity.js';
 import { type GroupPeers, requestFromAll } from '../shards/identity/groupPeers.js';
 import {
   type GroupStatuses,
@@ -11,7 +12,12 @@ import {
   ownershipProblems,
 } from '../shards/identity/ownershipProblems.js';
 import { recoveryObstacle } from '../shards/identity/peerMonitor.js';
-import { addressesOf, type ShardConfiguration } from '../shards/shardConfiguration.js';
+import {
+  addressesOf,
+  lastRecoveryOf,
+  plannedIdOf,
+  type ShardConfiguration,
+} from '../shards/shardConfiguration.js';
 import type { ShardStatus } from '../shards/shardStatus.js';
 import { upgradeError } from '../shards/shardTable.js';
 import { withTimeout } from './fetchGroupStates.js';
@@ -59,8 +65,9 @@ export function checkShards(
   const { clock, hosted, displacedGroup } = options;
   const plan = options.plan();
   const finish = (problems: readonly ShardsProblem[]) => {
-    const { number, anew } = options.plan();
-    const losses = anew?.reconciled ? describeLosses(anew.reconciled, 'slots') : [];
+    const { number } = options.plan();
+    const reconciled = lastRecoveryOf(options.plan())?.reconciled;
+    const losses = reconciled ? describeLosses(reconciled, 'slots') : [];
     const ids = memberNames(plan).map((name) => [name, plannedIdOf(plan, name) ?? null]);
     done({ plan: number, ids: Object.fromEntries(ids), problems, losses });
   };

@@ -1,8 +1,15 @@
 /** Builds the reply of RAFTCHART SHARDS: slot ownership and the progress of migrations. */
+
 import { isSameAddress } from '../../../actors/transport/address.js';
 import type { ServerId } from '../../../machines/entry.js';
 import { clipRanges, isWithin, type Shards, subtractRange } from '../shardable/shardRanges.js';
-import { addressesOf, isMember, type ShardConfiguration } from '../shards/shardConfiguration.js';
+import {
+  addressesOf,
+  incarnationsOf,
+  isMember,
+  pendingRecoveryOf,
+  type ShardConfiguration,
+} from '../shards/shardConfiguration.js';
 import type { ShardStatus } from '../shards/shardStatus.js';
 import type { GroupResponse } from './fetchGroupStates.js';
 import type { PlanRequest } from './planRequests.js';
@@ -74,13 +81,13 @@ export function shardsReport(
   nowMs: number,
 ): ShardsReport {
   const groups = [...responses].map(([name, response]) => groupReport(plan, name, response, nowMs));
-  const removed = Object.keys({ ...plan.emptied, ...plan.lost });
+  const removed = Object.keys({ ...incarnationsOf(plan), ...plan.lost });
   return {
     plan: plan.number,
     groups,
     left: removed.filter((name) => !isMember(plan, name)),
     lost: Object.keys(plan.lost ?? {}),
-    isRecovering: plan.seeking !== undefined,
+    isRecovering: pendingRecoveryOf(plan) !== undefined,
     bytesPerSecond: plan.moveBytesPerSecond ?? null,
     cancelled: plan.cancelled ?? null,
   };

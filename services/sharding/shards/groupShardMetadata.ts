@@ -1,4 +1,5 @@
 /** A group's replicated sharding metadata: shard table, plan and Redis addresses. */
+
 import { HostedMachine } from '../../replicated/hostedMachine.js';
 import { pack } from '../../replicated/packing/pack.js';
 import type { PackedState } from '../../replicated/packing/packedState.js';
@@ -10,7 +11,12 @@ import { amendPlan, type PlanAmendment } from './planning/amendPlan.js';
 import type { ShardsEvent } from './planning/nextConfiguration.js';
 import { type ShardsContext, shards } from './planning/shardController.js';
 import { validatePlanEvent } from './planning/validatePlanEvent.js';
-import { isMember, type ShardConfiguration, unplanned } from './shardConfiguration.js';
+import {
+  isMember,
+  pendingRecoveryOf,
+  type ShardConfiguration,
+  unplanned,
+} from './shardConfiguration.js';
 import type { ShardStatus } from './shardStatus.js';
 import {
   initialShardTable,
@@ -113,7 +119,7 @@ function rejected(reason: string, planner?: string): ShardVerdict {
 
 function stateOf(latest: ShardConfiguration): PackedState {
   const context = pack({ latest, earlier: [] } satisfies ShardsContext, 'context');
-  const value = latest.seeking === undefined ? 'divided' : 'seeking';
+  const value = pendingRecoveryOf(latest) === undefined ? 'divided' : 'seeking';
   return { status: 'active', value, context };
 }
 

@@ -1,4 +1,10 @@
-/** The shard plan: numbered configurations that assign shards to groups. */
+/**
+ * The shard plan: numbered configurations that assign shards to groups.
+ *
+ * A configuration is stored, sent and shown to users as it is, so its keys cannot change. Its keys
+ * `seeking`, `anew`, `emptied` and `life` are therefore read and written through the functions of
+ * this file, which use the standard terms.
+ */
 import type { ShardRange } from '../shardable/shardRanges.js';
 import type { Reconciliation } from './identity/reconcileOwners.js';
 
@@ -57,6 +63,64 @@ export interface ShardConfiguration {
   readonly identities?: Readonly<Record<string, { readonly id: string; readonly life: number }>>;
   /** A random id that changes whenever groups are relocated. Absent before the first relocation. */
   readonly epoch?: string;
+}
+
+/** The result of a recovery from lost or rolled-back groups. */
+export type RecoveryResult = NonNullable<ShardConfiguration['anew']>;
+
+/** Returns the number of the configuration that started the recovery in progress, if any. */
+export function pendingRecoveryOf(plan: ShardConfiguration): number | undefined {
+  return plan.seeking;
+}
+
+/** Returns the result of the latest recovery that has ended, if any. */
+export function lastRecoveryOf(plan: ShardConfiguration): RecoveryResult | undefined {
+  return plan.anew;
+}
+
+/** Returns the incarnation numbers of the groups that were ever drained or recovered, if any. */
+export function incarnationsOf(plan: ShardConfiguration): ShardConfiguration['emptied'] {
+  return plan.emptied;
+}
+
+/** Returns a group's incarnation number, which grows when it is drained or recovered. */
+export function incarnationOf(plan: ShardConfiguration, group: string): number {
+  return plan.emptied?.[group] ?? 0;
+}
+
+/** The id that the plan records for the current incarnation of a group, if any. */
+export function plannedIdOf(plan: ShardConfiguration, group: string): string | undefined {
+  const record = plan.identities?.[group];
+  return record?.life === incarnationOf(plan, group) ? record.id : undefined;
+}
+
+/** Returns the value of `identities` that gives one incarnation of a group its id. */
+export function identityRecord(
+  id: string,
+  incarnation: number,
+): NonNullable<ShardConfiguration['identities']>[string] {
+  return { id, life: incarnation };
+}
+
+const storedKeys = {
+  pendingRecovery: 'seeking',
+  lastRecovery: 'anew',
+  incarnations: 'emptied',
+} as const;
+
+type StoredKeys = typeof storedKeys;
+
+/** Returns `fields` under their stored keys and in the same order, to spread into a plan. */
+export function recoveryFields(
+  fields: { readonly [Name in keyof StoredKeys]?: ShardConfiguration[StoredKeys[Name]] },
+): Pick<ShardConfiguration, StoredKeys[keyof StoredKeys]> {
+  const names = Object.keys(fields) as (keyof StoredKeys)[];
+  return Object.fromEntries(names.map((name) => [storedKeys[name], fields[name]]));
+}
+
+/** Returns the plan without the result of its latest recovery. */
+export function withoutLastRecovery({ anew: _, ...plan }: ShardConfiguration): ShardConfiguration {
+  return plan;
 }
 
 /** The configuration before the first group joins. */

@@ -29,16 +29,24 @@ import type {
 import {
   type GroupIdentity,
   type GroupRecovery,
-  incarnationOf,
   isRecovering,
-  plannedIdOf,
   withId,
   withSite,
 } from './identity/groupIdentity.js';
 import { shouldAdopt, withAncestor } from './identity/provisionalPlan.js';
 import type { Reconciliation } from './identity/reconcileOwners.js';
 import { IncomingMoves, type PackedArrivals } from './moves/incomingMoves.js';
-import { isGroupLost, isMember, type ShardConfiguration, unplanned } from './shardConfiguration.js';
+import {
+  incarnationOf,
+  isGroupLost,
+  isMember,
+  lastRecoveryOf,
+  pendingRecoveryOf,
+  plannedIdOf,
+  type RecoveryResult,
+  type ShardConfiguration,
+  unplanned,
+} from './shardConfiguration.js';
 import type { OpenMove, ShardStatus } from './shardStatus.js';
 
 /**
@@ -250,14 +258,16 @@ export class ShardTable {
       this.#recoveryNumber = Math.min(this.#recoveryNumber, plan.number);
     this.#isExcluded = isExcludedBy(plan, this.#group);
     this.#updateIdentity(previousPlan);
-    const anew = (plan.anew?.number ?? 0) > this.#recoveryNumber ? plan.anew : undefined;
-    const reconciled = this.#identity && anew?.reconciled;
-    if (anew !== undefined) this.#applyRecovery(anew, reconciled);
+    const lastRecovery = lastRecoveryOf(plan);
+    const newRecovery =
+      (lastRecovery?.number ?? 0) > this.#recoveryNumber ? lastRecovery : undefined;
+    const reconciled = this.#identity && newRecovery?.reconciled;
+    if (newRecovery !== undefined) this.#applyRecovery(newRecovery, reconciled);
     for (const group of Object.keys(plan.lost ?? {})) this.#incomingMoves.forget(group);
     if (plan.ranges.length === 0) return;
     const unowned = this.#ownedRanges.reduce<readonly ShardRange[]>(subtractRange, plan.ranges);
     this.#redirectHints = computeRedirectHints(unowned, {
-      previousHints: reconciled === undefined ? this.#redirectHints : anew!.ranges,
+      previousHints: reconciled === undefined ? this.#redirectHints : newRecovery!.ranges,
       previousPlan,
       plan,
       group: this.#group,
@@ -279,10 +289,7 @@ export class ShardTable {
    * Applies the result of a recovery from lost or rolled-back groups. Ends the moves to those
    * groups, and takes ownership of the shards that the recovery assigned to this group.
    */
-  #applyRecovery(
-    { number, ranges }: NonNullable<ShardConfiguration['anew']>,
-    reconciled: Reconciliation | undefined,
-  ): void {
+  #applyRecovery({ number, ranges }: RecoveryResult, reconciled: Reconciliation | undefined): void {
     this.#recoveryNumber = number;
     const wasRecovering = this.#recovery !== undefined;
     // Ignore a recovery result that predates this group's rollback, because it is out of date.
@@ -312,9 +319,15 @@ export class ShardTable {
   #fenceOldMoves({ groups, floors }: Reconciliation, wasRecovering: boolean): void {
     const sources = new Map(this.#incomingMoves.pack().map((source) => [source.group, source]));
     for (const group of Object.keys(wasRecovering ? { ...groups, ...floors } : groups)) {
-      const life = incarnationOf(this.#plan, group);
-      if (!wasRecovering && (sources.get(group)?.life ?? 0) >= life) continue;
-      sources.set(group, { group, life, floor: floors[group] ?? 0, decided: [], staged: [] });
+      const incarnation = incarnationOf(this.#plan, group);
+      if (!wasRecovering && (sources.get(group)?.life ?? 0) >= incarnation) continue;
+      sources.set(group, {
+        group,
+        life: incarnation,
+        floor: floors[group] ?? 0,
+        decided: [],
+        staged: [],
+      });
     }
     this.#incomingMoves = new IncomingMoves([...sources.values()]);
   }
@@ -335,21 +348,24 @@ export class ShardTable {
     const isOwned = this.#ownedRanges.some((ownedRange) => isWithin(shards, ownedRange));
     if (!isOwned || this.isExcluded || first > last)
       return reject('are not all owned by this group');
-    const { number, groups, seeking } = this.#plan;
+    const { number, groups } = this.#plan;
     if (number > 0 && !Object.hasOwn(groups, to))
       return reject(`cannot go to ${to}: no such group`);
-    if (seeking !== undefined) return reject('cannot move during recovery from a lost group');
+    if (pendingRecoveryOf(this.#plan) !== undefined)
+      return reject('cannot move during recovery from a lost group');
     this.#openMoves = [...this.#openMoves, { move: index, at, to, first, last }];
     this.#nextMove = index + 1;
     return { verdict: 'begun', move: index };
   }
 
   #decideMove(command: ShardOrderOf<'decide'>, index: number): ShardVerdict {
-    const { number, groups, seeking } = this.#plan;
+    const { number, groups } = this.#plan;
     if (isGroupLost(this.#plan, command.from)) return { verdict: 'over' };
     // Reject the shards if this group is leaving, because they would have to move again. Also
     // reject them during a recovery, when owners must not change.
-    const mayAccept = number === 0 || (Object.hasOwn(groups, this.#group) && seeking === undefined);
+    const mayAccept =
+      number === 0 ||
+      (Object.hasOwn(groups, this.#group) && pendingRecoveryOf(this.#plan) === undefined);
     return this.#incomingMoves.decide(command, (chunks) => {
       // This group may still own the arriving shards, if it sent them away earlier and that move
       // has not ended yet.

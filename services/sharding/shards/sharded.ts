@@ -39,6 +39,7 @@
  * it had restart empty. The operator must ensure that such a group no longer serves clients,
  * because it stops only when it learns the new plan.
  */
+
 import type { LeaderContext } from '../../../actors/applying/leaderContext.js';
 import type {
   AppliedEntry,
@@ -69,7 +70,7 @@ import { PlanExchange, type ShardNeighbours } from './planning/planExchange.js';
 import { leaderRouter } from './routing/leaderRouter.js';
 import type { ShardActivity } from './shardActivity.js';
 import { jsonShardCodec, type ShardCodec } from './shardCodec.js';
-import { isGroupLost, type ShardConfiguration } from './shardConfiguration.js';
+import { incarnationsOf, isGroupLost, type ShardConfiguration } from './shardConfiguration.js';
 import { ShardedSlicing } from './shardedSlicing.js';
 import { ShardedRestore, withMetadata } from './shardedSnapshot.js';
 import { ShardedWatches } from './shardedWatches.js';
@@ -225,7 +226,7 @@ class Sharded<C, R, Q, A> {
       },
       codec: this.#codec.transactions,
       redirectFor: (shard) => this.#ownershipRedirect(shard),
-      incarnation: () => this.#metadata.table.plan.emptied?.[options.group],
+      incarnation: () => incarnationsOf(this.#metadata.table.plan)?.[options.group],
     });
     this.#watches = new ShardedWatches({
       watch: (query, answer, fail) => machine.watch!(query, answer, fail),

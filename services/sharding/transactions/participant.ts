@@ -38,7 +38,7 @@ type ParticipantRecord<C, R> =
 /** This group's records of the transactions that a particular other group began. */
 interface OriginState<C, R> {
   /** The first participant's incarnation number. It increases when the group's name is reused. */
-  readonly life: number;
+  readonly incarnation: number;
   /** Low watermark: transactions with lower ids have finished. */
   floor: number;
   known: Map<number, ParticipantRecord<C, R>>;
@@ -56,6 +56,7 @@ export interface PackedTransactions<C, R> {
   readonly next: number;
   readonly sources: readonly {
     readonly group: string;
+    /** The group's incarnation number. */
     readonly life: number;
     readonly floor: number;
     readonly known: readonly (readonly [transaction: number, ParticipantRecord<C, R>])[];
@@ -86,8 +87,8 @@ export class Participant<C, R> {
       const { transaction, at = 0, parts } = open;
       this.#locks.lock(parts[0]!.commands, { from: host.group, transaction, at });
     }
-    for (const { group: from, life, floor, known } of packed.sources) {
-      this.#origins.set(from, { life, floor, known: new Map(known) });
+    for (const { group: from, life: incarnation, floor, known } of packed.sources) {
+      this.#origins.set(from, { incarnation, floor, known: new Map(known) });
       for (const [transaction, record] of known) {
         if (record.state !== 'held') continue;
         this.#locks.lock(record.commands, { from, transaction, at: record.at });
@@ -98,9 +99,9 @@ export class Participant<C, R> {
   /** Returns the state for a snapshot, or undefined if there has never been a transaction. */
   pack(): PackedTransactions<C, R> | undefined {
     if (this.#nextId === 0 && this.#origins.size === 0) return undefined;
-    const sources = [...this.#origins].map(([group, { life, floor, known }]) => ({
+    const sources = [...this.#origins].map(([group, { incarnation, floor, known }]) => ({
       group,
-      life,
+      life: incarnation,
       floor,
       known: [...known],
     }));
@@ -164,11 +165,11 @@ export class Participant<C, R> {
     }
     const failure = this.#locks.validate(ownPart.commands);
     if (failure !== undefined) return failure;
-    const life = this.#host.incarnation();
-    this.#openTransactions.set(index, { transaction: index, life, at, parts });
+    const incarnation = this.#host.incarnation();
+    this.#openTransactions.set(index, { transaction: index, life: incarnation, at, parts });
     this.#nextId = index + 1;
     this.#locks.lock(ownPart.commands, { from: ownPart.group, transaction: index, at });
-    return { verdict: 'begun', transaction: index, life, floor: this.lowWatermark };
+    return { verdict: 'begun', transaction: index, life: incarnation, floor: this.lowWatermark };
   }
 
   #prepareMiddle(
@@ -247,13 +248,13 @@ export class Participant<C, R> {
    * below `floor` are dropped first. Returns undefined if the command is from an earlier
    * incarnation of group `from`.
    */
-  #originOf({ from, life = 0, floor }: CommandOf<C, R, 'hold' | 'decide' | 'end'>) {
+  #originOf({ from, life: incarnation = 0, floor }: CommandOf<C, R, 'hold' | 'decide' | 'end'>) {
     const existing = this.#origins.get(from);
-    if (existing !== undefined && life < existing.life) return undefined;
-    const isSameIncarnation = existing?.life === life;
+    if (existing !== undefined && incarnation < existing.incarnation) return undefined;
+    const isSameIncarnation = existing?.incarnation === incarnation;
     const origin: OriginState<C, R> = isSameIncarnation
       ? existing
-      : { life, floor: 0, known: new Map() };
+      : { incarnation, floor: 0, known: new Map() };
     if (!isSameIncarnation) this.#forgetBelow(existing, Number.POSITIVE_INFINITY);
     this.#origins.set(from, origin);
     if (floor > origin.floor) {

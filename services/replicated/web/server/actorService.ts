@@ -1,4 +1,5 @@
 /** Serves reads and events of clients from the cluster, under the app's access rules. */
+
 import type { AnyMachineSnapshot, AnyStateMachine } from 'xstate';
 import { RaftError } from '../../../../actors/raftError.js';
 import type { Clock } from '../../../../actors/time/clock.js';
@@ -8,6 +9,7 @@ import { type Packed, pack } from '../../packing/pack.js';
 import type { PackedState } from '../../packing/packedState.js';
 import type { Replicated } from '../../replicate.js';
 import type { ReplicatedLogic } from '../../replicatedLogic.js';
+import { toStored } from '../../state/commandCodec.js';
 import {
   isUnsupported,
   level4MissingReason,
@@ -112,7 +114,7 @@ export class ActorService {
     const scope = encodeURIComponent(caller.userId ?? '').slice(-(250 - idLengthMax));
     const id = `web/${scope}/${request.id}`;
     const release = this.#machines.version;
-    const command: SendCommand = { duty: 'send', machine, key, events, id, release };
+    const command: SendCommand = { kind: 'send', machine, key, events, id, release };
     const result = await this.#execute(start ? { ...command, start } : command, access, signal);
     this.#clockOffsetMs = result.at - this.#clock.wallMs();
     const outcomes = result.outcomes.map((outcome): Outcome => {
@@ -135,7 +137,8 @@ export class ActorService {
     signal: AbortSignal,
   ): Promise<SendResult> {
     try {
-      return (await this.connection.execute(command as never, { signal })) as unknown as SendResult;
+      const stored = toStored(command) as never;
+      return (await this.connection.execute(stored, { signal })) as unknown as SendResult;
     } catch (error) {
       if (isUnsupported(error))
         throw new RejectedRequest(

@@ -51,17 +51,6 @@ export function isDisplaced({ identity }: Pick<ShardStatus, 'identity'>): boolea
   return Object.keys(identity?.displaced ?? {}).length > 0;
 }
 
-/** Returns a group's incarnation number, which grows when it is drained or recovered. */
-export function incarnationOf(plan: ShardConfiguration, group: string): number {
-  return plan.emptied?.[group] ?? 0;
-}
-
-/** The id that the plan records for the current incarnation of a group, if any. */
-export function plannedIdOf(plan: ShardConfiguration, group: string): string | undefined {
-  const record = plan.identities?.[group];
-  return record?.life === incarnationOf(plan, group) ? record.id : undefined;
-}
-
 /** The names of the groups that may own shards: the active ones, then the leaving ones. */
 export function memberNames({ groups, leaving }: ShardConfiguration): readonly string[] {
   return Object.keys({ ...groups, ...leaving });

@@ -9,8 +9,8 @@
  */
 
 import type { ShardConfiguration } from '../shardConfiguration.js';
+import { incarnationOf } from '../shardConfiguration.js';
 import type { ShardStatus } from '../shardStatus.js';
-import { incarnationOf } from './groupIdentity.js';
 import { type GroupPeers, requestFromAll } from './groupPeers.js';
 
 /** A transaction's locks in the group `holder`. `from` is the transaction's first participant. */
@@ -67,9 +67,9 @@ export function finishOrphans(options: OrphansOptions, done: () => void): void {
 function finishOrphan(options: OrphansOptions, lock: GroupLock, done: () => void): void {
   const { peers, plan, statuses, log } = options;
   const { from, transaction } = lock;
-  const life = incarnationOf(plan, from);
+  const incarnation = incarnationOf(plan, from);
   const endCommand = (isDone: boolean) =>
-    ({ order: 'end', from, transaction, life, floor: 0, isDone }) as const;
+    ({ order: 'end', from, transaction, life: incarnation, floor: 0, isDone }) as const;
   const laterGroups = [...statuses.keys()].filter((name) => name > from).sort();
   const holders = laterGroups.filter((name) => holdsLocksOf(statuses.get(name), lock));
   const finish = (isCommitted: boolean) => {

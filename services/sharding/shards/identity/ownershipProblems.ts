@@ -1,4 +1,5 @@
 /** Finds shard ownership conflicts, stuck moves and stuck locks that will not heal on their own. */
+
 import {
   clipRanges,
   coalesceRanges,
@@ -7,6 +8,7 @@ import {
   subtractRange,
 } from '../../shardable/shardRanges.js';
 import type { ShardConfiguration } from '../shardConfiguration.js';
+import { pendingRecoveryOf } from '../shardConfiguration.js';
 import type { ShardStatus } from '../shardStatus.js';
 import { isRecovering } from './groupIdentity.js';
 import { holdsLocksOf } from './orphanedTransactions.js';
@@ -73,7 +75,7 @@ function isUnavailable(status: ShardStatus | undefined): boolean {
 
 function unownedShards(plan: ShardConfiguration, survey: GroupStatuses): readonly ShardRange[] {
   const statuses = [...survey.values()];
-  if (statuses.some(isUnavailable) || plan.seeking !== undefined) return [];
+  if (statuses.some(isUnavailable) || pendingRecoveryOf(plan) !== undefined) return [];
   return statuses.flatMap((status) => status!.owned).reduce(subtractRange, plan.ranges);
 }
 

@@ -8,9 +8,15 @@
  * - The leader of a recovering group waits until all groups answer with the same plan, finishes the
  *   transactions that the rollback has interrupted, and asks the planner to reconcile ownership.
  */
+
 import type { Cancel, Clock } from '../../../../actors/time/clock.js';
 import { clipRanges, type Shards, subtractRange } from '../../shardable/shardRanges.js';
-import { isMember, type ShardConfiguration } from '../shardConfiguration.js';
+import {
+  isMember,
+  lastRecoveryOf,
+  pendingRecoveryOf,
+  type ShardConfiguration,
+} from '../shardConfiguration.js';
 import type { ShardStatus } from '../shardStatus.js';
 import { upgradeError } from '../shardTable.js';
 import { describeLosses } from './describeLosses.js';
@@ -86,12 +92,13 @@ export class PeerMonitor {
     }
   }
 
-  #logOutcome({ anew }: ShardConfiguration): void {
+  #logOutcome(plan: ShardConfiguration): void {
     const { noun, log } = this.#options;
     this.#lastObstacle = '';
-    if (anew?.reconciled === undefined) return;
+    const reconciled = lastRecoveryOf(plan)?.reconciled;
+    if (reconciled === undefined) return;
     log(`has reconciled its ${noun} with the other groups, and serves again`);
-    for (const line of describeLosses(anew.reconciled, noun)) log(line);
+    for (const line of describeLosses(reconciled, noun)) log(line);
   }
 
   #poll(peer: string): void {
@@ -191,7 +198,7 @@ export class PeerMonitor {
     const planner = statuses.get(plan.planner!);
     if (planner === undefined || hasProvisionalPlan(plan.planner!, planner)) return done();
     const mustTakeOver = isRecovering(planner) && planner.recovery!.hasTakenOver !== true;
-    if (plan.seeking !== undefined && !mustTakeOver) return done();
+    if (pendingRecoveryOf(plan) !== undefined && !mustTakeOver) return done();
     const amendment = { type: 'reconcile', plan: plan.number } as const;
     peers.control(plan.planner!, { order: 'amend', amendment }, done);
   }

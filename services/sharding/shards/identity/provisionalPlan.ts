@@ -8,15 +8,20 @@
  * does so only once it has an identity, because servers below feature level 4 store no checksums.
  * Without them, a longer fork is recognized only if it lacks a group or a recovery.
  */
+
 import { crc32 } from '../../../../actors/wire/crc32.js';
 import {
+  incarnationOf,
+  incarnationsOf,
   isGroupLost,
   isMember,
+  lastRecoveryOf,
+  pendingRecoveryOf,
   type ShardConfiguration,
   supersedes,
 } from '../shardConfiguration.js';
 import type { ShardStatus } from '../shardStatus.js';
-import { incarnationOf, memberNames } from './groupIdentity.js';
+import { memberNames } from './groupIdentity.js';
 
 type PlanStatus = Pick<ShardStatus, 'plan' | 'recovery' | 'ancestors'>;
 
@@ -91,7 +96,7 @@ function hasForked(holder: PlanStatus, other: ShardConfiguration, author: string
     // The former planner may have made more plans after the takeover. The takeover can be
     // uncommitted only if it still awaits the other groups' reports, and `author` did not learn it
     // from a peer.
-    const mayBeUncommitted = own.seeking !== undefined && ancestors.length > 0;
+    const mayBeUncommitted = pendingRecoveryOf(own) !== undefined && ancestors.length > 0;
     return mayBeUncommitted && own.takeovers![otherTakeovers]! < other.number;
   }
   if (otherTakeovers > ownTakeovers || other.number >= own.number)
@@ -110,7 +115,7 @@ function omitsHistoryOf(own: ShardConfiguration, other: ShardConfiguration): boo
     incarnationOf(other, group) > incarnationOf(own, group);
   return (
     memberNames(other).some(isForgotten) ||
-    Object.keys(other.emptied ?? {}).some(hasLaterIncarnation) ||
-    (other.anew?.number ?? 0) > (own.anew?.number ?? 0)
+    Object.keys(incarnationsOf(other) ?? {}).some(hasLaterIncarnation) ||
+    (lastRecoveryOf(other)?.number ?? 0) > (lastRecoveryOf(own)?.number ?? 0)
   );
 }

@@ -7,7 +7,7 @@ import type { ShardOrderOf, ShardVerdict } from '../controlCommands.js';
 
 interface SourceState {
   /** The source's incarnation number. A higher number may mean a new group with the same name. */
-  life: number;
+  incarnation: number;
   /** The source's low watermark: all of its moves with lower ids have ended. */
   floor: number;
   readonly decided: Map<number, 'taken' | 'refused'>;
@@ -23,6 +23,7 @@ interface StagedAttempt {
 /** The state of the incoming moves from one source group, as stored in snapshots. */
 export interface PackedArrivals {
   readonly group: string;
+  /** The source's incarnation number. Default: 0. */
   readonly life?: number;
   readonly floor: number;
   readonly decided: readonly (readonly [move: number, verdict: 'taken' | 'refused'])[];
@@ -37,19 +38,19 @@ export class IncomingMoves {
   readonly #sources = new Map<string, SourceState>();
 
   constructor(packed: readonly PackedArrivals[]) {
-    for (const { group, life = 0, floor, decided, staged } of packed) {
+    for (const { group, life: incarnation = 0, floor, decided, staged } of packed) {
       const pieces = staged.map(
         ({ move, attempt, pieces }) => [move, { attempt, pieces: new Map(pieces) }] as const,
       );
-      const source = { life, floor, decided: new Map(decided), staged: new Map(pieces) };
+      const source = { incarnation, floor, decided: new Map(decided), staged: new Map(pieces) };
       this.#sources.set(group, source);
     }
   }
 
   pack(): readonly PackedArrivals[] {
-    return [...this.#sources].map(([group, { life, floor, decided, staged }]) => ({
+    return [...this.#sources].map(([group, { incarnation, floor, decided, staged }]) => ({
       group,
-      ...(life === 0 ? {} : { life }),
+      ...(incarnation === 0 ? {} : { life: incarnation }),
       floor,
       decided: [...decided],
       staged: [...staged].map(([move, { attempt, pieces }]) => ({
@@ -102,16 +103,16 @@ export class IncomingMoves {
   /** Returns the source's state and advances its low watermark. Undefined if the move is stale. */
   #sourceOf({
     from,
-    life = 0,
+    life: incarnation = 0,
     move,
     floor,
   }: ShardOrderOf<'stage' | 'decide'>): SourceState | undefined {
     const existing = this.#sources.get(from);
-    if (existing !== undefined && life < existing.life) return undefined;
-    const isSameIncarnation = existing !== undefined && life === existing.life;
+    if (existing !== undefined && incarnation < existing.incarnation) return undefined;
+    const isSameIncarnation = existing !== undefined && incarnation === existing.incarnation;
     const source = isSameIncarnation
       ? existing
-      : { life, floor: 0, decided: new Map(), staged: new Map() };
+      : { incarnation, floor: 0, decided: new Map(), staged: new Map() };
     if (!isSameIncarnation) this.#sources.set(from, source);
     if (floor > source.floor) advanceLowWatermark(source, floor);
     return move < source.floor ? undefined : source;

@@ -3,6 +3,7 @@
  * that the plan assigns to other groups. Progress is in the log, so a new leader resumes it. A move
  * starts only when the plan's rate limit allows it and the destination has memory for it.
  */
+
 import { type Actor, createActor } from 'xstate';
 import type { LeaderContext } from '../../../../actors/applying/leaderContext.js';
 import type { Cancel } from '../../../../actors/time/clock.js';
@@ -16,6 +17,7 @@ import {
 } from '../../shardable/shardRanges.js';
 import type { PlanExchange } from '../planning/planExchange.js';
 import type { ShardCodec } from '../shardCodec.js';
+import { pendingRecoveryOf } from '../shardConfiguration.js';
 import type { ShardStatus } from '../shardStatus.js';
 import type { Destinations } from './destinations.js';
 import { MoveRateLimit } from './moveRateLimit.js';
@@ -112,7 +114,7 @@ export class Rebalancer<C> {
   #shardsToMove(): readonly ShardRange[] {
     const { group, status, mayBegin } = this.#options;
     const { owned, open, plan } = status();
-    if (plan.seeking !== undefined || !mayBegin()) return [];
+    if (pendingRecoveryOf(plan) !== undefined || !mayBegin()) return [];
     const assignedElsewhere = plan.ranges.filter((range) => range.group !== group);
     const misplacedShards = owned.flatMap((ownedRange) =>
       clipRanges(assignedElsewhere, ownedRange),

@@ -3,6 +3,7 @@
  * It sends the shards' data in chunks, asks the destination to accept or reject them, and records
  * the decision in the log.
  */
+
 import { type Actor, createActor } from 'xstate';
 import type { LeaderContext } from '../../../../actors/applying/leaderContext.js';
 import type { Cancel } from '../../../../actors/time/clock.js';
@@ -12,7 +13,7 @@ import type { Shards } from '../../shardable/shardRanges.js';
 import type { ShardOrder, ShardVerdict } from '../controlCommands.js';
 import type { ShardNeighbours } from '../planning/planExchange.js';
 import type { ShardCodec } from '../shardCodec.js';
-import { isGroupLost } from '../shardConfiguration.js';
+import { incarnationsOf, isGroupLost } from '../shardConfiguration.js';
 import type { OpenMove } from '../shardStatus.js';
 import type { ShardTable } from '../shardTable.js';
 import type { Destinations } from './destinations.js';
@@ -215,8 +216,14 @@ class Transfer<C> {
     const { leaderContext, group: from, table } = this.#options;
     const attempt = leaderContext.term * attemptsPerTerm + this.#attemptCount;
     const { floor, plan } = table();
-    const life = plan.emptied?.[from];
-    return { from, move: this.#move.move, floor, attempt, ...(life === undefined ? {} : { life }) };
+    const incarnation = incarnationsOf(plan)?.[from];
+    return {
+      from,
+      move: this.#move.move,
+      floor,
+      attempt,
+      ...(incarnation === undefined ? {} : { life: incarnation }),
+    };
   }
 
   #sendToDestination(command: ShardOrder): void {

@@ -2,9 +2,20 @@
  * Amendments: the changes of the plan that record identities, addresses and reconciliations
  * (`groupIdentity.ts`). They never reassign a shard in the plan, and need feature level 4.
  */
-import { incarnationOf, memberNames, plannedIdOf } from '../identity/groupIdentity.js';
+
+import { memberNames } from '../identity/groupIdentity.js';
 import { type OwnershipReport, reconcileOwners } from '../identity/reconcileOwners.js';
-import { isMember, type ShardConfiguration, type ShardGroups } from '../shardConfiguration.js';
+import {
+  identityRecord,
+  incarnationOf,
+  incarnationsOf,
+  isMember,
+  pendingRecoveryOf,
+  plannedIdOf,
+  recoveryFields,
+  type ShardConfiguration,
+  type ShardGroups,
+} from '../shardConfiguration.js';
 
 export type PlanAmendment =
   /** Records the ids of groups. An id that is already recorded is never replaced. */
@@ -43,7 +54,7 @@ function changeFor(latest: ShardConfiguration, amendment: PlanAmendment): Change
       return applyRelocate(latest, amendment);
     case 'reconcile':
       return amendment.plan === latest.number
-        ? { seeking: latest.number + 1 }
+        ? recoveryFields({ pendingRecovery: latest.number + 1 })
         : 'the plan has changed meanwhile';
     default:
       return applyReconciled(latest, amendment);
@@ -53,7 +64,7 @@ function changeFor(latest: ShardConfiguration, amendment: PlanAmendment): Change
 function applyIdentify(latest: ShardConfiguration, { ids }: AmendmentOf<'identify'>): Change {
   const records = Object.entries(ids)
     .filter(([group]) => isMember(latest, group) && plannedIdOf(latest, group) === undefined)
-    .map(([group, id]) => [group, { id, life: incarnationOf(latest, group) }]);
+    .map(([group, id]) => [group, identityRecord(id, incarnationOf(latest, group))]);
   if (records.length === 0) return 'the ids are already recorded';
   return { identities: { ...latest.identities, ...Object.fromEntries(records) } };
 }
@@ -73,17 +84,20 @@ function applyRelocate(latest: ShardConfiguration, amendment: AmendmentOf<'reloc
 }
 
 function applyReconciled(latest: ShardConfiguration, amendment: AmendmentOf<'reconciled'>): Change {
-  const { seeking, reports } = amendment;
-  if (seeking !== latest.seeking) return 'no such reconciliation is in progress';
+  const { seeking: recoveryNumber, reports } = amendment;
+  if (recoveryNumber !== pendingRecoveryOf(latest)) return 'no such reconciliation is in progress';
   const missingGroup = memberNames(latest).find((name) => !Object.hasOwn(reports, name));
   if (missingGroup !== undefined) return `${missingGroup} has not reported its shards`;
   const { ranges, reconciled } = reconcileOwners(latest.ranges, reports);
-  const [emptied, identities] = [{ ...latest.emptied }, { ...latest.identities }];
+  const [incarnations, identities] = [{ ...incarnationsOf(latest) }, { ...latest.identities }];
   for (const group of Object.keys(reconciled.groups)) {
-    const [id, life] = [plannedIdOf(latest, group), incarnationOf(latest, group) + 1];
-    emptied[group] = life;
-    if (id !== undefined) identities[group] = { id, life };
+    const [id, incarnation] = [plannedIdOf(latest, group), incarnationOf(latest, group) + 1];
+    incarnations[group] = incarnation;
+    if (id !== undefined) identities[group] = identityRecord(id, incarnation);
   }
-  const anew = { number: latest.number + 1, ranges, reconciled };
-  return { seeking: undefined, anew, emptied, identities };
+  const lastRecovery = { number: latest.number + 1, ranges, reconciled };
+  return {
+    ...recoveryFields({ pendingRecovery: undefined, lastRecovery, incarnations }),
+    identities,
+  };
 }

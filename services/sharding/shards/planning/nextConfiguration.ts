@@ -13,8 +13,13 @@ import {
 } from '../../shardable/shardRanges.js';
 import {
   addressesOf,
+  incarnationOf,
+  incarnationsOf,
   isGroupLost,
   isMember,
+  lastRecoveryOf,
+  pendingRecoveryOf,
+  recoveryFields,
   type ShardConfiguration,
   type ShardGroups,
   unplanned,
@@ -176,7 +181,7 @@ const changeByEvent: { readonly [T in ShardsEvent['type']]: ChangeFunction<Event
       groups,
       leaving: withoutGroups(members.leaving, event.groups),
       lost: { ...latest.lost, ...addressesIn(latest, event.groups) },
-      seeking: latest.number + 1,
+      ...recoveryFields({ pendingRecovery: latest.number + 1 }),
       ranges: balanceShards(latest.ranges, names, shardCount),
     };
   },
@@ -190,7 +195,7 @@ const changeByEvent: { readonly [T in ShardsEvent['type']]: ChangeFunction<Event
 
   cancel(latest, { number, owners }, shardCount) {
     if (number !== latest.number) throw new Error(planChangedMessage);
-    if (latest.seeking !== undefined)
+    if (pendingRecoveryOf(latest) !== undefined)
       throw new Error('cancel: the groups are still recovering from a lost group');
     const names = [...new Set(owners.map(({ group }) => group))];
     assertKnownGroups('cancel', names, { ...latest.leaving, ...latest.groups });
@@ -210,31 +215,34 @@ const changeByEvent: { readonly [T in ShardsEvent['type']]: ChangeFunction<Event
   },
 
   found(latest, event) {
-    const { seeking, groups, leaving } = latest;
-    if (seeking === undefined || seeking !== event.seeking)
+    const { groups, leaving } = latest;
+    const pendingRecovery = pendingRecoveryOf(latest);
+    if (pendingRecovery === undefined || pendingRecovery !== event.seeking)
       throw new Error('found: no such recovery is in progress');
     const missingGroup = Object.keys({ ...groups, ...leaving }).find(
       (name) => !Object.hasOwn(event.has, name),
     );
     if (missingGroup !== undefined)
       throw new Error(`found: ${missingGroup} has not reported its shards`);
-    return {
-      seeking: undefined,
-      anew: { number: latest.number + 1, ranges: recoverOwners(latest, event.has) },
-    };
+    return recoveryFields({
+      pendingRecovery: undefined,
+      lastRecovery: { number: latest.number + 1, ranges: recoverOwners(latest, event.has) },
+    });
   },
 
   emptied(latest, event) {
     assertKnownGroups('emptied', event.groups, latest.leaving ?? {});
-    const incarnations = event.groups.map((name) => [name, (latest.emptied?.[name] ?? 0) + 1]);
-    const { anew } = latest;
+    const incarnations = event.groups.map((name) => [name, incarnationOf(latest, name) + 1]);
+    const lastRecovery = lastRecoveryOf(latest);
     // Remove the drained groups from the last recovery's shard assignments, because a new group of
     // the same name must not inherit those shards.
-    const ranges = anew?.ranges.filter(({ group }) => !event.groups.includes(group));
+    const ranges = lastRecovery?.ranges.filter(({ group }) => !event.groups.includes(group));
     return {
       leaving: withoutGroups(latest.leaving, event.groups),
-      emptied: { ...latest.emptied, ...Object.fromEntries(incarnations) },
-      anew: ranges === undefined ? undefined : { ...anew!, ranges },
+      ...recoveryFields({
+        incarnations: { ...incarnationsOf(latest), ...Object.fromEntries(incarnations) },
+        lastRecovery: ranges === undefined ? undefined : { ...lastRecovery!, ranges },
+      }),
     };
   },
 
@@ -258,7 +266,9 @@ const changeByEvent: { readonly [T in ShardsEvent['type']]: ChangeFunction<Event
       groups: allGroups,
       leaving: { ...leaving, ...filterNew(missedPlan.leaving) },
       lost: { ...lost, ...missedPlan.lost },
-      emptied: { ...latest.emptied, ...missedPlan.emptied },
+      ...recoveryFields({
+        incarnations: { ...incarnationsOf(latest), ...incarnationsOf(missedPlan) },
+      }),
       takeovers: takeovers.with(takeoverIndex, missedPlan.number),
       ranges: balanceShards(latest.ranges, Object.keys(allGroups), shardCount),
     };

@@ -4,13 +4,14 @@
  * over. Each group receives a plan once. While groups are leaving or a lost group is being
  * recovered, the broadcaster also polls all groups for their shards.
  */
+
 import type { LeaderContext } from '../../../../actors/applying/leaderContext.js';
 import type { Cancel } from '../../../../actors/time/clock.js';
 import type { ShardOrder } from '../controlCommands.js';
 import { isRecovering } from '../identity/groupIdentity.js';
 import { hasProvisionalPlan } from '../identity/provisionalPlan.js';
 import type { ShardCodec } from '../shardCodec.js';
-import { isMember, type ShardConfiguration } from '../shardConfiguration.js';
+import { isMember, pendingRecoveryOf, type ShardConfiguration } from '../shardConfiguration.js';
 import type { ShardStatus } from '../shardStatus.js';
 import type { ShardsEvent } from './nextConfiguration.js';
 import type { PlanExchange } from './planExchange.js';
@@ -146,8 +147,9 @@ export class PlanBroadcaster<C> {
    */
   #evaluateReports(): void {
     const { leaderContext, codec, group, status } = this.#options;
-    const { planner, seeking, leaving = {} } = this.#plan!;
-    const needsReports = seeking !== undefined || Object.keys(leaving).length > 0;
+    const { planner, leaving = {} } = this.#plan!;
+    const needsReports =
+      pendingRecoveryOf(this.#plan!) !== undefined || Object.keys(leaving).length > 0;
     if (planner !== group || !needsReports || this.#isPollScheduled) return;
     const reports = this.#otherMembers().map(
       (name) => [name, this.#statusByGroup.get(name)] as const,
@@ -174,15 +176,16 @@ function nextPlanChange(
   plan: ShardConfiguration,
   statuses: ReadonlyMap<string, ShardStatus>,
 ): ShardOrder | undefined {
-  const { seeking, leaving = {}, planner } = plan;
+  const { leaving = {}, planner } = plan;
+  const recoveryNumber = pendingRecoveryOf(plan);
   const hasRecoveringGroup = [...statuses.values()].some(isRecovering);
-  if (seeking === undefined) {
+  if (recoveryNumber === undefined) {
     // A recovering group may seem drained only because it has forgotten its shards.
     const event = hasRecoveringGroup ? undefined : drainedEvent(statuses, leaving);
     return event && { order: 'plan', event };
   }
   if (!hasRecoveringGroup || statuses.get(planner!)!.identity === undefined)
-    return { order: 'plan', event: recoveryEvent(statuses, seeking) };
+    return { order: 'plan', event: recoveryEvent(statuses, recoveryNumber) };
   // Wait for moves between healthy groups. Ending any other move by a plan needs feature level 4.
   const isIntact = (group: string) => isMember(plan, group) && !isRecovering(statuses.get(group)!);
   const isReady = ({ recovery, identity, open }: ShardStatus) =>
@@ -194,13 +197,20 @@ function nextPlanChange(
     name,
     { owned, open, recovery, nextMove },
   ]);
-  const amendment = { type: 'reconciled', seeking, reports: Object.fromEntries(reports) } as const;
+  const amendment = {
+    type: 'reconciled',
+    seeking: recoveryNumber,
+    reports: Object.fromEntries(reports),
+  } as const;
   return { order: 'amend', amendment };
 }
 
-function recoveryEvent(statuses: ReadonlyMap<string, ShardStatus>, seeking: number): ShardsEvent {
+function recoveryEvent(
+  statuses: ReadonlyMap<string, ShardStatus>,
+  recoveryNumber: number,
+): ShardsEvent {
   const shardsByGroup = [...statuses].map(([name, { owned, open }]) => [name, { owned, open }]);
-  return { type: 'found', seeking, has: Object.fromEntries(shardsByGroup) };
+  return { type: 'found', seeking: recoveryNumber, has: Object.fromEntries(shardsByGroup) };
 }
 
 /** Returns an `emptied` event for the leaving groups without shards, moves or transactions. */

@@ -3,8 +3,9 @@
  * controller rebalances by reassigning as few shards as possible. Each change creates the next
  * numbered configuration. Recent configurations stay available.
  */
+
 import { assign, not, setup } from 'xstate';
-import { type ShardConfiguration, unplanned } from '../shardConfiguration.js';
+import { pendingRecoveryOf, type ShardConfiguration, unplanned } from '../shardConfiguration.js';
 import { nextConfiguration, type ShardsEvent } from './nextConfiguration.js';
 
 export interface ShardsContext {
@@ -27,7 +28,7 @@ function setupFor(count: number) {
     types: { context: {} as ShardsContext, events: {} as ShardsEvent },
     guards: {
       hasGroups: ({ context }) => Object.keys(context.latest.groups).length > 0,
-      isSeeking: ({ context }) => context.latest.seeking !== undefined,
+      isSeeking: ({ context }) => pendingRecoveryOf(context.latest) !== undefined,
     },
     actions: {
       join: assignNextPlan,

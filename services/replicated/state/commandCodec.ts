@@ -1,0 +1,22 @@
+/**
+ * Maps system commands to the form in which they are sent and stored. That form has a command's
+ * `kind` under the key `duty`, which every release reads.
+ */
+
+/** A command in the form in which it is sent and stored. */
+export type Stored<C extends { readonly kind: string }> = C extends unknown
+  ? { readonly duty: C['kind'] } & Omit<C, 'kind'>
+  : never;
+
+export function toStored<C extends { readonly kind: string }>(command: C): Stored<C> {
+  const { kind, ...fields } = command;
+  return { duty: kind, ...fields } as unknown as Stored<C>;
+}
+
+/** The inverse of {@link toStored}, without validation. Returns undefined for any other request. */
+export function fromStored(request: unknown): { readonly kind: unknown } | undefined {
+  const stored = Object(request) as { readonly duty?: unknown };
+  if (stored.duty === undefined) return undefined;
+  const { duty: kind, ...fields } = stored;
+  return { ...fields, kind };
+}
