@@ -65,6 +65,7 @@ export function supports(featureLevel: number | undefined, capability: Capabilit
 const capabilityByKind: ReadonlyMap<string, Capability> = new Map([
   ['newerCommand', 'newerCommands'],
   ['level4Command', 'level4Commands'],
+  ['level5Command', 'boundedEntries'],
   ['members', 'membershipChanges'],
   ['changeMembers', 'membershipChanges'],
   ['backup', 'backups'],

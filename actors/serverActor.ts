@@ -32,7 +32,7 @@ import { minOf, pushAll } from '../machines/arrays.js';
 import { decodeConfiguration, serversOf } from '../machines/configuration.js';
 import type { DiskCondition, ServerContext, ServerEvent, Snapshot } from '../machines/context.js';
 import type { Effect } from '../machines/effects.js';
-import type { Entry, ProposedEntry, ServerId } from '../machines/entry.js';
+import { type Entry, isCommandKind, type ProposedEntry, type ServerId } from '../machines/entry.js';
 import type { Leadership } from '../machines/leadership.js';
 import type { ServerSnapshot } from '../machines/server.js';
 import { defaultSettings, type Settings, settingsFlaw } from '../machines/settings.js';
@@ -314,11 +314,18 @@ export class ServerActor {
     const rejection = this.#checkAdmission();
     if (rejection !== undefined) return rejection;
     const term = this.term;
-    const index = this.#mailbox.propose(proposal);
-    this.#admission.onProposed(proposal.bytes.length);
+    const entry = this.#withLimits(proposal);
+    const index = this.#mailbox.propose(entry);
+    this.#admission.onProposed(entry.bytes.length);
     this.#proposals.add(index, term, settle);
     this.#mailbox.flushSoon();
     return { index, term };
+  }
+
+  #withLimits(proposal: ProposedEntry): ProposedEntry {
+    if (!isCommandKind(proposal.kind)) return proposal;
+    const bytes = this.#options.stateMachine.withLimits?.(proposal.bytes);
+    return bytes === undefined ? proposal : { ...proposal, kind: 'level5Command', bytes };
   }
 
   /**

@@ -18,10 +18,18 @@ export const entryKinds = [
   'newerCommand', //  a command that earlier releases would apply differently
   'level4Command', // a command that servers below feature level 4 would apply differently
   'recovery', //      marks an offline recovery, which may have lost committed entries
+  'level5Command', // a command with limits on its work, which need feature level 5
 ] as const;
 
 /** The kind of a log entry: a client command or one of the internal kinds. */
 export type EntryKind = (typeof entryKinds)[number];
+
+/** Whether an entry or request of this kind holds a command for the state machine. */
+export const isCommandKind = (kind: string): boolean =>
+  kind === 'command' ||
+  kind === 'newerCommand' ||
+  kind === 'level4Command' ||
+  kind === 'level5Command';
 
 /** An entry before it is appended. The leader adds index, term and timestamp. */
 export interface ProposedEntry {

@@ -115,13 +115,12 @@ describe('the applier', () => {
       const { applier, heard: reported } = startApplier({ apply }, 0, () => nowMs);
       const log = logOf(commands(1_000));
       for (let slices = 0; applier.lastApplied < 1_000; slices++) {
-        expect(slices).toBeLessThan(200);
+        expect(slices).toBeLessThan(Math.min(1_000, 250 * msPerEntry) + 1);
         const before = { nowMs, lastApplied: applier.lastApplied };
         const hasMore = applier.apply(log, log.lastIndex);
         expect(applier.lastApplied).toBeGreaterThan(before.lastApplied);
         expect(hasMore).toBe(applier.lastApplied < 1_000);
-        // The clock is read only every 64 entries, so a slice can overrun by that many.
-        expect(nowMs - before.nowMs).toBeLessThanOrEqual(4 + 64 * msPerEntry);
+        expect(nowMs - before.nowMs).toBeLessThanOrEqual(4.001 + msPerEntry);
       }
       expect(reported.map(([index]) => index)).toEqual(commands(1_000).map(({ index }) => index));
     }
@@ -180,6 +179,7 @@ describe('the applier', () => {
       'command 7',
       'command 8',
       'tick 9000',
+      'command 10',
     ]);
     expect(reported.slice(1, 6).map(([, value]) => value)).toEqual(Array(5).fill(undefined));
   });

@@ -12,7 +12,7 @@ import {
   decodeConfiguration,
   noConfiguration,
 } from '../../machines/configuration.js';
-import type { Entry } from '../../machines/entry.js';
+import { type Entry, isCommandKind } from '../../machines/entry.js';
 import { invariant } from '../../machines/invariant.js';
 import { type Log, type LogBase, logStart } from '../../machines/log.js';
 import { featureLevelOfKind } from '../capabilities.js';
@@ -25,9 +25,8 @@ import { type SessionLimits, SessionTable } from './sessions.js';
 import { DeferredResult, type Steps } from './slicing.js';
 import { type AppliedEntry, CannotApply } from './stateMachine.js';
 
-/** Time limit for one call of `apply`, in ms. It is checked once per batch of entries. */
+/** Time limit for one call of `apply`, in ms. It is checked between any two entries. */
 const sliceMsMax = 4;
-const entriesPerClockCheck = 8;
 
 /** Approximate memory use of an entry, excluding its payload. */
 const entryOverheadBytes = entryHeaderBytes + 75;
@@ -47,8 +46,6 @@ export interface ApplierOptions {
   readonly entriesPerTurnMax?: number | undefined;
   readonly monotonicMs: () => number;
 }
-
-const commandKinds: readonly Entry['kind'][] = ['command', 'newerCommand', 'level4Command'];
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
@@ -110,8 +107,7 @@ export class Applier {
     const end = Math.min(commitIndex, this.#lastApplied.index + entriesPerTurnMax);
     const deadlineMs = monotonicMs() + sliceMsMax;
     for (let index = first; index <= end; index++) {
-      const isClockCheckDue = (index - first) % entriesPerClockCheck === entriesPerClockCheck - 1;
-      if (isClockCheckDue && monotonicMs() > deadlineMs) return true;
+      if (index > first && monotonicMs() > deadlineMs) return true;
       const entry = log.entryAt(index);
       invariant(entry !== undefined, 'State Machine Safety', `entry ${index} is not in the log`);
       if (!this.#prepare(entry, deadlineMs)) return true;
@@ -155,7 +151,7 @@ export class Applier {
     const { stateMachine, monotonicMs, entriesPerTurnMax } = this.#options;
     if (stateMachine.slicing === undefined) return true;
     try {
-      const command = commandKinds.includes(entry.kind) ? entry.bytes : undefined;
+      const command = isCommandKind(entry.kind) ? entry.bytes : undefined;
       const steps =
         this.#preparationSteps ?? stateMachine.slicing.prepare(command, entry.index, entry.stampMs);
       if (steps === undefined) return true;
@@ -183,6 +179,7 @@ export class Applier {
       case 'command':
       case 'newerCommand':
       case 'level4Command':
+      case 'level5Command':
         if (entry.sessionId !== 0 && this.#options.stateMachine.isMisdirected?.(entry.bytes))
           return this.#applyCommand(entry);
         return entry.sessionId === 0 ? this.#applyCommand(entry) : this.#applyDeduplicated(entry);

@@ -10,6 +10,11 @@ export interface BytesStateMachine extends StateMachine<Uint8Array, unknown, Uin
    * because the same session id may belong to another client here.
    */
   isMisdirected?(command: Uint8Array): boolean;
+  /**
+   * Called on the leader before it appends a command. Returns the payload of a `level5Command`
+   * entry that holds the command and the limits on its work, or undefined to append it unchanged.
+   */
+  withLimits?(command: Uint8Array): Uint8Array | undefined;
 }
 
 export function toBytesStateMachine<C, R, Q, A>(

@@ -3,6 +3,7 @@
  * sending heartbeats. Slicing changes neither the state nor any result, and a state machine must
  * work the same if these hooks are never called.
  */
+import type { AppliedEntry } from './stateMachine.js';
 
 /** A computation that pauses at each `yield`. One step should take well under a millisecond. */
 export type Steps<T> = Generator<undefined, T, undefined>;
@@ -21,8 +22,10 @@ export interface Slicing<C, R> {
    * request is a command, and this call replaces `apply`. Only the server that responds runs the
    * steps.
    */
-  read(request: C, entry?: { readonly index: number; readonly at: number }): Steps<R> | undefined;
+  read(request: C, entry?: SlicedEntry): Steps<R> | undefined;
 }
+
+export type SlicedEntry = Pick<AppliedEntry, 'index' | 'at' | 'featureLevel'>;
 
 /** A command's result that has not been computed yet. Running `steps` computes it. */
 export class DeferredResult {

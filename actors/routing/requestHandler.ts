@@ -2,7 +2,7 @@
  * Handles requests on this server. Commands, queries and membership changes succeed only on the
  * leader. Any server serves watches, membership reports and backups from its local state.
  */
-import type { EntryKind, ProposedEntry } from '../../machines/entry.js';
+import { type EntryKind, isCommandKind, type ProposedEntry } from '../../machines/entry.js';
 import { errorMessageOf } from '../applying/applier.js';
 import { DeferredResult } from '../applying/slicing.js';
 import { commandKindOf } from '../applying/stateMachine.js';
@@ -39,7 +39,7 @@ function omitLargeResult(
 }
 
 export function isCommand({ kind }: { readonly kind: string }): boolean {
-  return kind === 'command' || kind === 'newerCommand' || kind === 'level4Command';
+  return isCommandKind(kind);
 }
 
 export interface RequestHandlerOptions {
