@@ -70,23 +70,18 @@ export class RequestHandler {
     this.#backups.stop();
   }
 
-  /** Handles a request. For a query, it responds with only the read index, not the result. */
-  handle(request: ForwardRequest, respond: Respond): void {
+  /**
+   * Handles a request. For a query, it responds with only the read index, not the result. `wasHeld`
+   * is set for a request that has already waited for the end of a write pause.
+   */
+  handle(request: ForwardRequest, respond: Respond, wasHeld = false): void {
     const { kind } = request;
     const { pause } = this.#options.actor;
     if (kind === 'watch') this.#watches.add(request.bytes, respond);
     else if (kind === 'members') this.#reportMembers(request, respond);
     else if (kind === 'backup' || kind === 'pause') this.#backups.handle(request, respond);
-    else if (pause.isHolding) pause.hold(() => this.#handleAsLeader(kind, request, respond));
-    else this.#handleAsLeader(kind, request, respond);
-  }
-
-  #handleAsLeader(
-    kind: EntryKind | 'query' | 'changeMembers',
-    request: ForwardRequest,
-    respond: Respond,
-  ): void {
-    if (kind === 'query') this.#confirmRead(respond);
+    else if (pause.isHolding && !wasHeld) pause.hold(() => this.handle(request, respond, true));
+    else if (kind === 'query') this.#confirmRead(respond);
     else if (kind === 'changeMembers') this.#changeMembers(request.bytes, respond);
     else this.#propose(kind, request, respond);
   }

@@ -74,7 +74,8 @@ export class Router {
   #route: Route | undefined;
   #queue: RoutedRequest[] = [];
   #lastRequestId = 0;
-  #isDrainingQueue = false;
+  /** Whether a request is being sent. Requests that its callback makes are queued meanwhile. */
+  #isSending = false;
   #isStopped = false;
   #cancelExpiryCheck: Cancel | undefined;
   #cancelRetry: Cancel | undefined;
@@ -109,17 +110,24 @@ export class Router {
     if (this.#isStopped) return done({ type: 'notDone', reason: 'the server stopped' });
     const deadlineMs = this.#options.clock.monotonicMs() + this.#timeoutMs;
     const timedDone = this.timer.time(payload.kind === 'query' ? 'read' : 'write', done);
-    this.#queue.push({
-      id: ++this.#lastRequestId,
-      payload,
-      done: timedDone,
-      whenWritable,
-      deadlineMs,
-    });
+    const id = ++this.#lastRequestId;
+    const request: RoutedRequest = { id, payload, done: timedDone, whenWritable, deadlineMs };
     this.#cancelExpiryCheck ??= this.#options.clock.schedule(this.#timeoutMs, () =>
       this.#failExpired(),
     );
-    this.#drainQueue();
+    const route = this.#route;
+    if (route === undefined || route.isDraining || this.#isSending || this.#queue.length > 0) {
+      this.#queue.push(request);
+      return this.#drainQueue();
+    }
+    // No earlier request waits, so skip the queue.
+    this.#isSending = true;
+    try {
+      this.#send(route, request);
+    } finally {
+      this.#isSending = false;
+    }
+    if (this.#queue.length > 0) this.#drainQueue();
   }
 
   /** Fails unsent requests as `notDone`. Sent requests end when their stream or server stops. */
@@ -154,12 +162,12 @@ export class Router {
 
   /** Sends the queued requests. If a callback makes new requests meanwhile, they are sent last. */
   #drainQueue(): void {
-    if (this.#isDrainingQueue) return;
-    this.#isDrainingQueue = true;
+    if (this.#isSending) return;
+    this.#isSending = true;
     try {
       while (!this.#isStopped && this.#sendQueued());
     } finally {
-      this.#isDrainingQueue = false;
+      this.#isSending = false;
     }
     if (this.#isStopped) this.#rejectQueued();
   }
@@ -176,11 +184,8 @@ export class Router {
     const requests = this.#queue;
     this.#queue = [];
     let sentCount = 0;
-    for (; sentCount < requests.length && !route.isDraining; sentCount++) {
-      const request = requests[sentCount]!;
-      route.inFlight.set(request.id, request);
-      this.#send(route, request);
-    }
+    while (sentCount < requests.length && !route.isDraining)
+      this.#send(route, requests[sentCount++]!);
     if (sentCount < requests.length) this.#queue = [...requests.slice(sentCount), ...this.#queue];
     return this.#queue.length > 0;
   }
@@ -219,6 +224,7 @@ export class Router {
   }
 
   #send(route: Route, request: RoutedRequest): void {
+    route.inFlight.set(request.id, request);
     const respond = (response: ForwardAnswer) => this.#onResponse(route, request, response);
     if (route.stream === undefined) return this.#localHandler.handle(request.payload, respond);
     const { payload } = request;

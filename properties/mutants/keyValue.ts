@@ -105,10 +105,10 @@ const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text' | 
     bug: 'A hosted group answers a read from its own state, without asking the leader.',
     breaks: [serializabilityLaw, orderLaw],
     text: replaceIn(
-      'services/kv/routing/slotRouter.ts',
-      "if (kind === 'query') access(group).query(message, done, whenWritable);",
+      'services/kv/routing/slotRouting.ts',
+      "if (kind === 'query') unguardedAccess",
       "if (kind === 'query' && access(group).peek) done(access(group).peek(message)); " +
-        "else if (kind === 'query') access(group).query(message, done, whenWritable);",
+        "else if (kind === 'query') unguardedAccess",
     ),
   },
   'write-overtakes-read': {

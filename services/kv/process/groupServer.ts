@@ -211,16 +211,16 @@ export class KvGroupServer implements HostedGroup, ReconciledGroup, IdentifiedGr
 
   /** Appends a command to the group's log, as `CommandPort.execute` describes. */
   execute(bytes: Uint8Array, done: OnOutcome): void {
-    this.#submit(requestKindOf(bytes), bytes, done);
+    this.#router.request(requestOf(requestKindOf(bytes), bytes), respondTo(done));
   }
 
   query(bytes: Uint8Array, done: OnOutcome, whenWritable?: Backpressure): void {
-    this.#submit('query', bytes, done, whenWritable);
+    this.#router.request(requestOf('query', bytes), respondTo(done), whenWritable);
   }
 
   /** Runs a long-polling query on this server's state. */
   watch(bytes: Uint8Array, done: OnOutcome): void {
-    this.#submit('watch', bytes, done);
+    this.#router.request(requestOf('watch', bytes), respondTo(done));
   }
 
   lowestFeatureLevel(): number {
@@ -278,14 +278,19 @@ export class KvGroupServer implements HostedGroup, ReconciledGroup, IdentifiedGr
   }
 
   #changeMembers: ServerAdmin['changeMembers'] = (change, done) => {
-    this.#request('changeMembers', new TextEncoder().encode(change), (response) => {
-      if (response.type === 'done') return done(undefined, response.index);
-      if (response.type === 'threw') return done(response.message);
-      const isUnknown = response.type === 'unknown';
-      done(
-        isUnknown ? `the change may or may not have started: ${response.reason}` : response.reason,
-      );
-    });
+    this.#router.request(
+      requestOf('changeMembers', new TextEncoder().encode(change)),
+      (response) => {
+        if (response.type === 'done') return done(undefined, response.index);
+        if (response.type === 'threw') return done(response.message);
+        const isUnknown = response.type === 'unknown';
+        done(
+          isUnknown
+            ? `the change may or may not have started: ${response.reason}`
+            : response.reason,
+        );
+      },
+    );
   };
 
   /** Returns the state machine of the Raft server. The hooks run in the order of this list. */
@@ -320,25 +325,15 @@ export class KvGroupServer implements HostedGroup, ReconciledGroup, IdentifiedGr
       report: (line) => isFirst && log(id, line),
     });
   }
+}
 
-  #submit(
-    kind: ForwardRequest['kind'],
-    bytes: Uint8Array,
-    done: OnOutcome,
-    whenWritable?: Backpressure,
-  ): void {
-    this.#request(kind, bytes, (response) => done(toPortOutcome(response)), whenWritable);
-  }
+/** Returns a request that belongs to no session. */
+function requestOf(kind: ForwardRequest['kind'], bytes: Uint8Array): ForwardRequest {
+  return { kind, sessionId: 0, sequence: 0, firstUnacknowledged: 0, bytes };
+}
 
-  #request(
-    kind: ForwardRequest['kind'],
-    bytes: Uint8Array,
-    done: (response: ForwardAnswer) => void,
-    whenWritable?: Backpressure,
-  ): void {
-    const request = { kind, sessionId: 0, sequence: 0, firstUnacknowledged: 0, bytes };
-    this.#router.request(request, done, whenWritable);
-  }
+function respondTo(done: OnOutcome): (response: ForwardAnswer) => void {
+  return (response) => done(toPortOutcome(response));
 }
 
 /** Wraps the store with shard ownership. The first group starts with all slots. */

@@ -180,35 +180,35 @@ export class RedisConnection implements RedisSession {
 
   execute(command: Uint8Array, hooks?: CommandHooks): void {
     const bytesMax = this.frontEnd.limits.commandBytesMax;
-    if (command.length <= bytesMax) return this.#submit(true, command, hooks);
+    if (command.length <= bytesMax) {
+      if (!this.#tryRedirect(command, hooks))
+        this.#pipeline.enqueueCommand(true, command, this.client, hooks);
+      return;
+    }
     const message = `the command takes ${command.length} bytes, and ${bytesMax} are allowed`;
     const error = errorReply(`ERR ${message}; nothing was done`);
     this.reply(hooks === undefined ? error : hooks.transformReply(error));
   }
 
   query(query: Uint8Array, hooks?: CommandHooks): void {
-    this.#submit(false, query, hooks);
+    if (!this.#tryRedirect(query, hooks))
+      this.#pipeline.enqueueCommand(false, query, this.client, hooks);
   }
 
   /**
-   * Submits a command to the pipeline, or redirects a cluster-aware client. A command with hooks is
-   * part of a larger operation and is never redirected.
+   * Redirects a cluster-aware client if another process serves the command, and returns whether it
+   * did. A command with hooks is part of a larger operation and is never redirected.
    */
-  #submit(isWrite: boolean, command: Uint8Array, hooks: CommandHooks | undefined): void {
-    const { client } = this;
-    const redirect = hooks === undefined ? this.#redirectFor(command) : undefined;
-    if (redirect === undefined) this.#pipeline.enqueueCommand(isWrite, command, client, hooks);
-    else this.reply(redirect);
-  }
-
-  #redirectFor(command: Uint8Array): Reply | undefined {
+  #tryRedirect(command: Uint8Array, hooks?: CommandHooks): boolean {
     const { isClusterAware, location } = this.client;
-    return isClusterAware ? this.frontEnd.port.slots?.redirectFor(command, location) : undefined;
+    if (!isClusterAware || hooks !== undefined) return false;
+    const redirect = this.frontEnd.port.slots?.redirectFor(command, location);
+    if (redirect !== undefined) this.reply(redirect);
+    return redirect !== undefined;
   }
 
   block(request: BlockingRequest): void {
-    const redirect = this.#redirectFor(request.command);
-    if (redirect !== undefined) return this.reply(redirect);
+    if (this.#tryRedirect(request.command)) return;
     const guard = (callback: OnOutcome): OnOutcome => this.guard(callback);
     const waiter = new Waiter(request, this.frontEnd.waiters, guard, (reply) => {
       this.client.waiter = undefined;
@@ -247,7 +247,10 @@ export class RedisConnection implements RedisSession {
     while (!this.#isEnding && hasCapacity && hasRequest) {
       parser.isAuthenticated = this.client.user !== undefined;
       hasRequest = parser.next();
-      if (hasRequest) this.#runRequest();
+      if (hasRequest) {
+        this.#beginRequest();
+        runCommand(parser, this);
+      }
       hasCapacity = this.#hasCapacity();
     }
     if (this.#isEnding) return;
@@ -271,12 +274,12 @@ export class RedisConnection implements RedisSession {
     return this.client.waiter !== undefined && this.#parser.unparsedBytes < unansweredBytesMax;
   }
 
-  #runRequest(): void {
+  /** Counts a request, and decides whether it gets a reply. */
+  #beginRequest(): void {
     const { client } = this;
     this.frontEnd.totals.commands++;
     client.isSilent = client.replyMode !== 'on';
     if (client.replyMode === 'skip') client.replyMode = 'on';
-    runCommand(this.#parser, this);
   }
 
   #hasCapacity(): boolean {

@@ -257,7 +257,7 @@ class SocketSet {
     this.#connections.set(socket, connection);
     this.clients.set(id, connection.client);
     if (this.clients.size < frontEnd.limits.clientsMax * 0.9) this.#hasReportedFull = false;
-    socket.on('data', (chunk) => connection.push(chunk));
+    socket.on('data', connection.push.bind(connection));
     socket.on('end', () => connection.onInputEnd());
     socket.on('drain', () => connection.onDrain());
   }

@@ -3,7 +3,9 @@ import { ManualClock } from '../../../properties/testSupport/manualClock.js';
 import { ok } from '../protocol/reply.js';
 import type { OnOutcome } from '../redis/commandPort.js';
 import type { GroupAccess } from './hostedGroup.js';
-import { type RoutingEnvironment, RoutingSupervisor } from './routingSupervisor.js';
+import { RoutingSupervisor, type SupervisedEnvironment } from './routingSupervisor.js';
+
+type Start = (routing: SupervisedEnvironment, done: OnOutcome) => void;
 
 const fail = () => {
   throw new Error('a bug');
@@ -14,11 +16,13 @@ function setUp() {
   const answer = (_: Uint8Array, done: OnOutcome) =>
     clock.schedule(10, () => done({ type: 'done', index: 1, value: ok }));
   const group: GroupAccess = { execute: answer, query: answer };
-  const supervisor = new RoutingSupervisor({ clock, access: () => group }, (routing) => routing);
+  const supervisor = new RoutingSupervisor({ clock, access: () => group }, (routing) => ({
+    start: (start: Start, done: OnOutcome) => start(routing, done),
+  }));
   const events: string[] = [];
   supervisor.onError = (error) => events.push(`logged: ${String(error)}`);
-  const run = (name: string, start: (routing: RoutingEnvironment, done: OnOutcome) => void) =>
-    supervisor.run(start, (outcome) =>
+  const run = (name: string, start: Start) =>
+    supervisor.run('start', start, (outcome) =>
       events.push(`${name}: ${outcome.type === 'done' ? 'done' : String(outcome.error)}`),
     );
   const runHealthy = (name: string) =>
@@ -26,10 +30,14 @@ function setUp() {
   return { clock, events, run, runHealthy };
 }
 
-it.each<[string, (routing: RoutingEnvironment) => void]>([
+it.each<[string, (routing: SupervisedEnvironment) => void]>([
   ['a timer', ({ clock }) => clock.schedule(5, fail)],
   ['a deferred call', ({ clock }) => clock.defer(fail)],
   ['the callback of a command', ({ access }) => access('').execute(ok, fail)],
+  [
+    'a guarded callback',
+    ({ unguardedAccess, guard }) => unguardedAccess('').query(ok, guard(fail)),
+  ],
   ['the callback of a query', ({ access }) => access('').query(ok, fail)],
 ])('ends only the request that an exception in %s interrupts', (_, start) => {
   const { clock, events, run, runHealthy } = setUp();

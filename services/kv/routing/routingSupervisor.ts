@@ -7,6 +7,7 @@
  * interrupted by the exception. It fails with that error, which closes its connection.
  */
 import { SequenceMap } from '../../../actors/pending/sequenceMap.js';
+import type { Backpressure } from '../../../actors/routing/queryEvaluator.js';
 import type { Cancel, Clock } from '../../../actors/time/clock.js';
 import type { OnOutcome, PortOutcome } from '../redis/commandPort.js';
 import type { GroupAccess } from './hostedGroup.js';
@@ -19,42 +20,61 @@ export interface RoutingEnvironment {
   readonly access: (group: string) => GroupAccess;
 }
 
-type StartRequest<T> = (routing: T, done: OnOutcome) => void;
+/** The environment of a supervised routing. Its clock and groups catch their callbacks' errors. */
+export interface SupervisedEnvironment extends RoutingEnvironment {
+  /** Like `access`, for the hot path. The caller must pass each callback through `guard`. */
+  readonly unguardedAccess: RoutingEnvironment['access'];
+  /** Wraps a callback, so that its exception starts a recovery, and a replacement silences it. */
+  readonly guard: (done: OnOutcome) => OnOutcome;
+}
 
-interface Recovery<T> {
+/** A method of the routing that starts a request, and calls `done` once. */
+type StartRequest<R> = (request: R, done: OnOutcome, whenWritable?: Backpressure) => void;
+
+interface Recovery {
   readonly error: unknown;
   /** Whether the error has already been reported, as the outcome of a request. */
   readonly isReported: boolean;
   readonly cancelTimer: Cancel;
-  readonly waiting: (readonly [StartRequest<T>, OnOutcome])[];
+  /** Starts the requests that have arrived since the exception. */
+  readonly waiting: (() => void)[];
 }
 
-export class RoutingSupervisor<T> {
+export class RoutingSupervisor<T extends Record<keyof T, StartRequest<never>>> {
   /** Called with an exception that did not make any request fail, and would otherwise go unseen. */
   onError: (error: unknown) => void = () => {};
   readonly #environment: RoutingEnvironment;
-  readonly #create: (environment: RoutingEnvironment) => T;
+  readonly #create: (environment: SupervisedEnvironment) => T;
   #routing: T;
   /** Incremented each time the routing is replaced, so that stale callbacks can be ignored. */
   #generation = 0;
   readonly #pending = new SequenceMap<OnOutcome>();
   #lastId = 0;
-  #recovery: Recovery<T> | undefined;
+  #recovery: Recovery | undefined;
 
   /** `create` builds the router, which may use only the groups and clock of `environment`. */
-  constructor(environment: RoutingEnvironment, create: (environment: RoutingEnvironment) => T) {
+  constructor(environment: RoutingEnvironment, create: (environment: SupervisedEnvironment) => T) {
     this.#environment = environment;
     this.#create = create;
     this.#routing = this.#createRouting();
   }
 
-  /** Starts a request. Calls `done` once, even if the routing throws. */
-  run(start: StartRequest<T>, done: OnOutcome): void {
-    if (this.#recovery !== undefined) return void this.#recovery.waiting.push([start, done]);
+  /** Starts a request with a method of the routing. Calls `done` once, even if that throws. */
+  run<K extends keyof T>(
+    method: K,
+    request: Parameters<T[K]>[0],
+    done: OnOutcome,
+    whenWritable?: Backpressure,
+  ): void {
+    if (this.#recovery !== undefined) {
+      // A closure here would make every call allocate a scope for the arguments.
+      this.#recovery.waiting.push(this.run.bind(this, method, request, done, whenWritable));
+      return;
+    }
     const id = ++this.#lastId;
     this.#pending.set(id, done);
     try {
-      start(this.#routing, (outcome) => this.#settle(id, outcome));
+      this.#routing[method](request, (outcome) => this.#settle(id, outcome), whenWritable);
     } catch (error) {
       this.#beginRecovery(error, true);
       this.#settle(id, errorOutcome(error));
@@ -73,11 +93,11 @@ export class RoutingSupervisor<T> {
     const cancelTimer = this.#environment.clock.schedule(graceMs, () =>
       this.#replaceRouting(recovery),
     );
-    const recovery: Recovery<T> = { error, isReported, cancelTimer, waiting: [] };
+    const recovery: Recovery = { error, isReported, cancelTimer, waiting: [] };
     this.#recovery = recovery;
   }
 
-  #replaceRouting(recovery: Recovery<T>): void {
+  #replaceRouting(recovery: Recovery): void {
     if (this.#recovery !== recovery) return;
     recovery.cancelTimer();
     this.#generation++;
@@ -86,7 +106,7 @@ export class RoutingSupervisor<T> {
     for (const done of interrupted) done(errorOutcome(recovery.error));
     this.#routing = this.#createRouting();
     this.#recovery = undefined;
-    for (const [start, done] of recovery.waiting) this.run(start, done);
+    for (const start of recovery.waiting) start();
   }
 
   #createRouting(): T {
@@ -110,6 +130,8 @@ export class RoutingSupervisor<T> {
       ...(group.flush && { flush: group.flush.bind(group) }),
     });
     return this.#create({
+      guard,
+      unguardedAccess: access,
       clock: {
         monotonicMs: () => clock.monotonicMs(),
         wallMs: () => clock.wallMs(),

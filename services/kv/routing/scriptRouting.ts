@@ -123,14 +123,24 @@ export class ScriptRouting {
     this.#options = options;
   }
 
-  /** Runs a command in a group, once the group has the scripts that the command names. */
-  execute(group: string, command: Uint8Array, done: OnOutcome, onSent?: () => void): void {
-    const { access } = this.#options;
+  /**
+   * Runs a command in a group, once the group has the scripts that the command names. Returns
+   * false, and does nothing, if it names none.
+   */
+  tryExecute(group: string, command: Uint8Array, done: OnOutcome, onSent?: () => void): boolean {
     const shas = shasIn(command);
-    if (shas.length === 0) {
-      access(group).execute(command, done);
-      return onSent?.();
-    }
+    if (shas.length > 0) this.#loadAndExecute(group, command, shas, done, onSent);
+    return shas.length > 0;
+  }
+
+  #loadAndExecute(
+    group: string,
+    command: Uint8Array,
+    shas: readonly string[],
+    done: OnOutcome,
+    onSent?: () => void,
+  ): void {
+    const { access } = this.#options;
     const knownShas = this.#knownShasOf(group);
     const isTransaction = command[0] === operation.transaction;
     let mayRun = true;
@@ -175,8 +185,10 @@ export class ScriptRouting {
   /** Runs keyless commands in order. SCRIPT goes to all groups, and other commands to `group`. */
   executeWithoutKeys(group: string, command: Uint8Array, done: OnOutcome): void {
     this.#keylessQueue.push((onSent) => {
-      if (this.runInAllGroups('execute', command, done)) onSent();
-      else this.execute(group, command, done, onSent);
+      if (this.runInAllGroups('execute', command, done)) return onSent();
+      if (this.tryExecute(group, command, done, onSent)) return;
+      this.#options.access(group).execute(command, done);
+      onSent();
     });
     this.#sendKeyless();
   }

@@ -4,38 +4,26 @@ import { olderReleaseMessage } from '../../../actors/transport/requestFeatureLev
 import type { ShardObjection } from '../../sharding/shardable/shardable.js';
 import { ShardRouter, type ShardRouterOptions } from '../../sharding/shards/routing/shardRouter.js';
 import type { Batching } from '../../sharding/shards/routing/shardSequencer.js';
+import type { ShardStatus } from '../../sharding/shards/shardStatus.js';
 import { FieldReader } from '../protocol/fields.js';
 import { latin1 } from '../protocol/latin1.js';
 import { errorReply, type Reply, replyType } from '../protocol/reply.js';
-import type { OnOutcome, PortOutcome, PortSuccess } from '../redis/commandPort.js';
+import type { PortOutcome, PortSuccess } from '../redis/commandPort.js';
 import { operationsByOpcode } from '../store/commands/commandTable.js';
 import { mayHaveLongReply } from '../store/commands/commandTraits.js';
 import { commandFromFields, firstQueryOpcode, operation } from '../store/kvCommand.js';
-import { decodeRedirect } from '../store/slots.js';
-import type { GroupAccess } from './hostedGroup.js';
+import { decodeRedirect, slotCodec } from '../store/slots.js';
 
 export type SlotRouter = ShardRouter<Uint8Array, PortOutcome>;
 
-export interface SlotRouterOptions
-  extends Pick<
-    ShardRouterOptions<Uint8Array, PortOutcome>,
-    'routingTable' | 'clock' | 'timeoutMs' | 'runAcrossGroups' | 'flush'
-  > {
-  readonly access: (group: string) => GroupAccess;
-  /**
-   * Sends a command to a group. By default it is sent over the connection that `access` returns.
-   */
-  readonly execute?: (group: string, command: Uint8Array, done: OnOutcome) => void;
-}
+export type SlotRouterOptions = Omit<
+  ShardRouterOptions<Uint8Array, PortOutcome>,
+  'redirectOf' | 'annotate' | 'timedOut' | 'batching'
+>;
 
-export function slotRouter({ access, execute, ...options }: SlotRouterOptions): SlotRouter {
+export function slotRouter(options: SlotRouterOptions): SlotRouter {
   return new ShardRouter({
     ...options,
-    send(group, { kind, message, whenWritable }, done) {
-      if (kind === 'query') access(group).query(message, done, whenWritable);
-      else if (execute === undefined) access(group).execute(message, done);
-      else execute(group, message, done);
-    },
     redirectOf,
     annotate: (outcome, logName, wasRedirected) =>
       outcome.type === 'done'
@@ -49,6 +37,12 @@ export function slotRouter({ access, execute, ...options }: SlotRouterOptions): 
 /** Returns the redirect if a group rejected a request because its slots moved or are busy. */
 export function redirectOf(outcome: PortOutcome): ShardObjection | undefined {
   return outcome.type === 'done' ? decodeRedirect(outcome.value) : undefined;
+}
+
+/** Returns the status in the outcome of `slotCodec.statusQuery`, if there is one. */
+export function statusOf(outcome: PortOutcome): ShardStatus | undefined {
+  const status = outcome.type === 'done' ? slotCodec.readAnswer(outcome.value) : undefined;
+  return status !== undefined && 'owned' in status ? status : undefined;
 }
 
 /** Wraps a reply that no single log entry produced, so its log index is 0. */

@@ -1,9 +1,10 @@
 /** Dispatches each command or query to the routing component that handles its kind. */
+import type { Backpressure } from '../../../actors/routing/queryEvaluator.js';
 import type { ShardObjection } from '../../sharding/shardable/shardable.js';
 import type { RoutingTable } from '../../sharding/shards/routing/routingTable.js';
 import type { ShardRequest } from '../../sharding/shards/routing/shardRequest.js';
 import { crossSlot } from '../protocol/errors.js';
-import type { OnOutcome, PortOutcome } from '../redis/commandPort.js';
+import type { GroupLogs, OnOutcome, PortOutcome } from '../redis/commandPort.js';
 import { needsLevel4, onlyReads } from '../store/commands/commandTraits.js';
 import { commandFromFields, operation } from '../store/kvCommand.js';
 import { rangeArguments } from '../store/slotRanges.js';
@@ -13,24 +14,32 @@ import { CrossGroupReads } from './crossGroupReads.js';
 import { CrossGroupWrites } from './crossGroupWrites.js';
 import { groupNamesOf, type HostedGroup } from './hostedGroup.js';
 import { KeyspaceRuns } from './pipelinedKeyspaceReads.js';
-import type { RoutingEnvironment } from './routingSupervisor.js';
+import type { SupervisedEnvironment } from './routingSupervisor.js';
 import { ScatterGather } from './scatterGather.js';
 import { ScriptRouting, type SentScripts } from './scriptRouting.js';
 import { outcomeWithReply, type SlotRouter, slotRouter } from './slotRouter.js';
 import { SlotScan } from './slotScan.js';
 
-export interface SlotRoutingOptions extends RoutingEnvironment {
+export interface SlotRoutingOptions extends SupervisedEnvironment {
   readonly routingTable: RoutingTable;
   readonly hosted: readonly HostedGroup[];
   readonly sentScripts: SentScripts;
+  /** Runs a command in a session with its group. By default no session is used. */
+  readonly executeOnce: GroupLogs['execute'] | undefined;
   readonly timeoutMs: number;
+}
+
+/** Consecutive commands of one connection (`CommandRuns`), and the callback for each outcome. */
+export interface CommandRun {
+  readonly commands: readonly Uint8Array[];
+  readonly onOutcome: (position: number, outcome: PortOutcome) => void;
 }
 
 /** From this size on, in bytes, a command is split by group in a separate event-loop tick. */
 const largeCommandBytesMin = 256 * 1024;
 
 export class SlotRouting {
-  readonly runs: KeyspaceRuns;
+  readonly #runs: KeyspaceRuns;
   readonly #options: SlotRoutingOptions;
   readonly #router: SlotRouter;
   readonly #reads: CrossGroupReads;
@@ -40,18 +49,24 @@ export class SlotRouting {
   readonly #scripts: ScriptRouting;
 
   constructor(options: SlotRoutingOptions) {
-    const { routingTable, hosted, access, clock, timeoutMs } = options;
+    const { routingTable, hosted, access, unguardedAccess, guard, executeOnce, clock, timeoutMs } =
+      options;
     const groups = () => groupNamesOf(routingTable.plan, hosted);
     const scripts = new ScriptRouting({ groups, access, sent: options.sentScripts, clock });
     this.#scripts = scripts;
     const router = slotRouter({
       routingTable,
-      access,
-      execute: (group, command, done) => scripts.execute(group, command, done),
+      send(group, { kind, message, whenWritable, usesSession }, done) {
+        if (kind === 'query') unguardedAccess(group).query(message, guard(done), whenWritable);
+        else if (usesSession && executeOnce) executeOnce(group, message, guard(done));
+        else if (!scripts.tryExecute(group, message, done))
+          unguardedAccess(group).execute(message, guard(done));
+      },
       clock,
       timeoutMs,
       flush: () => hosted.forEach(({ port }) => port.flush?.()),
       runAcrossGroups: (request, tableVersion) => {
+        if (request.usesSession) return request.done(outcomeWithReply(crossSlot));
         const run = () => this.#runAcrossGroups(request, tableVersion);
         // Parsing and splitting a large command are both slow, so let timers and I/O run between.
         if (request.message.length < largeCommandBytesMin) run();
@@ -78,34 +93,45 @@ export class SlotRouting {
     this.#scatterGather = new ScatterGather(router, routingTable);
     this.#scan = new SlotScan(router, routingTable);
     const runAlone = (command: Uint8Array, done: OnOutcome) => this.execute(command, done);
-    this.runs = new KeyspaceRuns({ router, routingTable, runAlone });
+    this.#runs = new KeyspaceRuns({ router, routingTable, runAlone });
   }
 
   execute(command: Uint8Array, done: OnOutcome): void {
-    const run = this.#keyspaceHandlerFor(command);
-    if (run !== undefined) return run(done);
+    if (isOnKeyspace(command)) return this.#runOnKeyspace(command, done);
     const slots = slotsOf(command);
     if (slots === 'all' || slots.length === 0) this.#runOnAnyGroup('execute', command, done);
     else this.#router.execute(command, slots, done);
   }
 
-  query(query: Uint8Array, done: OnOutcome, whenWritable = runImmediately): void {
-    const run = this.#keyspaceHandlerFor(query);
-    if (run !== undefined) return whenWritable(() => run(done));
+  /** Skips the slot's queue, since later writes could overtake a queued command. */
+  executeOnce(command: Uint8Array, done: OnOutcome): void {
+    const shards = slotsOf(command) as readonly number[];
+    this.#router.route({ kind: 'execute', message: command, shards, done, usesSession: true });
+  }
+
+  /** Calls `done` with the last outcome of the run. */
+  executeRun({ commands, onOutcome }: CommandRun, done: OnOutcome): void {
+    let pendingCount = commands.length;
+    this.#runs.execute(commands, (position, outcome) => {
+      onOutcome(position, outcome);
+      if (--pendingCount === 0) done(outcome);
+    });
+  }
+
+  query(query: Uint8Array, done: OnOutcome, whenWritable?: Backpressure): void {
+    if (isOnKeyspace(query)) return this.#runOnKeyspace(query, done, whenWritable);
     const slots = slotsOf(query);
     if (slots === 'all' || slots.length === 0) this.#runOnAnyGroup('query', query, done);
     else this.#router.route({ kind: 'query', message: query, shards: slots, done, whenWritable });
   }
 
-  /** Returns the handler of a command on the whole keyspace, or undefined for other commands. */
-  #keyspaceHandlerFor(command: Uint8Array): ((done: OnOutcome) => void) | undefined {
-    if (ScatterGather.supports(command)) return (done) => this.#scatterGather.run(command, done);
-    const opcode = command[0];
-    const mayCoverAllKeys = opcode === operation.scan || opcode === operation.transaction;
-    if (!mayCoverAllKeys || !coversAllKeys(command)) return undefined;
-    if (opcode === operation.scan) return (done) => this.#scan.run(command, done);
-    // An EXEC that contains a command on the whole keyspace cannot run atomically across groups.
-    return (done) => done(outcomeWithReply(crossSlot));
+  #runOnKeyspace(command: Uint8Array, done: OnOutcome, whenWritable = runImmediately): void {
+    whenWritable(() => {
+      if (ScatterGather.supports(command)) this.#scatterGather.run(command, done);
+      else if (command[0] === operation.scan) this.#scan.run(command, done);
+      // An EXEC that contains a command on the whole keyspace cannot run atomically across groups.
+      else done(outcomeWithReply(crossSlot));
+    });
   }
 
   /**
@@ -155,4 +181,10 @@ export class SlotRouting {
   }
 }
 
-const runImmediately = (run: () => void) => run();
+/** Whether a command works on the whole keyspace, or on ranges of slots. */
+function isOnKeyspace(command: Uint8Array): boolean {
+  const mayCoverAllKeys = command[0] === operation.scan || command[0] === operation.transaction;
+  return mayCoverAllKeys ? coversAllKeys(command) : ScatterGather.supports(command);
+}
+
+const runImmediately: Backpressure = (run) => run();

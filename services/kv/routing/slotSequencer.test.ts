@@ -22,7 +22,7 @@ function setUp() {
   const results: string[] = [];
   let seenCount = 0;
   const sequencer = new ShardSequencer({
-    route: (request) => requests.push(request),
+    router: { route: (request) => requests.push(request) },
     batching: storeBatching,
     shardCount: 0,
     groupOf: (slot) => (slot === 0 ? undefined : `${slot < 5_000}`),

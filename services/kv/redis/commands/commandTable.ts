@@ -35,9 +35,7 @@ import { endTransaction, transactionCommands, tryQueue } from './transactionComm
 
 /** All top-level commands. A front-end command overrides a store command of the same name. */
 export const redisCommands: readonly RedisCommand[] = mergeCommands([
-  ...storeCommands.map((record) =>
-    withHandler(record, (request, session) => submit(record, request, session)),
-  ),
+  ...storeCommands.map((record) => withHandler(record, submit.bind(undefined, record))),
   ...blockingCommands,
   ...inGroup('scripting', scriptCommands),
   ...inGroup('pubsub', subscribeCommands),

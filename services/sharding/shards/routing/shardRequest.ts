@@ -18,5 +18,7 @@ export interface ShardRequest<M, O> {
   readonly onRedirect?: ((redirect?: ShardObjection) => void) | undefined;
   /** Decides whether a redirect goes to `onRedirect`. If not, the router retries the request. */
   readonly shouldSplit?: ((redirect: ShardObjection) => boolean) | undefined;
+  /** Tells `send` to run the command in a session, so that it survives a change of leader. */
+  readonly usesSession?: boolean | undefined;
   readonly timeoutMs?: number | undefined;
 }

@@ -93,7 +93,7 @@ export class ShardRouter<M, O> {
     const { routingTable, clock, batching, flush } = options;
     this.#options = options;
     this.#sequencer = new ShardSequencer({
-      route: (request) => this.route(request),
+      router: this,
       groupOf: (shard) => {
         const group = routingTable.groupOf(shard);
         return routingTable.isMoving(shard) ? undefined : group;

@@ -38,7 +38,7 @@ export interface Batching<M, O> {
 }
 
 export interface ShardSequencerOptions<M, O> {
-  readonly route: (request: ShardRequest<M, O>) => void;
+  readonly router: { route(request: ShardRequest<M, O>): void };
   /** Called after all commands of an event-loop tick have been routed. */
   readonly flush?: (() => void) | undefined;
   /** Returns the group that is expected to serve a shard, or undefined while the shard migrates. */
@@ -124,12 +124,12 @@ export class ShardSequencer<M, O> {
       if (bytes !== undefined && openBatch !== undefined && tryAdd(openBatch, commands, bytes))
         continue;
       // Send the partly filled batch before this command, to preserve submission order.
-      if (openBatch !== undefined) this.#sendBatch(openBatch);
+      if (openBatch !== undefined) this.#send(openBatch.commands, openBatch.shards);
       batches.delete(group);
       if (bytes === undefined) this.#send(commands, head.shards);
       else batches.set(group, { commands, shards: [head.shards[0]!], bytes });
     }
-    for (const batch of batches.values()) this.#sendBatch(batch);
+    for (const { commands, shards } of batches.values()) this.#send(commands, shards);
     this.#isSending = false;
   }
 
@@ -164,18 +164,8 @@ export class ShardSequencer<M, O> {
     return totalBytes;
   }
 
-  #sendBatch({ commands, shards }: Batch<M, O>): void {
-    if (shards.length === 1) return this.#send(commands, shards);
-    this.#send(commands, shards, () => {
-      for (const shard of shards) this.#send(this.#batchablePrefix(shard), [shard]);
-    });
-  }
-
-  #send(
-    commands: readonly QueuedCommand<M, O>[],
-    shards: readonly number[],
-    onRedirect?: () => void,
-  ): void {
+  /** Sends commands as one entry. */
+  #send(commands: readonly QueuedCommand<M, O>[], shards: readonly number[]): void {
     const batching = commands.length > 1 ? this.#options.batching : undefined;
     const message =
       batching === undefined
@@ -192,7 +182,13 @@ export class ShardSequencer<M, O> {
       }
       this.#advance(shards);
     };
-    this.#options.route({ kind: 'execute', message, shards, done, onRedirect });
+    const mixesShards = batching !== undefined && shards.length > 1;
+    const onRedirect = mixesShards ? () => this.#sendSeparately(shards) : undefined;
+    this.#options.router.route({ kind: 'execute', message, shards, done, onRedirect });
+  }
+
+  #sendSeparately(shards: readonly number[]): void {
+    for (const shard of shards) this.#send(this.#batchablePrefix(shard), [shard]);
   }
 
   /**
