@@ -124,6 +124,30 @@ describe.skipIf(isSampling || !hasChromium)('the playground’s page', () => {
     await button(page, /^S[2-5], leader/u).waitFor();
   });
 
+  it('shows faults as pending, and says that it simulates, until the worker responds', async () => {
+    const page = await open();
+    const status = page.getByRole('status', { name: 'Simulator' });
+    const faults = page.getByRole('group', { name: 'Active faults' });
+    expect(await status.textContent()).toBe('');
+    // Hold back the requests to the worker, so that the test does not depend on its speed.
+    await page.evaluate(`{
+      const post = Worker.prototype.postMessage;
+      Worker.prototype.postMessage = function (request) {
+        window.release = () => post.call(this, request);
+      };
+    }`);
+    for (const name of ['Kill the leader', /^Pause$/u, /^S3,/u]) await button(page, name).click();
+    expect(await status.textContent()).toBe('Simulating: S1 killed, S3 paused…');
+    expect(await faults.textContent()).toBe('S1 killed (pending)S3 paused (pending)');
+    expect(await button(page, /^S1,/u).getAttribute('aria-label')).toMatch(/pending: killed$/u);
+    expect(await axeFindings(page)).toEqual([]);
+    await page.evaluate('release()');
+    await settled(page);
+    expect(await status.textContent()).toBe('');
+    expect(await faults.textContent()).toBe('S1 killed ✕S3 paused ✕');
+    expect(await page.getByText('pending').count()).toBe(0);
+  });
+
   it('shares a run whose digest is the same in a fresh page and in Node', async () => {
     const page = await open();
     await click(page, /^Drop$/u, / from S1 to S2/u, /^Cut$/u, 'One way', /^S3,/u, /^S1,/u);
@@ -176,6 +200,7 @@ describe.skipIf(isSampling || !hasChromium)('the playground’s page', () => {
     await page.mouse.down();
     await page.mouse.move(x + width + 70, y + height + 16);
     await page.mouse.up();
+    await settled(page);
     for (const peer of [2, 3, 4, 5]) await shows(page, `S1 ↔ S${peer} cut`);
   });
 

@@ -16,6 +16,8 @@ export interface ClusterServer {
   readonly caption: string;
   /** The server's faults, in a few words. */
   readonly warning?: string | undefined;
+  /** Whether a change to the server is about to take effect. */
+  readonly isPending?: boolean | undefined;
   /** The part of the election timeout that is left, from 0 to 1. */
   readonly timeLeft?: number | undefined;
 }
@@ -227,6 +229,15 @@ function Server(props: {
           />
         )}
         <circle class="focus-ring" r={radius + 10} />
+        {server.isPending && (
+          <circle
+            r={radius + 10}
+            fill="none"
+            stroke="var(--fault)"
+            stroke-width="2.5"
+            stroke-dasharray="6 5"
+          />
+        )}
         {isLeader && <circle r={radius + 5} fill="var(--panel)" stroke={colour} stroke-width="3" />}
         {isLeader && <Crown x={0} y={-radius - 9} scale={1} fill={colour} />}
         {timeLeft !== undefined && (

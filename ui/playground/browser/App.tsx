@@ -96,6 +96,7 @@ function Header({ session, open }: HeaderProps): JSX.Element {
     <header>
       <h1>raftchart</h1>
       {!phoneWidth.matches && <Pickers session={session} open={open} />}
+      <SimulationStatus session={session} />
       <button
         type="button"
         class={`verdict ${broken.length > 0 ? 'bad' : 'ok'}`}
@@ -130,6 +131,19 @@ function Header({ session, open }: HeaderProps): JSX.Element {
       </button>
       {!phoneWidth.matches && <HeaderButtons open={open} />}
     </header>
+  );
+}
+
+/**
+ * Says that the simulator is running. The live region always exists and is outside the busy `main`,
+ * because screen readers announce neither a new region nor a change in a busy one.
+ */
+function SimulationStatus({ session }: { readonly session: Session }): JSX.Element {
+  const changes = session.pendingChanges.map(({ text }) => text).join(', ');
+  return (
+    <p class="simulating" role="status" aria-label="Simulator">
+      {session.player.isWaiting && <span>Simulating{changes && `: ${changes}`}…</span>}
+    </p>
   );
 }
 

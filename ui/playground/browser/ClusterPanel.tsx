@@ -2,6 +2,7 @@
 import type { JSX } from 'preact';
 import { Cluster, type ClusterServer } from '../../components/Cluster.js';
 import { faultText } from '../faultText.js';
+import type { PendingChange } from '../pendingChanges.js';
 import {
   leaderAmong,
   lostAtSender,
@@ -29,7 +30,10 @@ export function ClusterPanel({ session }: { readonly session: Session }): JSX.El
         servers={servers.flatMap((server, id) =>
           server.status === 'spare'
             ? []
-            : serverOf(server, id, ms, activeFaults, voters?.includes(id) ?? true),
+            : withPending(
+                serverOf(server, id, ms, activeFaults, voters?.includes(id) ?? true),
+                session.pendingChanges,
+              ),
         )}
         messages={messagesInFlight.map((message) => ({
           ...message,
@@ -57,6 +61,14 @@ export function ClusterPanel({ session }: { readonly session: Session }): JSX.El
       />
     </section>
   );
+}
+
+/** Marks a server that a pending change affects. The latest change replaces its warning. */
+function withPending(server: ClusterServer, changes: readonly PendingChange[]): ClusterServer {
+  const change = changes.findLast((it) => it.server === server.id);
+  if (change === undefined) return server;
+  const text = change.text.replace(`${server.name} `, '').replace(` at ${server.name}`, '');
+  return { ...server, isPending: true, warning: `pending: ${text}` };
 }
 
 /** The faults that the drawing shows by other means than a warning. */

@@ -18,7 +18,12 @@ export function LogsPanel({ session }: { readonly session: Session }): JSX.Eleme
       </h2>
       <LogGrid servers={servers} />
       <div class="faults" role="group" aria-label="Active faults">
-        {faults.length === 0 && <span class="muted">No fault is active.</span>}
+        {session.pendingChanges.map(({ text }) => (
+          <span class="chip pending">{text} (pending)</span>
+        ))}
+        {faults.length + session.pendingChanges.length === 0 && (
+          <span class="muted">No fault is active.</span>
+        )}
         {faults.map((fault) => (
           <button
             type="button"

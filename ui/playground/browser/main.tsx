@@ -10,7 +10,7 @@
  * - `../recordScenario.ts` produces a recording (`../recording.ts`); `../stepText.ts` and
  *   `../faultText.ts` describe its events.
  * - `../tools.ts` and `../edits.ts` change schedules. `../lessons.ts` and `../knownBugs.ts` are
- *   data.
+ *   data. `../pendingChanges.ts` describes an edit while the worker simulates it.
  * - `../link.ts` is the format of links.
  * - `properties/playground` is the worker. It adds the invariants, the mutants and the search.
  * - `session.ts` holds the page's state, and `player.ts` its cursor. The components only read them.

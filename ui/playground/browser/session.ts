@@ -9,6 +9,7 @@ import {
   parseFragment,
   scheduleBytesMax,
 } from '../link.js';
+import { changesBetween, type PendingChange } from '../pendingChanges.js';
 import { leaderAmong, type RecordedMessage, type Recording, type Scenario } from '../recording.js';
 import { type Edit, type EditContext, type Mode, type Tool, tools } from '../tools.js';
 import type { WorkerResponse } from '../workerProtocol.js';
@@ -50,6 +51,8 @@ export class Session {
   /** The server that the user clicked first, while selecting a network link. */
   linkStart: number | undefined;
   notice: string | undefined;
+  /** The user's edits that the running simulation includes, and the shown recording lacks. */
+  pendingChanges: readonly PendingChange[] = [];
   lesson: LessonState | undefined;
   search: WorkerResponse | undefined;
   /** For each injected bug, the number of schedules that the search has tried. */
@@ -169,7 +172,9 @@ export class Session {
     if (forks || at < this.fork.seenMs || this.lesson !== undefined) this.#addFork(at);
     const addedWindow = edited.schedule.windows[oldScenario.schedule.windows.length];
     this.notice = undefined;
-    void this.#rerun(at + 1_000 > forMs ? extendRun(edited) : edited, at).then((didRun) => {
+    const scenario = at + 1_000 > forMs ? extendRun(edited) : edited;
+    const changes = [...this.pendingChanges, ...changesBetween(oldScenario, edited)];
+    void this.#rerun(scenario, at, changes).then((didRun) => {
       if (!didRun || addedWindow === undefined) return;
       if (this.recording.faults.some((fault) => fault.at === at)) return;
       const notice = 'Skipped: losing the disks of a majority is outside Raft’s fault model.';
@@ -268,12 +273,16 @@ export class Session {
   }
 
   /** Replaces the current fork's scenario, and runs it. Resolves to whether the run succeeded. */
-  async #rerun(scenario: Scenario, atMs: number): Promise<boolean> {
+  async #rerun(
+    scenario: Scenario,
+    atMs: number,
+    changes: readonly PendingChange[] = [],
+  ): Promise<boolean> {
     const { fork, player } = this;
     const startMs = player.ms;
     fork.scenario = scenario;
     try {
-      player.recording = await this.#record(scheduleFileOf(scenario), scenario.bug);
+      player.recording = await this.#record(scheduleFileOf(scenario), scenario.bug, changes);
       return true;
     } catch (error) {
       player.pause();
@@ -287,12 +296,19 @@ export class Session {
     }
   }
 
-  async #record(file: string, bug: string | undefined): Promise<Recording> {
+  /** Simulates a run. The page shows that, and `changes` as pending, until the run is recorded. */
+  async #record(
+    file: string,
+    bug: string | undefined,
+    changes: readonly PendingChange[] = [],
+  ): Promise<Recording> {
+    this.pendingChanges = changes;
     if (this.player !== undefined) this.player.isWaiting = true;
     this.#onChange();
     try {
       return await this.#recorder.record(file, bug);
     } finally {
+      this.pendingChanges = [];
       if (this.player !== undefined) this.player.isWaiting = false;
     }
   }
