@@ -20,7 +20,7 @@ export interface PlaygroundOptions {
 const defaultPort = 7400;
 
 export async function playground({ out, host, port }: PlaygroundOptions): Promise<void> {
-  const gzipped = readFileSync(new URL('../../sim/playground/page.html.gz', import.meta.url));
+  const gzipped = readFileSync(new URL('../../ui/playground/page.html.gz', import.meta.url));
   const page = gunzipSync(gzipped);
   if (out !== undefined) {
     writeOutputFile(out, page.toString());
