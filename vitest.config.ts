@@ -1,173 +1,111 @@
-/** The test projects, which run in this order: unit tests, property tests, real processes. */
+/**
+ * The test projects, which run in this order: unit tests, property tests, real processes.
+ *
+ * | command            | mode       | runs on     | files                                        |
+ * | ------------------ | ---------- | ----------- | -------------------------------------------- |
+ * | `npm test`         | `compiled` | the build   | all but `*.all.*`                            |
+ * | `npm run test:all` | `all`      | the build   | `*.all.*`, and those that `npm test` samples |
+ * | `npx vitest`       | none       | the sources | all                                          |
+ */
+import { readdirSync, readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
+import path from 'node:path';
 import process from 'node:process';
 import { defineConfig } from 'vitest/config';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
 import { compiledModules, compiledModulesPlugin } from './tools/compiledModules.js';
 import { pagePartsPlugin } from './tools/pageParts.js';
 
-const alwaysExcluded = ['**/node_modules/**', '**/dist/**'];
+const root = import.meta.dirname;
+const ignoredFolders = ['node_modules', 'dist', '.build'];
 
-/** Test files that are small but slow. They start first, so that no core idles at the end. */
-const slowFiles = [
-  'properties/(raft|faultsCount|roleModels|recipesLaws|mapReduce|removal|shardScenarios)',
-  'properties/(search/campaign|mutants/mutants)',
-  'testing/ourServers',
-  'diagram/formats/toMermaidParser',
-  'actors/membership/recovery',
-  'tools/drawDiagrams',
-  'faultTests/(clocks|disks|folders|standstills)',
-  'cli/cluster/(maxmemory|stopping|tls)',
-  'cli/(cluster/start/start|mapReduce/mapReduceCluster|mapReduce/mapReduceLab|simulator/simulate)',
-  'tools/docTests/(document(s|Commands)|examples|programs|recipes)',
-  'ui/runPage/page',
-  'bankUnderVitest',
-];
-const slowFilePattern = new RegExp(`(${slowFiles.join('|')})(?:[.]\\w+)*[.]test[.]`, 'u');
+/** Returns the test files below a folder of the project, with paths relative to the project. */
+function testFilesIn(folder: string): string[] {
+  return readdirSync(path.join(root, folder), { withFileTypes: true }).flatMap((entry) => {
+    const file = path.posix.join(folder, entry.name);
+    if (ignoredFolders.includes(entry.name) || entry.name.startsWith('.')) return [];
+    if (entry.isDirectory()) return testFilesIn(file);
+    return /\.test\.[jt]s$/u.test(file) ? [file] : [];
+  });
+}
 
-/** Starts the slow files first. Without cached timings, vitest would order files by size alone. */
-class SlowFirstSequencer extends BaseSequencer {
+/** Whether a test file runs more cases in `test:all`: see `properties/testSupport/sampling.ts`. */
+function isSampled(file: string): boolean {
+  const text = readFileSync(path.resolve(root, file), 'utf8');
+  return /\/(?:sampling|scenarioRows)\.js'|\binject\('triesAll'\)/u.test(text);
+}
+
+/** The files of each project, in the order in which the projects run. */
+const projectFiles = {
+  unit: { include: ['**/*.test.ts'], exclude: ['**/*.e2e.test.ts', 'properties/**'] },
+  properties: { include: ['properties/**/*.test.ts'], exclude: ['**/*.e2e.test.ts'] },
+  e2e: { include: ['**/*.e2e.test.ts', 'examples/**/*UnderVitest*.test.js'], exclude: [] },
+};
+
+/** Returns the patterns of the test files that a mode leaves out. */
+function excludedIn(mode: string): string[] {
+  if (mode === 'compiled') return ['**/*.all.*'];
+  if (mode !== 'all') return [];
+  return testFilesIn('').filter((file) => !file.includes('.all.') && !isSampled(file));
+}
+
+/** Starts the sampled files first. They are the longest, so no core idles at the end of a run. */
+class SampledFirstSequencer extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
-    const rank = ({ moduleId }: TestSpecification) => Number(slowFilePattern.test(moduleId));
+    const sampled = new Set(files.filter(({ moduleId }) => isSampled(moduleId)));
+    const rank = (file: TestSpecification) => Number(sampled.has(file));
     return (await super.sort(files)).sort((a, b) => rank(b) - rank(a));
   }
 }
 
-/** Slow files that only `npm run test:all` runs. `npm test` has other tests of the same kind. */
-const allModeOnlyFiles = [
-  'properties/{mapReduceMutants,roleModels.all,faultsCount.all}.test.ts',
-  'properties/{removal.all,shardScenarios.all,transactions/transactions.all}.test.ts',
-  'properties/{mutants/mutants.all,search/campaign,search/coverage}.test.ts',
-  'cli/{cluster/start/start,diagram/diagram}.e2e.test.ts',
-  'cli/cluster/shards/{clusterClients,lostGroup}.e2e.test.ts',
-  'cli/cluster/{members/member,shards/shards}.e2e.test.ts',
-  'cli/cluster/{operating,serve/serve,stopping,tls}.e2e.test.ts',
-  'tools/docTests/{documentLinks,examples,programs,recipes,testing}.e2e.test.ts',
-  'fixtures/folders.all.e2e.test.ts',
-  'services/kv/routing/clusterClients.e2e.test.ts',
-  'diagram/wellFormed.e2e.test.ts',
-  'cli/mapReduce/mapReduce{,Apps,Cluster,Folder,Input,Lab.all,Tls}.e2e.test.ts',
-  'cli/simulator/simulate.all.e2e.test.ts',
-  'tools/docTests/{bundles,documentCommands.all,documents.all,fastify,reactPage}.e2e.test.ts',
-  'examples/bank/bankUnderVitest.test.js',
-  'services/kv/faultTests/{caches,clocks,realFullDisk,standstills}.e2e.test.ts',
-  'services/kv/faultTests/{disks,folders}.all.e2e.test.ts',
-  'services/replicated/react.e2e.test.ts',
-  'ui/runPage/page.e2e.test.ts',
-  'tools/{buildCheckout.all,mutants}.e2e.test.ts',
-];
-const isPropertyTest = (file: string) => file.startsWith('properties/');
-
-/** The timeout of each test, in ms. It is generous, because its only purpose is to end hangs. */
-const timeoutMs = 600_000;
+/**
+ * Returns the timeout of each test and hook, in ms. Its only purpose is to end hangs, so it is
+ * about twenty times what the slowest test of `npm test` needs on an idle machine.
+ */
+function timeoutMsOf(mode: string): number {
+  return mode === 'compiled' ? 60_000 : 600_000;
+}
 
 /** An explicit `--maxWorkers` applies to all projects, including those with their own default. */
 const hasWorkersFlag = process.argv.some((word) => /^--max-?workers\b/iu.test(word));
 
-/** Rebuilds `dist` before the tests. */
-const buildSetup = { globalSetup: 'tools/buildForTests.js' };
-
-/**
- * Returns the options that all test projects share. `npm run test:all` (`--mode all`) and `npm
- * test` (`--mode compiled`) test the compiled build. Without a mode, tests run on the sources, so
- * that watch mode works.
- */
-function commonOptions(mode: string) {
-  const isAllMode = mode === 'all';
-  const usesBuild = isAllMode || mode === 'compiled';
-  const sharedTestOptions = {
-    provide: { triesAll: isAllMode },
-    testTimeout: timeoutMs,
-    hookTimeout: timeoutMs,
-    // Test files share a process. Starting one for each file and reloading all modules would take
-    // twice as long as the tests themselves. `properties/tidy.test.ts` checks that tests do not
-    // need isolation.
-    isolate: false,
-  };
-  const root = import.meta.dirname;
-  return {
+function projectsOf(mode: string) {
+  const usesBuild = mode === 'all' || mode === 'compiled';
+  const excluded = [...ignoredFolders.map((name) => `**/${name}/**`), ...excludedIn(mode)];
+  return Object.entries(projectFiles).map(([name, { include, exclude }], groupOrder) => ({
     plugins: [...(usesBuild ? [compiledModulesPlugin(root)] : []), pagePartsPlugin(root)],
-    everyProject: usesBuild
-      ? {
-          ...sharedTestOptions,
-          ...buildSetup,
-          server: { deps: { external: [compiledModules(root)] } },
-        }
-      : sharedTestOptions,
-    /**
-     * Returns the patterns of the test files to include. In `--mode all`, the patterns match only
-     * the `*.all.*` files. `npm test` runs only a sample of the cases in those files.
-     */
-    files: (...patterns: readonly string[]) =>
-      isAllMode
-        ? patterns.flatMap((pattern) =>
-            pattern.includes('*.') ? pattern.replace('*.', '*.all.') : [],
-          )
-        : [...patterns],
-    /** The slow files to include in `test:all` (`added`) or exclude in other modes (`left`). */
-    added: isAllMode ? allModeOnlyFiles : [],
-    left: isAllMode ? [] : allModeOnlyFiles,
-  };
-}
-
-type CommonOptions = ReturnType<typeof commonOptions>;
-
-/** Projects whose tests run inside the vitest workers. */
-function inProcessProjects({ plugins, everyProject, files, added, left }: CommonOptions) {
-  return [
-    {
-      plugins,
-      test: {
-        ...everyProject,
-        name: 'unit',
-        sequence: { groupOrder: 0 },
-        include: files('**/*.test.ts'),
-        exclude: [...alwaysExcluded, '**/*.e2e.test.ts', 'properties/**'],
-      },
+    test: {
+      name,
+      sequence: { groupOrder },
+      include,
+      exclude: [...exclude, ...excluded],
+      provide: { triesAll: mode === 'all', isQuickRun: mode === 'compiled' },
+      testTimeout: timeoutMsOf(mode),
+      hookTimeout: timeoutMsOf(mode),
+      runner: './tools/testSupport/watchdogRunner.ts',
+      // Test files share a process. Starting one for each file and reloading all modules would take
+      // twice as long as the tests themselves. `properties/tidy.test.ts` checks that tests do not
+      // need isolation.
+      isolate: false,
+      // Simulations allocate many short-lived objects, so a larger young generation saves time.
+      execArgv: ['--max-semi-space-size=64', '--min-semi-space-size=32'],
+      ...(usesBuild && { server: { deps: { external: [compiledModules(root)] } } }),
+      // Child processes always run the build.
+      ...((usesBuild || name === 'e2e') && { globalSetup: 'tools/buildForTests.js' }),
+      // Use two workers per core for tests that spend half of their time waiting for other
+      // processes.
+      ...(name === 'e2e' && !hasWorkersFlag && { maxWorkers: 2 * availableParallelism() }),
     },
-    {
-      plugins,
-      test: {
-        ...everyProject,
-        name: 'properties',
-        sequence: { groupOrder: 1 },
-        include: [...files('properties/**/*.test.ts'), ...added.filter(isPropertyTest)],
-        exclude: [...alwaysExcluded, ...left],
-      },
-    },
-  ];
-}
-
-/** Returns the project for tests that start child processes, which always run the build. */
-function processProjects({ plugins, everyProject, files, added, left }: CommonOptions) {
-  return [
-    {
-      plugins,
-      test: {
-        ...everyProject,
-        ...buildSetup,
-        name: 'e2e',
-        sequence: { groupOrder: 2 },
-        include: [
-          ...files('**/*.e2e.test.ts', 'examples/**/*UnderVitest.test.js'),
-          ...added.filter((file) => !isPropertyTest(file)),
-        ],
-        exclude: [...alwaysExcluded, ...left],
-        // Use two workers per core, because these tests spend half of their time waiting for other
-        // processes.
-        ...(hasWorkersFlag ? {} : { maxWorkers: 2 * availableParallelism() }),
-      },
-    },
-  ];
+  }));
 }
 
 export default defineConfig(({ mode }) => ({
   test: {
-    reporters: ['default', './vitest.slowest.ts'],
+    reporters: ['default', './tools/testSupport/summaryReporter.ts'],
     // Use every core. By default vitest leaves one free, which is half of a two-core machine.
     maxWorkers: '100%',
-    sequence: { sequencer: SlowFirstSequencer },
-    teardownTimeout: timeoutMs,
-    projects: [...inProcessProjects(commonOptions(mode)), ...processProjects(commonOptions(mode))],
+    sequence: { sequencer: SampledFirstSequencer },
+    teardownTimeout: timeoutMsOf('compiled'),
+    projects: projectsOf(mode),
   },
 }));

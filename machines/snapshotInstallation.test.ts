@@ -5,6 +5,7 @@ import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { createActor, createMachine, type EventFrom } from 'xstate';
 import { type StateConfig, withoutOnePart } from '../properties/testSupport/chartMutants.js';
+import { slow } from '../properties/testSupport/sampling.js';
 import { installSnapshot, logBase } from '../properties/testSupport/script.js';
 import {
   afterChunkAccepted,
@@ -115,7 +116,7 @@ describe('installation', () => {
     ]);
   });
 
-  it('has no redundant part in its chart', () => {
+  it('has no redundant part in its chart', slow, () => {
     const { config, implementations } = installationMachine;
     const mutants = [...withoutOnePart(config as unknown as StateConfig)];
     const survivors = mutants.filter(({ rest }) => {

@@ -16,16 +16,20 @@ const dist = path.join(root, 'dist');
 const stampFile = path.join(dist, '.built');
 /** A lock that is held during a build, so that concurrent commands wait for the build. */
 const lockFile = path.join(root, 'node_modules', '.raftchart-build');
-const lockWaitMs = 600_000;
+/** How long a wait for the lock stays silent, in ms. */
+const silentWaitMs = 5_000;
 const ignoredFolders = new Set(['node_modules', 'dist', 'data', 'docs', 'examples', 'fixtures']);
 
-/** Builds if needed. If the build fails, prints the errors to stderr and returns false. */
-export function buildCheckout() {
+/**
+ * Builds if needed. If the build fails, prints the errors to stderr and returns false. It also
+ * fails if another build holds the lock for `lockWaitMs`.
+ */
+export function buildCheckout(lockWaitMs = 600_000) {
   if (isUpToDate()) return true;
   if (!hasCompiler()) {
     return reportFailure('the compiler is not installed: run npm ci, then try again');
   }
-  if (!takeLock()) {
+  if (!takeLock(Math.min(lockWaitMs, silentWaitMs)) && !announceAndTakeLock(lockWaitMs)) {
     return reportFailure(`another build is running; if there is none, remove ${lockFile}`);
   }
   try {
@@ -77,10 +81,12 @@ function dropDefaultTypeArguments() {
 
 /** Runs a script of this checkout, and returns true on success. Prints its output on failure. */
 function runScript(program, ...args) {
-  const options = { cwd: root, encoding: 'utf8' };
-  const { status, stdout, stderr } = spawnSync(process.execPath, [program, ...args], options);
-  if (status !== 0) process.stderr.write(`${stdout}${stderr}`);
-  return status === 0;
+  const options = { cwd: root, encoding: 'utf8', timeout: 600_000 };
+  const result = spawnSync(process.execPath, [program, ...args], options);
+  if (result.status === 0) return true;
+  process.stderr.write(`${result.stdout}${result.stderr}`);
+  if (result.error !== undefined) reportFailure(`${program}: ${result.error.message}`);
+  return false;
 }
 
 function isUpToDate() {
@@ -121,8 +127,13 @@ function latestChangeMs(folder, matches) {
   return hasMatch && folder !== root ? Math.max(newest, statSync(folder).ctimeMs) : newest;
 }
 
-function takeLock() {
-  const untilMs = Date.now() + lockWaitMs;
+function announceAndTakeLock(waitMs) {
+  console.error(`raftchart: waiting for the build of process ${lockOwner()} …`);
+  return takeLock(waitMs - silentWaitMs);
+}
+
+function takeLock(waitMs) {
+  const untilMs = Date.now() + waitMs;
   while (Date.now() < untilMs) {
     try {
       writeFileSync(lockFile, String(process.pid), { flag: 'wx' });
@@ -136,10 +147,22 @@ function takeLock() {
   return false;
 }
 
+/** Returns the id of the process that took the lock, or 0 if the lock names none. */
+function lockOwner() {
+  try {
+    return Number(readFileSync(lockFile, 'utf8'));
+  } catch {
+    return 0;
+  }
+}
+
 /** Whether the process that took the lock is alive. A killed process leaves a stale lock. */
 function isLockHeld() {
   try {
-    process.kill(Number(readFileSync(lockFile, 'utf8')), 0);
+    const owner = lockOwner();
+    // The lock is empty until its owner has written its id, and for ever if the owner died first.
+    if (owner === 0) return Date.now() - statSync(lockFile).mtimeMs < silentWaitMs;
+    process.kill(owner, 0);
     return true;
   } catch {
     return false;

@@ -23,7 +23,7 @@ const rows: readonly ScenarioRow[] = [
   ...scenarios.map((scenario) => ({
     row: scenario.row,
     name: scenario.name,
-    file: 'scenarios.all.test.ts',
+    file: 'scenarios.test.ts',
     play: (seed: number) => playScenario(scenario, seed, laws).failure,
   })),
   ...shardScenarios.map((scenario) => ({

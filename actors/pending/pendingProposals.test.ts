@@ -2,6 +2,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { ManualClock } from '../../properties/testSupport/manualClock.js';
+import { slow } from '../../properties/testSupport/sampling.js';
 import { entry } from '../../properties/testSupport/script.js';
 import type { EntryOutcome } from '../outcome.js';
 import { PendingProposals } from './pendingProposals.js';
@@ -202,7 +203,7 @@ describe('pending proposals', () => {
     expect(clock.timers).toBe(0);
   });
 
-  it('are each settled once, according to the applied entry, under random events', () => {
+  it('are each settled once, according to the applied entry, under random events', slow, () => {
     const position = {
       index: fc.integer({ min: 1, max: 6 }),
       term: fc.integer({ min: 1, max: 3 }),

@@ -1,5 +1,6 @@
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
+import { slow } from '../../properties/testSupport/sampling.js';
 import { SequenceMap } from './sequenceMap.js';
 
 const step = fc.record({
@@ -33,7 +34,7 @@ it('behaves like a Map, however far apart the keys are', () => {
   );
 });
 
-it('keeps a long-lived entry while many others pass through', () => {
+it('keeps a long-lived entry while many others pass through', slow, () => {
   const sequenceMap = new SequenceMap<{ number: number }>();
   const longLived = { number: 0 };
   sequenceMap.set(0, longLived);

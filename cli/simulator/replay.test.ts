@@ -2,6 +2,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
+import { slow } from '../../properties/testSupport/sampling.js';
 import { writePageFiles } from './replay.js';
 
 const folder = mkdtempSync(path.join(tmpdir(), 'raftchart-page-files-'));
@@ -25,7 +26,7 @@ describe('the page and the diagram of a run', () => {
     expect(readOutput('b.svg')).toContain('seed 1, 100 virtual ms');
   });
 
-  it('include the results of forks on request', async () => {
+  it('include the results of forks on request', slow, async () => {
     await writePageFiles(testCase, 'again', { html: inFolder('c.html'), futures: 1, until: 60 });
     expect(readOutput('c.html')).toContain('"futures":{"of":1,"moments":[{"at":0,"broken":0},');
   });

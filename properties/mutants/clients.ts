@@ -122,7 +122,7 @@ export const clientMutants: readonly Mutant[] = [
       'const isSharedWithSnapshot = storedSession.generation !== this.#generation;',
       'const isSharedWithSnapshot = false;',
     ),
-    unitTest: 'actors/applying/sessionsHistory.test.ts',
+    unitTest: 'actors/applying/sessionsHistory.all.test.ts',
   },
   {
     id: 'apply-rest',

@@ -79,7 +79,7 @@ function searchOnlyMutant(...args: Parameters<typeof mutant>): Mutant {
 
 /** Builds a mutant of read-only transactions. These transactions have their own exhaustive test. */
 function readMutant(id: string, bug: string, text: TextChange): Mutant {
-  const readTest = 'services/sharding/transactions/readTransaction.test.ts';
+  const readTest = 'services/sharding/transactions/readTransaction.all.test.ts';
   return { ...mutant(id, bug, [serializabilityLaw], text), unitTest: readTest };
 }
 

@@ -1,6 +1,7 @@
 /**
  * Sampling for expensive tests: `npm test` runs a sample, and `npm run test:all` runs everything.
- * Test files that use this have `.all.` in their names.
+ * `test:all` includes each test file that imports this module, so helpers must not use it in their
+ * place. A file whose tests are all slow is named `*.all.*` instead, and `npm test` leaves it out.
  */
 import { inject } from 'vitest';
 
@@ -8,11 +9,16 @@ declare module 'vitest' {
   interface ProvidedContext {
     /** Whether tests run all cases rather than a sample. */
     readonly triesAll: boolean;
+    /** Whether this is `npm test`. */
+    readonly isQuickRun: boolean;
   }
 }
 
 /** Whether tests run all cases rather than a sample. */
 export const triesAll = inject('triesAll');
+
+/** The options of a slow test or suite in a file of quick ones: `npm test` skips it. */
+export const slow = inject('isQuickRun') ? { skip: true } : {};
 
 /** Returns all items under `test:all`, and otherwise `count` evenly spaced ones. */
 export function sampleOf<T>(items: readonly T[], count: number): readonly T[] {

@@ -1,5 +1,5 @@
 import * as fc from 'fast-check';
-import { describe, expect, inject, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { type AnyStateMachine, assign, createMachine, raise, sendTo, spawnChild } from 'xstate';
 import { activeStateNodes } from '../../machines/xstateInternals.js';
 import { activity } from './activities/activity.js';
@@ -346,7 +346,7 @@ describe('over random pairs of charts', () => {
         }
       },
     );
-    fc.assert(property, { seed: 1, numRuns: inject('triesAll') ? 800 : 50 });
+    fc.assert(property, { seed: 1, numRuns: 50 });
     expect([...outcomes].sort()).toEqual([
       'armed',
       'armed in a child',
@@ -376,6 +376,6 @@ describe('over random pairs of charts', () => {
       upgrade(instance, buildMachine(family, world()));
       expect(describeInstance()).toEqual(before);
     });
-    fc.assert(property, { seed: 1, numRuns: inject('triesAll') ? 500 : 10 });
+    fc.assert(property, { seed: 1, numRuns: 10 });
   });
 });

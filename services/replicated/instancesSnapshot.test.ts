@@ -1,6 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { assign, createMachine, raise } from 'xstate';
+import { slow } from '../../properties/testSupport/sampling.js';
 import { Instances } from './instances.js';
 import { LineReader } from './instancesSnapshot.js';
 import { replicate } from './replicate.js';
@@ -61,7 +62,7 @@ function* splitIntoChunks(bytes: Uint8Array, size: number): Generator<Uint8Array
 }
 
 describe('a snapshot of instances', () => {
-  it('is byte-identical on a server that started from an earlier snapshot', () => {
+  it('is byte-identical on a server that started from an earlier snapshot', slow, () => {
     const steps = fc.array(step, { maxLength: 60, size: 'max' });
     fc.assert(
       fc.property(
@@ -110,7 +111,7 @@ describe('a snapshot of instances', () => {
     expect(bytesOf(restored).equals(Buffer.concat(chunks))).toBe(true);
   });
 
-  it('lists instances in the same order, regardless of earlier restores', () => {
+  it('lists instances in the same order, regardless of earlier restores', slow, () => {
     const [original, restored] = [createInstances(), createInstances()];
     const keys = Array.from({ length: 6_000 }, (_, n) => `${n}`);
     const everyThird = (type: string, at: number) =>

@@ -1,5 +1,5 @@
 /**
- * Browser-side scenarios for `react.e2e.test.ts`. Each mounts components under StrictMode, checks
+ * Browser-side scenarios for `react.all.e2e.test.ts`. Each mounts components under StrictMode, checks
  * what they render, and may return the number of active subscriptions.
  */
 import { useActor, useActorRef, useSelector } from '@xstate/react';

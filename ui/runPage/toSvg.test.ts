@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { slow } from '../../properties/testSupport/sampling.js';
 import { brokenFilm, eventfulFilm } from '../testSupport/pageFilms.fixture.js';
 import { toSvg } from './toSvg.js';
 
@@ -35,7 +36,7 @@ describe('the diagram of a run', () => {
     expect(part).not.toContain('are omitted');
   });
 
-  it('omits messages with entries if there are too many, and says how many', () => {
+  it('omits messages with entries if there are too many, and says how many', slow, () => {
     const fullRange = toSvg(eventfulFilm(5_000));
     const drawn = [...fullRange.matchAll(/class="arrow (\w+)" d="M([\d.]+) \d/gu)];
     expect(drawn.length).toBeLessThanOrEqual(400);

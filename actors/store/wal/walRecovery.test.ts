@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { slow } from '../../../properties/testSupport/sampling.js';
 import {
   entry,
   type History,
@@ -44,7 +45,7 @@ describe('the sample log', () => {
 
 describe('a truncated segment file', () => {
   for (const { number, bytes } of segments) {
-    it(`is cut back or rejected, at every length of segment ${number}`, () => {
+    it(`is cut back or rejected, at every length of segment ${number}`, slow, () => {
       const mismatches = new Mismatches();
       for (let length = 0; length < bytes.length; length++) {
         const images = withChangedSegment(number, (content) => content.subarray(0, length));
@@ -84,7 +85,7 @@ describe('a torn batch', () => {
       expect(mismatches.messages).toEqual([]);
     });
 
-  it('is discarded wherever in a sector it starts', () => {
+  it('is discarded wherever in a sector it starts', slow, () => {
     const mismatches = new Mismatches();
     for (let shift = 0; shift < sectorBytes; shift++) {
       const torn = [entry(3, 1, nonZeroBytes(500)), entry(4, 1, new Uint8Array(600))];
@@ -158,7 +159,7 @@ describe('a torn batch', () => {
 
 describe('a corrupted byte', () => {
   for (const { number, bytes } of segments) {
-    it(`is detected or harmless at every offset of segment ${number}`, () => {
+    it(`is detected or harmless at every offset of segment ${number}`, slow, () => {
       const mismatches = new Mismatches();
       for (let offset = 0; offset < bytes.length; offset++) {
         const isInHeader = batches.some(({ segment, start }) => {

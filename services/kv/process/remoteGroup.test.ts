@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { ForwardAnswer, ForwardRequest } from '../../../actors/transport/transport.js';
 import { ManualClock } from '../../../properties/testSupport/manualClock.js';
+import { slow } from '../../../properties/testSupport/sampling.js';
 import type { PortOutcome } from '../redis/commandPort.js';
 import { RemoteGroup } from './remoteGroup.js';
 
@@ -54,7 +55,7 @@ const done = { type: 'done', index: 1, bytes: new Uint8Array() } as const;
 const notDone: ForwardAnswer = { type: 'notDone', reason: 'no leader' };
 
 describe('RemoteGroup', () => {
-  it('keeps track of the deadlines of 200,000 requests', () => {
+  it('keeps track of the deadlines of 200,000 requests', slow, () => {
     const { clock, log, query, takeRequests } = setUp();
     query('a');
     takeRequests()[0]!.respond(done);

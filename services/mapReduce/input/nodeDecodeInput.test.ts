@@ -1,6 +1,7 @@
 import zlib, { gzipSync } from 'node:zlib';
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { slow } from '../../../properties/testSupport/sampling.js';
 import { toPlainUtf8 } from './nodeDecodeInput.js';
 
 /** Feeds the bytes in chunks of the given size. */
@@ -99,7 +100,7 @@ describe.each([
   const compress = (text: string): Buffer => compressOrNone!(text);
   const error = `f is not valid ${format}`;
 
-  test('is read to its last part, wherever the chunks end', async () => {
+  test('is read to its last part, wherever the chunks end', slow, async () => {
     // Multiples of 16 KiB fill the decompressor's output buffer exactly.
     const length = fc.constantFrom(0, 1, 300, 16_384, 65_536, 300_000);
     const text = fc.tuple(fc.constantFrom('a', 'a few words\n'), length);

@@ -1,6 +1,7 @@
 /** Tests the responses to watches of instances. */
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { slow } from '../../../properties/testSupport/sampling.js';
 import type { Instances } from '../instances.js';
 import type { OldInstance } from '../machineVersions.js';
 import { replicate } from '../replicate.js';
@@ -168,7 +169,7 @@ describe('a watch', () => {
     ]);
   });
 
-  it('misses nothing while other instances overflow the buffer', () => {
+  it('misses nothing while other instances overflow the buffer', slow, () => {
     const { log, responses, watch, queryChanges } = startLog();
     log.send({ type: 'add' });
     watch(1);

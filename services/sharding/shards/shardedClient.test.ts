@@ -1,6 +1,7 @@
 /** Tests the sharded client with a bank whose accounts are spread over two clusters. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { type Cluster, createCluster } from '../../../actors/cluster.js';
+import { slow } from '../../../properties/testSupport/sampling.js';
 import { fromShardReducer } from './fromShardReducer.js';
 import { sharded } from './sharded.js';
 import { ShardedClient } from './shardedClient.js';
@@ -41,7 +42,7 @@ afterAll(async () => {
   for (const group of Object.values(groups)) await group.stop();
 });
 
-it('preserves the total balance while accounts move between groups', async () => {
+it('preserves the total balance while accounts move between groups', slow, async () => {
   const accountIds = Array.from({ length: shardCount }, (_, account) => account);
   for (const account of accountIds) await bank.execute({ account, amount: 100 });
   let isStopped = false;

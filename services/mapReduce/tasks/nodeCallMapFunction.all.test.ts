@@ -61,7 +61,7 @@ describe('a call of a map', () => {
   ])('fails if it emits %s after returning', async (_, map) => {
     const stack = await callMap(map);
     expect(stack).toContain('after it had returned: it must await all work that emits');
-    expect(stack).toContain('nodeCallMapFunction.test.ts');
+    expect(stack).toContain('nodeCallMapFunction.all.test.ts');
   });
 
   it('may retain its emit function, or an async resource', async () => {

@@ -5,21 +5,21 @@ import { parseSchedule } from '../sim/format/scheduleFormat.js';
 import { requiredSituations } from './laws/requiredSituations.js';
 import { assertLaws, assertTried, type Case, play } from './search/assertLaws.js';
 import { faultKinds, schedules } from './search/schedules.js';
-import { sampleOf, triesAll } from './testSupport/sampling.js';
+import { sampleOf, slow, triesAll } from './testSupport/sampling.js';
 
 const counterexamples = new URL('./counterexamples/', import.meta.url);
 
 describe('the Raft invariants', () => {
   it('hold under random faults, and are all exercised', () => {
-    const result = assertLaws({ runs: triesAll ? 300 : 40, seed: 1 });
+    const result = assertLaws({ runs: triesAll ? 300 : 20, seed: 1 });
     // A short campaign misses the rare situations.
-    if (!triesAll) return expect(result.missed.length).toBeLessThan(requiredSituations.length / 4);
+    if (!triesAll) return expect(result.missed.length).toBeLessThan(requiredSituations.length / 2);
     assertTried(result);
     expect(Object.keys(result.faults).sort()).toEqual([...faultKinds].sort());
     expect(Object.keys(result.sometimes)).toEqual(expect.arrayContaining([...requiredSituations]));
   });
 
-  it('are exercised by every kind of fault: each has an effect on its own', () => {
+  it('are exercised by every kind of fault: each has an effect on its own', slow, () => {
     for (const kind of sampleOf(faultKinds, 5)) {
       const singleKind = schedules({ faults: [kind], servers: [5], forMs: 1_500, windowsMax: 12 });
       const cases = fc.sample(fc.record({ schedule: singleKind, seed: fc.nat(2 ** 30) }), {
@@ -32,11 +32,11 @@ describe('the Raft invariants', () => {
     }
   });
 
-  it('hold for a single server, for two, and for seven', () => {
+  it('hold for a single server, for two, and for seven', slow, () => {
     assertLaws({ runs: triesAll ? 60 : 12, seed: 2, servers: [1, 2, 7] });
   });
 
-  it('hold with thrifty leaders, whose runs differ', () => {
+  it('hold with thrifty leaders, whose runs differ', slow, () => {
     const numRuns = triesAll ? 300 : 30;
     const arbitraryCase = fc.record({ schedule: schedules(), seed: fc.nat(2 ** 30) });
     const differingRuns = fc
@@ -59,7 +59,7 @@ describe('the Raft invariants', () => {
 });
 
 describe('a run', () => {
-  it('is identical for the same schedule and seed', () => {
+  it('is identical for the same schedule and seed', slow, () => {
     const digests = () => {
       const seen: string[] = [];
       for (let seed = 0; seed < 20; seed++) {

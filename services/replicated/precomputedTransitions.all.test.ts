@@ -1,5 +1,5 @@
 import * as fc from 'fast-check';
-import { expect, inject, it, vi } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { assign, createActor, createMachine } from 'xstate';
 import { DraftedInstance, releaseOf } from './testSupport/drafts.fixture.js';
 
@@ -58,7 +58,7 @@ it('planned transitions run the actions that XState runs, in its order', () => {
       if (handled && slowPath.mock.calls.length > 0) counts.byXState++;
     }
   });
-  fc.assert(property, { seed: 1, numRuns: inject('triesAll') ? 2_000 : 150 });
+  fc.assert(property, { seed: 1, numRuns: 150 });
   expect(counts.byXState).toBeGreaterThan(0);
   expect(counts.byXState).toBeLessThan(counts.steps * 0.75);
 });

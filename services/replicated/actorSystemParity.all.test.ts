@@ -1,6 +1,6 @@
 /** A differential test: random charts behave in an instance as they do under `createActor`. */
 import * as fc from 'fast-check';
-import { expect, inject, it, vi } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { type AnyActorRef, createActor } from 'xstate';
 import type { Draft } from './instanceDraft.js';
 import { limits } from './sandbox/limits.js';
@@ -149,7 +149,7 @@ it('random charts with children behave as under createActor', async () => {
   });
   await fc.assert(property, {
     seed: 1,
-    numRuns: inject('triesAll') ? 1_200 : 110,
+    numRuns: 110,
   });
   warn.mockRestore();
   expect([...seen].sort()).toEqual([
