@@ -2,13 +2,11 @@
  * The implementations of the commands, which are injected into the command-line parser. Each is
  * loaded lazily, so that a server does not load the simulator, for example.
  */
-import { createRequire } from 'node:module';
-import process from 'node:process';
 
 export const actions = {
   start: lazy(async () => (await import('./cluster/start/startCluster.js')).startCluster),
   init: lazy(async () => (await import('./cluster/serve/init.js')).init),
-  serve: lazy(async () => (await loadServe()).serve),
+  serve: lazy(async () => (await import('./cluster/serve/serve.js')).serve),
   listMembers: lazy(async () => (await import('./cluster/members/member.js')).listMembers),
   changeMembers: lazy(async () => (await import('./cluster/members/member.js')).changeMembers),
   showShards: lazy(async () => (await import('./cluster/shards/shards.js')).showShards),
@@ -44,13 +42,4 @@ export type Actions = typeof actions;
 /** Returns a function that loads a command, and passes its arguments on to that command. */
 function lazy<Args extends unknown[]>(load: () => Promise<(...args: Args) => Promise<void>>) {
   return async (...args: Args): Promise<void> => (await load())(...args);
-}
-
-/**
- * Loads the `serve` command, which consists of hundreds of modules. Where Node can require an ES
- * module, its synchronous loader is used, because it takes a quarter less time than `import`.
- */
-async function loadServe(): Promise<typeof import('./cluster/serve/serve.js')> {
-  if (!process.features.require_module) return import('./cluster/serve/serve.js');
-  return createRequire(import.meta.url)('./cluster/serve/serve.js');
 }

@@ -12,7 +12,7 @@ import { waitFor } from './polling.js';
  * The path of the CLI's entry point. The path is valid only if this module runs from compiled code.
  * Running the entry point directly skips the build step of the launcher, `raftchart.js`.
  */
-export const compiledMainPath = fileURLToPath(new URL('main.js', import.meta.url));
+export const compiledMainPath = fileURLToPath(new URL('../../dist/cli/main.js', import.meta.url));
 
 /** Number of output lines that an error message quotes. */
 const quotedLinesMax = 8;

@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
-const ignoredFolders = new Set(['.git', 'node_modules', 'dist', 'data', 'coverage']);
+const ignoredFolders = new Set(['.git', 'node_modules', 'dist', '.build', 'data', 'coverage']);
 
 interface File {
   readonly path: string;

@@ -20,9 +20,9 @@ const compilerOptions = {
   module: 'nodenext',
   types: [],
   rootDir: '.',
-  outDir: 'dist',
+  outDir: '.build',
   incremental: true,
-  tsBuildInfoFile: 'dist/.tsbuildinfo',
+  tsBuildInfoFile: '.build/.tsbuildinfo',
 };
 
 const declarationOptions = { declaration: true, emitDeclarationOnly: true, noCheck: true };
@@ -59,7 +59,12 @@ beforeEach(() => {
   // Skip type checking, because loading Node's types would dominate the test's time.
   writeFileSync(
     pathOf('tools/writeBundles.ts'),
-    "// @ts-nocheck\nimport { cpSync } from 'node:fs';\ncpSync('sim/page.css', 'dist/page.css');\n",
+    [
+      '// @ts-nocheck',
+      "import { cpSync } from 'node:fs';",
+      "cpSync('sim/page.css', 'dist/page.css');",
+      "cpSync('.build/cli', 'dist/cli', { recursive: true });",
+    ].join('\n'),
   );
   writeFileSync(
     pathOf('cli/main.ts'),
@@ -117,7 +122,7 @@ describe('the command in a checkout', () => {
     expect(await run()).toEqual(outputWithBuild('one'));
     writeFileSync(pathOf('dist/cli/word.js'), "export const word = 'forged';");
     expect(await run()).toEqual(outputWithBuild('one'));
-    rmSync(pathOf('dist/cli/word.js'));
+    rmSync(pathOf('.build/cli/word.js'));
     expect(await run()).toEqual(outputWithBuild('one'));
     expect(await run()).toEqual(outputWithoutBuild('one'));
   });
@@ -204,7 +209,7 @@ describe('the command in an installed package', () => {
   it.runIf(triesAll)('also builds nothing if the sources were installed with it', async () => {
     await run();
     const installed = pathOf('node_modules/raftchart');
-    for (const name of ['package.json', 'tsconfig.build.json', 'cli', 'dist', 'tools']) {
+    for (const name of ['package.json', 'tsconfig.build.json', 'cli', '.build', 'dist', 'tools']) {
       cpSync(pathOf(name), path.join(installed, name), { recursive: true });
     }
     const command = workplace.runScript(path.join(installed, 'cli/raftchart.js'));

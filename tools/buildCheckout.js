@@ -1,7 +1,9 @@
 /**
- * Brings `dist` up to date in a checkout. Does nothing if no source has changed, and builds
- * incrementally if one has. If `dist` itself was modified, it rebuilds everything, because the
- * compiler would not notice that.
+ * Brings the build of a checkout up to date. `.build` has one compiled module for each source, for
+ * tests, tools and benchmarks. `dist` has the package: bundles of those modules, and declarations.
+ *
+ * Nothing happens if no source has changed, and the compiler works incrementally if one has. If an
+ * output was modified, everything is rebuilt, because the compiler would not notice that.
  *
  * It is plain JavaScript because it runs before anything is built. It is not part of the package.
  */
@@ -11,9 +13,10 @@ import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
+const modules = path.join(root, '.build');
 const dist = path.join(root, 'dist');
 /** A file that is written after each successful build. It records when that build started. */
-const stampFile = path.join(dist, '.built');
+const stampFile = path.join(modules, '.built');
 /** A lock that is held during a build, so that concurrent commands wait for the build. */
 const lockFile = path.join(root, 'node_modules', '.raftchart-build');
 /** How long a wait for the lock stays silent, in ms. */
@@ -46,20 +49,21 @@ function hasCompiler() {
 function build() {
   console.error('raftchart: building …');
   const startedMs = Date.now();
-  // Drop the incremental state, because the compiler trusts it over the files in `dist`.
-  if (isDistModified()) rmSync(path.join(dist, '.tsbuildinfo'), { force: true });
+  // Drop the incremental state, because the compiler trusts it over the compiled files.
+  if (isOutputModified()) rmSync(path.join(modules, '.tsbuildinfo'), { force: true });
   rmSync(stampFile, { force: true });
   const compiler = 'node_modules/typescript/bin/tsc';
   if (!runScript(compiler, '-p', 'tsconfig.build.json', '--noEmitOnError')) {
     return reportFailure('the sources do not compile: nothing was built');
   }
-  dropDefaultTypeArguments();
+  rmSync(dist, { recursive: true, force: true });
   // A pass of their own keeps the comments in the declarations, but out of the JavaScript.
   // With several threads, the order of inferred properties can differ from one build to the next.
   if (!runScript(compiler, '-p', 'tsconfig.declarations.json', '--singleThreaded')) {
     return reportFailure('the declarations do not compile: nothing was built');
   }
-  if (!runScript('dist/tools/writeBundles.js')) {
+  dropDefaultTypeArguments();
+  if (!runScript('.build/tools/writeBundles.js')) {
     return reportFailure('bundling failed: nothing was built');
   }
   writeFileSync(stampFile, String(startedMs));
@@ -91,13 +95,15 @@ function runScript(program, ...args) {
 
 function isUpToDate() {
   return (
-    !isDistModified() && latestChangeMs(root, isSource) < Number(readFileSync(stampFile, 'utf8'))
+    !isOutputModified() && latestChangeMs(root, isSource) < Number(readFileSync(stampFile, 'utf8'))
   );
 }
 
-/** Whether `dist` has changed since the last build, or was never built. */
-function isDistModified() {
-  return !existsSync(stampFile) || latestChangeMs(dist, () => true) > statSync(stampFile).mtimeMs;
+/** Whether an output has changed since the last build, or was never built. */
+function isOutputModified() {
+  if (!existsSync(stampFile) || !existsSync(dist)) return true;
+  const { mtimeMs } = statSync(stampFile);
+  return [modules, dist].some((folder) => latestChangeMs(folder, () => true) > mtimeMs);
 }
 
 function isSource(name) {

@@ -7,7 +7,7 @@ import { compiledModules, compiledModulesPlugin } from './compiledModules.js';
 it('resolves a source to its compiled module, and leaves other imports alone', () => {
   const project = mkdtempSync(path.join(tmpdir(), 'dist (1)+'));
   onTestFinished(() => rmSync(project, { recursive: true }));
-  const compiled = path.join(project, 'dist', 'log', 'entry.js');
+  const compiled = path.join(project, '.build', 'log', 'entry.js');
   mkdirSync(path.dirname(compiled), { recursive: true });
   writeFileSync(compiled, '');
   const test = path.join(project, 'log', 'entry.test.ts');

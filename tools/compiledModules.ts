@@ -1,13 +1,13 @@
-/** Makes vitest run the compiled modules in `dist`. They are the shipped code, and load faster. */
+/** Makes vitest run the compiled modules in `.build`, which load faster than the sources. */
 import { existsSync } from 'node:fs';
 import path from 'node:path';
 
 /**
- * Returns a pattern that matches the compiled modules in `dist`. Pass the pattern as vitest's
+ * Returns a pattern that matches the compiled modules in `.build`. Pass the pattern as vitest's
  * `server.deps.external`, so that these modules are loaded by Node and not by Vite.
  */
 export function compiledModules(project: string): RegExp {
-  const folder = path.join(project, 'dist', path.sep).replaceAll('\\', '/');
+  const folder = path.join(project, '.build', path.sep).replaceAll('\\', '/');
   return new RegExp(folder.replaceAll(/[$()*+.?[\]^{|}]/gu, '\\$&'), 'u');
 }
 
@@ -19,7 +19,7 @@ export function compiledModulesPlugin(project: string) {
     resolveId(name: string, importer: string | undefined): string | undefined {
       if (importer === undefined || !name.startsWith('.')) return undefined;
       const module = path.relative(project, path.resolve(importer, '..', name));
-      const compiled = path.join(project, 'dist', module);
+      const compiled = path.join(project, '.build', module);
       return module.endsWith('.js') && existsSync(compiled) ? compiled : undefined;
     },
   };

@@ -1,6 +1,6 @@
 /**
  * Draws the project's statecharts into `docs/diagrams`, and writes their layouts to
- * `diagram/drawing/ownLayouts.ts`. Run `node dist/tools/drawDiagrams.js` in the project folder. A
+ * `diagram/drawing/ownLayouts.ts`. Run `node .build/tools/drawDiagrams.js` in the project folder. A
  * test fails if the committed files are out of date.
  */
 import { writeFile } from 'node:fs/promises';

@@ -16,7 +16,7 @@ describe('the picture of Figure 8', () => {
   });
 
   it.runIf(triesAll)(
-    'is what the search finds (if not: npm run build && node dist/tools/figureEight.js)',
+    'is what the search finds (if not: npm run build && node .build/tools/figureEight.js)',
     () => expect(figureEight().svg).toBe(committed),
   );
 });

@@ -1,5 +1,5 @@
 /**
- * Produces the files of `dist` that load the Lua engine on first use.
+ * Produces the files that load the Lua engine on first use.
  *
  * Only `require` loads synchronously, and Node 21 and early releases of Node 22 cannot require an
  * ES module. The engine is therefore bundled into one CommonJS file. Its path is a literal, so
@@ -10,11 +10,15 @@ import { bundleCommonJs } from './bundle.js';
 
 const folder = 'services/kv/lua';
 
-/** Maps each path in `dist` to a function that generates the file, given the project folder. */
+/** Maps each path to a function that generates the file, given the project folder. */
 export const lazyLuaEngineFiles: Readonly<Record<string, (project: string) => Promise<string>>> = {
   [`${folder}/engine.cjs`]: (project) => bundleCommonJs(path.join(project, folder, 'engine.ts')),
   [`${folder}/requireEngine.cjs`]: async () =>
     "let engine;\nmodule.exports = () => (engine ??= require('./engine.cjs'));\n",
+};
+
+/** The module that replaces the compiled `loadEngine.ts`. */
+export const lazyLuaEngineLoader: typeof lazyLuaEngineFiles = {
   [`${folder}/loadEngine.js`]: async () =>
     "export { default as loadEngine } from './requireEngine.cjs';\n",
 };

@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
 
-const command = fileURLToPath(new URL('../dist/tools/mutants.js', import.meta.url));
+const command = fileURLToPath(new URL('../.build/tools/mutants.js', import.meta.url));
 
 function run(...options: string[]) {
   const { status, stdout, stderr } = spawnSync(process.execPath, [command, ...options], {

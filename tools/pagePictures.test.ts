@@ -8,7 +8,7 @@ const docs = new URL('../docs/', import.meta.url);
 describe('the pictures of runs', () => {
   const pictures = pagePictures(fileURLToPath(new URL('pictures', docs)));
 
-  it('are up to date (if not: npm run build && node dist/tools/pagePictures.js)', () => {
+  it('are up to date (if not: npm run build && node .build/tools/pagePictures.js)', () => {
     for (const [name, svg] of pictures) {
       expect(readFileSync(new URL(`pictures/${name}`, docs), 'utf8'), name).toBe(svg);
     }

@@ -1,6 +1,6 @@
 /**
  * Draws the manual's pictures of runs, each from the schedule file in the same folder. Run `node
- * dist/tools/pagePictures.js`. A test fails if the committed pictures are out of date.
+ * .build/tools/pagePictures.js`. A test fails if the committed pictures are out of date.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';

@@ -1,30 +1,50 @@
-/** Writes the bundled files into `dist`. This is the last step of a build. */
+/** Writes the bundled files of the package into `dist`. This is the last step of a build. */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { gzipSync } from 'node:zlib';
-import { lazyLuaEngineFiles } from './lazyLuaEngine.js';
+import { lazyLuaEngineFiles, lazyLuaEngineLoader } from './lazyLuaEngine.js';
 import { livePage } from './livePage.js';
+import { packageModules } from './packageModules.js';
 import { pageParts, pageSources } from './pageParts.js';
 import { playgroundPage } from './playgroundPage.js';
 
-const dist = fileURLToPath(new URL('..', import.meta.url));
+const modules = path.resolve(fileURLToPath(new URL('..', import.meta.url)));
+const project = path.dirname(modules);
+const dist = path.join(project, 'dist');
 
-/** Maps each path in `dist` to a function that generates the file, given the project folder. */
-const bundles: Readonly<Record<string, (project: string) => Promise<string | Uint8Array>>> = {
-  'services/operations/monitoring/live/page.html.gz': async (project) =>
-    gzipSync(await livePage(project)),
-  'ui/playground/page.html.gz': async (project) => gzipSync(await playgroundPage(project)),
+/** Maps each path to a function that generates the file, given the project folder. */
+type Generators = Readonly<Record<string, (project: string) => Promise<string | Uint8Array>>>;
+
+/** Files that modules read at run time. */
+const assets: Generators = {
+  'services/operations/monitoring/live/page.html.gz': async () => gzipSync(await livePage(project)),
+  'ui/playground/page.html.gz': async () => gzipSync(await playgroundPage(project)),
   ...lazyLuaEngineFiles,
+};
+
+/** Modules that the compiler does not produce. */
+const generatedModules: Generators = {
+  ...lazyLuaEngineLoader,
   ...Object.fromEntries(
-    Object.keys(pageSources).map((name) => [name, (project: string) => pageParts(project, name)]),
+    Object.keys(pageSources).map((name) => [name, () => pageParts(project, name)]),
   ),
 };
 
-await Promise.all(
-  Object.entries(bundles).map(async ([name, produce]) => {
-    const [file, contents] = [path.join(dist, name), await produce(path.dirname(dist))];
-    mkdirSync(path.dirname(file), { recursive: true });
-    writeFileSync(file, contents);
-  }),
-);
+function write(folder: string, name: string, contents: string | Uint8Array): void {
+  const file = path.join(folder, name);
+  mkdirSync(path.dirname(file), { recursive: true });
+  writeFileSync(file, contents);
+}
+
+async function generate(generators: Generators, folders: readonly string[]): Promise<void> {
+  await Promise.all(
+    Object.entries(generators).map(async ([name, produce]) => {
+      const contents = await produce(project);
+      for (const folder of folders) write(folder, name, contents);
+    }),
+  );
+}
+
+await Promise.all([generate(assets, [modules, dist]), generate(generatedModules, [modules])]);
+for (const [name, code] of await packageModules(modules)) write(dist, name, code);

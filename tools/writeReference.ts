@@ -1,6 +1,6 @@
 /**
  * Generates the API reference in `docs/reference`, one page per entry point, from the built
- * declarations: `node dist/tools/writeReference.js [folder]`. CI fails if the committed pages are
+ * declarations: `node .build/tools/writeReference.js [folder]`. CI fails if the committed pages are
  * out of date, so every change to the public API shows up in review.
  */
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';

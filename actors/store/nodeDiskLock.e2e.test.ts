@@ -66,7 +66,7 @@ for (const [name, lock] of [
 const isLinux = process.platform === 'linux';
 const mayUnshare = isLinux && spawnSync('unshare', ['-n', 'true']).status === 0;
 
-const diskModule = new URL('../../dist/actors/store/nodeDisk.js', import.meta.url).href;
+const diskModule = new URL('../../.build/actors/store/nodeDisk.js', import.meta.url).href;
 
 /** Returns a script that locks `folder` and prints the outcome. */
 const lockScript = (folder: string): string => `

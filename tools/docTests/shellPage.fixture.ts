@@ -98,7 +98,7 @@ export class ShellPage {
       });
     }
     // Mark the build as current, although the copied folders have new timestamps.
-    writeFileSync(this.#pathOf('dist/.built'), String(Date.now() + 1));
+    writeFileSync(this.#pathOf('.build/.built'), String(Date.now() + 1));
   }
 
   /** Sends Ctrl-C to the running commands, newest first. Rejects if one exits with an error. */

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, it, onTestFinished } from 'vitest';
 
-const compiledFolder = new URL('../../../dist/bench/kill/cases/', import.meta.url);
+const compiledFolder = new URL('../../../.build/bench/kill/cases/', import.meta.url);
 
 /** Runs `script` as a module after a preload, and returns its stdout. */
 async function run(preload: string, script: string): Promise<string> {
