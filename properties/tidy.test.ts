@@ -242,6 +242,12 @@ describe('imports', () => {
     expect([...eagerImports('actors/server.ts')]).not.toContain('rxjs');
   });
 
+  it('of the Redis server include no code of replicated actors', () => {
+    const names = [...eagerImports('cli/cluster/serve/serve.ts')];
+    expect(names).toContain('services/kv/store/kvStore.ts');
+    expect(names.filter((name) => name.startsWith('services/replicated/'))).toEqual([]);
+  });
+
   it('of Node modules occur only in files named node*', () => {
     const portable = shipped.filter(
       ({ path, folder }) =>

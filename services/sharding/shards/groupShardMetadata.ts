@@ -1,16 +1,14 @@
 /** A group's replicated sharding metadata: shard table, plan and Redis addresses. */
+import { transition } from 'xstate';
 
-import { HostedMachine } from '../../replicated/hostedMachine.js';
-import { pack } from '../../replicated/packing/pack.js';
-import type { PackedState } from '../../replicated/packing/packedState.js';
 import type { ShardHolder } from '../shardable/shardable.js';
 import type { ShardOrder, ShardOrderOf, ShardVerdict } from './controlCommands.js';
 import { isRecovering } from './identity/groupIdentity.js';
 import { uncomparedGroups } from './identity/provisionalPlan.js';
 import { amendPlan, type PlanAmendment } from './planning/amendPlan.js';
 import type { ShardsEvent } from './planning/nextConfiguration.js';
-import { type ShardsContext, shards } from './planning/shardController.js';
-import { validatePlanEvent } from './planning/validatePlanEvent.js';
+import { shards } from './planning/shardController.js';
+import { validatePlanEvent, validateStructure } from './planning/validatePlanEvent.js';
 import {
   isMember,
   pendingRecoveryOf,
@@ -40,13 +38,13 @@ export interface ShardPlannerOptions {
  */
 export class ShardPlanner {
   readonly #options: ShardPlannerOptions;
-  #controller: HostedMachine | undefined;
+  #controller: ReturnType<typeof shards> | undefined;
 
   constructor(options: ShardPlannerOptions) {
     this.#options = options;
   }
 
-  plan(event: ShardsEvent, currentPlan: ShardConfiguration, at: number): ShardVerdict {
+  plan(event: ShardsEvent, currentPlan: ShardConfiguration): ShardVerdict {
     const validationError = validatePlanEvent(event);
     if (validationError !== undefined) return rejected(validationError);
     const { group } = this.#options;
@@ -61,7 +59,7 @@ export class ShardPlanner {
     if (nextPlanner !== group)
       return rejected(`group ${nextPlanner} has the plan: ask there`, nextPlanner);
     const basePlan = successor === undefined ? previousPlan! : withNewPlanner(currentPlan, group);
-    return this.#step(basePlan, event, at);
+    return this.#step(basePlan, event);
   }
 
   amend(amendment: PlanAmendment, currentPlan: ShardConfiguration): ShardVerdict {
@@ -74,27 +72,19 @@ export class ShardPlanner {
     return { verdict: 'planned', configuration };
   }
 
-  #step(previousPlan: ShardConfiguration, event: ShardsEvent, at: number): ShardVerdict {
+  #step(latest: ShardConfiguration, requested: ShardsEvent): ShardVerdict {
     // The machine is created lazily, because most groups are never the planner.
-    this.#controller ??= new HostedMachine({
-      name: 'shards',
-      machine: shards(this.#options.shardCount),
-      input: () => undefined,
-      traps: false,
-    });
+    this.#controller ??= shards(this.#options.shardCount);
+    const event = withoutFirstGroup(requested, latest);
+    const structureError = validateStructure(event, 'event');
+    if (structureError !== undefined) return rejected(structureError);
     try {
-      const stepResult = this.#controller.step(
-        stateOf(previousPlan),
-        withoutFirstGroup(event, previousPlan),
-        {
-          at,
-          seed: 0,
-        },
-      );
-      if (stepResult === undefined)
+      const value = pendingRecoveryOf(latest) === undefined ? 'divided' : 'seeking';
+      const snapshot = this.#controller.resolveState({ value, context: { latest, earlier: [] } });
+      const [{ context }] = transition(this.#controller, snapshot, event);
+      if (context.latest === latest)
         return rejected(`${event.type}: not allowed in the current state`);
-      const { latest } = stepResult.state.context as unknown as ShardsContext;
-      return { verdict: 'planned', configuration: latest };
+      return { verdict: 'planned', configuration: context.latest };
     } catch (error) {
       return rejected((error as Error).message);
     }
@@ -115,12 +105,6 @@ export class ShardPlanner {
 
 function rejected(reason: string, planner?: string): ShardVerdict {
   return { verdict: 'notPlanned', reason, ...(planner === undefined ? {} : { planner }) };
-}
-
-function stateOf(latest: ShardConfiguration): PackedState {
-  const context = pack({ latest, earlier: [] } satisfies ShardsContext, 'context');
-  const value = pendingRecoveryOf(latest) === undefined ? 'divided' : 'seeking';
-  return { status: 'active', value, context };
 }
 
 /** Removes the cluster's first group from the initial `join` event, as it is already a member. */
@@ -220,7 +204,7 @@ export class GroupShards {
     switch (command.order) {
       case 'plan':
         return this.#changePlan(command.event?.type, (plan) => {
-          const verdict = this.#planner.plan(command.event, plan, at);
+          const verdict = this.#planner.plan(command.event, plan);
           return this.#rejectIfUncompared(verdict) ?? verdict;
         });
       case 'amend':

@@ -36,6 +36,23 @@ export function validatePlanEvent(event: unknown): string | undefined {
   return invalidField === undefined ? undefined : `${type}: ${invalidField[0]} is invalid`;
 }
 
+/** A deeper value could overflow the stack on one server but not on another. */
+const depthMax = 100;
+
+/** Returns an error if `value` is nested too deeply, or has a key named `__proto__`. */
+export function validateStructure(value: unknown, path: string, depth = 1): string | undefined {
+  if (typeof value !== 'object' || value === null) return undefined;
+  if (depth > depthMax)
+    return `${path.slice(0, 60)}…: nested deeper than ${depthMax}, or circular; flatten it`;
+  for (const [key, part] of Object.entries(value)) {
+    if (key === '__proto__') return `${path}: rename the field named __proto__`;
+    const partPath = Array.isArray(value) ? `${path}[${key}]` : `${path}.${key}`;
+    const error = validateStructure(part, partPath, depth + 1);
+    if (error !== undefined) return error;
+  }
+  return undefined;
+}
+
 function isName(value: unknown): boolean {
   return typeof value === 'string' && /^\S+$/u.test(value) && value.length <= lengthMax;
 }
