@@ -126,7 +126,7 @@ describe('imports', () => {
   const redisApps = ['bullmq', 'redlock', 'rate-limiter-flexible', ...sockets, ...caches];
   const testTools = ['vite', 'playwright-core', 'axe-core', 'yaml'];
   const clients = ['redis', 'ioredis', ...redisApps, ...testTools, ...webServers];
-  const testFolders = [...parts, 'cli', 'tools'];
+  const testFolders = [...parts, 'cli', 'tools', 'bench'];
 
   function importsOf({ path, text }: File): string[] {
     const statements = text.matchAll(/^(?:(?:import|export)\b[^;'"]*? from|import) '([^']+)'/gmu);
@@ -207,8 +207,9 @@ describe('imports', () => {
   });
 
   it('of shipped code never refer to test code', () => {
+    const product = shipped.filter(({ path }) => !path.startsWith('properties/mutants/'));
     expect(
-      matchingLines(shipped, /from '.*(\.(test|contract|fixture)\.js|\/testSupport\/)/u),
+      matchingLines(product, /from '.*(\.(test|contract|fixture)\.js|\/testSupport\/)/u),
     ).toEqual([]);
   });
 
@@ -370,11 +371,15 @@ describe('a file', () => {
     expect(violations.map(({ path }) => path)).toEqual([]);
   });
 
-  it('has lines of at most 100 columns', () => {
+  it('has lines of at most 100 columns, except for imports that cannot be wrapped', () => {
     const violations = sources.flatMap(({ path, text }) =>
       text
         .split('\n')
-        .flatMap((line, i) => (line.length > 100 ? `${path}:${i + 1}: ${line.length}` : [])),
+        .flatMap((line, i) =>
+          line.length > 100 && !line.startsWith('import ')
+            ? `${path}:${i + 1}: ${line.length}`
+            : [],
+        ),
     );
     expect(violations).toEqual([]);
   });

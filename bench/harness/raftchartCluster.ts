@@ -1,6 +1,6 @@
 /** A raftchart cluster of three `serve` processes on this machine. */
 import { join } from 'node:path';
-import { groupPort } from '../../cli/cluster/config/groupPorts.js';
+import { groupPort } from '../../cli/cluster/client/groupPorts.js';
 import { freeBasePort, freePorts } from '../../cli/freePorts.js';
 import type { ManagedProcess } from '../../cli/managedProcess.js';
 import { ProcessCluster, type ServerIndex, serverIdOf } from './processCluster.js';

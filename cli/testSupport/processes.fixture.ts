@@ -2,7 +2,7 @@
 import { Redis } from 'ioredis';
 import { expect, onTestFinished } from 'vitest';
 import { eventually } from '../../properties/testSupport/eventually.js';
-import { groupPortOffset } from '../cluster/config/groupPorts.js';
+import { groupPortOffset } from '../cluster/client/groupPorts.js';
 import { freeBasePort } from '../freePorts.js';
 import { raftPortOffset } from '../optionValues.js';
 import { type CommandRun, TempWorkspace } from './commandRun.fixture.js';

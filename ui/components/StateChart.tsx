@@ -1,7 +1,7 @@
 /** Draws a statechart with its active states, or with a number of instances in each state. */
 import type { JSX } from 'preact';
 import { useId } from 'preact/hooks';
-import { type ChartLayout, isWithin } from '../runPage/chartLayout.js';
+import { type ChartLayout, isWithin } from './chartLayout.js';
 import { termColour } from './theme.js';
 
 export interface StateChartProps {

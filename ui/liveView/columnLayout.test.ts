@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { isWithin } from '../runPage/chartLayout.js';
+import { isWithin } from '../components/chartLayout.js';
 import { columnLayout } from './columnLayout.js';
 
 describe('the column layout', () => {

@@ -7,7 +7,7 @@ import type {
   OutlineState,
   OutlineTransition,
 } from '../../services/operations/monitoring/machineOverview.js';
-import type { ChartLayout, StateArrow, StateBox } from '../runPage/chartLayout.js';
+import type { ChartLayout, StateArrow, StateBox } from '../components/chartLayout.js';
 
 const indent = 10;
 const portSpacing = 15;

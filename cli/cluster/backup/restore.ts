@@ -18,7 +18,7 @@ import type { BackupHeader } from '../../../services/operations/backup/backupFor
 import { syncFolder } from '../../../services/operations/backup/nodeBackupFile.js';
 import { groupName, groupNumber } from '../../../services/sharding/admin/groupName.js';
 import { CliError, throwAsCliError } from '../../cliError.js';
-import { groupAddresses } from '../config/groupPorts.js';
+import { groupAddresses } from '../client/groupPorts.js';
 import type { InitOptions } from '../serve/init.js';
 import { describeBackup } from './backup.js';
 import { isPipe, openInput, Progress, runInterruptible } from './streams.js';

@@ -2,7 +2,6 @@
 import type { MembersChange } from '../../../actors/membersFormat.js';
 import { groupNumber } from '../../../services/sharding/admin/groupName.js';
 import { CliError } from '../../cliError.js';
-import { groupAddresses } from '../config/groupPorts.js';
 import {
   addressesOfGroup,
   type ClusterView,
@@ -11,6 +10,7 @@ import {
   hostedGroups,
   respondingGroup,
 } from './clusterView.js';
+import { groupAddresses } from './groupPorts.js';
 import { firstError, type ServersOptions } from './serverReports.js';
 
 const replyTimeoutMs = 2_000;

@@ -22,7 +22,7 @@ import {
 import type { ShardStatus } from '../../../services/sharding/shards/shardStatus.js';
 import { CliError, throwAsCliError } from '../../cliError.js';
 import { addressText } from '../../optionValues.js';
-import { groupAddress, groupAddresses } from '../config/groupPorts.js';
+import { groupAddress, groupAddresses } from '../client/groupPorts.js';
 import { type ProtectionOptions, readTokenFile, tlsPathsOf } from '../config/securityOptions.js';
 import { type JoiningServer, validateJoin } from './joinAdvice.js';
 

@@ -10,8 +10,8 @@ import {
 import { groupName, groupNumber } from '../../../services/sharding/admin/groupName.js';
 import { CliError, throwAsCliError } from '../../cliError.js';
 import { addressText } from '../../optionValues.js';
+import { assertNoPortCollisions, groupAddresses } from '../client/groupPorts.js';
 import { readFolderContent } from '../config/dataFolder.js';
-import { assertNoPortCollisions, groupAddresses } from '../config/groupPorts.js';
 import type { JoinClusterOptions } from '../members/join.js';
 import { joinInstructions } from '../members/joinAdvice.js';
 

@@ -12,13 +12,13 @@ import { sourceOf } from '../../../services/operations/monitoring/source.js';
 import { firstGroup } from '../../../services/sharding/admin/groupName.js';
 import { CliError, throwAsCliError } from '../../cliError.js';
 import { type AnnouncedAddress, addressText } from '../../optionValues.js';
+import { groupAddress, groupAddresses } from '../client/groupPorts.js';
 import {
   assertBootstrapped,
   assertFolderOwner,
   readFolderContent,
   readGroupFolders,
 } from '../config/dataFolder.js';
-import { groupAddress, groupAddresses } from '../config/groupPorts.js';
 import { liveViewOptionsOf } from '../config/liveViewOptions.js';
 import { loadRedisProtection } from '../config/redisProtection.js';
 import { type ProtectionOptions, readTokenFile, tlsPathsOf } from '../config/securityOptions.js';

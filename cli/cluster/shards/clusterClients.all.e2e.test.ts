@@ -7,7 +7,7 @@ import { clusterClientsContract } from '../../../services/kv/testSupport/cluster
 import { freeBasePort } from '../../freePorts.js';
 import { raftPortOffset } from '../../optionValues.js';
 import { TempWorkspace } from '../../testSupport/commandRun.fixture.js';
-import { groupPortOffset } from '../config/groupPorts.js';
+import { groupPortOffset } from '../client/groupPorts.js';
 
 let workspace: TempWorkspace;
 let ports: readonly number[];

@@ -7,7 +7,7 @@ import { freeBasePort, freePorts } from '../../freePorts.js';
 import { raftPortOffset } from '../../optionValues.js';
 import { type CommandRun, TempWorkspace } from '../../testSupport/commandRun.fixture.js';
 import { type CommandResult, runInProcess } from '../../testSupport/inProcess.fixture.js';
-import { groupPortOffset } from '../config/groupPorts.js';
+import { groupPortOffset } from '../client/groupPorts.js';
 
 let workspace: TempWorkspace;
 let port: number;

@@ -10,8 +10,8 @@ import { maxOf } from '../../../machines/arrays.js';
 import { groupFolder } from '../../../services/kv/process/nodeKvFolder.js';
 import { groupName } from '../../../services/sharding/admin/groupName.js';
 import { CliError, throwAsCliError } from '../../cliError.js';
+import { groupPort } from '../client/groupPorts.js';
 import { readGroupFolders } from '../config/dataFolder.js';
-import { groupPort } from '../config/groupPorts.js';
 import type { ClusterPlan, PlannedServer } from '../config/localClusterLayout.js';
 import { bootstrapServers, findEmptyServers } from './bootstrapCluster.js';
 

@@ -18,8 +18,8 @@ import type { LogRecord } from '../../../services/operations/monitoring/logger.j
 import { CliError, throwAsCliError } from '../../cliError.js';
 import { probePort } from '../../freePorts.js';
 import { addressText, raftPortOffset } from '../../optionValues.js';
+import { groupAddress } from '../client/groupPorts.js';
 import { readFolderContent } from '../config/dataFolder.js';
-import { groupAddress } from '../config/groupPorts.js';
 import {
   type ClusterPlan,
   clusterPlan,

@@ -1,6 +1,6 @@
 /** Runs unchanged BullMQ on three groups, and moves the slot of its hash tag under it. */
 import { afterAll, expect, it } from 'vitest';
-import { groupPortOffset } from '../../../cli/cluster/config/groupPorts.js';
+import { groupPortOffset } from '../../../cli/cluster/client/groupPorts.js';
 import { freeBasePort } from '../../../cli/freePorts.js';
 import { raftPortOffset } from '../../../cli/optionValues.js';
 import { TempWorkspace } from '../../../cli/testSupport/commandRun.fixture.js';

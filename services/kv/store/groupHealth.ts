@@ -1,4 +1,7 @@
-/** Encodes the health query. A group's leader answers it locally (`../process/server/healthQuery.ts`). */
+/**
+ * Encodes the health query. A group's leader answers it locally
+ * (`../process/server/healthQuery.ts`).
+ */
 import type { ServerId } from '../../../machines/entry.js';
 import type { DestinationReport } from '../../sharding/shards/moves/destinations.js';
 import { bulkText, type Reply, replyType } from '../protocol/reply.js';

@@ -1,8 +1,8 @@
 /** The statechart of the selected server, and the details of the current step. */
 import type { JSX } from 'preact';
+import { serverChartLayout } from '../../components/chartLayout.js';
 import { StateChart } from '../../components/StateChart.js';
 import { StepDetails } from '../../components/StepDetails.js';
-import { serverChartLayout } from '../../runPage/chartLayout.js';
 import { serverName } from '../recording.js';
 import type { Session } from './session.js';
 

@@ -1,9 +1,9 @@
 /** The side column: the event at the cursor, the servers at that time, and the event's causes. */
 import type { JSX } from 'preact';
+import { serverChartLayout } from '../../components/chartLayout.js';
 import { Table } from '../../components/panels.js';
 import { StateChart } from '../../components/StateChart.js';
 import { StepDetails } from '../../components/StepDetails.js';
-import { serverChartLayout } from '../chartLayout.js';
 import type { OperationBar } from '../runViewModel.js';
 import type { Navigation } from './navigation.js';
 import { formatTime } from './runModel.js';

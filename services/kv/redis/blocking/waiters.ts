@@ -10,8 +10,8 @@
  * 2. For each key with waiters, a `KeyQueue` reads the key's state from the leader, and wakes as
  *    many waiters as the key has elements, in order of arrival.
  * 3. The queue then watches that state at a server of the group that answered
- *    (`../../process/server/keyWatches.ts`), and returns to step 2 when the watch ends. A watch is only a
- *    hint: it also ends when the slot moves, and after a short time.
+ *    (`../../process/server/keyWatches.ts`), and returns to step 2 when the watch ends. A watch is
+ *    only a hint: it also ends when the slot moves, and after a short time.
  *
  * Invariants:
  * - A pop runs in a session (`CommandPort.executeOnce`), so its result survives a change of leader.
