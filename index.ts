@@ -100,6 +100,7 @@ export type { DiskCondition } from './machines/context.js';
 export type { Entry, EntryKind, ServerId } from './machines/entry.js';
 export type { LogBase } from './machines/log.js';
 export type { Message } from './machines/messages.js';
+export type { FailureType, OutcomeType, RequestOutcome } from './machines/outcome.js';
 export { defaultSettings, type Settings } from './machines/settings.js';
 export {
   type BackupConnection,

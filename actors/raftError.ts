@@ -1,5 +1,7 @@
 /** The library's error type. `code` identifies the error; `outcome` says if a retry is safe. */
+
 import type { ServerId } from '../machines/entry.js';
+import type { OutcomeType } from '../machines/outcome.js';
 
 export type RaftErrorCode = `RAFT_${
   | 'NOT_LEADER'
@@ -31,12 +33,12 @@ export class RaftError extends Error {
    * `notDone`: the request never takes effect, so a retry is safe. `unknown`: it may have taken
    * effect, or may still. `done`: it was applied, and the state machine threw this error.
    */
-  readonly outcome: 'done' | 'notDone' | 'unknown';
+  readonly outcome: OutcomeType;
   readonly leaderId: ServerId | undefined;
 
   constructor(
     code: RaftErrorCode,
-    outcome: 'done' | 'notDone' | 'unknown',
+    outcome: OutcomeType,
     message: string,
     options: { readonly leaderId?: ServerId | undefined; readonly cause?: unknown } = {},
   ) {

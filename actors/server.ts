@@ -1,6 +1,8 @@
 /** The public, promise-based server API. It wraps `serverActor.ts` and `routing/router.ts`. */
+
 import type { Observable } from 'rxjs';
 import { proposal, type ServerId } from '../machines/entry.js';
+import type { FailureType, RequestOutcome } from '../machines/outcome.js';
 import { defaultSettings, type Settings } from '../machines/settings.js';
 import { errorMessageOf } from './applying/applier.js';
 import { toBytesStateMachine } from './applying/bytesStateMachine.js';
@@ -48,10 +50,9 @@ export type { RaftEvent } from './observing/raftEvents.js';
 
 /** The outcome of a proposal. `notDone` means it never takes effect; `unknown` means it may. */
 export type Outcome<R> =
-  | { readonly type: 'done'; readonly index: number; readonly value: R }
+  | RequestOutcome<{ readonly index: number; readonly value: R }, { readonly error: RaftError }>
   /** The command was applied, and the state machine threw. Every server throws the same error. */
-  | { readonly type: 'threw'; readonly index: number; readonly error: RaftError }
-  | { readonly type: 'notDone' | 'unknown'; readonly error: RaftError };
+  | { readonly type: 'threw'; readonly index: number; readonly error: RaftError };
 
 /** The return value of `Server.propose`: the entry's position, or the leader to try instead. */
 export type Proposal<R> =
@@ -320,7 +321,7 @@ class AsyncServer<C, R, Q, A> implements Server<C, R, Q, A> {
     startOperation: () => OperationResult,
     resultOf: (event: RaftEvent) => OperationResult,
   ): Promise<void> {
-    const stoppedError = (outcome: 'notDone' | 'unknown') =>
+    const stoppedError = (outcome: FailureType) =>
       new RaftError('RAFT_STOPPED', outcome, this.#stopReason ?? stoppedReason);
     if (this.#stopReason !== undefined) return Promise.reject(stoppedError('notDone'));
     return new Promise((resolve, reject) => {

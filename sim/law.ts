@@ -3,9 +3,11 @@
  * observes the servers from outside, and the first violation ends the run. Each invariant also
  * counts the situations that exercise it, so that a vacuous pass can be detected.
  */
+
 import type { Applied, ServerStep } from '../actors/serverActor.js';
 import type { Recovered } from '../actors/store/logStore.js';
 import type { ServerId } from '../machines/entry.js';
+import type { OutcomeType } from '../machines/outcome.js';
 import type { Operation } from './clients/operation.js';
 
 /** Identifies a command, by its log position or by its session and sequence number. */
@@ -18,7 +20,7 @@ export type ObservedClientEvent =
   | {
       readonly type: 'settled';
       readonly client: number;
-      readonly outcome: 'done' | 'notDone' | 'unknown';
+      readonly outcome: OutcomeType;
       readonly names: readonly CommandId[];
       /** The log index at which the command was applied, if it was. */
       readonly index: number | undefined;

@@ -1,5 +1,7 @@
 /** The events of a trace, each linked to its cause. `docs/formats.md` describes the file format. */
+
 import type { ServerId } from '../machines/entry.js';
+import type { OutcomeType } from '../machines/outcome.js';
 import type { Fault } from './faults/fault.js';
 
 interface TraceEventBase {
@@ -67,7 +69,7 @@ export interface ClientEvent extends TraceEventBase {
   readonly operation: number;
   readonly input?: unknown;
   readonly output?: unknown;
-  readonly outcome?: 'done' | 'notDone' | 'unknown';
+  readonly outcome?: OutcomeType;
 }
 
 export type TraceEvent = StepEvent | LossEvent | FaultEvent | ClientEvent;

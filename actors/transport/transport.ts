@@ -32,9 +32,11 @@
  * so plain TCP is restricted to loopback unless explicitly allowed. A TCP message has at most 16
  * MiB by default.
  */
+
 import type { Observable, Unsubscribable } from 'rxjs';
 import type { ServerId } from '../../machines/entry.js';
 import type { Message } from '../../machines/messages.js';
+import type { RequestOutcome } from '../../machines/outcome.js';
 import type { OutboundRpc } from '../observing/rpcs.js';
 
 /** The identity of the server that opens a transport, and its initial peers. */
@@ -161,23 +163,19 @@ export interface Forwarded extends ForwardRequest {
 /** The response to a request. A new session's id is the index of the entry that opened it. */
 export type ForwardAnswer =
   /**
-   * The request was executed at log index `index`, and `bytes` holds the result. If `isLeftOut` is
-   * true, the result was omitted because it exceeded `answerBytesMax`; any server that has applied
-   * `index` can compute it.
+   * `done`: the request was executed at log index `index`, and `bytes` holds the result. If
+   * `isLeftOut` is true, the result was omitted because it exceeded `answerBytesMax`; any server
+   * that has applied `index` can compute it.
    */
-  | {
-      readonly type: 'done';
+  | RequestOutcome<{
       readonly index: number;
       readonly bytes: Uint8Array;
       readonly isLeftOut?: boolean | undefined;
-    }
+    }>
   /** The state machine threw, identically on every server. `message` is not sanitized. */
   | { readonly type: 'threw'; readonly message: string }
-  /**
-   * `notDone`: the request had no effect and never will. `unknown`: it may take effect, now or
-   * later. `expired`: its session is gone, and whether the command was applied is unknown.
-   */
-  | { readonly type: 'notDone' | 'unknown' | 'expired'; readonly reason: string };
+  /** The request's session is gone, and whether the command was applied is unknown. */
+  | { readonly type: 'expired'; readonly reason: string };
 
 /**
  * An ordered stream of requests to one server. Each request is sent at most once. When the stream

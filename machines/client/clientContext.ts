@@ -1,4 +1,5 @@
 /** Types of the client statechart: settings, context, events and effects. */
+import type { RequestOutcome } from '../outcome.js';
 
 export type CallKind = 'command' | 'query' | 'openSession' | 'closeSession';
 
@@ -11,19 +12,20 @@ export interface Call {
   readonly bytes: Uint8Array;
 }
 
+interface CallResult {
+  readonly index: number;
+  readonly bytes: Uint8Array;
+}
+
 export type CallResponse =
-  | { readonly type: 'done'; readonly index: number; readonly bytes: Uint8Array }
+  | RequestOutcome<CallResult>
   | { readonly type: 'threw'; readonly message: string }
-  | { readonly type: 'notDone' | 'unknown' | 'expired'; readonly reason: string };
+  | { readonly type: 'expired'; readonly reason: string };
 
 /** A request's final outcome. `notDone` means it never takes effect; `unknown` means it may. */
 export type CallOutcome =
-  | Extract<CallResponse, { type: 'done' | 'threw' }>
-  | {
-      readonly type: 'notDone' | 'unknown';
-      readonly cause: CallFailureCause;
-      readonly reason: string;
-    };
+  | RequestOutcome<CallResult, { readonly cause: CallFailureCause; readonly reason: string }>
+  | Extract<CallResponse, { type: 'threw' }>;
 
 export type CallFailureCause = 'timeout' | 'aborted' | 'overloaded' | 'sessionExpired' | 'stopped';
 

@@ -1,4 +1,5 @@
 /** Defines the entries of a client history, which records every request and its outcome. */
+import type { OutcomeType } from '../../machines/outcome.js';
 
 /** A client request and its outcome. */
 export interface Operation<C = unknown, R = unknown> {
@@ -11,7 +12,7 @@ export interface Operation<C = unknown, R = unknown> {
   /** Completion time, in virtual ms; undefined while the operation is pending. */
   returned?: number;
   output?: R;
-  outcome: 'done' | 'notDone' | 'unknown';
+  outcome: OutcomeType;
 }
 
 /** Returns the history entry of a request that was just issued, and has no outcome yet. */

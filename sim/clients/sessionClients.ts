@@ -13,6 +13,7 @@ import {
   type ClientSettings,
   defaultClientSettings,
 } from '../../machines/client/clientContext.js';
+import type { OutcomeType } from '../../machines/outcome.js';
 import type { CommandId, ObservedClientEvent } from '../law.js';
 import type { Network } from '../network/network.js';
 import type { Observer } from '../observer.js';
@@ -30,11 +31,7 @@ export const simulatedClientSettings: ClientSettings = {
 const timeoutMs = 1_500;
 
 /** Receives a request's outcome. `index` is a command's log index, or the index a read saw. */
-export type OutcomeCallback = (
-  outcome: 'done' | 'notDone' | 'unknown',
-  value?: unknown,
-  index?: number,
-) => void;
+export type OutcomeCallback = (outcome: OutcomeType, value?: unknown, index?: number) => void;
 
 interface TrackedClient {
   readonly session: SessionClient;

@@ -3,7 +3,9 @@
  * first process runs server `s1` of every group in the site, the second runs `s2`, and so on.
  * Network faults affect all groups of a site alike.
  */
+
 import type { ForwardAnswer, ForwardRequest } from '../../actors/transport/transport.js';
+import type { FailureType } from '../../machines/outcome.js';
 import { ClientPort } from '../clients/clientPort.js';
 import { ActiveFaults } from '../network/activeFaults.js';
 import { type RunningProcess, SharedProcess } from '../sharedProcess.js';
@@ -133,7 +135,7 @@ class PartitionedPort implements GroupPort {
   request(request: ForwardRequest, done: (response: ForwardAnswer) => void): void {
     const { clock, whenRunning } = this.#process;
     const settle = (response: ForwardAnswer) => this.#pending.delete(settle) && done(response);
-    const failLater = (type: 'notDone' | 'unknown') =>
+    const failLater = (type: FailureType) =>
       clock.schedule(partitionTimeoutMs, () => settle({ type, reason: 'the network is down' }));
     this.#pending.add(settle);
     if (this.#isPartitioned()) return void failLater('notDone');

@@ -1,4 +1,5 @@
 /** The operations of a concurrent history. */
+import type { OutcomeType } from '../../machines/outcome.js';
 
 /**
  * A client operation. Its outcome is one of:
@@ -17,7 +18,7 @@ export interface Operation<I = unknown, O = unknown> {
   /** The time at which the operation was invoked, in ms, on a clock that all clients share. */
   readonly called: number;
   readonly returned?: number;
-  readonly outcome: 'done' | 'notDone' | 'unknown';
+  readonly outcome: OutcomeType;
 }
 
 export function isDone({ outcome, returned }: Operation): boolean {

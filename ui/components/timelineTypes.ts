@@ -1,4 +1,5 @@
 /** The data model of a timeline. Each page converts its own data to these types. */
+import type { OutcomeType } from '../../machines/outcome.js';
 
 export interface Interval {
   readonly fromMs: number;
@@ -45,7 +46,7 @@ export interface Arrow extends Interval {
 
 export interface OperationBar extends Interval {
   readonly label: string;
-  readonly outcome: 'done' | 'notDone' | 'unknown';
+  readonly outcome: OutcomeType;
   /** The linearization point. */
   readonly pointMs?: number | undefined;
   /** Whether this operation's result is impossible in every sequential order of the operations. */

@@ -4,6 +4,7 @@
  */
 
 import type { ServerId } from '../../machines/entry.js';
+import type { OutcomeType } from '../../machines/outcome.js';
 import type { Futures } from '../../sim/analysis/forkAnalysis.js';
 import type { Film } from '../../sim/analysis/runRecording.js';
 import type { StateChange } from '../../sim/analysis/stateChanges.js';
@@ -293,7 +294,7 @@ export interface OperationBar {
   readonly from: number;
   /** The time at which the operation returned; omitted if it is still pending. */
   readonly to?: number;
-  readonly outcome: 'done' | 'notDone' | 'unknown';
+  readonly outcome: OutcomeType;
   /** The linearization point, in virtual ms. */
   readonly moment?: number;
   /** Set if no valid order of the operations can explain this operation's result. */

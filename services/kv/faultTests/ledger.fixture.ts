@@ -2,13 +2,15 @@
  * Writes keys to a cluster, records each outcome, and verifies that acknowledged writes are present
  * and rejected ones are absent.
  */
+
 import { type Redis, ReplyError } from 'ioredis';
 import { expect } from 'vitest';
+import type { OutcomeType } from '../../../machines/outcome.js';
 import { eventually, shortSleep } from '../../../properties/testSupport/eventually.js';
 import { type FaultyCluster, redisClient, type TestServerId } from './faultyCluster.fixture.js';
 
 /** `unknown`: the write was sent, but the connection closed before the reply. */
-export type WriteOutcome = 'done' | 'notDone' | 'unknown';
+export type WriteOutcome = OutcomeType;
 
 interface WriteRecord {
   readonly key: string;

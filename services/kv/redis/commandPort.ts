@@ -3,6 +3,7 @@
  * queries read the state, and every call completes exactly once. `commandPortContract` tests
  * implementations.
  */
+import type { RequestOutcome } from '../../../machines/outcome.js';
 import type { SlotMap } from './slotMap.js';
 
 export interface CommandPort {
@@ -147,18 +148,16 @@ export interface ProcessAdmin extends ServerAdmin {
 }
 
 /**
- * The outcome of a command. `notDone` means that the command had no effect and never will.
- * `unknown` means that the command may have taken effect, or may do so later. For a query,
- * `notDone` and `unknown` both just mean that there is no result.
+ * The outcome of a command. For a query, `notDone` and `unknown` both mean that it has no result.
  */
-export type PortOutcome =
-  | PortSuccess
-  | {
-      readonly type: 'notDone' | 'unknown';
-      readonly reason: string;
-      /** The unexpected exception that ended the request, if any. It closes the connection. */
-      readonly error?: unknown;
-    };
+export type PortOutcome = RequestOutcome<
+  PortSuccess,
+  {
+    readonly reason: string;
+    /** The unexpected exception that ended the request, if any. It closes the connection. */
+    readonly error?: unknown;
+  }
+>;
 
 export type OnOutcome = (outcome: PortOutcome) => void;
 

@@ -2,7 +2,9 @@
  * What shard administration needs from the store that it administers: a client for each group, and
  * the encoding of a few requests. The store supplies both, so this folder imports no store.
  */
+
 import type { MembersReport } from '../../../actors/membersFormat.js';
+import type { RequestOutcome } from '../../../machines/outcome.js';
 import type { Shards } from '../shardable/shardRanges.js';
 import type { ShardVerdict } from '../shards/controlCommands.js';
 import type { GroupPeers } from '../shards/identity/groupPeers.js';
@@ -10,9 +12,7 @@ import type { ShardCodec } from '../shards/shardCodec.js';
 import type { ShardStatus } from '../shards/shardStatus.js';
 
 /** A group's reply and the log index at which it was computed, or the reason why there is none. */
-export type GroupOutcome =
-  | { readonly type: 'done'; readonly index: number; readonly value: Uint8Array }
-  | { readonly type: 'notDone' | 'unknown'; readonly reason: string };
+export type GroupOutcome = RequestOutcome<{ readonly index: number; readonly value: Uint8Array }>;
 
 /** A client for one group, hosted or remote. Each call completes exactly once. */
 export interface GroupClient {

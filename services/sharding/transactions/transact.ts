@@ -36,7 +36,9 @@
  * commit, locks stay held while a participant has no quorum, until it recovers or is declared lost.
  * Atomicity is not guaranteed for a transaction in flight when a participant is lost.
  */
+
 import type { Clock } from '../../../actors/time/clock.js';
+import type { RequestOutcome } from '../../../machines/outcome.js';
 import type { ShardObjection } from '../shardable/shardable.js';
 import { Coordinator, type CoordinatorResult } from './coordinator.js';
 import type { LivenessProbe } from './livenessProbe.js';
@@ -75,11 +77,11 @@ export interface TransactOptions<C, R> {
  * `unknown`: it was either applied fully or not at all.
  */
 export type TransactionOutcome<R> =
-  | { readonly type: 'done'; readonly answers: ResultsByGroup<R> }
+  | RequestOutcome<{ readonly answers: ResultsByGroup<R> }>
   /** Aborted because a command's precondition failed. `refusal` is that command's result. */
   | { readonly type: 'refused'; readonly refusal: R }
-  /** `invalid` means that the transaction is malformed: nothing was applied, and retries fail. */
-  | { readonly type: 'notDone' | 'unknown' | 'invalid'; readonly reason: string };
+  /** The transaction is malformed: nothing was applied, and retries fail. */
+  | { readonly type: 'invalid'; readonly reason: string };
 
 /** Upper limit of the exponential backoff between attempts, in ms. */
 const backoffMaxMs = 32;

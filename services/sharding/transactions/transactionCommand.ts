@@ -3,6 +3,7 @@
  * participants store commands in their logs and transaction records in their snapshots, so field
  * names and values are part of the stored format.
  */
+import type { FailureType } from '../../../machines/outcome.js';
 import type { ShardObjection } from '../shardable/shardable.js';
 
 export interface TransactionPart<C> {
@@ -63,7 +64,7 @@ export type TransactionCommand<C, R> =
 /** A participant's response, or a delivery failure. `notDone`: the command had no effect. */
 export type ParticipantResponse<R> =
   | ParticipantResult<R>
-  | { readonly verdict: 'notDone' | 'unknown'; readonly reason: string };
+  | { readonly verdict: FailureType; readonly reason: string };
 
 export type CommandResult<R> = { readonly result: R } | { readonly error: string };
 

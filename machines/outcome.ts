@@ -1,0 +1,22 @@
+/**
+ * The outcome of a request, from which every layer derives its own result type.
+ *
+ * A request in a distributed system has three outcomes, because a response can be lost. A layer
+ * chooses the fields that come with them, and may add cases such as `threw`.
+ */
+
+/**
+ * `done`: the request took effect. `notDone`: it had no effect and never will, so a retry is safe.
+ * `unknown`: it may have taken effect, or may still do so.
+ */
+export type OutcomeType = 'done' | FailureType;
+
+/** The outcomes of a request that has no result. */
+export type FailureType = 'notDone' | 'unknown';
+
+/**
+ * An {@link OutcomeType} with the fields of `Result` if it is `done`, or else those of `Failure`.
+ */
+export type RequestOutcome<Result, Failure = { readonly reason: string }> =
+  | ({ readonly type: 'done' } & Result)
+  | ({ readonly type: FailureType } & Failure);
