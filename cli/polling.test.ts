@@ -4,18 +4,20 @@ import { poll, repeatUntilAborted, waitFor } from './polling.js';
 
 it('polls until the check returns a value', async () => {
   let calls = 0;
-  const result = await poll(10_000, 0, () => (++calls === 3 ? 'yes' : undefined));
+  const result = await poll(10_000, 'lockedShard', () => (++calls === 3 ? 'yes' : undefined));
   expect([result, calls]).toEqual(['yes', 3]);
 });
 
 it('checks at least once before it times out', async () => {
   let calls = 0;
-  const result = await poll(0, 0, () => void calls++);
+  const result = await poll(0, 'lockedShard', () => void calls++);
   expect([result, calls]).toEqual([undefined, 1]);
 });
 
 it('propagates an error of the check', async () => {
-  await expect(poll(10_000, 0, () => Promise.reject(new Error('no')))).rejects.toThrow('no');
+  await expect(poll(10_000, 'lockedShard', () => Promise.reject(new Error('no')))).rejects.toThrow(
+    'no',
+  );
 });
 
 it('names the awaited condition on timeout', async () => {

@@ -1,25 +1,20 @@
 /** Polling loops for waiting until another process makes a condition true. */
+
 import { setTimeout as sleep } from 'node:timers/promises';
+import { systemClock } from '../actors/time/clock.js';
+import { type ConditionCheck, pollUntil, type RetryPolicy } from '../actors/time/retry.js';
 
 export { sleep };
 
-/** Returns a value once a condition holds, and undefined until then. Throwing ends the polling. */
-type ConditionCheck<T> = () => T | undefined | Promise<T | undefined>;
-
-const defaultIntervalMs = 20;
+const clock = systemClock();
 
 /** Calls `check` until it returns a value, and at least once. Returns undefined on timeout. */
-export async function poll<T>(
+export function poll<T>(
   timeoutMs: number,
-  intervalMs: number,
+  policy: RetryPolicy,
   check: ConditionCheck<T>,
 ): Promise<T | undefined> {
-  const deadlineMs = performance.now() + timeoutMs;
-  for (;;) {
-    const result = await check();
-    if (result !== undefined || performance.now() >= deadlineMs) return result;
-    await sleep(intervalMs);
-  }
+  return pollUntil(clock, policy, timeoutMs, check);
 }
 
 /** Like {@link poll}, but throws on timeout. `description` names the awaited condition. */
@@ -28,7 +23,7 @@ export async function waitFor<T>(
   timeoutMs: number,
   check: ConditionCheck<T>,
 ): Promise<T> {
-  const result = await poll(timeoutMs, defaultIntervalMs, check);
+  const result = await poll(timeoutMs, 'request', check);
   if (result !== undefined) return result;
   const text = typeof description === 'string' ? description : description();
   throw new Error(`timed out after ${timeoutMs} ms waiting for ${text}`);

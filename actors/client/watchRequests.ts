@@ -1,17 +1,15 @@
 /** Sends watches (long polls). They are idempotent, and need neither a leader nor a session. */
+
 import type { CallOutcome } from '../../machines/client/clientContext.js';
 import type { Cancel, Clock } from '../time/clock.js';
+import { scheduleRetry } from '../time/retry.js';
 import type { ForwardAnswer } from '../transport/transport.js';
 import type { OutcomeCallback, RequestPort } from './sessionClient.js';
-
-/** Initial backoff after a rejection or a lost connection, in ms. It doubles with each retry. */
-const retryMinMs = 20;
-const retryMaxMs = 1_000;
 
 interface PendingWatch {
   readonly bytes: Uint8Array;
   readonly done: OutcomeCallback;
-  backoffMs: number;
+  retryCount: number;
   cancelRetry: Cancel | undefined;
 }
 
@@ -28,7 +26,7 @@ export class WatchRequests {
 
   /** Starts a watch and returns a cancel function. Unless cancelled, calls `done` exactly once. */
   add(bytes: Uint8Array, done: OutcomeCallback): Cancel {
-    const watch: PendingWatch = { bytes, done, backoffMs: retryMinMs, cancelRetry: undefined };
+    const watch: PendingWatch = { bytes, done, retryCount: 0, cancelRetry: undefined };
     if (this.#isStopped) {
       done(stoppedOutcome);
       return () => {};
@@ -52,8 +50,12 @@ export class WatchRequests {
   #onResponse(watch: PendingWatch, response: ForwardAnswer): void {
     if (!this.#watches.has(watch)) return;
     if (response.type === 'done' || response.type === 'threw') return this.#finish(watch, response);
-    watch.cancelRetry = this.#clock.schedule(watch.backoffMs, () => this.#send(watch));
-    watch.backoffMs = Math.min(retryMaxMs, watch.backoffMs * 2);
+    watch.cancelRetry = scheduleRetry(
+      this.#clock,
+      'watch',
+      () => this.#send(watch),
+      watch.retryCount++,
+    );
   }
 
   #finish(watch: PendingWatch, outcome?: CallOutcome): void {

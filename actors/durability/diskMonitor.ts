@@ -2,8 +2,10 @@
  * Monitors the health of a server's disk. A full disk is polled for free space. A disk is *stalled*
  * while a write takes much longer than expected from its size and the disk's recent latency.
  */
+
 import type { DiskCondition } from '../../machines/context.js';
 import type { Cancel, Clock } from '../time/clock.js';
+import { scheduleRetry } from '../time/retry.js';
 
 export interface DiskMonitorOptions {
   readonly clock: Clock;
@@ -16,8 +18,6 @@ export interface DiskMonitorOptions {
   readonly onChange: (disk: DiskCondition) => void;
 }
 
-/** Poll interval for free space on a full disk, in ms. */
-const freeSpacePollMs = 1_000;
 /** A write counts as stalled once it takes this multiple of the recent write latency. */
 const stallLatencyFactor = 4;
 /** The stall timeout grows with recent write latency, up to this multiple of `stallMs`. */
@@ -84,7 +84,7 @@ export class DiskMonitor {
     this.#cancelSpacePoll?.();
     this.#cancelSpacePoll = hasFreeSpace
       ? undefined
-      : this.#options.clock.schedule(freeSpacePollMs, () => this.#options.checkFreeSpace());
+      : scheduleRetry(this.#options.clock, 'background', () => this.#options.checkFreeSpace());
     this.#updateCondition();
   }
 

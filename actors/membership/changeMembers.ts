@@ -11,6 +11,7 @@ import type { Observable } from '../observing/rxjsImports.js';
 import { RaftError } from '../raftError.js';
 import type { ServerActor } from '../serverActor.js';
 import type { Cancel, Clock } from '../time/clock.js';
+import { scheduleRetry } from '../time/retry.js';
 import type { ForwardAnswer } from '../transport/transport.js';
 import { removedReason } from './members.js';
 
@@ -47,9 +48,6 @@ export interface ChangeOptions {
 
 /** Called once: without an argument if the change has completed, otherwise with the error. */
 type ChangeCallback = (error?: Error) => void;
-
-/** Interval for polling the log and for retrying the request, in ms. */
-const pollIntervalMs = 20;
 
 /** Requests a change and resolves when it is complete. Rejects with a {@link RaftError}. */
 export async function requestMembersChange(
@@ -125,7 +123,7 @@ class PendingChange {
     if (response.type === 'threw') return this.#finish(refusedError(response.message));
     if (response.type === 'notDone') {
       if (this.#isPastDeadline) return this.#finish(refusedError(response.reason));
-      this.#cancelPoll = this.#options.clock.schedule(pollIntervalMs, () => this.#sendRequest());
+      this.#cancelPoll = scheduleRetry(this.#options.clock, 'request', () => this.#sendRequest());
       return;
     }
     this.#termAtResponse = this.#options.log.term;
@@ -154,7 +152,7 @@ class PendingChange {
       const message = `${this.#unknownReason}; status() shows whether the change has started`;
       return this.#finish(new RaftError('RAFT_TIMEOUT', 'unknown', message));
     }
-    this.#cancelPoll = clock.schedule(pollIntervalMs, () => this.#poll());
+    this.#cancelPoll = scheduleRetry(clock, 'request', () => this.#poll());
   }
 
   /**

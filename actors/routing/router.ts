@@ -9,10 +9,12 @@
  * Large results do not cross the network: the leader returns only a log index, and this server
  * produces the result from its own state.
  */
+
 import type { ServerId } from '../../machines/entry.js';
 import { RequestTimer } from '../observing/requestTimer.js';
 import { SequenceMap } from '../pending/sequenceMap.js';
 import type { Cancel } from '../time/clock.js';
+import { scheduleRetry } from '../time/retry.js';
 import { checkFeatureLevels } from '../transport/requestFeatureLevels.js';
 import type { ForwardAnswer, ForwardRequest, ForwardStream } from '../transport/transport.js';
 import { ForwardedCommands, type ForwardedCommandsOptions } from './forwardedCommands.js';
@@ -61,8 +63,6 @@ interface Route {
 
 /** How long the stream to a deposed leader stays open for its last responses, in ms. */
 const deposedLeaderGraceMs = 100;
-
-const retryDelayMs = 20;
 
 export class Router {
   readonly timer: RequestTimer;
@@ -274,7 +274,7 @@ export class Router {
     route.rejectedRequests.push(request);
     if (route.isDraining) return;
     route.isDraining = true;
-    this.#cancelRetry = this.#options.clock.schedule(retryDelayMs, () => {
+    this.#cancelRetry = scheduleRetry(this.#options.clock, 'request', () => {
       this.#cancelRetry = undefined;
       this.#drainQueue();
     });

@@ -34,6 +34,7 @@
  * snapshot and receives one at a time. A state machine without `beginRestore` needs the whole state
  * in memory at once, and restores it in a single event-loop tick.
  */
+
 import type { ServerEvent, Snapshot } from '../../machines/context.js';
 import type { SendChunk, StoreChunk } from '../../machines/effects.js';
 import type { ServerId } from '../../machines/entry.js';
@@ -49,6 +50,7 @@ import type { LogStore } from '../store/logStore.js';
 import { folderRemedy } from '../store/recoveryAdvice.js';
 import type { TickLimits } from '../tickLimits.js';
 import type { Clock } from '../time/clock.js';
+import { backoffMs } from '../time/retry.js';
 import { LocalSnapshots } from './localSnapshot.js';
 import { type RestoreCallback, restoreSnapshot } from './restoreSnapshot.js';
 import { SnapshotDamaged } from './snapshotDecoder.js';
@@ -71,9 +73,6 @@ export interface SnapshotsOptions {
   /** Called when restoring the state or opening a view of it fails. The server must then stop. */
   readonly onFailed: (error: Error) => void;
 }
-
-/** Delay before retrying a snapshot that could not be taken, in ms. */
-const retryMs = 1_000;
 
 export class Snapshots {
   readonly #options: SnapshotsOptions;
@@ -103,7 +102,7 @@ export class Snapshots {
       clock,
       onTaken: (snapshot, bytes) => this.#onTaken(snapshot, bytes),
       onFailed: (error) => {
-        this.#retryAtMs = clock.monotonicMs() + retryMs;
+        this.#retryAtMs = clock.monotonicMs() + backoffMs('background');
         emit({ type: 'snapshotFailed', during: 'taking', error });
       },
     });
@@ -186,7 +185,7 @@ export class Snapshots {
   }
 
   /**
-   * Tries to replace the damaged snapshot after `delayMs`, and then every `retryMs` until a new one
+   * Tries to replace the damaged snapshot after `delayMs`, and then repeatedly until a new one
    * is stored. This needs a timer, because the cluster may be unable to commit anything until the
    * follower has the snapshot.
    */
@@ -194,7 +193,7 @@ export class Snapshots {
     this.#cancelReplacement = this.#options.clock.schedule(delayMs, () => {
       this.#cancelReplacement = undefined;
       if (!this.#isDamaged) return;
-      this.#scheduleReplacement(retryMs);
+      this.#scheduleReplacement(backoffMs('background'));
       try {
         if (!this.isBusy) this.take();
       } catch (error) {

@@ -72,7 +72,7 @@ export function backoffMs(policy: RetryPolicy, retryCount = 0): number {
   const { firstMs, maxMs, factor = 2 } = backoff;
   let ms = firstMs;
   // Multiplication gives the same result in every engine, which `**` does not.
-  for (let i = 0; i < retryCount && ms !== maxMs; i++) ms = Math.min(maxMs, ms * factor);
+  for (let i = 0; i < retryCount && ms > 0 && ms !== maxMs; i++) ms = Math.min(maxMs, ms * factor);
   return ms;
 }
 

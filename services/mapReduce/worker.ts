@@ -4,9 +4,11 @@
  * A worker may stop, be partitioned or be slow at any point. The job ignores a report for a task
  * that another worker has completed, and reassigns a task whose report does not arrive.
  */
+
 import type { AnyStateMachine, SnapshotFrom } from 'xstate';
 import { RaftError } from '../../actors/raftError.js';
 import { type Clock, systemClock } from '../../actors/time/clock.js';
+import { backoffMs, sleep } from '../../actors/time/retry.js';
 import type { ReplicatedLogic } from '../replicated/replicatedLogic.js';
 import { type Assignment, errorMessageOf, type Perform, RecordFailure } from './job/assignment.js';
 import type { Job, JobSnapshot } from './job/job.js';
@@ -26,8 +28,8 @@ export interface WorkerOptions {
   readonly clock?: Clock | undefined;
 }
 
-/** How long to wait before retrying a failed request, and how often an idle worker polls, in ms. */
-const delays = { retryMs: 200, pollMs: 5_000 } as const;
+/** The longest time that an idle worker waits for a task before it asks again, in ms. */
+const taskWaitMs = 5_000;
 
 /** Runs tasks until the job ends. Returns the job's final snapshot, or undefined if aborted. */
 export async function workOn(options: WorkerOptions): Promise<JobSnapshot | undefined> {
@@ -97,34 +99,15 @@ async function sendWithRetry(
     // The job may have ended, in which case it accepts no events.
     const current = await job.read({ signal }).catch(() => undefined);
     if (current !== undefined && current.status !== 'active') return current;
-    await pause(options, delays.retryMs);
+    await sleep(options.clock ?? systemClock(), backoffMs('progress'), signal);
   }
   return undefined;
-}
-
-/** Waits until `ms` have passed, the signal aborts, or the callback given to `subscribe` fires. */
-function pause(
-  { clock = systemClock(), signal }: Pick<WorkerOptions, 'clock' | 'signal'>,
-  ms: number,
-  subscribe: (endWait: () => void) => void = () => {},
-): Promise<void> {
-  return new Promise((resolve) => {
-    if (signal?.aborted === true) return resolve();
-    const endWait = () => {
-      cancel();
-      signal?.removeEventListener('abort', endWait);
-      resolve();
-    };
-    const cancel = clock.schedule(ms, endWait);
-    signal?.addEventListener('abort', endWait, { once: true });
-    subscribe(endWait);
-  });
 }
 
 /** Waits up to `ms` for a job to have an available task, or to end. */
 export function waitForTask(
   { job, ...options }: Pick<WorkerOptions, 'job' | 'clock' | 'signal'>,
-  ms: number = delays.pollMs,
+  ms: number = taskWaitMs,
 ): Promise<void> {
   const shouldWake = ({ status, context }: JobSnapshot) =>
     status !== 'active' || hasAssignableTask(context);
@@ -135,10 +118,14 @@ export function waitForTask(
 export async function waitForState<T extends AnyStateMachine>(
   logic: ReplicatedLogic<T>,
   predicate: (snapshot: SnapshotFrom<T>) => boolean,
-  { ms, ...options }: Pick<WorkerOptions, 'clock' | 'signal'> & { readonly ms: number },
+  {
+    ms,
+    clock = systemClock(),
+    signal,
+  }: Pick<WorkerOptions, 'clock' | 'signal'> & { readonly ms: number },
 ): Promise<void> {
   let stop = () => {};
-  await pause(options, ms, (endWait) => {
+  await sleep(clock, ms, signal, (endWait) => {
     stop = watchState(logic, (snapshot) => {
       if (predicate(snapshot)) endWait();
     });

@@ -34,6 +34,7 @@ import type { CallOptions } from '../../actors/client/asyncClient.js';
 import { RaftError } from '../../actors/raftError.js';
 import type { ReadOptions } from '../../actors/server.js';
 import type { Clock } from '../../actors/time/clock.js';
+import { backoffMs, sleep } from '../../actors/time/retry.js';
 import { historyStateIds } from '../../machines/xstateInternals.js';
 import type { OperatorCommand } from './activities/systemCommand.js';
 import {
@@ -173,7 +174,6 @@ export function replicatedLogic<M extends AnyStateMachine>(
  * cluster reaches that level when its last server has connected.
  */
 const featureLevelWaitMs = 5_000;
-const featureLevelRetryMs = 100;
 
 class InstanceProxy {
   readonly #options: ReplicatedLogicOptions;
@@ -353,7 +353,7 @@ class InstanceProxy {
     const deadlineMs = this.#clock.monotonicMs() + (options?.timeoutMs ?? featureLevelWaitMs);
     let cause = error;
     while (isUnsupported(cause) && this.#clock.monotonicMs() < deadlineMs) {
-      await new Promise<void>((resolve) => void this.#clock.schedule(featureLevelRetryMs, resolve));
+      await sleep(this.#clock, backoffMs('proposal'));
       try {
         return await execute();
       } catch (nextError) {

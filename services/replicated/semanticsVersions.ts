@@ -17,6 +17,7 @@
 
 import type { LeaderContext } from '../../actors/applying/leaderContext.js';
 import { capabilities } from '../../actors/capabilities.js';
+import { backoffMs } from '../../actors/time/retry.js';
 import type { SystemCommand } from './activities/systemCommand.js';
 import type { InstanceStore } from './state/instanceStore.js';
 
@@ -49,12 +50,6 @@ export function decodeRelease(encoded: number): ReleaseAndRules {
   return { release: encoded % versionsMax, rules: Math.floor(encoded / versionsMax) + 1 };
 }
 
-/**
- * How often the leader checks whether all servers support the newest step semantics, in ms. The
- * interval starts short and doubles, because the servers of a new cluster connect within moments.
- */
-const featureLevelPollMs = { first: 10, max: 250 };
-
 /** Returns the command that adopts the newest semantics that the level allows, if one is needed. */
 export function rulesUpgradeCommand(
   { rules }: InstanceStore,
@@ -74,16 +69,16 @@ export function adoptNewestRules(
   leaderContext: LeaderContext<SystemCommand>,
   getInstanceStore: () => InstanceStore,
 ): () => void {
-  const { first, max } = featureLevelPollMs;
   let cancel = () => {};
-  const schedulePoll = (delayMs: number) => {
+  const schedulePoll = (pollCount: number) => {
     if (leaderContext.level === undefined || getInstanceStore().rules >= newestRules) return;
-    cancel = leaderContext.clock.schedule(delayMs, () => {
+    cancel = leaderContext.clock.schedule(backoffMs('featureLevel', pollCount), () => {
       const command = rulesUpgradeCommand(getInstanceStore(), leaderContext.level!());
       if (command !== undefined) leaderContext.propose(command);
-      schedulePoll(command === undefined ? Math.min(2 * delayMs, max) : max);
+      // A proposal gets the longest interval to take effect.
+      schedulePoll(command === undefined ? pollCount + 1 : Number.POSITIVE_INFINITY);
     });
   };
-  schedulePoll(first);
+  schedulePoll(0);
   return () => cancel();
 }

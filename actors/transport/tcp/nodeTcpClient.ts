@@ -11,6 +11,7 @@ import { watchLimits } from '../../applying/watches.js';
 import { decodeReport } from '../../membersFormat.js';
 import { Subject } from '../../observing/rxjsImports.js';
 import type { MemberStatus } from '../../observing/status.js';
+import { backoffMs } from '../../time/retry.js';
 import { messageBytesMaxDefault } from '../../wire/frame.js';
 import { type Address, invalidAddressMessage, parseAddress } from '../address.js';
 import { ClientHandshake } from '../handshake.js';
@@ -91,9 +92,6 @@ export function tcpClientPort(options: TcpClientOptions): TcpClientPort {
 /** Handshake timeout for an advertised address that may be unreachable from here, in ms. */
 const unverifiedAddressTimeoutMs = 1_000;
 
-/** Delay, in ms, before asking again for the member list if it contained no usable addresses. */
-const membersRetryMs = 1_000;
-
 const noBytes = new Uint8Array(0);
 
 class TcpClient implements TcpClientPort {
@@ -121,7 +119,7 @@ class TcpClient implements TcpClientPort {
   readonly #drainingStreams = new Map<TcpForwardStream, NodeJS.Timeout>();
   readonly #switchIntervalMs: number;
   #lastSwitchMs = Number.NEGATIVE_INFINITY;
-  #backoffMs: number;
+  #retryCount = 0;
   #retryTimer: NodeJS.Timeout | undefined;
   #silenceTimer: NodeJS.Timeout | undefined;
   #lastResponseMs = 0;
@@ -150,7 +148,6 @@ class TcpClient implements TcpClientPort {
     this.#switchIntervalMs = options.stayMs ?? 1_000;
     this.#silenceMs = options.silenceMs ?? 10_000;
     this.#watchHoldMs = options.watchHoldMs ?? watchLimits.holdMs;
-    this.#backoffMs = 2 * min;
   }
 
   request(request: ForwardRequest, done: ResponseCallback): void {
@@ -212,7 +209,7 @@ class TcpClient implements TcpClientPort {
       const addresses = hasChanged ? advertisedAddresses(response.bytes, this.#options) : [];
       if (!hasChanged || addresses.length === 0) {
         const retry = () => stream === this.#stream && this.#watchMembers(stream, from, knownIndex);
-        setTimeout(retry, membersRetryMs).unref();
+        setTimeout(retry, backoffMs('background')).unref();
         return;
       }
       this.#addresses.setAdvertised(addresses, from);
@@ -246,7 +243,7 @@ class TcpClient implements TcpClientPort {
   #onResponse(address: Address): void {
     this.#addresses.markResponsive(address);
     this.#lastResponseMs = performance.now();
-    this.#backoffMs = 2 * this.#reconnectDelayMs.min;
+    this.#retryCount = 0;
     this.#errorReporter.forget(formatAddress(address));
   }
 
@@ -277,8 +274,8 @@ class TcpClient implements TcpClientPort {
     this.#addresses.markFailed(address);
     this.#errorReporter.add(formatAddress(address), `${reason}; trying the next server`);
     const { min, max } = this.#reconnectDelayMs;
-    const waitMs = min + Math.random() * (this.#backoffMs - min);
-    this.#backoffMs = Math.min(max, this.#backoffMs * 2);
+    const ceilingMs = backoffMs({ firstMs: 2 * min, maxMs: max }, this.#retryCount++);
+    const waitMs = min + Math.random() * (ceilingMs - min);
     this.#retryTimer = setTimeout(() => this.#dial(), waitMs);
   }
 

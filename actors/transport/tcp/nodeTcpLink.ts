@@ -5,8 +5,10 @@
  * stale ones. While it is being dialed, messages are buffered, so an election does not lose its
  * first request.
  */
+
 import type { ServerId } from '../../../machines/entry.js';
 import type { Message } from '../../../machines/messages.js';
+import { backoffMs } from '../../time/retry.js';
 import { encodeMessage, largePayloadOf } from '../../wire/wire.js';
 import { type Address, invalidAddressMessage, parseAddress } from '../address.js';
 import { peerRejectionPrefix } from '../peerErrorReporter.js';
@@ -32,7 +34,7 @@ export class TcpLink {
   /** Whether a message from the server has arrived since this connection was established. */
   #hasReceivedMessage = false;
   #retryTimer: NodeJS.Timeout | undefined;
-  #backoffMs: number;
+  #retryCount = 0;
   /** When this link began to send without receiving anything from the server, in ms. */
   #silentSinceMs: number | undefined;
   #lastSendMs = 0;
@@ -41,7 +43,6 @@ export class TcpLink {
     this.#context = context;
     this.#peerId = peerId;
     this.#addresses = addresses;
-    this.#backoffMs = context.limits.reconnectMinMs;
     this.#dial();
   }
 
@@ -89,7 +90,7 @@ export class TcpLink {
     this.#addresses = addresses;
     this.#addressIndex = isPreferredUnchanged ? Math.max(0, addressIndex) : 0;
     if (isPreferredUnchanged && addressIndex >= 0) return;
-    this.#backoffMs = this.#context.limits.reconnectMinMs;
+    this.#retryCount = 0;
     this.close();
     this.#dial();
   }
@@ -122,7 +123,7 @@ export class TcpLink {
     runDialerHandshake(outgoing, dialer, limits.handshakeMs, (rejection) => {
       if (rejection !== undefined) return this.#onConnectionLost(connection, rejection);
       this.#isEstablished = true;
-      this.#backoffMs = this.#context.limits.reconnectMinMs;
+      this.#retryCount = 0;
       connection.handler = {
         onMessage: () => connection.close('it sent a frame on a send-only connection'),
         onEnd: (reason) => this.#onConnectionLost(connection, reason),
@@ -144,9 +145,12 @@ export class TcpLink {
     const isRejection = reason.startsWith(peerRejectionPrefix);
     this.#reportError(isRejection ? reason : `${problem} ${host}:${port}: ${reason}; trying again`);
     const { reconnectMinMs, reconnectMaxMs } = this.#context.limits;
+    const ceilingMs = backoffMs(
+      { firstMs: reconnectMinMs, maxMs: reconnectMaxMs },
+      this.#retryCount++,
+    );
     // Jitter keeps servers that disconnected at the same time from redialing in lockstep.
-    const waitMs = reconnectMinMs + Math.random() * (this.#backoffMs - reconnectMinMs);
-    this.#backoffMs = Math.min(reconnectMaxMs, this.#backoffMs * 2);
+    const waitMs = reconnectMinMs + Math.random() * (ceilingMs - reconnectMinMs);
     this.#retryTimer = setTimeout(() => this.#dial(), waitMs);
   }
 

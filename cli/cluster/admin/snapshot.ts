@@ -16,7 +16,6 @@ import { fetchReport, firstError } from '../client/serverReports.js';
 
 /** Timeout for one snapshot. A snapshot that takes longer still continues on the server. */
 const snapshotTimeoutMs = 600_000;
-const pollIntervalMs = 20;
 
 /**
  * Makes the servers take their snapshots one at a time, so that a majority is never slowed down at
@@ -68,7 +67,7 @@ async function takeSnapshot(
   const fetchGroupReport = () => fetchReport(address, access, defaultReplyTimeoutMs, group);
   const { id, lastApplied } = await fetchGroupReport();
   assertNoError(address, await sendAdminCommand(address, ['SNAPSHOT', group], access));
-  const finalReport = await poll(snapshotTimeoutMs, pollIntervalMs, async () => {
+  const finalReport = await poll(snapshotTimeoutMs, 'request', async () => {
     const report = await fetchGroupReport();
     if (report.snapshotError !== null) {
       throw new CliError(`${id} could not take a snapshot: ${report.snapshotError}`);

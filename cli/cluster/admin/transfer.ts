@@ -27,7 +27,6 @@ export interface TransferOptions extends ServersOptions {
 
 /** How long to wait for a new leader. The old leader itself gives up after one election timeout. */
 const transferTimeoutMs = 10_000;
-const pollIntervalMs = 10;
 const replyTimeoutMs = 2_000;
 
 /** Prints the new leader and the time taken. Rejects with a {@link CliError} on failure. */
@@ -62,7 +61,7 @@ async function locateGroup(options: TransferOptions): Promise<TransferOptions> {
 }
 
 async function waitForNewLeader(leader: KvReport, options: TransferOptions): Promise<KvReport> {
-  const newLeader = await poll(transferTimeoutMs, pollIntervalMs, async () => {
+  const newLeader = await poll(transferTimeoutMs, 'handover', async () => {
     const results = await fetchReports(options, replyTimeoutMs, options.group);
     const currentLeader = leaderReport(results);
     if (currentLeader !== undefined && currentLeader.term > leader.term) return currentLeader;

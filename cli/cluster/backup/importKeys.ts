@@ -1,7 +1,9 @@
 /** `raftchart import`: copies the keys of a running Redis into a cluster. */
+
 import { readFile } from 'node:fs/promises';
 import { unescape as percentDecoded } from 'node:querystring';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { backoffMs } from '../../../actors/time/retry.js';
 import type { Address } from '../../../actors/transport/address.js';
 import { stringBytesMax } from '../../../services/kv/store/commands/command.js';
 import { keySlot } from '../../../services/kv/store/keySlot.js';
@@ -97,7 +99,6 @@ async function parseSource(
 const transientError = /^(?:TRYAGAIN|CLUSTERDOWN|LOADING|BUSY|MOVED) /u;
 /** Matches the errors that would also fail every later write, and so end the import. */
 const fatalError = /^(?:OOM|NOAUTH|READONLY) /u;
-const retryDelayMs = 500;
 
 /** Writes to a cluster. It reconnects after a failure, and follows redirects. */
 class ClusterSink implements KeySink {
@@ -155,7 +156,7 @@ class ClusterSink implements KeySink {
   ): Promise<readonly (readonly [position: number, text: string])[]> {
     const replies = await connection.send(commands, pageTimeoutMs).catch(async (error: unknown) => {
       if (!(error instanceof ConnectionError) || this.#signal.aborted) throw error;
-      await sleep(retryDelayMs);
+      await sleep(backoffMs('unavailable'));
       throw new WriteUncertain(`${addressText(connection.address)} failed: ${error.reason}`);
     });
     const errors = replies.flatMap((reply, position) =>
@@ -167,7 +168,7 @@ class ClusterSink implements KeySink {
     const transientMessage = texts.find((text) => transientError.test(text));
     if (transientMessage === undefined) return errors;
     for (const text of texts) this.#learnRedirect(text, connection.address);
-    if (!transientMessage.startsWith('MOVED')) await sleep(retryDelayMs);
+    if (!transientMessage.startsWith('MOVED')) await sleep(backoffMs('unavailable'));
     throw new WriteUncertain(replyError(connection.address, transientMessage).message);
   }
 

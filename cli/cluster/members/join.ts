@@ -4,11 +4,13 @@
  * cluster. If the new server has the address of an existing member, the operator replaces that
  * member instead.
  */
+
 import { promisify } from 'node:util';
 import { decodeReport, type MembersReport } from '../../../actors/membersFormat.js';
 import { joinServer } from '../../../actors/server.js';
 import { nodeDisk } from '../../../actors/store/nodeDisk.js';
 import { walStore } from '../../../actors/store/wal/walStore.js';
+import { backoffMs } from '../../../actors/time/retry.js';
 import { isSameAddress } from '../../../actors/transport/address.js';
 import { type TcpClientPort, tcpClientPort } from '../../../actors/transport/tcp/nodeTcpClient.js';
 import { tlsFiles } from '../../../actors/transport/tcp/nodeTls.js';
@@ -32,7 +34,6 @@ export interface JoinClusterOptions extends JoiningServer, ProtectionOptions {
 }
 
 const responseTimeoutMs = 10_000;
-const retryDelayMs = 50;
 
 /**
  * Initializes the empty folder of a joining server, for the first Raft group and for every other
@@ -169,7 +170,7 @@ function requestWithRetry(
       port.request(request, (response) => {
         // The server was unreachable; the retry goes to the next one.
         if (response.type === 'notDone' && !hasFailed) {
-          setTimeout(sendRequest, retryDelayMs);
+          setTimeout(sendRequest, backoffMs('failover'));
           return;
         }
         clearTimeout(timer);

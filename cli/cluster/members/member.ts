@@ -2,7 +2,9 @@
  * `raftchart member`: lists or changes the members of a cluster, and prints the progress. The
  * cluster carries out a change on its own, so the command can be interrupted and repeated.
  */
+
 import type { MembersChange } from '../../../actors/membersFormat.js';
+import { backoffMs } from '../../../actors/time/retry.js';
 import { isSameAddress } from '../../../actors/transport/address.js';
 import { CliError } from '../../cliError.js';
 import { repeatUntilAborted } from '../../polling.js';
@@ -15,8 +17,6 @@ import { changeProgressText, membersDocument, membersTable } from './membersRepo
 import { fetchMembersView, isSettled, type MembersView, targetVoters } from './membersView.js';
 
 export type MemberOptions = GroupOptions & JsonOption;
-
-const pollIntervalMs = 200;
 
 /**
  * Prints the members. If a membership change is in progress, also prints what it is waiting for.
@@ -144,7 +144,7 @@ async function waitUntilSettled(
   const completion = new AbortController();
   let finalView: MembersView | undefined;
   await repeatUntilAborted(
-    pollIntervalMs,
+    backoffMs('progress'),
     AbortSignal.any([signal, completion.signal]),
     async () => {
       const view = await fetchMembersView(options);

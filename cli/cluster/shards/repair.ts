@@ -1,5 +1,7 @@
 /** `raftchart shards check`, `locate` and `repair`. Each ends with a check of the cluster. */
+
 import { setTimeout as sleep } from 'node:timers/promises';
+import { backoffMs } from '../../../actors/time/retry.js';
 import type { AdminClient } from '../../../services/sharding/admin/adminClient.js';
 import type { RepairRequest } from '../../../services/sharding/admin/repairRequests.js';
 import type { CheckReport } from '../../../services/sharding/admin/shardsCheck.js';
@@ -14,8 +16,6 @@ export interface RepairOptions extends ServersOptions, JsonOption {
   /** Allows data loss: a repair may drop outdated slot copies, and recreate lost slots empty. */
   readonly acceptLoss?: boolean;
 }
-
-const pollIntervalMs = 200;
 
 const reconcileTimeoutMs = 20_000;
 
@@ -54,7 +54,7 @@ async function runRequest(
   await requestJson(client, ['RAFTCHART', 'PLAN', JSON.stringify(request)]);
   const deadlineMs = performance.now() + reconcileTimeoutMs;
   for (;;) {
-    await sleep(pollIntervalMs);
+    await sleep(backoffMs('progress'));
     const report = await fetchCheck(client);
     const isBlocked = report.problems.some(({ type }) => type === 'unreachable');
     if (!isReconciling(report) || isBlocked || performance.now() > deadlineMs) return report;

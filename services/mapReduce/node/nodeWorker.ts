@@ -1,8 +1,10 @@
 /** A worker for all jobs of a cluster. It works on the first queued job with an unassigned task. */
+
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { SnapshotFrom } from 'xstate';
 import { RaftError } from '../../../actors/raftError.js';
+import { backoffMs } from '../../../actors/time/retry.js';
 import type { ActorConnection } from '../../replicated/changes/followChanges.js';
 import type { Perform } from '../job/assignment.js';
 import type { JobSnapshot } from '../job/job.js';
@@ -38,11 +40,10 @@ export interface RunWorkerOptions {
 
 /**
  * Delays, in ms:
- * - `retry`: the wait before a failed request is retried.
  * - `idle`: the longest wait for a change while no job has an available task.
  * - `empty`: the longest wait for a change while the job queue is empty.
  */
-const delaysMs = { retry: 200, idle: 1_000, empty: 10_000 } as const;
+const delaysMs = { idle: 1_000, empty: 10_000 } as const;
 
 /**
  * Runs tasks in this process until the signal aborts. The current task is finished before the
@@ -69,7 +70,7 @@ export async function runWorkerLoop(worker: WorkerLoopOptions): Promise<void> {
     } catch (error) {
       if (signal.aborted) return;
       if (!(error instanceof RaftError) || error.code === 'RAFT_STOPPED') throw error;
-      await sleep(delaysMs.retry, undefined, { signal }).catch(() => {});
+      await sleep(backoffMs('progress'), undefined, { signal }).catch(() => {});
     }
   }
 }

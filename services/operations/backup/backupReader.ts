@@ -37,6 +37,7 @@ import type { RequestPort } from '../../../actors/client/sessionClient.js';
 import { pauseMsMax } from '../../../actors/pending/writePause.js';
 import { FrameWriter } from '../../../actors/snapshots/snapshotFormat.js';
 import type { Cancel, Clock } from '../../../actors/time/clock.js';
+import { backoffMs } from '../../../actors/time/retry.js';
 import { ByteWriter } from '../../../actors/wire/bytes.js';
 import type { LogBase } from '../../../machines/log.js';
 import {
@@ -69,7 +70,8 @@ interface GroupStream {
   isEnded: boolean;
 }
 
-const firstPauseMs = 125;
+/** How long an attempt may pause the writes. The pause doubles with each attempt. */
+const writePauses = { firstMs: 125, maxMs: pauseMsMax };
 /** The bytes to read per round, shared among the groups. Each gets at least `chunkBytesMin`. */
 const roundBytes = 512 * 1024;
 const chunkBytesMin = 64 * 1024;
@@ -125,7 +127,7 @@ export class BackupReader {
     if (typeof groups === 'string') return done(new BackupError('BACKUP_FAILED', groups));
     if (groups.size === 0 || groups.size > backupGroupsMax)
       return done(new BackupError('BACKUP_FAILED', `a backup has 1 to ${backupGroupsMax} groups`));
-    const pauseMs = Math.min(pauseMsMax, firstPauseMs * 2 ** this.#attemptCount++);
+    const pauseMs = backoffMs(writePauses, this.#attemptCount++);
     const streams = [...groups].map(([name, port], position) => ({
       link: new GroupLink(name, port, `${id}.${this.#attemptCount}.${position}`, clock),
       section: backupSections.firstGroup + position,

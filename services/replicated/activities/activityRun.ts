@@ -3,9 +3,11 @@
  * are proposed to the log in order, followed by its outcome. Each proposal is retried until it has
  * taken effect.
  */
+
 import type { AnyActorLogic, EventObject } from 'xstate';
 import type { LeaderContext } from '../../../actors/applying/leaderContext.js';
 import type { Cancel, Clock } from '../../../actors/time/clock.js';
+import { scheduleRetry } from '../../../actors/time/retry.js';
 import { copyJson, type Extension, type Packed, pack } from '../packing/pack.js';
 import { plainDataExtension, withErrors } from '../packing/packExtensions.js';
 import { packError } from '../packing/packedState.js';
@@ -38,8 +40,6 @@ export interface RunOptions {
   readonly getStore: () => InstanceStore;
   readonly executor: ActivityExecutor | undefined;
 }
-
-export const proposalRetryMs = 100;
 
 /** An activity fails once this many of the events that it has sent are waiting to enter the log. */
 const waitingReportsMax = 10_000;
@@ -240,7 +240,7 @@ export class ActivityRun {
         this.#proposeNext();
       };
       if (count <= 0) {
-        leaderContext.clock.schedule(proposalRetryMs, resume);
+        scheduleRetry(leaderContext.clock, 'proposal', resume);
         return;
       }
       this.#reports.splice(0, count);

@@ -5,13 +5,15 @@
  * Each activity of each machine has a lane: a queue with its own concurrency limit. Activities that
  * hang therefore delay only their own lane.
  */
+
 import type { AnyActorLogic, EventObject } from 'xstate';
 import type { Cancel } from '../../../actors/time/clock.js';
+import { backoffMs } from '../../../actors/time/retry.js';
 import { limits } from '../sandbox/limits.js';
 import { parseAddress } from '../state/instance.js';
 import { activityDefinitionOf } from './activity.js';
 import { findPendingActivity, type PendingActivity } from './activityClaims.js';
-import { ActivityRun, proposalRetryMs, type RunOptions } from './activityRun.js';
+import { ActivityRun, type RunOptions } from './activityRun.js';
 
 export type { ActivityExecutor, ActivityOutcome } from './activityRun.js';
 
@@ -165,7 +167,7 @@ export class ActivityRunner {
         if (task.run !== undefined || this.#tasks.get(task.number) !== task) continue;
         // The claim was not applied: the proposal was lost, or the activity's shard is moving.
         task.lane.active.delete(task);
-        this.#enqueueAfter(task, proposalRetryMs);
+        this.#enqueueAfter(task, backoffMs('proposal'));
       }
       this.#proposeClaims();
     });

@@ -1,8 +1,10 @@
 /** Lists and counts instances across all groups. Each shard counts once, even while it migrates. */
+
 import type { StateValue } from 'xstate';
 import { RaftError } from '../../../actors/raftError.js';
 import type { ReadOptions } from '../../../actors/server.js';
 import { systemClock } from '../../../actors/time/clock.js';
+import { backoffMs, sleep } from '../../../actors/time/retry.js';
 import { type ActorConnection, groupsOf } from '../changes/followChanges.js';
 import type { PackedState } from '../packing/packedState.js';
 import { earlierReleaseReason, type ReleaseTag } from '../state/instanceCommand.js';
@@ -31,7 +33,6 @@ export interface InstanceCounts {
   readonly byMachine: Readonly<Record<string, number>>;
 }
 
-const retryDelayMs = 10;
 const timeoutMsDefault = 5_000;
 
 export async function listInstances(
@@ -139,7 +140,7 @@ async function scanAllShards(
       const reason = `no group of this connection serves shard ${[...missingShards][0]}`;
       throw new RaftError('RAFT_TIMEOUT', 'notDone', reason);
     }
-    await new Promise<void>((resolve) => void clock.schedule(retryDelayMs, resolve));
+    await sleep(clock, backoffMs('handover'));
   }
 }
 

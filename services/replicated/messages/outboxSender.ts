@@ -1,5 +1,7 @@
 /** Sends the messages in the outbox (`state/outbox.ts`) to their receivers. Runs on the leader. */
+
 import type { LeaderContext } from '../../../actors/applying/leaderContext.js';
+import { scheduleRetry } from '../../../actors/time/retry.js';
 import type { SystemCommand } from '../activities/systemCommand.js';
 import type { InstanceStore } from '../state/instanceStore.js';
 import { type NumberedMessage, type Watermark, watermarksOf } from '../state/outbox.js';
@@ -9,8 +11,6 @@ export type RouteCommand<C = SystemCommand> = (
   command: C,
   done: (isApplied: boolean) => void,
 ) => void;
-
-const retryDelayMs = 100;
 
 export class OutboxSender {
   readonly #leaderContext: LeaderContext<SystemCommand>;
@@ -101,6 +101,6 @@ export class OutboxSender {
       this.reconcile();
     };
     if (hasSucceeded) this.#leaderContext.clock.defer(resume);
-    else this.#leaderContext.clock.schedule(retryDelayMs, resume);
+    else scheduleRetry(this.#leaderContext.clock, 'proposal', resume);
   }
 }

@@ -17,7 +17,6 @@ export interface FollowShardsOptions<C> extends OwnerOptions {
   readonly codec?: ShardCodec<C, any> | undefined;
 }
 
-const retryDelayMs = 200;
 /** How often the controller is read again while its configuration does not change, in ms. */
 const pollIntervalMs = 5_000;
 
@@ -43,7 +42,7 @@ export async function followShards<C>(
     } catch {
       // The group or the controller may be unreachable, so wait and try again.
       signal?.throwIfAborted();
-      await client.sleep(retryDelayMs);
+      await client.backOff('progress');
     }
   }
 }

@@ -1,9 +1,11 @@
 /** Code that the clients of locks, queues and other recipes share: ids, retries and watches. */
+
 import { type AnyStateMachine, createActor, type SnapshotFrom } from 'xstate';
 import type { CallOptions } from '../../../actors/client/asyncClient.js';
 import { RaftError } from '../../../actors/raftError.js';
 import { type Random, systemRandom } from '../../../actors/random.js';
 import { type Clock, systemClock } from '../../../actors/time/clock.js';
+import { backoffMs, type RetryPolicy, sleep } from '../../../actors/time/retry.js';
 import type { ReplicatedLogic } from '../replicatedLogic.js';
 
 export interface OwnerOptions {
@@ -14,8 +16,6 @@ export interface OwnerOptions {
   /** The source of random claim ids. Default: the system's random number generator. */
   readonly random?: Random | undefined;
 }
-
-const retryDelayMs = 100;
 
 export class RecipeClient {
   readonly clock: Clock;
@@ -54,20 +54,13 @@ export class RecipeClient {
         this.signal?.throwIfAborted();
         if (!isRetryable(error)) throw error;
       }
-      await this.sleep(retryDelayMs);
+      await this.backOff('proposal');
     }
   }
 
-  sleep(ms: number): Promise<void> {
-    return new Promise((resolve) => {
-      const endWait = () => {
-        cancel();
-        this.signal?.removeEventListener('abort', endWait);
-        resolve();
-      };
-      const cancel = this.clock.schedule(ms, endWait);
-      this.signal?.addEventListener('abort', endWait, { once: true });
-    });
+  /** Waits before a retry, or until the signal aborts. */
+  backOff(policy: RetryPolicy): Promise<void> {
+    return sleep(this.clock, backoffMs(policy), this.signal);
   }
 
   /** Resolves with the first value that `select` returns, or undefined on timeout or abort. */

@@ -45,8 +45,6 @@ export interface Run {
 export type Work = (run: Run) => unknown;
 
 const graceMsDefault = 5_000;
-/** The delay before claiming a run again that is due locally but not yet in the cluster, in ms. */
-const claimRetryDelayMs = 100;
 /** The longest sleep between checks of the wall clock, which may jump. */
 const sleepMsMax = 60_000;
 
@@ -172,7 +170,8 @@ class CronRunner {
     const { context } = snapshot;
     if (context.run?.claim === claim) return this.#runOrDecline(context, sentMs);
     const isRefused = context.run === undefined && context.lastToken === previous.lastToken;
-    if (isRefused) await this.#client.sleep(claimRetryDelayMs);
+    // The run may be due by the local clock, but not yet by the cluster's.
+    if (isRefused) await this.#client.backOff('proposal');
     return context;
   }
 

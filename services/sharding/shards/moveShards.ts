@@ -1,5 +1,7 @@
 /** Client functions to move shards, to change the shard plan, and to query a group's shards. */
+
 import { type Clock, systemClock } from '../../../actors/time/clock.js';
+import { backoffMs, sleep } from '../../../actors/time/retry.js';
 import type { Shards } from '../shardable/shardRanges.js';
 import type { ShardVerdict } from './controlCommands.js';
 import type { ShardsEvent } from './planning/nextConfiguration.js';
@@ -21,8 +23,6 @@ export interface MoveShardsOptions<C> {
   /** Defaults to the system clock. */
   readonly clock?: Clock | undefined;
 }
-
-const pollMs = 20;
 
 /**
  * Moves shards from a group to the group named `to`. Only the migrating shards are unavailable
@@ -47,7 +47,7 @@ export async function moveShards<C>(
     signal?.throwIfAborted();
     const { owned, open } = await shardsAt(from, codec);
     if (open.some((move) => move.first === first && move.to === to)) {
-      await new Promise<void>((resolve) => void clock.schedule(pollMs, resolve));
+      await sleep(clock, backoffMs('request'));
       continue;
     }
     const isStillOwned = owned.some((shards) => shards.first <= first && first <= shards.last);

@@ -3,8 +3,10 @@
  * feeds the responses back as events. It may start or stop at any point, and other coordinators may
  * run the same transaction concurrently.
  */
+
 import { type Actor, createActor, type SnapshotFrom } from 'xstate';
 import type { Cancel, Clock } from '../../../actors/time/clock.js';
+import { backoffMs } from '../../../actors/time/retry.js';
 import { getActorOwner, setActorOwner } from '../shardable/actorOwner.js';
 import { type CoordinatorEvent, coordinatorMachine } from './coordinatorMachine.js';
 import type {
@@ -47,10 +49,6 @@ export interface CoordinatorOptions<C, R> {
   readonly onCommitted?: () => void;
   readonly onFinished: (result: CoordinatorResult<R>) => void;
 }
-
-/** The bounds of the exponential backoff after a `busy` response or no response, in ms. */
-const backoffMinMs = 1;
-const backoffMaxMs = 64;
 
 interface CoordinatorEffects {
   sendCommands(): void;
@@ -161,7 +159,7 @@ export class Coordinator<C, R> {
     const { clock, lockTimeoutMs = 2_000 } = this.#options;
     this.#round++;
     this.#cancelBackoff?.();
-    const delayMs = Math.min(backoffMaxMs, backoffMinMs * 2 ** this.#backoffCount++);
+    const delayMs = backoffMs('participant', this.#backoffCount++);
     this.#cancelBackoff = clock.schedule(delayMs, () => {
       const isTimedOut = clock.monotonicMs() - this.#startMs > lockTimeoutMs;
       if (isTimedOut) this.#sendEvent({ type: 'late' });

@@ -7,7 +7,9 @@
  * phases. Write-locked and migrating shards fail validation, because they may already have changed
  * in another group.
  */
+
 import type { Clock } from '../../../actors/time/clock.js';
+import { scheduleRetry } from '../../../actors/time/retry.js';
 import type { ShardReading } from './shardChanges.js';
 
 export interface ReadPart<Q> {
@@ -58,7 +60,6 @@ export type ReadOutcome<T> =
  * locking reads of the same shards.
  */
 const attemptsMax = 6;
-const backoffMs = (attempt: number) => 2 ** (attempt - 2);
 
 /** Runs a read-only transaction and calls `done` once. */
 export function readTransaction<Q, A, T>(
@@ -141,6 +142,6 @@ class ReadAttempt<Q, A, T> {
     if (attempt === attemptsMax) this.#done({ type: 'changing' });
     // The first attempt may have failed only because it read a stale replica, so retry at once.
     else if (attempt === 1) nextAttempt.begin();
-    else this.#options.clock.schedule(backoffMs(attempt), () => nextAttempt.begin());
+    else scheduleRetry(this.#options.clock, 'transaction', () => nextAttempt.begin(), attempt - 2);
   }
 }

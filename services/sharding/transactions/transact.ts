@@ -38,6 +38,7 @@
  */
 
 import type { Clock } from '../../../actors/time/clock.js';
+import { scheduleRetry } from '../../../actors/time/retry.js';
 import type { RequestOutcome } from '../../../machines/outcome.js';
 import type { ShardObjection } from '../shardable/shardable.js';
 import { Coordinator, type CoordinatorResult } from './coordinator.js';
@@ -82,9 +83,6 @@ export type TransactionOutcome<R> =
   | { readonly type: 'refused'; readonly refusal: R }
   /** The transaction is malformed: nothing was applied, and retries fail. */
   | { readonly type: 'invalid'; readonly reason: string };
-
-/** Upper limit of the exponential backoff between attempts, in ms. */
-const backoffMaxMs = 32;
 
 /** Runs a transaction as its coordinator, and calls `done` once with the outcome. */
 export function transact<C, R>(
@@ -164,7 +162,7 @@ class RetryLoop<C, R> {
     const shouldGiveUp = !waitsForLocks || clock.monotonicMs() >= this.#deadlineMs;
     if (shouldGiveUp) return this.#finish({ type: 'notDone', reason });
     onSettledOrBlocked?.();
-    clock.schedule(Math.min(backoffMaxMs, 2 ** this.#retryCount++), () => this.startAttempt());
+    scheduleRetry(clock, 'transaction', () => this.startAttempt(), this.#retryCount++);
   }
 
   #finish(outcome: TransactionOutcome<R>): void {

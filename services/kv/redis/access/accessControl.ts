@@ -7,7 +7,9 @@
  * could otherwise treat any slow reply as a failure. No user is ever locked out, because an
  * attacker could then lock out the application.
  */
+
 import type { Clock } from '../../../../actors/time/clock.js';
+import { backoffMs } from '../../../../actors/time/retry.js';
 import { latin1Bytes } from '../../protocol/latin1.js';
 import { type AclUser, type AclUsers, defaultUserName } from './aclFile.js';
 
@@ -27,8 +29,7 @@ export interface LoginResult {
   readonly delayMs: number;
 }
 
-const firstDelayMs = 50;
-const delayMaxMs = 1_000;
+const failureDelays = { firstMs: 50, maxMs: 1_000 };
 /** Failed logins are forgotten this long after the latest one. */
 const failureMemoryMs = 60_000;
 const failureKeysMax = 10_000;
@@ -80,7 +81,7 @@ export class AccessControl {
       if (this.#failures.size > failureKeysMax)
         this.#failures.delete(this.#failures.keys().next().value!);
     }
-    const delayMs = count === 0 ? 0 : Math.min(delayMaxMs, firstDelayMs * 2 ** (count - 1));
+    const delayMs = count === 0 ? 0 : backoffMs(failureDelays, count - 1);
     return { user: isValid ? user : undefined, delayMs };
   }
 

@@ -1,8 +1,10 @@
 /** Sends each request to one of several servers. After a failure, backs off and tries the next. */
+
 import type { CallOptions } from '../../../../actors/client/asyncClient.js';
 import { asError, RaftError } from '../../../../actors/raftError.js';
 import type { Random } from '../../../../actors/random.js';
 import type { Clock } from '../../../../actors/time/clock.js';
+import { backoffMs } from '../../../../actors/time/retry.js';
 import type { Fetch } from '../platform.js';
 import {
   type ClientRequest,
@@ -27,8 +29,6 @@ export interface ChannelOptions {
 
 /** The response timeout in ms, on top of a long poll's wait. It exceeds the server's timeout. */
 const responseTimeoutMs = 8_000;
-const backoffMsMin = 100;
-const backoffMsMax = 3_000;
 
 export class HttpChannel {
   readonly clock: Clock;
@@ -71,7 +71,7 @@ export class HttpChannel {
 
   /** Returns the delay after some consecutive failures: exponential, with jitter. */
   backoffMs(failures: number): number {
-    const ms = Math.min(backoffMsMin * 2 ** Math.min(failures - 1, 10), backoffMsMax);
+    const ms = backoffMs('web', failures - 1);
     return ms / 2 + this.#options.random.integer(ms / 2, 'web.backoff');
   }
 

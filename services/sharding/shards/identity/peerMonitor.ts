@@ -10,6 +10,7 @@
  */
 
 import type { Cancel, Clock } from '../../../../actors/time/clock.js';
+import { backoffMs } from '../../../../actors/time/retry.js';
 import { clipRanges, type Shards, subtractRange } from '../../shardable/shardRanges.js';
 import {
   isMember,
@@ -36,9 +37,6 @@ export interface PeerMonitorOptions {
   readonly noun: string;
   readonly log: (line: string) => void;
 }
-
-const pollIntervalMs = 1_000;
-const recoveryIntervalMs = 100;
 
 /**
  * How long a recovered group that knows no other group waits to be polled by one, in ms. Other
@@ -79,13 +77,13 @@ export class PeerMonitor {
     const status = this.#options.status();
     const { plan } = status;
     const mustReconcile = isRecovering(status) && (plan.number === 0 || isMember(plan, group));
-    const intervalMs = mustReconcile ? recoveryIntervalMs : pollIntervalMs / 4;
+    const intervalMs = mustReconcile ? backoffMs('proposal') : backoffMs('background') / 4;
     this.#cancelTimer = clock.schedule(intervalMs, () => this.#run());
     if (this.#wasRecovering && status.recovery === undefined) this.#logOutcome(plan);
     this.#wasRecovering = mustReconcile;
     if (mustReconcile && !this.#isRoundInFlight) this.#beginRecoveryRound(status);
     if (clock.monotonicMs() < this.#nextPollMs || !isMember(plan, group)) return;
-    this.#nextPollMs = clock.monotonicMs() + pollIntervalMs;
+    this.#nextPollMs = clock.monotonicMs() + backoffMs('background');
     for (const peer of memberNames(plan)) {
       const isDue = [group, peer].includes(plan.planner!) || !this.#polledGroups.has(peer);
       if (peer !== group && isDue && !this.#pollsInFlight.has(peer)) this.#poll(peer);

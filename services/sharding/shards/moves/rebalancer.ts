@@ -7,6 +7,7 @@
 import { type Actor, createActor } from 'xstate';
 import type { LeaderContext } from '../../../../actors/applying/leaderContext.js';
 import type { Cancel } from '../../../../actors/time/clock.js';
+import { scheduleRetry } from '../../../../actors/time/retry.js';
 import type { Shardable } from '../../shardable/shardable.js';
 import {
   clipRanges,
@@ -35,10 +36,6 @@ export interface RebalancerOptions<C> {
   /** Whether the other groups have been sent the current plan, so that moves may start. */
   readonly mayBegin: () => boolean;
 }
-
-/** Exponential backoff after a failed probe or move, in ms. */
-const backoffMinMs = 200;
-const backoffMaxMs = 3_000;
 
 /** The longest time that a throttled move waits before it checks its limits again, in ms. */
 const throttleMaxMs = 200;
@@ -144,7 +141,7 @@ class MoveStream<C> {
   readonly #options: MoveStreamOptions<C>;
   readonly #actor: Actor<typeof rebalanceMachine>;
   #moveInFlight: MoveInFlight | undefined;
-  #backoffMs = backoffMinMs;
+  #retryCount = 0;
   #throttleMs = 0;
   #cancelBackoff: Cancel | undefined;
   #isStopped = false;
@@ -163,8 +160,8 @@ class MoveStream<C> {
             this.#cancelBackoff = clock.schedule(this.#throttleMs, () => this.#send('wake'));
           },
           rest: () => {
-            this.#cancelBackoff = clock.schedule(this.#backoffMs, () => this.#send('wake'));
-            this.#backoffMs = Math.min(2 * this.#backoffMs, backoffMaxMs);
+            const wake = () => this.#send('wake');
+            this.#cancelBackoff = scheduleRetry(clock, 'move', wake, this.#retryCount++);
           },
         },
       }),
@@ -193,7 +190,7 @@ class MoveStream<C> {
     if (!isTaken) return this.#send('refused');
     const { moveWindow, leaderContext } = this.#options;
     moveWindow.recordMove(leaderContext.clock.monotonicMs() - startMs, commitMs);
-    this.#backoffMs = backoffMinMs;
+    this.#retryCount = 0;
     this.#send('taken');
   }
 

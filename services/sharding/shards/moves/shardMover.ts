@@ -7,6 +7,7 @@
 import { type Actor, createActor } from 'xstate';
 import type { LeaderContext } from '../../../../actors/applying/leaderContext.js';
 import type { Cancel } from '../../../../actors/time/clock.js';
+import { scheduleRetry } from '../../../../actors/time/retry.js';
 import { getActorOwner, setActorOwner } from '../../shardable/actorOwner.js';
 import type { Shardable } from '../../shardable/shardable.js';
 import type { Shards } from '../../shardable/shardRanges.js';
@@ -35,10 +36,7 @@ export interface ShardMoverOptions<C> {
   readonly onDecided: (shards: Shards, isTaken: boolean, sentBytes: number) => void;
 }
 
-const retryDelayMs = 100;
-
-/** Poll interval and timeout while waiting for transactions to release their locks, in ms. */
-const lockPollMs = 2;
+/** How long a move waits for transactions to release their locks, in ms. */
 const lockTimeoutMs = 500;
 
 /** Attempts are numbered from `term * attemptsPerTerm`, so a later leader uses higher numbers. */
@@ -126,7 +124,7 @@ class Transfer<C> {
   }
 
   backOff(): void {
-    this.#cancelTimer = this.#options.leaderContext.clock.schedule(retryDelayMs, () =>
+    this.#cancelTimer = scheduleRetry(this.#options.leaderContext.clock, 'proposal', () =>
       this.#sendEvent({ type: 'wake' }),
     );
   }
@@ -156,7 +154,7 @@ class Transfer<C> {
   #awaitTransactions(startMs: number): void {
     const { clock } = this.#options.leaderContext;
     if (clock.monotonicMs() - startMs >= lockTimeoutMs) return this.#proposeEnd(false);
-    this.#cancelTimer = clock.schedule(lockPollMs, () => {
+    this.#cancelTimer = scheduleRetry(clock, 'lockedShard', () => {
       if (this.#options.isLocked(this.#move)) this.#awaitTransactions(startMs);
       else this.#startAttempt();
     });

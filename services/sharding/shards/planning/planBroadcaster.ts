@@ -7,6 +7,7 @@
 
 import type { LeaderContext } from '../../../../actors/applying/leaderContext.js';
 import type { Cancel } from '../../../../actors/time/clock.js';
+import { backoffMs } from '../../../../actors/time/retry.js';
 import type { ShardOrder } from '../controlCommands.js';
 import { isRecovering } from '../identity/groupIdentity.js';
 import { hasProvisionalPlan } from '../identity/provisionalPlan.js';
@@ -26,20 +27,8 @@ export interface PlanBroadcasterOptions<C> {
   readonly onBroadcast: () => void;
 }
 
-/** Exponential backoff for resending the plan to an unresponsive group, in ms. */
-const backoffMinMs = 200;
-const backoffMaxMs = 5_000;
-
 /** How long an unresponsive group may delay rebalancing, in ms. */
 const broadcastTimeoutMs = 1_000;
-
-/**
- * The interval at which groups are polled for their shards while a group is leaving or being
- * recovered, in ms. It grows by half each round up to the maximum, because each poll is an entry in
- * every group's log.
- */
-const pollMinMs = 400;
-const pollMaxMs = 10_000;
 
 export class PlanBroadcaster<C> {
   readonly #options: PlanBroadcasterOptions<C>;
@@ -49,7 +38,7 @@ export class PlanBroadcaster<C> {
   readonly #timers = new Set<Cancel>();
   #isAwaitingResponses = true;
   #isPollScheduled = false;
-  #pollMs = pollMinMs;
+  #pollCount = 0;
   #isStopped = false;
 
   constructor(options: PlanBroadcasterOptions<C>) {
@@ -80,10 +69,10 @@ export class PlanBroadcaster<C> {
     this.#cancelTimers();
     this.#plan = planToSend;
     this.#statusByGroup.clear();
-    this.#pollMs = pollMinMs;
+    this.#pollCount = 0;
     this.#isAwaitingResponses = this.#plan !== undefined;
     if (this.#plan === undefined) return;
-    for (const group of this.#recipients()) this.#sendPlan(group, backoffMinMs);
+    for (const group of this.#recipients()) this.#sendPlan(group);
     // Check right away whether a drain or recovery is complete, because there may be no other group
     // to wait for.
     this.#schedule(0, () => this.#evaluateReports());
@@ -115,15 +104,15 @@ export class PlanBroadcaster<C> {
     return [...this.#otherMembers(), ...Object.keys(this.#plan?.lost ?? {})];
   }
 
-  #sendPlan(group: string, backoffMs: number): void {
+  #sendPlan(group: string, retryCount = 0): void {
     const plan = this.#plan;
     this.#options.exchange.sendPlan(group, (status) => {
       if (this.#isStopped || this.#plan !== plan) return;
       const isNewResponse = status !== undefined || !this.#statusByGroup.has(group);
       if (isNewResponse) this.#statusByGroup.set(group, status);
       if (status === undefined) {
-        this.#schedule(backoffMs, () =>
-          this.#sendPlan(group, Math.min(2 * backoffMs, backoffMaxMs)),
+        this.#schedule(backoffMs('planBroadcast', retryCount), () =>
+          this.#sendPlan(group, retryCount + 1),
         );
       }
       if (!isNewResponse) return;
@@ -162,11 +151,11 @@ export class PlanBroadcaster<C> {
     const command = nextPlanChange(this.#plan!, statuses);
     if (command !== undefined) leaderContext.propose(codec.order(command));
     this.#isPollScheduled = true;
-    this.#schedule(this.#pollMs, () => {
-      this.#pollMs = Math.min(1.5 * this.#pollMs, pollMaxMs);
+    this.#schedule(backoffMs('planReports', this.#pollCount), () => {
+      this.#pollCount++;
       this.#isPollScheduled = false;
       for (const [name] of reports) this.#statusByGroup.delete(name);
-      for (const [name] of reports) this.#sendPlan(name, backoffMinMs);
+      for (const [name] of reports) this.#sendPlan(name);
       this.#evaluateReports();
     });
   }
