@@ -70,6 +70,7 @@ import { addressOf } from './state/instance.js';
 import {
   type InstanceResult,
   instanceEndedMessage,
+  isRejection,
   isUnsupported,
   level4MissingReason,
   type ReleaseTag,
@@ -361,8 +362,7 @@ class InstanceProxy {
       }
     }
     // Explain the error if the cluster lacks the `send` command. Other errors are clear.
-    const { message } = Object(cause) as Error;
-    if (!isUnsupported(cause) || !/^send: |^there is no such duty/u.test(message)) throw cause;
+    if (!isRejection(cause, 'noSendCommand')) throw cause;
     const reason = `input and ids need feature level 4: ${level4MissingReason}`;
     throw new RaftError('RAFT_VERSION', 'notDone', reason, { cause });
   }

@@ -7,6 +7,7 @@ import type { CallOptions } from '../../actors/client/asyncClient.js';
 import { RaftError } from '../../actors/raftError.js';
 import { type ActorConnection, groupsOf } from './changes/followChanges.js';
 import { toStored } from './state/commandCodec.js';
+import { rejectionTextOf } from './state/instanceCommand.js';
 
 /** A query that scans one batch of the instance table for instances that block an upgrade. */
 export interface UpgradeQuery {
@@ -80,7 +81,7 @@ export async function upgrade(
 
 /** Rethrows an error from the upgrade command, as RAFT_VERSION if instances are incompatible. */
 function rethrowUpgradeError(cause: unknown): never {
-  const refusal = /version \d+ (?:does not have|cannot take over) .*/su.exec(String(cause))?.[0];
+  const refusal = rejectionTextOf(cause, 'incompatibleInstances');
   if (refusal === undefined) throw cause;
   throw new RaftError('RAFT_VERSION', 'notDone', refusal, { cause });
 }

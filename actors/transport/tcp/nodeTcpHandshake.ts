@@ -23,12 +23,13 @@ export function runDialerHandshake(
   { connection, whenIdentified }: OutgoingConnection,
   handshake: DialerHandshake,
   handshakeMs: number,
-  done: (rejection: string | undefined) => void,
+  done: (rejection: string | undefined, isRefusedByPeer?: boolean) => void,
 ): void {
+  let isRefusedByPeer = false;
   const timer = startHandshakeTimeout(connection, handshakeMs);
   const onEnd = (reason: string) => {
     clearTimeout(timer);
-    done(reason);
+    done(reason, isRefusedByPeer);
   };
   connection.handler = {
     onMessage: () => connection.close('it sent a frame before our hello'),
@@ -39,7 +40,9 @@ export function runDialerHandshake(
     if (identityError !== undefined) return connection.close(identityError);
     connection.handler = {
       onMessage(body) {
-        const rejection = handshake.validateReply(decodeReply(body), peerIdentity);
+        const reply = decodeReply(body);
+        const rejection = handshake.validateReply(reply, peerIdentity);
+        isRefusedByPeer = reply.type === 'refused';
         if (rejection !== undefined) return connection.close(rejection);
         clearTimeout(timer);
         connection.completeHandshake();

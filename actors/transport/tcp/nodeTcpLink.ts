@@ -11,7 +11,6 @@ import type { Message } from '../../../machines/messages.js';
 import { backoffMs } from '../../time/retry.js';
 import { encodeMessage, largePayloadOf } from '../../wire/wire.js';
 import { type Address, invalidAddressMessage, parseAddress } from '../address.js';
-import { peerRejectionPrefix } from '../peerErrorReporter.js';
 import type { TcpConnection } from './nodeTcpConnection.js';
 import type { TcpContext } from './nodeTcpContext.js';
 import { runDialerHandshake } from './nodeTcpHandshake.js';
@@ -120,8 +119,8 @@ export class TcpLink {
     const { connection } = outgoing;
     this.#connection = connection;
     const dialer = handshake.dialerHandshake('raft', this.#peerId);
-    runDialerHandshake(outgoing, dialer, limits.handshakeMs, (rejection) => {
-      if (rejection !== undefined) return this.#onConnectionLost(connection, rejection);
+    runDialerHandshake(outgoing, dialer, limits.handshakeMs, (rejection, isRefused) => {
+      if (rejection !== undefined) return this.#onConnectionLost(connection, rejection, isRefused);
       this.#isEstablished = true;
       this.#retryCount = 0;
       connection.handler = {
@@ -131,7 +130,7 @@ export class TcpLink {
     });
   }
 
-  #onConnectionLost(connection: TcpConnection, reason: string): void {
+  #onConnectionLost(connection: TcpConnection, reason: string, isRefused = false): void {
     if (connection !== this.#connection) return;
     const { host, port } = this.address;
     if (!this.#isEstablished)
@@ -142,8 +141,7 @@ export class TcpLink {
     this.#hasReceivedMessage = false;
     // Report the peer's rejection unchanged. If this server has already reported the same reason,
     // the error reporter then recognizes the duplicate.
-    const isRejection = reason.startsWith(peerRejectionPrefix);
-    this.#reportError(isRejection ? reason : `${problem} ${host}:${port}: ${reason}; trying again`);
+    this.#reportError(isRefused ? reason : `${problem} ${host}:${port}: ${reason}; trying again`);
     const { reconnectMinMs, reconnectMaxMs } = this.#context.limits;
     const ceilingMs = backoffMs(
       { firstMs: reconnectMinMs, maxMs: reconnectMaxMs },

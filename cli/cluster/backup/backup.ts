@@ -1,4 +1,5 @@
 /** `raftchart backup`: downloads a backup through one process, and verifies it while writing. */
+
 import { createHash } from 'node:crypto';
 import type { Address } from '../../../actors/transport/address.js';
 import { verifyBackup } from '../../../services/operations/backup/backup.js';
@@ -9,6 +10,7 @@ import {
 import { CliError, throwAsCliError } from '../../cliError.js';
 import { addressText } from '../../optionValues.js';
 import { countText } from '../../terminal/formatCount.js';
+import { errorCodeOf } from '../client/errorCodes.js';
 import { ConnectionError, RedisConnection, replyError } from '../client/redisClient.js';
 import { textOf } from '../client/resp.js';
 import type { ServersOptions } from '../client/serverReports.js';
@@ -134,10 +136,10 @@ class Download {
 
 function errorOf(address: Address, text: string): CliError {
   const server = `the server at ${addressText(address)}`;
-  if (text.startsWith('TRYAGAIN ')) return new BackupInterrupted(text.slice('TRYAGAIN '.length));
-  if (text.startsWith('ERR unknown command'))
-    return new CliError(`${server} is not a raftchart server`);
-  if (text.startsWith('ERR unknown subcommand'))
+  const code = errorCodeOf(text);
+  if (code === 'TRYAGAIN') return new BackupInterrupted(text.slice('TRYAGAIN '.length));
+  if (code === 'UNKNOWN_COMMAND') return new CliError(`${server} is not a raftchart server`);
+  if (code === 'UNKNOWN_SUBCOMMAND')
     return new CliError(`${server} runs a release without backups; upgrade it first`);
   return replyError(address, text);
 }

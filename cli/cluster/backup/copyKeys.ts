@@ -6,10 +6,12 @@
  * The copy is not a point-in-time view. As with SCAN, only keys that exist during the whole copy
  * are sure to be included.
  */
+
 import { Buffer } from 'node:buffer';
 import { type Address, parseAddress } from '../../../actors/transport/address.js';
 import { CliError } from '../../cliError.js';
 import { countText } from '../../terminal/formatCount.js';
+import { errorCodeOf } from '../client/errorCodes.js';
 import { assertNoError, type RedisAccess, RedisConnection } from '../client/redisClient.js';
 import { itemsOf, type RedisCommand, type RedisReply, textOf } from '../client/resp.js';
 import {
@@ -139,7 +141,7 @@ export class KeyCopier {
         this.#recordOmission('the expiries of single hash fields');
     }
     if (itemsOf(libraries).length > 0) this.#recordOmission('libraries of functions');
-    return !/^(?:ERR unknown command|NOPERM.*command)/u.test(textOf(expireTime));
+    return !['UNKNOWN_COMMAND', 'COMMAND_DENIED'].includes(errorCodeOf(textOf(expireTime)));
   }
 
   /** Returns the type and the expiry of each key that still exists. */

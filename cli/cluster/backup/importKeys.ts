@@ -10,6 +10,7 @@ import { keySlot } from '../../../services/kv/store/keySlot.js';
 import { badInput, CliError, throwAsCliError } from '../../cliError.js';
 import { addressText } from '../../optionValues.js';
 import { countText } from '../../terminal/formatCount.js';
+import { errorCodeOf } from '../client/errorCodes.js';
 import {
   ConnectionError,
   connectToAny,
@@ -96,9 +97,9 @@ async function parseSource(
 }
 
 /** Matches the errors which mean that the command did not run, and may succeed on a retry. */
-const transientError = /^(?:TRYAGAIN|CLUSTERDOWN|LOADING|BUSY|MOVED) /u;
+const transientCodes = new Set(['TRYAGAIN', 'CLUSTERDOWN', 'LOADING', 'BUSY', 'MOVED']);
 /** Matches the errors that would also fail every later write, and so end the import. */
-const fatalError = /^(?:OOM|NOAUTH|READONLY) /u;
+const fatalCodes = new Set(['OOM', 'NOAUTH', 'READONLY']);
 
 /** Writes to a cluster. It reconnects after a failure, and follows redirects. */
 class ClusterSink implements KeySink {
@@ -163,12 +164,12 @@ class ClusterSink implements KeySink {
       reply.type === 'error' ? [[position, textOf(reply)] as const] : [],
     );
     const texts = errors.map(([, text]) => text);
-    const fatalMessage = texts.find((text) => fatalError.test(text));
+    const fatalMessage = texts.find((text) => fatalCodes.has(errorCodeOf(text)));
     if (fatalMessage !== undefined) throw replyError(connection.address, fatalMessage);
-    const transientMessage = texts.find((text) => transientError.test(text));
+    const transientMessage = texts.find((text) => transientCodes.has(errorCodeOf(text)));
     if (transientMessage === undefined) return errors;
     for (const text of texts) this.#learnRedirect(text, connection.address);
-    if (!transientMessage.startsWith('MOVED')) await sleep(backoffMs('unavailable'));
+    if (errorCodeOf(transientMessage) !== 'MOVED') await sleep(backoffMs('unavailable'));
     throw new WriteUncertain(replyError(connection.address, transientMessage).message);
   }
 

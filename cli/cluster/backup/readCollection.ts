@@ -1,4 +1,5 @@
 /** Reads the value of one collection, page by page, as the commands that recreate it. */
+import { errorCodeOf } from '../client/errorCodes.js';
 import type { RedisConnection } from '../client/redisClient.js';
 import { itemsOf, type RedisCommand, type RedisReply, textOf } from '../client/resp.js';
 
@@ -79,7 +80,7 @@ async function* readStream(source: CollectionSource): AsyncGenerator<readonly Re
   }
   const [infoReply] = await source.connection.send([['XINFO', 'STREAM', key]], pageTimeoutMs);
   if (infoReply!.type === 'error') {
-    if (infoReply!.text.includes('no such key')) return;
+    if (errorCodeOf(infoReply!.text) === 'NO_SUCH_KEY') return;
     throw new KeySkipped(`XINFO replied: ${textOf(infoReply)}`);
   }
   const info = new Map(
@@ -108,8 +109,9 @@ async function request({ connection }: CollectionSource, command: RedisCommand) 
 /** Converts the error reply of a read into the reason why the key is skipped. */
 export function toSkipError(reply: RedisReply): KeySkipped {
   const text = textOf(reply);
-  if (text.startsWith('WRONGTYPE')) return new KeySkipped('the type changed during the copy');
-  const hasMoved = /^(?:MOVED|ASK) /u.test(text);
+  const code = errorCodeOf(text);
+  if (code === 'WRONGTYPE') return new KeySkipped('the type changed during the copy');
+  const hasMoved = code === 'MOVED' || code === 'ASK';
   return new KeySkipped(
     hasMoved ? 'the slot moved during the copy' : `the source replied: ${text}`,
   );

@@ -1,8 +1,10 @@
 /** Fetches the status reports of servers, and finds the leader among them. */
+
 import type { Address } from '../../../actors/transport/address.js';
 import type { KvReport } from '../../../services/kv/process/server/kvReport.js';
 import { CliError } from '../../cliError.js';
 import { addressText } from '../../optionValues.js';
+import { errorCodeOf } from './errorCodes.js';
 import { assertNoError, type RedisAccess, sendAdminCommand } from './redisClient.js';
 import { jsonOf } from './resp.js';
 
@@ -47,7 +49,7 @@ export async function fetchReport(
   group?: string,
 ): Promise<KvReport> {
   const reply = await sendAdminCommand(address, ['STATUS', group], access, timeoutMs);
-  const isOtherProduct = reply.type === 'error' && reply.text.startsWith('ERR unknown command');
+  const isOtherProduct = reply.type === 'error' && errorCodeOf(reply.text) === 'UNKNOWN_COMMAND';
   if (!isOtherProduct) assertNoError(address, reply);
   const report = jsonOf(reply) as KvReport | null | undefined;
   if (typeof report?.id === 'string') return report;

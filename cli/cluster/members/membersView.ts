@@ -3,6 +3,7 @@
  * configuration is used. If several servers report that configuration, the leader's report is
  * preferred.
  */
+
 import type { MembersReport } from '../../../actors/membersFormat.js';
 import type { FollowerStatus } from '../../../actors/observing/status.js';
 import type { Address } from '../../../actors/transport/address.js';
@@ -10,6 +11,7 @@ import type { ServerId } from '../../../machines/entry.js';
 import type { KvReport } from '../../../services/kv/process/server/kvReport.js';
 import { CliError } from '../../cliError.js';
 import { addressText } from '../../optionValues.js';
+import { errorCodeOf } from '../client/errorCodes.js';
 import { assertNoError, sendRedisCommands } from '../client/redisClient.js';
 import type { RedisReply } from '../client/resp.js';
 import type { GroupOptions } from '../client/selectGroups.js';
@@ -50,7 +52,8 @@ async function fetchViewFrom(
   const groupArgs = group === undefined ? [] : [group];
   const commands = ['MEMBERS', 'STATUS'].map((name) => ['RAFTCHART', name, ...groupArgs]);
   const [members, status] = await sendRedisCommands(from, commands, access, replyTimeoutMs);
-  if (members!.type === 'error' && /unknown (?:sub)?command/u.test(members!.text)) {
+  const code = members!.type === 'error' ? errorCodeOf(members!.text) : undefined;
+  if (code === 'UNKNOWN_COMMAND' || code === 'UNKNOWN_SUBCOMMAND') {
     const serverLabel = `the server at ${addressText(from)}`;
     throw new CliError(
       `${serverLabel} runs a release without membership changes; upgrade it first`,

@@ -7,7 +7,7 @@ import { systemClock } from '../../../actors/time/clock.js';
 import { backoffMs, sleep } from '../../../actors/time/retry.js';
 import { type ActorConnection, groupsOf } from '../changes/followChanges.js';
 import type { PackedState } from '../packing/packedState.js';
-import { earlierReleaseReason, type ReleaseTag } from '../state/instanceCommand.js';
+import { earlierReleaseReason, isRejection, type ReleaseTag } from '../state/instanceCommand.js';
 import {
   allShards,
   type InstanceFilter,
@@ -146,8 +146,7 @@ async function scanAllShards(
 
 /** Replaces the misleading error that a raftchart 0.2.0 server returns for a list query. */
 function withClearerMessage(cause: unknown): unknown {
-  const { message = '' } = Object(cause) as Partial<Error>;
-  if (!/^(?:a key is a text|there is no machine undefined)/u.test(message)) return cause;
+  if (!isRejection(cause, 'noListQuery')) return cause;
   return new RaftError('RAFT_VERSION', 'notDone', `cannot list: ${earlierReleaseReason}`, {
     cause,
   });

@@ -82,12 +82,37 @@ export const level4MissingReason =
   'the cluster reaches that level once every server has connected with raftchart 0.3 or ' +
   'newer; start the servers that are down, and upgrade those with an earlier release';
 
+/**
+ * The rejections on which a client acts, by code. A rejection arrives as text, since it is the
+ * stored result of a log entry or comes from an earlier release. Only {@link rejectionTextOf} reads
+ * it.
+ */
+const rejectionPatterns = {
+  /** The cluster's feature level is too low. 0.2.0 says "there is no such duty". */
+  unsupported: new RegExp(`${earlierReleaseReason}|there is no such duty: `, 'u'),
+  /** A case of `unsupported`: the cluster lacks the `send` command itself. */
+  noSendCommand: new RegExp(`^send: .*${earlierReleaseReason}|^there is no such duty: `, 'su'),
+  /** 0.2.0 has mistaken a list query for the query of one instance. */
+  noListQuery: /^(?:a key is a text|there is no machine undefined)/u,
+  /** An upgrade has found instances that the new version cannot run. */
+  incompatibleInstances: /version \d+ (?:does not have|cannot take over) .*/su,
+} as const;
+
+export type RejectionCode = keyof typeof rejectionPatterns;
+
+/** If `error` is the rejection `code`, returns the part of its message that says so. */
+export function rejectionTextOf(error: unknown, code: RejectionCode): string | undefined {
+  const { message } = Object(error) as Partial<Error>;
+  return typeof message === 'string' ? rejectionPatterns[code].exec(message)?.[0] : undefined;
+}
+
+export function isRejection(error: unknown, code: RejectionCode): boolean {
+  return rejectionTextOf(error, code) !== undefined;
+}
+
 /** Whether a command failed, without effect, because the cluster's feature level is too low. */
 export function isUnsupported(error: unknown): boolean {
-  const { message } = Object(error) as Partial<Error>;
-  if (typeof message !== 'string') return false;
-  // A leader that runs raftchart 0.2.0 reports the same problem as "there is no such duty".
-  return message.includes(earlierReleaseReason) || message.includes('there is no such duty: ');
+  return isRejection(error, 'unsupported');
 }
 
 export function instanceEndedMessage(address: string): string {

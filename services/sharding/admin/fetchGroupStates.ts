@@ -3,9 +3,11 @@
  * example if its own group has lost its majority. It therefore also queries the groups of the
  * newest plan that any group reports.
  */
+
 import type { MembersReport } from '../../../actors/membersFormat.js';
 import type { Clock } from '../../../actors/time/clock.js';
 import { memberNames } from '../shards/identity/groupIdentity.js';
+import { planErrors } from '../shards/planErrors.js';
 import {
   addressesOf,
   isMember,
@@ -42,9 +44,6 @@ export interface ClusterSurvey {
 
 /** A group that takes longer than this to respond has no majority or is overloaded. */
 export const responseTimeoutMs = 4_000;
-
-export const unreachableError = (group: string): string =>
-  `${group} does not answer: a majority of its servers must be up`;
 
 /** Queries all groups concurrently. A group with no reply in `timeoutMs` is reported as failed. */
 export function surveyCluster(
@@ -109,7 +108,7 @@ export function fetchGroupState(
   { name, client, timeoutMs }: GroupRequest,
   done: (response: GroupResponse) => void,
 ): void {
-  const unreachable = { error: unreachableError(name) };
+  const unreachable = { error: planErrors.groupUnreachable(name) };
   const finish = withTimeout<GroupResponse>(clock, timeoutMs, (response) =>
     done(response ?? unreachable),
   );

@@ -1,4 +1,5 @@
 /** Parses an operator's request to change the plan, and turns it into an event for the planner. */
+
 import { validateAddress } from '../../../actors/transport/address.js';
 import {
   overlap,
@@ -8,10 +9,11 @@ import {
   subtractRange,
 } from '../shardable/shardRanges.js';
 import { uncomparedGroups } from '../shards/identity/provisionalPlan.js';
+import { planErrors } from '../shards/planErrors.js';
 import type { ShardsEvent } from '../shards/planning/nextConfiguration.js';
 import { validatePlanEvent } from '../shards/planning/validatePlanEvent.js';
 import type { ShardGroups } from '../shards/shardConfiguration.js';
-import { type ClusterSurvey, unreachableError } from './fetchGroupStates.js';
+import { type ClusterSurvey } from './fetchGroupStates.js';
 import { firstGroup, groupName } from './groupName.js';
 
 /** A change of the plan that an operator may request. The other plan events are internal. */
@@ -80,7 +82,7 @@ export function planEventFor(request: PlanRequest, survey: ClusterSurvey): Shard
       return cancelEvent(survey);
     case 'rebalance': {
       const [silentGroup] = silentGroups(survey);
-      return silentGroup === undefined ? request : unreachableError(silentGroup);
+      return silentGroup === undefined ? request : planErrors.groupUnreachable(silentGroup);
     }
     default:
       return request;
@@ -96,7 +98,7 @@ function validateMove(
   move: Shards & { readonly group: string },
   survey: ClusterSurvey,
 ): string | undefined {
-  if (silentGroups(survey).includes(move.group)) return unreachableError(move.group);
+  if (silentGroups(survey).includes(move.group)) return planErrors.groupUnreachable(move.group);
   for (const response of survey.responses.values()) {
     const openMoves = 'status' in response ? response.status.open : [];
     const openMove = openMoves.find((other) => overlap(other, move));
@@ -112,13 +114,13 @@ function validateLeave(groups: readonly string[], survey: ClusterSurvey): string
   const silentLeavingGroup = groups.find((name) => silent.includes(name));
   if (silentLeavingGroup !== undefined) {
     const hint = 'if it is lost for good, add --accept-loss: what only it has is lost, too';
-    return `${unreachableError(silentLeavingGroup)}; ${hint}`;
+    return `${planErrors.groupUnreachable(silentLeavingGroup)}; ${hint}`;
   }
   const { planner = '', groups: activeGroups } = survey.plan;
   if (!groups.includes(planner)) return undefined;
   const successor = Object.keys(activeGroups).find((name) => !groups.includes(name));
   if (successor === undefined || !silent.includes(successor)) return undefined;
-  return `${unreachableError(successor)}, since it would take over the plan`;
+  return `${planErrors.groupUnreachable(successor)}, since it would take over the plan`;
 }
 
 function loseEvent(groups: readonly string[], survey: ClusterSurvey): ShardsEvent | string {
@@ -132,7 +134,8 @@ function loseEvent(groups: readonly string[], survey: ClusterSurvey): ShardsEven
   const planner = [plan.planner ?? '', ...survivors, ...reinstate].find(survives);
   const neededError = (name: string, reason: string) => {
     const command = `raftchart shards remove ${[...groups, name].join(' ')} --accept-loss`;
-    return `${unreachableError(name)}, since ${reason}; if it is lost as well, run "${command}"`;
+    const advice = `if it is lost as well, run "${command}"`;
+    return `${planErrors.groupUnreachable(name)}, since ${reason}; ${advice}`;
   };
   if (planner !== undefined && silent.includes(planner))
     return neededError(planner, 'it has to change the plan');

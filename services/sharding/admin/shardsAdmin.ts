@@ -3,9 +3,11 @@
  * and preview or change the plan. Every command ends within a bounded time, whichever groups are
  * down. `shardsProcedure.ts` is their client.
  */
+
 import { isSameAddress } from '../../../actors/transport/address.js';
 import type { ShardVerdict } from '../shards/controlCommands.js';
 import { isForeignPlan } from '../shards/identity/groupIdentity.js';
+import { planErrors } from '../shards/planErrors.js';
 import type { ShardsEvent } from '../shards/planning/nextConfiguration.js';
 import { addressesOf, isGroupLost, type ShardConfiguration } from '../shards/shardConfiguration.js';
 import {
@@ -16,7 +18,6 @@ import {
   openGroup,
   responseTimeoutMs,
   surveyCluster,
-  unreachableError,
   withTimeout,
 } from './fetchGroupStates.js';
 import { fetchGroupDirectory, type GroupDirectory } from './groupDirectory.js';
@@ -122,9 +123,7 @@ export class ShardsAdmin {
         if (outcome.type !== 'done') {
           const effectNote =
             outcome.type === 'unknown' ? '; the plan may or may not have changed' : '';
-          return done(
-            `cannot reach ${planner}, which holds the plan: ${outcome.reason}${effectNote}`,
-          );
+          return done(planErrors.plannerUnreachable(planner, outcome.reason + effectNote));
         }
         const result = codec.readAnswer(outcome.value) as ShardVerdict | undefined;
         if (result === undefined) return done(codec.readError(outcome.value));
@@ -147,7 +146,8 @@ export class ShardsAdmin {
   ): void {
     const { ownGroup, firstGroup } = this.#options;
     const silent = silentGroups(survey);
-    if (survey.plan.number === 0 && silent.length > 0) return done(unreachableError(ownGroup));
+    if (survey.plan.number === 0 && silent.length > 0)
+      return done(planErrors.groupUnreachable(ownGroup));
     if (survey.plan.number === 0 && ownGroup !== firstGroup) {
       const remedy = 'connect to a process of a group that has';
       return done(`this process belongs to ${ownGroup}, which has not joined yet; ${remedy}`);
@@ -156,7 +156,7 @@ export class ShardsAdmin {
     if (typeof event === 'string') return done(event);
     const planner = planChangeRecipient(event, survey.plan) ?? firstGroup;
     if (silent.includes(planner))
-      return done(`${unreachableError(planner)}, since it holds the plan`);
+      return done(`${planErrors.groupUnreachable(planner)}, since it holds the plan`);
     const onChecked = (errors: readonly (string | undefined)[]) =>
       done(errors.find((error) => error !== undefined) ?? event);
     if (event.type === 'join') {
@@ -200,7 +200,9 @@ export class ShardsAdmin {
         return done(`the cluster has another ${name}, at ${plannedServers.join(', ')}`);
       }
       if ('error' in response)
-        return done(`${groupLabel} does not answer: start its servers first, under that name`);
+        return done(
+          planErrors.groupUnreachable(groupLabel, 'start its servers first, under that name'),
+        );
       if (isForeignPlan(response.status.plan, plan))
         return done(`${groupLabel} belongs to another cluster; a group joins with empty folders`);
       if (response.status.owned.length === 0) return done(undefined);

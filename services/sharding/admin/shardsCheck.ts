@@ -12,6 +12,7 @@ import {
   ownershipProblems,
 } from '../shards/identity/ownershipProblems.js';
 import { recoveryObstacle } from '../shards/identity/peerMonitor.js';
+import { planErrors } from '../shards/planErrors.js';
 import {
   addressesOf,
   lastRecoveryOf,
@@ -19,7 +20,6 @@ import {
   type ShardConfiguration,
 } from '../shards/shardConfiguration.js';
 import type { ShardStatus } from '../shards/shardStatus.js';
-import { upgradeError } from '../shards/shardTable.js';
 import { withTimeout } from './fetchGroupStates.js';
 import { displacementCause } from './hostedGroupIdentities.js';
 import { type DirectAccess, isSameGroup, type PlanCallback, probeGroup } from './relocation.js';
@@ -210,7 +210,7 @@ export function repairGroups(
     const obstacle = recoveryObstacle(plan, statuses);
     if (obstacle !== undefined) return done(obstacle);
     const outdatedOwners = groups.find((name) => statuses.get(name)!.identity === undefined);
-    if (outdatedOwners !== undefined) return done(upgradeError(outdatedOwners));
+    if (outdatedOwners !== undefined) return done(planErrors.needsUpgrade(outdatedOwners));
     requestFromAll<ShardVerdict | undefined>(
       groups,
       (name, onVerdict) => peers.control(name, { order: 'recover', id: randomId() }, onVerdict),

@@ -6,9 +6,9 @@
  * procedure can continue at another process, and can be repeated after its own death. It always
  * ends: it waits only while slots keep arriving.
  */
+
 import type { Cancel, Clock } from '../../../actors/time/clock.js';
-import { uncomparedPlanText } from '../shards/groupShardMetadata.js';
-import { planChangedMessage } from '../shards/planning/nextConfiguration.js';
+import { type PlanErrorCode, planErrorCodeOf } from '../shards/planErrors.js';
 import type { AdminClient, AdminReply } from './adminClient.js';
 import type { PlanRequest } from './planRequests.js';
 import { areSlotsMoving, findObstacle, hasTakenEffect, isStillPlanned } from './shardsProgress.js';
@@ -45,8 +45,14 @@ export const procedureTimeoutsMs = {
   unexplained: 60_000,
 } as const;
 
-/** Matches the transient errors of RAFTCHART PLAN, caused by an election or a change of planner. */
-const transientErrorPattern = /^cannot reach |has the plan: ask there|knows no plan/u;
+/** The transient errors of RAFTCHART PLAN, caused by an election or a change of planner. */
+const transientErrors: ReadonlySet<PlanErrorCode | undefined> = new Set([
+  'plannerUnreachable',
+  'notPlanner',
+  'noPlan',
+  'planChanged',
+  'planNotCompared',
+] as const);
 /** How long a new group may need to detect that all its servers are upgraded, in ms. */
 const upgradeWaitMs = 3_000;
 
@@ -130,29 +136,26 @@ export class ShardsProcedure {
     const command = ['RAFTCHART', 'PLAN', JSON.stringify(this.#request)];
     this.#options.client.request(command, (reply) => {
       if (this.#isFinished) return;
+      const code = reply.type === 'error' ? planErrorCodeOf(reply.text) : undefined;
       // The group has already joined, with its addresses spelled differently.
-      const hasJoined = reply.type === 'error' && reply.text.endsWith('has joined already');
+      const hasJoined = code === 'alreadyJoined';
       if (reply.type === 'json' || hasJoined) {
         this.#planNumber = hasJoined ? report.plan : JSON.parse(reply.text).number;
         if (hasJoined) this.#submissionCount--;
         return this.#poll();
       }
-      const isUnknown = reply.type === 'silent' || reply.text.startsWith('cannot reach ');
+      const isUnknown = reply.type === 'silent' || code === 'plannerUnreachable';
       this.#mayBeAccepted = wasUnknown || isUnknown;
-      this.#onRejection(reply);
+      this.#onRejection(reply, code);
     });
   }
 
-  #onRejection({ type, text }: AdminReply): void {
-    const isTransient =
-      type === 'silent' ||
-      transientErrorPattern.test(text) ||
-      text === planChangedMessage ||
-      text.includes(uncomparedPlanText);
-    const upgradeMs = text.includes('upgrade all') ? upgradeWaitMs : 0;
+  #onRejection({ type, text }: AdminReply, code: PlanErrorCode | undefined): void {
+    const isTransient = type === 'silent' || transientErrors.has(code);
+    const upgradeMs = code === 'needsUpgrade' ? upgradeWaitMs : 0;
     const retryMs = isTransient ? procedureTimeoutsMs.unreachable : upgradeMs;
     if (this.#nowMs - this.#firstSubmissionMs < retryMs) return this.#pollLater();
-    if (!this.#mayBeAccepted && text.includes('does not answer')) return this.#giveUp(text);
+    if (!this.#mayBeAccepted && code === 'groupUnreachable') return this.#giveUp(text);
     // An earlier submission or another operator may have made the same change.
     this.#finalError = text;
     this.#poll();

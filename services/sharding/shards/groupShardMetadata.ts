@@ -1,10 +1,11 @@
 /** A group's replicated sharding metadata: shard table, plan and Redis addresses. */
-import { transition } from 'xstate';
 
+import { transition } from 'xstate';
 import type { ShardHolder } from '../shardable/shardable.js';
 import type { ShardOrder, ShardOrderOf, ShardVerdict } from './controlCommands.js';
 import { isRecovering } from './identity/groupIdentity.js';
 import { uncomparedGroups } from './identity/provisionalPlan.js';
+import { planErrors } from './planErrors.js';
 import { amendPlan, type PlanAmendment } from './planning/amendPlan.js';
 import type { ShardsEvent } from './planning/nextConfiguration.js';
 import { shards } from './planning/shardController.js';
@@ -16,12 +17,7 @@ import {
   unplanned,
 } from './shardConfiguration.js';
 import type { ShardStatus } from './shardStatus.js';
-import {
-  initialShardTable,
-  type PackedShardTable,
-  ShardTable,
-  upgradeError,
-} from './shardTable.js';
+import { initialShardTable, type PackedShardTable, ShardTable } from './shardTable.js';
 
 export interface ShardPlannerOptions {
   readonly group: string;
@@ -50,23 +46,21 @@ export class ShardPlanner {
     const { group } = this.#options;
     const previousPlan = currentPlan.number === 0 ? this.#initialConfiguration(event) : currentPlan;
     const planner = previousPlan?.planner;
-    if (planner === undefined) return rejected('this group is not the planner and knows no plan');
+    if (planner === undefined) return rejected(planErrors.noPlan());
     const successor = successorOf(planner, event, currentPlan);
     if (planner === group && successor !== undefined) {
       return rejected(`group ${group} cannot declare itself lost`);
     }
     const nextPlanner = successor ?? planner;
-    if (nextPlanner !== group)
-      return rejected(`group ${nextPlanner} has the plan: ask there`, nextPlanner);
+    if (nextPlanner !== group) return rejected(planErrors.notPlanner(nextPlanner), nextPlanner);
     const basePlan = successor === undefined ? previousPlan! : withNewPlanner(currentPlan, group);
     return this.#step(basePlan, event);
   }
 
   amend(amendment: PlanAmendment, currentPlan: ShardConfiguration): ShardVerdict {
     const { planner } = currentPlan;
-    if (planner === undefined) return rejected('this group is not the planner and knows no plan');
-    if (planner !== this.#options.group)
-      return rejected(`group ${planner} has the plan: ask there`, planner);
+    if (planner === undefined) return rejected(planErrors.noPlan());
+    if (planner !== this.#options.group) return rejected(planErrors.notPlanner(planner), planner);
     const configuration = amendPlan(currentPlan, amendment);
     if (typeof configuration === 'string') return rejected(configuration);
     return { verdict: 'planned', configuration };
@@ -133,9 +127,6 @@ function successorOf(
 }
 
 const changesDuringRecovery = new Set(['reconcile', 'relocate', 'lose']);
-
-/** Part of the error for a plan change that must wait until other groups have responded. */
-export const uncomparedPlanText = 'was recovered, and has not yet compared its plan with';
 
 export interface PackedGroupShards extends PackedShardTable {
   readonly fronts?: ShardStatus['fronts'];
@@ -208,7 +199,8 @@ export class GroupShards {
           return this.#rejectIfUncompared(verdict) ?? verdict;
         });
       case 'amend':
-        if (this.#status.identity === undefined) return rejected(upgradeError(this.#group));
+        if (this.#status.identity === undefined)
+          return rejected(planErrors.needsUpgrade(this.#group));
         return this.#changePlan(command.amendment.type, (plan) =>
           this.#planner.amend(command.amendment, plan),
         );
@@ -254,7 +246,7 @@ export class GroupShards {
       isMember(verdict.configuration, name),
     );
     if (names.length === 0) return undefined;
-    return rejected(`${this.#group} ${uncomparedPlanText} ${names.join(', ')}`);
+    return rejected(planErrors.planNotCompared(this.#group, names.join(', ')));
   }
 
   #announce({ server, front, isLeader = false }: ShardOrderOf<'announce'>): ShardVerdict {

@@ -36,6 +36,7 @@ import {
 import { shouldAdopt, withAncestor } from './identity/provisionalPlan.js';
 import type { Reconciliation } from './identity/reconcileOwners.js';
 import { IncomingMoves, type PackedArrivals } from './moves/incomingMoves.js';
+import { planErrors } from './planErrors.js';
 import {
   incarnationOf,
   isGroupLost,
@@ -195,7 +196,7 @@ export class ShardTable {
     } else if (command.order === 'recovered') {
       this.#beginRecovery(command.id, at);
     } else if (identity === undefined) {
-      return { verdict: 'rejected', reason: upgradeError(this.#group) };
+      return { verdict: 'rejected', reason: planErrors.needsUpgrade(this.#group) };
     } else if (command.order === 'site') {
       if (command.epoch === this.#plan.epoch) this.#identity = withSite(identity, command);
     } else if (command.order === 'compared') {
@@ -390,10 +391,6 @@ export class ShardTable {
     this.#redirectHints = reassignRange(this.#redirectHints, { first, last, group: to });
     return { verdict: 'ended' };
   }
-}
-
-export function upgradeError(group: string): string {
-  return `${group} has a server that is down or older than 0.3.0; start and upgrade all of them`;
 }
 
 function isExcludedBy(plan: ShardConfiguration, group: string): boolean {

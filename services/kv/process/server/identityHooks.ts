@@ -10,8 +10,8 @@ import {
   PeerMonitor,
   type PeerMonitorOptions,
 } from '../../../sharding/shards/identity/peerMonitor.js';
+import { planErrors } from '../../../sharding/shards/planErrors.js';
 import { needsLevel4 } from '../../../sharding/shards/planning/nextConfiguration.js';
-import { upgradeError } from '../../../sharding/shards/shardTable.js';
 import type { Reply } from '../../protocol/reply.js';
 import { slotCodec } from '../../store/slots.js';
 import type { GroupHooks } from './groupStateMachine.js';
@@ -47,7 +47,7 @@ export class IdentityHooks implements GroupHooks {
     // Try to give the group an id, which works only if all its servers are upgraded. The client's
     // retry then succeeds.
     clock.defer(() => this.identify(randomId()));
-    return slotCodec.answer({ verdict: 'notPlanned', reason: upgradeError(group) });
+    return slotCodec.answer({ verdict: 'notPlanned', reason: planErrors.needsUpgrade(group) });
   }
 
   lead(leaderContext: LeaderContext<Uint8Array>): LeaderCleanup {

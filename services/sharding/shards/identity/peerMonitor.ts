@@ -12,6 +12,7 @@
 import type { Cancel, Clock } from '../../../../actors/time/clock.js';
 import { backoffMs } from '../../../../actors/time/retry.js';
 import { clipRanges, type Shards, subtractRange } from '../../shardable/shardRanges.js';
+import { planErrors } from '../planErrors.js';
 import {
   isMember,
   lastRecoveryOf,
@@ -19,7 +20,6 @@ import {
   type ShardConfiguration,
 } from '../shardConfiguration.js';
 import type { ShardStatus } from '../shardStatus.js';
-import { upgradeError } from '../shardTable.js';
 import { describeLosses } from './describeLosses.js';
 import { isRecovering, memberNames } from './groupIdentity.js';
 import { type GroupPeers, requestFromAll } from './groupPeers.js';
@@ -230,7 +230,7 @@ export function recoveryObstacle(
       return `${name} does not answer, and every group must report what it owns`;
     const movesToRecovered = status.open.some(({ to }) => statuses.get(to)?.recovery !== undefined);
     if (status.identity === undefined && (name === planner || movesToRecovered))
-      return upgradeError(name);
+      return planErrors.needsUpgrade(name);
   }
   return undefined;
 }

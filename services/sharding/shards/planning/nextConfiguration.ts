@@ -11,6 +11,7 @@ import {
   type Shards,
   subtractRange,
 } from '../../shardable/shardRanges.js';
+import { planErrors } from '../planErrors.js';
 import {
   addressesOf,
   incarnationOf,
@@ -108,7 +109,7 @@ const changeByEvent: { readonly [T in ShardsEvent['type']]: ChangeFunction<Event
     const names = Object.keys(event.groups);
     if (names.length === 0) throw new TypeError('join: name a group at least');
     const duplicate = names.find((name) => Object.hasOwn(latest.groups, name));
-    if (duplicate !== undefined) throw new Error(`${duplicate} has joined already`);
+    if (duplicate !== undefined) throw new Error(planErrors.alreadyJoined(duplicate));
     const lostName = names.find((name) => isGroupLost(latest, name));
     if (lostName !== undefined) {
       throw new Error(`${lostName} was given up as lost: join with another name and no data`);
@@ -194,7 +195,7 @@ const changeByEvent: { readonly [T in ShardsEvent['type']]: ChangeFunction<Event
   },
 
   cancel(latest, { number, owners }, shardCount) {
-    if (number !== latest.number) throw new Error(planChangedMessage);
+    if (number !== latest.number) throw new Error(planErrors.planChanged());
     if (pendingRecoveryOf(latest) !== undefined)
       throw new Error('cancel: the groups are still recovering from a lost group');
     const names = [...new Set(owners.map(({ group }) => group))];
@@ -282,8 +283,6 @@ function handOver(
 ): ConfigurationChange {
   return { planner: successor, passedOnBy: planner, takeovers: [...takeovers, number] };
 }
-
-export const planChangedMessage = 'cancel: the plan has changed meanwhile';
 
 function withReinstated({ groups, leaving = {} }: ShardConfiguration, names: readonly string[]) {
   const returningGroups = Object.entries(leaving).filter(([name]) => names.includes(name));
