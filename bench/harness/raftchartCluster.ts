@@ -1,8 +1,8 @@
 /** A raftchart cluster of three `serve` processes on this machine. */
 import { join } from 'node:path';
-import { groupPort } from '../../cli/cluster/client/groupPorts.js';
-import { freeBasePort, freePorts } from '../../cli/freePorts.js';
+import { freePorts } from '../../cli/freePorts.js';
 import type { ManagedProcess } from '../../cli/managedProcess.js';
+import { ClusterLayout } from './clusterLayout.js';
 import { ProcessCluster, type ServerIndex, serverIdOf } from './processCluster.js';
 import { spawnRaftchart } from './processes.js';
 
@@ -16,6 +16,7 @@ export class RaftchartCluster extends ProcessCluster {
   readonly groups: number;
   /** The ports of `--http`, by server index. Empty unless {@link enableHttp} was called. */
   httpPorts: readonly number[] = [];
+  readonly #layout: ClusterLayout;
   readonly #folder: string;
   readonly #nodeArgs: readonly string[];
 
@@ -25,24 +26,22 @@ export class RaftchartCluster extends ProcessCluster {
     nodeArgs: readonly string[] = [],
     groups = 1,
   ): Promise<RaftchartCluster> {
-    const redisPorts = await freePorts(serverCount);
-    const groupOffsets = Array.from({ length: groups }, (_, i) => groupPort(0, i + 1));
-    const raftPorts = await Promise.all(redisPorts.map(() => freeBasePort(groupOffsets)));
-    return new RaftchartCluster(folder, redisPorts, raftPorts, nodeArgs, groups);
+    const layout = await ClusterLayout.reserve(serverCount, groups);
+    return new RaftchartCluster(folder, layout, nodeArgs, groups);
   }
 
   private constructor(
     folder: string,
-    redisPorts: readonly number[],
-    raftPorts: readonly number[],
+    layout: ClusterLayout,
     nodeArgs: readonly string[],
     groups: number,
   ) {
-    super(redisPorts);
+    super(layout.redisPorts);
+    this.#layout = layout;
     this.#folder = folder;
     this.#nodeArgs = nodeArgs;
     this.groups = groups;
-    this.addresses = raftPorts.map((port) => `127.0.0.1:${port}`);
+    this.addresses = layout.raftAddresses;
   }
 
   /** Gives `--http` to the servers that start from now on. */
@@ -52,14 +51,11 @@ export class RaftchartCluster extends ProcessCluster {
 
   protected override spawn(server: ServerIndex, bootstrap: boolean): ManagedProcess {
     const id = serverIdOf(server);
-    const servers = this.addresses.map((address, i) => `${serverIdOf(i)}=${address}`);
     const args = [
       'serve',
-      `--id=${id}`,
-      `--servers=${servers.join(',')}`,
+      ...this.#layout.serverArgs(server, this.#folder),
+      `--servers=${this.#layout.members.join()}`,
       `--cluster=${this.name}`,
-      `--redis=127.0.0.1:${this.clientPorts[server]}`,
-      `--data=${join(this.#folder, id)}`,
       ...(this.httpPorts.length > 0 ? [`--http=127.0.0.1:${this.httpPorts[server]}`] : []),
       ...(bootstrap ? ['--bootstrap', `--groups=${this.groups}`] : []),
     ];

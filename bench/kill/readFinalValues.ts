@@ -2,7 +2,8 @@
  * Reads the final values through every server. Followers forward reads, so a server's own state is
  * visible only while it leads; leaders are therefore killed until each server has led.
  */
-import { Redis } from 'ioredis';
+
+import { ioredisClient } from '../harness/ioredisClient.js';
 import { type ProcessCluster, type ServerIndex, serverIndexOf } from '../harness/processCluster.js';
 import type { ValuesReading } from './verify.js';
 
@@ -33,8 +34,7 @@ export async function takeReadings(
 
 /** Reads `keys` in order, `batchSize` at a time. A missing key counts as an empty string. */
 export async function readValues(port: number, keys: readonly string[], batchSize = 1) {
-  const client = new Redis({ port, host: '127.0.0.1', retryStrategy: null });
-  client.on('error', () => {});
+  const client = ioredisClient(port, { retryStrategy: null });
   try {
     const values = new Map<string, string>();
     for (let from = 0; from < keys.length; from += batchSize) {

@@ -1,10 +1,9 @@
 /** Clusters of real processes, for the tests of backup, restore, import and export. */
-import { Redis } from 'ioredis';
+import type { Redis } from 'ioredis';
 import { expect, onTestFinished } from 'vitest';
+import { ClusterLayout, identityArgs } from '../../bench/harness/clusterLayout.js';
+import { ioredisClient } from '../../bench/harness/ioredisClient.js';
 import { eventually } from '../../properties/testSupport/eventually.js';
-import { groupPortOffset } from '../cluster/client/groupPorts.js';
-import { freeBasePort } from '../freePorts.js';
-import { raftPortOffset } from '../optionValues.js';
 import { type CommandRun, TempWorkspace } from './commandRun.fixture.js';
 
 /** Returns a workspace that is removed when the test ends. */
@@ -22,8 +21,7 @@ export async function outputOf(run: CommandRun, exitCode = 0): Promise<string> {
 
 /** Returns a client that never sends a command twice. */
 export function redisClient(port: number, password?: string): Redis {
-  const options = { autoResendUnfulfilledCommands: false, maxRetriesPerRequest: 0, password };
-  const client = new Redis(port, options).on('error', () => {});
+  const client = ioredisClient(port, { password });
   onTestFinished(() => client.disconnect());
   return client;
 }
@@ -33,51 +31,48 @@ export class Processes {
   readonly runs: CommandRun[] = [];
   readonly #workspace: TempWorkspace;
   readonly #folder: string;
-  readonly #numbers: readonly number[];
+  readonly #layout: ClusterLayout;
   /** The Redis port of the first server. The others have the next ports. */
   readonly port: number;
 
-  private constructor(workspace: TempWorkspace, numbers: readonly number[], port: number) {
+  private constructor(workspace: TempWorkspace, layout: ClusterLayout) {
     this.#workspace = workspace;
-    this.#folder = `data-${port}`;
-    this.#numbers = numbers;
-    this.port = port;
+    this.#layout = layout;
+    this.port = layout.redisPorts[0]!;
+    this.#folder = `data-${this.port}`;
   }
 
   static async reserve(workspace: TempWorkspace, count: number): Promise<Processes> {
-    const numbers = Array.from({ length: count }, (_, number) => number);
-    const offsets = [0, ...[0, 1, 2].map((group) => raftPortOffset + group * groupPortOffset)];
-    const port = await freeBasePort(numbers.flatMap((n) => offsets.map((offset) => n + offset)));
-    return new Processes(workspace, numbers, port);
+    return new Processes(workspace, await ClusterLayout.reserve(count, 3));
   }
 
   get connect(): string {
-    return `--connect=${this.#numbers.map((number) => `127.0.0.1:${this.port + number}`).join()}`;
+    return `--connect=${this.#layout.connect}`;
   }
 
   /** Returns a server's entry for `--servers`. */
   member(number: number): string {
-    return `s${number + 1}=127.0.0.1:${this.port + raftPortOffset + number}`;
+    return this.#layout.members[number]!;
   }
 
   get servers(): string {
-    return `--servers=${this.#numbers.map((number) => this.member(number)).join()}`;
+    return `--servers=${this.#layout.members.join()}`;
   }
 
   /** Returns `--id` and `--data` of a server. */
   identity(number: number): readonly string[] {
-    return [`--id=s${number + 1}`, `--data=${this.#folder}/s${number + 1}`];
+    return identityArgs(number, this.#folder);
   }
 
   serve(number: number, ...args: readonly string[]): CommandRun {
-    const options = [`--redis=127.0.0.1:${this.port + number}`, '--election-timeout-ms=700'];
-    this.runs[number] = this.#workspace.run('serve', ...this.identity(number), ...options, ...args);
+    const options = [...this.#layout.serverArgs(number, this.#folder), '--election-timeout-ms=700'];
+    this.runs[number] = this.#workspace.run('serve', ...options, ...args);
     return this.runs[number];
   }
 
   /** Bootstraps and starts all servers, and waits until every group has slots. */
   async bootstrap(groupCount: number, ...args: readonly string[]): Promise<Redis> {
-    for (const number of this.#numbers)
+    for (const number of this.#layout.servers.keys())
       this.serve(number, '--bootstrap', this.servers, `--groups=${groupCount}`, ...args);
     const client = redisClient(this.port);
     await eventually(async () => {
@@ -92,7 +87,7 @@ export class Processes {
 
   /** Restores and starts all servers. */
   async restore(file: string, ...args: readonly string[]): Promise<Redis> {
-    for (const number of this.#numbers) {
+    for (const number of this.#layout.servers.keys()) {
       const identity = this.identity(number);
       await outputOf(this.#workspace.run('restore', file, ...identity, this.servers, ...args));
       this.serve(number, ...args);

@@ -1,9 +1,10 @@
 /** Runs the command lines and environments of the files in `deploy` as plain processes. */
 import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import process from 'node:process';
-import { Redis } from 'ioredis';
+import type { Redis } from 'ioredis';
 import { afterEach, describe, expect, it } from 'vitest';
 import { createAuthority } from '../../actors/testSupport/nodeTlsCertificates.fixture.js';
+import { ioredisClient } from '../../bench/harness/ioredisClient.js';
 import { eventually, shortSleep } from '../../properties/testSupport/eventually.js';
 import { triesAll } from '../../properties/testSupport/sampling.js';
 import {
@@ -28,8 +29,7 @@ afterEach(async () => {
 
 function connect({ ip, spec }: Host): Redis {
   const port = Number(spec.env['RAFTCHART_REDIS']!.split(':')[1]);
-  const options = { password, retryStrategy: null, maxRetriesPerRequest: 0 };
-  return new Redis(port, ip, options).on('error', () => {});
+  return ioredisClient(port, { host: ip, password, retryStrategy: null });
 }
 
 /** Writes new keys through every server, and remembers those that were acknowledged. */

@@ -1,5 +1,5 @@
 /** The kill test's clients, which append to keys through ioredis, the native `Clerk` or etcd. */
-import { Redis, type RedisOptions, ReplyError } from 'ioredis';
+import { type Redis, ReplyError } from 'ioredis';
 import { AsyncClient } from '../../../actors/client/asyncClient.js';
 import { RaftError } from '../../../actors/raftError.js';
 import { systemClock } from '../../../actors/time/clock.js';
@@ -7,6 +7,7 @@ import { type TcpClientPort, tcpClientPort } from '../../../actors/transport/tcp
 import { sleep } from '../../../cli/polling.js';
 import { Clerk, KvError } from '../../../services/kv/clerk.js';
 import { bytesCodec } from '../../../services/kv/store/kvStore.js';
+import { ioredisClient, singleConnection } from '../../harness/ioredisClient.js';
 import { EtcdClient } from '../cases/etcdClient.js';
 
 /**
@@ -148,16 +149,6 @@ function isNotDone(error: unknown): boolean {
   return error instanceof KvError || (error instanceof RaftError && error.outcome === 'notDone');
 }
 
-const noRetryOptions: RedisOptions = {
-  host: '127.0.0.1',
-  lazyConnect: true,
-  retryStrategy: null,
-  maxRetriesPerRequest: 0,
-  autoResendUnfulfilledCommands: false,
-  enableOfflineQueue: false,
-  connectTimeout: connectTimeoutMs,
-};
-
 export class RedisAppender extends FailoverAppender {
   constructor(options: FailoverOptions) {
     super(connectAppender, options);
@@ -166,9 +157,8 @@ export class RedisAppender extends FailoverAppender {
 
 /** Connects a Redis client that never resends commands. Returns undefined if that fails. */
 export async function connectRedis(port: number, timeoutMs: number): Promise<Redis | undefined> {
-  const client = new Redis({ ...noRetryOptions, port, commandTimeout: timeoutMs });
-  // Error events can be ignored, because every error also fails the pending command.
-  client.on('error', () => {});
+  const timeouts = { connectTimeout: connectTimeoutMs, commandTimeout: timeoutMs };
+  const client = ioredisClient(port, { ...singleConnection, ...timeouts });
   const isReady = client.connect().then(
     () => true,
     () => false,

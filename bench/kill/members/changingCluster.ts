@@ -4,6 +4,7 @@ import { freePorts } from '../../../cli/freePorts.js';
 import type { ManagedProcess } from '../../../cli/managedProcess.js';
 import { waitFor } from '../../../cli/polling.js';
 import { pushAll } from '../../../machines/arrays.js';
+import { ClusterLayout, serverArgs } from '../../harness/clusterLayout.js';
 import { fetchStatus } from '../../harness/clusterPolling.js';
 import { ProcessCluster, type ServerIndex, serverIdOf } from '../../harness/processCluster.js';
 import { spawnRaftchart } from '../../harness/processes.js';
@@ -30,20 +31,18 @@ export class ChangingCluster extends ProcessCluster {
 
   /** Reserves ports but starts nothing. Data and logs go under `folder`. */
   static async create(folder: string): Promise<ChangingCluster> {
-    const ports = await freePorts(initialMemberCount * 2);
-    const raftPorts = ports.splice(0, initialMemberCount);
-    return new ChangingCluster(folder, ports, raftPorts);
+    return new ChangingCluster(folder, await ClusterLayout.reserve(initialMemberCount));
   }
 
-  private constructor(folder: string, clientPorts: number[], raftPorts: number[]) {
+  private constructor(folder: string, layout: ClusterLayout) {
+    const clientPorts = [...layout.redisPorts];
     super(clientPorts);
     this.#folder = folder;
     this.#clientPorts = clientPorts;
-    this.#raftPorts = raftPorts;
+    this.#raftPorts = layout.servers.map(({ raftPort }) => raftPort);
     this.#members = [...clientPorts.keys()];
-    this.addresses = this.#members.map((server) => this.addressOf(server));
-    const servers = this.addresses.map((address, server) => `${serverIdOf(server)}=${address}`);
-    this.#serverArgs = this.#members.map(() => [`--servers=${servers.join(',')}`]);
+    this.addresses = layout.raftAddresses;
+    this.#serverArgs = this.#members.map(() => [`--servers=${layout.members.join()}`]);
   }
 
   override get members(): readonly ServerIndex[] {
@@ -112,10 +111,8 @@ export class ChangingCluster extends ProcessCluster {
     const id = serverIdOf(server);
     const args = [
       'serve',
-      `--id=${id}`,
+      ...serverArgs(server, this.#folder, this.#clientPorts[server]!),
       `--cluster=${this.name}`,
-      `--redis=127.0.0.1:${this.#clientPorts[server]}`,
-      `--data=${join(this.#folder, id)}`,
       ...this.#serverArgs[server]!,
       ...(bootstrap ? ['--bootstrap'] : []),
     ];

@@ -2,12 +2,14 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { Redis } from 'ioredis';
+import type { Redis } from 'ioredis';
+import { ClusterLayout } from '../../../bench/harness/clusterLayout.js';
 import {
-  ClusterPoller,
+  type ClusterPoller,
   fetchStatus,
   type ServerStatus,
 } from '../../../bench/harness/clusterPolling.js';
+import { ioredisClient, singleConnection } from '../../../bench/harness/ioredisClient.js';
 import { freePorts } from '../../../cli/freePorts.js';
 import { hangTimeoutMs } from '../../../properties/testSupport/eventually.js';
 import { FaultyServer, type WrapperCommand } from './faultyServer.fixture.js';
@@ -19,36 +21,24 @@ export type TestServerId = (typeof ids)[number];
 
 type LeaderStatus = ServerStatus & { readonly id: TestServerId };
 
+const noHandshake = { enableReadyCheck: false, disableClientInfo: true };
+
 /** Returns a client that never resends a command and does not queue while disconnected. */
 export function redisClient(port: number): Redis {
-  const client = new Redis({
-    host: '127.0.0.1',
-    port,
-    lazyConnect: true,
-    enableReadyCheck: false,
-    enableOfflineQueue: false,
-    autoResendUnfulfilledCommands: false,
-    maxRetriesPerRequest: 0,
-    retryStrategy: () => null,
-    disableClientInfo: true,
-  });
-  client.on('error', () => {});
-  return client;
+  return ioredisClient(port, { ...singleConnection, ...noHandshake });
 }
 
 /** Returns a client that reconnects and resends, for idempotent commands. */
 export function retryingClient(port: number): Redis {
-  const options = { enableReadyCheck: false, disableClientInfo: true, lazyConnect: true };
-  const client = new Redis({ host: '127.0.0.1', port, ...options });
-  client.on('error', () => {});
-  return client;
+  const resends = { autoResendUnfulfilledCommands: true, maxRetriesPerRequest: 20 };
+  return ioredisClient(port, { ...resends, ...noHandshake, lazyConnect: true });
 }
 
 /** The cluster of one test file, which must call `end`. */
 export class FaultyCluster {
   readonly ids = ids;
   readonly #root = mkdtempSync(join(tmpdir(), 'raftchart-faulty-'));
-  readonly #ports: readonly number[];
+  readonly #layout: ClusterLayout;
   readonly #servers = new Map<TestServerId, FaultyServer>();
   readonly #allProcesses: FaultyServer[] = [];
 
@@ -60,7 +50,7 @@ export class FaultyCluster {
     start = (cluster: FaultyCluster, id: TestServerId): unknown =>
       cluster.start(id, ['--bootstrap']),
   ): Promise<FaultyCluster> {
-    const cluster = new FaultyCluster(await freePorts(ids.length * 2));
+    const cluster = new FaultyCluster(await ClusterLayout.reserve(ids.length));
     try {
       for (const id of ids) start(cluster, id);
       await cluster.caughtUp();
@@ -71,8 +61,8 @@ export class FaultyCluster {
     }
   }
 
-  private constructor(ports: readonly number[]) {
-    this.#ports = ports;
+  private constructor(layout: ClusterLayout) {
+    this.#layout = layout;
   }
 
   /** Returns a server's default data folder. */
@@ -81,19 +71,15 @@ export class FaultyCluster {
   }
 
   redisPort(id: TestServerId): number {
-    return this.#ports[ids.indexOf(id)]!;
+    return this.#layout.redisPorts[ids.indexOf(id)]!;
   }
 
   /** Returns the arguments of `serve`. Options in `extraArgs` override the defaults. */
   serveArgs(id: TestServerId, extraArgs: readonly string[] = []): string[] {
-    const raftPorts = this.#ports.slice(ids.length);
-    const servers = ids.map((other, i) => `${other}=127.0.0.1:${raftPorts[i]}`);
     return [
-      `--id=${id}`,
-      `--servers=${servers.join(',')}`,
+      ...this.#layout.serverArgs(ids.indexOf(id), this.#root),
+      `--servers=${this.#layout.members.join()}`,
       '--cluster=faulty',
-      `--data=${this.folder(id)}`,
-      `--redis=127.0.0.1:${this.redisPort(id)}`,
       `--election-timeout-ms=${electionTimeoutMs}`,
       ...extraArgs,
     ];
@@ -192,9 +178,7 @@ export class FaultyCluster {
   }
 
   /** Polls only `polledIds`, since a request to a suspended server would block. */
-  #poller(polledIds: readonly TestServerId[]): ClusterPoller {
-    const statusOf = (id: TestServerId) =>
-      polledIds.includes(id) ? fetchStatus(this.redisPort(id)) : Promise.resolve(undefined);
-    return new ClusterPoller(() => Promise.all(ids.map(statusOf)), hangTimeoutMs);
+  #poller(polledIds: readonly string[]): ClusterPoller {
+    return this.#layout.poller(hangTimeoutMs, (id) => polledIds.includes(id));
   }
 }
