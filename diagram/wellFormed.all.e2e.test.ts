@@ -1,20 +1,18 @@
 /** Checks with a browser's parsers that any text in a chart or a run yields well-formed markup. */
-import { existsSync } from 'node:fs';
-import process from 'node:process';
 import * as fc from 'fast-check';
-import { type Browser, chromium, type Page } from 'playwright-core';
+import { type Browser, type Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { createMachine } from 'xstate';
+import { needs } from '../properties/testSupport/programs.js';
 import type { Film } from '../sim/analysis/runRecording.js';
 import { toHtml } from '../ui/runPage/toHtml.js';
 import { toSvg as runToSvg } from '../ui/runPage/toSvg.js';
+import { chromiumProgram, launchChromium } from '../ui/testSupport/browser.fixture.js';
 import { brokenFilm } from '../ui/testSupport/pageFilms.fixture.js';
 import { chartOf } from './chart.js';
 import { drawBesideSource } from './drawing/chartWithSource.js';
 import { toOverviewSvg, toSvg } from './drawing/toSvg.js';
 import { toScxml } from './formats/toScxml.js';
-
-const executablePath = process.env['CHROMIUM'] ?? '/usr/bin/chromium';
 
 const markup = [']]>', '--', '<!--', '-->', '<', '&', '&#0;', '"', "'", '</script>', '</title>'];
 const characters = ['\0', '\x08', '\x1b', '\x85', '\n', '\ud800', '\udc00', '\ufffe', '\uffff'];
@@ -24,11 +22,11 @@ const anyText = fc.string({
 });
 const options = { seed: 1, numRuns: 30 };
 
-describe.skipIf(!existsSync(executablePath))('any text', () => {
+describe('any text', needs(chromiumProgram), () => {
   let browser: Browser;
   let page: Page;
   beforeAll(async () => {
-    browser = await chromium.launch({ executablePath, args: ['--no-sandbox'] });
+    browser = await launchChromium();
     page = await browser.newPage();
   });
   afterAll(() => browser?.close());

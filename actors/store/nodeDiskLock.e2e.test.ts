@@ -11,6 +11,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
+import { needs, probe } from '../../properties/testSupport/programs.js';
 import { type Done, type Release, StoreLocked } from './disk.js';
 import { nodeDisk } from './nodeDisk.js';
 import { lockByFile, lockFileName, lockFolder } from './nodeDiskLock.js';
@@ -64,7 +65,7 @@ for (const [name, lock] of [
   });
 
 const isLinux = process.platform === 'linux';
-const mayUnshare = isLinux && spawnSync('unshare', ['-n', 'true']).status === 0;
+const unshare = probe('unshare with network namespaces', ['unshare', '-n', 'true']);
 
 const diskModule = new URL('../../.build/actors/store/nodeDisk.js', import.meta.url).href;
 
@@ -110,8 +111,9 @@ describe('the lock across network namespaces', () => {
     return { firstLine, kill };
   }
 
-  it.runIf(mayUnshare)(
+  it(
     'excludes the other namespace until its holder is killed, even under a long path',
+    needs(unshare),
     async () => {
       const deep = join(newFolder(), 'x'.repeat(100), 'y'.repeat(100));
       mkdirSync(deep, { recursive: true });
@@ -129,7 +131,7 @@ describe('the lock across network namespaces', () => {
     },
   );
 
-  it.runIf(mayUnshare)('goes to exactly one of several processes that find it stale', async () => {
+  it('goes to exactly one of several processes that find it stale', needs(unshare), async () => {
     const folder = newFolder();
     const stale = lockInChild(folder);
     await stale.firstLine;

@@ -11,11 +11,12 @@ import { deflateRawSync } from 'node:zlib';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, inject, it, onTestFinished } from 'vitest';
 import { eventually } from '../../properties/testSupport/eventually.js';
+import { needs } from '../../properties/testSupport/programs.js';
 import { initialScenario } from '../../ui/playground/edits.js';
 import { lessons } from '../../ui/playground/lessons.js';
 import {
   axeFindings,
-  hasChromium,
+  chromiumProgram,
   launchChromium,
   openPage,
   SharedPage,
@@ -84,7 +85,7 @@ describe('raftchart playground', () => {
   });
 });
 
-describe.skipIf(isSampling || !hasChromium)('the playground’s page', () => {
+describe('the playground’s page', isSampling ? { skip: true } : needs(chromiumProgram), () => {
   const file = path.join(folder, 'playground.html');
   let browser: Browser;
   let tab: SharedPage;

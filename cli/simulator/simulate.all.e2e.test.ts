@@ -26,7 +26,7 @@ const run = (folder: string, ...args: string[]) => resultOf(new CommandRun(folde
 /** Runs a command in a process whose shard router sends every write twice. */
 function runWithBug(folder: string, ...args: string[]) {
   const sequencer = new URL(
-    '../services/shards/routing/shardSequencer.js',
+    '../services/sharding/shards/routing/shardSequencer.js',
     pathToFileURL(mainPath),
   );
   const bug = `import { ShardSequencer } from ${JSON.stringify(sequencer)};

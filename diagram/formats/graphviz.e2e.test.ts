@@ -2,18 +2,16 @@ import { spawnSync } from 'node:child_process';
 import { describe, expect, it } from 'vitest';
 import { createMachine } from 'xstate';
 import { server } from '../../machines/server.js';
+import { needs } from '../../properties/testSupport/programs.js';
 import { chartOf } from '../chart.js';
 import { everything, hostile } from '../testSupport/everything.fixture.js';
 import { withActive } from '../withActive.js';
 import { withCoverage } from '../withCoverage.js';
 import { toDot } from './toDot.js';
 
-const isInstalled = spawnSync('dot', ['-V']).status === 0;
-if (!isInstalled) console.warn('Graphviz is not installed (dot): its tests are skipped');
-
 const marked = withActive(withCoverage(chartOf(server), {}), ['leader.serving']);
 
-describe.skipIf(!isInstalled)('the DOT text of a chart', () => {
+describe('the DOT text of a chart', needs('dot'), () => {
   it.each([chartOf(everything), chartOf(hostile), chartOf(server), marked])(
     'is rendered by Graphviz without warnings ($id)',
     (chart) => {

@@ -2,16 +2,14 @@ import { spawnSync } from 'node:child_process';
 import { describe, expect, it } from 'vitest';
 import { clientMachine } from '../../machines/client/client.js';
 import { server } from '../../machines/server.js';
+import { needs } from '../../properties/testSupport/programs.js';
 import { chartOf } from '../chart.js';
 import { everything, hostile } from '../testSupport/everything.fixture.js';
 import { withActive } from '../withActive.js';
 import { withCoverage } from '../withCoverage.js';
 import { toPlantUml } from './toPlantUml.js';
 
-const isInstalled = spawnSync('plantuml', ['-version']).status === 0;
-if (!isInstalled) console.warn('PlantUML is not installed (plantuml): its test is skipped');
-
-describe.skipIf(!isInstalled)('the PlantUML text of a chart', () => {
+describe('the PlantUML text of a chart', needs('plantuml'), () => {
   it('is accepted by PlantUML', () => {
     const marked = withActive(withCoverage(chartOf(server), {}), ['leader.serving']);
     const charts = [

@@ -1,14 +1,11 @@
 /** Explores the page of a large chart in Chromium, and compares its steps with XState's. */
-import { existsSync } from 'node:fs';
-import process from 'node:process';
-import { chromium } from 'playwright-core';
-import { expect, inject, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished } from 'vitest';
 import { createActor, SimulatedClock } from 'xstate';
+import { needs } from '../../properties/testSupport/programs.js';
+import { chromiumProgram, launchChromium } from '../../ui/testSupport/browser.fixture.js';
 import { chartOf } from '../chart.js';
 import { wristwatch } from '../testSupport/largeCharts.fixture.js';
 import { toHtml } from './toHtml.js';
-
-const executablePath = process.env['CHROMIUM'] ?? '/usr/bin/chromium';
 
 /** Returns each active leaf as `parent.leaf`. */
 function leavesOf(value: unknown, parent = ''): string[] {
@@ -16,44 +13,39 @@ function leavesOf(value: unknown, parent = ''): string[] {
   return Object.entries(value as object).flatMap(([name, child]) => leavesOf(child, name));
 }
 
-it.runIf(existsSync(executablePath) && inject('triesAll'))(
-  'the page of a chart works offline',
-  async () => {
-    const browser = await chromium.launch({ executablePath });
-    onTestFinished(() => browser.close());
-    const page = await browser.newPage();
-    const problems: string[] = [];
-    page.on('pageerror', (error) => problems.push(error.message));
-    page.on('request', (request) => problems.push(request.url()));
-    await page.setContent(await toHtml(chartOf(wristwatch)));
-    const button = (name: string) => page.getByRole('button', { name, exact: true });
+it('the page of a chart works offline', needs(chromiumProgram), async () => {
+  const browser = await launchChromium();
+  onTestFinished(() => browser.close());
+  const page = await browser.newPage();
+  const problems: string[] = [];
+  page.on('pageerror', (error) => problems.push(error.message));
+  page.on('request', (request) => problems.push(request.url()));
+  await page.setContent(await toHtml(chartOf(wristwatch)));
+  const button = (name: string) => page.getByRole('button', { name, exact: true });
 
-    const guards = { bothDue: () => false, isRunning: () => false };
-    const actor = createActor(wristwatch.provide({ guards }), {
-      clock: new SimulatedClock(),
-    }).start();
-    // These events pass through parallel regions, and shallow and deep history.
-    for (const type of 'batteryInserted d d a d a a a b b alarmDue anyButton a a a a a'.split(
-      ' ',
-    )) {
-      await button(type).click();
-      actor.send({ type });
-      const shown = (await page.textContent('#active'))!.split(', ');
-      expect(shown.toSorted(), type).toEqual(leavesOf(actor.getSnapshot().value).toSorted());
-    }
+  const guards = { bothDue: () => false, isRunning: () => false };
+  const actor = createActor(wristwatch.provide({ guards }), {
+    clock: new SimulatedClock(),
+  }).start();
+  // These events pass through parallel regions, and shallow and deep history.
+  for (const type of 'batteryInserted d d a d a a a b b alarmDue anyButton a a a a a'.split(' ')) {
+    await button(type).click();
+    actor.send({ type });
+    const shown = (await page.textContent('#active'))!.split(', ');
+    expect(shown.toSorted(), type).toEqual(leavesOf(actor.getSnapshot().value).toSorted());
+  }
 
-    const lap = page.locator('text:has(> .name)', { hasText: 'lap' });
-    await button('stopwatch').click();
-    expect(await lap.isVisible()).toBe(false);
-    await page.fill('#search', 'lap');
-    expect([await lap.isVisible(), await page.textContent('#found')]).toEqual([true, '1 of 1']);
+  const lap = page.locator('text:has(> .name)', { hasText: 'lap' });
+  await button('stopwatch').click();
+  expect(await lap.isVisible()).toBe(false);
+  await page.fill('#search', 'lap');
+  expect([await lap.isVisible(), await page.textContent('#found')]).toEqual([true, '1 of 1']);
 
-    const viewBox = async () => (await page.getAttribute('svg', 'viewBox'))!.split(' ').map(Number);
-    const before = await viewBox();
-    await page.locator('#view').press('ArrowRight');
-    expect((await viewBox())[0]).toBeGreaterThan(before[0]!);
-    await button('Zoom in').click();
-    expect((await viewBox())[2]).toBeLessThan(before[2]!);
-    expect(problems).toEqual([]);
-  },
-);
+  const viewBox = async () => (await page.getAttribute('svg', 'viewBox'))!.split(' ').map(Number);
+  const before = await viewBox();
+  await page.locator('#view').press('ArrowRight');
+  expect((await viewBox())[0]).toBeGreaterThan(before[0]!);
+  await button('Zoom in').click();
+  expect((await viewBox())[2]).toBeLessThan(before[2]!);
+  expect(problems).toEqual([]);
+});

@@ -1,9 +1,10 @@
 /** Replicated actors with `@xstate/react`, under StrictMode, in a real browser. */
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { needs } from '../../properties/testSupport/programs.js';
 import {
+  browserProgram,
   buildPage,
-  isWithoutBrowser,
   type OpenPage,
   openPage,
 } from './testSupport/reactPage.fixture.js';
@@ -15,7 +16,7 @@ interface Scenarios {
   runScenario(name: string, location: string): Promise<{ mountedFollowers: number } | undefined>;
 }
 
-describe.skipIf(isWithoutBrowser)('in React', () => {
+describe('in React', needs(browserProgram), () => {
   let opened: OpenPage;
   beforeAll(async () => {
     opened = await openPage(await buildPage(script));

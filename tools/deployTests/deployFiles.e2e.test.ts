@@ -2,9 +2,9 @@
 import { spawnSync } from 'node:child_process';
 import { createRequire } from 'node:module';
 import process from 'node:process';
-import { describe, expect, it, type TestContext } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
-import { triesAll } from '../../properties/testSupport/sampling.js';
+import { needs } from '../../properties/testSupport/programs.js';
 import { metricFamilies } from '../../services/operations/monitoring/metrics.js';
 import {
   deployPath,
@@ -15,10 +15,9 @@ import {
 } from './deployFiles.fixture.js';
 
 /** Returns the output of a program that must succeed. */
-function runTool(test: TestContext, [program, ...args]: readonly string[], input = ''): string {
+function runTool([program, ...args]: readonly string[], input = ''): string {
   const env = { ...process.env, RAFTCHART_PASSWORD: 'secret' };
   const result = spawnSync(program!, args, { cwd: deployPath(''), env, input, encoding: 'utf8' });
-  if (result.error !== undefined) test.skip(`${program} is not installed`);
   expect(result.status, result.stdout + result.stderr).toBe(0);
   return result.stdout + result.stderr;
 }
@@ -60,19 +59,18 @@ describe('the alert rules and the dashboard', () => {
     }
   });
 
-  it.runIf(triesAll)('pass promtool test rules', (test) => {
-    expect(runTool(test, ['promtool', 'test', 'rules', 'alerts.test.yaml'])).toContain('SUCCESS');
+  it('pass promtool test rules', needs('promtool'), () => {
+    expect(runTool(['promtool', 'test', 'rules', 'alerts.test.yaml'])).toContain('SUCCESS');
   });
 
-  it.runIf(triesAll)('have valid queries in all panels', (test) => {
+  it('have valid queries in all panels', needs('promtool'), () => {
     const records = queries.map((query) => ({
       record: `panel_${queries.indexOf(query)}`,
       expr: query.replaceAll('$__rate_interval', '1m'),
     }));
     const file = JSON.stringify({ groups: [{ name: 'dashboard', rules: records }] });
     // The pipe replaces the socket that Node gives a child as its input, which has no path.
-    runTool(test, ['promtool', '--version']);
-    const output = runTool(test, ['sh', '-c', 'cat | promtool check rules /dev/stdin'], file);
+    const output = runTool(['sh', '-c', 'cat | promtool check rules /dev/stdin'], file);
     expect(output).toContain(`${queries.length} rules found`);
   });
 });
@@ -85,20 +83,21 @@ it('the manual lists exactly the metrics that exist', () => {
 });
 
 describe('the files', () => {
-  it.runIf(triesAll)('pass systemd-analyze verify', (test) => {
-    const output = runTool(test, ['systemd-analyze', 'verify', deployPath('raftchart.service')]);
+  it('pass systemd-analyze verify', needs('systemd-analyze'), () => {
+    const output = runTool(['systemd-analyze', 'verify', deployPath('raftchart.service')]);
     expect(output).not.toContain('raftchart.service');
   });
 
-  it.runIf(triesAll)('pass docker compose config', (test) => {
-    const output = runTool(test, ['docker-compose', '--file', 'compose.yaml', 'config']);
+  it('pass docker compose config', needs('docker-compose'), () => {
+    const output = runTool(['docker-compose', '--file', 'compose.yaml', 'config']);
     expect(Object.keys(parse(output).services)).toEqual(['s1', 's2', 's3']);
   });
 
-  it.runIf(triesAll)('match the schemas of Kubernetes', (test) => {
-    // The package is large, so it is not a development dependency.
-    const folder = process.env['KUBERNETES_MODELS'];
-    if (folder === undefined) test.skip('KUBERNETES_MODELS names no folder with that package');
+  // The package is large, so it is not a development dependency.
+  const folder = process.env['KUBERNETES_MODELS'];
+  const schemas = { name: 'kubernetes-models in KUBERNETES_MODELS', isInstalled: !!folder };
+
+  it('match the schemas of Kubernetes', needs(schemas), () => {
     const require = createRequire(`${folder}/`);
     for (const object of kubernetesObjects()) {
       const models = require(`kubernetes-models/${object.apiVersion}/${object.kind}`);

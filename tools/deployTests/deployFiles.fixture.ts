@@ -19,7 +19,7 @@ export interface HostSpec {
 }
 
 export const deployPath = (name: string): string =>
-  fileURLToPath(new URL(`../${name}`, import.meta.url));
+  fileURLToPath(new URL(`../../deploy/${name}`, import.meta.url));
 
 export const deployText = (name: string): string => readFileSync(deployPath(name), 'utf8');
 

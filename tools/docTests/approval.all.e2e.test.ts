@@ -7,20 +7,20 @@ import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { freeBasePort } from '../../cli/freePorts.js';
 import { eventually, hangTimeoutMs } from '../../properties/testSupport/eventually.js';
-import { triesAll } from '../../properties/testSupport/sampling.js';
+import { needs } from '../../properties/testSupport/programs.js';
 import {
-  isWithoutBrowser,
+  browserProgram,
   launchBrowser,
 } from '../../services/replicated/testSupport/reactPage.fixture.js';
 
-const program = fileURLToPath(new URL('approval/main.js', import.meta.url));
+const program = fileURLToPath(new URL('../../examples/approval/main.js', import.meta.url));
 
 interface Demo {
   readonly servers: readonly { readonly role: string; readonly pid: number }[];
   readonly payouts: readonly { readonly cents: number; readonly requests: number }[];
 }
 
-describe.skipIf(isWithoutBrowser || !triesAll)('the approval app', () => {
+describe('the approval app', needs(browserProgram), () => {
   let browser: Browser;
   beforeAll(async () => {
     browser = await launchBrowser();

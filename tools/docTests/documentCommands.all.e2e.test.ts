@@ -2,13 +2,13 @@
  * Runs every command of the README and the manual, page by page, in real shells and against real
  * clusters on the documented ports.
  */
-import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { eventually } from '../../properties/testSupport/eventually.js';
+import { needs } from '../../properties/testSupport/programs.js';
 import { triesAll } from '../../properties/testSupport/sampling.js';
 import { type Block, commandsOf, documentBlocks } from './documentBlocks.fixture.js';
 import { ShellPage } from './shellPage.fixture.js';
@@ -45,12 +45,7 @@ async function skipReason(): Promise<string | undefined> {
   for (const port of ports) {
     if (!(await isFree(port))) return `port ${port} is in use: stop the process that listens on it`;
   }
-  try {
-    execFileSync('redis-cli', ['--version']);
-    return undefined;
-  } catch {
-    return 'redis-cli is not installed';
-  }
+  return undefined;
 }
 
 function isFree(port: number): Promise<boolean> {
@@ -79,7 +74,7 @@ describe('commands that take minutes', () => {
 const runnableBlocks = blocks.filter(({ checkedOnly }) => checkedOnly === undefined);
 const pages = new Set(runnableBlocks.map(pageOf));
 for (const name of triesAll ? pages : ['README.md'])
-  describe(name, () => {
+  describe(name, needs('redis-cli'), () => {
     let page: ShellPage | undefined;
     let reason: string | undefined;
 

@@ -9,7 +9,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { freePorts } from '../../cli/freePorts.js';
 import { eventually, shortSleep } from '../../properties/testSupport/eventually.js';
 
-const program = fileURLToPath(new URL('fastify/main.js', import.meta.url));
+const program = fileURLToPath(new URL('../../examples/fastify/main.js', import.meta.url));
 /** How long a server keeps serving after SIGTERM. */
 const drainMs = 3_000;
 

@@ -3,15 +3,16 @@ import { fileURLToPath } from 'node:url';
 import type { Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { eventually } from '../../properties/testSupport/eventually.js';
+import { needs } from '../../properties/testSupport/programs.js';
 import {
   type BuiltPage,
+  browserProgram,
   buildPage,
-  isWithoutBrowser,
   type OpenPage,
   openPage,
 } from '../../services/replicated/testSupport/reactPage.fixture.js';
 
-const folder = fileURLToPath(new URL('react', import.meta.url));
+const folder = fileURLToPath(new URL('../../examples/react', import.meta.url));
 
 let built: BuiltPage;
 beforeAll(async () => {
@@ -27,7 +28,7 @@ describe('the bundle of the page', () => {
   });
 });
 
-describe.skipIf(isWithoutBrowser)('the page', () => {
+describe('the page', needs(browserProgram), () => {
   let opened: OpenPage;
   let page: Page;
 

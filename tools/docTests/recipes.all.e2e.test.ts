@@ -4,7 +4,7 @@ import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
 
-const folder = fileURLToPath(new URL('recipes/', import.meta.url));
+const folder = fileURLToPath(new URL('../../examples/recipes/', import.meta.url));
 
 /** Runs a program, checks that it exits cleanly, and returns the lines of its output. */
 function linesOf(program: string): readonly string[] {

@@ -6,9 +6,10 @@ import { pathToFileURL } from 'node:url';
 import type { Browser, BrowserContextOptions, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { hangTimeoutMs } from '../../properties/testSupport/eventually.js';
+import { needs } from '../../properties/testSupport/programs.js';
 import {
   axeFindings,
-  hasChromium,
+  chromiumProgram,
   launchChromium,
   SharedPage,
 } from '../testSupport/browser.fixture.js';
@@ -54,7 +55,7 @@ const measurePanning = `new Promise((resolve) => {
   requestAnimationFrame(frame);
 })`;
 
-describe.skipIf(!hasChromium)('the page', () => {
+describe('the page', needs(chromiumProgram), () => {
   const command = 'npx raftchart replay schedule.json';
   const futures = { of: 4, moments: [0, 1, 2, 3].map((n) => ({ at: n * 300, broken: n })) };
   let browser: Browser;

@@ -12,6 +12,7 @@ import {
 } from 'playwright-core';
 import { expect, onTestFinished } from 'vitest';
 import { hangTimeoutMs } from '../../properties/testSupport/eventually.js';
+import { type Program } from '../../properties/testSupport/programs.js';
 
 /** The headless shell is Chromium without its user interface, and takes less processor time. */
 const executablePath =
@@ -19,7 +20,10 @@ const executablePath =
   ['/usr/bin/chromium-headless-shell'].find((file) => existsSync(file)) ??
   '/usr/bin/chromium';
 
-export const hasChromium = existsSync(executablePath);
+export const chromiumProgram: Program = {
+  name: 'Chromium',
+  isInstalled: existsSync(executablePath),
+};
 
 export function launchChromium(): Promise<Browser> {
   // Without a GPU, emulating one takes far more processor time than drawing in software.

@@ -6,8 +6,7 @@ import type { Redis } from 'ioredis';
 import { describe, expect, it } from 'vitest';
 import { createAuthority } from '../../../actors/testSupport/nodeTlsCertificates.fixture.js';
 import { eventually } from '../../../properties/testSupport/eventually.js';
-import { triesAll } from '../../../properties/testSupport/sampling.js';
-import { areToolsMissing, runTool } from '../../../services/kv/testSupport/redisTools.fixture.js';
+import { needs } from '../../../properties/testSupport/programs.js';
 import { freePorts } from '../../freePorts.js';
 import { mainPath, type TempWorkspace } from '../../testSupport/commandRun.fixture.js';
 import {
@@ -16,8 +15,6 @@ import {
   redisClient,
   testWorkspace,
 } from '../../testSupport/processes.fixture.js';
-
-const hasRedis = !areToolsMissing && (await runTool('redis-server', ['--version'])).error === null;
 
 async function startRedis(workspace: TempWorkspace, options = '', password?: string) {
   const [port] = await freePorts(1);
@@ -58,7 +55,7 @@ async function contentOf(redis: Redis): Promise<unknown> {
   return Promise.all([redis.call('DEBUG', 'DIGEST'), ...expiries, ...lastIds]);
 }
 
-describe.runIf(triesAll && hasRedis)('import and export', () => {
+describe('import and export', needs('redis-server', 'redis-cli'), () => {
   it('bring every type from Redis to two groups and back, with TLS and a password', async () => {
     const workspace = testWorkspace();
     const authority = createAuthority('test');

@@ -6,8 +6,8 @@ import { createCluster } from 'redis';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { createAuthority } from '../../../actors/testSupport/nodeTlsCertificates.fixture.js';
 import { eventually } from '../../../properties/testSupport/eventually.js';
-import { triesAll } from '../../../properties/testSupport/sampling.js';
-import { areToolsMissing, runTool } from '../../../services/kv/testSupport/redisTools.fixture.js';
+import { skipRestWithout } from '../../../properties/testSupport/programs.js';
+import { runTool } from '../../../services/kv/testSupport/redisTools.fixture.js';
 import { freeBasePort } from '../../freePorts.js';
 import { raftPortOffset } from '../../optionValues.js';
 import { TempWorkspace } from '../../testSupport/commandRun.fixture.js';
@@ -38,7 +38,7 @@ async function raftchart(...args: readonly string[]) {
   return { code, output: run.stdout + run.stderr };
 }
 
-it.runIf(triesAll)('does not start with an unsupported rule, or without the key', async () => {
+it('does not start with an unsupported rule, or without the key', async () => {
   writeFileSync(join(workspace.folder, 'users.acl'), 'user a on >p %W~*');
   expect(await raftchart('start', ...protection)).toEqual({
     code: 1,
@@ -47,7 +47,7 @@ it.runIf(triesAll)('does not start with an unsupported rule, or without the key'
   expect((await raftchart('start', '--redis-tls-cert=redis.pem')).code).toBe(2);
 });
 
-it.runIf(triesAll)('serves the command line and cluster clients, with redirects', async () => {
+it('serves the command line and cluster clients, with redirects', async (test) => {
   const offsets = [0, 1, 2].flatMap((i) => [i, i + raftPortOffset, i + raftPortOffset + 10]);
   const port = await freeBasePort(offsets);
   const cluster = workspace.run(
@@ -107,7 +107,7 @@ it.runIf(triesAll)('serves the command line and cluster clients, with redirects'
     ioredis.disconnect();
     nodeRedis.destroy();
   }
-  if (areToolsMissing) return;
+  skipRestWithout(test, 'redis-cli');
   const login = [
     '--tls',
     '--cacert',

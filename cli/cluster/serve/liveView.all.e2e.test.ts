@@ -5,10 +5,11 @@ import { Redis } from 'ioredis';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { eventually } from '../../../properties/testSupport/eventually.js';
+import { needs } from '../../../properties/testSupport/programs.js';
 import { triesAll } from '../../../properties/testSupport/sampling.js';
 import {
   axeFindings,
-  hasChromium,
+  chromiumProgram,
   launchChromium,
   openPage,
 } from '../../../ui/testSupport/browser.fixture.js';
@@ -53,82 +54,90 @@ async function statusOf(port: number, path: string, headers: OutgoingHttpHeaders
 }
 
 describe.runIf(triesAll)('the live view', () => {
-  it.runIf(hasChromium)('shows the next leader after kill -9 of the one it came from', async () => {
-    const ports = await freePorts(9);
-    const addresses = ports.map((port) => `127.0.0.1:${port}`);
-    const servers = [0, 1, 2].map((n) => `s${n + 1}=${addresses[n]}`).join();
-    const runs = [0, 1, 2].map((n) =>
-      workspace.run(
-        'serve',
-        '--bootstrap',
-        `--id=s${n + 1}`,
-        `--data=s${n + 1}`,
-        `--servers=${servers}`,
-        '--groups=2',
-        `--redis=${addresses[3 + n]}`,
-        `--http=${addresses[6 + n]}`,
-      ),
-    );
-    const origins = addresses.slice(6).map((address) => `http://${address}`);
-    let leader = -1;
-    await eventually(async () => {
-      const metrics = origins.map(async (it) => (await fetch(`${it}/metrics`)).text());
-      leader = (await Promise.all(metrics)).findIndex((it) => /is_leader.*"main"\} 1/u.test(it));
-      expect(leader).not.toBe(-1);
-    });
-    const page = await open(`${origins[leader]}/`, origins);
-    await shows(page, 'h1', /^Serving\. Can lose 1 more server\.$/u);
-    await shows(page, 'header p', new RegExp(`^The view of s${leader + 1} at`, 'u'));
-    await shows(page, 'table[aria-label=Groups]', /main\/2\s+serving\s+s\d\s+1\s+8,192/u);
-    const redis = new Redis(ports[3 + leader]!).on('error', () => {});
-    onTestFinished(() => redis.disconnect());
-    await eventually(async () => {
-      await redis.set('secret-key', 'secret-value');
-      expect(await page.locator('.graph').first().innerText()).toMatch(/writes\s+[1-9]/u);
-    });
-    expect(await page.content()).not.toContain('secret-');
+  it(
+    'shows the next leader after kill -9 of the one it came from',
+    needs(chromiumProgram),
+    async () => {
+      const ports = await freePorts(9);
+      const addresses = ports.map((port) => `127.0.0.1:${port}`);
+      const servers = [0, 1, 2].map((n) => `s${n + 1}=${addresses[n]}`).join();
+      const runs = [0, 1, 2].map((n) =>
+        workspace.run(
+          'serve',
+          '--bootstrap',
+          `--id=s${n + 1}`,
+          `--data=s${n + 1}`,
+          `--servers=${servers}`,
+          '--groups=2',
+          `--redis=${addresses[3 + n]}`,
+          `--http=${addresses[6 + n]}`,
+        ),
+      );
+      const origins = addresses.slice(6).map((address) => `http://${address}`);
+      let leader = -1;
+      await eventually(async () => {
+        const metrics = origins.map(async (it) => (await fetch(`${it}/metrics`)).text());
+        leader = (await Promise.all(metrics)).findIndex((it) => /is_leader.*"main"\} 1/u.test(it));
+        expect(leader).not.toBe(-1);
+      });
+      const page = await open(`${origins[leader]}/`, origins);
+      await shows(page, 'h1', /^Serving\. Can lose 1 more server\.$/u);
+      await shows(page, 'header p', new RegExp(`^The view of s${leader + 1} at`, 'u'));
+      await shows(page, 'table[aria-label=Groups]', /main\/2\s+serving\s+s\d\s+1\s+8,192/u);
+      const redis = new Redis(ports[3 + leader]!).on('error', () => {});
+      onTestFinished(() => redis.disconnect());
+      await eventually(async () => {
+        await redis.set('secret-key', 'secret-value');
+        expect(await page.locator('.graph').first().innerText()).toMatch(/writes\s+[1-9]/u);
+      });
+      expect(await page.content()).not.toContain('secret-');
 
-    // These keys are in slots of main. At this rate, each delays the next slots by minutes.
-    for (const key of ['b', 'c', 'f', 'g', 'j', 'k']) await redis.set(key, 'x'.repeat(300_000));
-    const connect = `--connect=${addresses.slice(3, 6).join()}`;
-    workspace.run('shards', 'move', '0-8191', 'main/2', '--rate=1kb', connect);
-    await shows(page, 'table[aria-label=Moves]', /main\s+main\/2\s+[\d,]+\s+waiting/u);
+      // These keys are in slots of main. At this rate, each delays the next slots by minutes.
+      for (const key of ['b', 'c', 'f', 'g', 'j', 'k']) await redis.set(key, 'x'.repeat(300_000));
+      const connect = `--connect=${addresses.slice(3, 6).join()}`;
+      workspace.run('shards', 'move', '0-8191', 'main/2', '--rate=1kb', connect);
+      await shows(page, 'table[aria-label=Moves]', /main\s+main\/2\s+[\d,]+\s+waiting/u);
 
-    await runs[leader]!.kill('SIGKILL');
-    await shows(page, 'h1', /^Serving\. Can lose no more servers\.$/u);
-    await shows(page, '.servers', new RegExp(`s${leader + 1}\\s+silent for`, 'u'));
-    await shows(page, '.servers', new RegExp(`s[^${leader + 1}]\\s+leader`, 'u'));
-    await page.getByRole('button', { name: 'main/2' }).press('Enter');
-    await shows(page, '.ring h2', /main\/2, term/u);
-    await expectAccessible(page, 'cluster');
+      await runs[leader]!.kill('SIGKILL');
+      await shows(page, 'h1', /^Serving\. Can lose no more servers\.$/u);
+      await shows(page, '.servers', new RegExp(`s${leader + 1}\\s+silent for`, 'u'));
+      await shows(page, '.servers', new RegExp(`s[^${leader + 1}]\\s+leader`, 'u'));
+      await page.getByRole('button', { name: 'main/2' }).press('Enter');
+      await shows(page, '.ring h2', /main\/2, term/u);
+      await expectAccessible(page, 'cluster');
 
-    const viewer = Number(/view of s(\d)/u.exec(await page.locator('header p').innerText())![1]);
-    await runs.find((_, n) => n !== leader && n !== viewer - 1)!.kill('SIGKILL');
-    await shows(page, 'h1', new RegExp(`^Not serving: s${viewer}`, 'u'));
-    await page.close();
-  });
+      const viewer = Number(/view of s(\d)/u.exec(await page.locator('header p').innerText())![1]);
+      await runs.find((_, n) => n !== leader && n !== viewer - 1)!.kill('SIGKILL');
+      await shows(page, 'h1', new RegExp(`^Not serving: s${viewer}`, 'u'));
+      await page.close();
+    },
+  );
 
-  it.runIf(hasChromium)('shows the charts of replicated actors, and a silent server', async () => {
-    const [port] = await freePorts(1);
-    const run = workspace.runScript(
-      new URL('../../../fixtures/liveViewApp.fixture.js', import.meta.url).pathname,
-      `${port}`,
-    );
-    await run.printed(/listening/u);
-    const page = await open(`http://127.0.0.1:${port}/raft/`);
-    await page
-      .getByRole('img', { name: /order: 30 in cart, 12 in paying, 12 in paying\.card/u })
-      .waitFor();
-    await shows(page, 'table[aria-label="Failed instances"]', /fuse\s+<b>key<\/b>\s+.*exploded/u);
-    await shows(page, 'h1', /Can lose 2 more servers/u);
-    await expectAccessible(page, 'actors');
-    run.signal('SIGSTOP');
-    await shows(page, 'h1', /s5 are silent/u);
-    await expectAccessible(page, 'silent');
-    run.signal('SIGCONT');
-    await shows(page, 'h1', /^Serving/u);
-    await page.close();
-  });
+  it(
+    'shows the charts of replicated actors, and a silent server',
+    needs(chromiumProgram),
+    async () => {
+      const [port] = await freePorts(1);
+      const run = workspace.runScript(
+        new URL('../../../fixtures/liveViewApp.fixture.js', import.meta.url).pathname,
+        `${port}`,
+      );
+      await run.printed(/listening/u);
+      const page = await open(`http://127.0.0.1:${port}/raft/`);
+      await page
+        .getByRole('img', { name: /order: 30 in cart, 12 in paying, 12 in paying\.card/u })
+        .waitFor();
+      await shows(page, 'table[aria-label="Failed instances"]', /fuse\s+<b>key<\/b>\s+.*exploded/u);
+      await shows(page, 'h1', /Can lose 2 more servers/u);
+      await expectAccessible(page, 'actors');
+      run.signal('SIGSTOP');
+      await shows(page, 'h1', /s5 are silent/u);
+      await expectAccessible(page, 'silent');
+      run.signal('SIGCONT');
+      await shows(page, 'h1', /^Serving/u);
+      await page.close();
+    },
+  );
 
   it('takes its token and hosts from start, and leaves the probes open', async () => {
     const port = await freeBasePort([0, 100, 200]);

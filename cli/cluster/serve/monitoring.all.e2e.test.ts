@@ -4,7 +4,7 @@ import { connect } from 'node:net';
 import { Redis } from 'ioredis';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { eventually } from '../../../properties/testSupport/eventually.js';
-import { triesAll } from '../../../properties/testSupport/sampling.js';
+import { skipRestWithout } from '../../../properties/testSupport/programs.js';
 import { freeBasePort, freePorts } from '../../freePorts.js';
 import { TempWorkspace } from '../../testSupport/commandRun.fixture.js';
 import { connectionsMax } from './httpPort.js';
@@ -54,7 +54,7 @@ describe('--http', () => {
     expect(await run.ended).toBe(0);
   });
 
-  it.runIf(triesAll)('reports on each server and group of start', async () => {
+  it('reports on each server and group of start', async (test) => {
     const port = await freeBasePort(
       [0, 100, 110, 200].flatMap((base) => [base, base + 1, base + 2]),
     );
@@ -88,11 +88,7 @@ describe('--http', () => {
     await eventually(async () => expect(await sum(/^raftchart_is_leader/u)).toBe(2));
     await eventually(async () => expect(await sum(/^raftchart_keys/u)).toBe(6));
 
-    for (const http of ports) {
-      const input = (await get(http, '/metrics')).slice('200 '.length);
-      const check = spawnSync('promtool', ['check', 'metrics'], { input, encoding: 'utf8' });
-      if (check.error === undefined) expect([check.status, check.stderr]).toEqual([0, '']);
-    }
+    const texts = await Promise.all(ports.map((http) => get(http, '/metrics')));
 
     const second = workspace.run('serve', '--id=x', '--data=x', args[2]!, '--log-format=json');
     expect(await second.ended).toBe(1);
@@ -106,5 +102,12 @@ describe('--http', () => {
       .map((line) => JSON.parse(line));
     const state = { level: 'info', server: 's2', group: 'main/2', time: expect.any(String) };
     expect(records).toContainEqual(expect.objectContaining(state));
+
+    skipRestWithout(test, 'promtool');
+    for (const text of texts) {
+      const input = text.slice('200 '.length);
+      const check = spawnSync('promtool', ['check', 'metrics'], { input, encoding: 'utf8' });
+      expect([check.status, check.stderr]).toEqual([0, '']);
+    }
   });
 });

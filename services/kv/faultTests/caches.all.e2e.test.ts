@@ -11,6 +11,7 @@ import { Keyv } from 'keyv';
 import { createClient } from 'redis';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { eventually } from '../../../properties/testSupport/eventually.js';
+import { needs, probe } from '../../../properties/testSupport/programs.js';
 import { FaultyCluster, type TestServerId } from './faultyCluster.fixture.js';
 
 let cluster: FaultyCluster;
@@ -96,14 +97,7 @@ describe('connect-redis', () => {
 
 const python = '/usr/bin/python3';
 
-async function isModuleMissing(module: string): Promise<boolean> {
-  const isInstalled = await promisify(execFile)(python, ['-c', `import ${module}`]).then(
-    () => true,
-    () => false,
-  );
-  if (!isInstalled) console.warn(`${python} has no ${module}: skipping its test.`);
-  return !isInstalled;
-}
+const pythonModule = (name: string) => probe(`Python's ${name}`, [python, '-c', `import ${name}`]);
 
 /**
  * Runs a Python program with the port as its argument, and kills the leader at its first output.
@@ -126,7 +120,7 @@ def again(run):
             if 'onnect' not in repr(error) and 'CLUSTERDOWN' not in repr(error): raise
 `;
 
-describe.skipIf(await isModuleMissing('redis'))('redis-py', () => {
+describe('redis-py', needs(pythonModule('redis')), () => {
   it('has atomic transactions and WATCH', async () => {
     const printed = await pythonThroughFailover(`${retryPrelude}
 client = redis.Redis(port=port)
@@ -151,7 +145,7 @@ print(client.get('sum'), list(client.scan_iter('su*')))
   });
 });
 
-describe.skipIf(await isModuleMissing('django_redis'))("Django's cache", () => {
+describe("Django's cache", needs(pythonModule('django_redis')), () => {
   it('is kept, counted and cleared', async () => {
     const printed = await pythonThroughFailover(`${retryPrelude}
 from django.conf import settings

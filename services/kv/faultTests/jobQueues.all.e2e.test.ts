@@ -1,17 +1,18 @@
 /** Runs blocking pops and unchanged job queues, and kills the leader under them. */
-import { execFile, spawn } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { eventually, shortSleep } from '../../../properties/testSupport/eventually.js';
-import { triesAll } from '../../../properties/testSupport/sampling.js';
+import { needs, probe } from '../../../properties/testSupport/programs.js';
 import { runBullmq } from './bullmq.fixture.js';
 import { FaultyCluster, redisClient } from './faultyCluster.fixture.js';
 import { jobPrograms } from './jobPrograms.fixture.js';
 
-describe.runIf(triesAll)('while the leader is killed', () => {
+const jobRunners = jobPrograms.map((program) => probe(program.name, program.probe));
+
+describe('while the leader is killed', () => {
   let cluster: FaultyCluster;
 
   beforeAll(async () => {
@@ -61,17 +62,12 @@ describe.runIf(triesAll)('while the leader is killed', () => {
       killLeader,
     ));
 
-  it('Celery, RQ and Sidekiq run each job once', async ({ skip }) => {
+  it('Celery, RQ and Sidekiq run each job once', needs(...jobRunners), async () => {
     const [port] = cluster.others((await cluster.leader()).id).map((id) => cluster.redisPort(id));
     const cwd = mkdtempSync(join(tmpdir(), 'raftchart-jobs-'));
     onTestFinished(() => rmSync(cwd, { recursive: true, force: true }));
     const options = { cwd, env: { ...process.env, REDIS_URL: `redis://127.0.0.1:${port}/0` } };
-    const probes = await Promise.allSettled(
-      jobPrograms.map(({ probe: [command, ...args] }) => promisify(execFile)(command!, args)),
-    );
-    const programs = jobPrograms.filter((_, index) => probes[index]!.status === 'fulfilled');
-    skip(programs.length === 0);
-    for (const { file, source, command } of programs) {
+    for (const { file, source, command } of jobPrograms) {
       writeFileSync(join(cwd, file), source);
       const worker = spawn(command[0]!, command.slice(1), { ...options, stdio: 'ignore' });
       onTestFinished(() => void worker.kill('SIGKILL'));
@@ -80,7 +76,7 @@ describe.runIf(triesAll)('while the leader is killed', () => {
     onTestFinished(() => client.disconnect());
     await client.connect();
     const awaitJobs = async (countMin: number) => {
-      for (const { name } of programs)
+      for (const { name } of jobPrograms)
         await eventually(async () =>
           expect(await client.llen(`${name}:done`), name).toBeGreaterThanOrEqual(countMin),
         );
@@ -91,7 +87,7 @@ describe.runIf(triesAll)('while the leader is killed', () => {
     await awaitJobs(10);
     await killLeader();
     await client.set('stop', '');
-    for (const { name } of programs) {
+    for (const { name } of jobPrograms) {
       await eventually(async () => expect(await client.exists(`${name}:last`), name).toBe(1));
       const length = Number(await client.get(`${name}:last`)) + 1;
       const numbers = Array.from({ length }, (_, number) => String(number));

@@ -8,6 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { eventually } from '../../../properties/testSupport/eventually.js';
+import { needs } from '../../../properties/testSupport/programs.js';
 import { FaultyCluster } from './faultyCluster.fixture.js';
 import { Ledger } from './ledger.fixture.js';
 
@@ -38,7 +39,7 @@ function canMount(): boolean {
 }
 
 const isSupported = process.platform === 'linux' && canMount();
-if (!isSupported) console.warn('cannot mount a file system here: skipping the full-disk test.');
+const mount = { name: 'unshare and mount with the right to mount', isInstalled: isSupported };
 
 let cluster: FaultyCluster;
 
@@ -59,7 +60,7 @@ afterAll(async () => {
   if (isSupported) await cluster.end();
 });
 
-it.runIf(isSupported)('a full disk is logged, and loses no data once space is freed', async () => {
+it('a full disk is logged, and loses no data once space is freed', needs(mount), async () => {
   const server = cluster.server('s1');
   const ledger = new Ledger(cluster);
   for (let i = 0; i < 5; i++) await ledger.write('s2', 4 * 1024 * 1024);

@@ -4,12 +4,13 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { needs } from '../../../properties/testSupport/programs.js';
 import { triesAll } from '../../../properties/testSupport/sampling.js';
 import { latin1 } from '../protocol/latin1.js';
 import {
-  hasRedis70,
   parseReplies,
   type RealRedis,
+  redis70,
   startRealRedis,
 } from '../redis/differentialTests/realRedis.fixture.js';
 import { ReplyWriter } from '../redis/respReply.js';
@@ -39,7 +40,7 @@ const showing = (chunk: string): string => `
   local chunk, message = loadstring(${quote(chunk)}, '=chunk')
   return message or showAll(pcall(chunk))`;
 
-describe.skipIf(!hasRedis70)('the Lua engine agrees with redis-server 7.0', () => {
+describe('the Lua engine agrees with redis-server 7.0', needs(redis70), () => {
   let server: RealRedis;
   beforeAll(async () => {
     server = await startRealRedis();

@@ -13,10 +13,11 @@ import {
 } from '../../../actors/testSupport/nodeTlsCertificates.fixture.js';
 import { tlsFiles } from '../../../actors/transport/tcp/nodeTls.js';
 import { eventually } from '../../../properties/testSupport/eventually.js';
+import { needs } from '../../../properties/testSupport/programs.js';
 import { loadRedisUsers } from '../process/checkRedisAuth.js';
 import { aclFile } from '../process/nodeAclFile.js';
 import { localPort } from '../testSupport/commandPort.contract.js';
-import { areToolsMissing, runTool } from '../testSupport/redisTools.fixture.js';
+import { runTool } from '../testSupport/redisTools.fixture.js';
 import { type RedisServerOptions, redisServer } from './nodeRedisServer.js';
 
 const authority = createAuthority('redis');
@@ -81,7 +82,7 @@ it('serves ioredis and node-redis over rediss://, with users from a UTF-16 file'
   nodeRedis.destroy();
 });
 
-it.skipIf(areToolsMissing)('serves redis-cli, and logs one that forgets --tls', async () => {
+it('serves redis-cli, and logs one that forgets --tls', needs('redis-cli'), async () => {
   const { port, notices, server } = await start({ tls: issue() });
   const target = ['-h', '127.0.0.1', '-p', String(port)];
   const secure = await runTool('redis-cli', [

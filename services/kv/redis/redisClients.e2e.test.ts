@@ -4,8 +4,9 @@ import { Redis } from 'ioredis';
 import { createClient } from 'redis';
 import { afterEach, describe, expect, it } from 'vitest';
 import { hangTimeoutMs } from '../../../properties/testSupport/eventually.js';
+import { needs } from '../../../properties/testSupport/programs.js';
 import { type LocalPort, localPort } from '../testSupport/commandPort.contract.js';
-import { areToolsMissing, runTool } from '../testSupport/redisTools.fixture.js';
+import { runTool } from '../testSupport/redisTools.fixture.js';
 import { encodeWords } from '../testSupport/testClient.fixture.js';
 import type { CommandPort } from './commandPort.js';
 import { type RedisServer, type RedisServerOptions, redisServer } from './nodeRedisServer.js';
@@ -213,7 +214,7 @@ describe('node-redis', () => {
   });
 });
 
-describe.skipIf(areToolsMissing)('redis-cli and redis-benchmark', () => {
+describe('redis-cli and redis-benchmark', needs('redis-cli', 'redis-benchmark'), () => {
   it('redis-cli works with single commands, piped commands and RESP3', async () => {
     const { tcpPort } = await start();
     const cli = async (args: readonly string[], input?: string) =>

@@ -5,6 +5,7 @@ import { Cluster, Redis } from 'ioredis';
 import { createClient, createCluster } from 'redis';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { eventually, hangTimeoutMs } from '../../../properties/testSupport/eventually.js';
+import { needs, probe } from '../../../properties/testSupport/programs.js';
 import { localPort } from '../testSupport/commandPort.contract.js';
 import { runTool } from '../testSupport/redisTools.fixture.js';
 import { testFrontEnd } from '../testSupport/testClient.fixture.js';
@@ -98,11 +99,11 @@ describe('node-redis', () => {
 });
 
 /** `PYTHON` names an interpreter that has redis-py. */
-const runPython = (script: string) => runTool(process.env.PYTHON ?? 'python3', ['-c', script]);
-const redisPyMajor = Number((await runPython('import redis; print(redis.VERSION[0])')).stdout);
-if (redisPyMajor < 7) console.warn('redis-py 7 or newer is not installed: skipping its tests.');
+const python = process.env.PYTHON ?? 'python3';
+const runPython = (script: string) => runTool(python, ['-c', script]);
+const redisPy = probe('redis-py 7', [python, '-c', 'import redis; assert redis.VERSION[0] >= 7']);
 
-describe.skipIf(redisPyMajor < 7)('redis-py', () => {
+describe('redis-py', needs(redisPy), () => {
   const noResend = 'retry=Retry(NoBackoff(), 0)';
 
   it.each([

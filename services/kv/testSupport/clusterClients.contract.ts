@@ -6,7 +6,8 @@ import { Cluster, Redis } from 'ioredis';
 import { createCluster } from 'redis';
 import { afterEach, describe, expect, it } from 'vitest';
 import { hangTimeoutMs } from '../../../properties/testSupport/eventually.js';
-import { areToolsMissing, runTool } from './redisTools.fixture.js';
+import { needs } from '../../../properties/testSupport/programs.js';
+import { runTool } from './redisTools.fixture.js';
 
 type Call = (...words: readonly [string, string, ...string[]]) => Promise<unknown>;
 
@@ -74,8 +75,9 @@ export function clusterClientsContract(
       );
     });
 
-    it.skipIf(areToolsMissing)(
+    it(
       'works with redis-cli and redis-benchmark in cluster mode',
+      needs('redis-cli', 'redis-benchmark'),
       async () => {
         const { root } = await connectClients();
         const port = String(root.port);

@@ -15,12 +15,3 @@ export const runTool = (program: string, args: readonly string[], input = '') =>
     child.stdin?.on('error', () => {});
     child.stdin?.end(input);
   });
-
-const isInstalled = async (program: string) =>
-  (await runTool(program, ['--version'])).error?.code !== 'ENOENT';
-
-export const areToolsMissing =
-  !(await isInstalled('redis-cli')) || !(await isInstalled('redis-benchmark'));
-if (areToolsMissing) {
-  console.warn('redis-cli or redis-benchmark is not installed: skipping their tests.');
-}

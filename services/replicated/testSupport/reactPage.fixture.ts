@@ -10,6 +10,7 @@ import process from 'node:process';
 import { type Browser, chromium, type Page } from 'playwright-core';
 import { build, createLogger } from 'vite';
 import { hangTimeoutMs } from '../../../properties/testSupport/eventually.js';
+import { type Program } from '../../../properties/testSupport/programs.js';
 
 const chromiumPath = [
   process.env['CHROMIUM'] ?? '/usr/bin/chromium',
@@ -17,11 +18,10 @@ const chromiumPath = [
   '/usr/bin/google-chrome',
 ].find((file) => existsSync(file));
 
-/** True if no browser is installed, in which case a warning is logged. */
-export const isWithoutBrowser = chromiumPath === undefined;
-if (isWithoutBrowser) {
-  console.warn('Chromium not found (set CHROMIUM to its path): skipping the page tests');
-}
+export const browserProgram: Program = {
+  name: 'Chromium',
+  isInstalled: chromiumPath !== undefined,
+};
 
 export interface BuiltPage {
   /** The content to serve, by URL path. */

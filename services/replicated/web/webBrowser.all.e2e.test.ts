@@ -1,5 +1,5 @@
 /** Tests web actors with React in a real browser: directly, from other origins and behind nginx. */
-import { spawn, spawnSync } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import type { Server } from 'node:http';
@@ -12,26 +12,26 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vites
 import { createCluster } from '../../../actors/cluster.js';
 import { freePorts } from '../../../cli/freePorts.js';
 import { eventually, hangTimeoutMs } from '../../../properties/testSupport/eventually.js';
-import { triesAll } from '../../../properties/testSupport/sampling.js';
+import { needs } from '../../../properties/testSupport/programs.js';
 import { type JournalOptions, machines, openRules, write } from '../testSupport/journal.fixture.js';
 import {
   type BuiltPage,
+  browserProgram,
   buildPage,
-  isWithoutBrowser,
   launchBrowser,
   serve,
 } from '../testSupport/reactPage.fixture.js';
 import { createWebHandler } from './webHandler.js';
 
-const isWithoutNginx = spawnSync('nginx', ['-v']).status !== 0;
-
-describe.skipIf(isWithoutBrowser || !triesAll)('a React page in StrictMode', () => {
+describe('a React page in StrictMode', needs(browserProgram), () => {
   let browser: Browser;
   let built: BuiltPage;
   let cluster: Awaited<ReturnType<typeof startCluster>>;
   const startCluster = () => createCluster({ servers: 1, stateMachine: machines });
   beforeAll(async () => {
-    built = await buildPage(fileURLToPath(new URL('journalPage.jsx', import.meta.url)));
+    built = await buildPage(
+      fileURLToPath(new URL('../testSupport/journalPage.jsx', import.meta.url)),
+    );
     [browser, cluster] = await Promise.all([launchBrowser(), startCluster()]);
   });
   afterAll(() => Promise.all([browser?.close(), cluster?.stop()]));
@@ -111,20 +111,17 @@ describe.skipIf(isWithoutBrowser || !triesAll)('a React page in StrictMode', () 
     await journalOf(page, 'origin0', 1).waitFor();
   });
 
-  it.skipIf(isWithoutNginx)(
-    'works behind nginx with its defaults while a server dies',
-    async () => {
-      const sites = [await startSite(), await startSite()];
-      const host = await startNginx(sites.map((site) => site.host));
-      const page = await open(host, 'prefix=nginx&count=10');
-      await journalOf(page, 'nginx3', 0).click();
-      await journalOf(page, 'nginx3', 1).waitFor();
-      (await eventually(() => sites.filter(({ requests }) => requests.open > 0)[0]!.stop))();
-      await writeTo('nginx3');
-      await journalOf(page, 'nginx3', 2).click();
-      await journalOf(page, 'nginx3', 3).waitFor();
-    },
-  );
+  it('works behind nginx with its defaults while a server dies', needs('nginx'), async () => {
+    const sites = [await startSite(), await startSite()];
+    const host = await startNginx(sites.map((site) => site.host));
+    const page = await open(host, 'prefix=nginx&count=10');
+    await journalOf(page, 'nginx3', 0).click();
+    await journalOf(page, 'nginx3', 1).waitFor();
+    (await eventually(() => sites.filter(({ requests }) => requests.open > 0)[0]!.stop))();
+    await writeTo('nginx3');
+    await journalOf(page, 'nginx3', 2).click();
+    await journalOf(page, 'nginx3', 3).waitFor();
+  });
 });
 
 /** Starts nginx as a load balancer with no other setting than its files. Returns its host. */

@@ -1,5 +1,5 @@
 /** Compares the records of the command table with those of a real Redis. */
-import { spawn, spawnSync } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { Redis } from 'ioredis';
 import { expect, it, onTestFinished } from 'vitest';
 import { freePorts } from '../../../../cli/freePorts.js';
@@ -8,7 +8,6 @@ import { redisCommands } from './commandTable.js';
 
 type Info = [string, number, string[], number, number, number, string[]];
 
-const isRedisMissing = spawnSync('redis-server', ['--version']).error !== undefined;
 /** The flags that decide whether a command is allowed. */
 const decisiveFlags = ['write', 'readonly', 'denyoom', 'admin', 'no_auth'];
 
@@ -29,7 +28,7 @@ const exceptions = new Set([
   'command|getkeys',
 ]);
 
-it.skipIf(isRedisMissing)("has Redis's arity, flags, keys and ACL categories", async () => {
+it("has Redis's arity, flags, keys and ACL categories", needs('redis-server'), async () => {
   const [port] = await freePorts(1);
   const server = spawn('redis-server', [
     '--port',

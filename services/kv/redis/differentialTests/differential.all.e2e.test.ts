@@ -8,17 +8,17 @@ import { readFileSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
 import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { triesAll } from '../../../../properties/testSupport/sampling.js';
+import { needs } from '../../../../properties/testSupport/programs.js';
 import { storeCommands } from '../../store/commands/commandTable.js';
 import { localPort } from '../../testSupport/commandPort.contract.js';
 import { testFrontEnd } from '../../testSupport/testClient.fixture.js';
 import { transactionCommands } from '../commands/transactionCommands.js';
 import { differences } from './differences.fixture.js';
 import {
-  hasRedis70,
   parseReplies,
   type RealRedis,
   type Resp,
+  redis70,
   startRealRedis,
   type Words,
 } from './realRedis.fixture.js';
@@ -84,7 +84,7 @@ it('tolerates only the differences that the manual lists', () => {
   expect(rowNames).toEqual(differences.map(({ name }) => name));
 });
 
-describe.skipIf(!hasRedis70 || !triesAll)('the Redis front end and redis-server 7.0', () => {
+describe('the Redis front end and redis-server 7.0', needs(redis70), () => {
   let server: RealRedis;
   beforeAll(async () => {
     server = await startRealRedis();

@@ -1,11 +1,12 @@
 /** A real `redis-server`, which tests use as the reference, and a parser of its replies. */
-import { spawn, spawnSync } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { eventually } from '../../../../properties/testSupport/eventually.js';
+import { probe } from '../../../../properties/testSupport/programs.js';
 import { encodeWords } from '../../testSupport/testClient.fixture.js';
 
 /** A command, with one character for each byte. */
@@ -17,8 +18,8 @@ export type Words = readonly string[];
  */
 export type Resp = string | readonly Resp[];
 
-/** Whether Redis 7.0 is installed. Other releases word some errors and numbers differently. */
-export const hasRedis70 = /v=7\.0\./u.test(String(spawnSync('redis-server', ['--version']).stdout));
+/** Redis 7.0. Other releases word some errors and numbers differently. */
+export const redis70 = probe('redis-server 7.0', ['redis-server', '--version'], /v=7\.0\./u);
 
 export interface RealRedis {
   /** Sends the commands as one pipeline, which must not end inside MULTI. */
