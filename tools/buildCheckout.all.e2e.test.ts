@@ -6,13 +6,13 @@ import {
   readFileSync,
   rmSync,
   symlinkSync,
+  utimesSync,
   writeFileSync,
 } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { TempWorkspace } from '../cli/testSupport/commandRun.fixture.js';
-import { triesAll } from '../properties/testSupport/sampling.js';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
 const compilerOptions = {
@@ -116,7 +116,7 @@ describe('the command in a checkout', () => {
     expect(await run()).toEqual(outputWithBuild('three'));
   });
 
-  it.runIf(triesAll)('rebuilds if a file in dist was changed or removed', async () => {
+  it('rebuilds if a file in dist was changed or removed', async () => {
     await run();
     rmSync(pathOf('dist'), { recursive: true });
     expect(await run()).toEqual(outputWithBuild('one'));
@@ -127,7 +127,7 @@ describe('the command in a checkout', () => {
     expect(await run()).toEqual(outputWithoutBuild('one'));
   });
 
-  it.runIf(triesAll)('bundles again when a style sheet changes', async () => {
+  it('bundles again when a style sheet changes', async () => {
     const style = () => readFileSync(pathOf('dist/page.css'), 'utf8');
     await run();
     expect(style()).not.toContain('#changed');
@@ -137,26 +137,46 @@ describe('the command in a checkout', () => {
     expect(await run()).toEqual(outputWithoutBuild('one'));
   });
 
-  it.runIf(triesAll)('notices a source that was removed', async () => {
+  it('notices a source that was removed', async () => {
     await run();
     rmSync(pathOf('cli/word.ts'));
     expect((await run()).stderr).toContain("Cannot find module './word.js'");
   });
 
-  it.runIf(triesAll)('builds once for concurrent commands, which all run', async () => {
+  it('builds once for concurrent commands, which all run', async () => {
     const runs = await Promise.all([run(), run(), run()]);
     expect(runs.map(({ exitCode, stdout }) => [exitCode, stdout])).toEqual([
       [0, 'one\n'],
       [0, 'one\n'],
       [0, 'one\n'],
     ]);
-    expect(runs.map(({ stderr }) => stderr).join('')).toBe('raftchart: building …\n');
+    // On a busy machine, the other two also say that they are waiting.
+    const messages = runs.map(({ stderr }) => stderr.replace(/^raftchart: waiting .*\n/u, ''));
+    expect(messages.join('')).toBe('raftchart: building …\n');
   });
 
-  it.runIf(triesAll)('ignores the lock of a build that was killed', async () => {
+  it('ignores the lock of a build that was killed', async () => {
     writeFileSync(pathOf('node_modules/.raftchart-build'), '4194304');
     expect(await run()).toEqual(outputWithBuild('one'));
     expect(existsSync(pathOf('node_modules/.raftchart-build'))).toBe(false);
+  });
+
+  it('ignores an empty lock, which a build leaves if it is killed at once', async () => {
+    writeFileSync(pathOf('node_modules/.raftchart-build'), '');
+    utimesSync(pathOf('node_modules/.raftchart-build'), 0, 0);
+    expect(await run()).toEqual(outputWithBuild('one'));
+  });
+
+  it('names the process whose build the tests wait for, and fails if it does not end', async () => {
+    writeFileSync(pathOf('node_modules/.raftchart-build'), String(process.pid));
+    cpSync(path.join(root, 'tools/buildForTests.js'), pathOf('tools/buildForTests.js'));
+    const setup = `import build from './tools/buildForTests.js';
+      build({ config: { testTimeout: 100 } });`;
+    writeFileSync(pathOf('setup.js'), setup);
+    const waiting = workplace.runScript('setup.js');
+    expect(await waiting.ended).toBe(1);
+    expect(waiting.stderr).toContain(`waiting for the build of process ${process.pid}`);
+    expect(waiting.stderr).toContain('another build is running; if there is none, remove');
   });
 
   it('says what to do if the compiler is not installed', async () => {
@@ -172,18 +192,15 @@ describe('the prepare script in a checkout', () => {
   const [, script, ...args] = (scripts.prepare as string).split(' ');
   const prepare = () => workplace.runScript(pathOf(script!), ...args).ended;
 
-  it.runIf(triesAll)('builds, so that the first command does not have to', async () => {
+  it('builds, so that the first command does not have to', async () => {
     expect(await prepare()).toBe(0);
     expect(await run()).toEqual(outputWithoutBuild('one'));
   });
 
-  it.runIf(triesAll)(
-    'fails if the sources do not compile, rather than pack an empty package',
-    async () => {
-      writeWord('2');
-      expect(await prepare()).toBe(1);
-    },
-  );
+  it('fails if the sources do not compile, rather than pack an empty package', async () => {
+    writeWord('2');
+    expect(await prepare()).toBe(1);
+  });
 
   it('does nothing without development dependencies', async () => {
     rmSync(pathOf('node_modules/typescript'));
@@ -193,7 +210,7 @@ describe('the prepare script in a checkout', () => {
 });
 
 describe('the command in an installed package', () => {
-  it.runIf(triesAll)('runs what was shipped, and builds nothing', async () => {
+  it('runs what was shipped, and builds nothing', async () => {
     await run();
     for (const name of [
       'tsconfig.build.json',
@@ -206,7 +223,7 @@ describe('the command in an installed package', () => {
     expect(await run()).toEqual(outputWithoutBuild('one'));
   });
 
-  it.runIf(triesAll)('also builds nothing if the sources were installed with it', async () => {
+  it('also builds nothing if the sources were installed with it', async () => {
     await run();
     const installed = pathOf('node_modules/raftchart');
     for (const name of ['package.json', 'tsconfig.build.json', 'cli', '.build', 'dist', 'tools']) {

@@ -1,7 +1,7 @@
 /** Replaces a leader under a stream of writes, in several layouts of groups and processes. */
 import { describe, expect, it } from 'vitest';
+import { leaderChangeSchedule } from '../mutants/leaderChangeSchedule.js';
 import { triesAll } from '../testSupport/sampling.js';
-import { leaderChangeSchedule } from './leaderChangeSchedule.js';
 import { playKv } from './playKv.js';
 
 const seedCount = Number(process.env.LEADER_CHANGE_SEEDS ?? 1);

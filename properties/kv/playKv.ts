@@ -25,12 +25,12 @@ import { type SimulatedGroupsOptions, simulateGroups } from '../../sim/groups/si
 import type { Run } from '../../sim/run.js';
 import { electionSafety } from '../laws/raft/electionSafety.js';
 import { moveLaws } from '../laws/shards/moveLaws.js';
+import { perGroupLaws } from '../laws/shards/perGroupLaws.js';
 import {
   clusterSituations,
   largeEntrySituations,
   snapshotSituations,
 } from '../shards/groupSituations.js';
-import { perGroupLaws } from '../shards/runShardSchedule.js';
 import type { KvSchedule } from './kvSchedules.js';
 import { KvWorkload, slotView } from './kvWorkload.js';
 import type { Pipeline } from './loadWriter.js';

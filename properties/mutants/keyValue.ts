@@ -1,7 +1,7 @@
 /** Mutants of the key-value process: bugs in the shard router, the hosting and the front end. */
 import { benignGroups } from '../../sim/groups/groupsSchedule.js';
 import type { KvSchedule } from '../kv/kvSchedules.js';
-import { leaderChangeSchedule } from '../kv/leaderChangeSchedule.js';
+import { leaderChangeSchedule } from './leaderChangeSchedule.js';
 import type { Mutant } from './mutant.js';
 import { keyValueSpace } from './searchSpace.js';
 import { replaceIn } from './sourceReplacement.js';

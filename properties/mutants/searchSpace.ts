@@ -6,10 +6,10 @@ import { type KvCase, playKv } from '../kv/playKv.js';
 import type { Case } from '../search/campaign.js';
 import { play } from '../search/play.js';
 import { type Schedules, schedules } from '../search/schedules.js';
-import { playShards, type ShardsCase } from '../shards/runShardSchedule.js';
-import { shardSchedules } from '../shards/shardSchedules.js';
-import { playTransactions } from '../transactions/runTransactionSchedule.js';
-import { transactionSchedules } from '../transactions/transactionSchedules.js';
+import { playShards, type ShardsCase } from './shardSearch/runShardSchedule.js';
+import { shardSchedules } from './shardSearch/shardSchedules.js';
+import { playTransactions } from './transactionSearch/runTransactionSchedule.js';
+import { transactionSchedules } from './transactionSearch/transactionSchedules.js';
 
 export interface SearchSpace {
   readonly schedules: Schedules;

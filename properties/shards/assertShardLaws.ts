@@ -18,13 +18,13 @@ import {
 } from '../../sim/groups/simulatedGroups.js';
 import type { Model } from '../../sim/linearizability/model.js';
 import { moveLaws, statusView } from '../laws/shards/moveLaws.js';
+import { perGroupLaws } from '../laws/shards/perGroupLaws.js';
 import { brokenLaw, runSearch, type Search, type SearchResult } from '../search/assertLaws.js';
 import type { Case } from '../search/campaign.js';
 import { clusterFaults, draftTime } from './clusterFaults.js';
 import { clusterSituations, snapshotSituations } from './groupSituations.js';
 import { listModel, unshardedModel } from './machineModel.js';
 import { MachineWorkload, operatorLoad } from './machineWorkload.js';
-import { perGroupLaws } from './runShardSchedule.js';
 
 export interface ShardSearch<C, R = unknown, Q = never, A = never>
   extends Pick<Search, 'seed' | 'failuresMax' | 'shrinkRunsMax' | 'reportDirectory'> {

@@ -15,11 +15,12 @@ import type { GroupLoss, GroupsSchedule, GroupWindow } from '../../sim/groups/gr
 import { permanentFaultMs } from '../laws/quietPeriod.js';
 import {
   arbitrarySketch,
+  type FaultSketch,
   faultOf,
+  faultWindow,
   isSketchedKind,
   type SketchedKind,
 } from '../search/faultGenerators.js';
-import { pickGroup, windowOf } from './shardSchedules.js';
 
 /** The time by which the groups have elected leaders and joined the plan, in virtual ms. */
 const readyMs = 1_000;
@@ -228,4 +229,14 @@ function planEventsOf(
     const last = Math.min(shardCount - 1, first + Math.floor((count * shardCount) / 8));
     return { at, event: { type: 'move', first, last, group } };
   });
+}
+
+/** Builds a fault in `group`. Half of the faults target the leader, since it drives shard moves. */
+export function windowOf(sketch: FaultSketch, group: string, kinds: readonly SketchedKind[]) {
+  const server = sketch.ms % 2 === 0 ? 'leader' : sketch.server;
+  return { ...faultWindow({ ...sketch, server }, kinds), group };
+}
+
+export function pickGroup(groups: readonly string[], index: number): string {
+  return groups[index % groups.length]!;
 }

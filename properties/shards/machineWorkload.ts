@@ -28,7 +28,7 @@ import { NewestShardStatuses, statusView } from '../laws/shards/moveLaws.js';
 import type { ClusterFaults } from './clusterFaults.js';
 import { withCoWrittenParts } from './lostData.js';
 import type { MachineRequest } from './machineModel.js';
-import { joinEvent, planCommand } from './runShardSchedule.js';
+import { joinEvent, planCommand } from './planCommands.js';
 
 /** The id of the client that acts as the operator: its commands change the shard plan. */
 const operatorClientId = 9;

@@ -7,8 +7,6 @@ import type { Fault } from '../../sim/faults/fault.js';
 import { benignGroups, type GroupsSchedule } from '../../sim/groups/groupsSchedule.js';
 import { SimulatedGroups } from '../../sim/groups/simulatedGroups.js';
 import { movesFinish } from '../laws/shards/moveLaws.js';
-import { campaign } from '../search/campaign.js';
-import { sampleOf, triesAll } from '../testSupport/sampling.js';
 import {
   moveCommand,
   playShards,
@@ -16,8 +14,10 @@ import {
   shardDirections,
   shardedSums,
   shardView,
-} from './runShardSchedule.js';
-import { shardSchedules } from './shardSchedules.js';
+} from '../mutants/shardSearch/runShardSchedule.js';
+import { shardSchedules } from '../mutants/shardSearch/shardSchedules.js';
+import { campaign } from '../search/campaign.js';
+import { sampleOf, triesAll } from '../testSupport/sampling.js';
 
 /** The situations that the random runs must cover. */
 const required = [

@@ -11,16 +11,16 @@ import { benignGroups, type GroupLoadItem } from '../../sim/groups/groupsSchedul
 import { SimulatedGroups } from '../../sim/groups/simulatedGroups.js';
 import { draw } from '../../sim/random.js';
 import type { Operation } from '../../sim/run.js';
-import { planConvergence } from '../laws/shards/planConvergence.js';
-import { triesAll } from '../testSupport/sampling.js';
-import { sumShardCount } from './expiringSums.js';
+import { sumShardCount } from '../mutants/shardSearch/expiringSums.js';
 import {
   playShards,
   shardDirections,
   shardedSums,
   shardLaws,
   shardView,
-} from './runShardSchedule.js';
+} from '../mutants/shardSearch/runShardSchedule.js';
+import { planConvergence } from '../testSupport/planConvergence.js';
+import { triesAll } from '../testSupport/sampling.js';
 
 const names = ['west', 'east', 'north'];
 const laws = [...shardLaws, planConvergence(shardView)];

@@ -28,6 +28,7 @@ import type { Workload, WorkloadContext } from '../../../sim/groups/workload.js'
 import type { Run } from '../../../sim/run.js';
 import { exactClock } from '../../../sim/time/exactClock.js';
 import { moveLaws, statusView } from '../../laws/shards/moveLaws.js';
+import { perGroupLaws } from '../../laws/shards/perGroupLaws.js';
 import type { Case } from '../../search/campaign.js';
 import { clusterFaults, draftTime } from '../../shards/clusterFaults.js';
 import { snapshotSituations } from '../../shards/groupSituations.js';
@@ -36,7 +37,6 @@ import {
   type MachineWorkloadOptions,
   operatorLoad,
 } from '../../shards/machineWorkload.js';
-import { perGroupLaws } from '../../shards/runShardSchedule.js';
 import { actorLaws } from './actorLaws.js';
 import { peerKeys, peerMachines } from './messagingMachines.js';
 import { PeerObserver } from './peerObserver.js';

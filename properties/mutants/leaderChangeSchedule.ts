@@ -1,6 +1,6 @@
 /** A schedule in which every process has writes in flight when a leader fails. */
 import { benignGroups } from '../../sim/groups/groupsSchedule.js';
-import type { KvSchedule } from './kvSchedules.js';
+import type { KvSchedule } from '../kv/kvSchedules.js';
 
 const faultAtMs = 2_000;
 /** With two groups, the keys `b` and `{b}n` are in the first, and `a` and `n` in the second. */

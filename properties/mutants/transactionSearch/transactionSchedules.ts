@@ -1,11 +1,11 @@
 /** Generates random schedules with transactions, coordinator crashes, shard moves and faults. */
 import * as fc from 'fast-check';
-import type { FaultKind } from '../../sim/faults/fault.js';
-import type { CutOff, GroupLoadItem, GroupsSchedule } from '../../sim/groups/groupsSchedule.js';
-import type { ListStep } from '../../sim/transactions/transaction.js';
-import { arbitrarySketch, type SketchedKind } from '../search/faultGenerators.js';
-import { moveCommand } from '../shards/runShardSchedule.js';
-import { pickGroup, windowOf } from '../shards/shardSchedules.js';
+import type { FaultKind } from '../../../sim/faults/fault.js';
+import type { CutOff, GroupLoadItem, GroupsSchedule } from '../../../sim/groups/groupsSchedule.js';
+import type { ListStep } from '../../../sim/transactions/transaction.js';
+import { arbitrarySketch, type SketchedKind } from '../../search/faultGenerators.js';
+import { pickGroup, windowOf } from '../../shards/clusterFaults.js';
+import { moveCommand } from '../shardSearch/runShardSchedule.js';
 import { allReads } from './runTransactionSchedule.js';
 import { listShardCount } from './shardedLists.js';
 import type { TransactionRequest } from './transactionClients.js';

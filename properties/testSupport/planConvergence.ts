@@ -1,13 +1,13 @@
 /** Checks that after the faults, no group keeps shards that its plan assigns to another group. */
 
-import { clipRanges } from '../../../services/sharding/shardable/shardRanges.js';
+import { clipRanges } from '../../services/sharding/shardable/shardRanges.js';
 import {
   incarnationsOf,
   lastRecoveryOf,
   pendingRecoveryOf,
-} from '../../../services/sharding/shards/shardConfiguration.js';
-import type { GroupsLaw } from '../../../sim/groups/groupsLaw.js';
-import { NewestShardStatuses, type ShardView } from './moveLaws.js';
+} from '../../services/sharding/shards/shardConfiguration.js';
+import type { GroupsLaw } from '../../sim/groups/groupsLaw.js';
+import { NewestShardStatuses, type ShardView } from '../laws/shards/moveLaws.js';
 
 export function planConvergence(view: ShardView): GroupsLaw {
   return {

@@ -1,30 +1,33 @@
 /** Simulated clients that coordinate their transactions, may crash, and record their history. */
-import { jsonCodec } from '../../actors/applying/stateMachine.js';
-import { parseRedirect, type ShardObjection } from '../../services/sharding/shardable/shardable.js';
-import { GroupSplit } from '../../services/sharding/shards/routing/groupSplit.js';
-import { RoutingTable } from '../../services/sharding/shards/routing/routingTable.js';
-import { jsonShardCodec } from '../../services/sharding/shards/shardCodec.js';
-import type { SendCommand } from '../../services/sharding/transactions/coordinator.js';
-import { LivenessProbe } from '../../services/sharding/transactions/livenessProbe.js';
+import { jsonCodec } from '../../../actors/applying/stateMachine.js';
+import {
+  parseRedirect,
+  type ShardObjection,
+} from '../../../services/sharding/shardable/shardable.js';
+import { GroupSplit } from '../../../services/sharding/shards/routing/groupSplit.js';
+import { RoutingTable } from '../../../services/sharding/shards/routing/routingTable.js';
+import { jsonShardCodec } from '../../../services/sharding/shards/shardCodec.js';
+import type { SendCommand } from '../../../services/sharding/transactions/coordinator.js';
+import { LivenessProbe } from '../../../services/sharding/transactions/livenessProbe.js';
 import {
   type PartReadResult,
   type ReadOutcome,
   type ReadPart,
   readTransaction,
-} from '../../services/sharding/transactions/readTransaction.js';
-import { ReadValidationBatcher } from '../../services/sharding/transactions/readValidationBatcher.js';
+} from '../../../services/sharding/transactions/readTransaction.js';
+import { ReadValidationBatcher } from '../../../services/sharding/transactions/readValidationBatcher.js';
 import {
   type TransactionOutcome,
   transact,
-} from '../../services/sharding/transactions/transact.js';
-import { TransactionBatcher } from '../../services/sharding/transactions/transactionBatcher.js';
+} from '../../../services/sharding/transactions/transact.js';
+import { TransactionBatcher } from '../../../services/sharding/transactions/transactionBatcher.js';
 import type {
   ParticipantResponse,
   TransactionPart,
-} from '../../services/sharding/transactions/transactionCommand.js';
-import type { SimulatedGroups } from '../../sim/groups/simulatedGroups.js';
-import { exactClock } from '../../sim/time/exactClock.js';
-import type { ListStep, ListValue, Transaction } from '../../sim/transactions/transaction.js';
+} from '../../../services/sharding/transactions/transactionCommand.js';
+import type { SimulatedGroups } from '../../../sim/groups/simulatedGroups.js';
+import { exactClock } from '../../../sim/time/exactClock.js';
+import type { ListStep, ListValue, Transaction } from '../../../sim/transactions/transaction.js';
 import { listShardOf, transactionOf } from './shardedLists.js';
 
 export interface TransactionRequest {

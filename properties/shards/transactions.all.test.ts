@@ -3,10 +3,14 @@ import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { defaultSettings } from '../../machines/settings.js';
 import { benignGroups } from '../../sim/groups/groupsSchedule.js';
-import { moveCommand } from '../shards/runShardSchedule.js';
+import { moveCommand } from '../mutants/shardSearch/runShardSchedule.js';
+import {
+  allReads,
+  playTransactions,
+  transactionsRun,
+} from '../mutants/transactionSearch/runTransactionSchedule.js';
+import { transactionSchedules } from '../mutants/transactionSearch/transactionSchedules.js';
 import { triesAll } from '../testSupport/sampling.js';
-import { allReads, playTransactions, transactionsRun } from './runTransactionSchedule.js';
-import { transactionSchedules } from './transactionSchedules.js';
 
 /** The situations that the random runs must cover. */
 const required = [

@@ -1,24 +1,27 @@
-/** Runs schedules with shard moves, checking all sharding invariants. */
-import type { StateMachine } from '../../actors/applying/stateMachine.js';
-import type { server as serverMachine } from '../../machines/server.js';
-import { parseRedirect } from '../../services/sharding/shardable/shardable.js';
-import type { Shards } from '../../services/sharding/shardable/shardRanges.js';
-import type { ShardsEvent } from '../../services/sharding/shards/planning/nextConfiguration.js';
-import { jsonShardCodec } from '../../services/sharding/shards/shardCodec.js';
-import { sharded } from '../../services/sharding/shards/sharded.js';
-import { type Directions } from '../../sim/groups/groupClients.js';
-import type { GroupsLaw } from '../../sim/groups/groupsLaw.js';
-import type { GroupsSchedule } from '../../sim/groups/groupsSchedule.js';
-import { type GroupServer, simulateGroups } from '../../sim/groups/simulatedGroups.js';
-import type { Law } from '../../sim/law.js';
-import type { Model } from '../../sim/linearizability/model.js';
-import { runningSum } from '../../sim/linearizability/runningSum.js';
-import type { Run } from '../../sim/run.js';
-import { linearizability } from '../laws/clients/linearizability.js';
-import { snapshotsAgree } from '../laws/clients/snapshotsAgree.js';
-import { equalState } from '../laws/raft/replicasAgree.js';
-import { stateMachineSafety } from '../laws/raft/stateMachineSafety.js';
-import { moveLaws, type ShardView, statusView } from '../laws/shards/moveLaws.js';
+/**
+ * Runs schedules with shard moves, checking all sharding invariants.
+ *
+ * Unlike `searchShards` and `playKv`, these schedules also send moves straight to a group, so that
+ * two moves compete and a destination rejects one. Those searches miss the mutants that need this,
+ * such as `shards-begun-twice` and `shards-refusal-unheard`.
+ */
+import type { StateMachine } from '../../../actors/applying/stateMachine.js';
+import type { server as serverMachine } from '../../../machines/server.js';
+import { parseRedirect } from '../../../services/sharding/shardable/shardable.js';
+import type { Shards } from '../../../services/sharding/shardable/shardRanges.js';
+import { jsonShardCodec } from '../../../services/sharding/shards/shardCodec.js';
+import { sharded } from '../../../services/sharding/shards/sharded.js';
+import { type Directions } from '../../../sim/groups/groupClients.js';
+import type { GroupsLaw } from '../../../sim/groups/groupsLaw.js';
+import type { GroupsSchedule } from '../../../sim/groups/groupsSchedule.js';
+import { type GroupServer, simulateGroups } from '../../../sim/groups/simulatedGroups.js';
+import type { Law } from '../../../sim/law.js';
+import type { Model } from '../../../sim/linearizability/model.js';
+import { runningSum } from '../../../sim/linearizability/runningSum.js';
+import type { Run } from '../../../sim/run.js';
+import { linearizability } from '../../laws/clients/linearizability.js';
+import { moveLaws, type ShardView, statusView } from '../../laws/shards/moveLaws.js';
+import { perGroupLaws } from '../../laws/shards/perGroupLaws.js';
 import { type Add, expiringSums, sumShardCount } from './expiringSums.js';
 
 /** A schedule of several groups, with its seed. */
@@ -60,16 +63,6 @@ export function moveCommand(move: Shards & { readonly to: string }): unknown {
   return jsonShardCodec.order({ order: 'begin', ...move });
 }
 
-/** Returns the event that adds groups to the shard plan, without addresses. */
-export function joinEvent(groups: readonly string[]): ShardsEvent {
-  return { type: 'join', groups: Object.fromEntries(groups.map((name) => [name, []])) };
-}
-
-/** Returns the command that applies an event to the shard plan. */
-export function planCommand(event: ShardsEvent): unknown {
-  return jsonShardCodec.order({ order: 'plan', event });
-}
-
 /** The linearizability model: an independent sum per shard. */
 const sumsModel: Model<number, Add | undefined, number> = {
   initial: 0,
@@ -81,9 +74,6 @@ const sumsModel: Model<number, Add | undefined, number> = {
     return runningSum.mayAnswer!(sum, add?.by, output, addends);
   },
 };
-
-/** Within each group, check only that replicas agree. Single-group searches check the rest. */
-export const perGroupLaws: readonly Law[] = [stateMachineSafety, equalState, snapshotsAgree];
 
 export const shardLaws: readonly GroupsLaw[] = [
   ...moveLaws(shardView),

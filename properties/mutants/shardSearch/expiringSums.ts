@@ -3,7 +3,7 @@
  * addend is stored together with a filler item, called a blank, that expires with log time. Because
  * blanks expire, two attempts to move a shard send different chunks.
  */
-import type { Shardable, ShardPiece } from '../../services/sharding/shardable/shardable.js';
+import type { Shardable, ShardPiece } from '../../../services/sharding/shardable/shardable.js';
 
 /** Adds `by` to a shard's sum, or only reads it if `by` is absent. The result is the sum. */
 export interface Add {

@@ -1,6 +1,6 @@
 /** A test state machine with eight shards. Each holds a list that shows the order of appends. */
-import type { Shardable } from '../../services/sharding/shardable/shardable.js';
-import type { ListStep, ListValue } from '../../sim/transactions/transaction.js';
+import type { Shardable } from '../../../services/sharding/shardable/shardable.js';
+import type { ListStep, ListValue } from '../../../sim/transactions/transaction.js';
 
 export const listShardCount = 8;
 

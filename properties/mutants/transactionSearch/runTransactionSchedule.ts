@@ -1,16 +1,23 @@
-/** Runs schedules of cross-group transactions, checking all transaction invariants. */
-import type { StateMachine } from '../../actors/applying/stateMachine.js';
-import { jsonShardCodec } from '../../services/sharding/shards/shardCodec.js';
-import { sharded } from '../../services/sharding/shards/sharded.js';
-import type { AppliedInGroup, GroupsLaw, GroupsWatch } from '../../sim/groups/groupsLaw.js';
-import type { GroupLoadItem } from '../../sim/groups/groupsSchedule.js';
-import { type GroupServer, SimulatedGroups } from '../../sim/groups/simulatedGroups.js';
-import type { Run } from '../../sim/run.js';
-import type { ListStep, ListValue } from '../../sim/transactions/transaction.js';
-import { allOrNothing, type TransactionView } from '../laws/transactions/allOrNothing.js';
-import { strictSerializability } from '../laws/transactions/strictSerializability.js';
-import { perGroupLaws, type ShardsCase, shardDirections } from '../shards/runShardSchedule.js';
+/**
+ * Runs schedules of cross-group transactions, checking all transaction invariants.
+ *
+ * Nearly every request of these schedules is a transaction, and a coordinator can die after any
+ * step. `searchShards` and `playKv` rarely get there, and miss such mutants as
+ * `transactions-end-forgotten`.
+ */
+import type { StateMachine } from '../../../actors/applying/stateMachine.js';
+import { jsonShardCodec } from '../../../services/sharding/shards/shardCodec.js';
+import { sharded } from '../../../services/sharding/shards/sharded.js';
+import type { AppliedInGroup, GroupsLaw, GroupsWatch } from '../../../sim/groups/groupsLaw.js';
+import type { GroupLoadItem } from '../../../sim/groups/groupsSchedule.js';
+import { type GroupServer, SimulatedGroups } from '../../../sim/groups/simulatedGroups.js';
+import type { Run } from '../../../sim/run.js';
+import type { ListStep, ListValue } from '../../../sim/transactions/transaction.js';
+import { perGroupLaws } from '../../laws/shards/perGroupLaws.js';
+import { type ShardsCase, shardDirections } from '../shardSearch/runShardSchedule.js';
+import { allOrNothing, type TransactionView } from './allOrNothing.js';
 import { listShardCount, listShardOf, shardedLists, transactionOf } from './shardedLists.js';
+import { strictSerializability } from './strictSerializability.js';
 import { TransactionClients, type TransactionRequest } from './transactionClients.js';
 
 /** Load items with `steps` are run as transactions. */

@@ -1,16 +1,13 @@
 /** Generates random schedules with shard moves, load, faults and partitions between groups. */
 import * as fc from 'fast-check';
-import type { ShardsEvent } from '../../services/sharding/shards/planning/nextConfiguration.js';
-import type { FaultKind } from '../../sim/faults/fault.js';
-import type { GroupLoadItem, GroupsSchedule } from '../../sim/groups/groupsSchedule.js';
-import {
-  arbitrarySketch,
-  type FaultSketch,
-  faultWindow,
-  type SketchedKind,
-} from '../search/faultGenerators.js';
+import type { ShardsEvent } from '../../../services/sharding/shards/planning/nextConfiguration.js';
+import type { FaultKind } from '../../../sim/faults/fault.js';
+import type { GroupLoadItem, GroupsSchedule } from '../../../sim/groups/groupsSchedule.js';
+import { arbitrarySketch } from '../../search/faultGenerators.js';
+import { pickGroup, windowOf } from '../../shards/clusterFaults.js';
+import { joinEvent, planCommand } from '../../shards/planCommands.js';
 import { sumShardCount } from './expiringSums.js';
-import { joinEvent, moveCommand, planCommand } from './runShardSchedule.js';
+import { moveCommand } from './runShardSchedule.js';
 
 /** The duration of the phase with moves and faults, in virtual ms. */
 const faultPhaseMs = 2_500;
@@ -119,12 +116,6 @@ function cutOff() {
   return fc.record({ at: randomTime(), dur, group: fc.nat(2), midst: midMoveTime() });
 }
 
-/** Builds a fault in `group`. Half of the faults target the leader, since it drives shard moves. */
-export function windowOf(sketch: FaultSketch, group: string, kinds: readonly SketchedKind[]) {
-  const server = sketch.ms % 2 === 0 ? 'leader' : sketch.server;
-  return { ...faultWindow({ ...sketch, server }, kinds), group };
-}
-
 /** Returns one read of every shard, scheduled for the end of the fault phase. */
 function finalReads(): GroupLoadItem[] {
   return Array.from({ length: sumShardCount }, (_, shard) => ({
@@ -178,10 +169,6 @@ function resolveMidMoveTime(
   isPlanned: boolean,
 ): number {
   return requests[moveIndex % requests.length]!.at + (isPlanned ? 5 : 1) * afterMs;
-}
-
-export function pickGroup(groups: readonly string[], index: number): string {
-  return groups[index % groups.length]!;
 }
 
 /**

@@ -1,0 +1,8 @@
+/** The invariants that the searches of several groups check inside each group. */
+import type { Law } from '../../../sim/law.js';
+import { snapshotsAgree } from '../clients/snapshotsAgree.js';
+import { equalState } from '../raft/replicasAgree.js';
+import { stateMachineSafety } from '../raft/stateMachineSafety.js';
+
+/** Within each group, check only that replicas agree. Single-group searches check the rest. */
+export const perGroupLaws: readonly Law[] = [stateMachineSafety, equalState, snapshotsAgree];
