@@ -17,9 +17,9 @@ import { type Mutant, withMutant } from './mutants/mutant.js';
 import { triesAll } from './testSupport/sampling.js';
 
 interface ScenarioMutant extends Required<Pick<Mutant, 'part'>> {
-  /** `npm test` plays the first row, and `npm run test:all` plays all. */
+  /** A sample has the first row, and `npm run test:all` plays all. */
   readonly rows: readonly string[];
-  /** Whether `npm test` skips this mutant. */
+  /** Whether a sample skips this mutant. */
   readonly isLong?: true;
   readonly bug: string;
   readonly failure: RegExp;

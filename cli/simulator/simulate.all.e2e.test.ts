@@ -1,12 +1,12 @@
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { pathToFileURL } from 'node:url';
+import { fileURLToPath } from 'node:url';
 import { afterEach, describe, expect, it } from 'vitest';
 import { sampleOf, triesAll } from '../../properties/testSupport/sampling.js';
 import { parseJsonLines } from '../../sim/format/parseJson.js';
 import { traceSchema } from '../../sim/format/traceFormat.js';
-import { CommandRun, mainPath } from '../testSupport/commandRun.fixture.js';
+import { CommandRun } from '../testSupport/commandRun.fixture.js';
 
 const folders: string[] = [];
 
@@ -25,17 +25,21 @@ const run = (folder: string, ...args: string[]) => resultOf(new CommandRun(folde
 
 /** Runs a command in a process whose shard router sends every write twice. */
 function runWithBug(folder: string, ...args: string[]) {
-  const sequencer = new URL(
-    '../services/sharding/shards/routing/shardSequencer.js',
-    pathToFileURL(mainPath),
-  );
+  // The bundles of `dist` do not expose the class, so the process runs the compiled modules.
+  const compiled = (name: string) => new URL(`../../.build/${name}`, import.meta.url);
+  const sequencer = compiled('services/sharding/shards/routing/shardSequencer.js');
   const bug = `import { ShardSequencer } from ${JSON.stringify(sequencer)};
     const { submit } = ShardSequencer.prototype;
     ShardSequencer.prototype.submit = function (command, shards, done) {
       submit.call(this, command, shards, () => submit.call(this, command, shards, done));
     };`;
   writeFileSync(path.join(folder, 'bug.mjs'), bug);
-  const program = [process.execPath, '--import', './bug.mjs', mainPath];
+  const program = [
+    process.execPath,
+    '--import',
+    './bug.mjs',
+    fileURLToPath(compiled('cli/main.js')),
+  ];
   return resultOf(new CommandRun(folder, args, program));
 }
 
