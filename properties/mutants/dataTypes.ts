@@ -58,7 +58,11 @@ export const dataTypeMutants: readonly Mutant[] = [
     bug: 'A script that exceeds a limit keeps its writes.',
     breaks: [...replyLaws, deliveryLaw],
     needsRequest: /EVAL_ROLLED_BACK/u,
-    text: replaceIn('services/kv/store/commands/scriptCommands.ts', 'caller.rollBack();', ''),
+    text: replaceIn(
+      'services/kv/store/commands/execution.ts',
+      'keyspace.rollBack(undoLog, mark);',
+      ';',
+    ),
   },
   {
     id: 'timeout-during-pop',

@@ -1,6 +1,6 @@
 /** The call stack of the running script, and the errors that refer to it. */
 import { charge } from './meter.js';
-import type { Results, Table, Value } from './values.js';
+import type { LuaFunction, Results, Table, Value } from './values.js';
 
 /** A position in a script at which a call or an error can occur. */
 export interface Site {
@@ -30,10 +30,14 @@ export class Frame {
   tailCallee: Value = undefined;
   /** Whether a tail call created this frame, in place of the caller's frame. */
   isTailCall = false;
+  /** The call or block of this function in which the script has paused; see `pausing.ts`. */
+  point = 0;
 
   constructor(
     readonly caller: Frame | undefined,
-    readonly slots: (Value | Cell)[] = [],
+    /** The function that continues this frame after a pause. */
+    readonly owner?: LuaFunction,
+    readonly slots: (Value | Cell | Value[])[] = [],
     readonly upvalues: readonly Cell[] = [],
     readonly varargs: readonly Value[] = [],
   ) {}
@@ -45,8 +49,19 @@ export const thread: {
   globals: Table | undefined;
   stringMetatable: Table | undefined;
   /** The number that `tostring` shows for each object, in place of a memory address. */
-  objectNumbers?: Map<Value, number>;
-} = { frame: new Frame(undefined), globals: undefined, stringMetatable: undefined };
+  objectNumbers: Map<Value, number> | undefined;
+  /** The number of calls in progress that cannot be resumed, such as those of metamethods. */
+  nativeCalls: number;
+  /** Whether the script is on its way back to the point where it paused. */
+  isResuming: boolean;
+} = {
+  frame: new Frame(undefined),
+  globals: undefined,
+  stringMetatable: undefined,
+  objectNumbers: undefined,
+  nativeCalls: 0,
+  isResuming: false,
+};
 
 /** An error that `pcall` catches. It does not extend `Error`, as stack traces are expensive. */
 export class LuaError implements Error {

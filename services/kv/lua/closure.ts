@@ -1,6 +1,7 @@
 /** A Lua function at run time: compiled code and the variables that it has captured. */
 import { type Cell, Frame, thread } from './callStack.js';
 import { charge } from './meter.js';
+import { reenterFrame } from './pausing.js';
 import { LuaFunction, nils, type Results, type Value } from './values.js';
 
 /** How a statement ended. */
@@ -14,6 +15,8 @@ export interface Prototype {
   readonly parameterCount: number;
   readonly isVararg: boolean;
   readonly slotCount: number;
+  /** The cost of a call, in metered steps. */
+  readonly callSteps: number;
   readonly body: Execute;
 }
 
@@ -29,7 +32,7 @@ export class Closure extends LuaFunction {
 
   call(args: Value[]): Results {
     const caller = thread.frame;
-    let frame = this.#enter(caller, args);
+    let frame = thread.isResuming ? reenterFrame() : this.#enter(caller, args);
     let completionKind = this.prototype.body(frame);
     // Tail calls run in this loop, so they do not grow the stack.
     while (completionKind === completion.tailCall) {
@@ -43,12 +46,12 @@ export class Closure extends LuaFunction {
   }
 
   #enter(caller: Frame, args: Value[]): Frame {
-    const { parameterCount, isVararg, slotCount } = this.prototype;
-    charge(8 + (slotCount >> 2));
+    const { parameterCount, isVararg, slotCount, callSteps } = this.prototype;
+    charge(callSteps);
     const slots = nils(slotCount);
     for (let slot = 0; slot < parameterCount && slot < args.length; slot++)
       slots[slot] = args[slot];
     const varargs = isVararg ? args.slice(parameterCount) : noValues;
-    return (thread.frame = new Frame(caller, slots, this.upvalues, varargs));
+    return (thread.frame = new Frame(caller, this, slots, this.upvalues, varargs));
   }
 }

@@ -3,14 +3,16 @@
  * and `expressions.ts` the expressions.
  *
  * On entry a block charges one step for each of its nodes, except for those of inner blocks. Every
- * loop and every call enters a block, so no script runs without being charged.
+ * loop and every call enters a block, so no script runs without being charged, or without a chance
+ * to pause (`pausing.ts`).
  */
 import { type Frame, fail, thread } from './callStack.js';
 import { Closure, completion, type Execute, type Prototype } from './closure.js';
 import { callFrames, type Evaluate, ExpressionCompiler, isMultiValued } from './expressions.js';
-import { allocate, allocateString, charge } from './meter.js';
+import { allocate, allocateString, charge, meter, pin, shortStringMax } from './meter.js';
 import { call, concat, setIndex, toNumber, toText } from './operators.js';
 import { parse } from './parser.js';
+import { finishResuming, pauseInBlock } from './pausing.js';
 import {
   type Assignment,
   asAppend,
@@ -70,7 +72,9 @@ class FunctionCompiler extends ExpressionCompiler {
       });
     }
     const body = this.#block(block, prologue);
-    return { parameterCount: parameters.length, isVararg, slotCount: this.slotCount, body };
+    const { slotCount } = this;
+    const callSteps = 8 + ((slotCount - this.temporaryCount) >> 2);
+    return { parameterCount: parameters.length, isVararg, slotCount, callSteps, body };
   }
 
   protected compileInner(body: FunctionBody, nesting: number): [Prototype, Iterable<Variable>] {
@@ -80,24 +84,32 @@ class FunctionCompiler extends ExpressionCompiler {
 
   #block(block: Block, statements: Execute[] = []): Execute {
     const outerSteps = this.steps;
+    const point = this.pointCount++;
     this.steps = 2;
     this.nesting++;
     for (const statement of block) {
       this.enter(statement.line);
-      statements.push(this.#statement(statement));
+      statements.push(this.withPoints(this.pointCount, this.#statement(statement)));
       this.nesting--;
     }
     this.nesting--;
     const { steps } = this;
     this.steps = outerSteps;
-    return (frame) => {
-      charge(steps);
-      for (let i = 0; i < statements.length; i++) {
+    const findPart = this.partFinder(statements);
+    return this.withPoints<Execute>(point, (frame) => {
+      let first = 0;
+      if (thread.isResuming && frame.point !== point) first = findPart(frame);
+      else {
+        if (thread.isResuming) finishResuming();
+        else if (meter.stepsLeft < meter.blockPauseAt) pauseInBlock(frame, point);
+        charge(steps);
+      }
+      for (let i = first; i < statements.length; i++) {
         const completionKind = statements[i]!(frame);
         if (completionKind !== normal) return completionKind;
       }
       return normal;
-    };
+    });
   }
 
   #statement(node: Statement): Execute {
@@ -191,21 +203,22 @@ class FunctionCompiler extends ExpressionCompiler {
       if (target.kind === 'variable')
         return compileStore(this.#variableStore(target.variable), value);
       const { object, key, store } = this.#destination(target, line);
-      return (frame) => {
-        const table = object(frame);
-        const name = key(frame);
-        store(frame, value(frame), table, name);
+      return this.withOperands([object, key, value], ([tableOf, nameOf, valueOf]) => (frame) => {
+        const table = tableOf(frame);
+        const name = nameOf(frame);
+        store(frame, valueOf(frame), table, name);
         return normal;
-      };
+      });
     }
     this.steps += 4 * targets.length;
     const destinations = targets.map((target) => this.#destination(target, line));
     const list = this.list(values);
+    const parts = destinations.flatMap(({ object, key }) => [object, key]);
+    const [slot, findPart] = [this.temporaries(), this.partFinder([...parts, list])];
     return (frame) => {
-      const operands: Value[] = [];
-      for (let i = 0; i < destinations.length; i++) {
-        operands.push(destinations[i]!.object(frame), destinations[i]!.key(frame));
-      }
+      const first = thread.isResuming ? findPart(frame) : 0;
+      const operands = (first > 0 ? frame.slots[slot] : (frame.slots[slot] = [])) as Value[];
+      for (let i = first; i < parts.length; i++) operands.push(parts[i]!(frame));
       const results = list(frame);
       for (let i = destinations.length - 1; i >= 0; i--) {
         destinations[i]!.store(frame, results[i], operands[2 * i], operands[2 * i + 1]);
@@ -228,6 +241,8 @@ class FunctionCompiler extends ExpressionCompiler {
       const tail = toText(value);
       if (typeof head === 'string' && tail !== undefined) {
         allocateString(tail.length);
+        // The parts may add up to a long string, which is pinned only when it is used.
+        pin(32 + (tail.length > shortStringMax ? 0 : tail.length));
         slots[slot] = head + tail;
         slots[debtSlot] = head.length + tail.length;
       } else {
@@ -243,8 +258,12 @@ class FunctionCompiler extends ExpressionCompiler {
     const conditions = branches.map(({ condition }) => this.value(condition));
     const blocks = branches.map(({ block }) => this.#block(block));
     const fallback = otherwise && this.#block(otherwise);
+    const findPart = this.partFinder([...conditions, ...blocks, fallback]);
     return (frame) => {
-      for (let i = 0; i < conditions.length; i++) {
+      const first = thread.isResuming ? findPart(frame) : 0;
+      if (first >= conditions.length)
+        return (blocks[first - conditions.length] ?? fallback!)(frame);
+      for (let i = first; i < conditions.length; i++) {
         if (isTrue(conditions[i]!(frame))) return blocks[i]!(frame);
       }
       return fallback === undefined ? normal : fallback(frame);
@@ -258,8 +277,10 @@ class FunctionCompiler extends ExpressionCompiler {
     const test = this.value(condition);
     const testSteps = this.steps - stepsBefore;
     const isWhile = kind === 'while';
+    const findPart = this.partFinder([test, body]);
     return (frame) => {
-      if (isWhile && !isTrue(test(frame))) return normal;
+      const startsWithTest = thread.isResuming ? findPart(frame) === 0 : isWhile;
+      if (startsWithTest && isTrue(test(frame)) !== isWhile) return normal;
       do {
         const completionKind = body(frame);
         if (completionKind !== normal)
@@ -271,21 +292,28 @@ class FunctionCompiler extends ExpressionCompiler {
   }
 
   #numericFor({ variables, values, block, line }: ForLoop): Execute {
-    const [first, last, increment = () => 1] = values.map((value) => this.value(value));
+    const operands = values.map((value) => this.value(value));
+    if (operands.length < 3) operands.push(() => 1);
     const site = this.site(line);
     const initialize = this.#declare(variables[0]!);
     const body = this.#block(block);
+    const [slot, findPart] = [this.temporaries(), this.partFinder([...operands, body])];
     return (frame) => {
-      const startValue = first!(frame);
-      const limitValue = last!(frame);
-      const stepValue = increment(frame);
-      frame.site = site;
-      const start = toNumber(startValue) ?? fail("'for' initial value must be a number");
-      const limit = toNumber(limitValue) ?? fail("'for' limit must be a number");
-      const step = toNumber(stepValue) ?? fail("'for' step must be a number");
+      const { slots } = frame;
+      const first = thread.isResuming ? findPart(frame) : 0;
+      for (let i = first; i < 3; i++) slots[slot + i] = operands[i]!(frame);
+      if (first < 3) frame.site = site;
+      const start = toNumber(slots[slot] as Value) ?? fail("'for' initial value must be a number");
+      const limit = toNumber(slots[slot + 1] as Value) ?? fail("'for' limit must be a number");
+      const step = toNumber(slots[slot + 2] as Value) ?? fail("'for' step must be a number");
+      // Store the numbers, because converting a string again after a pause would be charged again.
+      slots[slot + 1] = limit;
+      slots[slot + 2] = step;
       // Subtract the step and add it back, as Lua 5.1 does, to get the same rounding.
-      for (let i = start - step + step; step > 0 ? i <= limit : i >= limit; i += step) {
-        initialize(frame, i);
+      let i = first < 3 ? start - step + step : start;
+      for (; step > 0 ? i <= limit : i >= limit; i += step) {
+        slots[slot] = i;
+        if (!thread.isResuming) initialize(frame, i);
         const completionKind = body(frame);
         if (completionKind !== normal)
           return completionKind === completion.break ? normal : completionKind;
@@ -300,15 +328,25 @@ class FunctionCompiler extends ExpressionCompiler {
     const frames = this.nesting + callFrames;
     const stores = variables.map((variable) => this.#declare(variable));
     const body = this.#block(block);
+    const [slot, findPart] = [this.temporaries(), this.partFinder([list, body])];
     return (frame) => {
-      const [iterator, state, initial] = list(frame);
-      for (let control = initial; ; ) {
-        frame.site = site;
-        charge(4 + stores.length);
-        const results = listOf(call(iterator, [state, control], frames));
-        control = results[0];
-        if (control === undefined) return normal;
-        storeAll(frame, stores, results);
+      const { slots } = frame;
+      if (!thread.isResuming || findPart(frame) === 0) {
+        const initial = list(frame);
+        for (let i = 0; i < 3; i++) slots[slot + i] = initial[i];
+      }
+      const [iterator, state] = [slots[slot] as Value, slots[slot + 1] as Value];
+      for (;;) {
+        if (!thread.isResuming) {
+          frame.site = site;
+          charge(4 + stores.length);
+          thread.nativeCalls++;
+          const results = listOf(call(iterator, [state, slots[slot + 2] as Value], frames));
+          thread.nativeCalls--;
+          if (results[0] === undefined) return normal;
+          slots[slot + 2] = results[0];
+          storeAll(frame, stores, results);
+        }
         const completionKind = body(frame);
         if (completionKind !== normal)
           return completionKind === completion.break ? normal : completionKind;

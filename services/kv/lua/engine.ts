@@ -9,7 +9,8 @@
  *   turn each node into a closure, and `closure.ts` calls the resulting functions.
  * - `values.ts` has tables, `operators.ts` coercions and metamethods, `callStack.ts` errors.
  * - `library/` has one file for each of Redis's libraries.
- * - `meter.ts` counts steps, memory and depth.
+ * - `meter.ts` counts steps, memory and depth, and `reachable.ts` the memory still in use.
+ * - `pausing.ts` spreads a long run over several event-loop ticks.
  *
  * Invariants:
  * - Nothing depends on the host. Tables are traversed in order of insertion, `tostring` shows no
@@ -26,6 +27,7 @@
  * Limits: there are no coroutines, environments (`setfenv`), bytecode, weak tables or finalizers.
  * The manual (`docs/redis-scripts.md`) lists all differences from Redis.
  */
+import type { Steps } from '../../../actors/applying/slicing.js';
 import { errorReply, type Reply, replyType } from '../protocol/reply.js';
 import { Frame, fail, LuaError, thread } from './callStack.js';
 import { Closure, type Prototype } from './closure.js';
@@ -44,7 +46,9 @@ import { structLibrary } from './library/struct.js';
 import { tableLibrary } from './library/table.js';
 import { allocatedBytesMax, LimitExceeded, meter, resetMeter } from './meter.js';
 import { callFromLibrary, toText } from './operators.js';
-import { firstOf, Table, type Value } from './values.js';
+import { pauseSignal, resume, runSteps, type Suspension, takeSuspension } from './pausing.js';
+import { countReachable, referencesPerStep } from './reachable.js';
+import { firstOf, type Results, Table, type Value } from './values.js';
 
 export { compileStepsPerByte } from './compiler.js';
 export type { Prototype as CompiledScript, ScriptHost };
@@ -54,23 +58,20 @@ export interface ScriptInput {
   readonly sha: string;
   readonly keys: readonly string[];
   readonly args: readonly string[];
+  /** The most steps of the run or, if it pauses, between two pauses. */
   readonly stepsMax: number;
 }
 
 export interface ScriptOutcome {
   readonly reply: Reply;
+  /** The steps of the run or, if it has paused, since the last pause. */
   readonly steps: number;
   /** Whether the script was aborted for exceeding a limit. The reply is then an error. */
   readonly isAborted: boolean;
 }
 
-interface Run extends ScriptClient {
-  readonly json: JsonSettings;
-  readonly random: RandomNumbers;
-}
-
 const chunkName = 'user_script';
-let currentRun: Run | undefined;
+let currentRun: ScriptRun | undefined;
 
 /** Compiles a script, given as one character per byte. Returns the code, or an error reply. */
 export function compileScript(source: string): Prototype | Reply {
@@ -86,32 +87,148 @@ export function compileScript(source: string): Prototype | Reply {
 
 /** Runs a script. Only exceptions from `host` propagate; Lua errors become an error reply. */
 export function runScript(code: Prototype, input: ScriptInput, host: ScriptHost): ScriptOutcome {
-  const { sha, stepsMax } = input;
-  const globals = (thread.globals ??= createGlobals());
-  const run: Run = {
-    host,
-    version: 2,
-    json: new JsonSettings(),
-    random: new RandomNumbers(() => host.random()),
-  };
-  currentRun = run;
-  resetMeter(stepsMax);
-  try {
-    globals.set('KEYS', new Table(input.keys.slice()));
-    globals.set('ARGV', new Table(input.args.slice()));
-    const reply = evaluate(code, run, sha);
-    return { reply, steps: stepsMax - meter.stepsLeft, isAborted: false };
-  } catch (error) {
-    if (!(error instanceof LimitExceeded)) throw error;
-    const reply = errorReply(`ERR ${limitMessages[error.limit]} script: ${sha}`);
-    return { reply, steps: stepsMax - Math.max(meter.stepsLeft, 0), isAborted: true };
-  } finally {
-    resetMeter(Infinity);
-    globals.set('KEYS', false);
-    globals.set('ARGV', false);
-    thread.frame = new Frame(undefined);
-    thread.objectNumbers = undefined;
-    currentRun = undefined;
+  return new ScriptRun(code, input, host, Infinity).proceed() as ScriptOutcome;
+}
+
+/** How often a script pauses, in steps. It decides when garbage is refunded, and so is replicated. */
+const stepsPerPauseDefault = 16_384;
+/** Garbage is refunded when less memory is left, and this much was allocated since the last time. */
+const refundBelowBytes = allocatedBytesMax / 2;
+const refundIntervalBytes = allocatedBytesMax / 8;
+const stepsPerReference = 2;
+
+/**
+ * Like `runScript`, but pauses regularly, and refunds garbage. Each pause yields the steps since the
+ * previous one. The caller limits their sum, and may abandon the run at any pause.
+ */
+export function* runScriptInSteps(
+  code: Prototype,
+  input: ScriptInput,
+  host: ScriptHost,
+  stepsPerPause = stepsPerPauseDefault,
+): Generator<number, ScriptOutcome, undefined> {
+  const run = new ScriptRun(code, input, host, stepsPerPause);
+  for (;;) {
+    const outcomeOrSteps = run.proceed();
+    if (typeof outcomeOrSteps !== 'number') return outcomeOrSteps;
+    yield outcomeOrSteps;
+    if (!run.canRefund) continue;
+    for (const _ of run.refundGarbage()) yield referencesPerStep * stepsPerReference;
+  }
+}
+
+/** One run of a script. While it is paused, it holds all that the engine's globals held for it. */
+class ScriptRun implements ScriptClient {
+  readonly host: ScriptHost;
+  version: ScriptClient['version'] = 2;
+  readonly json = new JsonSettings();
+  readonly random: RandomNumbers;
+  readonly #code: Prototype;
+  readonly #input: ScriptInput;
+  readonly #stepsPerPause: number;
+  #keys: Table | undefined;
+  #args: Table | undefined;
+  #suspension: Suspension | undefined;
+  #objectNumbers: Map<Value, number> | undefined;
+  #bytesLeft = allocatedBytesMax;
+  #pinnedBytes = 0;
+  /** The next refund is due when `#bytesLeft` falls below this number. */
+  #refundAt = refundBelowBytes;
+  /** Whether the main function has returned, and its result is being converted. */
+  #hasReturned = false;
+  #reply: Reply | undefined;
+
+  constructor(code: Prototype, input: ScriptInput, host: ScriptHost, stepsPerPause: number) {
+    this.host = host;
+    this.random = new RandomNumbers(() => host.random());
+    this.#code = code;
+    this.#input = input;
+    this.#stepsPerPause = stepsPerPause;
+  }
+
+  /** Whether a refund is due. A paused library function holds values that no frame refers to. */
+  get canRefund(): boolean {
+    return this.#bytesLeft < this.#refundAt && this.#suspension!.steps === undefined;
+  }
+
+  *refundGarbage(): Steps<void> {
+    const roots = [this.#keys, this.#args, ...(this.#objectNumbers?.keys() ?? [])];
+    const heldBytes = this.#pinnedBytes + (yield* countReachable(this.#suspension!.frames, roots));
+    this.#bytesLeft = Math.max(this.#bytesLeft, allocatedBytesMax - heldBytes);
+    this.#refundAt = Math.min(refundBelowBytes, this.#bytesLeft - refundIntervalBytes);
+  }
+
+  /** Runs the script to its end, or to its next pause. At a pause, returns the steps taken. */
+  proceed(): ScriptOutcome | number {
+    const { sha, stepsMax } = this.#input;
+    const globals = (thread.globals ??= createGlobals());
+    try {
+      this.#enter(globals);
+      const reply = this.#evaluate();
+      return { reply, steps: stepsMax - meter.stepsLeft, isAborted: false };
+    } catch (error) {
+      if (error === pauseSignal) {
+        this.#suspension = takeSuspension();
+        this.#objectNumbers = thread.objectNumbers;
+        this.#bytesLeft = meter.bytesLeft;
+        this.#pinnedBytes = meter.pinnedBytes;
+        return stepsMax - meter.stepsLeft;
+      }
+      if (!(error instanceof LimitExceeded)) throw error;
+      const reply = errorReply(`ERR ${limitMessages[error.limit]} script: ${sha}`);
+      return { reply, steps: stepsMax - Math.max(meter.stepsLeft, 0), isAborted: true };
+    } finally {
+      resetMeter(Infinity);
+      globals.set('KEYS', false);
+      globals.set('ARGV', false);
+      thread.frame = new Frame(undefined);
+      thread.objectNumbers = undefined;
+      thread.nativeCalls = 0;
+      thread.isResuming = false;
+      currentRun = undefined;
+    }
+  }
+
+  #enter(globals: Table): void {
+    const { keys, args, stepsMax } = this.#input;
+    // oxlint-disable-next-line no-this-alias
+    currentRun = this;
+    const isFirst = this.#suspension === undefined;
+    resetMeter(isFirst ? stepsMax : Infinity);
+    globals.set('KEYS', (this.#keys ??= new Table(keys.slice())));
+    globals.set('ARGV', (this.#args ??= new Table(args.slice())));
+    meter.libraryPauseAt = meter.blockPauseAt = stepsMax - this.#stepsPerPause;
+    if (isFirst) return;
+    meter.stepsLeft = stepsMax;
+    meter.bytesLeft = this.#bytesLeft;
+    meter.pinnedBytes = this.#pinnedBytes;
+    thread.objectNumbers = this.#objectNumbers;
+    // A refund that a library function has delayed happens at the next block.
+    if (this.#bytesLeft < this.#refundAt) meter.blockPauseAt = Infinity;
+  }
+
+  #evaluate(): Reply {
+    try {
+      const paused = this.#suspension;
+      const results = paused ? resume(paused) : new Closure(this.#code, []).call([]);
+      if (!this.#hasReturned) {
+        this.#hasReturned = true;
+        runSteps(this.#convert(results));
+      }
+      return this.#reply!;
+    } catch (error) {
+      if (!(error instanceof LuaError)) throw error;
+      // Nothing has unwound the call stack, so its top is where the error was raised.
+      const { chunk, line } = thread.frame.site;
+      const position = `${line < 0 ? '=' : '@'}${chunk}:${line}`;
+      const message = untilZero(describeError(error.value));
+      return lineReply(replyType.error, `${message} script: ${this.#input.sha}, on ${position}.`);
+    }
+  }
+
+  *#convert(results: Results): Steps<undefined> {
+    const reply = toReply(this.version, firstOf(results));
+    this.#reply = reply instanceof Uint8Array ? reply : yield* reply;
   }
 }
 
@@ -120,20 +237,6 @@ const limitMessages = {
   memory: `Script exceeded the limit of memory: it allocated over ${allocatedBytesMax >> 20} MiB.`,
   depth: 'Script exceeded the limit of depth (stack overflow).',
 };
-
-function evaluate(code: Prototype, run: Run, sha: string): Reply {
-  try {
-    const result = firstOf(new Closure(code, []).call([]));
-    return toReply(run.version, result);
-  } catch (error) {
-    if (!(error instanceof LuaError)) throw error;
-    // Nothing has unwound the call stack, so its top is where the error was raised.
-    const { chunk, line } = thread.frame.site;
-    const position = `${line < 0 ? '=' : '@'}${chunk}:${line}`;
-    const message = untilZero(describeError(error.value));
-    return lineReply(replyType.error, `${message} script: ${sha}, on ${position}.`);
-  }
-}
 
 function describeError(error: Value): string {
   if (error instanceof Table) return toText(error.get('err')) ?? 'ERR unknown error';

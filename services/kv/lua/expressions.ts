@@ -4,6 +4,7 @@ import { Closure, type Prototype } from './closure.js';
 import { LuaSyntaxError } from './lexer.js';
 import { allocate, allocateString } from './meter.js';
 import { arithmetic, call, concat, equals, index, isLess, lengthOf, rawSet } from './operators.js';
+import { pausedCallee } from './pausing.js';
 import type {
   ArithmeticOperator,
   Binary,
@@ -24,6 +25,12 @@ const nestingMax = 500;
 /** JavaScript stack frames per Lua call: `callForValue`, `call`, `Closure.call` and a block. */
 export const callFrames = 4;
 
+/** The number of temporary slots of one node. */
+const temporariesPerNode = 3;
+
+/** Returns the index of the part of a node in which a frame has paused. */
+type FindPart = (frame: Frame) => number;
+
 export abstract class ExpressionCompiler {
   /** The cost, in metered steps, of the nodes that were compiled since the current block began. */
   protected steps = 0;
@@ -33,7 +40,13 @@ export abstract class ExpressionCompiler {
   protected slotCount: number;
   /** The nesting depth of the current syntax node within this function. */
   protected nesting = 0;
+  /** The number of points compiled so far: the blocks and calls in which a script can pause. */
+  protected pointCount = 0;
   readonly #debtSlots = new Map<number, number>();
+  /** The first temporary slot for each nesting depth. Only one node of a depth runs at a time. */
+  readonly #temporarySlots = new Map<number, number>();
+  /** For each compiled part that contains points, their numbers `[from, to)`. */
+  readonly #pointsOfParts = new Map<unknown, readonly [from: number, to: number]>();
 
   /** `outerNesting` is the nesting depth at which this function is defined in the chunk. */
   constructor(
@@ -81,6 +94,76 @@ export abstract class ExpressionCompiler {
     return this.#debtSlots.get(slot);
   }
 
+  protected get temporaryCount(): number {
+    return temporariesPerNode * this.#temporarySlots.size;
+  }
+
+  /** Returns the first of the slots in which the current node keeps values during a pause. */
+  protected temporaries(): number {
+    if (!this.#temporarySlots.has(this.nesting)) {
+      this.#temporarySlots.set(this.nesting, this.slotCount);
+      this.slotCount += temporariesPerNode;
+    }
+    return this.#temporarySlots.get(this.nesting)!;
+  }
+
+  /** Records that `part` contains the points that were compiled since `firstPoint`. */
+  protected withPoints<T>(firstPoint: number, part: T): T {
+    if (this.pointCount > firstPoint) this.#pointsOfParts.set(part, [firstPoint, this.pointCount]);
+    return part;
+  }
+
+  protected partFinder(parts: readonly unknown[]): FindPart {
+    const ranges = parts.map((part) => this.#pointsOfParts.get(part));
+    return ({ point }) =>
+      ranges.findIndex((range) => range && range[0] <= point && point < range[1]);
+  }
+
+  /** Whether the script can pause in a part after the first, so that earlier values must be kept. */
+  #pausesAfterFirst(parts: readonly unknown[]): boolean {
+    return parts.some((part, index) => index > 0 && this.#pointsOfParts.has(part));
+  }
+
+  /** Compiles a node that evaluates all of its operands in order, before it does anything else. */
+  protected withOperands<const O extends readonly Evaluate[], T>(
+    operands: O,
+    compileNode: (operands: O) => Evaluate<T>,
+  ): Evaluate<T> {
+    if (!this.#pausesAfterFirst(operands)) return compileNode(operands);
+    const [first, findPart] = [this.temporaries(), this.partFinder(operands)];
+    const kept = operands.map(
+      (_, i): Evaluate =>
+        (frame) =>
+          frame.slots[first + i] as Value,
+    );
+    const finish = compileNode(kept as readonly Evaluate[] as O);
+    return (frame) => {
+      for (let i = thread.isResuming ? findPart(frame) : 0; i < operands.length; i++)
+        frame.slots[first + i] = operands[i]!(frame);
+      return finish(frame);
+    };
+  }
+
+  /** Compiles the evaluation of `parts` in order. The values of `rest` are appended to theirs. */
+  protected collect(parts: readonly Evaluate[], rest?: Evaluate<Results>): Evaluate<Value[]> {
+    const mustKeepValues = this.#pausesAfterFirst([...parts, rest]);
+    if (!mustKeepValues && rest === undefined && parts.length <= 3) {
+      const [a, b, c] = parts as [Evaluate, Evaluate?, Evaluate?];
+      if (b === undefined) return (frame) => [a(frame)];
+      if (c === undefined) return (frame) => [a(frame), b(frame)];
+      return (frame) => [a(frame), b(frame), c(frame)];
+    }
+    const slot = mustKeepValues ? this.temporaries() : -1;
+    const findPart = mustKeepValues ? this.partFinder([...parts, rest]) : undefined;
+    return (frame) => {
+      const first = thread.isResuming && findPart !== undefined ? findPart(frame) : 0;
+      const values = first > 0 ? (frame.slots[slot] as Value[]) : nils(parts.length);
+      if (slot >= 0) frame.slots[slot] = values;
+      for (let i = first; i < parts.length; i++) values[i] = parts[i]!(frame);
+      return rest === undefined ? values : appendAll(values, rest(frame));
+    };
+  }
+
   protected cellOf(variable: Variable): Evaluate<Cell> {
     const { slot } = variable;
     if (this.locals.has(variable)) return (frame) => frame.slots[slot] as Cell;
@@ -97,7 +180,7 @@ export abstract class ExpressionCompiler {
   /** Compiles an expression whose result is truncated to exactly one value. */
   protected value(node: Expression): Evaluate {
     this.enter(node.line);
-    const evaluate = this.#value(node);
+    const evaluate = this.withPoints(this.pointCount, this.#value(node));
     this.nesting--;
     return evaluate;
   }
@@ -107,7 +190,7 @@ export abstract class ExpressionCompiler {
     if (node.kind === 'varargs') return (frame) => appendAll([], frame.varargs);
     if (node.kind !== 'call') return this.value(node);
     this.enter(node.line);
-    const evaluate = this.call(node, call);
+    const evaluate = this.withPoints(this.pointCount, this.call(node, call));
     this.nesting--;
     return evaluate;
   }
@@ -120,21 +203,13 @@ export abstract class ExpressionCompiler {
     const last = nodes.at(-1);
     if (last === undefined) return () => [];
     const endsWithMultiValue = isMultiValued(last);
+    const firstPoint = this.pointCount;
     this.nesting++;
     const fixed = (endsWithMultiValue ? nodes.slice(0, -1) : nodes).map((node) => this.value(node));
     const rest = endsWithMultiValue ? this.results(last) : undefined;
+    const evaluate = this.withPoints(firstPoint, this.collect(fixed, rest));
     this.nesting--;
-    if (rest === undefined && fixed.length <= 3) {
-      const [a, b, c] = fixed as [Evaluate, Evaluate?, Evaluate?];
-      if (b === undefined) return (frame) => [a(frame)];
-      if (c === undefined) return (frame) => [a(frame), b(frame)];
-      return (frame) => [a(frame), b(frame), c(frame)];
-    }
-    return (frame) => {
-      const values = nils(fixed.length);
-      for (let i = 0; i < fixed.length; i++) values[i] = fixed[i]!(frame);
-      return rest === undefined ? values : appendAll(values, rest(frame));
-    };
+    return evaluate;
   }
 
   /** Compiles a call. At run time, `invoke` receives the evaluated callee and arguments. */
@@ -148,23 +223,40 @@ export abstract class ExpressionCompiler {
     const list = this.list(args);
     const frames = this.nesting + callFrames;
     const site = this.site(line, method ?? nameOf(callee), method !== undefined);
+    const point = this.pointCount++;
+    const slot = this.#pausesAfterFirst([target, list]) ? this.temporaries() : -1;
+    const findPart = this.partFinder([target, list]);
     if (method === undefined) {
       return (frame) => {
-        const value = target(frame);
+        const { isResuming } = thread;
+        if (isResuming && frame.point === point) return invoke(pausedCallee, [], frames, undefined);
+        const isInArguments = isResuming && findPart(frame) > 0;
+        const value = isInArguments ? (frame.slots[slot] as Value) : target(frame);
+        if (slot >= 0) frame.slots[slot] = value;
         const values = list(frame);
         frame.site = site;
+        frame.point = point;
         return invoke(value, values, frames, targetName);
       };
     }
     this.steps += 6;
     const methodName = `method '${method}'`;
     return (frame) => {
-      const object = target(frame);
-      frame.site = site;
-      const value = index(object, method, targetName);
+      const { isResuming } = thread;
+      if (isResuming && frame.point === point) return invoke(pausedCallee, [], frames, undefined);
+      const { slots } = frame;
+      const isInArguments = isResuming && findPart(frame) > 0;
+      const object = isInArguments ? (slots[slot] as Value) : target(frame);
+      if (!isInArguments) frame.site = site;
+      const value = isInArguments ? (slots[slot + 1] as Value) : index(object, method, targetName);
+      if (slot >= 0) {
+        slots[slot] = object;
+        slots[slot + 1] = value;
+      }
       const values = list(frame);
       values.unshift(object);
       frame.site = site;
+      frame.point = point;
       return invoke(value, values, frames, methodName);
     };
   }
@@ -189,8 +281,14 @@ export abstract class ExpressionCompiler {
       case 'index': {
         const [object, key] = [this.value(node.object), this.value(node.key)];
         const [site, name] = [this.site(node.line), this.describe(node.object)];
-        if (node.key.kind !== 'constant')
-          return (frame) => indexAt(frame, site, object(frame), key(frame), name);
+        if (node.key.kind !== 'constant') {
+          return this.withOperands(
+            [object, key],
+            ([left, right]) =>
+              (frame) =>
+                indexAt(frame, site, left(frame), right(frame), name),
+          );
+        }
         const { value } = node.key;
         return (frame) => indexAt(frame, site, object(frame), value, name);
       }
@@ -241,17 +339,26 @@ export abstract class ExpressionCompiler {
       return (frame) => new Table(list(frame));
     }
     const site = this.site(line);
-    const compiled = fields.map(({ key, value }, i) => ({
-      key: key && this.value(key),
-      value: key === undefined && i === fields.length - 1 ? this.results(value) : this.value(value),
-    }));
+    const parts = fields.flatMap(({ key, value }, i) => {
+      if (key !== undefined)
+        return [this.value(key), this.value(value)].map((evaluate) => ({
+          evaluate,
+          isItem: false,
+        }));
+      const evaluate = i === fields.length - 1 ? this.results(value) : this.value(value);
+      return [{ evaluate, isItem: true }];
+    });
+    const slot = this.temporaries();
+    const findPart = this.partFinder(parts.map(({ evaluate }) => evaluate));
     return (frame) => {
-      const items: Value[] = [];
-      const pairs: Value[] = [];
-      for (let i = 0; i < compiled.length; i++) {
-        const { key, value } = compiled[i]!;
-        if (key === undefined) appendAll(items, value(frame));
-        else pairs.push(key(frame), value(frame) as Value);
+      const { slots } = frame;
+      const first = thread.isResuming ? findPart(frame) : 0;
+      const items = (first > 0 ? slots[slot] : (slots[slot] = [])) as Value[];
+      const pairs = (first > 0 ? slots[slot + 1] : (slots[slot + 1] = [])) as Value[];
+      for (let i = first; i < parts.length; i++) {
+        const { evaluate, isItem } = parts[i]!;
+        if (isItem) appendAll(items, evaluate(frame));
+        else pairs.push(evaluate(frame) as Value);
       }
       const itemCount = items.length;
       const table = new Table(items);
@@ -286,37 +393,39 @@ export abstract class ExpressionCompiler {
 
   #binary(node: Binary): Evaluate {
     const { operator } = node;
-    const [left, right] = [this.value(node.left), this.value(node.right)];
+    const operands = [this.value(node.left), this.value(node.right)] as const;
+    if (operator === 'and' || operator === 'or') {
+      const [left, right] = operands;
+      const findPart = this.partFinder(operands);
+      const needsRightIf = operator === 'and';
+      return (frame) => {
+        if (thread.isResuming && findPart(frame) > 0) return right(frame);
+        const value = left(frame);
+        return isTrue(value) === needsRightIf ? right(frame) : value;
+      };
+    }
     const [leftName, rightName] = [this.describe(node.left), this.describe(node.right)];
     const site = this.site(node.line);
-    switch (operator) {
-      case 'and':
-        return (frame) => {
-          const value = left(frame);
-          return isTrue(value) ? right(frame) : value;
-        };
-      case 'or':
-        return (frame) => {
-          const value = left(frame);
-          return isTrue(value) ? value : right(frame);
-        };
-      case '..':
-        return (frame) => {
-          const a = left(frame);
-          const b = right(frame);
-          frame.site = site;
-          return concat(a, b, leftName, rightName);
-        };
-      case '==':
-      case '~=':
-      case '<':
-      case '<=':
-      case '>':
-      case '>=':
-        return compileComparison(operator, left, right, site);
-      default:
-        return compileArithmetic(operator, left, right, site, leftName, rightName);
-    }
+    return this.withOperands(operands, ([left, right]): Evaluate => {
+      switch (operator) {
+        case '..':
+          return (frame) => {
+            const a = left(frame);
+            const b = right(frame);
+            frame.site = site;
+            return concat(a, b, leftName, rightName);
+          };
+        case '==':
+        case '~=':
+        case '<':
+        case '<=':
+        case '>':
+        case '>=':
+          return compileComparison(operator, left, right, site);
+        default:
+          return compileArithmetic(operator, left, right, site, leftName, rightName);
+      }
+    });
   }
 }
 

@@ -6,7 +6,7 @@
  * feature level.
  */
 
-/** The total number of bytes that a script may allocate, including those that it later frees. */
+/** The bytes that a script may allocate. Only a script that pauses gets its garbage refunded. */
 export const allocatedBytesMax = 128 * 1024 * 1024;
 /**
  * The maximum call depth, in JavaScript stack frames. Even with the most deeply nested expression
@@ -21,13 +21,28 @@ export class LimitExceeded extends Error {
   }
 }
 
-/** The running script's budget. One object suffices, as scripts are synchronous and never nest. */
-export const meter = { stepsLeft: 0, bytesLeft: 0, depth: 0 };
+/** A longer string is never refunded, because a short substring can keep it in memory. */
+export const shortStringMax = 256;
+
+/** The running script's budget. Scripts never nest, and one that pauses saves a copy. */
+export const meter = {
+  stepsLeft: 0,
+  bytesLeft: 0,
+  depth: 0,
+  /** The allocated bytes that are never refunded. */
+  pinnedBytes: 0,
+  /** A library function pauses once `stepsLeft` is below this number. */
+  libraryPauseAt: -Infinity,
+  /** A block pauses on entry once `stepsLeft` is below this number. */
+  blockPauseAt: -Infinity,
+};
 
 export function resetMeter(steps: number): void {
   meter.stepsLeft = steps;
   meter.bytesLeft = allocatedBytesMax;
   meter.depth = 0;
+  meter.pinnedBytes = 0;
+  meter.libraryPauseAt = meter.blockPauseAt = -Infinity;
 }
 
 /**
@@ -46,6 +61,12 @@ export function allocate(bytes: number): void {
 /** Deducts the size of a new string from the script's memory budget. */
 export function allocateString(length: number): void {
   allocate(length + 32);
+  if (length > shortStringMax) pin(length);
+}
+
+/** Excludes allocated bytes from refunds, because a count of the reachable values misses them. */
+export function pin(bytes: number): void {
+  meter.pinnedBytes += bytes;
 }
 
 /** Increases the call depth. The caller must restore it on return. After an error, `pcall` does. */
@@ -66,6 +87,7 @@ export class StringBuilder {
   }
 
   build(): string {
+    if (this.length > shortStringMax) pin(this.length);
     return this.#parts.join('');
   }
 }

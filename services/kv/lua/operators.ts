@@ -8,6 +8,7 @@ import { Frame, fail, thread } from './callStack.js';
 import { pow } from './deterministicMath.js';
 import { allocateString, charge, descend, meter } from './meter.js';
 import { numberToString, stringToNumber } from './numbers.js';
+import { pausedCallee, reenterFrame } from './pausing.js';
 import type { ArithmeticOperator } from './syntax.js';
 import { firstOf, isTrue, LuaFunction, type Results, Table, typeOf, type Value } from './values.js';
 
@@ -42,19 +43,30 @@ export function call(callee: Value, args: Value[], frames: number, calleeName?: 
   return results;
 }
 
-/** Calls a Lua value from a library function. That function takes one level of Lua's call stack. */
-export function callFromLibrary(callee: Value, args: Value[]): Results {
-  const caller = thread.frame;
-  charge(10);
-  thread.frame = new Frame(caller);
-  const results = call(callee, args, indirectCallFrames);
+/**
+ * Calls a Lua value from a library function. That function takes one level of Lua's call stack. The
+ * script may pause inside the call only if there is a `continuation`, which must repeat this call.
+ */
+export function callFromLibrary(callee: Value, args: Value[], continuation?: LuaFunction): Results {
+  const { frame: caller, isResuming, nativeCalls } = thread;
+  if (isResuming) reenterFrame();
+  else {
+    charge(10);
+    thread.frame = new Frame(caller, continuation);
+  }
+  if (continuation === undefined) thread.nativeCalls++;
+  const results = call(isResuming ? pausedCallee : callee, args, indirectCallFrames);
+  thread.nativeCalls = nativeCalls;
   thread.frame = caller;
   return results;
 }
 
 function callMetamethod(handler: Value, args: Value[]): Value {
   charge(6);
-  return firstOf(call(handler, args, indirectCallFrames + thread.frame.site.nesting));
+  thread.nativeCalls++;
+  const results = call(handler, args, indirectCallFrames + thread.frame.site.nesting);
+  thread.nativeCalls--;
+  return firstOf(results);
 }
 
 export function index(object: Value, key: Value, objectName?: string): Value {

@@ -61,6 +61,11 @@ export class Table {
     return table;
   }
 
+  /** The keys and values outside the array part, alternating. */
+  get entries(): readonly Value[] | undefined {
+    return this.#entries;
+  }
+
   get(key: Value): Value {
     if (typeof key === 'number' && key >= 1 && key <= this.array.length && (key | 0) === key) {
       return this.array[key - 1];

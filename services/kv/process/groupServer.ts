@@ -3,6 +3,7 @@
  * the group's share of the keys. A process hosts one or more such servers behind a single Redis
  * front end.
  */
+
 import type { RequestPort } from '../../../actors/client/sessionClient.js';
 import type { MembersReport } from '../../../actors/membersFormat.js';
 import type { RaftEvent } from '../../../actors/observing/raftEvents.js';
@@ -38,6 +39,7 @@ import { errorTextOf, toPortOutcome } from './commandOutcome.js';
 import type { KvPlatform } from './platform.js';
 import { AdminCommands } from './server/adminCommands.js';
 import { creationTrackingHooks } from './server/creationTracking.js';
+import { EntryLimiter } from './server/entryLimiter.js';
 import {
   type GroupHooks,
   type GroupStateMachine,
@@ -306,7 +308,12 @@ export class KvGroupServer implements HostedGroup, ReconciledGroup, IdentifiedGr
       this.#creationTracking,
     ];
     const removeStamp = stampRemover(this.name, () => this.shardStatus());
-    return groupStateMachine(this.#shardedStore, hooks, removeStamp);
+    const limiter = new EntryLimiter({
+      store: this.#store,
+      lowestFeatureLevel: () => this.lowestFeatureLevel(),
+      limits: () => platform.entryLimits,
+    });
+    return groupStateMachine(this.#shardedStore, hooks, removeStamp, limiter);
   }
 
   #createMemoryLimit(id: ServerId, host: GroupHost) {

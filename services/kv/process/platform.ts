@@ -2,11 +2,13 @@
  * What a key-value process needs from its platform: sockets, disks, clocks and resource limits.
  * Implementations must contain no logic, because the simulator replaces Node's with its own.
  */
+
 import type { ServerActor } from '../../../actors/serverActor.js';
 import type { ServerActorOptions } from '../../../actors/serverActorOptions.js';
 import type { Transport } from '../../../actors/transport/transport.js';
 import type { RedisLimits } from '../redis/limits.js';
 import type { RedisPlatform } from '../redis/platform.js';
+import type { EntryLimits } from '../store/entryLimits.js';
 import type { GroupConnection } from './remoteGroup.js';
 import type { KvGroupOptions } from './server/kvServerOptions.js';
 
@@ -30,6 +32,8 @@ export interface KvPlatform extends RedisPlatform {
   readonly redisLimits?: Partial<RedisLimits> | undefined;
   /** Overrides the threshold at which the store splits long work into slices. */
   readonly longWorkMin?: number | undefined;
+  /** Overrides the limits of log entries. The simulator lowers them, so that scripts reach them. */
+  readonly entryLimits?: Partial<EntryLimits> | undefined;
   /** Returns the default memory limit for the data, in bytes. */
   dataBytesMax(): number;
   /** Caps the `wanted` number of Redis clients to what the limit on open files allows. */

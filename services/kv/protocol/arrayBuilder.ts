@@ -1,7 +1,9 @@
 /** Builds an array, set or map reply in steps, so that a long reply does not stall the server. */
 import { aggregate, array, type Reply, replyType } from './reply.js';
+import { charge, chargeCopy } from './workMeter.js';
 
 const elementsPerSegment = 256;
+const elementSteps = 12;
 
 export class ArrayBuilder {
   /** The encoded elements that precede `#elements`. The reply's type byte is not included. */
@@ -15,6 +17,8 @@ export class ArrayBuilder {
   }
 
   push(element: Reply): void {
+    charge(elementSteps);
+    chargeCopy(2 * element.length);
     if (this.#elements.push(element) < elementsPerSegment) return;
     this.#segments.push(array(this.#elements).subarray(1));
     this.#elements = [];

@@ -2,7 +2,7 @@
  * Error replies that several commands share, worded as in Redis. An error reply means that the
  * command was not executed.
  */
-import { errorReply, type Reply } from './reply.js';
+import { errorReply, type Reply, replyType } from './reply.js';
 
 /** Thrown to end a store command with an error reply, before the command has changed anything. */
 export class ReplyError extends Error {
@@ -14,6 +14,19 @@ export class ReplyError extends Error {
     this.reply = reply;
   }
 }
+
+const limitErrors = new WeakSet<Reply>();
+
+/** An error that reports a limit of this store, where Redis would have run the command. */
+export function limitError(text: string): Reply {
+  const reply = errorReply(text);
+  limitErrors.add(reply);
+  return reply;
+}
+
+/** Whether `limitError` created this reply. Such an error rolls back a transaction or script. */
+export const isLimitError = (reply: Reply): boolean =>
+  reply[0] === replyType.error && limitErrors.has(reply);
 
 export const syntaxError = errorReply('ERR syntax error');
 export const notAnInteger = errorReply('ERR value is not an integer or out of range');
@@ -33,7 +46,7 @@ export const authenticationRequired = errorReply('NOAUTH Authentication required
 export const wrongPassword = errorReply(
   'WRONGPASS invalid username-password pair or user is disabled.',
 );
-export const stringTooLong = errorReply(
+export const stringTooLong = limitError(
   'ERR string exceeds maximum allowed size (proto-max-bulk-len)',
 );
 

@@ -1,67 +1,203 @@
 /**
  * Matches Redis glob patterns, as used in KEYS, CONFIG GET and COMMAND LIST. Supports `*`, `?`,
  * `[abc]`, `[^a-z]` and backslash escapes.
+ *
+ * The stars divide a pattern into segments. The first and the last segment are anchored, and each
+ * other one takes its leftmost match, so nothing backtracks across a star. A segment of plain
+ * characters is found in linear time (Knuth, Morris and Pratt). Only a segment with `?` or `[`
+ * between two stars takes O(segment length * text length) time, and that search can pause.
  */
+import type { Steps } from '../../../actors/applying/slicing.js';
+import { charge, chargeScan, isPauseDue } from './workMeter.js';
 
 /** Whether the whole of `text` matches the glob pattern, ignoring case. */
 export function globMatch(pattern: string, text: string): boolean {
-  return matchesTokens(parseGlob(pattern.toLowerCase()), text.toLowerCase());
+  return new Glob(pattern.toLowerCase()).matches(text.toLowerCase());
 }
 
 /** Compiles a pattern into a case-sensitive predicate. */
 export function globFilter(pattern: string): (text: string) => boolean {
   if (pattern === '*') return () => true;
-  const tokens = parseGlob(pattern);
-  return (text) => matchesTokens(tokens, text);
+  const glob = new Glob(pattern);
+  return (text) => glob.matches(text);
 }
 
-/** Whether `characters` match the pattern's tokens. Takes O(pattern length * text length) time. */
-function matchesTokens(tokens: readonly Token[], characters: string): boolean {
-  let tokenIndex = 0;
-  let index = 0;
-  let starTokenIndex = -1;
-  let starTextIndex = 0;
-  while (index < characters.length) {
-    const token = tokens[tokenIndex];
-    if (token === 'any') {
-      starTokenIndex = tokenIndex++;
-      starTextIndex = index;
-    } else if (token?.(characters[index]!) === true) {
-      tokenIndex++;
-      index++;
-    } else if (starTokenIndex >= 0) {
-      // Backtrack: let the last `*` consume one more character. Earlier stars need no backtracking.
-      tokenIndex = starTokenIndex + 1;
-      index = ++starTextIndex;
-    } else {
-      return false;
-    }
-  }
-  while (tokens[tokenIndex] === 'any') tokenIndex++;
-  return tokenIndex === tokens.length;
+/** Whether matching a pattern may take more than linear time. */
+export function mayBeSlowGlob(pattern: string): boolean {
+  const middle = pattern.slice(pattern.indexOf('*') + 1, Math.max(0, pattern.lastIndexOf('*')));
+  return middle.includes('?') || middle.includes('[');
 }
 
-type Token = 'any' | ((character: string) => boolean);
+/** A token is a character's code, one of these, or `firstClass - n` for the class at offset n. */
+const star = -1;
+const anyCharacter = -2;
+const firstClass = -3;
 
-function parseGlob(pattern: string): Token[] {
-  const tokens: Token[] = [];
-  for (let index = 0; index < pattern.length; index++) {
-    const character = pattern[index]!;
-    if (character === '*') {
-      tokens.push('any');
-    } else if (character === '?') {
-      tokens.push(() => true);
-    } else if (character === '[') {
-      const closingIndex = findClosingBracket(pattern, index);
-      tokens.push(characterClass(pattern.slice(index + 1, closingIndex)));
-      index = closingIndex;
-    } else {
-      if (character === '\\' && index + 1 < pattern.length) index++;
-      const literal = pattern[index]!;
-      tokens.push((other) => other === literal);
+const compileSteps = 10;
+
+/** A compiled, case-sensitive pattern. It matches one text at a time. */
+export class Glob {
+  readonly #tokens: number[] = [];
+  /** For each class: 1 if it is negated, the end of its ranges, and the two bounds of each range. */
+  readonly #classes: number[] = [];
+  /** The indexes of the first and the last star, or -1 if there is none. */
+  readonly #firstStar: number;
+  readonly #lastStar: number;
+  /** For each token of a plain segment, the length of the longest border that ends there. */
+  #borders: Int32Array | undefined;
+  #text = '';
+  /** The next segment to find starts at `#token`, and must lie within `[#position, #end)`. */
+  #token = 0;
+  #position = 0;
+  #end = 0;
+
+  constructor(pattern: string) {
+    charge(compileSteps + pattern.length);
+    const tokens = this.#tokens;
+    for (let index = 0; index < pattern.length; index++) {
+      const character = pattern[index]!;
+      if (character === '*') {
+        if (tokens.at(-1) !== star) tokens.push(star);
+      } else if (character === '?') {
+        tokens.push(anyCharacter);
+      } else if (character === '[') {
+        const closingIndex = findClosingBracket(pattern, index);
+        tokens.push(firstClass - this.#classes.length);
+        this.#addClass(pattern.slice(index + 1, closingIndex));
+        index = closingIndex;
+      } else {
+        if (character === '\\' && index + 1 < pattern.length) index++;
+        tokens.push(pattern.charCodeAt(index));
+      }
+    }
+    this.#firstStar = tokens.indexOf(star);
+    this.#lastStar = tokens.lastIndexOf(star);
+  }
+
+  /** Whether the pattern consists of stars, so that the text need not be decoded. */
+  get matchesAll(): boolean {
+    return this.#tokens.length === 1 && this.#firstStar === 0;
+  }
+
+  matches(text: string): boolean {
+    let isMatch = this.start(text);
+    while (isMatch === undefined) isMatch = this.#search();
+    return isMatch;
+  }
+
+  /** Starts a match. Returns undefined if a pause is due; `finish` then computes the result. */
+  start(text: string): boolean | undefined {
+    const { length } = this.#tokens;
+    const [first, last] = [this.#firstStar, this.#lastStar];
+    this.#text = text;
+    if (first < 0) return text.length === length && this.#matchesAt(0, length, 0);
+    this.#token = first + 1;
+    this.#position = first;
+    this.#end = text.length - (length - last - 1);
+    return (
+      first <= this.#end &&
+      this.#matchesAt(0, first, 0) &&
+      this.#matchesAt(last + 1, length, this.#end) &&
+      this.#search()
+    );
+  }
+
+  *finish(): Steps<boolean> {
+    for (;;) {
+      yield;
+      const isMatch = this.#search();
+      if (isMatch !== undefined) return isMatch;
     }
   }
-  return tokens;
+
+  /** Finds the remaining segments between the stars. Returns undefined if a pause is due. */
+  #search(): boolean | undefined {
+    const tokens = this.#tokens;
+    while (this.#token < this.#lastStar) {
+      const from = this.#token;
+      let [to, isPlain] = [from, true];
+      for (; tokens[to] !== star; to++) isPlain &&= tokens[to]! >= 0;
+      charge(2 + ((to - from) >>> 3));
+      const lastStart = this.#end - (to - from);
+      if (isPlain) this.#position = this.#findPlain(from, to);
+      else {
+        while (this.#position <= lastStart && !this.#matchesAt(from, to, this.#position)) {
+          this.#position++;
+          if (isPauseDue()) return undefined;
+        }
+      }
+      if (this.#position > lastStart) return false;
+      this.#position += to - from;
+      this.#token = to + 1;
+    }
+    return true;
+  }
+
+  /** Returns where the plain tokens `[from, to)` first occur in the rest of the text, or Infinity. */
+  #findPlain(from: number, to: number): number {
+    const [tokens, text, start] = [this.#tokens, this.#text, this.#position];
+    const borders = (this.#borders ??= bordersOf(tokens));
+    let [index, length] = [start, 0];
+    for (; index < this.#end && length < to - from; index++) {
+      const code = text.charCodeAt(index);
+      while (length > 0 && tokens[from + length] !== code) length = borders[from + length - 1]!;
+      if (tokens[from + length] === code) length++;
+    }
+    chargeScan(3 * (index - start));
+    return length === to - from ? index - length : Infinity;
+  }
+
+  /** Whether the tokens `[from, to)` match the text at `position`, which leaves room for them. */
+  #matchesAt(from: number, to: number, position: number): boolean {
+    let index = from;
+    for (; index < to; index++) {
+      const token = this.#tokens[index]!;
+      const code = this.#text.charCodeAt(position + index - from);
+      if (token >= 0 ? token !== code : token !== anyCharacter && !this.#isInClass(token, code))
+        break;
+    }
+    charge(1 + ((index - from) >>> 2));
+    return index === to;
+  }
+
+  #isInClass(token: number, code: number): boolean {
+    const classes = this.#classes;
+    const offset = firstClass - token;
+    const end = classes[offset + 1]!;
+    let range = offset + 2;
+    while (range < end && (code < classes[range]! || code > classes[range + 1]!)) range += 2;
+    chargeScan(range - offset);
+    return range < end !== (classes[offset] === 1);
+  }
+
+  #addClass(content: string): void {
+    const classes = this.#classes;
+    const isNegated = content.startsWith('^');
+    const endOffset = classes.push(Number(isNegated), 0) - 1;
+    for (let index = isNegated ? 1 : 0; index < content.length; index++) {
+      if (content[index] === '\\' && index + 1 < content.length) index++;
+      const low = content.charCodeAt(index);
+      const isRange = content[index + 1] === '-' && index + 2 < content.length;
+      const high = isRange ? content.charCodeAt(index + 2) : low;
+      classes.push(Math.min(low, high), Math.max(low, high));
+      if (isRange) index += 2;
+    }
+    classes[endOffset] = classes.length;
+  }
+}
+
+/** Computes the failure function of each segment. A border is a prefix that is also a suffix. */
+function bordersOf(tokens: readonly number[]): Int32Array {
+  const borders = new Int32Array(tokens.length);
+  for (let index = 0, from = 0, length = 0; index < tokens.length; index++) {
+    const token = tokens[index];
+    if (token === star) [from, length] = [index + 1, 0];
+    if (index <= from) continue;
+    while (length > 0 && tokens[from + length] !== token) length = borders[from + length - 1]!;
+    if (tokens[from + length] === token) length++;
+    borders[index] = length;
+  }
+  return borders;
 }
 
 /** Returns the index of the `]` that closes the `[` at `open`, or the pattern's length. */
@@ -71,19 +207,4 @@ function findClosingBracket(pattern: string, openIndex: number): number {
     else if (pattern[index] === ']') return index;
   }
   return pattern.length;
-}
-
-function characterClass(content: string): (character: string) => boolean {
-  const isNegated = content.startsWith('^');
-  const ranges: [string, string][] = [];
-  for (let index = isNegated ? 1 : 0; index < content.length; index++) {
-    if (content[index] === '\\' && index + 1 < content.length) index++;
-    const low = content[index]!;
-    const isRange = content[index + 1] === '-' && index + 2 < content.length;
-    const high = isRange ? content[index + 2]! : low;
-    ranges.push(low <= high ? [low, high] : [high, low]);
-    if (isRange) index += 2;
-  }
-  return (character) =>
-    ranges.some(([low, high]) => character >= low && character <= high) !== isNegated;
 }

@@ -1,4 +1,5 @@
 /** Byte ranges that avoid the cost of `subarray`, and their lexicographic comparison. */
+import { chargeScan } from '../protocol/workMeter.js';
 
 /** A temporary view of `bytes[start, end)`. The receiver must not keep a reference to it. */
 export interface ByteSpan {
@@ -27,10 +28,12 @@ export function compareBytes(
 }
 
 export function areSpansEqual(a: ByteSpan, b: ByteSpan): boolean {
-  return a.end - a.start === b.end - b.start && compareBytes(a.bytes, a.start, a.end, b) === 0;
+  return a.end - a.start === b.end - b.start && startsWith(a, b);
 }
 
 export function startsWith({ bytes, start, end }: ByteSpan, prefix: ByteSpan): boolean {
   const prefixEnd = start + prefix.end - prefix.start;
-  return prefixEnd <= end && compareBytes(bytes, start, prefixEnd, prefix) === 0;
+  if (prefixEnd > end) return false;
+  chargeScan(prefixEnd - start);
+  return compareBytes(bytes, start, prefixEnd, prefix) === 0;
 }

@@ -48,6 +48,17 @@ export class KeyCreations {
     for (let probe = 0; probe < cellsPerKey; probe++) this.cells[cellOf(hash, probe)] = this.time;
   }
 
+  /** Returns a function that reverses the next `recordKey` of this key. */
+  reversalOf(key: ByteSpan): () => void {
+    const hash = hashOf(key);
+    const { time, cells } = this;
+    const saved = Array.from({ length: cellsPerKey }, (_, probe) => cells[cellOf(hash, probe)]!);
+    return () => {
+      this.time = time;
+      for (const [probe, value] of saved.entries()) cells[cellOf(hash, probe)] = value;
+    };
+  }
+
   /** Marks all keys of these slots as just created, since their next owner may create any key. */
   recordSlots({ first, last }: Shards): void {
     this.cells.fill(++this.time, keyCellCount + first, keyCellCount + last + 1);

@@ -8,6 +8,7 @@
  * is modified. Unused views are garbage-collected.
  */
 
+import { charge, chargeAllocation, chargeCopy, chargeScan } from '../protocol/workMeter.js';
 import { joinRecord, PartialCollection } from './collections/fragments.js';
 import { ExpiryQueue } from './expiryQueue.js';
 import { emptyGroupState, type GroupState, heldBytesOf } from './groupState/groupState.js';
@@ -18,19 +19,27 @@ import type { MigratedRecords } from './migratedRecords.js';
 import {
   type ByteSpan,
   noExpiry,
+  outOfLineBytesMin,
   type RecordReader,
-  type StoredValue,
+  StoredValue,
   type Value,
 } from './record.js';
 import { emptyRegions, Region, regionCount, regionFirstHash, regionOf } from './region.js';
 import type { UndoLog } from './undoLog.js';
+
+/** The metered cost of finding a key, of changing one, and of removing all of them. */
+const lookupSteps = 16;
+const changeSteps = 48;
+const clearSteps = 2_000;
+/** The memory of a key besides its name and its value, in bytes. */
+const keyOverheadBytes = 32;
 
 export class Keyspace {
   /** Records when keys were created, for WATCH. Undefined until `trackCreations` is applied. */
   creations: KeyCreations | undefined;
   /** The group's scripts and subscriptions. The value is immutable, so a change replaces it. */
   groupState = emptyGroupState;
-  /** If set, receives a reversal for each change of a key. Log time must not advance meanwhile. */
+  /** If set, receives a reversal for each change of a key. A checkpoint unsets it. */
   undoLog: UndoLog | undefined = undefined;
   #regions: (Region | undefined)[];
   #expiringLeaves = new ExpiringLeaves();
@@ -39,6 +48,8 @@ export class Keyspace {
   #size = 0;
   #expiringCount = 0;
   #leafBytes = 0;
+  #contentBytes = 0;
+  #keyBytesMax = 0;
   /** The bytes that the keyspace has released but a snapshot that is being read still retains. */
   #viewBytes = 0;
   #readerCount = 0;
@@ -83,6 +94,16 @@ export class Keyspace {
     return this.#leafBytes + this.#viewBytes + heldBytesOf(this.groupState);
   }
 
+  /** The size of keys and values, in bytes. Unlike `heldBytes`, it is the same on every server. */
+  get contentBytes(): number {
+    return this.#contentBytes;
+  }
+
+  /** The length of the longest key that this server has stored one by one. It is an estimate. */
+  get keyBytesMax(): number {
+    return this.#keyBytesMax;
+  }
+
   /** The earliest expiry time of any key, in ms, or undefined if no key expires. */
   get dueMs(): number | undefined {
     return this.#viewDueMs ?? this.#expiringLeaves.first()?.earliestExpiry;
@@ -95,7 +116,7 @@ export class Keyspace {
   }
 
   get(key: ByteSpan): StoredValue | undefined {
-    const hash = hashOf(key);
+    const hash = chargedHashOf(key);
     const region = this.#regions[regionOf(hash)];
     if (region === undefined) return undefined;
     const leaf = region.leaves[region.indexOf(hash)]!;
@@ -109,7 +130,36 @@ export class Keyspace {
       this.remove(key);
       return;
     }
-    if (this.#insert(hashOf(key), key, value, version, expiresAt)) this.creations?.recordKey(key);
+    if (this.undoLog?.isFull) this.#logCheckpoint();
+    const contentBytesBefore = this.#contentBytes;
+    const isNew = this.#insert(chargedHashOf(key), key, value, version, expiresAt);
+    chargeWrite(value, this.#contentBytes - contentBytesBefore);
+    if (!isNew) return;
+    chargeAllocation(keyOverheadBytes + key.end - key.start);
+    const { creations, undoLog } = this;
+    if (creations === undefined) return;
+    if (undoLog?.restoresCreations) undoLog.add(creations.reversalOf(key));
+    creations.recordKey(key);
+  }
+
+  /**
+   * Starts to record changes in `log`, until `undoLog` is unset. Returns the mark for `rollBack`.
+   * The reversals cover keys, log time and the group's state.
+   */
+  beginUndo(log: UndoLog): number {
+    const mark = log.mark();
+    const [groupState, nowMs] = [this.groupState, this.#nowMs];
+    log.add(() => {
+      this.groupState = groupState;
+      this.#nowMs = nowMs;
+    });
+    this.undoLog = log;
+    return mark;
+  }
+
+  rollBack(log: UndoLog, mark = 0): void {
+    this.undoLog = undefined;
+    log.rollBack(mark);
   }
 
   /** Returns whether the key is new. */
@@ -117,7 +167,11 @@ export class Keyspace {
     const region = this.#writableRegion(regionOf(hash));
     const leafIndex = region.indexOf(hash);
     const leaf = this.#writableLeaf(region, leafIndex);
-    if (this.undoLog !== undefined) this.#logReversal(leaf, leaf.find(hash, key), hash, key);
+    if (this.undoLog !== undefined) {
+      const index = leaf.find(hash, key);
+      this.#logReversal(key, index < 0 ? undefined : leaf.item(index));
+    }
+    if (key.end - key.start > this.#keyBytesMax) this.#keyBytesMax = key.end - key.start;
     this.#subtractFromTotals(leaf);
     const previousSize = leaf.size;
     leaf.put(hash, key, value, version, expiresAt);
@@ -126,22 +180,25 @@ export class Keyspace {
     return isNew;
   }
 
-  /** Logs how to restore a key that is about to change. `index` is negative if it is missing. */
-  #logReversal(leaf: Leaf, index: number, hash: number, { bytes, start, end }: ByteSpan): void {
-    // The key's bytes belong to a command, so they do not change.
+  /** Logs how to restore a key that is about to change. `item` is undefined if it is missing. */
+  #logReversal({ bytes, start, end }: ByteSpan, item: StoredValue | undefined): void {
+    // The key's bytes belong to a command or a record, so they do not change.
     const key = { bytes, start, end };
-    const item = index < 0 ? undefined : leaf.item(index);
+    const retainedBytes = end - start + (item === undefined ? 0 : item.end - item.start);
     this.undoLog!.add(() => {
       if (item === undefined) this.remove(key);
-      else this.#insert(hash, key, item, item.version, item.expiresAt);
-    });
+      else this.#insert(hashOf(key), key, item, item.version, item.expiresAt);
+    }, retainedBytes);
   }
 
-  /** Logs how to restore all keys, before a change of too many to log them one by one. */
+  /** Logs how to restore all keys. Later changes then need no reversals. */
   #logCheckpoint(): void {
-    if (this.undoLog === undefined) return;
+    const { undoLog } = this;
+    if (undoLog === undefined) return;
     const view = this.view();
-    this.undoLog.add(() => this.revertTo(view));
+    if (undoLog.restoresCreations) this.creations = this.creations?.copy();
+    undoLog.add(() => this.revertTo(view));
+    this.undoLog = undefined;
   }
 
   /**
@@ -191,7 +248,8 @@ export class Keyspace {
 
   /** Removes a key. Returns whether it existed. */
   remove(key: ByteSpan): boolean {
-    const hash = hashOf(key);
+    if (this.undoLog?.isFull) this.#logCheckpoint();
+    const hash = chargedHashOf(key);
     const regionIndex = regionOf(hash);
     const region = this.#regions[regionIndex];
     if (region === undefined) return false;
@@ -199,7 +257,8 @@ export class Keyspace {
     const leaf = region.leaves[leafIndex]!;
     const index = leaf.find(hash, key);
     if (index < 0) return false;
-    if (this.undoLog !== undefined) this.#logReversal(leaf, index, hash, key);
+    charge(changeSteps);
+    if (this.undoLog !== undefined) this.#logReversal(key, leaf.item(index));
     this.#removeFromLeaf(regionIndex, leafIndex, (writable) => writable.remove(index));
     return true;
   }
@@ -219,6 +278,22 @@ export class Keyspace {
         if (last - first === leaf.size) this.#removeLeaf(regionIndex, leafIndex);
         else if (first < last)
           this.#removeFromLeaf(regionIndex, leafIndex, (writable) => writable.remove(first, last));
+      }
+    }
+  }
+
+  /** Yields the keys from hash `from` on, in order. The keyspace must not change meanwhile. */
+  *keysFrom(from: number): Generator<readonly [key: ByteSpan, hash: number]> {
+    for (let regionIndex = regionOf(from); regionIndex < regionCount; regionIndex++) {
+      const region = this.#regions[regionIndex];
+      charge(1);
+      if (region === undefined) continue;
+      for (let leafIndex = region.indexOf(from); leafIndex < region.leaves.length; leafIndex++) {
+        const leaf = region.leaves[leafIndex]!;
+        for (let index = leaf.indexOf(from); index < leaf.size; index++) {
+          charge(lookupSteps);
+          yield [leaf.keyAt(index), leaf.hashAt(index)];
+        }
       }
     }
   }
@@ -270,9 +345,11 @@ export class Keyspace {
   }
 
   clear(): void {
+    charge(clearSteps);
     this.#logCheckpoint();
     this.countReleasedBytes(this.#leafBytes);
     this.#leafBytes = 0;
+    this.#contentBytes = 0;
     this.#regions = emptyRegions();
     this.#expiringLeaves = new ExpiringLeaves();
     this.#size = 0;
@@ -299,7 +376,10 @@ export class Keyspace {
       if (leaf === undefined || leaf.expiresAt > this.#nowMs) break;
       const leafIndex = this.#regions[leaf.regionIndex]!.leaves.indexOf(leaf);
       this.#removeFromLeaf(leaf.regionIndex, leafIndex, (writable) =>
-        writable.removeExpired(this.#nowMs),
+        writable.removeExpired(
+          this.#nowMs,
+          this.undoLog && ((key, item) => this.#logReversal(key, item)),
+        ),
       );
       onExpired?.(regionFirstHash(leaf.regionIndex), regionFirstHash(leaf.regionIndex + 1));
     }
@@ -359,6 +439,8 @@ export class Keyspace {
 
   #copyTotals(other: Keyspace): void {
     this.#leafBytes = other.#leafBytes;
+    this.#contentBytes = other.#contentBytes;
+    this.#keyBytesMax = other.#keyBytesMax;
     this.#nowMs = other.#nowMs;
     this.#size = other.#size;
     this.#expiringCount = other.#expiringCount;
@@ -426,6 +508,7 @@ export class Keyspace {
   #subtractFromTotals(leaf: Leaf): void {
     this.#size -= leaf.size;
     this.#expiringCount -= leaf.expiringCount;
+    this.#contentBytes -= leaf.contentBytes;
     this.#leafBytes -= leaf.heldBytes;
   }
 
@@ -433,6 +516,7 @@ export class Keyspace {
   #addToTotals(leaf: Leaf): void {
     this.#size += leaf.size;
     this.#expiringCount += leaf.expiringCount;
+    this.#contentBytes += leaf.contentBytes;
     this.#leafBytes += leaf.heldBytes;
     this.countReleasedBytes(leaf.takeReleasedBytes());
     this.#expiringLeaves.update(leaf);
@@ -445,6 +529,24 @@ export class Keyspace {
 }
 
 const hashOf = (key: ByteSpan) => keyHash(key.bytes, key.start, key.end);
+
+function chargedHashOf(key: ByteSpan): number {
+  charge(lookupSteps);
+  chargeScan(3 * (key.end - key.start));
+  return hashOf(key);
+}
+
+/** Charges for storing a value. The command that has built a tree or a long buffer paid for it. */
+function chargeWrite(value: Value, growthBytes: number): void {
+  const length = value.end - value.start;
+  charge(changeSteps);
+  if (value.tree !== undefined) return;
+  if (length < outOfLineBytesMin) {
+    chargeCopy(2 * length);
+    if (growthBytes > 0) chargeAllocation(growthBytes);
+  } else if (!(value instanceof StoredValue) && value.isOutOfLine !== true)
+    chargeAllocation(length);
+}
 
 /** An immutable point-in-time view of a keyspace, from which snapshots are written. */
 export interface FrozenKeyspace {

@@ -72,6 +72,8 @@ export const reservedOpcodes = {
   readValidation: 122,
   /** The prefix that names the group for which a request is meant; see `identityStamp.ts`. */
   identityStamp: 123,
+  /** The prefix that holds the limits of a log entry; see `entryLimits.ts`. */
+  limits: 124,
   /**
    * The query that asks which servers are over their memory limit; see `MemoryLimit`. Its argument
    * is the sender's id, and flag 1 means that the sender is full. A sender with a limit also

@@ -12,9 +12,12 @@
  * - `leaf.ts` holds about 512 keys or 64 KiB at most, as an append-only buffer of records
  *   (`recordLog.ts`, `record.ts`) and a sorted index (`leafKeys.ts`). No object exists per key.
  * - `collections/sequence.ts` holds hashes, lists, sets, sorted sets and streams.
- * - `undoLog.ts` reverses the writes of an aborted script.
+ * - `undoLog.ts` reverses the writes of a command that exceeds a limit.
  * - `expiryQueue.ts` orders the leaves by their earliest expiry.
  * - `kvSnapshot.ts` streams a frozen view, which is taken in constant time, while writes continue.
+ *
+ * All work is metered (`../protocol/workMeter.ts`). An entry whose work may exceed a multiple of its
+ * size carries limits (`entryLimits.ts`), and is rolled back beyond them (`commands/budget.ts`).
  *
  * Long work runs in slices (`storeSlicing.ts`): a read on a frozen view, and a log entry in advance
  * of its application (`preparedKeyspace.ts`).
@@ -43,10 +46,11 @@ import type { Shardable } from '../../sharding/shardable/shardable.js';
 import type { Shards } from '../../sharding/shardable/shardRanges.js';
 import type { Reply } from '../protocol/reply.js';
 import { versionsPerGroup } from './commands/command.js';
-import { featureLevelTests, onlyReads } from './commands/commandTraits.js';
+import { featureLevelTests, isOpenEnded, onlyReads } from './commands/commandTraits.js';
 import { startQuery } from './commands/execution.js';
 import type { StoreEvent } from './commands/storeEvent.js';
 import { failedPrecondition, needsCreationTracking } from './commands/transaction.js';
+import type { EntryLimits } from './entryLimits.js';
 import { slotCount } from './keySlot.js';
 import type { Keyspace } from './keyspace.js';
 import { KvSnapshotReader, writeKvSnapshot } from './kvSnapshot.js';
@@ -85,6 +89,14 @@ export interface KvStateMachine
   whenEmitted(listener: (event: StoreEvent) => void): void;
 }
 
+/** The store's side of entries with limits; see `../process/server/entryLimiter.ts`. */
+export interface LimitedStore {
+  /** @internal Sets the limits and the index of the entry that is being prepared or applied. */
+  useLimits(limits: EntryLimits | undefined, index?: number): void;
+  /** @internal Whether an entry with limits has been applied. */
+  hasLimits(): boolean;
+}
+
 /** Creates an empty store. The server id is unused, since the store is the same on every server. */
 export function kvStateMachine(_id?: ServerId): KvStateMachine {
   return createStateMachine(new PreparedKeyspace());
@@ -97,7 +109,7 @@ export function kvStateMachine(_id?: ServerId): KvStateMachine {
 export function shardableKvStateMachine(
   group = 1,
   longWorkMin = longWorkMinDefault,
-): KvStateMachine & Shardable<Uint8Array, Reply, Uint8Array, Reply> {
+): KvStateMachine & LimitedStore & Shardable<Uint8Array, Reply, Uint8Array, Reply> {
   const versionBase = (group - 1) * versionsPerGroup;
   let onSlotsExpired: ((slots: Shards) => void) | undefined;
   const keyspace = new PreparedKeyspace((begin, end) =>
@@ -105,8 +117,22 @@ export function shardableKvStateMachine(
   );
   let servesAllCallback = (): boolean => true;
   const servesAllSlots = () => servesAllCallback();
+  let [entryLimits, entryIndex]: [EntryLimits | undefined, number] = [undefined, 0];
+  const limits = () => entryLimits;
+  /** A participant of a transaction across groups votes to abort if its part exceeds a limit. */
+  const limitErrorOf = (command: Uint8Array): Reply | undefined => {
+    if (entryLimits === undefined || !isOpenEnded(command)) return undefined;
+    const version = versionBase + entryIndex;
+    const options = { version, servesAllSlots: servesAllSlots(), toleratesUnknown: true };
+    return keyspace.limitErrorOf(command, { ...options, limits: entryLimits });
+  };
   return {
-    ...createStateMachine(keyspace, versionBase, servesAllSlots),
+    ...createStateMachine(keyspace, versionBase, servesAllSlots, limits),
+    useLimits(newLimits, index = 0) {
+      entryLimits = newLimits;
+      entryIndex = index;
+    },
+    hasLimits: () => keyspace.visible.groupState.hasLimits,
     whenServing: (_serves, servesAllShards = () => false) =>
       void (servesAllCallback = servesAllShards),
     whenAged: (listener) => void (onSlotsExpired = listener),
@@ -120,11 +146,11 @@ export function shardableKvStateMachine(
     bytesOf: (shards) => measureSlots(keyspace.visible, shards).bytes,
     fit: (shards, bytesMax) => fitSlots(keyspace.visible, shards, bytesMax),
     onlyReads,
-    refuses: (command) => failedPrecondition(keyspace.visible, command),
+    refuses: (command) => failedPrecondition(keyspace.visible, command) ?? limitErrorOf(command),
     take: (chunk, index) => keyspace.take(chunk, versionBase + index),
     drop: (shards) => keyspace.drop(shards),
     refusal: ({ why: reason, shard, to }) => encodeRedirect(reason, shard, to),
-    shardSlicing: storeSlicing(keyspace, versionBase, longWorkMin, servesAllSlots),
+    shardSlicing: storeSlicing(keyspace, versionBase, longWorkMin, servesAllSlots, limits),
   };
 }
 
@@ -133,16 +159,20 @@ function createStateMachine(
   keyspace: PreparedKeyspace,
   versionBase = 0,
   servesAllSlots = (): boolean => true,
+  limitsOfEntry = (): EntryLimits | undefined => undefined,
 ): KvStateMachine {
   const beginRestore = () => new KvSnapshotReader((restored) => keyspace.replaceWith(restored));
   return {
     apply(command, entry: Pick<AppliedEntry, 'index' | 'at' | 'featureLevel'>) {
       keyspace.advance(Math.floor(entry.at));
+      const limits = limitsOfEntry();
       return keyspace.run(command, {
         version: versionBase + entry.index,
         servesAllSlots: servesAllSlots(),
+        limits,
         toleratesUnknown:
-          entry.featureLevel !== undefined && !supports(entry.featureLevel, 'strictOpcodes'),
+          limits !== undefined ||
+          (entry.featureLevel !== undefined && !supports(entry.featureLevel, 'strictOpcodes')),
       });
     },
     query(query) {

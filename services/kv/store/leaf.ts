@@ -162,12 +162,16 @@ export class Leaf implements Expiring {
     this.#recordLog.compactIfSparse(this.#keys);
   }
 
-  /** Removes the keys that have expired by `now`, in ms, and makes `earliestExpiry` exact. */
-  removeExpired(now: number): void {
+  /**
+   * Removes the keys that have expired by `now`, in ms, and makes `earliestExpiry` exact.
+   * `onRemove` receives each of them first.
+   */
+  removeExpired(now: number, onRemove?: (key: ByteSpan, item: StoredValue) => void): void {
     let earliest = noExpiry;
     this.#keys.retain((offset) => {
       const expiresAt = this.#recordLog.expiresAt(offset);
       if (expiresAt <= now) {
+        onRemove?.(this.#recordLog.key(offset), this.#recordLog.item(offset));
         this.#recordLog.markDead(offset);
         this.expiringCount--;
         return false;

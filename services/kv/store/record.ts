@@ -66,8 +66,8 @@ export interface Value extends ByteSpan {
   readonly tree?: TreeValue | undefined;
   /**
    * Whether the value has its own buffer, which the store may retain. If so, byte 0 is the type
-   * byte, `start` is 1, and the bytes before `end` never change. APPEND uses the capacity after
-   * `end`.
+   * byte, `start` is 1, and the bytes before `end` never change once the writing command's script
+   * or transaction has ended. APPEND uses the capacity after `end`.
    */
   readonly isOutOfLine?: boolean;
   /** Set if the value's bytes still lie in the buffer of the command that wrote them. */

@@ -311,7 +311,7 @@ function copyBytes(
 }
 
 const heldBytesOf = ({ tree, bytes }: Value): number => tree?.heldBytes ?? bytes.length;
-const contentBytesOf = ({ tree, bytes }: Value): number => tree?.contentBytes ?? bytes.length;
+const contentBytesOf = ({ tree, start, end }: Value): number => tree?.contentBytes ?? end - start;
 
 /** Returns the value in out-of-line form, or undefined if it is short enough to be inline. */
 function toOutOfLine(value: Value): Value | undefined {

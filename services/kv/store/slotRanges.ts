@@ -1,6 +1,8 @@
 /** Encodes slot ranges as command arguments, and finds the keys in slot ranges. */
+
 import type { Shards } from '../../sharding/shardable/shardRanges.js';
 import { latin1Bytes } from '../protocol/latin1.js';
+import { charge } from '../protocol/workMeter.js';
 import { hashCount, slotCount } from './keySlot.js';
 import type { Keyspace } from './keyspace.js';
 import type { CommandReader } from './kvCommand.js';
@@ -41,6 +43,8 @@ export function countKeysIn(keyspace: Keyspace, ranges: readonly Shards[]): numb
       return endIndex < leaf.size || undefined;
     });
   }
+  // Leaves differ between servers, so charge for the regions and the keys instead.
+  charge(1_024 * Math.min(ranges.length, 16) + 16 * ranges.length + (count >>> 6));
   return count;
 }
 

@@ -3,8 +3,9 @@
 import type { Steps } from '../../../actors/applying/slicing.js';
 import type { ShardSlicing } from '../../sharding/shardable/shardSlicing.js';
 import type { Reply } from '../protocol/reply.js';
-import { onlyReads, slotScopeOf, workOf } from './commands/commandTraits.js';
+import { isOpenEnded, onlyReads, slotScopeOf, workOf } from './commands/commandTraits.js';
 import { startQuery } from './commands/execution.js';
+import type { EntryLimits } from './entryLimits.js';
 import type { Keyspace } from './keyspace.js';
 import { operation } from './kvCommand.js';
 import type { KeyspaceWrite, PreparedKeyspace } from './preparedKeyspace.js';
@@ -28,12 +29,15 @@ const expiryWorkPerLeaf = 32;
 const bytesPerWork = 2;
 /** The most commands of one entry that run in advance. Each may copy the `KeyCreations` filter. */
 const preparedCommandsMax = 8;
+/** The metered steps that correspond to one unit of `Work`. */
+const stepsPerWork = 25;
 
 export function storeSlicing(
   keyspace: PreparedKeyspace,
   versionBase: number,
   longWorkMin: number,
   servesAllSlots: () => boolean,
+  limits: () => EntryLimits | undefined,
 ): ShardSlicing<Uint8Array, Reply> {
   const isLong = (command: Uint8Array) => workOf(keyspace.visible, command) >= longWorkMin;
   const writesOf = (kind: KeyspaceWrite['kind'], parts: readonly Uint8Array[], index: number) =>
@@ -42,16 +46,24 @@ export function storeSlicing(
       bytes,
       version: versionBase + index,
       servesAllSlots: servesAllSlots(),
+      limits: limits(),
     }));
   return {
-    isLarge: (command) => command.length >= longWorkMin * bytesPerWork,
+    isLarge: (command) => command.length >= longWorkMin * bytesPerWork || limits() !== undefined,
+    votesByRunning: (command) => limits() !== undefined && isOpenEnded(command),
     prepare(commands, index, at) {
       const timeMs = Math.floor(at);
+      const isMassExpiry = keyspace.latest.hasDueLeaves(timeMs, longWorkMin / expiryWorkPerLeaf);
+      if (limits() !== undefined && commands.length > 0) {
+        // The meter shows whether an entry with limits is long, so it needs no estimate.
+        const writes = writesOf('command', commands, index);
+        if (isMassExpiry) return keyspace.prepare(timeMs, writes);
+        return keyspace.tryOrPrepare(timeMs, writes, longWorkMin * stepsPerWork);
+      }
       if (commands.some(isLong)) {
         const firstCommands = commands.slice(0, preparedCommandsMax);
         return keyspace.prepare(timeMs, writesOf('command', firstCommands, index));
       }
-      const isMassExpiry = keyspace.latest.hasDueLeaves(timeMs, longWorkMin / expiryWorkPerLeaf);
       return isMassExpiry ? keyspace.prepare(timeMs, []) : undefined;
     },
     prepareTake: (chunks, index, at) =>

@@ -48,6 +48,11 @@ export function stampMismatch(): Uint8Array {
   return Uint8Array.of(mismatchType);
 }
 
+/** Returns a request without its stamp, if it has one. The stamp is not checked. */
+export function withoutStamp(request: Uint8Array): Uint8Array {
+  return request[0] === stampOpcode ? request.subarray(stampBytes) : request;
+}
+
 export function isStampMismatch(result: Uint8Array): boolean {
   return result.length === 1 && result[0] === mismatchType;
 }

@@ -65,7 +65,7 @@ export class ShardedSlicing<C, R> implements Slicing<C, R> {
   }
 
   /**
-   * Returns the commands that a transaction's log entry commits, if they may be large. Entries of
+   * Returns the commands that a transaction's log entry runs, if they may be large. Entries of
    * small transactions are not decoded here, because that would slow down every transaction.
    */
   #largeTransactionCommands(command: C): readonly C[] | undefined {
@@ -75,13 +75,19 @@ export class ShardedSlicing<C, R> implements Slicing<C, R> {
     const protocolCommand = codec.transactions?.readOrder(command);
     if (protocolCommand === undefined) return undefined;
     this.#mayHoldLargeTransaction ||= ['begin', 'hold'].includes(protocolCommand.order);
-    return this.#commandsCommittedBy(protocolCommand) ?? [];
+    return this.#commandsRunBy(protocolCommand) ?? [];
   }
 
-  #commandsCommittedBy(command: TransactionCommand<C, R>): readonly C[] | undefined {
+  #commandsRunBy(command: TransactionCommand<C, R>): readonly C[] | undefined {
     if (command.order === 'run') return command.commands;
     if (command.order === 'decide') return command.isReady ? command.commands : undefined;
-    if (command.order === 'begin' || command.order === 'hold' || !command.isDone) return undefined;
+    if (command.order === 'begin' || command.order === 'hold') {
+      const commands = command.order === 'hold' ? command.commands : command.parts[0]?.commands;
+      return commands?.some((part) => this.#options.machine.votesByRunning?.(part))
+        ? commands
+        : undefined;
+    }
+    if (!command.isDone) return undefined;
     const { open = [], sources = [] } = this.#options.transactions() ?? {};
     if (command.order === 'close')
       return open.find(({ transaction }) => transaction === command.transaction)?.parts[0]!

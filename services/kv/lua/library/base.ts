@@ -3,7 +3,16 @@ import { fail, failInLibrary, LuaError, positionPrefix, thread } from '../callSt
 import { Closure } from '../closure.js';
 import { compile, compileStepsPerByte } from '../compiler.js';
 import { LuaSyntaxError } from '../lexer.js';
-import { allocate, allocatedBytesMax, charge, descend, meter, StringBuilder } from '../meter.js';
+import {
+  allocate,
+  allocatedBytesMax,
+  charge,
+  descend,
+  meter,
+  pin,
+  StringBuilder,
+  shortStringMax,
+} from '../meter.js';
 import {
   assertWritable,
   callFromLibrary,
@@ -14,6 +23,7 @@ import {
   toNumber,
   toText,
 } from '../operators.js';
+import { Continuation } from '../pausing.js';
 import { firstOf, isTrue, listOf, type Results, Table, typeOf, type Value } from '../values.js';
 import {
   anyAt,
@@ -31,12 +41,19 @@ import {
 /** The number of JavaScript stack frames needed to compile the most deeply nested chunk. */
 const compilerFrames = 2000;
 
+type OnError = (error: Value) => Value;
+
 /** Calls a function as `pcall` does. Returns `[true, ...results]` or `[false, onError(error)]`. */
-function protectedCall(callee: Value, args: Value[], onError: (error: Value) => Value): Value[] {
-  const { frame } = thread;
+function protectedCall(
+  callee: Value,
+  args: Value[],
+  onError: OnError,
+  continuation?: Continuation,
+): Value[] {
+  const { frame, nativeCalls } = thread;
   const { depth } = meter;
   try {
-    const results = listOf(callFromLibrary(callee, args));
+    const results = listOf(callFromLibrary(callee, args, continuation));
     charge(results.length);
     return [true, ...results];
   } catch (error) {
@@ -44,10 +61,22 @@ function protectedCall(callee: Value, args: Value[], onError: (error: Value) => 
     // Charge for each unwound frame, because unwinding the JavaScript stack is slow.
     charge(400 + 40 * (meter.depth - depth));
     thread.frame = frame;
+    thread.nativeCalls = nativeCalls;
     meter.depth = depth;
     return [false, onError(error.value)];
   }
 }
+
+/** Returns the function that continues a protected call in which the script has paused. */
+function continuationOf(onError: OnError, handler?: Value): Continuation {
+  const continuation: Continuation = new Continuation(
+    () => protectedCall(undefined, [], onError, continuation),
+    handler,
+  );
+  return continuation;
+}
+
+const pcallContinuation = continuationOf(messageOf);
 
 /** Redis's `pcall` turns the error table of a failed `redis.call` into its message. */
 function messageOf(error: Value): Value {
@@ -57,9 +86,9 @@ function messageOf(error: Value): Value {
 
 function xpcall(args: Value[]): Results {
   const handler = anyAt(args, 1);
-  return protectedCall(args[0], [], (error) => {
-    return protectedCall(handler, [error], () => 'error in error handling')[1];
-  });
+  const onError: OnError = (error) =>
+    protectedCall(handler, [error], () => 'error in error handling')[1];
+  return protectedCall(args[0], [], onError, continuationOf(onError, handler));
 }
 
 function raise(args: Value[]): never {
@@ -67,6 +96,7 @@ function raise(args: Value[]): never {
   const text = level > 0 ? toText(args[0]) : undefined;
   if (text === undefined) throw new LuaError(args[0]);
   allocate(text.length);
+  if (text.length > shortStringMax) pin(text.length);
   throw new LuaError(positionPrefix(level) + text);
 }
 
@@ -156,6 +186,7 @@ function chunkNameOf(name: string): string {
 function loadChunk(source: string, name: string): Results {
   charge(1000 + compileStepsPerByte * source.length);
   allocate(128 * source.length);
+  pin(128 * source.length);
   descend(compilerFrames);
   meter.depth -= compilerFrames;
   try {
@@ -204,7 +235,7 @@ export const baseFunctions: Readonly<Record<string, Implementation | Value>> = {
   loadstring: (args) => loadChunk(stringAt(args, 0), stringAt(args, 1, stringAt(args, 0))),
   next,
   pairs: (args) => [pairsIterator, tableAt(args, 0), undefined],
-  pcall: (args) => protectedCall(anyAt(args, 0), args.slice(1), messageOf),
+  pcall: (args) => protectedCall(anyAt(args, 0), args.slice(1), messageOf, pcallContinuation),
   rawequal: (args) => rawEquals(anyAt(args, 0), anyAt(args, 1)),
   rawget: (args) => tableAt(args, 0).get(anyAt(args, 1)),
   rawset(args) {

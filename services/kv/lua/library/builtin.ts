@@ -1,8 +1,10 @@
 /** Helpers to define Lua library functions and check their arguments, which are indexed from 0. */
+import type { Steps } from '../../../../actors/applying/slicing.js';
 import { fail, thread } from '../callStack.js';
 import { charge } from '../meter.js';
 import { toInt64 } from '../numbers.js';
 import { toNumber, toText } from '../operators.js';
+import { runSteps } from '../pausing.js';
 import { LuaFunction, type Results, Table, typeOf, type Value } from '../values.js';
 
 export type Implementation = (args: Value[]) => Results;
@@ -20,6 +22,12 @@ export class Builtin extends LuaFunction {
     return this.implementation(args);
   }
 }
+
+/** Defines a function whose loop may be long. It must yield whenever `isPauseDue` says so. */
+export const pausable =
+  (start: (args: Value[]) => Steps<Results>): Implementation =>
+  (args) =>
+    runSteps(start(args));
 
 /** Builds a library: a read-only table of functions and constants that all scripts share. */
 export function library(members: Readonly<Record<string, Implementation | Value>>): Table {

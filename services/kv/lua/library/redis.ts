@@ -1,4 +1,5 @@
 /** The `redis` library, through which a script runs commands. */
+import type { Steps } from '../../../../actors/applying/slicing.js';
 import { latin1Bytes } from '../../protocol/latin1.js';
 import { type Reply, replyType } from '../../protocol/reply.js';
 import { sha1Hex } from '../../protocol/sha1.js';
@@ -6,16 +7,20 @@ import { LuaError } from '../callStack.js';
 import { allocate, charge } from '../meter.js';
 import { numberToString } from '../numbers.js';
 import { toNumber, toText } from '../operators.js';
+import { isPauseDue, runSteps } from '../pausing.js';
 import { type Results, Table, type Value } from '../values.js';
 import { library } from './builtin.js';
-import { errorTable, type RespVersion, toValue } from './replies.js';
+import { errorTable, type RespVersion, toValue, toValueInSteps } from './replies.js';
 
 /**
  * A script's interface to the store. A command is a list of strings with one byte per character.
  */
 export interface ScriptHost {
-  /** Runs a command and passes its cost to `charge`, which throws if the step budget runs out. */
-  call(command: readonly string[], charge: (steps: number) => void): Reply;
+  /**
+   * Runs a command, at once or in steps. Passes its cost to `charge`, which throws if the step
+   * budget runs out.
+   */
+  call(command: readonly string[], charge: (steps: number) => void): Reply | Steps<Reply>;
   /** Whether the script's user may run a command. Returns undefined for an unknown command. */
   isPermitted(command: readonly string[]): boolean | undefined;
   /** Returns a number in [0, 1) that is the same on every server. */
@@ -29,6 +34,8 @@ export interface ScriptClient {
 }
 
 const callSteps = 80;
+/** A reply up to this size is converted without a pause. */
+const shortReplyBytesMax = 4_096;
 
 function raise(message: string): never {
   throw new LuaError(errorTable(`ERR ${message}`));
@@ -52,15 +59,30 @@ function commandOf(args: readonly Value[]): string[] | Table {
   return words;
 }
 
-function runCommand({ host, version }: ScriptClient, args: Value[], shouldRaise: boolean): Value {
+function runCommand({ host, version }: ScriptClient, args: Value[], shouldRaise: boolean): Results {
   const command = commandOf(args);
   if (command instanceof Table) {
     if (shouldRaise) throw new LuaError(command);
     return command;
   }
   charge(callSteps);
-  const reply = host.call(command, charge);
-  const value = toValue(version, reply);
+  const result = host.call(command, charge);
+  if (result instanceof Uint8Array && result.length <= shortReplyBytesMax && !isPauseDue())
+    return raiseIfError(result, toValue(version, result), shouldRaise);
+  return runSteps(finishCommand(version, result, shouldRaise));
+}
+
+function* finishCommand(
+  version: RespVersion,
+  result: Reply | Steps<Reply>,
+  shouldRaise: boolean,
+): Steps<Value> {
+  yield;
+  const reply = result instanceof Uint8Array ? result : yield* result;
+  return raiseIfError(reply, yield* toValueInSteps(version, reply), shouldRaise);
+}
+
+function raiseIfError(reply: Reply, value: Value, shouldRaise: boolean): Value {
   if (shouldRaise && reply[0] === replyType.error) throw new LuaError(value);
   return value;
 }

@@ -1,4 +1,5 @@
 /** Converts between replies and Lua values, by the rules of Redis. */
+import type { Steps } from '../../../../actors/applying/slicing.js';
 import { FieldReader } from '../../protocol/fields.js';
 import { latin1, putLatin1 } from '../../protocol/latin1.js';
 import {
@@ -12,6 +13,7 @@ import {
 } from '../../protocol/reply.js';
 import { allocateString, charge } from '../meter.js';
 import { stringToNumber, toInt64 } from '../numbers.js';
+import { isPauseDue } from '../pausing.js';
 import { Table, type Value } from '../values.js';
 import { untilZero } from './builtin.js';
 
@@ -32,31 +34,45 @@ export function errorTable(message: string): Table {
   return Table.of({ err: `${space < 0 ? 'ERR' : text.slice(0, space)} ${text.slice(start, end)}` });
 }
 
+const valueSteps = 6;
+const aggregateTypes: ReadonlySet<number> = new Set([
+  replyType.array,
+  replyType.set,
+  replyType.map,
+  replyType.nestedMap,
+  replyType.pairs,
+]);
+
 /** Converts the reply in `bytes[start, end)` to a Lua value, by the rules of a RESP version. */
 export function toValue(version: RespVersion, bytes: Reply, start = 0, end = bytes.length): Value {
   const type = bytes[start]!;
-  charge(6);
-  switch (type) {
-    case replyType.nil:
-    case replyType.nilArray:
-      return version === 2 ? false : undefined;
-    case replyType.array:
-    case replyType.set:
-    case replyType.map:
-    case replyType.nestedMap:
-    case replyType.pairs: {
-      const items: Value[] = [];
-      for (const reader = new FieldReader(bytes, start + 1); reader.offset < end; ) {
-        reader.next();
-        items.push(toValue(version, bytes, reader.start, reader.end));
-      }
-      return aggregateValue(version, type, items);
-    }
-    default:
-      allocateString(end - start);
-      charge((end - start) >> 1);
-      return scalar(version, type, latin1(bytes, start + 1, end));
+  charge(valueSteps);
+  if (type === replyType.nil || type === replyType.nilArray)
+    return version === 2 ? false : undefined;
+  if (!aggregateTypes.has(type)) {
+    allocateString(end - start);
+    charge((end - start) >> 1);
+    return scalar(version, type, latin1(bytes, start + 1, end));
   }
+  const items: Value[] = [];
+  for (const reader = new FieldReader(bytes, start + 1); reader.offset < end; ) {
+    reader.next();
+    items.push(toValue(version, bytes, reader.start, reader.end));
+  }
+  return aggregateValue(version, type, items);
+}
+
+/** Like `toValue`, but yields between the elements of an aggregate when a pause is due. */
+export function* toValueInSteps(version: RespVersion, reply: Reply): Steps<Value> {
+  if (!aggregateTypes.has(reply[0]!)) return toValue(version, reply);
+  charge(valueSteps);
+  const items: Value[] = [];
+  for (const reader = new FieldReader(reply, 1); reader.hasMore; ) {
+    reader.next();
+    items.push(toValue(version, reply, reader.start, reader.end));
+    if (isPauseDue()) yield;
+  }
+  return aggregateValue(version, reply[0]!, items);
 }
 
 function scalar(version: RespVersion, type: number, text: string): Value {
@@ -102,8 +118,8 @@ export function lineReply(type: number, text: string): Reply {
   return reply;
 }
 
-/** Converts a script's result to a reply. `version` is the RESP version that the script chose. */
-export function toReply(version: RespVersion, value: Value, nesting = 0): Reply {
+/** Converts a value to a reply. Returns the value itself if it is a table of elements. */
+function simpleReply(version: RespVersion, value: Value, nesting: number): Reply | Table {
   charge(8);
   if (typeof value === 'string') return textReply(replyType.bulk, value);
   if (typeof value === 'number') {
@@ -114,29 +130,42 @@ export function toReply(version: RespVersion, value: Value, nesting = 0): Reply 
   if (typeof value === 'boolean' && version === 3) return booleanReply(value);
   if (!(value instanceof Table)) return value === true ? integer(1) : nil;
   if (nesting === replyNestingMax) return lineReply(replyType.error, 'ERR reached lua stack limit');
-  const tagged = taggedReply(value);
-  if (tagged !== undefined) return tagged;
+  return taggedReply(value) ?? value;
+}
+
+/** Converts a script's result to a reply. `version` is the RESP version that the script chose. */
+export function toReply(version: RespVersion, value: Value): Reply | Steps<Reply> {
+  const reply = simpleReply(version, value, 0);
+  return reply instanceof Table ? aggregateReply(version, reply, 0) : reply;
+}
+
+function* aggregateReply(version: RespVersion, table: Table, nesting: number): Steps<Reply> {
+  const [map, set] = [table.get('map'), table.get('set')];
+  const members = map instanceof Table ? map : set;
+  const isMap = map instanceof Table;
   const elements: Reply[] = [];
   let size = 0;
-  const add = (element: Value): void => {
-    const reply = toReply(version, element, nesting + 1);
+  for (const element of members instanceof Table ? membersOf(members, isMap) : itemsOf(table)) {
+    let reply = simpleReply(version, element, nesting + 1);
+    if (reply instanceof Table) reply = yield* aggregateReply(version, reply, nesting + 1);
     size += reply.length + 4;
     elements.push(reply);
-  };
-  const [map, set] = [value.get('map'), value.get('set')];
-  const members = map instanceof Table ? map : set;
-  let type: number = replyType.array;
-  if (members instanceof Table) {
-    type = map instanceof Table ? replyType.map : replyType.set;
-    for (let position = members.seek(0); position >= 0; position = members.seek(position + 1)) {
-      add(members.keyAt(position));
-      if (type === replyType.map) add(members.valueAt(position));
-    }
-  } else {
-    for (let i = 1; value.get(i) !== undefined; i++) add(value.get(i));
+    if (isPauseDue()) yield;
   }
   allocateString(size + 128);
-  return aggregate(type, elements);
+  if (!(members instanceof Table)) return aggregate(replyType.array, elements);
+  return aggregate(isMap ? replyType.map : replyType.set, elements);
+}
+
+function* itemsOf(table: Table): Generator<Value> {
+  for (let i = 1; table.get(i) !== undefined; i++) yield table.get(i);
+}
+
+function* membersOf(table: Table, withValues: boolean): Generator<Value> {
+  for (let position = table.seek(0); position >= 0; position = table.seek(position + 1)) {
+    yield table.keyAt(position);
+    if (withValues) yield table.valueAt(position);
+  }
 }
 
 /** Converts a table such as `{ok = 'OK'}`, whose field names a type of reply. */

@@ -1,8 +1,10 @@
 /** Lua's `string` library, in the C locale. */
+import type { Steps } from '../../../../actors/applying/slicing.js';
 import { latin1, latin1Bytes } from '../../protocol/latin1.js';
 import { fail } from '../callStack.js';
 import { allocate, allocateString, charge, StringBuilder } from '../meter.js';
 import { callFromLibrary, index, toText } from '../operators.js';
+import { isPauseDue } from '../pausing.js';
 import {
   firstOf,
   isTrue,
@@ -19,6 +21,7 @@ import {
   int32At,
   integerAt,
   library,
+  pausable,
   stackSlotsMax,
   stringAt,
   untilZero,
@@ -89,7 +92,7 @@ function findText(subject: string, text: string, start: number): number {
   }
 }
 
-function search(args: Value[], isFind: boolean): Results {
+function* search(args: Value[], isFind: boolean): Steps<Results> {
   const subject = stringAt(args, 0);
   const text = stringAt(args, 1);
   const from = Math.min(Math.max(positionAt(args, 2, subject, 1) - 1, 0), subject.length);
@@ -102,6 +105,7 @@ function search(args: Value[], isFind: boolean): Results {
   const isAnchored = pattern.startsWith('^');
   const matcher = new Matcher(subject, isAnchored ? pattern.slice(1) : pattern);
   for (let start = from; start <= (isAnchored ? from : subject.length); start++) {
+    if (isPauseDue()) yield;
     const end = matcher.matchAt(start);
     if (end < 0) continue;
     if (!isFind) return matcher.captures(start, end);
@@ -139,7 +143,7 @@ function expand(template: string, capture: (digit: number) => Value): string {
   }
 }
 
-function gsub(args: Value[]): Results {
+function* gsub(args: Value[]): Steps<Results> {
   const subject = stringAt(args, 0);
   const pattern = untilZero(stringAt(args, 1));
   const countMax = int32At(args, 3, subject.length + 1);
@@ -173,6 +177,7 @@ function gsub(args: Value[]): Results {
       copiedEnd = end;
     }
     start = Math.max(end, start + 1);
+    if (isPauseDue()) yield;
   }
   output.add(subject.slice(copiedEnd));
   return [output.build(), count];
@@ -185,14 +190,14 @@ export function stringLibrary(): Table {
     char,
     // Return only a bytecode header. The rest is not needed, as Redis cannot load bytecode either.
     dump: (args) => functionAt(args, 0) && '\x1bLuaQ',
-    find: (args) => search(args, true),
+    find: pausable((args) => search(args, true)),
     format,
     gfind: iterate,
     gmatch: iterate,
-    gsub,
+    gsub: pausable(gsub),
     len: (args) => stringAt(args, 0).length,
     lower: caseConverter(65),
-    match: (args) => search(args, false),
+    match: pausable((args) => search(args, false)),
     rep(args) {
       const text = stringAt(args, 0);
       const count = Math.max(int32At(args, 1), 0);

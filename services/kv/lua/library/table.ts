@@ -1,11 +1,13 @@
 /** Lua's `table` library. Its functions ignore metatables. */
+import type { Steps } from '../../../../actors/applying/slicing.js';
 import { fail, failInLibrary } from '../callStack.js';
 import { charge, StringBuilder } from '../meter.js';
 import { assertWritable, callFromLibrary, isLess, toText } from '../operators.js';
+import { isPauseDue } from '../pausing.js';
 import { firstOf, isTrue, type Results, type Table, typeOf, type Value } from '../values.js';
-import { functionAt, int32At, library, stringAt, tableAt } from './builtin.js';
+import { functionAt, int32At, library, pausable, stringAt, tableAt } from './builtin.js';
 
-function concat(args: Value[]): string {
+function* concat(args: Value[]): Steps<string> {
   const separator = stringAt(args, 1, '');
   const table = tableAt(args, 0);
   const first = int32At(args, 2, 1);
@@ -17,6 +19,7 @@ function concat(args: Value[]): string {
       toText(value) ?? fail(`invalid value (${typeOf(value)}) at index ${i} in table for 'concat'`),
     );
     if (i < last && separator !== '') output.add(separator);
+    if (isPauseDue()) yield;
   }
   return output.build();
 }
@@ -49,7 +52,7 @@ function remove(args: Value[]): Results {
  * Sorts with median-of-three quicksort, making exactly the same swaps as Lua 5.1. The sort is not
  * stable, so a script could otherwise see equal elements in a different order than in Redis.
  */
-function sort(args: Value[]): Results {
+function* sort(args: Value[]): Steps<Results> {
   const table = tableAt(args, 0);
   const comparator = args[1] === undefined ? undefined : functionAt(args, 1);
   const precedes = (a: Value, b: Value): boolean => {
@@ -73,6 +76,7 @@ function sort(args: Value[]): Results {
     const [low, high] = range;
     if (high <= low) continue;
     charge(12);
+    if (isPauseDue()) yield;
     swapIfLess(high, low);
     if (high - low === 1) continue;
     const middle = (low + high) >>> 1;
@@ -82,10 +86,17 @@ function sort(args: Value[]): Results {
     swap(middle, high - 1);
     let [i, j] = [low, high - 1];
     for (;;) {
-      while (precedes(table.get(++i), pivot)) if (i > high) failOnBadComparator();
-      while (precedes(pivot, table.get(--j))) if (j < low) failOnBadComparator();
+      while (precedes(table.get(++i), pivot)) {
+        if (i > high) failOnBadComparator();
+        if (isPauseDue()) yield;
+      }
+      while (precedes(pivot, table.get(--j))) {
+        if (j < low) failOnBadComparator();
+        if (isPauseDue()) yield;
+      }
       if (j < i) break;
       swap(i, j);
+      if (isPauseDue()) yield;
     }
     swap(high - 1, i);
     // Push the smaller partition last, so that it is sorted first.
@@ -97,22 +108,24 @@ function sort(args: Value[]): Results {
 
 const failOnBadComparator = (): never => fail('invalid order function for sorting');
 
-function foreach(args: Value[]): Results {
+function* foreach(args: Value[]): Steps<Results> {
   const table = tableAt(args, 0);
   const visit = functionAt(args, 1);
   for (let at = table.seek(0); at >= 0; at = table.seek(at + 1)) {
     const result = firstOf(callFromLibrary(visit, [table.keyAt(at), table.valueAt(at)]));
     if (result !== undefined) return result;
+    if (isPauseDue()) yield;
   }
   return [];
 }
 
-function foreachi(args: Value[]): Results {
+function* foreachi(args: Value[]): Steps<Results> {
   const table = tableAt(args, 0);
   const visit = functionAt(args, 1);
   for (let i = 1, { length } = table; i <= length; i++) {
     const result = firstOf(callFromLibrary(visit, [i, table.get(i)]));
     if (result !== undefined) return result;
+    if (isPauseDue()) yield;
   }
   return [];
 }
@@ -129,13 +142,13 @@ function maxn(args: Value[]): number {
 
 export const tableLibrary = (): Table =>
   library({
-    concat,
-    foreach,
-    foreachi,
+    concat: pausable(concat),
+    foreach: pausable(foreach),
+    foreachi: pausable(foreachi),
     getn: (args) => tableAt(args, 0).length,
     insert,
     maxn,
     remove,
     setn: (args) => tableAt(args, 0) && fail("'setn' is obsolete"),
-    sort,
+    sort: pausable(sort),
   });

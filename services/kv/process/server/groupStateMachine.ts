@@ -6,6 +6,7 @@
  *
  * | step           | command         | query         | watch                 |
  * | -------------- | --------------- | ------------- | --------------------- |
+ * | entry limits   | read            |               |                       |
  * | identity stamp | checked         | checked       | checked               |
  * | hooks          | `rejectCommand` | `answerQuery` | `startWatch`          |
  * | hooks          | `beforeApply`   |               |                       |
@@ -15,16 +16,19 @@
  * returns a value ends the request. A rejected command still advances the store's time.
  */
 import type { LeaderCleanup, LeaderContext } from '../../../../actors/applying/leaderContext.js';
-import type { Slicing } from '../../../../actors/applying/slicing.js';
+import type { SlicedEntry, Slicing } from '../../../../actors/applying/slicing.js';
 import type { AppliedEntry, StateMachine } from '../../../../actors/applying/stateMachine.js';
 import { type RemoveStamp, stampMismatch } from '../../../sharding/admin/identityStamp.js';
 import type { Reply } from '../../protocol/reply.js';
+import { decodeLimited } from '../../store/entryLimits.js';
 import { slotCodec } from '../../store/slots.js';
+import { type EntryLimiter, mayHaveLimits } from './entryLimiter.js';
 
 export interface GroupStateMachine extends StateMachine<Uint8Array, Reply, Uint8Array, Reply> {
   readonly slicing?: Slicing<Uint8Array, Reply> | undefined;
   /** Whether a command is stamped for another group, so that it must not count in a session. */
   isMisdirected?(command: Uint8Array): boolean;
+  withLimits?(command: Uint8Array): Uint8Array | undefined;
 }
 
 /** What one feature of a server adds to the store. Requests arrive without their stamps. */
@@ -47,11 +51,15 @@ export interface GroupHooks {
   lead?(leaderContext: LeaderContext<Uint8Array>): LeaderCleanup;
 }
 
-/** Combines a store with its hooks. Without `removeStamp`, requests must carry no stamp. */
+/**
+ * Combines a store with its hooks. Without `removeStamp`, requests must carry no stamp. Without
+ * `limiter`, entries carry no limits.
+ */
 export function groupStateMachine(
   store: GroupStateMachine,
   hooks: readonly GroupHooks[],
   removeStamp: RemoveStamp = (request) => request,
+  limiter?: EntryLimiter,
 ): GroupStateMachine {
   const having = <K extends keyof GroupHooks>(name: K) =>
     hooks.filter((hook) => hook[name] !== undefined) as Required<Pick<GroupHooks, K>>[];
@@ -69,21 +77,39 @@ export function groupStateMachine(
   const afterRestore = (): void => {
     for (const hook of hooks) hook.afterRestore?.();
   };
+  const applyRequest = (request: Uint8Array, entry: AppliedEntry): Reply => {
+    const command = removeStamp(request);
+    if (command === undefined) return reject(stampMismatch(), entry);
+    for (const hook of commandGuards) {
+      const rejection = hook.rejectCommand(command);
+      if (rejection !== undefined) return reject(rejection, entry);
+    }
+    return apply(command, entry);
+  };
   const { slicing } = store;
+  const prepare = (request: Uint8Array | undefined, index: number, at: number) =>
+    slicing!.prepare(request && removeStamp(request), index, at);
+  const read = (request: Uint8Array, entry?: SlicedEntry) => {
+    const query = removeStamp(request);
+    return query && slicing!.read(query, entry);
+  };
+  const isLimited = (bytes: Uint8Array | undefined): bytes is Uint8Array =>
+    bytes !== undefined && limiter !== undefined && mayHaveLimits(bytes);
+  // These are separate functions, so that an entry without limits allocates no closure.
+  const applyLimited = (bytes: Uint8Array, entry: AppliedEntry) =>
+    limiter!.open(bytes, entry, (request) => applyRequest(request, entry));
+  const prepareLimited = (bytes: Uint8Array, index: number, at: number) =>
+    limiter!.open(bytes, { index }, (request) => prepare(request, index, at));
+  const readLimited = (bytes: Uint8Array, entry: SlicedEntry) =>
+    limiter!.open(bytes, entry, (request) => read(request, entry));
   return {
     // Time, snapshots and the feature levels of commands concern only the store.
     ...store,
-    apply(request, entry) {
-      const command = removeStamp(request);
-      if (command === undefined) return reject(stampMismatch(), entry);
-      for (const hook of commandGuards) {
-        const rejection = hook.rejectCommand(command);
-        if (rejection !== undefined) return reject(rejection, entry);
-      }
-      return apply(command, entry);
-    },
+    apply: (bytes, entry) => (isLimited(bytes) ? applyLimited : applyRequest)(bytes, entry),
     recovered: (id, entry) => void apply(slotCodec.order({ order: 'recovered', id }), entry),
-    isMisdirected: (request) => removeStamp(request) === undefined,
+    isMisdirected: (request) =>
+      removeStamp(decodeLimited(request)?.command ?? request) === undefined,
+    ...(limiter && { withLimits: (request) => limiter.withLimits(request) }),
     query(request) {
       const query = removeStamp(request);
       if (query === undefined) return stampMismatch();
@@ -106,11 +132,10 @@ export function groupStateMachine(
       throw new Error('this query cannot be watched');
     },
     slicing: slicing && {
-      prepare: (request, index, at) => slicing.prepare(request && removeStamp(request), index, at),
-      read(request, entry) {
-        const read = removeStamp(request);
-        return read && slicing.read(read, entry);
-      },
+      prepare: (bytes, index, at) =>
+        isLimited(bytes) ? prepareLimited(bytes, index, at) : prepare(bytes, index, at),
+      read: (bytes, entry) =>
+        entry !== undefined && isLimited(bytes) ? readLimited(bytes, entry) : read(bytes, entry),
     },
     restore(chunks) {
       store.restore(chunks);

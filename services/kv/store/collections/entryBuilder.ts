@@ -1,5 +1,7 @@
 /** Encodes collection entries and search keys. Numbers are big-endian, so they sort bytewise. */
+
 import { fieldSize, putBytes, putField } from '../../protocol/fields.js';
+import { charge, chargeCopy } from '../../protocol/workMeter.js';
 import type { ByteSpan } from '../byteSpan.js';
 
 const reusedBuffer = new Uint8Array(16 * 1024);
@@ -58,6 +60,8 @@ class EntryBuilder implements ByteSpan {
   }
 
   #reserve(length: number): void {
+    charge(2);
+    chargeCopy(length);
     if (this.end + length <= this.bytes.length) return;
     const bytes = new Uint8Array(2 * this.end + length + 2 * scoreBytes);
     bytes.set(this.bytes.subarray(0, this.end));

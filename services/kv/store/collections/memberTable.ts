@@ -6,7 +6,9 @@
  * sorted by its bytes. The thresholds between small and large determine the order of replies and
  * snapshots, so they must never change.
  */
+
 import { fieldEnd, fieldSize, varintEnd } from '../../protocol/fields.js';
+import { chargeScan } from '../../protocol/workMeter.js';
 import { type ByteSpan, compareBytes, spanOf, startsWith } from '../byteSpan.js';
 import { newEntry } from './entryBuilder.js';
 import type { Sequence } from './sequence.js';
@@ -123,6 +125,7 @@ export function valueOfEntry({ bytes, start, end }: ByteSpan): ByteSpan {
 
 /** Returns a member's FNV-1a hash. Hashes are stored, so this function must never change. */
 export function memberHash({ bytes, start, end }: ByteSpan): number {
+  chargeScan(end - start);
   let hash = 0x811c9dc5;
   for (let offset = start; offset < end; offset++)
     hash = Math.imul(hash ^ bytes[offset]!, 0x01000193);

@@ -26,6 +26,7 @@
  */
 
 import { fieldEnd, MalformedDataError, putBytes, varintEnd } from '../../protocol/fields.js';
+import { charge, chargeAllocation, chargeScan } from '../../protocol/workMeter.js';
 import { type ByteSpan, spanOf } from '../byteSpan.js';
 import type { UndoLog } from '../undoLog.js';
 import {
@@ -37,12 +38,22 @@ import {
   type TreeNode,
 } from './treeNodes.js';
 
+/** The metered cost of a search, of a change, of positioning a cursor, and of moving it. */
+const searchSteps = 32;
+const changeSteps = 32;
+const seekSteps = 8;
+const cursorSteps = 2;
+/** The memory of an entry besides its bytes. */
+const entryOverheadBytes = 4;
+/** The approximate memory of the nodes that the first change of a frozen tree copies. */
+const pathBytes = 4 * 1024;
+
 export class Sequence {
   /** The copy-on-write generation that owns this sequence. Later generations must copy it first. */
   readonly generation: number;
   /** An object that all copy-on-write versions of one key's sequence share, to identify them. */
   readonly lineage: object;
-  /** If set, receives a reversal for each change. */
+  /** If set, receives a reversal for each change. It is unset once one restores the whole tree. */
   undoLog: UndoLog | undefined = undefined;
   #root: TreeNode;
   #editor: Editor = { releasedBytes: 0 };
@@ -61,6 +72,7 @@ export class Sequence {
     const { bytes, end } = entries;
     let size = 0;
     for (let offset = entries.start; offset < end; offset = fieldEnd(bytes, offset)) size++;
+    charge(size >>> 2);
     return new Sequence(generation, new Block(undefined, entries, size));
   }
 
@@ -118,16 +130,22 @@ export class Sequence {
 
   /** Returns a cursor that starts at the entry at `rank`. A `step` of -1 moves backwards. */
   from(rank: number, step: 1 | -1 = 1): Cursor {
+    charge(seekSteps);
     return new Cursor(this.#root, rank, step);
   }
 
   /** In a sorted sequence, returns the number of entries that sort before `key`. */
   countBefore(key: ByteSpan): number {
+    charge(searchSteps);
+    // Entries with a long common prefix are compared almost to their ends.
+    chargeScan(8 * (key.end - key.start));
     return this.#root.countBefore(key);
   }
 
   /** Inserts a copy of `entry`, which must not be a view of this sequence. */
   insert(rank: number, entry: ByteSpan): void {
+    chargeEntry(entry);
+    if (this.undoLog?.isFull) this.#logRoot();
     this.undoLog?.add(() => this.#remove(rank, rank + 1));
     this.#insert(rank, entry);
   }
@@ -137,7 +155,9 @@ export class Sequence {
   }
 
   replace(rank: number, entry: ByteSpan): void {
-    this.undoLog?.add(this.#reversal(rank, rank + 1, (saved) => this.#replace(rank, saved)));
+    chargeEntry(entry);
+    if (this.undoLog !== undefined)
+      this.#logEntries(rank, rank + 1, (saved) => this.#replace(rank, saved));
     this.#replace(rank, entry);
   }
 
@@ -151,23 +171,33 @@ export class Sequence {
   /** Removes the entries `[from, to)`. */
   remove(from: number, to = from + 1): void {
     if (from >= to) return;
-    this.undoLog?.add(this.#reversal(from, to, (saved) => this.#insert(from, saved)));
+    charge(changeSteps + ((to - from) >>> 6));
+    if (this.undoLog !== undefined)
+      this.#logEntries(from, to, (saved) => this.#insert(from, saved));
     this.#remove(from, to);
   }
 
   /**
-   * Returns a function that brings back the entries `[from, to)`. It passes a copy of a single
-   * short entry to `restore`. For anything larger, it restores the whole tree, which is frozen.
+   * Logs how to bring back the entries `[from, to)`. A copy of a single short entry is passed to
+   * `restore`. For anything larger, the whole tree is restored. Logging is never charged, because
+   * servers differ in what they log.
    */
-  #reversal(from: number, to: number, restore: (entry: ByteSpan) => void): () => void {
-    const { bytes, start, end } = this.at(from);
-    if (to - from > 1 || end - start > blockBytesMax) {
-      const root = this.#freezeRoot();
-      return () => this.#setRoot(root);
-    }
+  #logEntries(from: number, to: number, restore: (entry: ByteSpan) => void): void {
+    if (to - from > 1 || this.undoLog!.isFull) return this.#logRoot();
+    const { block, index } = locate(this.#root, from);
+    const offset = block.offsetOf(index);
+    const [start, end] = [varintEnd(block.bytes, offset), fieldEnd(block.bytes, offset)];
+    if (end - start > blockBytesMax) return this.#logRoot(end - start);
     const entry = new Uint8Array(end - start);
-    putBytes(entry, 0, bytes, start, end);
-    return () => restore(spanOf(entry));
+    putBytes(entry, 0, block.bytes, start, end);
+    this.undoLog!.add(() => restore(spanOf(entry)), entry.length);
+  }
+
+  /** Logs how to restore the whole tree, which is frozen. Later changes then need no reversals. */
+  #logRoot(retainedBytes = 0): void {
+    const root = this.#freezeRoot();
+    this.undoLog!.add(() => this.#setRoot(root), pathBytes + retainedBytes);
+    this.undoLog = undefined;
   }
 
   #remove(from: number, to: number): void {
@@ -223,6 +253,11 @@ export class Sequence {
   }
 }
 
+function chargeEntry({ start, end }: ByteSpan): void {
+  charge(changeSteps);
+  chargeAllocation(entryOverheadBytes + end - start);
+}
+
 /** Returns the block that holds the entry at `rank`, and the entry's index in it. */
 function locate(root: TreeNode, rank: number): { block: Block; index: number } {
   let node = root;
@@ -258,6 +293,7 @@ export class Cursor implements ByteSpan {
 
   /** Moves to the next entry. Returns false if there is none. */
   next(): boolean {
+    charge(cursorSteps);
     this.rank += this.#step;
     if (this.rank < 0 || this.rank >= this.#root.size) return false;
     const offset = this.#step === 1 ? this.#nextOffset() : this.#previousOffset();

@@ -5,6 +5,7 @@
  * has an index entry: the byte 0, the member's hash (u32), the member as a field, and the score.
  * All entries are sorted by their bytes, so the index is the first half of the sequence.
  */
+import { chargeScan } from '../../protocol/workMeter.js';
 import { areSpansEqual, type ByteSpan, compareBytes } from '../byteSpan.js';
 import { newEntry, readScore, scoreBytes } from './entryBuilder.js';
 import { findSorted, memberHash } from './memberTable.js';
@@ -81,6 +82,7 @@ export class SortedSet {
     for (let high = this.size; low < high; ) {
       const middle = (low + high) >>> 1;
       const { bytes, start, end } = memberOf(this.at(middle));
+      chargeScan(Math.min(end - start, member.end - member.start));
       const order = compareBytes(bytes, start, end, member);
       if (order < 0 || (order === 0 && includesEqual)) low = middle + 1;
       else high = middle;

@@ -1,8 +1,10 @@
 /** The raw arguments of a command, as its implementation reads them. */
+
 import { FieldReader, MalformedDataError } from '../../protocol/fields.js';
 import { parseInteger } from '../../protocol/integer.js';
 import { latin1, putLatin1 } from '../../protocol/latin1.js';
 import type { Request } from '../../protocol/request.js';
+import { charge, chargeScan } from '../../protocol/workMeter.js';
 import type { ByteSpan } from '../record.js';
 import { temporaryBytes } from '../slab.js';
 
@@ -44,6 +46,7 @@ export class Arguments implements Request {
   static fromWords(words: readonly string[]): Arguments {
     let length = 0;
     for (const word of words) length += gapBytes + word.length;
+    chargeScan(length);
     const bytes = temporaryBytes.allocate(length);
     let offset = 0;
     const ends = words.map((word) => (offset = putLatin1(bytes, offset + gapBytes, word)));
@@ -61,6 +64,9 @@ export class Arguments implements Request {
 
   /** The argument as a Latin-1 string, which has one character for each byte. */
   text(index: number): string {
+    // A text is decoded, and then usually converted or matched with a regular expression.
+    charge(8);
+    chargeScan(8 * (this.ends[index]! - this.starts[index]!));
     return latin1(this.bytes, this.starts[index], this.ends[index]);
   }
 

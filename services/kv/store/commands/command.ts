@@ -9,10 +9,10 @@
 import type { Steps } from '../../../../actors/applying/slicing.js';
 import { capabilities } from '../../../../actors/capabilities.js';
 import type { Shards } from '../../../sharding/shardable/shardRanges.js';
-import { wrongArity } from '../../protocol/errors.js';
+import { limitError, wrongArity } from '../../protocol/errors.js';
 import { FieldReader } from '../../protocol/fields.js';
 import { latin1, latin1Bytes } from '../../protocol/latin1.js';
-import { errorReply, integer, type Reply } from '../../protocol/reply.js';
+import { integer, type Reply } from '../../protocol/reply.js';
 import { argument, type Request } from '../../protocol/request.js';
 import type { Keyspace } from '../keyspace.js';
 import {
@@ -24,6 +24,7 @@ import {
 } from '../kvCommand.js';
 import type { ByteSpan } from '../record.js';
 import { Arguments } from './arguments.js';
+import type { Budget } from './budget.js';
 import {
   type CommandDescription,
   type CommandInfo,
@@ -32,6 +33,7 @@ import {
   runsInStore,
 } from './commandInfo.js';
 import type { Keys } from './keyPositions.js';
+import type { LongStrings } from './longStrings.js';
 import type { StoreEvent } from './storeEvent.js';
 
 export * from './keyPositions.js';
@@ -51,7 +53,7 @@ export const keysPerStep = 256;
 export const zeroReply = integer(0);
 export const oneReply = integer(1);
 /** The error for a command that was not run because its reply would be too long. */
-export const replyTooLong = errorReply(
+export const replyTooLong = limitError(
   `ERR the reply is longer than ${replyBytesMax} bytes; ask for fewer keys`,
 );
 
@@ -73,6 +75,9 @@ export interface CommandContext {
   scriptSteps: number;
   /** Whether the log entry is a batch. A command that returns `replyTooLong` ends a batch early. */
   readonly isBatch: boolean;
+  /** The limits on the running command. Undefined in an entry without limits. */
+  readonly budget: Budget | undefined;
+  readonly longStrings: LongStrings;
   /** Set if a script has called the command. */
   readonly isInScript?: true;
   /** Returns a number in [0, 1). Every server gets the same sequence for a log entry. */
@@ -95,7 +100,10 @@ export interface ScriptCaller {
   call(words: readonly string[]): Result;
   /** Whether the script's user may run a command. Returns undefined for an unknown command. */
   isPermitted(words: readonly string[]): boolean | undefined;
-  /** Undoes the writes and events of all calls, including a call that is still in progress. */
+  /**
+   * Undoes the writes and events of all calls, including a call that is still in progress. This and
+   * `commit` are for entries without limits. Otherwise the execution rolls back.
+   */
   rollBack(): void;
   /** Keeps the writes that have not been rolled back. Must be called when the script has ended. */
   commit(): void;
@@ -105,12 +113,19 @@ export interface ScriptCaller {
 
 /**
  * Estimates a command's work, in units of about half a microsecond. The estimate decides whether
- * the command runs in slices, and never affects its result.
+ * the command runs in slices, and never affects its result. `constantWork`, `perArgumentWork` and
+ * `searchPerArgument` also promise that the work is proportional to the request and one value. Any
+ * other function makes the command open-ended, so that its log entry carries limits.
  */
 export type Work = (args: Arguments, keyspace: Keyspace) => number;
 
 export const constantWork: Work = () => 0;
 export const perArgumentWork: Work = (args) => args.count - 1;
+/** The work of a command that searches for or inserts each of its arguments after the key. */
+export const searchPerArgument: Work = ({ count, starts, ends }) =>
+  8 * (count - 2) + (ends[count - 1]! - starts[1]!) / 256;
+/** The work of decimal arithmetic, whose numbers may have thousands of digits. */
+export const decimalWork: Work = () => 256;
 /** The work of a command that may copy a value of several megabytes. */
 export const valueCopyWork: Work = () => 256;
 

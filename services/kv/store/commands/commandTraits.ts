@@ -21,6 +21,7 @@ import {
   perArgumentWork,
   rawArguments,
   type SlotScope,
+  searchPerArgument,
 } from './command.js';
 import { operationsByOpcode } from './commandTable.js';
 import { countArguments } from './encodedFields.js';
@@ -114,6 +115,35 @@ function movesCollections(control: Uint8Array): boolean {
     return false;
   }
 }
+
+const isOpenEndedByOpcode: readonly boolean[] = operationsByOpcode.map(
+  (definition) =>
+    definition !== undefined &&
+    ![constantWork, perArgumentWork, searchPerArgument].includes(definition.work),
+);
+
+/**
+ * Whether a command's work may exceed a multiple of its size plus one value, so that it needs
+ * limits. That holds for a transaction or batch if it holds for one of its commands, or if their
+ * replies may add up to the limit.
+ */
+export function isOpenEnded(command: Uint8Array): boolean {
+  const opcode = command[0] ?? 0;
+  if (!isContainer(opcode)) return isOpenEndedByOpcode[opcode]!;
+  const isTransaction = opcode === operation.transaction;
+  return unlessMalformed(false, () =>
+    hasNestedOpcode(
+      command,
+      (nested) => isOpenEndedByOpcode[nested]! || (isTransaction && mayHitLimit(nested)),
+    ),
+  );
+}
+
+/** Whether a command can fail on the length of a reply or of a string. */
+const mayHitLimit = (opcode: number): boolean =>
+  opcode === operation.get ||
+  opcode === operation.append ||
+  (operationsByOpcode[opcode]?.reply ?? 'short') !== 'short';
 
 /** Whether a command is a write that a server of 0.1.0 would skip. */
 export function isNewerCommand(command: Uint8Array): boolean {

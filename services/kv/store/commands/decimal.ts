@@ -2,7 +2,9 @@
  * Exact decimal arithmetic for INCRBYFLOAT, so that 0.1 + 0.2 is 0.3 on every server. Redis uses
  * `long double` and prints 17 decimal places.
  */
+
 import { latin1 } from '../../protocol/latin1.js';
+import { charge } from '../../protocol/workMeter.js';
 
 /** A decimal number whose value is `digits / 10^places`. */
 export interface Decimal {
@@ -10,12 +12,15 @@ export interface Decimal {
   readonly places: number;
 }
 
-const decimalPattern = /^([+-]?)(\d*)\.?(\d*)(?:e([+-]?\d{1,5}))?$/iu;
+const decimalPattern = /^([+-]?)(\d*)(?:\.(\d*))?(?:e([+-]?\d{1,5}))?$/iu;
 /** Maximum length of a number's text. Redis also rejects longer numbers. */
 const decimalLengthMax = 5 * 1024;
 /** The largest decimal exponent of a `long double`. */
 const exponentMax = 4932;
 const placesMax = 17;
+/** The metered cost of parsing a number, adding it, and printing the sum. */
+const numberSteps = 60;
+const stepsPerDigit = 8;
 
 /** Parses the bytes from `start` to `end`. Returns undefined if they are not a valid number. */
 export function parseDecimal(
@@ -29,6 +34,7 @@ export function parseDecimal(
   if (integerPart === '' && fraction === '') return undefined;
   const power = Number(exponent);
   if (Math.abs(power) > exponentMax) return undefined;
+  charge(numberSteps + stepsPerDigit * (end - start + Math.abs(power)));
   const digits = BigInt(integerPart + fraction) * (sign === '-' ? -1n : 1n);
   const places = fraction.length - power;
   return places >= 0 ? { digits, places } : { digits: digits * 10n ** BigInt(-places), places: 0 };

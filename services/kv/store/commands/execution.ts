@@ -4,6 +4,8 @@ import { CannotApply } from '../../../../actors/applying/stateMachine.js';
 import { ReplyError } from '../../protocol/errors.js';
 import { MalformedDataError } from '../../protocol/fields.js';
 import { errorReply, markFinal, type Reply } from '../../protocol/reply.js';
+import { charge, chargeScan } from '../../protocol/workMeter.js';
+import { defaultEntryLimits, type EntryLimits } from '../entryLimits.js';
 import type { Keyspace } from '../keyspace.js';
 import {
   CommandReader,
@@ -11,6 +13,8 @@ import {
   isContainer,
   operation as opcodes,
 } from '../kvCommand.js';
+import { UndoLog } from '../undoLog.js';
+import { Budget, LimitReached } from './budget.js';
 import {
   type CallerFields,
   type CommandContext,
@@ -21,10 +25,11 @@ import {
   type ScriptOptions,
 } from './command.js';
 import { operationsByOpcode } from './commandTable.js';
-import { onlyReads } from './commandTraits.js';
+import { isOpenEnded, onlyReads } from './commandTraits.js';
+import { LongStrings } from './longStrings.js';
 import { StoreScriptCaller } from './scriptCaller.js';
 import type { StoreEvent } from './storeEvent.js';
-import { runContainer } from './transaction.js';
+import { discardedReply, runContainer } from './transaction.js';
 
 /** The inputs for executing one log entry or query. They are the same on every server. */
 export interface ExecutionOptions {
@@ -34,12 +39,20 @@ export interface ExecutionOptions {
   readonly servesAllSlots: boolean;
   /**
    * Whether an unknown opcode gets an error reply instead of stopping the server. True for queries,
-   * and for the kinds of log entry that release 0.2.0 can read.
+   * for entries with limits, and for the kinds of log entry that release 0.2.0 can read.
    */
   readonly toleratesUnknown: boolean;
+  readonly limits?: EntryLimits | undefined;
 }
 
 const noCallerFields: CallerFields = { seed: undefined, aclRules: undefined, isMemoryFull: false };
+
+/** The size limit of a reply that a script gets, in an entry with limits. */
+const scriptReplyBytesMax = 64 * 1024 * 1024;
+/** The metered cost of starting a command of a transaction or batch. */
+const commandSteps = 20;
+/** A batch pauses after a command of more metered steps than this. */
+const longCommandSteps = 4_096;
 
 /** The execution of one log entry or query. */
 export class Execution implements CommandContext {
@@ -50,16 +63,34 @@ export class Execution implements CommandContext {
   isBatch = false;
   /** The events that the commands have emitted, in order. */
   events: StoreEvent[] | undefined = undefined;
+  budget: Budget | undefined = undefined;
+  /** Whether a limit has rolled back the latest command, script or transaction. */
+  isRolledBack = false;
   readonly #options: ExecutionOptions;
+  /** The log of a caller that may undo the whole execution. */
+  readonly #outerUndoLog: UndoLog | undefined;
+  #longStrings: LongStrings | undefined = undefined;
+  /** The metered steps of the commands that have ended. */
+  #earlierSteps = 0;
   /** The opcode of the running command. */
   #opcode = 0;
   #caller = noCallerFields;
   #randomCallCount = 0;
 
-  constructor(keyspace: Keyspace, options: ExecutionOptions) {
+  constructor(keyspace: Keyspace, options: ExecutionOptions, outerUndoLog?: UndoLog) {
     this.keyspace = keyspace;
     this.version = options.version;
     this.#options = options;
+    this.#outerUndoLog = outerUndoLog;
+  }
+
+  /** The metered steps so far, in an entry with limits. */
+  get steps(): number {
+    return this.#earlierSteps + (this.budget?.steps ?? 0);
+  }
+
+  get longStrings(): LongStrings {
+    return (this.#longStrings ??= new LongStrings());
   }
 
   /** Executes a command. A malformed command returns an error and changes nothing. */
@@ -68,8 +99,66 @@ export class Execution implements CommandContext {
     return replyOrSteps instanceof Uint8Array ? replyOrSteps : finishSteps(replyOrSteps);
   }
 
+  /** Like `run`, but abandons the command and returns undefined after `stepsMax` metered steps. */
+  runWithin(command: Uint8Array, stepsMax: number): Reply | undefined {
+    const result = this.start(command);
+    if (result instanceof Uint8Array) return result;
+    for (;;) {
+      const step = result.next();
+      if (step.done === true) return step.value;
+      if (this.steps > stepsMax) return undefined;
+    }
+  }
+
   /** Like `run`, but a slow command returns a generator, so that it can run in steps. */
   start(command: Uint8Array): Result {
+    const { limits } = this.#options;
+    if (limits === undefined) return this.#start(command);
+    const { keyspace } = this;
+    const { groupState, contentBytes } = keyspace;
+    if (this.version !== 0 && !groupState.hasLimits)
+      keyspace.groupState = { ...groupState, hasLimits: true };
+    const startLimited = (part: Uint8Array) =>
+      this.#runLimited(part, new Budget(limits, keyspace, contentBytes));
+    if (command[0] !== opcodes.batch) return startLimited(command);
+    // The commands of a batch come from different clients, so each has its own budget.
+    return catchStepErrors(this.#runBatch(command, startLimited));
+  }
+
+  *#runBatch(batch: Uint8Array, start: (command: Uint8Array) => Result): Steps<Reply> {
+    const result = this.#startContainer(batch, start);
+    return result instanceof Uint8Array ? result : yield* result;
+  }
+
+  /** Runs a command, script or transaction, and rolls it back if it exceeds a limit. */
+  *#runLimited(command: Uint8Array, budget: Budget): Steps<Reply> {
+    const { keyspace } = this;
+    const undoLog = this.#outerUndoLog ?? new UndoLog(true);
+    const mark = this.version === 0 ? 0 : keyspace.beginUndo(undoLog);
+    const eventCount = this.events?.length ?? 0;
+    const isAfterLongWork = this.steps > 0 && this.budget!.steps > longCommandSteps;
+    this.#earlierSteps = this.steps;
+    this.budget = budget;
+    this.#longStrings = undefined;
+    this.isRolledBack = false;
+    if (isAfterLongWork) yield;
+    let reply: Reply;
+    try {
+      reply = yield* budget.enforce(() => this.#start(command));
+    } catch (error) {
+      if (!(error instanceof LimitReached)) throw error;
+      if (this.version !== 0) keyspace.rollBack(undoLog, mark);
+      this.events?.splice(eventCount);
+      this.isRolledBack = true;
+      reply = command[0] === opcodes.transaction ? discardedReply(error.reply) : error.reply;
+    } finally {
+      if (this.version !== 0) keyspace.undoLog = undefined;
+    }
+    if (this.#outerUndoLog === undefined) undoLog.commit();
+    return reply;
+  }
+
+  #start(command: Uint8Array): Result {
     let replyOrSteps: Result;
     try {
       replyOrSteps = this.#dispatch(command);
@@ -93,6 +182,8 @@ export class Execution implements CommandContext {
 
   beginScript({ keys, isReadOnly, ignoresMemoryLimit }: ScriptOptions): ScriptCaller {
     const eventCount = this.events?.length ?? 0;
+    const { budget } = this;
+    if (budget !== undefined && ignoresMemoryLimit === true) budget.ignoresGrowth = true;
     return new StoreScriptCaller({
       aclRules: this.#caller.aclRules,
       isMemoryFull: this.#caller.isMemoryFull && ignoresMemoryLimit !== true,
@@ -101,7 +192,9 @@ export class Execution implements CommandContext {
       context: {
         keyspace: this.keyspace,
         version: this.version,
-        replyBytesMax,
+        replyBytesMax: budget === undefined ? replyBytesMax : scriptReplyBytesMax,
+        budget,
+        longStrings: new LongStrings(),
         scriptSteps: 0,
         isBatch: false,
         isInScript: true,
@@ -124,26 +217,34 @@ export class Execution implements CommandContext {
       this.#caller = hasCallerFields ? readCallerFields(command) : noCallerFields;
       return operation.run(reader, this);
     }
-    if (isContainer(opcode)) {
-      this.isBatch = opcode === opcodes.batch;
-      return runContainer(new CommandReader(command), this.keyspace, (nested, bytesMax) => {
-        this.replyBytesMax = bytesMax;
-        return this.start(nested);
-      });
-    }
+    if (isContainer(opcode)) return this.#startContainer(command, (nested) => this.#start(nested));
     // Opcode 0 stands for an empty command. No later release will use it, so an error is safe.
     if (opcode === 0 || this.#options.toleratesUnknown) return unknownOperation(opcode);
     const reason = `the log has a command with the opcode ${opcode}, which this release lacks`;
     throw new CannotApply('RAFT_VERSION', `${reason}: upgrade this server`);
+  }
+
+  #startContainer(container: Uint8Array, start: (command: Uint8Array) => Result): Result {
+    this.isBatch = container[0] === opcodes.batch;
+    const startNested = (command: Uint8Array, bytesMax: number): Result => {
+      this.replyBytesMax = bytesMax;
+      charge(commandSteps);
+      chargeScan(command.length);
+      const result = start(command);
+      if (result instanceof Uint8Array) this.#longStrings?.keepReply(result);
+      return result;
+    };
+    const isAllOrNothing = !this.isBatch && this.budget !== undefined;
+    return runContainer(new CommandReader(container), this.keyspace, startNested, isAllOrNothing);
   }
 }
 
 /** Starts a read-only command. Any other command returns an error. */
 export function startQuery(keyspace: Keyspace, query: Uint8Array, servesAllSlots: boolean): Result {
   if (!onlyReads(query)) return unknownOperation(query[0] ?? 0);
-  return new Execution(keyspace, { version: 0, servesAllSlots, toleratesUnknown: true }).start(
-    query,
-  );
+  const limits = isOpenEnded(query) ? defaultEntryLimits : undefined;
+  const options = { version: 0, servesAllSlots, toleratesUnknown: true, limits };
+  return new Execution(keyspace, options).start(query);
 }
 
 function* catchStepErrors(steps: Steps<Reply>): Steps<Reply> {

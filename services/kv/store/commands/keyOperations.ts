@@ -4,6 +4,7 @@ import type { Steps } from '../../../../actors/applying/slicing.js';
 import { capabilities } from '../../../../actors/capabilities.js';
 import { noSuchKey } from '../../protocol/errors.js';
 import { array, integer, ok, type Reply, statusReply } from '../../protocol/reply.js';
+import { isPauseDue } from '../../protocol/workMeter.js';
 import {
   type CommandReader,
   copyFlag,
@@ -36,7 +37,7 @@ function* countKeys(command: CommandReader, isCounted: (key: ByteSpan) => boolea
   let count = 0;
   for (let remaining = countArguments(command); remaining > 0; remaining--) {
     if (isCounted(readArgument(command))) count++;
-    if (remaining % keysPerStep === 0) yield;
+    if (remaining % keysPerStep === 0 || isPauseDue()) yield;
   }
   return integer(count);
 }

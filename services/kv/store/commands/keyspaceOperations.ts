@@ -4,9 +4,11 @@ import type { Steps } from '../../../../actors/applying/slicing.js';
 import { capabilities } from '../../../../actors/capabilities.js';
 import type { Shards } from '../../../sharding/shardable/shardRanges.js';
 import { ArrayBuilder } from '../../protocol/arrayBuilder.js';
-import { globFilter } from '../../protocol/globMatch.js';
+import { limitError } from '../../protocol/errors.js';
+import { Glob } from '../../protocol/globMatch.js';
 import { latin1 } from '../../protocol/latin1.js';
-import { array, bulk, bulkText, errorReply, integer, nil, ok } from '../../protocol/reply.js';
+import { array, bulk, bulkText, integer, nil, ok } from '../../protocol/reply.js';
+import { isPauseDue } from '../../protocol/workMeter.js';
 import { KeyCreations } from '../keyCreations.js';
 import { slotCount } from '../keySlot.js';
 import type { Keyspace } from '../keyspace.js';
@@ -15,6 +17,7 @@ import { type ByteSpan, typeName } from '../record.js';
 import { countKeysIn, hashRangeOf, keyAtRank, readRanges, slotOfHash } from '../slotRanges.js';
 import { measureSlots } from '../slotSizes.js';
 import { dropSlots } from '../slotTransfer.js';
+import { isSlowPattern, startMatch } from './collections/scanning.js';
 import {
   constantWork,
   keysPerStep,
@@ -35,7 +38,7 @@ const scanKeysMax = 50_000;
 /** Approximate limit on the size of one SCAN reply. */
 const scanBytesMax = 1024 * 1024;
 
-const tooManyKeysError = errorReply(`ERR the keys exceed ${replyBytesMax} bytes; use SCAN`);
+const tooManyKeysError = limitError(`ERR the keys exceed ${replyBytesMax} bytes; use SCAN`);
 
 const clear: Run = (_command, { keyspace }) => {
   keyspace.clear();
@@ -76,7 +79,7 @@ const countSlots: Run = (command, { keyspace }) =>
 const scan: Run = function* (command, { keyspace }) {
   const from = Number(command.integer());
   const countMax = Math.min(Number(command.integer()), scanKeysMax);
-  const isMatch = globFilter(spanText(readArgument(command)));
+  const glob = new Glob(spanText(readArgument(command)));
   const type = scannedTypeOf(command.flags);
   const lastSlot = command.hasMore ? Number(command.integer()) : slotCount - 1;
   const { end } = hashRangeOf({ first: lastSlot, last: lastSlot });
@@ -84,13 +87,15 @@ const scan: Run = function* (command, { keyspace }) {
   let replyByteCount = 0;
   let examinedCount = 0;
   let previousHash = -1;
-  const nextCursor = yield* visitInSteps(keyspace, from, (key, hash) => {
+  const mayExamine = (hash: number): boolean => {
     if (hash >= end) return false;
     if (hash !== previousHash && (examinedCount >= countMax || replyByteCount > scanBytesMax))
       return false;
     previousHash = hash;
     examinedCount++;
-    if (!isMatch(spanText(key))) return true;
+    return true;
+  };
+  const nextCursor = yield* visitMatches(keyspace, from, glob, mayExamine, (key) => {
     if (type !== undefined && typeName(keyspace.get(key)!) !== type) return true;
     matches.push(keyReply(key));
     replyByteCount += key.end - key.start;
@@ -101,39 +106,44 @@ const scan: Run = function* (command, { keyspace }) {
 };
 
 const keys: Run = function* (command, { keyspace }) {
-  const isMatch = globFilter(spanText(readArgument(command)));
+  const glob = new Glob(spanText(readArgument(command)));
   const ranges = readRanges(command) ?? [allSlots];
   const matches = new ArrayBuilder();
   let replyByteCount = 0;
+  const addMatch = (key: ByteSpan): boolean => {
+    matches.push(keyReply(key));
+    replyByteCount += key.end - key.start + keyFramingBytes;
+    return replyByteCount <= replyBytesMax;
+  };
   for (const { begin, end } of ranges.map(hashRangeOf)) {
-    yield* visitInSteps(keyspace, begin, (key, hash) => {
-      if (hash >= end) return false;
-      if (isMatch(spanText(key))) {
-        matches.push(keyReply(key));
-        replyByteCount += key.end - key.start + keyFramingBytes;
-      }
-      return replyByteCount <= replyBytesMax;
-    });
+    yield* visitMatches(keyspace, begin, glob, (hash) => hash < end, addMatch);
     if (replyByteCount > replyBytesMax) return tooManyKeysError;
+    if (isPauseDue()) yield;
   }
   return matches.finish();
 };
 
-/** Like `Keyspace.visit`, but yields about every `keysPerStep` keys, where the hash changes. */
-function* visitInSteps(
+/**
+ * Passes the matching keys from the hash `from` on to `onMatch`, until it or `mayExamine` returns
+ * false. Returns the hash at which it stopped, or undefined at the end of the keyspace.
+ */
+function* visitMatches(
   keyspace: Keyspace,
   from: number,
-  visitor: (key: ByteSpan, hash: number) => boolean,
+  glob: Glob,
+  mayExamine: (hash: number) => boolean,
+  onMatch: (key: ByteSpan) => boolean,
 ): Steps<number | undefined> {
-  for (let cursor: number | undefined = from; ; yield) {
-    let [count, previousHash, isPaused] = [0, -1, false];
-    cursor = keyspace.visit(cursor, (key, hash) => {
-      isPaused = count++ >= keysPerStep && hash !== previousHash;
-      previousHash = hash;
-      return !isPaused && visitor(key, hash);
-    });
-    if (!isPaused || cursor === undefined) return cursor;
+  let [count, previousHash] = [0, -1];
+  for (const [key, hash] of keyspace.keysFrom(from)) {
+    const isStepFull = count >= keysPerStep && hash !== previousHash;
+    if (isStepFull || isPauseDue()) yield;
+    count = isStepFull ? 1 : count + 1;
+    previousHash = hash;
+    if (!mayExamine(hash)) return hash;
+    if ((startMatch(glob, key) ?? (yield* glob.finish())) && !onMatch(key)) return hash;
   }
+  return undefined;
 }
 
 /**
@@ -199,8 +209,13 @@ const anyGroupScope: SlotScope = { coversKeyspace: false, slotsOf: () => [] };
 const keysPerLeafVisit = 64;
 const oneLeafWork: Work = () => keysPerLeafVisit;
 const perLeafWork: Work = (_args, keyspace) => keyspace.size / keysPerLeafVisit;
-const perKeyWork: Work = (_args, keyspace) => keyspace.size;
-const scanWork: Work = (args, keyspace) => Math.min(Number(args.integer(2) ?? 0), keyspace.size);
+const workPerKey = ({ keyBytesMax }: Keyspace): number => 1 + Math.floor(keyBytesMax / 256);
+const perKeyWork: Work = (args, keyspace) =>
+  args.count > 1 && isSlowPattern(args, 1) ? Infinity : keyspace.size * workPerKey(keyspace);
+const scanWork: Work = (args, keyspace) =>
+  args.count > 3 && isSlowPattern(args, 3)
+    ? Infinity
+    : Math.min(Number(args.integer(2) ?? 0), keyspace.size) * workPerKey(keyspace);
 
 export const keyspaceOperations: readonly Operation[] = [
   {

@@ -1,7 +1,9 @@
 /** LCS: the longest common subsequence of two strings, by dynamic programming. */
+
 import type { Steps } from '../../../../actors/applying/slicing.js';
-import { syntaxError } from '../../protocol/errors.js';
+import { limitError, syntaxError } from '../../protocol/errors.js';
 import { array, bulk, errorReply, integer, mapReply, type Reply } from '../../protocol/reply.js';
+import { charge, chargeAllocation } from '../../protocol/workMeter.js';
 import type { Keyspace } from '../keyspace.js';
 import type { Arguments } from './arguments.js';
 import { fail, integerAt } from './collections/parsing.js';
@@ -22,7 +24,7 @@ const notAString = errorReply('ERR The specified keys must contain string values
 const lenWithIdxError = errorReply(
   'ERR If you want both the length and indexes, please just use IDX.',
 );
-const tableTooLarge = errorReply(
+const tableTooLarge = limitError(
   `ERR the strings are too long for LCS: the product of their lengths must be below ${cellsMax}`,
 );
 
@@ -71,6 +73,7 @@ function* findMatches(first: Uint8Array, second: Uint8Array): Steps<Match[]> {
   // Cell `i * width + j` holds the LCS length of the two prefixes with i and j bytes.
   const width = second.length + 1;
   const lengths = new Uint16Array((first.length + 1) * width);
+  chargeAllocation(lengths.byteLength);
   let cellsUntilPause = keysPerStep * cellsPerWork;
   for (let i = 1; i <= first.length; i++) {
     for (let j = 1, cell = i * width + 1; j < width; j++, cell++) {
@@ -80,12 +83,15 @@ function* findMatches(first: Uint8Array, second: Uint8Array): Steps<Match[]> {
           : Math.max(lengths[cell - width]!, lengths[cell - 1]!);
       if (--cellsUntilPause > 0) continue;
       cellsUntilPause = keysPerStep * cellsPerWork;
+      charge(cellsUntilPause >>> 1);
       yield;
     }
   }
+  charge((keysPerStep * cellsPerWork - cellsUntilPause) >>> 1);
   const matches: Match[] = [];
   let match: Match | undefined;
   for (let i = first.length, j = second.length; lengths[i * width + j]! > 0; ) {
+    charge(1);
     if (first[i - 1] === second[j - 1]) {
       if (match === undefined) matches.push((match = { firstStart: 0, secondStart: 0, length: 0 }));
       [match.firstStart, match.secondStart] = [--i, --j];

@@ -2,9 +2,10 @@
 
 import type { Steps } from '../../../../actors/applying/slicing.js';
 import { capabilities } from '../../../../actors/capabilities.js';
-import { globFilter, globMatch } from '../../protocol/globMatch.js';
+import { Glob } from '../../protocol/globMatch.js';
 import { latin1, latin1Bytes } from '../../protocol/latin1.js';
 import { array, bulk, errorReply, integer, type Reply } from '../../protocol/reply.js';
+import { charge, chargeAllocation, chargeScan, isPauseDue } from '../../protocol/workMeter.js';
 import {
   type Registration,
   type TopicCount,
@@ -115,39 +116,57 @@ function freshTopicCounts(keyspace: Keyspace): TopicCounts[] {
 const isTooLong = (args: Arguments, index: number): boolean =>
   args.ends[index]! - args.starts[index]! > topicBytesMax;
 
+/** The approximate memory of a published message besides its channel and text, in bytes. */
+const eventOverheadBytes = 384;
+
+/** Charges for looking up or visiting a topic. */
+function chargeTopic(topic: string): void {
+  charge(16);
+  chargeScan(2 * topic.length);
+}
+
 function* publish(kind: TopicKind, args: Arguments, context: CommandContext): Steps<Reply> {
   if (isTooLong(args, 1)) return topicTooLong;
   removeExpired(context);
   const channel = args.text(1);
   const topic = topicOf(kind, channel);
+  const lowerCaseChannel = channel.toLowerCase();
   const recipients: string[] = [];
   let total = 0;
   let work = 0;
   for (const [id, registration] of context.keyspace.groupState.registrations) {
     const { counts } = registration;
+    chargeTopic(topic);
     let count = counts.get(topic);
     for (const [pattern, subscribers] of kind === topicKind.channel ? counts.patterns : []) {
-      if (globMatch(pattern.slice(1), channel)) count += subscribers;
+      const glob = new Glob(pattern.slice(1).toLowerCase());
+      if (glob.start(lowerCaseChannel) ?? (yield* glob.finish())) count += subscribers;
+      if (isPauseDue()) yield;
       work += 1 + ((pattern.length * channel.length) >> 10);
       for (; work >= keysPerStep; work -= keysPerStep) yield;
     }
     if (count > 0) recipients.push(id);
     if (isFresh(registration, context.keyspace)) total += count;
   }
-  if (recipients.length > 0)
-    context.emit({ type: 'published', topic, message: args.view(2).slice(), recipients });
+  if (recipients.length > 0) {
+    const message = args.view(2).slice();
+    chargeAllocation(eventOverheadBytes + topic.length + message.length);
+    context.emit({ type: 'published', topic, message, recipients });
+  }
   return integer(total);
 }
 
 /** Yields the distinct channels or patterns that have subscribers and match `pattern`. */
 function* activeNames(kind: TopicKind, keyspace: Keyspace, pattern = '*'): Steps<Set<string>> {
-  const [prefix, isMatch] = [topicOf(kind, ''), globFilter(pattern)];
+  const [prefix, glob] = [topicOf(kind, ''), new Glob(pattern)];
   const names = new Set<string>();
   let visitedCount = 0;
   for (const counts of freshTopicCounts(keyspace)) {
     for (const [topic] of kind === topicKind.pattern ? counts.patterns : counts) {
-      if (topic.startsWith(prefix) && isMatch(topic.slice(1))) names.add(topic.slice(1));
-      if (++visitedCount % keysPerStep === 0) yield;
+      chargeTopic(topic);
+      if (topic.startsWith(prefix) && (glob.start(topic.slice(1)) ?? (yield* glob.finish())))
+        names.add(topic.slice(1));
+      if (++visitedCount % keysPerStep === 0 || isPauseDue()) yield;
     }
   }
   return names;
@@ -163,6 +182,9 @@ const topicWork = (_args: Arguments, { groupState }: Keyspace): number =>
     0,
   );
 
+/** The work of visiting the subscribed patterns. They are usually few, so the estimate is 0. */
+const patternWork = (): number => 0;
+
 // PUBSUB goes through the log to advance log time, so that stale subscribers expire.
 const commonFields = {
   group: 'pubsub',
@@ -177,7 +199,7 @@ const publishDefinition = (kind: TopicKind) =>
     flags: 'may_replicate pubsub stale fast',
     channels: oneKey,
     reply: 'short',
-    work: constantWork,
+    work: patternWork,
     syntax: 'channel message',
     run: (args, context) => publish(kind, args, context),
   }) satisfies Partial<CommandDefinition>;
@@ -215,6 +237,7 @@ const numSubDefinition = (kind: TopicKind) =>
       const replies: Reply[] = [];
       for (let index = 2; index < args.count; index++) {
         const topic = topicOf(kind, args.text(index));
+        for (const _ of topicCounts) chargeTopic(topic);
         const total = topicCounts.reduce((sum, counts) => sum + counts.get(topic), 0);
         replies.push(bulk(args.view(index)), integer(total));
         if (index % keysPerStep === 0) yield;
@@ -266,7 +289,7 @@ export const pubSubCommands: readonly StoreCommand[] = [
     opcode: pubSubOpcode.patternCount,
     arity: 2,
     reply: 'short',
-    work: constantWork,
+    work: patternWork,
     syntax: '',
     summary: 'Counts the distinct patterns that have subscribers.',
     *run(_args, { keyspace }) {

@@ -2,6 +2,7 @@
 import type { Steps } from '../../../../actors/applying/slicing.js';
 import { outOfMemoryError, ReplyError } from '../../protocol/errors.js';
 import { errorReply, type Reply } from '../../protocol/reply.js';
+import { charge, chargeCopy } from '../../protocol/workMeter.js';
 import type { GroupState } from '../groupState/groupState.js';
 import { keySlot } from '../keySlot.js';
 import { CommandReader } from '../kvCommand.js';
@@ -49,12 +50,15 @@ const denials: Readonly<Record<Denial, Reply>> = {
 };
 
 const nameLengthMax = 32;
+/** The metered cost of finding, checking and encoding a command. */
+const callSteps = 20;
 
 export class StoreScriptCaller implements ScriptCaller {
   readonly #options: StoreScriptCallerOptions;
   readonly #caller: Caller;
   readonly #slots: ReadonlySet<number> | undefined;
-  /** Created at the script's first write. */
+  hasWritten = false;
+  /** Created at the script's first write, in an entry without limits. */
   #undoLog: UndoLog | undefined;
   readonly #groupStateBefore: GroupState;
   readonly #permissions: Permissions | undefined;
@@ -74,10 +78,6 @@ export class StoreScriptCaller implements ScriptCaller {
       aclRules: () => aclRules,
       isMemoryFull: () => isMemoryFull,
     };
-  }
-
-  get hasWritten(): boolean {
-    return this.#undoLog !== undefined;
   }
 
   get isMemoryFull(): boolean {
@@ -106,16 +106,22 @@ export class StoreScriptCaller implements ScriptCaller {
   }
 
   call(words: readonly string[]): Result {
+    charge(callSteps);
     const command = findCommand(words);
     if (command === undefined) return unknownCommand;
     const args = Arguments.fromWords(words);
     const rejection = this.#rejectionOf(command, args);
     if (rejection !== undefined) return rejection;
-    if (!this.hasWritten && command.flags.includes('write'))
-      this.#options.context.keyspace.undoLog = this.#undoLog = new UndoLog();
+    const { keyspace, budget } = this.#options.context;
+    if (!this.hasWritten && command.flags.includes('write')) {
+      this.hasWritten = true;
+      if (budget === undefined) keyspace.undoLog = this.#undoLog = new UndoLog(false);
+    }
     try {
       const replyOrSteps = this.#start(command, args);
-      return replyOrSteps instanceof Uint8Array ? replyOrSteps : catchReplyError(replyOrSteps);
+      if (!(replyOrSteps instanceof Uint8Array)) return catchReplyError(replyOrSteps);
+      chargeCopy(replyOrSteps.length);
+      return replyOrSteps;
     } catch (error) {
       return replyOf(error);
     }

@@ -4,17 +4,30 @@
  * A script that raises an error keeps its earlier writes, as in Redis. A script that exceeds a
  * limit is rolled back, because Redis would have let it finish and its author does not expect a
  * partial run.
+ *
+ * In an entry with limits, a script pauses regularly, and it shares one budget with the commands that
+ * it calls. In an entry without limits, it runs at once and by the counts of release 0.3.0.
  */
+
+import type { Steps } from '../../../../actors/applying/slicing.js';
 import { capabilities } from '../../../../actors/capabilities.js';
-import type { CompiledScript, ScriptInput } from '../../lua/engine.js';
+import type { CompiledScript, ScriptHost, ScriptInput } from '../../lua/engine.js';
 import { loadEngine } from '../../lua/loadEngine.js';
-import { notAnInteger, outOfMemoryError, ReplyError } from '../../protocol/errors.js';
+import {
+  isLimitError,
+  limitError,
+  notAnInteger,
+  outOfMemoryError,
+  ReplyError,
+} from '../../protocol/errors.js';
 import { latin1, latin1Bytes } from '../../protocol/latin1.js';
-import { array, bulk, errorReply, nil, ok, type Reply } from '../../protocol/reply.js';
+import { array, bulk, errorReply, nil, ok, type Reply, replyType } from '../../protocol/reply.js';
 import { sha1Hex } from '../../protocol/sha1.js';
+import { charge, workMeter } from '../../protocol/workMeter.js';
 import { ScriptSources, type StoredScript, sourceBytesMax } from '../groupState/scriptSources.js';
 import type { Keyspace } from '../keyspace.js';
 import type { Arguments } from './arguments.js';
+import { type Budget, LimitReached } from './budget.js';
 import {
   type CommandContext,
   constantWork,
@@ -23,6 +36,7 @@ import {
   noKeys,
   type Operation,
   oneReply,
+  type Result,
   replyBytesMax,
   replyTooLong,
   type ScriptCaller,
@@ -47,6 +61,7 @@ export const shaLength = 40;
 export const noScript = errorReply('NOSCRIPT No matching script. Please use EVAL.');
 
 // These limits and costs affect results, so all servers must agree on them (`../../lua/meter.ts`).
+/** The most steps of a script without a pause. */
 const scriptStepsMax = 20_000_000;
 /**
  * A batch starts no further script once it has used this many steps. All scripts of one transaction
@@ -66,7 +81,7 @@ const earlierRepliesBytesMax = 1024 * 1024;
 
 const tooManyKeys = errorReply("ERR Number of keys can't be greater than number of args");
 const negativeKeyCount = errorReply("ERR Number of keys can't be negative");
-const sourceTooLong = errorReply(`ERR a script may have at most ${sourceBytesMax} bytes`);
+const sourceTooLong = limitError(`ERR a script may have at most ${sourceBytesMax} bytes`);
 const writeFlagError = errorReply(
   'ERR Can not execute a script with write flag using *_ro command.',
 );
@@ -94,15 +109,20 @@ function setScripts(keyspace: Keyspace, scripts: ScriptSources): void {
     keyspace.groupState = { ...keyspace.groupState, scripts };
 }
 
+function countSteps(context: CommandContext, steps: number): void {
+  context.scriptSteps += steps;
+  charge(steps);
+}
+
 /** Compiles and stores a script. Throws `ReplyError` if it is too long or does not compile. */
 function storeSource(source: Uint8Array, isKept: boolean, context: CommandContext): StoredScript {
   if (source.length > sourceBytesMax) throw new ReplyError(sourceTooLong);
   const { scripts } = context.keyspace.groupState;
   const sha = sha1Hex(source);
   let script = scripts.get(sha);
-  context.scriptSteps += source.length >> 1;
+  countSteps(context, source.length >> 1);
   if (script === undefined) {
-    context.scriptSteps += storeSteps + loadEngine().compileStepsPerByte * source.length;
+    countSteps(context, storeSteps + loadEngine().compileStepsPerByte * source.length);
     script = { sha, source: latin1(source) };
     compiledCodeOf(script);
   }
@@ -122,6 +142,7 @@ function findScript(sha: string, { keyspace }: CommandContext): StoredScript {
 /** Returns the step budget of the next script in this log entry. Throws `ReplyError`. */
 function availableSteps({
   isBatch,
+  budget,
   scriptSteps,
   replyBytesMax: bytesLeft,
 }: CommandContext): number {
@@ -130,6 +151,7 @@ function availableSteps({
   const isBudgetSpent =
     scriptSteps > batchStepsMax || bytesLeft < replyBytesMax - earlierRepliesBytesMax;
   if (isBatch && isBudgetSpent) throw new ReplyError(replyTooLong);
+  if (budget !== undefined) return scriptStepsMax;
   const steps = Math.min(scriptStepsMax, scriptStepsMax + batchStepsMax - scriptSteps);
   if (steps <= 0) throw new ReplyError(stepLimitError);
   return steps;
@@ -138,15 +160,15 @@ function availableSteps({
 function callCommand(
   caller: ScriptCaller,
   words: readonly string[],
-  charge: (steps: number) => void,
+  chargeScript: (steps: number) => void,
 ): Reply {
   const { hasWritten } = caller;
   const replyOrSteps = caller.call(words);
-  if (caller.hasWritten !== hasWritten) charge(firstWriteSteps);
+  if (caller.hasWritten !== hasWritten) chargeScript(firstWriteSteps);
   if (replyOrSteps instanceof Uint8Array) return replyOrSteps;
   for (let step = replyOrSteps.next(); ; step = replyOrSteps.next()) {
     if (step.done === true) return step.value;
-    charge(stepsPerPause);
+    chargeScript(stepsPerPause);
   }
 }
 
@@ -154,7 +176,7 @@ function evaluate(
   args: Arguments,
   context: CommandContext,
   { isBySha, isReadOnly }: { readonly isBySha: boolean; readonly isReadOnly: boolean },
-): Reply {
+): Result {
   const sha = isBySha ? shaArgument(args, 1) : undefined;
   if (sha === '') return noScript;
   const keyCount = args.integer(2);
@@ -176,8 +198,11 @@ function evaluate(
     ignoresMemoryLimit: flags?.includes('allow-oom') === true,
   });
   if (declaresWrites && caller.isMemoryFull) return outOfMemoryError;
+  const input = { sha: script.sha, keys, args: words, stepsMax };
+  if (context.budget !== undefined)
+    return runWithBudget(script, input, caller, context, context.budget);
   try {
-    return runOrRollBack(script, { sha: script.sha, keys, args: words, stepsMax }, caller, context);
+    return runOrRollBack(script, input, caller, context);
   } finally {
     caller.commit();
   }
@@ -190,7 +215,7 @@ function runOrRollBack(
   context: CommandContext,
 ): Reply {
   const { reply, steps, isAborted } = loadEngine().runScript(compiledCodeOf(script), input, {
-    call: (command, charge) => callCommand(caller, command, charge),
+    call: (command, chargeScript) => callCommand(caller, command, chargeScript),
     isPermitted: (command) => caller.isPermitted(command),
     random: () => context.random(),
   });
@@ -202,6 +227,100 @@ function runOrRollBack(
   return isTooLong ? scriptReplyTooLong : reply;
 }
 
+/** Connects a script that can pause to the store, and to the budget of its log entry. */
+class MeteredHost implements ScriptHost {
+  /** Whether the script's latest command failed on a limit of the store. */
+  hasReachedLimit = false;
+  readonly #caller: ScriptCaller;
+  readonly #context: CommandContext;
+  readonly #budget: Budget;
+  /** The steps of commands since the script's last pause. Both meters have counted them. */
+  #commandSteps = 0;
+
+  constructor(caller: ScriptCaller, context: CommandContext, budget: Budget) {
+    this.#caller = caller;
+    this.#context = context;
+    this.#budget = budget;
+  }
+
+  call(words: readonly string[], chargeScript: (steps: number) => void): Result {
+    const stepsBefore = this.#beginStep();
+    const result = this.#caller.call(words);
+    const step = result instanceof Uint8Array ? undefined : result.next();
+    this.#endStep(stepsBefore, chargeScript);
+    if (step?.done === false) return this.#finishCall(result as Steps<Reply>, chargeScript);
+    return this.#noteReply(step?.value ?? (result as Reply));
+  }
+
+  isPermitted(words: readonly string[]): boolean | undefined {
+    return this.#caller.isPermitted(words);
+  }
+
+  random(): number {
+    return this.#context.random();
+  }
+
+  /** Adds the steps that the script has taken since its last pause to the entry's budget. */
+  countScriptSteps(steps: number): void {
+    this.#context.scriptSteps += steps;
+    charge(Math.max(0, steps - this.#commandSteps));
+    this.#commandSteps = 0;
+  }
+
+  *#finishCall(steps: Steps<Reply>, chargeScript: (steps: number) => void): Steps<Reply> {
+    for (; ; yield) {
+      const stepsBefore = this.#beginStep();
+      const step = steps.next();
+      this.#endStep(stepsBefore, chargeScript);
+      if (step.done === true) return this.#noteReply(step.value);
+    }
+  }
+
+  #beginStep(): number {
+    this.#budget.restartPause();
+    return workMeter.steps;
+  }
+
+  /** The script pauses by its own count, so it is charged for the command too. */
+  #endStep(stepsBefore: number, chargeScript: (steps: number) => void): void {
+    const steps = workMeter.steps - stepsBefore;
+    this.#commandSteps += steps;
+    this.#budget.check();
+    chargeScript(steps);
+  }
+
+  #noteReply(reply: Reply): Reply {
+    this.hasReachedLimit = isLimitError(reply);
+    return reply;
+  }
+}
+
+/** Runs a script in steps. Throws `LimitReached` if a limit ends it. */
+function* runWithBudget(
+  script: StoredScript,
+  input: ScriptInput,
+  caller: ScriptCaller,
+  context: CommandContext,
+  budget: Budget,
+): Steps<Reply> {
+  const host = new MeteredHost(caller, context, budget);
+  const run = loadEngine().runScriptInSteps(compiledCodeOf(script), input, host);
+  let step = run.next();
+  for (; step.done !== true; step = run.next()) {
+    host.countScriptSteps(step.value);
+    yield;
+  }
+  const { reply, steps, isAborted } = step.value;
+  host.countScriptSteps(runSteps + steps);
+  if (reply.length > context.replyBytesMax) throw new LimitReached(scriptReplyTooLong);
+  if (isAborted || (host.hasReachedLimit && reply[0] === replyType.error))
+    throw new LimitReached(reply);
+  return reply;
+}
+
+/** No estimate tells how long a script takes. The meter shows it while the script runs. */
+const scriptWork = (): number => 0;
+
 function evalCommand(name: string, opcode: number, summary: string): StoreCommand {
   const variant = { isBySha: name.includes('sha'), isReadOnly: name.endsWith('_ro') };
   return defineCommand({
@@ -212,7 +331,7 @@ function evalCommand(name: string, opcode: number, summary: string): StoreComman
     group: 'scripting',
     keys: countedKeys(2),
     reply: 'long',
-    work: constantWork,
+    work: scriptWork,
     runsCommands: true,
     syntax: `${variant.isBySha ? 'sha1' : 'script'} numkeys [key]... [arg]...`,
     summary,
@@ -236,6 +355,7 @@ export const scriptCommands: readonly StoreCommand[] = [
     ...scriptSubcommand,
     name: 'script|load',
     opcode: scriptOpcode.load,
+    work: scriptWork,
     arity: 3,
     flags: 'may_replicate noscript stale',
     syntax: 'script',

@@ -17,6 +17,7 @@ import { MalformedDataError } from '../../protocol/fields.js';
 import { addIntegers, parseInteger } from '../../protocol/integer.js';
 import { latin1Bytes } from '../../protocol/latin1.js';
 import { bulk, integer, nil, ok, type Reply, replyType } from '../../protocol/reply.js';
+import { chargeAllocation, chargeCopy, isPauseDue } from '../../protocol/workMeter.js';
 import type { Keyspace } from '../keyspace.js';
 import { type CommandReader, getFlag, operation, setFlag } from '../kvCommand.js';
 import {
@@ -31,6 +32,7 @@ import {
   allArgumentsKeys,
   type CommandContext,
   constantWork,
+  decimalWork,
   keysAndValues,
   keysPerStep,
   type Operation,
@@ -89,13 +91,18 @@ const set: Run = (command, context) => {
   return isConditionUnmet ? nil : ok;
 };
 
-const append: Run = (command, { keyspace, version }) => {
+const append: Run = (command, context) => {
+  const { keyspace, version } = context;
   const key = readArgument(command);
   const suffix = readArgument(command);
   const existing = stringAt(keyspace, key);
   const length =
     suffix.end - suffix.start + (existing === undefined ? 0 : existing.end - existing.start);
   if (length > stringBytesMax) return stringTooLong;
+  if (existing !== undefined && length >= outOfLineBytesMin) {
+    chargeAllocation(suffix.end - suffix.start);
+    if (context.budget !== undefined && context.longStrings.isFirstAppend(key)) chargeCopy(length);
+  }
   const value = existing === undefined ? suffix : concatenate(existing, suffix, length);
   keyspace.put(key, value, version, existing?.expiresAt);
   return integer(length);
@@ -163,7 +170,7 @@ const setAllIfAbsent: Run = function* (command, { keyspace, version }) {
   for (let index = 0; index < count; index++) {
     const argument = readArgument(command);
     if (index % 2 === 0 && keyspace.get(argument) !== undefined) return zeroReply;
-    if (index % keysPerStep === keysPerStep - 1) yield;
+    if (index % keysPerStep === keysPerStep - 1 || isPauseDue()) yield;
   }
   command.offset = offset;
   yield* putPairs(keyspace, command, Math.floor(count / 2), version);
@@ -178,12 +185,13 @@ function* putPairs(
 ): Steps<void> {
   for (let remaining = count; remaining > 0; remaining--) {
     keyspace.put(readArgument(command), valueFromCommand(readArgument(command)), version);
-    if (remaining % keysPerStep === 0) yield;
+    if (remaining % keysPerStep === 0 || isPauseDue()) yield;
   }
 }
 
 /** SETRANGE: overwrites part of a string, padding with zero bytes if necessary. */
-const setRange: Run = (command, { keyspace, version }) => {
+const setRange: Run = (command, context) => {
+  const { keyspace, version } = context;
   const key = readArgument(command);
   const offset = Number(command.integer());
   const patch = readArgument(command);
@@ -193,12 +201,43 @@ const setRange: Run = (command, { keyspace, version }) => {
   const patchLength = patch.end - patch.start;
   if (patchLength === 0) return integer(length);
   if (offset + patchLength > stringBytesMax) return stringTooLong;
-  const bytes = new Uint8Array(Math.max(length, offset + patchLength));
-  if (existing !== undefined) bytes.set(existing.bytes.subarray(existing.start, existing.end));
-  bytes.set(patch.bytes.subarray(patch.start, patch.end), offset);
-  keyspace.put(key, { bytes, start: 0, end: bytes.length }, version, existing?.expiresAt);
-  return integer(bytes.length);
+  const newLength = Math.max(length, offset + patchLength);
+  const value = writableString(context, existing, newLength);
+  chargeCopy(patchLength);
+  value.bytes.set(patch.bytes.subarray(patch.start, patch.end), 1 + offset);
+  keyspace.put(key, value, version, existing?.expiresAt);
+  return integer(newLength);
 };
+
+/**
+ * Returns a string, padded with zero bytes to `length`, in a buffer that may be changed. A script
+ * or transaction copies a long string only once.
+ */
+function writableString(
+  context: CommandContext,
+  item: StoredValue | undefined,
+  length: number,
+): Value {
+  const isOutOfLine = length >= outOfLineBytesMin;
+  const isDraft = item !== undefined && isOutOfLine && context.longStrings.isDraft(item.bytes);
+  if (isDraft && item.bytes.length > length) {
+    chargeCopy(1 + length - item.end);
+    return {
+      bytes: item.bytes.fill(0, item.end, 1 + length),
+      start: 1,
+      end: 1 + length,
+      isOutOfLine,
+    };
+  }
+  const bytes = new Uint8Array(1 + length + (isDraft ? Math.min(length, spareBytesMax) : 0));
+  bytes[0] = replyType.bulk;
+  if (item !== undefined) bytes.set(item.bytes.subarray(item.start, item.end), 1);
+  if (isOutOfLine) {
+    chargeAllocation(bytes.length);
+    context.longStrings.addDraft(bytes);
+  }
+  return { bytes, start: 1, end: 1 + length, isOutOfLine };
+}
 
 const getAndRemove: Run = (command, context) => {
   const key = readArgument(command);
@@ -253,7 +292,7 @@ const getAll: Run = function* (command, { keyspace }) {
     replyByteCount += value.length;
     if (replyByteCount > replyBytesMax) return replyTooLong;
     values.push(value);
-    if (remaining % keysPerStep === 0) yield;
+    if (remaining % keysPerStep === 0 || isPauseDue()) yield;
   }
   return values.finish();
 };
@@ -322,7 +361,7 @@ export const stringOperations: readonly Operation[] = [
     level: capabilities.newerCommands,
     keys: oneKey,
     reply: 'short',
-    work: constantWork,
+    work: decimalWork,
     run: incrementDecimal,
   },
   {

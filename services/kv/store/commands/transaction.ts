@@ -2,16 +2,21 @@
  * EXEC: runs several commands as one log entry, unless a watched key has changed.
  *
  * A transaction is a single operation, so nothing interleaves with its commands. As in Redis, a
- * failing command yields an error reply and does not roll back the others.
+ * failing command yields an error reply and does not roll back the others. In an entry with limits,
+ * a command that fails on one of this store's limits rolls back the whole transaction.
  */
 
 import type { Steps } from '../../../../actors/applying/slicing.js';
 import { ArrayBuilder } from '../../protocol/arrayBuilder.js';
+import { isLimitError } from '../../protocol/errors.js';
 import { fieldSize, MalformedDataError } from '../../protocol/fields.js';
+import { latin1 } from '../../protocol/latin1.js';
 import { errorReply, nilArray, type Reply } from '../../protocol/reply.js';
+import { isPauseDue } from '../../protocol/workMeter.js';
 import type { Keyspace } from '../keyspace.js';
 import { CommandReader, firstQueryOpcode, isContainer, operation } from '../kvCommand.js';
 import type { ByteSpan } from '../record.js';
+import { LimitReached } from './budget.js';
 import { type Result, replyBytesMax, replyTooLong, zeroReply } from './command.js';
 import { countArguments, readArgument, readArguments } from './encodedFields.js';
 
@@ -35,17 +40,22 @@ export function runContainer(
   container: CommandReader,
   keyspace: Keyspace,
   start: StartCommand,
+  isAllOrNothing: boolean,
 ): Result {
   const mayRun =
     container.opcode === operation.batch || areWatchedKeysUnchanged(container, keyspace);
-  return mayRun ? runCommands(container, start) : nilArray;
+  return mayRun ? runCommands(container, start, isAllOrNothing) : nilArray;
 }
 
 /**
  * Runs the remaining fields as commands. A command whose reply would make the total too long has no
  * effect. In a batch, execution stops there. In a transaction, that command gets an error.
  */
-function* runCommands(commands: CommandReader, start: StartCommand): Steps<Reply> {
+function* runCommands(
+  commands: CommandReader,
+  start: StartCommand,
+  isAllOrNothing: boolean,
+): Steps<Reply> {
   const isBatch = commands.opcode === operation.batch;
   const replies = new ArrayBuilder();
   let bytesLeft = isBatch ? Number.POSITIVE_INFINITY : replyBytesMax;
@@ -67,12 +77,21 @@ function* runCommands(commands: CommandReader, start: StartCommand): Steps<Reply
       if (isRead ? reply.length > bytesLeft : isOverLimit) reply = undefined;
     }
     if (reply === undefined && isBatch) break;
+    if (isAllOrNothing && (reply === undefined || isLimitError(reply)))
+      throw new LimitReached(reply ?? replyTooLong);
     replies.push(reply ?? repliesTooLongError);
     if (reply !== undefined)
       bytesLeft = Math.min(bytesLeft, replyBytesMax) - fieldSize(reply.length);
-    if (remaining % commandsPerStep === 0) yield;
+    if (remaining % commandsPerStep === 0 || isPauseDue()) yield;
   }
   return replies.finish();
+}
+
+/** Returns the reply to a transaction that was rolled back. `-OOM` keeps its code. */
+export function discardedReply(error: Reply): Reply {
+  const text = latin1(error, 1);
+  if (!text.startsWith('ERR ')) return error;
+  return errorReply(`EXECABORT Transaction discarded because of a limit: ${text.slice(4)}`);
 }
 
 /**

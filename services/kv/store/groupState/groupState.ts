@@ -19,15 +19,18 @@ import {
 export interface GroupState {
   readonly scripts: ScriptSources;
   readonly registrations: Registrations;
+  /** Whether the log has had an entry with limits, which proves that all servers support them. */
+  readonly hasLimits: boolean;
 }
 
 export const emptyGroupState: GroupState = {
   scripts: ScriptSources.empty,
   registrations: new Map(),
+  hasLimits: false,
 };
 
-export const isEmptyGroupState = ({ scripts, registrations }: GroupState): boolean =>
-  scripts.size === 0 && registrations.size === 0;
+export const isEmptyGroupState = ({ scripts, registrations, hasLimits }: GroupState): boolean =>
+  scripts.size === 0 && registrations.size === 0 && !hasLimits;
 
 export function heldBytesOf({ scripts, registrations }: GroupState): number {
   let bytes = scripts.heldBytes;
@@ -36,7 +39,14 @@ export function heldBytesOf({ scripts, registrations }: GroupState): number {
 }
 
 /** The tags of the frames. A registration's frame comes after the frames of its topics. */
-const tag = { end: 0, transientScript: 1, keptScript: 2, topic: 3, registration: 4 } as const;
+const tag = {
+  end: 0,
+  transientScript: 1,
+  keptScript: 2,
+  topic: 3,
+  registration: 4,
+  hasLimits: 5,
+} as const;
 
 function frame(frameTag: number, fields: readonly (string | number)[]): Uint8Array {
   return commandFromFields(
@@ -46,7 +56,9 @@ function frame(frameTag: number, fields: readonly (string | number)[]): Uint8Arr
   );
 }
 
-export function* groupStateFrames({ scripts, registrations }: GroupState): Generator<Uint8Array> {
+export function* groupStateFrames(state: GroupState): Generator<Uint8Array> {
+  const { scripts, registrations, hasLimits } = state;
+  if (hasLimits) yield frame(tag.hasLimits, []);
   for (const { source } of scripts.transient.values()) yield frame(tag.transientScript, [source]);
   for (const { source } of scripts.kept.values()) yield frame(tag.keptScript, [source]);
   for (const [id, { sequence, renewedAt, counts }] of registrations) {
@@ -61,6 +73,7 @@ export class GroupStateReader {
   readonly #kept: StoredScript[] = [];
   readonly #topics: TopicCount[] = [];
   readonly #registrations = new Map<string, Registration>();
+  #hasLimits = false;
 
   /** Reads one frame. Returns the state once it is complete. Throws `MalformedDataError`. */
   read(bytes: Uint8Array): GroupState | undefined {
@@ -76,9 +89,11 @@ export class GroupStateReader {
       const [id, sequence, renewedAt] = [text(), Number(text()), Number(text())];
       const counts = TopicCounts.empty.with(this.#topics.splice(0));
       this.#registrations.set(id, { sequence, renewedAt, counts });
+    } else if (reader.opcode === tag.hasLimits) {
+      this.#hasLimits = true;
     } else if (reader.opcode === tag.end) {
       const scripts = ScriptSources.of(this.#transient, this.#kept);
-      return { scripts, registrations: this.#registrations };
+      return { scripts, registrations: this.#registrations, hasLimits: this.#hasLimits };
     } else {
       throw new MalformedDataError(`a frame has the unknown tag ${reader.opcode}`);
     }

@@ -5,7 +5,9 @@
  * or EVALSHA. When a limit is reached, the oldest transient scripts are evicted first. So a client
  * that generates scripts does not displace those of other clients.
  */
+
 import type { CompiledScript } from '../../lua/engine.js';
+import { charge } from '../../protocol/workMeter.js';
 
 export interface StoredScript {
   readonly sha: string;
@@ -57,6 +59,7 @@ export class ScriptSources {
   with(script: StoredScript, isKept: boolean): ScriptSources {
     const { sha } = script;
     if (this.kept.has(sha) || (!isKept && this.transient.has(sha))) return this;
+    charge(4 * (isKept ? this.size : this.transient.size));
     const transient = new Map(this.transient);
     let bytes = this.sourceBytes + (transient.delete(sha) ? 0 : script.source.length);
     const evict = (scripts: Map<string, StoredScript>, countMax: number) => {

@@ -1,5 +1,7 @@
 /** Helpers to define commands on collections, open their keys, and split long work into slices. */
+
 import { ReplyError, stringTooLong, wrongType } from '../../../protocol/errors.js';
+import { isPauseDue } from '../../../protocol/workMeter.js';
 import type { ByteSpan } from '../../byteSpan.js';
 import { collectionValue, sequenceOf, writableSequenceOf } from '../../collections/collection.js';
 import { Sequence } from '../../collections/sequence.js';
@@ -101,14 +103,14 @@ export function storeSequence(
 /** Processing this many bytes counts as one unit of work, the same as visiting one element. */
 const bytesPerWorkUnit = 256;
 
-/** Decides when a long loop should yield. It counts elements, not time, so it is deterministic. */
+/** Decides when a long loop should yield. It counts work, not time, so it is deterministic. */
 export class Pacer {
   #work = 0;
 
   /** Counts an element, and returns whether the loop should yield. */
   isDueAfter({ start, end }: ByteSpan): boolean {
     this.#work += 1 + (end - start) / bytesPerWorkUnit;
-    if (this.#work < keysPerStep) return false;
+    if (this.#work < keysPerStep) return isPauseDue();
     this.#work = 0;
     return true;
   }
@@ -170,9 +172,6 @@ export const perElement: Work = (args, keyspace) => workOnKey(keyspace, args.spa
  */
 export const renameOrCopyWork: Work = (args, keyspace) =>
   searchWork * (keyspace.get(args.span(1))?.tree?.sequence.size ?? 0);
-
-export const searchPerArgument: Work = ({ count, starts, ends }) =>
-  searchWork * (count - 2) + (ends[count - 1]! - starts[1]!) / bytesPerWorkUnit;
 
 /** Builds the cost estimator for a command whose argument at `index` is a count of elements. */
 export function workPerCount(index: number, workPerElement: number): Work {

@@ -17,9 +17,11 @@ import type { Arguments } from '../arguments.js';
 import {
   type CommandContext,
   constantWork,
+  decimalWork,
   oneKey,
   oneReply,
   type StoreCommand,
+  searchPerArgument,
   zeroReply,
 } from '../command.js';
 import { addDecimals, parseDecimal, roundedIncrement } from '../decimal.js';
@@ -30,7 +32,6 @@ import {
   Pacer,
   perElement,
   readSequence,
-  searchPerArgument,
   searchWork,
   workPerCount,
 } from './access.js';
@@ -209,7 +210,7 @@ export const hashCommands: readonly StoreCommand[] = defineCommands('hash', [
     opcode: 37,
     arity: 4,
     ...updateTraits,
-    work: constantWork,
+    work: decimalWork,
     syntax: 'key field increment',
     summary: 'Adds a decimal number to a field of a hash.',
     run: incrementDecimal,

@@ -1,8 +1,10 @@
 /** Random elements, for HRANDFIELD, SRANDMEMBER, ZRANDMEMBER and SPOP. */
+
 import type { Steps } from '../../../../../actors/applying/slicing.js';
 import { syntaxError } from '../../../protocol/errors.js';
 import { integerMax } from '../../../protocol/integer.js';
 import { errorReply, nil, type Reply, replyType } from '../../../protocol/reply.js';
+import { charge } from '../../../protocol/workMeter.js';
 import type { ByteSpan } from '../../byteSpan.js';
 import type { Arguments } from '../arguments.js';
 import { type CommandContext, keysPerStep, replyTooLong } from '../command.js';
@@ -51,8 +53,10 @@ export function* randomMembers(
   return reply.finish();
 }
 
-export const randomRank = (context: CommandContext, size: number): number =>
-  Math.floor(context.random() * size);
+export function randomRank(context: CommandContext, size: number): number {
+  charge(4);
+  return Math.floor(context.random() * size);
+}
 
 /** Visits up to `count` distinct random entries, or `-count` entries with repeats if negative. */
 export function* visitSample(

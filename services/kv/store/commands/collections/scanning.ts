@@ -3,11 +3,13 @@
  * cursor is a member's hash, which is the same on every server and after every change. So a member
  * that exists throughout a scan is returned. Members with equal hashes are returned together.
  */
+
 import type { Steps } from '../../../../../actors/applying/slicing.js';
 import { syntaxError } from '../../../protocol/errors.js';
-import { globFilter } from '../../../protocol/globMatch.js';
+import { Glob, mayBeSlowGlob } from '../../../protocol/globMatch.js';
 import { latin1 } from '../../../protocol/latin1.js';
 import { array, bulkText, emptyArray, errorReply, type Reply } from '../../../protocol/reply.js';
+import { chargeScan, isPauseDue } from '../../../protocol/workMeter.js';
 import type { ByteSpan } from '../../byteSpan.js';
 import { newEntry, readUint32 } from '../../collections/entryBuilder.js';
 import { memberOfEntry } from '../../collections/memberTable.js';
@@ -24,8 +26,25 @@ const scanBytesMax = 1024 * 1024;
 
 export const scanSyntax = 'key cursor [MATCH pattern] [COUNT count]';
 
-export const scanWork: Work = (args, keyspace) =>
-  args.count > 3 ? workOnKey(keyspace, args.span(1), scanCountMax) : 0;
+export const scanWork: Work = (args, keyspace) => {
+  for (let index = 4; index < args.count; index += 2)
+    if (isSlowPattern(args, index)) return Infinity;
+  return args.count > 3 ? workOnKey(keyspace, args.span(1), scanCountMax) : 0;
+};
+
+/** Compiling a longer pattern takes about as long as a command may run without slices. */
+const patternBytesMax = 64 * 1024;
+
+/** Whether the pattern in an argument may make a scan of a few elements long. */
+export const isSlowPattern = (args: Arguments, index: number): boolean =>
+  args.ends[index]! - args.starts[index]! > patternBytesMax || mayBeSlowGlob(args.text(index));
+
+/** Starts to match a key or member; see `Glob.start`. */
+export function startMatch(glob: Glob, { bytes, start, end }: ByteSpan): boolean | undefined {
+  if (glob.matchesAll) return true;
+  chargeScan(4 * (end - start));
+  return glob.start(latin1(bytes, start, end));
+}
 
 /** All members of a small collection, in reply order, each with its encoded value if it has one. */
 export type SmallScan = readonly (readonly [member: ByteSpan, value?: Reply])[];
@@ -55,15 +74,17 @@ export function* scanMembers(
   const source = open();
   if ('length' in source && source.length === 0) return scanReply(0, emptyArray);
   const { pattern, count } = parseOptions(args);
-  const isMatch = globFilter(pattern);
+  const glob = new Glob(pattern);
   const reply = new BoundedReply(context);
   const add = (member: ByteSpan, value: Reply | undefined): void => {
-    if (pattern !== '*' && !isMatch(latin1(member.bytes, member.start, member.end))) return;
     reply.push(bulkOf(member));
     if (value !== undefined) reply.push(value);
   };
   if ('length' in source) {
-    for (const [member, value] of source) add(member, value);
+    for (const [member, value] of source) {
+      if (startMatch(glob, member) ?? (yield* glob.finish())) add(member, value);
+      if (isPauseDue()) yield;
+    }
     return scanReply(0, reply.finish());
   }
   const { sequence, size, tag, valueReply } = source;
@@ -79,7 +100,8 @@ export function* scanMembers(
     previousHash = hash;
     examinedCount++;
     examinedBytes += cursor.end - cursor.start;
-    add(memberOfEntry(cursor, tagBytes), valueReply?.(cursor));
+    const member = memberOfEntry(cursor, tagBytes);
+    if (startMatch(glob, member) ?? (yield* glob.finish())) add(member, valueReply?.(cursor));
     if (pacer.isDueAfter(cursor)) yield;
   }
   return scanReply(0, reply.finish());

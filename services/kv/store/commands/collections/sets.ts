@@ -1,9 +1,11 @@
 /** The commands on sets. */
+
 import type { Steps } from '../../../../../actors/applying/slicing.js';
 import { syntaxError } from '../../../protocol/errors.js';
 import { FieldReader } from '../../../protocol/fields.js';
 import { parseInteger } from '../../../protocol/integer.js';
 import { errorReply, integer, nil, type Reply, replyType } from '../../../protocol/reply.js';
+import { charge } from '../../../protocol/workMeter.js';
 import { areSpansEqual, type ByteSpan } from '../../byteSpan.js';
 import { MemberTable, memberOfEntry } from '../../collections/memberTable.js';
 import { valueType } from '../../record.js';
@@ -16,6 +18,7 @@ import {
   oneKey,
   oneReply,
   type StoreCommand,
+  searchPerArgument,
   twoKeys,
   zeroReply,
 } from '../command.js';
@@ -28,7 +31,6 @@ import {
   perElement,
   perElementOfAllKeys,
   readSequence,
-  searchPerArgument,
   searchWork,
   storeSequence,
   workPerCount,
@@ -55,6 +57,7 @@ export function membersOfSmallSet({ sequence }: MemberTable): readonly ByteSpan[
     if (value === undefined) return members;
     integers.push([value, member]);
   }
+  charge(16 * integers.length);
   return integers.sort(([a], [b]) => (a < b ? -1 : 1)).map(([, member]) => member);
 }
 

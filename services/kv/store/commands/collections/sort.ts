@@ -3,11 +3,13 @@
  * BY and GET read keys that the command does not declare. As in a script, those reads obey the
  * user's ACL, and in a sharded cluster are limited to the slots of the command's own keys.
  */
+
 import type { Steps } from '../../../../../actors/applying/slicing.js';
-import { syntaxError, wrongType } from '../../../protocol/errors.js';
+import { limitError, syntaxError, wrongType } from '../../../protocol/errors.js';
 import { latin1 } from '../../../protocol/latin1.js';
 import { errorReply, integer, nil, type Reply, replyType } from '../../../protocol/reply.js';
 import type { Request } from '../../../protocol/request.js';
+import { charge, chargeScan } from '../../../protocol/workMeter.js';
 import { areSpansEqual, type ByteSpan, spanOf } from '../../byteSpan.js';
 import { sequenceOf } from '../../collections/collection.js';
 import {
@@ -110,11 +112,13 @@ function* lookUp(
   element: ByteSpan,
 ): Steps<ByteSpan | undefined> {
   if (pattern === '#') return element;
+  chargeScan(pattern.length);
   const starIndex = pattern.indexOf('*');
   if (starIndex < 0) return undefined;
   const arrowIndex = pattern.indexOf('->', starIndex);
   const field = arrowIndex < 0 ? '' : pattern.slice(arrowIndex + 2);
   const suffix = pattern.slice(starIndex + 1, field === '' ? undefined : arrowIndex);
+  chargeScan(4 * (element.end - element.start));
   const key = pattern.slice(0, starIndex) + textOf(element) + suffix;
   const result = caller.call(field === '' ? ['get', key] : ['hget', key, field]);
   const reply = result instanceof Uint8Array ? result : yield* result;
@@ -125,16 +129,19 @@ function* lookUp(
 
 /** The memory limit of SORT. A BY or GET pattern can repeat a long value for every element. */
 const sortBytesMax = 256 * 1024 * 1024;
-const tooMuchData = errorReply(`ERR SORT would sort or store more than ${sortBytesMax} bytes`);
+const tooMuchData = limitError(`ERR SORT would sort or store more than ${sortBytesMax} bytes`);
 
 function insertWithinLimit(sequence: Sequence, rank: number, entry: ByteSpan): void {
   if (sequence.contentBytes + entry.end - entry.start > sortBytesMax) fail(tooMuchData);
   sequence.insert(rank, entry);
 }
 
+/** The metered cost of parsing a short weight. */
+const numberSteps = 40;
 const notAScore = errorReply("ERR One or more scores can't be converted into double");
 
 function scoreOf(weight: ByteSpan | undefined): number {
+  charge(numberSteps + (weight === undefined ? 0 : weight.end - weight.start));
   // Redis reads a weight only up to its first zero byte.
   const [text = ''] = weight === undefined ? [] : textOf(weight).split('\0', 1);
   const score = parseLenientDouble(text);

@@ -30,6 +30,7 @@ import {
   keysPerStep,
   oneKey,
   type StoreCommand,
+  searchPerArgument,
   twoKeys,
   type Work,
 } from '../command.js';
@@ -42,7 +43,6 @@ import {
   Pacer,
   perElementOfAllKeys,
   readSequence,
-  searchPerArgument,
   searchWork,
   storeSequence,
   workOnRange,

@@ -37,6 +37,7 @@ import {
   keysPerStep,
   oneKey,
   type StoreCommand,
+  searchPerArgument,
   type Work,
   zeroReply,
 } from '../command.js';
@@ -46,7 +47,6 @@ import {
   OpenKey,
   Pacer,
   readSequence,
-  searchPerArgument,
   workOnKey,
   workOnRange,
 } from './access.js';

@@ -1,0 +1,91 @@
+/**
+ * Puts limits into log entries on the leader, and hands them to the store on every server
+ * (`../../store/entryLimits.ts`).
+ *
+ * Limits start once all servers of the group have feature level 5. From the first entry with limits
+ * on, the group keeps using them, also while the level of a stopped server is unknown.
+ */
+import type { SlicedEntry } from '../../../../actors/applying/slicing.js';
+import { supports } from '../../../../actors/capabilities.js';
+import { withoutStamp } from '../../../sharding/admin/identityStamp.js';
+import { isOpenEnded } from '../../store/commands/commandTraits.js';
+import {
+  decodeLimited,
+  defaultEntryLimits,
+  type EntryLimits,
+  encodeLimited,
+  noGrowthLimit,
+} from '../../store/entryLimits.js';
+import { reservedOpcodes } from '../../store/kvCommand.js';
+import type { LimitedStore } from '../../store/kvStore.js';
+import { slotCodec } from '../../store/slots.js';
+
+export interface EntryLimiterOptions {
+  readonly store: LimitedStore;
+  readonly lowestFeatureLevel: () => number;
+  /** Returns the limits for the next entry, where they differ from the defaults. */
+  readonly limits?: (() => Partial<EntryLimits> | undefined) | undefined;
+}
+
+export class EntryLimiter {
+  readonly #options: EntryLimiterOptions;
+
+  constructor(options: EntryLimiterOptions) {
+    this.#options = options;
+  }
+
+  /** Implements `BytesStateMachine.withLimits`. */
+  withLimits(request: Uint8Array): Uint8Array | undefined {
+    const { store, lowestFeatureLevel } = this.#options;
+    const need = needOf(withoutStamp(request));
+    if (need === 'none') return undefined;
+    if (!store.hasLimits() && !supports(lowestFeatureLevel(), 'boundedEntries')) return undefined;
+    const limits = { ...defaultEntryLimits, ...this.#options.limits?.() };
+    if (need === 'allButGrowth') limits.growthBytesMax = noGrowthLimit;
+    return encodeLimited({ limits, command: request });
+  }
+
+  /**
+   * Calls `use` with the command of a log entry, while the store knows the entry's limits. Only an
+   * entry of feature level 5 has limits: an earlier one may start with the same byte.
+   */
+  open<T>(bytes: Uint8Array, entry: Omit<SlicedEntry, 'at'>, use: (command: Uint8Array) => T): T {
+    const mayHaveLimits =
+      entry.featureLevel === undefined || supports(entry.featureLevel, 'boundedEntries');
+    const limited = mayHaveLimits ? decodeLimited(bytes) : undefined;
+    if (limited === undefined) return use(bytes);
+    const { store } = this.#options;
+    store.useLimits(limited.limits, entry.index);
+    try {
+      return use(limited.command);
+    } finally {
+      store.useLimits(undefined);
+    }
+  }
+}
+
+/** Whether a log entry starts like one with limits. */
+export const mayHaveLimits = (bytes: Uint8Array): boolean => bytes[0] === reservedOpcodes.limits;
+
+/** Returns which limits a command needs. */
+function needOf(command: Uint8Array): 'none' | 'all' | 'allButGrowth' {
+  // A client must not choose the limits of its own command.
+  if (mayHaveLimits(command)) return 'all';
+  if (command[0] !== reservedOpcodes.transactionControl)
+    return isOpenEnded(command) ? 'all' : 'none';
+  const step = decodeStep(command);
+  if (step === undefined) return 'none';
+  // These entries commit a part on which the group has voted. Other groups have committed theirs.
+  if (step.order === 'close' || step.order === 'end') return step.isDone ? 'allButGrowth' : 'none';
+  const commands = step.order === 'begin' ? (step.parts[0]?.commands ?? []) : step.commands;
+  return commands.some(isOpenEnded) ? 'all' : 'none';
+}
+
+function decodeStep(command: Uint8Array) {
+  try {
+    return slotCodec.transactions!.readOrder(command);
+  } catch {
+    // Applying the entry reports the error.
+    return undefined;
+  }
+}

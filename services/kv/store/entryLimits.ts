@@ -1,0 +1,68 @@
+/**
+ * The limits that a log entry carries, and their encoding.
+ *
+ * The leader puts limits in front of each command whose work may exceed a multiple of its size, and
+ * logs it as a `level5Command`. All servers enforce the limits of the entry, so they agree even if
+ * their defaults or their free memory differ. An entry without limits runs by the rules of release
+ * 0.3.0.
+ *
+ * Layout: the opcode `reservedOpcodes.limits`, the three limits as varints, then the command.
+ */
+import { FieldReader, MalformedDataError, putVarint, varintSize } from '../protocol/fields.js';
+import { allocateCommand, reservedOpcodes } from './kvCommand.js';
+
+export interface EntryLimits {
+  /** The most steps of one command, script or transaction; see `../protocol/workMeter.ts`. */
+  readonly stepsMax: number;
+  /** The most bytes that one command, script or transaction may allocate in the store. */
+  readonly allocatedBytesMax: number;
+  /**
+   * The most bytes by which the whole entry may grow the data, as `Keyspace.contentBytes` counts
+   * them. A command that goes beyond it is rolled back, and gets `-OOM`.
+   */
+  readonly growthBytesMax: number;
+}
+
+export const noGrowthLimit = Number.MAX_SAFE_INTEGER;
+
+export const defaultEntryLimits: EntryLimits = {
+  stepsMax: 1_000_000_000,
+  allocatedBytesMax: 512 * 1024 * 1024,
+  growthBytesMax: noGrowthLimit,
+};
+
+export interface LimitedCommand {
+  readonly limits: EntryLimits;
+  readonly command: Uint8Array;
+}
+
+/** Puts limits in front of a command. Each limit must be a safe integer, and not negative. */
+export function encodeLimited({ limits, command }: LimitedCommand): Uint8Array {
+  const numbers = [limits.stepsMax, limits.allocatedBytesMax, limits.growthBytesMax];
+  const bytes = allocateCommand(
+    numbers.reduce((sum, n) => sum + varintSize(n), 1 + command.length),
+  );
+  bytes[0] = reservedOpcodes.limits;
+  bytes.set(
+    command,
+    numbers.reduce((offset, number) => putVarint(bytes, offset, number), 1),
+  );
+  return bytes;
+}
+
+/** The inverse of `encodeLimited`. Returns undefined for any other bytes. */
+export function decodeLimited(bytes: Uint8Array): LimitedCommand | undefined {
+  if (bytes[0] !== reservedOpcodes.limits) return undefined;
+  const reader = new FieldReader(bytes, 1);
+  try {
+    const limits: EntryLimits = {
+      stepsMax: reader.varint(),
+      allocatedBytesMax: reader.varint(),
+      growthBytesMax: reader.varint(),
+    };
+    return { limits, command: bytes.subarray(reader.offset) };
+  } catch (error) {
+    if (error instanceof MalformedDataError) return undefined;
+    throw error;
+  }
+}
