@@ -63,6 +63,7 @@ export {
   type Done,
   type GrowingFile,
   type HasTime,
+  type ProgressNote,
   type ReadableFile,
   type Release,
   StoreLocked,
@@ -78,6 +79,7 @@ export {
   type Write,
 } from './actors/store/logStore.js';
 export { type MemoryStoreOptions, memoryStore } from './actors/store/memoryStore.js';
+export type { SkippedEntry } from './actors/store/skippedEntries.js';
 export { walStore } from './actors/store/wal/walStore.js';
 export type { WalStoreOptions } from './actors/store/wal/walStoreOptions.js';
 export { type Clock, systemClock } from './actors/time/clock.js';

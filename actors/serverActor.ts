@@ -38,6 +38,7 @@ import type { ServerSnapshot } from '../machines/server.js';
 import { defaultSettings, type Settings, settingsFlaw } from '../machines/settings.js';
 import { createStepper } from '../machines/stepper.js';
 import { Applier } from './applying/applier.js';
+import { ApplyProgress } from './applying/applyProgress.js';
 import type { BytesStateMachine } from './applying/bytesStateMachine.js';
 import { LeaderHooks } from './applying/leaderHooks.js';
 import { ownFeatureLevel } from './capabilities.js';
@@ -119,6 +120,7 @@ export class ServerActor {
   readonly #events = new Subject<RaftEvent>();
   readonly #syncLatencies = new Subject<number>();
   readonly #subscriptions: Unsubscribable[] = [];
+  #progress: ApplyProgress | undefined;
   #isApplyDeferred = false;
   #isStopped = false;
 
@@ -508,10 +510,18 @@ export class ServerActor {
 
   #startStatechart(recovered: Recovered, snapshot: Snapshot): void {
     const { currentTerm, votedFor, base, entries, commitIndex = 0 } = recovered;
-    const { id, machine } = this.#options;
+    const { id, machine, store, stateMachine } = this.#options;
     const settings = this.#settings;
     const nowMs = this.#time.clock.monotonicMs();
     const input = { id, settings, currentTerm, votedFor, base, entries, snapshot, nowMs };
+    this.#progress =
+      store.progressNote &&
+      new ApplyProgress({
+        note: store.progressNote,
+        recovered,
+        describe: (command) => stateMachine.describeCommand?.(command),
+        monotonicMs: () => this.#time.clock.monotonicMs(),
+      });
     this.#applier.beginReplay(entries.at(-1) ?? base);
     this.#disk.begin(commitIndex);
     this.#members.onRecovered(commitIndex);
@@ -618,7 +628,8 @@ export class ServerActor {
   #applyCommitted(): void {
     if (this.#isApplyDeferred || this.#snapshots.isRestoring) return;
     const { log, commitIndex } = this.#context!;
-    const hasMoreEntries = this.#applier.apply(log, commitIndex);
+    const hasMoreEntries = this.#applier.apply(log, commitIndex, this.#progress);
+    this.#progress?.onPause(hasMoreEntries);
     this.#reads.serveReady(this.#applier.lastApplied);
     this.#applyWaiters.advanceTo(this.#applier.lastApplied);
     if (this.isLeader) this.#runLeaderTasks();
@@ -689,6 +700,7 @@ export class ServerActor {
     if (this.#isStopped) return;
     this.#isStopped = true;
     this.#mailbox.close();
+    this.#progress?.stop();
     for (const subscription of this.#subscriptions) subscription.unsubscribe();
     this.#time.timers.stop();
     this.#disk.stop();

@@ -94,7 +94,7 @@ export class Startup {
   #transportOptions(recovered: Recovered, snapshot: Snapshot): TransportOptions {
     const { clusterId, id: serverId, members, clock } = this.#options;
     const { knownStores, identity } = recovered;
-    const { storeId } = identity!;
+    const { storeId, skipped } = identity!;
     for (const [id, knownStoreId] of Object.entries({ ...knownStores, [serverId]: storeId })) {
       members.recordStoreId(id, knownStoreId);
     }
@@ -106,6 +106,7 @@ export class Startup {
       serverId,
       storeId,
       founding: fingerprint,
+      ...(skipped && { skipped }),
       knownStores,
       ...members.initialPeers(configuration),
       wallMs: () => clock.wallMs(),

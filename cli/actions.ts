@@ -13,6 +13,7 @@ export const actions = {
   changeShards: lazy(async () => (await import('./cluster/shards/shards.js')).changeShards),
   repairShards: lazy(async () => (await import('./cluster/shards/repair.js')).repairShards),
   recover: lazy(async () => (await import('./cluster/members/recover.js')).recover),
+  skip: lazy(async () => (await import('./cluster/members/skip.js')).skip),
   status: lazy(async () => (await import('./cluster/admin/status.js')).showStatus),
   transfer: lazy(async () => (await import('./cluster/admin/transfer.js')).transferLeadership),
   snapshot: lazy(async () => (await import('./cluster/admin/snapshot.js')).takeSnapshots),

@@ -79,7 +79,7 @@ export function folderValue(text: string): string {
 /** Returns a parser for the whole numbers from `min` to `max`. */
 function integerValue(min: number, max: number): (text: string) => number {
   return (text) => {
-    const value = /^\d{1,9}$/u.test(text) ? Number(text) : Number.NaN;
+    const value = /^\d{1,16}$/u.test(text) ? Number(text) : Number.NaN;
     if (value >= min && value <= max) return value;
     throw new InvalidArgumentError(`Give a whole number from ${min} to ${max}.`);
   };
@@ -94,6 +94,7 @@ export const drainMsValue = integerValue(0, 600_000);
 export const electionTimeoutMsValue = integerValue(40, 60_000);
 export const workersValue = integerValue(1, workersMax);
 export const countValue = integerValue(1, 999_999_999);
+export const indexValue = integerValue(1, Number.MAX_SAFE_INTEGER);
 export const nonNegativeValue = integerValue(0, 999_999_999);
 
 /** The number of possible seeds. A seed has at most nine digits. */

@@ -23,6 +23,7 @@ import {
 } from './cluster/config/serverOptions.js';
 import { addMemberCommands } from './cluster/members/memberCommands.js';
 import type { RecoverOptions } from './cluster/members/recover.js';
+import type { SkipOptions } from './cluster/members/skip.js';
 import type { InitOptions } from './cluster/serve/init.js';
 import type { ServeOptions } from './cluster/serve/serve.js';
 import { addShardsCommands } from './cluster/shards/shardsCommands.js';
@@ -41,6 +42,7 @@ import {
   folderValue,
   groupCountValue,
   groupValue,
+  indexValue,
   memorySizeValue,
   serverCountValue,
   serverIdValue,
@@ -80,6 +82,7 @@ export function program(version: string, actions: Actions): Command {
   addMemberCommands(raftchart, actions, addConnectOptions);
   addShardsCommands(raftchart, actions, addConnectOptions);
   addRecover(raftchart, actions);
+  addSkip(raftchart, actions);
   addBackupCommands(raftchart, actions, addConnectOptions);
   addKeyCommands(raftchart, actions);
   addSimulatorCommands(raftchart, actions);
@@ -298,6 +301,16 @@ function addRecover(raftchart: Command, actions: Actions): void {
     .option('--accept-loss', 'perform the recovery; without this, only report what would be lost')
     .option('--json', 'print one JSON document')
     .action((options: RecoverOptions) => actions.recover(options));
+}
+
+function addSkip(raftchart: Command, actions: Actions): void {
+  raftchart
+    .command('skip')
+    .description('if one log entry stops every server: take it out of the log')
+    .requiredOption('--data <folder>', 'folder of a member, which must be stopped', folderValue)
+    .requiredOption('--entry <index>', 'the entry that the server names at its start', indexValue)
+    .option('--accept-loss', 'skip the entry; without this, only show it')
+    .action((options: SkipOptions) => actions.skip(options));
 }
 
 function addKeyCommands(raftchart: Command, actions: Actions): void {

@@ -113,6 +113,8 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources, Process
   #isBootstrapped = false;
   #incarnation = 0;
   #syncCount = 0;
+  /** The entry that a process of this host has most recently begun or finished. */
+  #lastRunIndex = 0;
   /** Active `impatient` faults, which make every randomized timer as short as possible. */
   readonly shortTimerFaults = new Set<OnFaultEffect>();
   /** Callbacks that run once: in the server's next step, or when it applies its next command. */
@@ -144,6 +146,7 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources, Process
       `disk of ${id}`,
       (kind) => this.diskFaults.failureOf(kind),
     );
+    this.disk.onReport = (message) => this.#checkReportedEntry(message);
     this.folder = new DataFolder(id, this.disk);
     watchLog(this, environment);
   }
@@ -421,7 +424,11 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources, Process
       onStep(this.number, step);
       if (this.#stepHooks.size > 0) for (const hook of this.#stepHooks) hook();
     });
-    actor.applied$.subscribe((applied) => isAlive() && observer.applied(this, applied));
+    actor.applied$.subscribe((applied) => {
+      if (!isAlive()) return;
+      this.#lastRunIndex = applied.entry.index;
+      observer.applied(this, applied);
+    });
     actor.events$.subscribe((event) => {
       if (isAlive()) this.#trackSnapshotDamage(event);
       const isRemoved = event.type === 'removed';
@@ -446,7 +453,15 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources, Process
     else if (event.type === 'persisted' && event.lastIndex > 0) this.durableIndex = event.lastIndex;
   }
 
+  /** Checks that the entry which a starting server blames is the one that it ran last. */
+  #checkReportedEntry(message: string): void {
+    if (message.includes(` in entry ${this.#lastRunIndex} (`)) return;
+    const detail = `the last process ended in entry ${this.#lastRunIndex}, but: ${message}`;
+    this.#environment.observer.failed(this, new Error(detail));
+  }
+
   beforeApply(entry: AppliedEntry): void {
+    this.#lastRunIndex = entry.index;
     if (this.#applyHooks.size === 0) return this.#environment.observer.executed(this, entry);
     for (const hook of this.#applyHooks) hook();
     throw new Error('out of memory');

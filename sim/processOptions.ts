@@ -86,7 +86,7 @@ export function withHostResources<C, R, O extends ProgramServerOptions>(
   return {
     ...options,
     stateMachine: withApplyHook(options.stateMachine, beforeApply),
-    store: hostStore(environment, host),
+    store: withNoteOfProcess(hostStore(environment, host), isAlive),
     random: hostRandom(random, host),
     clock: processClock(environment.clock, time, { isAlive, wake, turnMs: turns?.turnMs }),
     turnLimits: turns,
@@ -141,6 +141,17 @@ function withApplyHook(machine: BytesStateMachine, beforeApply: (entry: AppliedE
     return machine.apply(bytes, entry);
   };
   return { ...machine, apply };
+}
+
+/** Patches `store` so that a process which has died in a step no longer changes the note. */
+function withNoteOfProcess(store: LogStore, isAlive: () => boolean): LogStore {
+  const note = store.progressNote!;
+  const value: typeof note = {
+    ...note,
+    write: (line) => void (isAlive() && note.write(line)),
+    remove: () => void (isAlive() && note.remove()),
+  };
+  return Object.defineProperty(store, 'progressNote', { value });
 }
 
 /** Patches `store` to report the index and digest of each snapshot that it commits. */

@@ -20,6 +20,7 @@ import type { EntryOutcome } from '../outcome.js';
 import type { SnapshotContent, SnapshotHead } from '../snapshots/snapshotFormat.js';
 import { tickLimits } from '../tickLimits.js';
 import { entryHeaderBytes } from '../wire/entryFormat.js';
+import type { ApplyProgress } from './applyProgress.js';
 import type { BytesStateMachine } from './bytesStateMachine.js';
 import { type SessionLimits, SessionTable } from './sessions.js';
 import { DeferredResult, type Steps } from './slicing.js';
@@ -100,8 +101,11 @@ export class Applier {
     if (end !== undefined) this.#replay = { last, end };
   }
 
-  /** Applies entries up to `commitIndex` until time runs out. Returns whether entries remain. */
-  apply(log: Log, commitIndex: number): boolean {
+  /**
+   * Applies entries up to `commitIndex` until time runs out. Returns whether entries remain.
+   * `progress` is told of each entry before it runs.
+   */
+  apply(log: Log, commitIndex: number, progress?: ApplyProgress): boolean {
     const first = this.#lastApplied.index + 1;
     const { entriesPerTurnMax = tickLimits.entriesPerTurnMax, monotonicMs } = this.#options;
     const end = Math.min(commitIndex, this.#lastApplied.index + entriesPerTurnMax);
@@ -110,6 +114,7 @@ export class Applier {
       if (index > first && monotonicMs() > deadlineMs) return true;
       const entry = log.entryAt(index);
       invariant(entry !== undefined, 'State Machine Safety', `entry ${index} is not in the log`);
+      if (progress?.isRecording) progress.onEntry(entry);
       if (!this.#prepare(entry, deadlineMs)) return true;
       if (this.#replay !== undefined) this.#endReplayIfEntryIsNew(entry);
       this.#lastApplied = entry;

@@ -38,6 +38,9 @@ export function toBytesStateMachine<C, R, Q, A>(
     ...(machine.beginRestore && { beginRestore: () => machine.beginRestore!() }),
     ...(machine.replay && { replay: () => machine.replay!() }),
     ...(machine.recovered && { recovered: (id, entry) => machine.recovered!(id, entry) }),
+    ...(machine.describeCommand && {
+      describeCommand: (bytes) => machine.describeCommand!(codec.decode(bytes) as C),
+    }),
     ...(machine.failures && { failures: () => machine.failures!() }),
     ...(machine.whenFailed && { whenFailed: (listener) => machine.whenFailed!(listener) }),
     ...(machine.elected && { elected: (level) => encodeIfDefined(machine.elected!(level), codec) }),

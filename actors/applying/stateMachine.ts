@@ -76,6 +76,11 @@ export interface StateMachine<C, R, Q = never, A = never> {
    * `level` is the lowest feature level in the cluster; see {@link LeaderContext}.
    */
   elected?(level: number): C | undefined;
+  /**
+   * Names what a command acts on, such as its key, in a few words. The server logs them if it has
+   * died in that command. Must not depend on the state, or change it.
+   */
+  describeCommand?(command: C): string;
   /** Returns the failed instances that need an operator's attention, for `status()`. */
   failures?(): Failures;
   /**

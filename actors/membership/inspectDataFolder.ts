@@ -1,7 +1,7 @@
 /** Reads a stopped server's identity, members, last entry and commit index, changing nothing. */
 import type { Configuration } from '../../machines/configuration.js';
 import { noSnapshot, type Snapshot } from '../../machines/context.js';
-import type { EntryKind } from '../../machines/entry.js';
+import type { Entry, EntryKind } from '../../machines/entry.js';
 import type { LogBase } from '../../machines/log.js';
 import type { BytesStateMachine } from '../applying/bytesStateMachine.js';
 import { recoveredConfiguration, recoveredFingerprint } from '../bootstrap.js';
@@ -21,6 +21,10 @@ export interface FolderSurvey {
   readonly last: LogBase;
   /** The kinds of the last two log entries. Entries already replaced by a snapshot are omitted. */
   readonly lastKinds: readonly EntryKind[];
+  /** Returns an entry of the log, or undefined if the log does not have it. */
+  readonly entryAt: (index: number) => Entry | undefined;
+  /** The last index that the newest snapshot includes; 0 if there is no snapshot. */
+  readonly snapshotIndex: number;
   /** A lower bound on the commit index. */
   readonly commitIndex: number;
   /** The latest configuration in the log, committed or not. */
@@ -40,15 +44,25 @@ const discardingStateMachine: Pick<BytesStateMachine, 'beginRestore' | 'restore'
  * error if it is damaged or in use.
  */
 export function surveyFolder(disk: Disk, done: Done<FolderSurvey | undefined>): void {
+  withSurveyedFolder(disk, done, (survey, finish) => finish(undefined, survey));
+}
+
+/** Inspects a data folder as `surveyFolder` does, and keeps it locked until `use` has finished. */
+export function withSurveyedFolder<T>(
+  disk: Disk,
+  done: Done<T>,
+  use: (survey: FolderSurvey | undefined, finish: Done<T>) => void,
+): void {
+  const noResult = undefined as T;
   disk.prepare((lockError, release) => {
-    if (lockError !== undefined) return done(lockError, undefined);
-    const finish: Done<FolderSurvey | undefined> = (error, survey) =>
-      release(() => done(error, survey));
+    if (lockError !== undefined) return done(lockError, noResult);
+    const finish: Done<T> = (error, result) => release(() => done(error, result));
     readWalFolder(disk, (error, folder) => {
-      if (error !== undefined || folder === undefined) return finish(error, undefined);
+      if (error !== undefined) return finish(error, noResult);
+      if (folder === undefined) return use(undefined, finish);
       readNewestSnapshot(disk, folder, (readError, snapshot) => {
-        if (readError !== undefined) return finish(readError, undefined);
-        finish(undefined, surveyOf(toRecoveredState(folder), snapshot));
+        if (readError !== undefined) return finish(readError, noResult);
+        use(surveyOf(toRecoveredState(folder), snapshot), finish);
       });
     });
   });
@@ -90,6 +104,8 @@ function surveyOf(recovered: Recovered, snapshot: Snapshot): FolderSurvey {
     currentTerm,
     last: { index, term, stampMs },
     lastKinds: entries.slice(-2).map(({ kind }) => kind),
+    entryAt: (wanted) => entries[wanted - base.index - 1],
+    snapshotIndex: snapshot.base.index,
     commitIndex: Math.max(commitIndex, snapshot.base.index),
     configuration,
     founding: recoveredFingerprint(recovered, configuration),

@@ -99,6 +99,23 @@ export interface Disk {
   isThreadPoolBusy?(): boolean;
   /** Reports the free space of the folder's file system, or undefined if it is unknown. */
   space?(done: (space: DiskSpace | undefined) => void): void;
+  /** Without a note, a server cannot report the entry in which it died. */
+  readonly progressNote?: ProgressNote | undefined;
+}
+
+/**
+ * One line of text that survives the death of the process, though not a power failure. A server
+ * uses it to find the log entry that kills it. All methods are synchronous, and never throw. Only
+ * the holder of the folder lock may call them.
+ */
+export interface ProgressNote {
+  /** Returns the line, or undefined if there is none. */
+  read(): string | undefined;
+  /** Replaces the line. */
+  write(line: string): void;
+  remove(): void;
+  /** Tells the operator what the note has revealed. */
+  report(message: string): void;
 }
 
 export interface DiskSpace {

@@ -34,6 +34,7 @@
 import type { Entry, ServerId } from '../../machines/entry.js';
 import type { LogBase } from '../../machines/log.js';
 import type { Disk, Done } from './disk.js';
+import type { SkippedEntry } from './skippedEntries.js';
 
 /** Identifies the owner of a data folder. Written at bootstrap. */
 export interface Identity {
@@ -51,6 +52,8 @@ export interface Identity {
   readonly founding?: string | undefined;
   /** Whether the cluster's membership has ever changed; see {@link LogStore.membersChanged}. */
   readonly membersChanged?: boolean | undefined;
+  /** The entries that an operator has skipped. Absent if there are none. */
+  readonly skipped?: readonly SkippedEntry[] | undefined;
 }
 
 /** The state that a store recovers when it is opened. */
@@ -191,6 +194,8 @@ export interface LogStore {
   isThreadPoolBusy?(): boolean;
   /** Measures the free space, for monitoring. */
   readonly space?: Disk['space'];
+  /** Lets the server report the entry in which it died. */
+  readonly progressNote?: Disk['progressNote'];
   /**
    * Calls back once all queued writes are durable or have failed, and all files are closed.
    * Abandons snapshot writers and closes snapshot readers. May be called repeatedly, and each call

@@ -7,7 +7,7 @@ import { walStore } from './wal/walStore.js';
  * Creates a log store in the folder at `path`, which is created if necessary. Only one store may
  * use the folder at a time: opening a second one, in any process, fails with `RAFT_STORE_LOCKED`.
  * If the file system cannot guarantee the lock or durable syncs, `warn` is called on every `open`.
- * The default emits a Node process warning.
+ * It also names the entry in which a server died. The default emits a Node process warning.
  */
 export function directoryStore(path: string, warn: Warn = emitWarning): LogStore {
   return walStore({ disk: nodeDisk(path, warn) });

@@ -15,6 +15,7 @@ import type {
   Done,
   GrowingFile,
   HasTime,
+  ProgressNote,
   ReadableFile,
   Release,
 } from './disk.js';
@@ -30,6 +31,7 @@ import {
 } from './nodeDiskFile.js';
 import { lockFileName, lockFolder, noRelease } from './nodeDiskLock.js';
 import { folderWarning } from './nodeFolderWarning.js';
+import { nodeProgressNote, progressFileName } from './nodeProgressNote.js';
 import { isThreadPoolBusy, trackWrite } from './nodeThreadPool.js';
 
 const noBytes = new Uint8Array(0);
@@ -40,7 +42,10 @@ const noGrowingFile = undefined as unknown as GrowingFile;
 
 type DiskCallback = (error: NodeDiskError | undefined) => void;
 
-/** Receives a one-line warning when a folder cannot guarantee locking or durability. */
+/**
+ * Receives a one-line warning when a folder cannot guarantee locking or durability, or shows that
+ * an entry killed its server.
+ */
 export type Warn = (warning: string) => void;
 
 /** Creates a {@link Disk} for the folder at `path`. `prepare` creates the folder if necessary. */
@@ -53,11 +58,13 @@ export function nodeDisk(path: string, warn?: Warn): Disk {
 class NodeDisk implements Disk {
   readonly place: string;
   readonly isThreadPoolBusy = isThreadPoolBusy;
+  readonly progressNote: ProgressNote;
   readonly #warn: Warn | undefined;
 
   constructor(folder: string, warn: Warn | undefined) {
     this.place = folder;
     this.#warn = warn;
+    this.progressNote = nodeProgressNote(folder, warn);
   }
 
   prepare(done: Done<Release>): void {
@@ -95,9 +102,9 @@ class NodeDisk implements Disk {
 
   list(done: Done<readonly string[]>): void {
     fs.readdir(this.place, (error, names) => {
-      const isLock = (name: string): boolean =>
-        name === lockFileName || name.startsWith(`${lockFileName}.`);
-      if (!error) done(undefined, names.filter((name) => !isLock(name)).sort());
+      const isHidden = (name: string): boolean =>
+        name === progressFileName || name === lockFileName || name.startsWith(`${lockFileName}.`);
+      if (!error) done(undefined, names.filter((name) => !isHidden(name)).sort());
       else done(nodeDiskError(error, 'list the files', this.place), []);
     });
   }

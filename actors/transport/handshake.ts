@@ -73,7 +73,11 @@ export class Handshake {
 
   /** Returns the first handshake frame that this server sends when it connects to `receiverId`. */
   hello(kind: ConnectionKind, receiverId: ServerId): Hello {
-    const { clusterId, serverId, storeId } = this.#options;
+    const { clusterId, serverId, storeId, skipped } = this.#options;
+    const skips = skipped?.map(({ index, members }) => ({
+      index,
+      bindsReceiver: members.includes(receiverId),
+    }));
     return {
       lowestVersion: wireVersions.lowest,
       highestVersion: wireVersions.highest,
@@ -87,6 +91,7 @@ export class Handshake {
       founding: this.knownServers.founding,
       ...this.knownServers.ownAddress,
       wallMs: Math.max(0, Math.floor(this.#options.wallMs?.() ?? 0)),
+      ...(skips && { skips }),
     };
   }
 
@@ -215,7 +220,26 @@ export class Handshake {
       return `this is ${localName}, not ${quoted(hello.receiverId)}; ${addressRemedy}`;
     if (hello.serverId === serverId)
       return `two servers call themselves ${localName}; give each an id of its own`;
-    return this.knownServers.validatePeer(hello.serverId, hello);
+    return this.#validateSkips(hello) ?? this.knownServers.validatePeer(hello.serverId, hello);
+  }
+
+  /**
+   * Rejects a peer if only one of the two servers has skipped an entry, while the other was a
+   * member. The other one may apply the entry, and their states would differ.
+   */
+  #validateSkips({ serverId: peerId, skips = [] }: Hello): string | undefined {
+    const { serverId, skipped = [] } = this.#options;
+    const isIn = (list: readonly { index: number }[], index: number) =>
+      list.some((skip) => skip.index === index);
+    const ownOnly = skipped.find((own) => own.members.includes(peerId) && !isIn(skips, own.index));
+    const peerOnly = skips.find((skip) => skip.bindsReceiver && !isIn(skipped, skip.index));
+    const index = (ownOnly ?? peerOnly)?.index;
+    if (index === undefined) return undefined;
+    const [skipper, other] = (ownOnly ? [serverId, peerId] : [peerId, serverId]).map(quoted);
+    return (
+      `${skipper} has skipped entry ${index}, and ${other} has not; stop ${other} and run ` +
+      `"raftchart skip --entry ${index}" on its folder, or replace it`
+    );
   }
 
   /**

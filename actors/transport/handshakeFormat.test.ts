@@ -59,7 +59,8 @@ function bytesOf(write: (writer: ByteWriter) => void): Uint8Array {
 const helloBytes = (hello: Hello) => bytesOf((writer) => encodeHello(writer, hello));
 /** The address fields of a server whose membership has never changed. */
 const noAddress = { address: '', configurationIndex: 0 };
-const timeBytes = 8;
+/** The time, and the count of skipped entries after it. */
+const timeBytes = 8 + 1;
 const addressAndTimeBytes = ({ address }: Hello) =>
   bytesOf((writer) => writer.text(address)).length + 8 + timeBytes;
 const replyBytes = (reply: HandshakeReply) => bytesOf((writer) => encodeReply(writer, reply));
@@ -73,6 +74,15 @@ describe('the two frames of a handshake', () => {
       }),
       { seed: 1, numRuns: 200 },
     );
+  });
+
+  it('carry skipped entries', () => {
+    const skips = [
+      { index: 7, bindsReceiver: true },
+      { index: 2 ** 40, bindsReceiver: false },
+    ];
+    const hello = { ...fc.sample(hellos, { seed: 1, numRuns: 1 })[0]!, skips };
+    expect(decodeHello(helloBytes(hello))).toEqual(hello);
   });
 
   it('ignore trailing fields from later versions', () => {
@@ -111,6 +121,7 @@ describe('the two frames of a handshake', () => {
         const founding = bytesOf((writer) => writer.text(hello.founding));
         const length = cut % encodedHello.length;
         const validLengths = [
+          encodedHello.length - 1,
           encodedHello.length - timeBytes,
           lengthWithoutAddress,
           lengthWithoutAddress - founding.length,

@@ -48,6 +48,14 @@ export interface Hello {
   readonly configurationIndex: number;
   /** The sender's time in ms since 1970; 0 for a client and for older releases. */
   readonly wallMs: number;
+  /** The entries that the dialer has skipped. Absent if there are none. */
+  readonly skips?: readonly AnnouncedSkip[];
+}
+
+export interface AnnouncedSkip {
+  readonly index: number;
+  /** Whether the receiver was a member at that time, and so must have skipped the entry too. */
+  readonly bindsReceiver: boolean;
 }
 
 /** Maximum token length in bytes, so that a hello fits in its frame. */
@@ -102,6 +110,12 @@ export function encodeHello(writer: ByteWriter, hello: Hello): void {
   writer.text(hello.address);
   writer.u53(hello.configurationIndex);
   writer.u53(hello.wallMs);
+  const { skips = [] } = hello;
+  writer.u8(skips.length);
+  for (const { index, bindsReceiver } of skips) {
+    writer.u53(index);
+    writer.u8(Number(bindsReceiver));
+  }
 }
 
 /** Decodes a hello. Throws a WireError for invalid input. */
@@ -130,8 +144,15 @@ export function decodeHello(body: Uint8Array): Hello {
         ? { address: reader.text(), configurationIndex: reader.u53() }
         : { address: '', configurationIndex: 0 }),
       wallMs: reader.remaining > 0 ? reader.u53() : 0,
+      ...readSkips(reader),
     };
   });
+}
+
+function readSkips(reader: ByteReader): Pick<Hello, 'skips'> {
+  const length = reader.remaining > 0 ? reader.u8() : 0;
+  const readSkip = () => ({ index: reader.u53(), bindsReceiver: reader.u8() === 1 });
+  return length === 0 ? {} : { skips: Array.from({ length }, readSkip) };
 }
 
 export function encodeReply(writer: ByteWriter, reply: HandshakeReply): void {

@@ -38,6 +38,7 @@ import type { ServerId } from '../../machines/entry.js';
 import type { Message } from '../../machines/messages.js';
 import type { RequestOutcome } from '../../machines/outcome.js';
 import type { OutboundRpc } from '../observing/rpcs.js';
+import type { SkippedEntry } from '../store/skippedEntries.js';
 
 /** The identity of the server that opens a transport, and its initial peers. */
 export interface TransportOptions {
@@ -49,6 +50,8 @@ export interface TransportOptions {
   readonly storeId: string;
   /** A fingerprint of the initial members, if known. Peers with a different one are rejected. */
   readonly founding?: string | undefined;
+  /** The entries that this server has skipped. Members that have not are rejected. */
+  readonly skipped?: readonly SkippedEntry[] | undefined;
   /** Addresses by server id, including this server's, in the format of the transport. */
   readonly servers: Readonly<Record<ServerId, string>>;
   /** The store ids that peers presented before. A peer with a different store id is rejected. */

@@ -60,6 +60,7 @@ import {
   lastShardThatFits,
 } from './sharding/shardTransfer.js';
 import { type Stored, toStored } from './state/commandCodec.js';
+import { describeInstanceCommand } from './state/describeCommand.js';
 import { addressOf, formatDigest } from './state/instance.js';
 import {
   earlierReleaseReason,
@@ -206,6 +207,10 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
     return () => {
       this.#isReplaying = false;
     };
+  }
+
+  describeCommand(command: unknown): string {
+    return describeInstanceCommand(command);
   }
 
   failures(): Failures {

@@ -13,6 +13,7 @@ import {
   type DiskFile,
   type Done,
   type GrowingFile,
+  type ProgressNote,
   type ReadableFile,
   type Release,
   StoreLocked,
@@ -147,6 +148,16 @@ export class SectorDisk implements Disk {
   capacityBytes = Number.POSITIVE_INFINITY;
   /** Called when an operation fails with ENOSPC. */
   onFull: (() => void) | undefined;
+  /** Called with each report of the progress note. */
+  onReport: ((message: string) => void) | undefined;
+  /** The note survives the death of the process, but no power loss and no change of the folder. */
+  readonly progressNote: ProgressNote = {
+    read: () => this.#noteLine,
+    write: (line) => void (this.#noteLine = line),
+    remove: () => void (this.#noteLine = undefined),
+    report: (message) => this.onReport?.(message),
+  };
+  #noteLine: string | undefined;
   readonly #schedule: DiskSchedule;
   readonly #injectedError: DiskFault;
   #files = new Map<string, SectorFile>();
@@ -174,6 +185,7 @@ export class SectorDisk implements Disk {
    */
   crash(keepSector: KeepSector): void {
     this.#endIncarnation();
+    this.#noteLine = undefined;
     for (const { file, number, apply } of this.#pendingChanges)
       if (keepSector(file, 0, number)) apply();
     this.#pendingChanges.clear();
@@ -196,6 +208,7 @@ export class SectorDisk implements Disk {
   /** Kills the process and replaces all files with `image`, durably. */
   restoreImage(image: DiskImage): void {
     this.kill();
+    this.#noteLine = undefined;
     this.#files.clear();
     for (const [name, bytes] of image)
       this.#files.set(name, new SectorFile(bytes.length, bytes.slice()));

@@ -9,6 +9,7 @@
 import { type LogBase, logStart } from '../../../machines/log.js';
 import type { Disk, DiskFile, Done } from '../disk.js';
 import { type Identity, type Recovered, StoreDamaged } from '../logStore.js';
+import { withoutSkipped } from '../skippedEntries.js';
 import { isInterruptedBootstrap } from './walBootstrap.js';
 import { segmentHeaderBytes, segmentName, segmentNumber } from './walFormat.js';
 import { decodeIdentity, identityName, identityRemedy } from './walIdentity.js';
@@ -129,7 +130,7 @@ export function toRecoveredState({ identity, log, newestSnapshot: newest }: WalF
     votedFor: isSnapshotTermNewer ? undefined : replay.votedFor,
     snapshot: newest,
     base,
-    entries,
+    entries: withoutSkipped(entries, identity.skipped),
     // `fromEntries` defines own properties, so a server named `__proto__` is safe.
     knownStores: Object.fromEntries(replay.knownStores),
     ...(replay.commitIndex > 0 ? { commitIndex: replay.commitIndex } : {}),

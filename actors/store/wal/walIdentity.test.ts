@@ -58,14 +58,21 @@ describe('the identity of a folder', () => {
     );
   });
 
+  it.each([{}, { membersChanged: true }])('holds skipped entries in version 3: %j', (flag) => {
+    const skipped = [{ index: 7, term: 2, members: ['s1', 's2'] }];
+    const withSkips = { clusterId: 'c', serverId: 's1', storeId: 'x', skipped, ...flag };
+    expect(decodeText(encodeIdentity(withSkips))).toContain('"formatVersion":3');
+    expect(tryDecode(encodeIdentity(withSkips))).toEqual(withSkips);
+  });
+
   it('is rejected with a clear message if a newer release wrote it', () => {
-    const [line] = decodeText(bytes).replace('"formatVersion":1', '"formatVersion":3').split('\n');
+    const [line] = decodeText(bytes).replace('"formatVersion":1', '"formatVersion":4').split('\n');
     const sum = crc32(new TextEncoder().encode(line)).toString(16).padStart(8, '0');
     const error = tryDecode(new TextEncoder().encode(`${line}\n${sum}\n`)) as FormatTooNew;
     expect(error).toBeInstanceOf(FormatTooNew);
     expect(error.code).toBe('RAFT_VERSION');
     expect(error.message).toBe(
-      'data/identity: format version 3, but this release knows versions up to 2. ' +
+      'data/identity: format version 4, but this release knows versions up to 3. ' +
         'Start it with the release that wrote it, or a newer one',
     );
   });

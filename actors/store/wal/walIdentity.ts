@@ -4,7 +4,8 @@
  *
  * Format version 2 has the same fields as version 1, and is written once the membership has
  * changed. Releases without membership changes then reject the folder instead of misreading its
- * log.
+ * log. Version 3 is written once an entry is skipped, which older releases would apply. It adds the
+ * fields `skipped` and `membersChanged`.
  */
 import { crc32 } from '../../wire/crc32.js';
 import { type Disk, isOutOfSpace } from '../disk.js';
@@ -14,16 +15,23 @@ import { FormatTooNew } from './walFormat.js';
 
 export const identityName = 'identity';
 
-const formatVersions = { first: 1, membersChanged: 2 } as const;
+const formatVersions = { first: 1, membersChanged: 2, skipped: 3 } as const;
 
 export const identityRemedy =
   'Restore the file from a backup of this folder, or ' + replaceServerRemedy;
 
 /** Encodes the identity file. Older releases ignore `founding`, the cluster's fingerprint. */
 export function encodeIdentity(identity: Identity): Uint8Array {
-  const { clusterId, serverId, storeId, founding, membersChanged } = identity;
+  const { clusterId, serverId, storeId, founding, membersChanged, skipped } = identity;
   const formatVersion = formatVersions[membersChanged === true ? 'membersChanged' : 'first'];
-  const line = JSON.stringify({ formatVersion, clusterId, serverId, storeId, founding });
+  const line = JSON.stringify({
+    formatVersion,
+    clusterId,
+    serverId,
+    storeId,
+    founding,
+    ...(skipped && { formatVersion: formatVersions.skipped, membersChanged, skipped }),
+  });
   return new TextEncoder().encode(`${line}\n${checksum(line)}\n`);
 }
 
@@ -34,15 +42,17 @@ export function decodeIdentity(file: string, bytes: Uint8Array): Identity {
     throw new StoreDamaged(file, 0, 'checksum mismatch', identityRemedy);
   }
   const fields = JSON.parse(line) as Identity & { formatVersion: number };
-  const { formatVersion, clusterId, serverId, storeId, founding } = fields;
-  const newestVersion = formatVersions.membersChanged;
+  const { formatVersion, clusterId, serverId, storeId, founding, skipped } = fields;
+  const membersChanged = fields.membersChanged ?? formatVersion === formatVersions.membersChanged;
+  const newestVersion = formatVersions.skipped;
   if (formatVersion > newestVersion) throw new FormatTooNew(file, formatVersion, newestVersion);
   return {
     clusterId,
     serverId,
     storeId,
     ...(founding === undefined ? {} : { founding }),
-    ...(formatVersion === newestVersion ? { membersChanged: true } : {}),
+    ...(membersChanged && { membersChanged }),
+    ...(skipped && { skipped }),
   };
 }
 
@@ -50,7 +60,7 @@ function checksum(line: string): string {
   return crc32(new TextEncoder().encode(line)).toString(16).padStart(8, '0');
 }
 
-/** The identity file of an open folder. The only field that ever changes is `membersChanged`. */
+/** The identity file of an open folder. A server changes only `membersChanged`. */
 export class IdentityFile {
   readonly #disk: Disk;
   readonly #fail: (error: Error) => void;

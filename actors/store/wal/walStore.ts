@@ -172,6 +172,10 @@ class WalStore implements LogStore {
     this.#log?.compaction.compact(index);
   }
 
+  get progressNote(): Disk['progressNote'] {
+    return this.#disk.progressNote;
+  }
+
   isThreadPoolBusy(): boolean {
     return this.#disk.isThreadPoolBusy?.() ?? false;
   }

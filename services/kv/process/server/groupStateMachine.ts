@@ -21,6 +21,7 @@ import type { AppliedEntry, StateMachine } from '../../../../actors/applying/sta
 import { type RemoveStamp, stampMismatch } from '../../../sharding/admin/identityStamp.js';
 import type { Reply } from '../../protocol/reply.js';
 import { decodeLimited } from '../../store/entryLimits.js';
+import { describeStoreCommand } from '../../store/describeCommand.js';
 import { slotCodec } from '../../store/slots.js';
 import { type EntryLimiter, mayHaveLimits } from './entryLimiter.js';
 
@@ -110,6 +111,10 @@ export function groupStateMachine(
     isMisdirected: (request) =>
       removeStamp(decodeLimited(request)?.command ?? request) === undefined,
     ...(limiter && { withLimits: (request) => limiter.withLimits(request) }),
+    describeCommand(bytes) {
+      const request = decodeLimited(bytes)?.command ?? bytes;
+      return describeStoreCommand(removeStamp(request) ?? request);
+    },
     query(request) {
       const query = removeStamp(request);
       if (query === undefined) return stampMismatch();
