@@ -116,6 +116,7 @@ function addStart(raftchart: Command, actions: Actions): void {
     .option('--cluster <name>', 'name of the cluster', serverIdValue, 'main')
     .addOption(redisClusterOption())
     .addOption(maxMemoryOption('memory limit for the data of each server'))
+    .addOption(clientMemoryOption())
     .addOption(passwordOption('password for Redis clients (AUTH)'))
     .addOption(httpOption('the next servers use the next ports; default: off'))
     .addOption(logFormatOption('print log lines in this format instead of the table'))
@@ -203,6 +204,7 @@ function addServe(raftchart: Command, actions: Actions): void {
       'accept Redis clients from other machines without a password: they have full control',
     )
     .addOption(maxMemoryOption('memory limit for the data'))
+    .addOption(clientMemoryOption())
     .option(
       '--drain-ms <ms>',
       'when stopping, wait up to this long for Redis clients',
@@ -358,6 +360,13 @@ function maxMemoryOption(description: string): Option {
   return new Option('--maxmemory <size>', `${description}, such as 1gb; ${details}`).argParser(
     memorySizeValue,
   );
+}
+
+function clientMemoryOption(): Option {
+  const description =
+    'memory limit for the buffers of all Redis clients; beyond it, those that hold the most are ' +
+    'closed; 0: no limit; default: a quarter of --maxmemory, at least 128mb';
+  return new Option('--maxmemory-clients <size>', description).argParser(memorySizeValue);
 }
 
 function passwordOption(description: string): Option {

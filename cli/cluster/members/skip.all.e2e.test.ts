@@ -10,7 +10,8 @@ import { type CommandRun, mainPath } from '../../testSupport/commandRun.fixture.
 import { outputOf, redisClient, testWorkspace } from '../../testSupport/processes.fixture.js';
 
 const ids = ['s1', 's2', 's3'];
-const moduleUrl = (file: string) => pathToFileURL(path.join(mainPath, '../../../.build', file)).href;
+const moduleUrl = (file: string) =>
+  pathToFileURL(path.join(mainPath, '../../../.build', file)).href;
 
 /** Gives the store a bug: writing the key `poison` kills the process, unless it is immune. */
 const buggyServe = `

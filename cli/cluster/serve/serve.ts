@@ -201,6 +201,7 @@ function serverFactory(
     clientToken: readTokenFile(options.clientTokenFile),
     plainTextBeyondLoopback: options.plainTextBeyondLoopback,
     dataBytesMax: options.maxmemory,
+    clientBytesMax: options.maxmemoryClients,
     drainMs,
     settings: settingsOf(options.electionTimeoutMs),
   };

@@ -30,6 +30,8 @@ export interface ServerSettings extends LiveViewFlags, RedisProtectionOptions {
   readonly redisCluster?: boolean;
   /** Memory limit for each server's data, in bytes; 0 means no limit. */
   readonly maxmemory?: number;
+  /** Memory limit for the buffers of each server's Redis clients, in bytes; 0 means no limit. */
+  readonly maxmemoryClients?: number;
 }
 
 export interface ServerListener {
@@ -144,7 +146,7 @@ export class ServerProcess {
 
 function commandLine(plan: ClusterPlan, planned: PlannedServer, settings: ServerSettings) {
   const { id, folder, redisPort, http } = planned;
-  const { maxmemory, redisCluster } = settings;
+  const { maxmemory, maxmemoryClients, redisCluster } = settings;
   const httpPeers = plan.servers.flatMap((server) => server.http ?? []);
   const servers = Object.entries(raftAddresses(plan)).map(
     ([name, address]) => `${name}=${address}`,
@@ -163,6 +165,7 @@ function commandLine(plan: ClusterPlan, planned: PlannedServer, settings: Server
     '--supervised',
     ...redisProtectionArguments(settings),
     ...(maxmemory === undefined ? [] : [`--maxmemory=${maxmemory}`]),
+    ...(maxmemoryClients === undefined ? [] : [`--maxmemory-clients=${maxmemoryClients}`]),
     ...(redisCluster ? ['--redis-cluster'] : []),
     ...(http === undefined ? [] : [`--http=${addressText(http)}`]),
     ...liveViewArguments({ ...settings, httpPeers }),

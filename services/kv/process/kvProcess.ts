@@ -47,7 +47,7 @@ import type { ShardsCheckOptions } from '../../sharding/admin/shardsCheck.js';
 import { groupPeers } from '../../sharding/admin/storeAccess.js';
 import { type ShardConfiguration, supersedes } from '../../sharding/shards/shardConfiguration.js';
 import type { CommandPort } from '../redis/commandPort.js';
-import { defaultRedisLimits } from '../redis/limits.js';
+import { clientBytesMaxFor, defaultRedisLimits } from '../redis/limits.js';
 import { RedisServer } from '../redis/redisServer.js';
 import { checkRedisAuth, loadRedisUsers } from './checkRedisAuth.js';
 import { GroupConnections } from './groupConnections.js';
@@ -420,6 +420,8 @@ export class KvProcess implements KvServer, HasMonitoredSource {
   #createRedisServer(port: CommandPort): RedisServer {
     const { redisHost, redisPort, password, drainMs = defaultDrainMs } = this.#options;
     const { clientsMax } = this.#platform.capClients(defaultRedisLimits.clientsMax);
+    const dataBytesMax = this.#options.dataBytesMax || this.#platform.dataBytesMax();
+    const { clientBytesMax = clientBytesMaxFor(dataBytesMax) } = this.#options;
     return new RedisServer(this.#platform, {
       port,
       isForClusters: this.#options.isForClusters,
@@ -430,7 +432,7 @@ export class KvProcess implements KvServer, HasMonitoredSource {
       loadUsers: this.#options.acl === undefined ? undefined : () => loadRedisUsers(this.#options),
       tls: this.#options.redisTls,
       lingerMs: drainMs,
-      limits: { ...this.#platform.redisLimits, clientsMax },
+      limits: { clientBytesMax, ...this.#platform.redisLimits, clientsMax },
       report: (line) => this.#log('Redis clients', line),
     });
   }

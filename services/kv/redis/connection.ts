@@ -14,6 +14,7 @@
 import { errorReply, type Reply } from '../protocol/reply.js';
 import type { BlockingRequest } from './blocking/blockingRequest.js';
 import { Waiter } from './blocking/waiter.js';
+import type { MemoryHolder } from './clientMemory.js';
 import type { OnOutcome } from './commandPort.js';
 import { runCommand } from './commands/commandTable.js';
 import { Pipeline } from './pipeline.js';
@@ -28,6 +29,7 @@ import { describeUnexpected } from './unexpectedError.js';
  * chunk means that no more data is waiting, so the event loop will run the timers anyway.
  */
 const longChunkBytes = 16 * 1024;
+/** The memory of a queued request or message, without its bytes. */
 const queuedMessageOverheadBytes = 160;
 
 /** The socket operations that a connection needs. */
@@ -57,7 +59,8 @@ export interface RedisConnectionOptions {
   readonly localAddress: string;
 }
 
-export class RedisConnection implements RedisSession {
+export class RedisConnection implements RedisSession, MemoryHolder {
+  countedBytes = 0;
   readonly client: ClientState;
   readonly frontEnd: FrontEnd;
   readonly #output: ConnectionOutput;
@@ -71,6 +74,8 @@ export class RedisConnection implements RedisSession {
   /** Whether the connection reads no more requests, and will close after its pending replies. */
   #isEnding = false;
   #isClosed = false;
+  /** Whether the socket is gone. A connection that closes gracefully first sends its bytes. */
+  #isReleased = false;
   #isAborted = false;
 
   constructor(frontEnd: FrontEnd, output: ConnectionOutput, options: RedisConnectionOptions) {
@@ -83,12 +88,39 @@ export class RedisConnection implements RedisSession {
       () => this.#scheduleFlush(),
       unansweredBytesMax,
       (error) => this.#abort(error),
+      {
+        // A closed connection has no room, so that nothing is computed for it.
+        bufferLimit: (bytes) => (this.#isClosed ? 0 : frontEnd.clientMemory.bufferLimit(bytes)),
+        onGrowth: () => frontEnd.clientMemory.update(this),
+      },
     );
     const buffered = () => ({
       requestBytes: this.#parser.unparsedBytes,
       replyBytes: output.unsentBytes(),
     });
     this.client = newClient(frontEnd, options, { buffered, kill: () => this.#kill() });
+    frontEnd.clientMemory.add(this);
+  }
+
+  heldBytes(): number {
+    if (this.#isClosed) return this.#isReleased ? 0 : this.#output.unsentBytes();
+    const { transaction, watchedKeys } = this.client;
+    const requestBytes = this.#parser.heldBytes + (transaction?.length ?? 0);
+    const watchBytes = watchedKeys?.heldBytes ?? 0;
+    return requestBytes + watchBytes + this.#outputBytes;
+  }
+
+  get #outputBytes(): number {
+    const { bytes, count } = this.#pipeline;
+    return bytes + count * queuedMessageOverheadBytes + this.#output.unsentBytes();
+  }
+
+  get isEvictable(): boolean {
+    return !this.client.isNoEvict;
+  }
+
+  evict(): void {
+    this.#kill();
   }
 
   /** Receives bytes from the client. The caller must not modify them afterwards. */
@@ -99,6 +131,7 @@ export class RedisConnection implements RedisSession {
       if (chunk.length >= longChunkBytes) this.frontEnd.port.sendOverdueHeartbeats?.();
       this.#parser.push(chunk);
       this.#processRequests();
+      this.frontEnd.clientMemory.update(this);
     } catch (error) {
       this.#abort(error);
     }
@@ -117,7 +150,7 @@ export class RedisConnection implements RedisSession {
     if (this.#isClosed) return;
     const pipeline = this.#pipeline;
     try {
-      pipeline.writeTo(writer, this.frontEnd.limits.unsentBytesMax - this.#output.unsentBytes());
+      pipeline.writeTo(writer, this.#unsentRoomBytes);
       for (const bytes of writer.take()) this.#output.write(bytes);
       const { waiter } = this.client;
       const shouldClose = pipeline.isEmpty && this.#isEnding && waiter === undefined;
@@ -139,6 +172,12 @@ export class RedisConnection implements RedisSession {
    * Called when the socket has closed. Requests in flight still take effect; queued ones do not.
    */
   onClose(): void {
+    this.#isReleased = true;
+    this.frontEnd.clientMemory.remove(this);
+    this.#stopServing();
+  }
+
+  #stopServing(): void {
     this.#isEnding = true;
     this.#isClosed = true;
     this.#pipeline.clear();
@@ -169,9 +208,10 @@ export class RedisConnection implements RedisSession {
     if (this.#isEnding) return;
     const [pipeline, { protocol, address }] = [this.#pipeline, this.client];
     const { subscriberBytesMax } = this.frontEnd.limits;
-    const queuedBytes = pipeline.bytes + pipeline.count * queuedMessageOverheadBytes;
-    if (queuedBytes + this.#output.unsentBytes() <= subscriberBytesMax)
-      return pipeline.enqueueReply(message, { protocol, isSilent: false });
+    if (this.#outputBytes <= subscriberBytesMax) {
+      pipeline.enqueueReply(message, { protocol, isSilent: false });
+      return this.frontEnd.clientMemory.update(this);
+    }
     this.frontEnd.report(
       `closed the subscriber ${address}, which was over ${subscriberBytesMax} bytes behind`,
     );
@@ -283,21 +323,27 @@ export class RedisConnection implements RedisSession {
   }
 
   #hasCapacity(): boolean {
-    const { unansweredMax, unansweredBytesMax, unsentBytesMax } = this.frontEnd.limits;
+    const { limits, clientMemory } = this.frontEnd;
     return (
       !this.#isSuspended &&
       this.client.waiter === undefined &&
-      this.#pipeline.count < unansweredMax &&
-      this.#pipeline.bytes < unansweredBytesMax &&
-      this.#output.unsentBytes() < unsentBytesMax
+      this.#pipeline.count < limits.unansweredMax &&
+      this.#pipeline.bytes < clientMemory.bufferLimit(limits.unansweredBytesMax) &&
+      this.#unsentRoomBytes > 0
     );
+  }
+
+  /** How many more bytes the socket may buffer. */
+  get #unsentRoomBytes(): number {
+    const { limits, clientMemory } = this.frontEnd;
+    return clientMemory.bufferLimit(limits.unsentBytesMax) - this.#output.unsentBytes();
   }
 
   /** Runs the requests that waited for capacity, and schedules the replies that are ready. */
   #resumeProcessing(): void {
     this.#processRequests();
-    const hasCapacity = this.#output.unsentBytes() < this.frontEnd.limits.unsentBytesMax;
-    if (hasCapacity && this.#pipeline.isReady) this.#scheduleFlush();
+    this.frontEnd.clientMemory.update(this);
+    if (this.#pipeline.isReady && this.#unsentRoomBytes > 0) this.#scheduleFlush();
   }
 
   #scheduleFlush(): void {
@@ -318,8 +364,9 @@ export class RedisConnection implements RedisSession {
 
   #close(): void {
     if (this.#isClosed) return;
-    this.onClose();
+    this.#stopServing();
     this.#output.close();
+    this.frontEnd.clientMemory.update(this);
   }
 
   #kill(): void {

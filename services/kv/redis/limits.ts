@@ -26,6 +26,8 @@ export interface RedisLimits {
   readonly unsentBytesMax: number;
   /** A subscriber is closed when it has this many bytes of unread messages. Default 32 MiB. */
   readonly subscriberBytesMax: number;
+  /** The sum of all clients' buffers (`maxmemory-clients`); 0 for no limit. Default 128 MiB. */
+  readonly clientBytesMax: number;
 }
 
 export const defaultRedisLimits: RedisLimits = {
@@ -39,7 +41,13 @@ export const defaultRedisLimits: RedisLimits = {
   unansweredBytesMax: 16 * mebibyte,
   unsentBytesMax: 16 * mebibyte,
   subscriberBytesMax: 32 * mebibyte,
+  clientBytesMax: 128 * mebibyte,
 };
+
+/** Returns the default of `clientBytesMax` for a server whose data may take `dataBytesMax`. */
+export function clientBytesMaxFor(dataBytesMax: number): number {
+  return Math.max(defaultRedisLimits.clientBytesMax, Math.floor(dataBytesMax / 4));
+}
 
 /** Limits for unauthenticated clients, enough for AUTH and HELLO. */
 export const unauthenticatedLimits = { argumentsMax: 10, bulkBytesMax: 16_384 } as const;

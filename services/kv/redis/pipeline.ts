@@ -43,6 +43,19 @@ const batchSizeMax = 128;
  */
 const batchKeysMax = 4_096;
 
+/** A reply of at least this many bytes is counted at once, not only by the next flush. */
+const countedReplyBytesMin = 4_096;
+
+/** The memory that a pipeline shares with those of other connections. */
+export interface SharedMemory {
+  /** Returns the size at which the queue is full at the moment, given its usual limit. */
+  bufferLimit(usualBytes: number): number;
+  /** Called after a long reply has arrived. It may clear the pipeline. */
+  onGrowth(): void;
+}
+
+const unsharedMemory: SharedMemory = { bufferLimit: (usualBytes) => usualBytes, onGrowth() {} };
+
 export class Pipeline {
   readonly #port: CommandPort;
   readonly #onReady: () => void;
@@ -67,6 +80,7 @@ export class Pipeline {
   #requestCount = 0;
   #byteCount = 0;
   readonly #bytesMax: number;
+  readonly #memory: SharedMemory;
   /** The number of reads whose replies will only be computed once the queue has room for them. */
   #deferredCount = 0;
   readonly #readOrder = new ReadOrder<PendingRequest>({
@@ -76,6 +90,7 @@ export class Pipeline {
         (outcome) => {
           try {
             this.#readOrder.complete(request, outcome);
+            this.#reportGrowth(outcome);
           } catch (error) {
             this.#onError(error);
           }
@@ -102,7 +117,9 @@ export class Pipeline {
     onReady: () => void,
     bytesMax = Number.POSITIVE_INFINITY,
     onError: (error: unknown) => void = rethrow,
+    memory = unsharedMemory,
   ) {
+    this.#memory = memory;
     this.#onError = onError;
     this.#port = port;
     this.#onReady = onReady;
@@ -297,6 +314,7 @@ export class Pipeline {
     this.#port.execute(command, (outcome) => {
       try {
         this.#settle(request, outcome);
+        this.#reportGrowth(outcome);
       } catch (error) {
         this.#onError(error);
       }
@@ -334,6 +352,7 @@ export class Pipeline {
     runs.execute(commands, (position, outcome) => {
       try {
         this.#settle(batch[position]!, outcome);
+        this.#reportGrowth(outcome);
       } catch (error) {
         this.#onError(error);
       }
@@ -346,7 +365,7 @@ export class Pipeline {
    * since the pipeline would otherwise deadlock.
    */
   #hasCapacityFor(request: PendingRequest): boolean {
-    return request === this.#head || this.#byteCount < this.#bytesMax;
+    return request === this.#head || this.#byteCount < this.#memory.bufferLimit(this.#bytesMax);
   }
 
   produceWhenWritable(request: PendingRequest, produceReply: () => void): void {
@@ -393,6 +412,11 @@ export class Pipeline {
     if (request === this.#head) this.#onReady();
     if (this.#inFlightCount === 0 || request.mayHaveLongReply || request.isLoggedWatch)
       this.#submitQueued();
+  }
+
+  #reportGrowth(outcome: PortOutcome): void {
+    if (outcome.type === 'done' && outcome.value.length >= countedReplyBytesMin)
+      this.#memory.onGrowth();
   }
 
   #truncateFrom(first: PendingRequest): void {

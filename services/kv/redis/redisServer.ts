@@ -18,6 +18,7 @@
  *   the connection is closed without a reply, as it would be by a crash of Redis.
  * - An unexpected exception closes the connection that was being served, and no other.
  * - Memory per connection is bounded (`limits.ts`). At a limit, the socket is paused.
+ * - The memory of all connections together is bounded too (`clientMemory.ts`).
  * - A client that half-closes after its last request still gets its replies.
  *
  * Any process serves any key. A connection is cluster-aware once it has sent CLUSTER SLOTS,
@@ -31,6 +32,7 @@ import type { RedisStatistics } from '../../operations/monitoring/observation.js
 import { AccessControl } from './access/accessControl.js';
 import { type AclUsers, usersWithPassword } from './access/aclFile.js';
 import { Waiters } from './blocking/waiters.js';
+import { ClientMemory } from './clientMemory.js';
 import type { CommandPort } from './commandPort.js';
 import { type ConnectionOutput, RedisConnection } from './connection.js';
 import { ErrorCounts } from './errorCounts.js';
@@ -153,6 +155,9 @@ function listenErrorFor(address: string, cause: Error & { readonly code?: string
   return new Error(`${message} Choose another port or address.`, { cause });
 }
 
+/** The least time between two notices about evicted clients, in ms. */
+const evictionNoticeIntervalMs = 10_000;
+
 function createFrontEnd(
   platform: RedisPlatform,
   options: RedisServerOptions,
@@ -165,12 +170,23 @@ function createFrontEnd(
   const settings = new ConfigSettings({
     ...(memory === undefined ? {} : { maxmemory: String(memory.maxBytes) }),
     maxclients: String(limits.clientsMax),
+    'maxmemory-clients': String(limits.clientBytesMax),
     'proto-max-bulk-len': String(limits.bulkBytesMax),
     requirepass: options.password === undefined ? '' : '(set)',
+  });
+  const totals = zeroTotals();
+  let quietUntilMs = Number.NEGATIVE_INFINITY;
+  const clientMemory = new ClientMemory(limits.clientBytesMax, (count) => {
+    totals.evictedClients += count;
+    if (platform.clock.monotonicMs() < quietUntilMs) return;
+    quietUntilMs = platform.clock.monotonicMs() + evictionNoticeIntervalMs;
+    const cause = `the buffers of all clients exceed ${limits.clientBytesMax} bytes`;
+    report(`${cause}: closing those that hold the most; see --maxmemory-clients`);
   });
   return {
     port: options.port,
     limits,
+    clientMemory,
     isForClusters: options.isForClusters ?? false,
     access: new AccessControl({
       loadUsers: options.loadUsers ?? (() => usersWithPassword(options.password)),
@@ -191,7 +207,7 @@ function createFrontEnd(
     startedMs: options.port.wallMs(),
     memory: () => platform.memory(),
     random: () => platform.random(),
-    totals: zeroTotals(),
+    totals,
     errors,
   };
 }

@@ -70,6 +70,12 @@ export class RequestParser implements Request {
     return this.#incoming.receivedEnd - this.#offset;
   }
 
+  /** The memory of the receive buffer, and of the offsets of an incomplete request's arguments. */
+  get heldBytes(): number {
+    const { bytes, receivedEnd } = this.#incoming;
+    return Math.max(bytes.length, receivedEnd) + 16 * this.count;
+  }
+
   /** Parses the next request. Returns false if none is complete. */
   next(): boolean {
     while (this.protocolError === undefined) {
@@ -90,6 +96,8 @@ export class RequestParser implements Request {
 
   #releaseBuffer(): false {
     this.#incoming.clear();
+    // Do not keep the last request's buffer alive while the client is idle.
+    this.bytes = this.#incoming.bytes;
     this.#requestStart = 0;
     this.#offset = 0;
     this.#searchedEnd = 0;

@@ -4,6 +4,7 @@ import type { AccessControl } from './access/accessControl.js';
 import type { AclUser } from './access/aclFile.js';
 import type { BlockingRequest } from './blocking/blockingRequest.js';
 import type { Waiter, WaiterHost } from './blocking/waiter.js';
+import type { ClientMemory } from './clientMemory.js';
 import type { CommandPort } from './commandPort.js';
 import type { ErrorCounts } from './errorCounts.js';
 import type { RedisLimits } from './limits.js';
@@ -103,6 +104,7 @@ export interface ClientState {
 export interface FrontEnd {
   readonly port: CommandPort;
   readonly limits: RedisLimits;
+  readonly clientMemory: ClientMemory;
   /** The pub/sub service. Undefined if the `CommandPort` does not support subscriptions. */
   readonly pubSub?: PubSub | undefined;
   readonly waiters: WaiterHost;
@@ -133,6 +135,8 @@ export interface RedisTotals {
   commands: number;
   /** The number of connections that were rejected because `maxclients` was reached. */
   rejectedConnections: number;
+  /** The number of connections that were closed because of `maxmemory-clients`. */
+  evictedClients: number;
   failedLogins: number;
   failedHandshakes: number;
   /** The number of commands that the ACL has denied, not counting commands inside scripts. */
@@ -144,6 +148,7 @@ export function zeroTotals(): RedisTotals {
     connections: 0,
     commands: 0,
     rejectedConnections: 0,
+    evictedClients: 0,
     failedLogins: 0,
     failedHandshakes: 0,
     deniedCommands: 0,

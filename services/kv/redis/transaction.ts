@@ -26,7 +26,7 @@ interface DeferredCommand {
   readonly run: () => Reply;
 }
 
-/** Approximate memory overhead of a deferred command, in bytes. */
+/** Approximate memory overhead of a deferred command or a watched key, in bytes. */
 const deferredOverheadBytes = 250;
 
 export class QueuedTransaction {
@@ -122,6 +122,11 @@ export class WatchedKeys {
 
   get count(): number {
     return this.#keys.size;
+  }
+
+  /** The approximate memory of the keys, which are held as text and as bytes. */
+  get heldBytes(): number {
+    return 2 * this.length + this.count * deferredOverheadBytes;
   }
 
   get entries(): readonly WatchedKey[] {

@@ -9,6 +9,7 @@ import { loadRedisUsers } from '../process/checkRedisAuth.js';
 import { latin1, latin1Bytes } from '../protocol/latin1.js';
 import { AccessControl, type AccessControlOptions } from '../redis/access/accessControl.js';
 import { Waiters } from '../redis/blocking/waiters.js';
+import { ClientMemory } from '../redis/clientMemory.js';
 import type { CommandPort } from '../redis/commandPort.js';
 import { type ConnectionOutput, RedisConnection } from '../redis/connection.js';
 import { ErrorCounts } from '../redis/errorCounts.js';
@@ -83,6 +84,7 @@ export function testFrontEnd(port: CommandPort, options: FrontEndOptions = {}) {
     startedMs: port.wallMs(),
     memory: () => ({ usedBytes: 3 * 1024 * 1024, residentBytes: 5 * 1024 * 1024 }),
     random: () => 0.5,
+    clientMemory: new ClientMemory(options.limits?.clientBytesMax ?? 0, () => {}),
     totals: zeroTotals(),
     errors: new ErrorCounts(),
   };

@@ -69,6 +69,12 @@ export interface KvServerOptions extends KvGroupOptions {
    * machine's memory after subtracting 256 MiB.
    */
   readonly dataBytesMax?: number | undefined;
+  /**
+   * `maxmemory-clients`: the limit on the buffers of all Redis clients together, in bytes. Above
+   * it, the clients that hold the most are closed. 0 means no limit. Default: a quarter of
+   * `dataBytesMax`, and at least 128 MiB.
+   */
+  readonly clientBytesMax?: number | undefined;
   /** How long `stop` waits for Redis clients to read their replies, in ms. Default 5,000. */
   readonly drainMs?: number | undefined;
   readonly settings?: Partial<Settings> | undefined;

@@ -73,6 +73,7 @@ function infoSections(frontEnd: FrontEnd): readonly (readonly [string, readonly 
         ['total_connections_received', frontEnd.totals.connections],
         ['total_commands_processed', frontEnd.totals.commands],
         ['rejected_connections', frontEnd.totals.rejectedConnections],
+        ['evicted_clients', frontEnd.totals.evictedClients],
         ['total_error_replies', frontEnd.errors.total],
         ['acl_access_denied_auth', frontEnd.totals.failedLogins],
         ['acl_access_denied_cmd', frontEnd.totals.deniedCommands],
@@ -129,6 +130,7 @@ function memoryLines(frontEnd: FrontEnd): readonly InfoLine[] {
     ['maxmemory', maxBytes],
     ['maxmemory_human', formatSize(maxBytes)],
     ['maxmemory_policy', 'noeviction'],
+    ['mem_clients_normal', frontEnd.clientMemory.usedBytes],
   ];
 }
 
