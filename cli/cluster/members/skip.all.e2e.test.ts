@@ -13,14 +13,14 @@ const ids = ['s1', 's2', 's3'];
 const moduleUrl = (file: string) =>
   pathToFileURL(path.join(mainPath, '../../../.build', file)).href;
 
-/** Gives the store a bug: writing the key `poison` kills the process, unless it is immune. */
+/** Gives the store a bug: deleting the key `poison` kills the process, unless it is immune. */
 const buggyServe = `
 import { Keyspace } from '${moduleUrl('services/kv/store/keyspace.js')}';
-const { put } = Keyspace.prototype;
-Keyspace.prototype.put = function (key, ...rest) {
+const { remove } = Keyspace.prototype;
+Keyspace.prototype.remove = function (key) {
   const name = Buffer.from(key.bytes.subarray(key.start, key.end)).toString();
   if (name === 'poison' && !process.env.IMMUNE) process.kill(process.pid, 'SIGKILL');
-  return put.call(this, key, ...rest);
+  return remove.call(this, key);
 };
 await import('${moduleUrl('cli/main.js')}');`;
 
@@ -64,13 +64,13 @@ async function poisonedCluster(isLeaderImmune: boolean) {
   };
   const clients = ports.slice(0, 3).map((port) => redisClient(port));
   for (const i of ids.keys()) start(i, isLeaderImmune && i === 0 ? { IMMUNE: '1' } : {});
-  await eventually(() => clients[0]!.set('before', '1'));
+  await eventually(() => clients[0]!.set('poison', '1'));
   await eventually(async () => {
     await clients[1]!.call('RAFTCHART', 'TRANSFER', 's1').catch(() => {});
     await clients[2]!.call('RAFTCHART', 'TRANSFER', 's1').catch(() => {});
     expect(await clients[0]!.info('raftchart')).toContain('role:leader');
   });
-  await clients[0]!.set('poison', '1').catch(() => {});
+  await clients[0]!.del('poison').catch(() => {});
   const killAll = () => Promise.all(runs.map((run) => run.kill()));
   /** Starts all servers, and checks the keys in the local state of each. */
   const expectKeys = async (count: number) => {
@@ -90,7 +90,7 @@ describe('an entry that stops the servers', () => {
       const output = runs.map((run) => run.output()).join('');
       for (const [i, run] of runs.entries()) if (!run.isRunning) start(i);
       return (
-        /died twice .* in entry (\d+) \(term \d+, kind command: set "poison"\)/u.exec(output) ??
+        /died twice .* in entry (\d+) \(term \d+, kind command: remove "poison"\)/u.exec(output) ??
         expect.unreachable(output.slice(-2000))
       );
     });
@@ -113,7 +113,7 @@ describe('an entry that stops the servers', () => {
     const refusal = await outputOf(workspace.run('skip', '--data=s1', entry, '--accept-loss'), 1);
     expect(refusal).toContain('copy that snapshot');
     for (const id of ['s2', 's3']) copyFileSync(fileOf('s1', snapshot), fileOf(id, snapshot));
-    await expectKeys(3);
+    await expectKeys(1);
   });
 
   it('is named and skipped in an app whose state machine hangs', async () => {
