@@ -80,10 +80,15 @@ export class RequestHandler {
     if (kind === 'watch') this.#watches.add(request.bytes, respond);
     else if (kind === 'members') this.#reportMembers(request, respond);
     else if (kind === 'backup' || kind === 'pause') this.#backups.handle(request, respond);
-    else if (pause.isHolding && !wasHeld) pause.hold(() => this.handle(request, respond, true));
+    else if (pause.isHolding && !wasHeld) this.#hold(request, respond);
     else if (kind === 'query') this.#confirmRead(respond);
     else if (kind === 'changeMembers') this.#changeMembers(request.bytes, respond);
     else this.#propose(kind, request, respond);
+  }
+
+  /** Waits for the end of a pause. In `handle`, this closure would cost every request a scope. */
+  #hold(request: ForwardRequest, respond: Respond): void {
+    this.#options.actor.pause.hold(() => this.handle(request, respond, true));
   }
 
   /** Serves a forwarded request. Rejects one sent in another term, as it may be out of order. */
