@@ -9,7 +9,8 @@ import { latin1 } from '../protocol/latin1.js';
 const framesMax = 25;
 const root = new URL('../../..', import.meta.url).pathname;
 /** Matches the location of a frame in the product, and captures its last folder and its file. */
-const productFramePattern = /^(?:dist\/)?(?:services|actors)\/(?:\w+\/)*?((?:\w+\/)?\w+)\.[jt]s:/u;
+const productFramePattern =
+  /^(?:\.build\/)?(?:services|actors)\/(?:\w+\/)*?((?:\w+\/)?\w+)\.[jt]s:/u;
 const { stackTraceLimit } = Error;
 
 afterEach(() => {
@@ -28,7 +29,9 @@ function framesOfSet(groups: readonly string[]): string[] {
   Error.stackTraceLimit = 100;
   const frames: string[] = [];
   const isTraced = (bytes: unknown) => latin1(bytes as Uint8Array).includes('traced');
+  // oxlint-disable-next-line typescript/unbound-method -- the spy passes `this`
   const { propose } = ServerActor.prototype;
+  // oxlint-disable-next-line typescript/unbound-method -- the spy passes `this`
   const { submit } = ShardSequencer.prototype;
   // The sequencer sends at the end of the tick, so the path consists of two stacks.
   vi.spyOn(ShardSequencer.prototype, 'submit').mockImplementation(function (
