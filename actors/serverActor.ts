@@ -69,6 +69,7 @@ import type { SnapshotContent } from './snapshots/snapshotFormat.js';
 import { Snapshots } from './snapshots/snapshots.js';
 import { Startup } from './startup.js';
 import type { Recovered } from './store/logStore.js';
+import { RequestClock } from './time/requestClock.js';
 import { jumpMinMs } from './time/steadyClock.js';
 
 /** One step of the statechart, for observers such as recorders, checkers and diagrams. */
@@ -97,6 +98,8 @@ export class ServerActor {
   readonly id: ServerId;
   /** Pauses requests from clients and from the state machine while a backup captures the state. */
   readonly pause: WritePause;
+  /** The clock of request timeouts, which stands still during a long entry. */
+  readonly requestClock: RequestClock;
   /** Set by the live view: receives the URL of a member's view, and returns this process's. */
   exchangeViewUrl: ((sender: ViewUrl) => string | undefined) | undefined;
   readonly #options: ServerActorOptions;
@@ -144,7 +147,8 @@ export class ServerActor {
     this.pause = new WritePause(clock);
     this.#rpcs = new RpcStreams(options.id, () => clock.monotonicMs());
     this.#admission = new AdmissionControl(options.id, this.#settings.uncommittedBytesMax);
-    this.#proposals = new PendingProposals(clock, options.proposalTimeoutMs ?? 5_000);
+    this.requestClock = new RequestClock(clock);
+    this.#proposals = new PendingProposals(this.requestClock, options.proposalTimeoutMs ?? 5_000);
     this.#reads = new LeaderReads({
       stateMachine,
       clock,
@@ -626,10 +630,12 @@ export class ServerActor {
    * snapshot is being restored.
    */
   #applyCommitted(): void {
-    if (this.#isApplyDeferred || this.#snapshots.isRestoring) return;
+    if (this.#isApplyDeferred) return;
+    if (this.#snapshots.isRestoring) return this.requestClock.setPaused(false);
     const { log, commitIndex } = this.#context!;
     const hasMoreEntries = this.#applier.apply(log, commitIndex, this.#progress);
     this.#progress?.onPause(hasMoreEntries);
+    this.requestClock.setPaused(this.#applier.isInLongEntry);
     this.#reads.serveReady(this.#applier.lastApplied);
     this.#applyWaiters.advanceTo(this.#applier.lastApplied);
     if (this.isLeader) this.#runLeaderTasks();

@@ -81,6 +81,11 @@ export class Applier {
     return this.#lastApplied.stampMs;
   }
 
+  /** Whether the next entry has begun to run in slices, and has not finished. */
+  get isInLongEntry(): boolean {
+    return this.#preparationSteps !== undefined;
+  }
+
   get sessions(): number {
     return this.#sessions.size;
   }

@@ -7,7 +7,8 @@
 import { minOf, pushAll } from '../../machines/arrays.js';
 import type { Entry } from '../../machines/entry.js';
 import { type EntryOutcome, notDone, type SettleCallback, unknown } from '../outcome.js';
-import type { Cancel, Clock } from '../time/clock.js';
+import type { Cancel } from '../time/clock.js';
+import type { TimeoutClock } from '../time/requestClock.js';
 import { SequenceMap } from './sequenceMap.js';
 
 interface PendingProposal {
@@ -20,14 +21,14 @@ interface PendingProposal {
 }
 
 export class PendingProposals {
-  readonly #clock: Clock;
+  readonly #clock: TimeoutClock;
   readonly #timeoutMs: number;
   /** The latest proposal at each index. All indexes are above `lastApplied`. */
   readonly #proposalsByIndex = new SequenceMap<PendingProposal>();
   #appliedTerm = 0;
   #cancelTimer: Cancel | undefined;
 
-  constructor(clock: Clock, timeoutMs: number) {
+  constructor(clock: TimeoutClock, timeoutMs: number) {
     this.#clock = clock;
     this.#timeoutMs = timeoutMs;
   }

@@ -102,8 +102,8 @@ export class ForwardedCommands {
 
   /** Responds with the result of the entry at `index`, once that entry is applied locally. */
   respondWhenApplied(index: number, id: number, deadlineMs: number, done: Respond): void {
-    const { actor, clock } = this.#options;
-    const waitOptions = { actor, clock, deadlineMs };
+    const { actor } = this.#options;
+    const waitOptions = { actor, clock: actor.requestClock, deadlineMs };
     whenAppliedLocally(index, waitOptions, (reason = 'its result came with a snapshot') => {
       let result = this.#commands.take(id)?.result;
       while (result !== undefined && result.index !== index) result = result.earlier;

@@ -5,6 +5,7 @@ import type { Steps } from '../applying/slicing.js';
 import type { ReadCallback } from '../pending/readQueue.js';
 import type { ServerActor } from '../serverActor.js';
 import type { Cancel, Clock } from '../time/clock.js';
+import type { TimeoutClock } from '../time/requestClock.js';
 import { TimeSlicer } from '../timeSlicer.js';
 import { omittedResultAt } from '../transport/forwardFormat.js';
 import type { ForwardAnswer, Forwarded, ForwardRequest } from '../transport/transport.js';
@@ -32,7 +33,7 @@ export interface ConfirmedQuery {
   readonly payload: { readonly bytes: Uint8Array };
   readonly done: Respond;
   readonly whenWritable: Backpressure;
-  /** The time by which this server must have applied the query's read index, in monotonic ms. */
+  /** The time by which this server must have applied the query's read index, on its request clock. */
   readonly deadlineMs: number;
 }
 
@@ -67,9 +68,9 @@ export class QueryEvaluator {
 
   /** Evaluates a query once `index` has been applied locally. */
   evaluateAt(index: number, { payload, done, whenWritable, deadlineMs }: ConfirmedQuery): void {
-    const { actor, clock } = this.#options;
+    const { actor } = this.#options;
     if (actor.lastApplied >= index) return this.#evaluate(payload.bytes, whenWritable, done);
-    whenAppliedLocally(index, { actor, clock, deadlineMs }, (rejection) => {
+    whenAppliedLocally(index, { actor, clock: actor.requestClock, deadlineMs }, (rejection) => {
       if (rejection === undefined) this.#evaluate(payload.bytes, whenWritable, done);
       else done({ type: 'notDone', reason: rejection });
     });
@@ -136,7 +137,7 @@ export function withResultLimit({ kind, bytes }: ForwardRequest): ForwardRequest
 
 export interface ApplyWaitOptions {
   readonly actor: ServerActor;
-  readonly clock: Clock;
+  readonly clock: TimeoutClock;
   readonly deadlineMs: number;
 }
 

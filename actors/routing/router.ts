@@ -108,11 +108,11 @@ export class Router {
   request(payload: ForwardRequest, done: Respond, whenWritable = noBackpressure): void {
     if (needsNoLeader(payload)) return this.#localHandler.handle(payload, done);
     if (this.#isStopped) return done({ type: 'notDone', reason: 'the server stopped' });
-    const deadlineMs = this.#options.clock.monotonicMs() + this.#timeoutMs;
+    const deadlineMs = this.#options.actor.requestClock.monotonicMs() + this.#timeoutMs;
     const timedDone = this.timer.time(payload.kind === 'query' ? 'read' : 'write', done);
     const id = ++this.#lastRequestId;
     const request: RoutedRequest = { id, payload, done: timedDone, whenWritable, deadlineMs };
-    this.#cancelExpiryCheck ??= this.#options.clock.schedule(this.#timeoutMs, () =>
+    this.#cancelExpiryCheck ??= this.#options.actor.requestClock.schedule(this.#timeoutMs, () =>
       this.#failExpired(),
     );
     const route = this.#route;
@@ -281,7 +281,7 @@ export class Router {
   }
 
   #isExpired(request: RoutedRequest): boolean {
-    return request.deadlineMs <= this.#options.clock.monotonicMs();
+    return request.deadlineMs <= this.#options.actor.requestClock.monotonicMs();
   }
 
   #failExpired(): void {
@@ -316,7 +316,7 @@ export class Router {
   }
 
   #scheduleExpiryCheck(): void {
-    const { clock } = this.#options;
+    const clock = this.#options.actor.requestClock;
     const [inFlight] = this.#route?.inFlight.all() ?? [];
     const [oldestQueued] = this.#queue;
     const noDeadline = Number.POSITIVE_INFINITY;

@@ -92,6 +92,10 @@ const detectors: Readonly<Record<string, SituationDetector>> = {
   'a script ran in a transaction on several slots': (item, history) =>
     isNamed(item, 'MULTI') && spansSlots(item) && completesCommand('EVAL')(item, history),
   'a script was rolled back': ({ output }) => isError(output) && output.error.includes('exceeded'),
+  'a script ran out of steps': ({ output }) =>
+    isError(output) && output.error.startsWith('ERR the command exceeded the limit of steps'),
+  'a limit discarded a transaction': ({ output }) =>
+    isError(output) && output.error.includes('discarded because of a limit'),
   'a push woke a blocked pop': detectsWakeUp('command'),
   'an entry woke a blocked XREAD': detectsWakeUp('query'),
   'a blocking command timed out': ({ commands, output }) =>

@@ -11,6 +11,8 @@ import type { WorkloadContext } from '../../sim/groups/workload.js';
 type SlicedWork = 'an entry' | 'a read';
 
 const idleStepCount = 200;
+/** An endless script reaches this limit after about 300 pauses, and no other request reaches it. */
+const entryStepsMax = 10_000_000;
 
 /** Matches the line that the Redis front end logs when an exception has closed a connection. */
 const exceptionPattern = /unexpected error/iu;
@@ -48,6 +50,7 @@ export function launchKvProcess(
     dataBytesMax: () => 2 ** 30,
     capClients: (clientsMax) => ({ clientsMax }),
     longWorkMin: sliceKeys,
+    entryLimits: { stepsMax: entryStepsMax },
     redisLimits:
       bufferBytes === undefined
         ? undefined
@@ -72,14 +75,21 @@ function observeSlicing<C, R>(slicing: Slicing<C, R>, onSliced: (work: SlicedWor
   const [prepare, read] = [slicing.prepare.bind(slicing), slicing.read.bind(slicing)];
   slicing.prepare = (command, index, at) => {
     const steps = prepare(command, index, at);
-    if (steps !== undefined) onSliced('an entry');
-    return steps;
+    return steps && reportingPause(steps, () => onSliced('an entry'));
   };
   slicing.read = (request, entry) => {
     const steps = read(request, entry);
     if (steps !== undefined) onSliced('a read');
     return steps && afterIdleSteps(steps);
   };
+}
+
+/** Calls `onPause` at the first pause. An entry that ends within its trial has none. */
+function* reportingPause(steps: Steps<void>, onPause: () => void): Steps<void> {
+  if (steps.next().done === true) return;
+  onPause();
+  yield;
+  yield* steps;
 }
 
 /** Stretches a small read over several ticks, as if it were large, so that writes overtake it. */

@@ -148,6 +148,8 @@ export const requiredOfGroups: readonly string[] = [
   'a script ran by EVALSHA',
   'a script ran in a transaction on several slots',
   'a script was rolled back',
+  'a script ran out of steps',
+  'a limit discarded a transaction',
   'a push woke a blocked pop',
   'an entry woke a blocked XREAD',
   'a blocking command timed out',

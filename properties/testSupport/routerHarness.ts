@@ -75,6 +75,7 @@ export function startRouter({
     stateMachine: { query: (bytes: Uint8Array) => bytes, watch, isNewer },
     lastApplied: 1,
     pause: { isHolding: false },
+    requestClock: clock,
     snapshot: { context: now },
     get leaderId() {
       return now.leaderId;

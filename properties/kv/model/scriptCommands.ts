@@ -15,6 +15,12 @@ const sentAs = (script: string): Partial<KvCommand> => ({
   normalize: (reply) => (isError(reply) ? { error: reply.error.split(' script: ')[0]! } : reply),
 });
 
+const outOfSteps = { error: 'ERR limit of steps' };
+
+/** Lua code that takes 32,768 metered steps in each turn of its loop, and almost no time. */
+const spend = (turns: string): string =>
+  `local long = ('x'):rep(2^20) for _ = 1, ${turns} do local _ = long == long end`;
+
 const stringScripts: KvCommands = {
   EVAL_APPEND: write(
     ['key value', 'volatile value'],
@@ -31,6 +37,21 @@ const stringScripts: KvCommands = {
     (store, [a, b, forA, forB]) => stringCommands.MSET!.run(store, [a!, forA!, b!, forB!]),
     sentAs("redis.call('SET', KEYS[1], ARGV[1]) return redis.call('SET', KEYS[2], ARGV[2])"),
   ),
+  // This script pauses between its writes, and no reader may see only the first.
+  EVAL_SET_SLOWLY: write(
+    ['key key value value'],
+    firstTwo,
+    (store, [a, b, forA, forB]) => stringCommands.MSET!.run(store, [a!, forA!, b!, forB!]),
+    sentAs(
+      `redis.call('SET', KEYS[1], ARGV[1]) ${spend('12')} return redis.call('SET', KEYS[2], ARGV[2])`,
+    ),
+  ),
+  // This script runs in slices until it has used up the steps of its entry.
+  EVAL_ENDLESS: write(['key key value'], firstTwo, () => outOfSteps, {
+    script: `redis.call('SET', KEYS[1], ARGV[1]) redis.call('DEL', KEYS[2]) ${spend('math.huge')}`,
+    normalize: (reply) =>
+      isError(reply) && reply.error.includes('limit of steps') ? outOfSteps : reply,
+  }),
 };
 
 const listScripts: KvCommands = {

@@ -150,13 +150,14 @@ function damaged(valid: fc.Arbitrary<Words>): fc.Arbitrary<Words> {
     });
 }
 
-/** Generates calls of a command. About one in seven has a damaged argument. */
-export function callsOf(command: CommandInfo): fc.Arbitrary<Words> {
+/**
+ * Generates calls of a command. A repeated argument occurs as often as one of `counts` says. About
+ * one call in seven has a damaged argument.
+ */
+export function callsOf(command: CommandInfo, counts = [1, 2, 3]): fc.Arbitrary<Words> {
   const specs = commandArguments(command.syntax);
   const valid = fc.oneof(
-    ...[1, 2, 3].map((count) =>
-      concatenated(specs.map((spec) => argumentOf(spec, command, count))),
-    ),
+    ...counts.map((count) => concatenated(specs.map((spec) => argumentOf(spec, command, count)))),
   );
   return weighted([6, valid], [1, damaged(valid)]).map((words) => [
     ...command.name.split('|'),
