@@ -46,6 +46,8 @@ export const capabilities = {
 
   /** The time and memory of one log entry are bounded. */
   boundedEntries: 5,
+  /** Replicated actors: steps time out, entries have a budget, and a full outbox delays steps. */
+  boundedSteps: 5,
 } as const;
 
 export type Capability = keyof typeof capabilities;

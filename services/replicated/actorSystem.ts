@@ -35,7 +35,7 @@ import {
 import { activitySource, childLogic, type HostedChart, type HostedLogic } from './hostedLogic.js';
 import { messageType } from './messages/sendToInstance.js';
 import { childLogicsOf } from './packing/childLogic.js';
-import { type Packed, pack, unpack } from './packing/pack.js';
+import { copyPacked, type Packed, pack, unpack } from './packing/pack.js';
 import { plainDataExtension, withActors } from './packing/packExtensions.js';
 import {
   type PackedActor,
@@ -213,7 +213,11 @@ export class ActorSystem implements SystemHost {
     for (const packed of actors) this.#restoreChild(packed);
     // Contexts may refer to any actor, so the snapshots are resolved once all actors exist.
     this.#setSnapshot(root, resolveMachineState(logic.machine, state, this.#references));
-    for (const packed of actors) this.#restoreSnapshot(packed, activities);
+    const inputs =
+      actors.length === 0
+        ? undefined
+        : new Map(activities.map(({ actor, input }) => [actor, input]));
+    for (const packed of actors) this.#restoreSnapshot(packed, inputs!.get(packed.number));
     this.#phase = 'stepping';
     return activities === base.activities ? base : { ...base, activities };
   }
@@ -240,19 +244,19 @@ export class ActorSystem implements SystemHost {
     return this.#add({ number, actor, parent, src, logic });
   }
 
-  #restoreSnapshot(packed: PackedActor, activities: readonly Activity[]): void {
+  #restoreSnapshot(packed: PackedActor, input: Packed | undefined): void {
     const member = this.#members.get(packed.number)!;
     const { logic } = member;
     const { extension } = this.#references;
     if (packed.state === undefined) {
-      const input = activities.find(({ actor }) => actor === packed.number)?.input;
       const stored = {
         ...blankSnapshot,
         ...Object(unpack(packed.snapshot, 'snapshot', extension)),
       };
       const restored = logic?.kind === 'reducer' ? restoreReducer(logic.original, stored) : stored;
+      // Decode the input on demand: an instance may have many large ones, and few steps read any.
       if (input !== undefined)
-        Object.assign(restored, { input: unpack(input, 'input', extension) });
+        defineLazily(restored, 'input', () => unpack(copyPacked(input), 'input', extension));
       return this.#setSnapshot(member, restored);
     }
     try {
@@ -605,7 +609,9 @@ export class ActorSystem implements SystemHost {
 
   #packOtherSnapshot({ actor, logic }: ActorRecord): Packed {
     const snapshot = actor.getSnapshot() as Readonly<Record<string, unknown>>;
-    let fields: object = { ...snapshot, input: undefined };
+    let fields: object = Object.fromEntries(
+      Object.keys(snapshot).map((name) => [name, name === 'input' ? undefined : snapshot[name]]),
+    );
     if (logic?.kind === 'reducer') fields = logic.original.getPersistedSnapshot(snapshot);
     // Store only an activity's status: its outcome may be large or secret, and clients see the
     // state.
@@ -694,6 +700,13 @@ function copyPlainParts<T>(value: T): T {
   if (value instanceof Set) return new Set(copyPlainParts([...value])) as T;
   if (typeof value !== 'object' || value?.constructor !== Object) return value;
   return Object.fromEntries(copyPlainParts(Object.entries(value))) as T;
+}
+
+/** Adds a property whose value is computed when it is first read. */
+function defineLazily(target: object, name: string, compute: () => unknown): void {
+  let cached: { readonly value: unknown } | undefined;
+  const get = () => (cached ??= { value: compute() }).value;
+  Object.defineProperty(target, name, { get, enumerable: true, configurable: true });
 }
 
 function restoreReducer(logic: AnyActorLogic, persisted: AnyMachineSnapshot): object {

@@ -64,8 +64,8 @@ export function restoreFailed(instance: Instance, lastNumber: number) {
   }
   let activityNumber = lastNumber;
   const activities = failure.activities.map((activity) => {
-    // Keep the idempotency key, but reset the count of failed attempts.
-    const { claim: _, failures: _failures, ...unclaimed } = activity;
+    // Keep the idempotency key, but reset the counts of failed and interrupted attempts.
+    const { claim: _, failures: _failures, interruptions: _count, ...unclaimed } = activity;
     return { ...unclaimed, number: ++activityNumber };
   });
   const text = JSON.stringify({ ...parseState(instance.text), status: 'active' });

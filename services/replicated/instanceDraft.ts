@@ -4,8 +4,10 @@
  * `instanceSteps.ts` stores the drafts.
  */
 import type { EventObject } from 'xstate';
+import { supports } from '../../actors/capabilities.js';
 import { inactiveInstanceError, UnhandledActivityError } from './failure.js';
 import { type MachineRelease, migratedStateOf } from './machineVersions.js';
+import { copyPacked } from './packing/pack.js';
 import { type PackedState, stringifyState, unpackError } from './packing/packedState.js';
 import { limits } from './sandbox/limits.js';
 import {
@@ -13,6 +15,7 @@ import {
   emptyList,
   type Instance,
   parseAddress,
+  payloadDigestOf,
   type Timer,
 } from './state/instance.js';
 import type {
@@ -81,7 +84,9 @@ export function stepDraft(
   const { machine: name, key } = parseAddress(base.address);
   const machine = release.machines.get(name)!;
   const { timers, activities } = base;
-  const result = machine.deliver({ key, state, timers, activities }, delivery, stepContext, rules);
+  // An action may mutate its event, and a step that is interrupted or discarded runs again.
+  const copy = supports(rules, 'boundedSteps') ? copyPacked(delivery) : delivery;
+  const result = machine.deliver({ key, state, timers, activities }, copy, stepContext, rules);
   if (result.state.status === 'error' && rules > 1) {
     const cause = unpackError(result.state.error);
     throw new UnhandledActivityError(cause.message, { cause });
@@ -146,7 +151,13 @@ function nextWork(base: DraftBase, result: StepResult, options: DraftOptions): P
     started.length === 0
       ? keptActivities
       : keptActivities.concat(
-          started.map((activity): Activity => ({ ...activity, number: nextNumber() })),
+          started.map(
+            (activity): Activity => ({
+              ...activity,
+              number: nextNumber(),
+              ...(supports(options.rules, 'boundedSteps') && payloadDigestOf(activity.input)),
+            }),
+          ),
         );
   assertCount('activities', activities.length, limits.activitiesPerInstanceMax);
   return {
@@ -180,6 +191,7 @@ function applyTimerCommands(
       dueMs: stepContext.at + delayMs,
       number: nextNumber(),
       ...fields,
+      ...(supports(rules, 'boundedSteps') && payloadDigestOf(fields.event)),
     });
   }
   return timers;

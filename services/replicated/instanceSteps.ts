@@ -14,6 +14,7 @@ import { markFailed, restoreFailed } from './failure.js';
 import {
   beginDraft,
   type Draft,
+  type DraftBase,
   type DraftOptions,
   joinDrafts,
   removeTimer,
@@ -21,9 +22,14 @@ import {
 } from './instanceDraft.js';
 import { InstanceViews } from './instanceViews.js';
 import type { MachineRelease, Releases } from './machineVersions.js';
-import { isMessageEvent, MessageDelivery } from './messages/messageDelivery.js';
-import type { UndeliveredEvent } from './messages/sendToInstance.js';
-import { type Packed, unpack } from './packing/pack.js';
+import {
+  Backpressure,
+  isMessageEvent,
+  MessageDelivery,
+  outboxFullReason,
+  type ReceiveFailure,
+} from './messages/messageDelivery.js';
+import { copyPacked, type Packed, unpack } from './packing/pack.js';
 import { describeEvent, parseState } from './packing/packedState.js';
 import { limits } from './sandbox/limits.js';
 import { type Activity, addressOf, type Instance, type Timer } from './state/instance.js';
@@ -40,6 +46,8 @@ import {
   type SendResult,
   unpackEvent,
 } from './state/instanceCommand.js';
+import { workOf } from './state/instanceStore.js';
+import { messageLimits } from './state/outbox.js';
 import { truncateErrors } from './state/receipts.js';
 import { activityDelivery, type Delivery } from './stepResult.js';
 import { Upgrader } from './upgrader.js';
@@ -69,6 +77,8 @@ export class InstanceSteps extends InstanceViews {
   readonly upgrader: Upgrader;
   readonly #finalKeptMs: number;
   readonly #listener: StepListener;
+  /** The length at which the outbox is full for the current step. Messages have a higher one. */
+  #outboxLengthMax: number = messageLimits.outboxLengthMax;
 
   constructor(
     { releases, finalKeptMs, isSimulated = false }: InstanceStepsOptions,
@@ -85,9 +95,16 @@ export class InstanceSteps extends InstanceViews {
         ...this.#draftOptions(0),
         stepContext: this.stepContext(this.logTimeMs, 0),
       }),
-      store: (draft) => this.#store(draft),
+      store: (draft) => this.#withOutboxLimit(Number.POSITIVE_INFINITY, () => this.#store(draft)),
       fail: (instance, error) => this.#failUpgrade(instance, error),
     });
+  }
+
+  /** Resets the budget. Call it before each log entry. */
+  beginEntry(): void {
+    this.store.work = 0;
+    this.#outboxLengthMax = messageLimits.outboxLengthMax;
+    this.messages.beginEntry();
   }
 
   /** Applies an event, creating the instance if needed. An event that throws has no effect. */
@@ -110,7 +127,7 @@ export class InstanceSteps extends InstanceViews {
     const results: BatchResult['results'][number][] = [];
     let length = 0;
     for (const command of commands) {
-      if (length >= commandLimits.batchResultLengthMax) break;
+      if (length >= commandLimits.batchResultLengthMax || this.store.isOverBudget) break;
       try {
         results.push(this.send(command, index, logTimeMs));
         length += this.store.get(addressOf(command.machine, command.key))!.text.length;
@@ -130,8 +147,13 @@ export class InstanceSteps extends InstanceViews {
     const address = this.#prepareForEvent(command, logTimeMs);
     const { store } = this;
     const { id, start, events } = command;
-    this.#fireInstanceTimers(address, logTimeMs);
     const receipt = id === undefined ? undefined : store.receipts.get(address, id);
+    try {
+      this.#fireInstanceTimers(address, logTimeMs);
+    } catch (error) {
+      // A duplicate applies nothing, and must not be reported as rejected.
+      if (receipt === undefined || !(error instanceof Backpressure)) throw error;
+    }
     if (receipt !== undefined) {
       const { address: _, id: _id, ...originalResult } = receipt;
       return { ...originalResult, ...this.#currentView(address), duplicate: true };
@@ -139,18 +161,23 @@ export class InstanceSteps extends InstanceViews {
     if (id !== undefined) store.receipts.reserve(logTimeMs);
     const isCreated = start !== undefined && store.get(address) === undefined;
     if (isCreated) {
-      const input = start.input === undefined ? undefined : { value: unpack(start.input, 'input') };
+      const input =
+        start.input === undefined ? undefined : { value: unpack(copyPacked(start.input), 'input') };
       this.#store(this.#begin(address, input, this.#draftOptions(seedOf(index, address))));
     }
-    const outcomes = events.map((event, position): EventOutcome => {
+    const outcomes: EventOutcome[] = [];
+    for (const [position, event] of events.entries()) {
+      if (position > 0 && command.isDivisible === true && store.isOverBudget) break;
       try {
         unpackEvent({ event });
         const seed = seedOf(index, `${position} ${address}`);
-        return { handled: this.#applyEvent(address, event, seed).handled };
+        outcomes.push({ handled: this.#applyEvent(address, event, seed).handled });
       } catch (thrown) {
-        return { error: asError(thrown).message };
+        // Store no receipt for a lone event that must wait, so that its sender can resend the id.
+        if (thrown instanceof Backpressure && store.isBounded && events.length === 1) throw thrown;
+        outcomes.push({ error: asError(thrown).message });
       }
-    });
+    }
     const created = isCreated ? { created: true as const } : {};
     if (id !== undefined) {
       const fields = { address, id, at: logTimeMs, index };
@@ -196,14 +223,30 @@ export class InstanceSteps extends InstanceViews {
    * Applies a message from another instance, as if a client had sent the event. Returns the reason
    * if the message was rejected.
    */
-  receive(address: string, event: Packed): UndeliveredEvent['reason'] | undefined {
+  receive(address: string, event: Packed, outboxLengthMax: number): ReceiveFailure | undefined {
     // This throws if the server lacks the active machine version. The server must then stop.
     this.release();
-    this.#fireInstanceTimers(address, this.logTimeMs);
+    return this.#withOutboxLimit(outboxLengthMax, () => this.#receive(address, event));
+  }
+
+  #withOutboxLimit<T>(lengthMax: number, run: () => T): T {
+    const outerLengthMax = this.#outboxLengthMax;
+    this.#outboxLengthMax = lengthMax;
     try {
+      return run();
+    } finally {
+      this.#outboxLengthMax = outerLengthMax;
+    }
+  }
+
+  #receive(address: string, event: Packed): ReceiveFailure | undefined {
+    try {
+      this.#fireInstanceTimers(address, this.logTimeMs);
       this.#applyEvent(address, event, seedOf(this.logTimeMs, address));
       return undefined;
     } catch (thrown) {
+      if (thrown instanceof CannotApply) throw thrown;
+      if (this.#mustWait(thrown)) return 'backpressure';
       const instance = this.store.get(address);
       if (instance === undefined) return 'threw';
       this.reportRejection(address, event, asError(thrown));
@@ -227,7 +270,7 @@ export class InstanceSteps extends InstanceViews {
 
   // ---- activities
 
-  /** Applies an activity's outcome, unless it was cancelled or a later leader has claimed it. */
+  /** Applies an activity's outcome, unless it was cancelled or a later leader has claimed it. Under backpressure nothing changes, and the leader proposes the outcome again. */
   settle(outcome: SettleCommand, logTimeMs: number): void {
     this.upgrader.adapt(this.store.activities.get(outcome.number));
     const pending = findClaimedActivity(this.store, outcome);
@@ -253,6 +296,7 @@ export class InstanceSteps extends InstanceViews {
       const pending = findClaimedActivity(store, command);
       const reports = command.after + position;
       if (pending === undefined || (pending.activity.claim!.reports ?? 0) !== reports) return;
+      if (store.isOverBudget) return;
       const claim = { ...pending.activity.claim!, reports: reports + 1 };
       const { instance, activity } = replaceActivity(store, pending, {
         ...pending.activity,
@@ -263,7 +307,10 @@ export class InstanceSteps extends InstanceViews {
         kind === 'delivery'
           ? (value as unknown as Delivery)
           : activityDelivery(activity, kind, value);
-      this.#applyInternalEvent(instance, delivery, source);
+      if (this.#applyInternalEvent(instance, delivery, source)) continue;
+      // Take the count back, so that the leader proposes this report again.
+      replaceActivity(store, { instance, activity }, pending.activity);
+      return;
     }
   }
 
@@ -272,7 +319,10 @@ export class InstanceSteps extends InstanceViews {
     this.upgrader.adapt(address);
     const instance = this.store.isServed(address) ? this.store.get(address) : undefined;
     if (instance === undefined || parseState(instance.text).status !== 'active') return;
-    this.#applyInternalEvent(instance, delivery, { number: index });
+    // The event is proposed only once, so it cannot wait for the outbox as long as others do.
+    this.#withOutboxLimit(messageLimits.outboxLengthForRepliesMax, () =>
+      this.#applyInternalEvent(instance, delivery, { number: index }),
+    );
   }
 
   /**
@@ -286,7 +336,7 @@ export class InstanceSteps extends InstanceViews {
     if (event !== undefined) {
       const options = { ...this.#draftOptions(seedOf(index, address)), lastNumber };
       const delivery = { event, to: instance.failure?.to };
-      const draft = stepDraft(this.release(), restored, delivery, options);
+      const draft = this.#step(this.release(), restored, delivery, options);
       this.#store(draft);
       if (draft.isChanged) return this.#viewAfter(draft);
     }
@@ -303,7 +353,7 @@ export class InstanceSteps extends InstanceViews {
     this.logTimeMs = logTimeMs;
     const { lastNumber } = this.store;
     for (let firedCount = 0; firedCount < firedMax; firedCount++) {
-      if (!this.store.hasDueTimer(logTimeMs)) return;
+      if (!this.store.hasDueTimer(logTimeMs) || this.store.isOverBudget) return;
       const due = this.store.earliestTimer()!;
       if (due.timer.number > lastNumber) return;
       if (!this.upgrader.adapt(due.instance.address)) this.#fireTimer(due.instance, due.timer);
@@ -333,24 +383,37 @@ export class InstanceSteps extends InstanceViews {
     this.watchers.notify({ address, version, text: undefined, emitted: [] });
   }
 
+  /** Fires an instance's due timers. Throws if one must wait, as no event may overtake it. */
   #fireInstanceTimers(address: string, logTimeMs: number): void {
     this.upgrader.adapt(address);
-    if (!this.store.hasDueTimer(logTimeMs)) return;
+    if (this.store.timerCount === 0) return;
     const due = this.store.get(address)?.timers.filter(({ dueMs }) => dueMs <= logTimeMs) ?? [];
     for (const { number } of due.toSorted(byDeadline)) {
       const instance = this.store.get(address);
       // An earlier timer may have cancelled this one or removed the instance.
       const timer = instance?.timers.find((other) => other.number === number);
-      if (timer !== undefined) this.#fireTimer(instance!, timer);
+      if (timer !== undefined && !this.#fireTimer(instance!, timer))
+        throw new Backpressure(outboxFullReason);
     }
   }
 
-  #fireTimer(instance: Instance, timer: Timer): void {
-    if (timer.event === undefined) return this.#expire(instance);
+  /** Fires a timer. Under backpressure, holds the instance's timers back and returns false. */
+  #fireTimer(instance: Instance, timer: Timer): boolean {
+    if (timer.event === undefined) {
+      this.#expire(instance);
+      return true;
+    }
     const delivery = { event: timer.event, to: timer.to };
     const timers = removeTimer(instance.timers, timer);
     const { number } = timer;
-    this.#applyInternalEvent({ ...instance, timers }, delivery, { number });
+    if (this.#applyInternalEvent({ ...instance, timers }, delivery, { number })) return true;
+    // Hold the later timers too, so that they keep their order.
+    const heldUntilMs = this.logTimeMs + limits.timerHoldMs;
+    const heldTimers = instance.timers.map((other) =>
+      other.dueMs > heldUntilMs ? other : { ...other, heldUntilMs },
+    );
+    this.store.change({ ...instance, timers: heldTimers, lastNumber: this.store.lastNumber });
+    return false;
   }
 
   // ---- steps
@@ -363,7 +426,7 @@ export class InstanceSteps extends InstanceViews {
     const draft =
       instance === undefined
         ? this.#draftFirstEvent(release, address, { event }, options)
-        : stepDraft(release, instance, { event }, options);
+        : this.#step(release, instance, { event }, options);
     this.#store(draft);
     return draft;
   }
@@ -378,7 +441,17 @@ export class InstanceSteps extends InstanceViews {
     // If the initial state is already final, the event is not delivered.
     if (initial.state.status !== 'active') return { ...initial, handled: false };
     const { lastNumber } = initial;
-    return joinDrafts(initial, stepDraft(release, initial, delivery, { ...options, lastNumber }));
+    return joinDrafts(initial, this.#step(release, initial, delivery, { ...options, lastNumber }));
+  }
+
+  #step(
+    release: MachineRelease,
+    base: DraftBase,
+    delivery: Delivery,
+    options: DraftOptions,
+  ): Draft {
+    this.store.work += workOf(base);
+    return stepDraft(release, base, delivery, options);
   }
 
   #begin(address: string, input: { readonly value: unknown } | undefined, options: DraftOptions) {
@@ -397,8 +470,9 @@ export class InstanceSteps extends InstanceViews {
   /**
    * Applies the event from a timer or an activity. The caller must already have removed that timer
    * or activity from the instance. If the machine throws, the error is reported to watchers.
+   * Returns false, with no effect, if the step must wait for the end of a shortage.
    */
-  #applyInternalEvent(instance: Instance, delivery: Delivery, source: EventSource): void {
+  #applyInternalEvent(instance: Instance, delivery: Delivery, source: EventSource): boolean {
     const { number, activity } = source;
     const { address } = instance;
     const { lastNumber } = this.store;
@@ -407,10 +481,11 @@ export class InstanceSteps extends InstanceViews {
     const release = this.release();
     try {
       const options = this.#draftOptions(seedOf(-number, address));
-      const draft = stepDraft(release, instance, delivery, options);
+      const draft = this.#step(release, instance, delivery, options);
       if (!draft.isChanged) this.store.change({ ...instance, lastNumber });
       this.#store(draft);
     } catch (thrown) {
+      if (this.#mustWait(thrown)) return false;
       const error = asError(thrown);
       const isFailure = this.store.rules > 1;
       const updatedInstance = isFailure
@@ -420,6 +495,11 @@ export class InstanceSteps extends InstanceViews {
       if (isFailure) this.#listener.onFailure(updatedInstance);
       this.#notifyRejection(address, delivery.event, error);
     }
+    return true;
+  }
+
+  #mustWait(thrown: unknown): boolean {
+    return thrown instanceof Backpressure && this.store.isBounded;
   }
 
   #draftOptions(seed: number): DraftOptions {
@@ -439,11 +519,16 @@ export class InstanceSteps extends InstanceViews {
   #storeChange(draft: Draft): void {
     const { address, text, timers, activities, lastNumber } = draft;
     if (this.store.timerCount + timers.length > limits.timersMax) {
-      throw new Error(`the limit of ${limits.timersMax} pending timers is reached`);
+      throw new Backpressure(`the limit of ${limits.timersMax} pending timers is reached`);
     }
     let { emitted } = draft;
     if (emitted.some(isMessageEvent)) {
-      this.messages.send(address, emitted.filter(isMessageEvent), this.release());
+      this.messages.send(
+        address,
+        emitted.filter(isMessageEvent),
+        this.release(),
+        this.#outboxLengthMax,
+      );
       emitted = emitted.filter((event) => !isMessageEvent(event));
     }
     const { release } = this.store;

@@ -22,7 +22,11 @@ import type {
 } from '../operations/monitoring/machineOverview.js';
 import type { Shardable, ShardPiece } from '../sharding/shardable/shardable.js';
 import type { Shards } from '../sharding/shardable/shardRanges.js';
-import { claimActivities } from './activities/activityClaims.js';
+import {
+  claimActivities,
+  findClaimedActivity,
+  resetInterruptions,
+} from './activities/activityClaims.js';
 import { type ActivityExecutor, ActivityRunner } from './activities/activityRunner.js';
 import {
   type OperatorCommand,
@@ -61,7 +65,7 @@ import {
 } from './sharding/shardTransfer.js';
 import { type Stored, toStored } from './state/commandCodec.js';
 import { describeInstanceCommand } from './state/describeCommand.js';
-import { addressOf, formatDigest } from './state/instance.js';
+import { addressOf, firesAtMs, formatDigest } from './state/instance.js';
 import {
   earlierReleaseReason,
   type InstanceChanges,
@@ -129,6 +133,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
   apply(command: InstanceCommand | Stored<SystemCommand>, entry: AppliedEntry): InstanceResult {
     const { index, at: logTimeMs } = entry;
     this.#lastIndex = index;
+    this.#steps.beginEntry();
     try {
       const systemCommand = parseSystemCommand(command);
       if (systemCommand === undefined) {
@@ -173,6 +178,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
 
   tick(logTimeMs: number, index = this.#lastIndex): void {
     this.#lastIndex = index;
+    this.#steps.beginEntry();
     this.#steps.fireDueTimers(logTimeMs, limits.firedPerTickMax);
     this.#steps.upgrader.sweep();
     this.#finishEntry();
@@ -180,7 +186,8 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
 
   dueMs(): number | undefined {
     if (this.#steps.upgrader.isAdapting) return 0;
-    return this.#steps.store.earliestTimer()?.timer.dueMs;
+    const earliest = this.#steps.store.earliestTimer();
+    return earliest && firesAtMs(earliest.timer);
   }
 
   snapshot(): Iterable<Uint8Array> {
@@ -247,7 +254,12 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
       logicOf: (name, source) => this.#steps.release().machines.get(name)?.activityLogic(source),
       getLogTimeMs: () => this.#steps.logTimeMs,
     });
-    const outboxSender = new OutboxSender(leaderContext, getStore, this.#route);
+    const outboxSender = new OutboxSender(
+      leaderContext,
+      getStore,
+      this.#route,
+      () => this.#steps.messages.flushPauseMs,
+    );
     const checks = new DigestProposer(leaderContext, this.#digests, compareEveryMs);
     this.#leaderTasks = { leaderContext, runner, outboxSender, checks };
     const cancel = adoptNewestRules(leaderContext, getStore);
@@ -350,6 +362,8 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
   ): Partial<InstanceView> | undefined {
     const { index, term, at: logTimeMs } = entry;
     this.#steps.fireDueTimers(logTimeMs, limits.firedPerCommandMax);
+    // The command has a budget of its own, so that expensive timers cannot starve it.
+    this.#steps.store.work = 0;
     switch (command.kind) {
       case 'claim':
         for (const number of command.numbers) {
@@ -367,8 +381,15 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
         return undefined;
       case 'deliver':
         this.#steps.store.release = this.#steps.release(command.release ?? 1).version;
-        this.#steps.messages.accept(command.messages);
+        if (this.#steps.messages.accept(command.messages).length === command.messages.length)
+          return undefined;
+        // The sending group then resends them all, and those that were applied are skipped.
+        throw new Error('some messages must wait for a later entry; try again');
+      case 'stable': {
+        const pending = findClaimedActivity(this.#steps.store, command);
+        if (pending !== undefined) resetInterruptions(this.#steps.store, pending);
         return undefined;
+      }
       case 'delivered':
         this.#steps.messages.confirm(command.watermarks);
         return undefined;

@@ -10,6 +10,8 @@
  *    delayed `raise` fires, as in XState.
  * 4. An instance is a system of actors, with children. `Date` and `Math.random` give log time and
  *    seeded values. An upgrade of the machines adapts running timers and invocations.
+ * 5. The time of a step, the work of an entry and the interrupted attempts of an activity are
+ *    bounded. A step that finds the outbox full waits, instead of failing its instance.
  *
  * Commands and snapshots encode the rules in the version number of the machines, above any valid
  * version. A server of the first release therefore stops with RAFT_VERSION and asks for newer code.
@@ -24,10 +26,10 @@ import type { InstanceStore } from './state/instanceStore.js';
 /** The first version of the step semantics in which an instance is a system of actors. */
 export const actorSystemRules: number = capabilities.actorSystems;
 
-/** All versions of the step semantics. Each has the number of the feature level that added it. */
-const allRules = [capabilities.basics, capabilities.failedInstances, actorSystemRules];
+export const newestRules: number = capabilities.boundedSteps;
 
-export const newestRules = actorSystemRules;
+/** All versions of the step semantics. Each has the number of the feature level that added it. */
+const allRules = [capabilities.basics, capabilities.failedInstances, actorSystemRules, newestRules];
 
 /** Every version number of the machines must be below this value. */
 export const versionsMax = 10 ** 15;

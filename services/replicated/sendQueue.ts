@@ -13,7 +13,7 @@ import {
   type SendResult,
 } from './state/instanceCommand.js';
 
-export type EventBatch = Pick<SendCommand, 'events' | 'start'>;
+export type EventBatch = Pick<SendCommand, 'events' | 'start' | 'isDivisible'>;
 
 export interface SendQueueOptions {
   readonly address: string;
@@ -95,13 +95,19 @@ export class SendQueue {
     const start = this.#startInput;
     const events = batch.map(({ json }) => JSON.parse(json) as Packed);
     try {
-      const { outcomes = [], snapshot } = await execute(
-        start === undefined ? { events } : { events, start },
-      );
+      const fields = {
+        events,
+        ...(start && { start }),
+        ...(events.length > 1 && { isDivisible: true as const }),
+      };
+      const { outcomes = [], snapshot } = await execute(fields);
       this.#startInput = undefined;
       for (const [position, outcome] of outcomes.entries()) {
         if ('error' in outcome) onRejected(batch[position]!.event, toRejectionError(outcome));
       }
+      // The servers may have stopped early. The result of a single event has no outcomes.
+      if (outcomes.length > 0 && outcomes.length < batch.length)
+        this.#queuedEvents = batch.slice(outcomes.length).concat(this.#queuedEvents);
       if (snapshot?.status !== 'done') return;
       // Do not send these events: if the instance has been removed, they would create a new one.
       const error = toRejectionError({ error: instanceEndedMessage(address) });

@@ -112,7 +112,8 @@ export class Upgrader {
       const { instances, next } = store.table.pagesFrom(this.#nextPage, 1);
       const outdated = instances.filter((instance) => this.#isOutdated(instance));
       const servedInstances = outdated.filter(({ address }) => store.isServed(address));
-      if (servedInstances.length > 0 && count >= instancesPerBatch) return;
+      const isFull = count >= instancesPerBatch || (count > 0 && store.isOverBudget);
+      if (servedInstances.length > 0 && isFull) return;
       for (const { address } of servedInstances) this.adapt(address);
       count += servedInstances.length;
       this.#hasSkippedInstances ||= servedInstances.length < outdated.length;

@@ -53,6 +53,12 @@ export interface ActivityOptions {
    * machines that invoke this activity. Default: 256 for each machine.
    */
   readonly concurrency?: number;
+  /**
+   * How many attempts may be interrupted by the crash or the replacement of their leader, or
+   * `Infinity`. Then `onError` receives an error with the code `ACTIVITY_INTERRUPTED`, so that work
+   * which kills its process does not kill one leader after another. Default: 5.
+   */
+  readonly interruptionsMax?: number;
 }
 
 export interface ActivityDefinition extends ActivityOptions {
@@ -93,10 +99,12 @@ function randomPrefix(): string {
   return [0, 1, 2].map(() => random.integer(2 ** 32, 'activity id').toString(36)).join('-');
 }
 
-function validateOptions({ retry, timeoutMs, concurrency }: ActivityOptions): void {
+function validateOptions(options: ActivityOptions): void {
+  const { retry, timeoutMs, concurrency, interruptionsMax } = options;
   const { POSITIVE_INFINITY: infinity } = Number;
   assertInRange('timeoutMs', timeoutMs ?? 1, 1, timerMsMax);
   assertInRange('concurrency', concurrency ?? 1, 1, infinity);
+  assertInRange('interruptionsMax', interruptionsMax ?? 1, 1, infinity);
   if (retry === undefined) return;
   assertInRange('retry.attempts', retry.attempts, 1, infinity);
   assertInRange('retry.delayMs', retry.delayMs ?? 0, 0, timerMsMax);

@@ -2,8 +2,9 @@
  * Updates the replicated records of activities: which leader has claimed (may run) each one, its
  * attempts, and its idempotency key.
  */
+import type { AppliedEntry } from '../../../actors/applying/stateMachine.js';
 import { type Activity, digestOf, formatDigest, type Instance } from '../state/instance.js';
-import type { InstanceStore } from '../state/instanceStore.js';
+import { type InstanceStore, workOf } from '../state/instanceStore.js';
 
 export interface PendingActivity {
   readonly instance: Instance;
@@ -33,29 +34,76 @@ export function findClaimedActivity(
   return store.isServed(pending.instance.address) ? pending : undefined;
 }
 
+type ClaimEntry = Pick<AppliedEntry, 'term' | 'index' | 'at'>;
+
+/** An instance whose activities are being claimed. */
+interface ClaimedInstance {
+  readonly instance: Instance;
+  readonly activities: Map<number, Activity>;
+  /** The version of its latest claim; 0 if it has none. */
+  version: number;
+}
+
 /**
  * Assigns activities to the leader of `term`, and returns them. Skips activities that have ended,
- * are in a migrating shard, or were already claimed in this term.
+ * are in a migrating shard, or were already claimed in this term, and those beyond the budget of
+ * the entry. Each claim has a version of its own, but each instance is stored only once.
  */
 export function claimActivities(
   store: InstanceStore,
   activityNumbers: readonly number[],
-  { term, index, at }: { readonly term: number; readonly index: number; readonly at: number },
+  entry: ClaimEntry,
 ): readonly PendingActivity[] {
-  return activityNumbers.flatMap((activityNumber) => {
-    const pending = findPendingActivity(store, activityNumber);
-    if (pending === undefined || pending.activity.claim?.term === term) return [];
-    if (!store.isServed(pending.instance.address)) return [];
-    const claim = { term, token: index + store.tokenOffset };
-    if (!store.hasActorSystems)
-      return [replaceActivity(store, pending, { ...pending.activity, claim })];
-    const { notBeforeMs: _, ...activity } = withAttemptFields(pending.activity, pending.instance);
-    const {
-      uid = `${idempotencyKeyOf(activity, pending.instance)}-${at.toString(36)}`,
-      attempt = 0,
-    } = activity;
-    return [replaceActivity(store, pending, { ...activity, claim, uid, attempt: attempt + 1 })];
-  });
+  const byAddress = new Map<string, ClaimedInstance>();
+  const claims: (readonly [address: string, activity: Activity])[] = [];
+  for (const number of activityNumbers) {
+    const address = store.activities.get(number);
+    if (address === undefined || !store.isServed(address)) continue;
+    if (!byAddress.has(address)) {
+      if (store.isOverBudget && claims.length > 0) break;
+      const instance = store.get(address)!;
+      const activities = new Map(instance.activities.map((item) => [item.number, item]));
+      byAddress.set(address, { instance, activities, version: 0 });
+      store.work += workOf(instance);
+    }
+    const claimed = byAddress.get(address)!;
+    const activity = claimed.activities.get(number)!;
+    if (activity.claim?.term === entry.term) continue;
+    claimed.activities.set(number, withClaim(store, { ...claimed, activity }, entry));
+    claimed.version = store.reserveVersion();
+    claims.push([address, claimed.activities.get(number)!]);
+  }
+  const { lastNumber } = store;
+  for (const { instance, activities, version } of byAddress.values()) {
+    if (version === 0) continue;
+    store.change({ ...instance, activities: [...activities.values()], lastNumber }, version);
+  }
+  return claims.map(([address, activity]) => ({ instance: store.get(address)!, activity }));
+}
+
+function withClaim(
+  store: InstanceStore,
+  pending: PendingActivity,
+  { term, index, at }: ClaimEntry,
+): Activity {
+  const claim = { term, token: index + store.tokenOffset };
+  if (!store.hasActorSystems) return { ...pending.activity, claim };
+  const { notBeforeMs: _, ...activity } = withAttemptFields(pending.activity, pending.instance);
+  const {
+    uid = `${idempotencyKeyOf(activity, pending.instance)}-${at.toString(36)}`,
+    attempt = 0,
+    interruptions = 0,
+  } = activity;
+  // A retry and a move both release the claim, so only a lost leader leaves one behind.
+  const isInterrupted = activity.claim !== undefined && store.isBounded;
+  const count = isInterrupted && { interruptions: interruptions + 1 };
+  return { ...activity, claim, uid, attempt: attempt + 1, ...count };
+}
+
+/** Forgets an activity's interrupted attempts, because its current attempt has run for long. */
+export function resetInterruptions(store: InstanceStore, pending: PendingActivity): void {
+  const { interruptions: _, ...activity } = pending.activity;
+  replaceActivity(store, pending, activity);
 }
 
 export function replaceActivity(

@@ -116,6 +116,13 @@ export class ActivityRun {
     if (this.#logic === undefined) {
       return void done({ error: new Error(`${this.#displayName} is not defined in this version`) });
     }
+    const { interruptions = 0, number } = activity;
+    if (interruptions >= (this.#definition?.interruptionsMax ?? limits.interruptionsMax)) {
+      const reason = `was interrupted ${interruptions} times by the loss of its leader`;
+      const error = new Error(`${this.#displayName} ${reason}; it may be crashing the server`);
+      const fields = { name: 'InterruptedError', code: 'ACTIVITY_INTERRUPTED' };
+      return this.#finish({ error: Object.assign(error, fields) }, true);
+    }
     const relay = (delivery: Delivery) =>
       this.#abortController === controller && this.#report('delivery', delivery);
     const call: ActivityCall = {
@@ -130,6 +137,12 @@ export class ActivityRun {
       attempt: (activity.attempt ?? 1) + this.#localFailureCount,
     };
     if (this.#definition === undefined) {
+      // A callback or an observable may outlive many leaders without harming any.
+      if (interruptions > 0) {
+        this.#cancelTimer = leaderContext.clock.schedule(limits.stableAttemptMs, () =>
+          leaderContext.propose({ kind: 'stable', number, token: this.token }),
+        );
+      }
       this.#sendToLogic = runLogic(this.#logic, call, {
         onReport: (kind, value) =>
           this.#abortController === controller && this.#report(kind, value),
@@ -175,13 +188,13 @@ export class ActivityRun {
     this.#proposeNext();
   }
 
-  #finish(outcome: ActivityOutcome): void {
+  #finish(outcome: ActivityOutcome, isFinal = false): void {
     this.#abortController = undefined;
     this.#cancelTimer?.();
     const { number, failures = 0 } = this.#pending.activity;
     const { hasActorSystems } = this.#options.getStore();
     const delayMs =
-      'error' in outcome
+      'error' in outcome && !isFinal
         ? retryDelayMs(
             this.#definition?.retry,
             failures + this.#localFailureCount + 1,

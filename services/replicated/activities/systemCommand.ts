@@ -18,6 +18,8 @@ import type { Delivery } from '../stepResult.js';
 export type SystemCommand =
   /** Assigns these activities to the leader that proposed the entry, which then runs them. */
   | { readonly kind: 'claim'; readonly numbers: readonly number[] }
+  /** Resets an activity's count of interrupted attempts. It needs feature level 5. */
+  | { readonly kind: 'stable'; readonly number: number; readonly token: number }
   | SettleCommand
   | ReportCommand
   | SendCommand
@@ -107,6 +109,7 @@ const parsers: {
   claim: (command) =>
     Array.isArray(command.numbers) && command.numbers.every(isCount) ? command : undefined,
   settle: (command) => (isCount(command.number) && isCount(command.token) ? command : undefined),
+  stable: (command) => (isCount(command.number) && isCount(command.token) ? command : undefined),
   report: (command) =>
     [command.number, command.token, command.after].every(isCount) && Array.isArray(command.reports)
       ? command

@@ -6,7 +6,9 @@ import { addressOf, parseAddress } from '../state/instance.js';
 import { resolveAddress, unpackEvent } from '../state/instanceCommand.js';
 import type { InstanceStore } from '../state/instanceStore.js';
 import {
+  channelOf,
   createMessage,
+  lengthOf,
   type Message,
   messageLimits,
   type NumberedMessage,
@@ -16,11 +18,20 @@ import {
 import { shardOfAddress } from '../state/shardMapping.js';
 import { type MessageEvent, messageType, type UndeliveredEvent } from './sendToInstance.js';
 
+/** Thrown for a step that cannot be stored until a temporary shortage ends. It has no effect. */
+export class Backpressure extends Error {}
+
+export const outboxFullReason =
+  'too many messages wait for delivery to other instances; try again later';
+
+/** Why a receiver rejected a message, or `backpressure` if the message must be tried again. */
+export type ReceiveFailure = UndeliveredEvent['reason'] | 'backpressure';
+
 export interface MessageReceivers {
   readonly store: InstanceStore;
   readonly logTimeMs: number;
-  /** Applies a message's event. Returns why the receiver rejected it, or undefined. */
-  receive(address: string, event: Packed): UndeliveredEvent['reason'] | undefined;
+  /** Applies a message's event, with the outbox counting as full at `outboxLengthMax`. */
+  receive(address: string, event: Packed, outboxLengthMax: number): ReceiveFailure | undefined;
   reportRejection(address: string, event: Packed, error: Error): void;
 }
 
@@ -28,21 +39,35 @@ export function isMessageEvent(event: EventObject): event is MessageEvent {
   return event.type === messageType;
 }
 
+/** The pause between two entries that continue a chain of messages, in ms. */
+const chainPauseMs = 10;
+/** The pause before a message that found the outbox full is tried again, in ms. */
+const backpressurePauseMs = 100;
+
 export class MessageDelivery {
+  /**
+   * How long the leader should wait before it proposes the next `flush`, in ms. It leaves the log to
+   * others while instances keep responding to each other. This is a local hint.
+   */
+  flushPauseMs = 0;
   readonly #receivers: MessageReceivers;
   #sentMessages: Message[] = [];
   #deliveredCount = 0;
+  #isFlush = false;
 
   constructor(receivers: MessageReceivers) {
     this.#receivers = receivers;
   }
 
-  /** Queues a step's messages. Throws, with no effect, if one is invalid or the outbox is full. */
-  send(from: string, events: readonly MessageEvent[], release: MachineRelease): void {
+  /**
+   * Queues a step's messages. Throws, with no effect, if one is invalid, or if the outbox has
+   * reached `lengthMax` and has no reserve for one of them.
+   */
+  send(from: string, events: readonly MessageEvent[], release: MachineRelease, lengthMax: number) {
     const { eventLengthMax, outboxLengthMax } = messageLimits;
-    if (this.#receivers.store.outbox.length >= outboxLengthMax) {
-      throw new Error('too many messages wait for delivery to other instances; try again later');
-    }
+    const { store } = this.#receivers;
+    if (!store.isBounded && store.outbox.length >= outboxLengthMax)
+      throw new Error(outboxFullReason);
     const messages = events.map((sent) => {
       const { machine, key } = resolveAddress(sent, release.machines);
       const event = pack(sent.event, 'the event of a message');
@@ -52,7 +77,17 @@ export class MessageDelivery {
       if (length <= eventLengthMax) return message;
       throw new Error(`a message has ${length} characters; the limit is ${eventLengthMax}`);
     });
+    for (const message of messages) store.work += lengthOf(message);
+    if (messages.some(({ to }) => store.outbox.isFullFor(shardOfAddress(to), lengthMax))) {
+      throw new Backpressure(outboxFullReason);
+    }
     for (const message of messages) this.#sentMessages.push(message);
+  }
+
+  beginEntry(): void {
+    if (this.#sentMessages.length > 0) this.#sentMessages = [];
+    this.#deliveredCount = 0;
+    this.#isFlush = false;
   }
 
   /**
@@ -60,36 +95,59 @@ export class MessageDelivery {
    * message that is delivered at once needs no sequence number, because it cannot be duplicated.
    */
   finishEntry(): void {
-    if (this.#sentMessages.length > 0) {
-      const { store, logTimeMs } = this.#receivers;
-      // A delivery may send more messages. They are appended to this array, so the loop sees them.
-      for (const message of this.#sentMessages) {
+    const { store, logTimeMs } = this.#receivers;
+    // A delivery may send more messages, which the next round of this loop handles.
+    for (let chainLength = 1; this.#sentMessages.length > 0; chainLength++) {
+      const messages = this.#sentMessages;
+      this.#sentMessages = [];
+      const isChainCut = store.isBounded && chainLength > messageLimits.chainLengthMax;
+      for (const message of messages) {
         const [from, to] = [shardOfAddress(message.from), shardOfAddress(message.to)];
         const isDirect = store.serves(to) && !store.outbox.hasWaiting(from, to);
-        if (isDirect && this.#hasBudget) this.#deliver(message);
-        else store.outbox.add(message, logTimeMs);
+        if (isDirect && !isChainCut && this.#hasBudget && this.#deliver(message)) continue;
+        store.outbox.add(message, logTimeMs);
+        const isReply = this.#deliveredCount > 0 && (chainLength > 1 || this.#isFlush);
+        if (isReply && store.serves(to)) this.flushPauseMs ||= chainPauseMs;
       }
-      this.#sentMessages = [];
     }
-    this.#deliveredCount = 0;
   }
 
   /** Delivers waiting messages whose sender and receiver are both in this group. */
   flush(): void {
     const { outbox, serves } = this.#receivers.store;
+    this.#isFlush = true;
+    this.flushPauseMs = 0;
     for (const to of outbox.destinations()) {
-      if (!this.#hasBudget) return;
+      if (!this.#hasBudget) break;
       if (!serves(to)) continue;
       const messages = outbox.batchFor(to, serves);
-      this.accept(messages);
-      this.confirm(watermarksOf(messages));
+      const received = this.accept(messages);
+      // An empty confirmation moves a channel that waits behind the others.
+      if (received.length < messages.length)
+        this.confirm(watermarksOf(messages).map(([from]) => [from, to, 0]));
+      this.confirm(watermarksOf(received));
     }
+    if (this.#deliveredCount === 0) this.flushPauseMs = backpressurePauseMs;
   }
 
-  /** Delivers messages from an outbox, and skips duplicates by their sequence numbers. */
-  accept(messages: readonly NumberedMessage[]): void {
-    const { outbox } = this.#receivers.store;
-    for (const message of messages) if (outbox.markReceived(message)) this.#deliver(message);
+  /**
+   * Delivers messages from an outbox, and skips duplicates by their sequence numbers. Returns the
+   * messages that are now received. The others exceed the budget of the entry, or must wait for
+   * capacity, and with them all later messages of their channel.
+   */
+  accept(messages: readonly NumberedMessage[]): readonly NumberedMessage[] {
+    const { store } = this.#receivers;
+    const waitingChannels = new Set<number>();
+    return messages.filter((message) => {
+      if (store.outbox.isReceived(message)) return true;
+      const mustWait = store.isOverBudget || waitingChannels.has(channelOf(message));
+      if (mustWait || !this.#deliver(message)) {
+        waitingChannels.add(channelOf(message));
+        return false;
+      }
+      store.outbox.markReceived(message);
+      return true;
+    });
   }
 
   /** Removes delivered messages from the outbox, except those of shards that are being moved. */
@@ -99,27 +157,47 @@ export class MessageDelivery {
   }
 
   get #hasBudget(): boolean {
-    return this.#deliveredCount < messageLimits.deliveredPerEntryMax;
+    const { isOverBudget } = this.#receivers.store;
+    return !isOverBudget && this.#deliveredCount < messageLimits.deliveredPerEntryMax;
   }
 
-  #deliver({ from, to, event: json, isBounce }: Message): void {
-    const receivers = this.#receivers;
-    this.#deliveredCount++;
+  /** Delivers a message, or returns it to its sender. Returns false if the message must wait. */
+  #deliver(message: Message): boolean {
+    this.#receivers.store.work += lengthOf(message);
+    const isDelivered = message.isBounce
+      ? this.#deliverBounce(message)
+      : this.#deliverEvent(message);
+    if (isDelivered) this.#deliveredCount++;
+    return isDelivered;
+  }
+
+  #deliverEvent({ from, to, event: json }: Message): boolean {
     const parse = () => JSON.parse(json) as Packed;
-    if (isBounce === true) {
-      // A notice of non-delivery never creates an instance, and never causes another notice.
-      if (receivers.store.get(to) === undefined) return;
-      const { event, reason } = parse() as { readonly event: Packed; readonly reason: string };
-      receivers.reportRejection(to, event, new Error(`${from} rejected a message: ${reason}`));
-      receivers.receive(to, parse());
-      return;
-    }
-    const reason = receivers.receive(to, parse());
-    if (reason === undefined) return;
+    const reason = this.#receivers.receive(to, parse(), messageLimits.outboxLengthForRepliesMax);
+    if (reason === 'backpressure') return false;
+    if (reason === undefined) return true;
     const bounce = { type: '@undelivered', ...parseAddress(to), reason };
     this.#sentMessages.push({
       ...createMessage(to, from, { ...bounce, event: parse() }),
       isBounce: true,
     });
+    return true;
+  }
+
+  /** A notice of non-delivery never creates an instance, and never causes another notice. */
+  #deliverBounce({ from, to, event: json }: Message): boolean {
+    const receivers = this.#receivers;
+    const { store } = receivers;
+    if (store.get(to) === undefined) return true;
+    // Check for capacity first, because watchers must hear of the rejection only once.
+    const isFull = store.outbox.length >= messageLimits.outboxLengthForRepliesMax;
+    if (isFull && store.isBounded) return false;
+    const { event, reason } = JSON.parse(json) as {
+      readonly event: Packed;
+      readonly reason: string;
+    };
+    receivers.reportRejection(to, event, new Error(`${from} rejected a message: ${reason}`));
+    const outcome = receivers.receive(to, JSON.parse(json) as Packed, Number.POSITIVE_INFINITY);
+    return outcome !== 'backpressure';
   }
 }

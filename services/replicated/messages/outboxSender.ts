@@ -18,6 +18,7 @@ export class OutboxSender {
   readonly #route: RouteCommand | undefined;
   /** The destination shards for which a batch of messages is in flight or not yet confirmed. */
   readonly #busyShards = new Set<number>();
+  readonly #getFlushPauseMs: () => number;
   #unconfirmed: Watermark[] = [];
   #isConfirming = false;
   #isFlushing = false;
@@ -28,7 +29,9 @@ export class OutboxSender {
     leaderContext: LeaderContext<SystemCommand>,
     getStore: () => InstanceStore,
     route: RouteCommand | undefined,
+    getFlushPauseMs: () => number,
   ) {
+    this.#getFlushPauseMs = getFlushPauseMs;
     this.#leaderContext = leaderContext;
     this.#getStore = getStore;
     this.#route = route;
@@ -63,9 +66,13 @@ export class OutboxSender {
   #flush(): void {
     this.#isFlushing = true;
     this.#leaderContext.propose({ kind: 'flush' }, (isApplied) =>
-      this.#continueAfter(isApplied, () => {
-        this.#isFlushing = false;
-      }),
+      this.#continueAfter(
+        isApplied,
+        () => {
+          this.#isFlushing = false;
+        },
+        this.#getFlushPauseMs(),
+      ),
     );
   }
 
@@ -93,14 +100,16 @@ export class OutboxSender {
     );
   }
 
-  /** Calls `release` and then sends more messages. After a failure, backs off first. */
-  #continueAfter(hasSucceeded: boolean, release: () => void): void {
+  /** Calls `release` and then sends more messages, after `pauseMs` or a failure's backoff. */
+  #continueAfter(hasSucceeded: boolean, release: () => void, pauseMs = 0): void {
     if (this.#isStopped) return;
     const resume = () => {
       release();
       this.reconcile();
     };
-    if (hasSucceeded) this.#leaderContext.clock.defer(resume);
-    else scheduleRetry(this.#leaderContext.clock, 'proposal', resume);
+    const { clock } = this.#leaderContext;
+    if (!hasSucceeded) scheduleRetry(clock, 'proposal', resume);
+    else if (pauseMs === 0) clock.defer(resume);
+    else clock.schedule(pauseMs, resume);
   }
 }

@@ -34,6 +34,18 @@ export function copyJson<T>(json: T): T {
   return JSON.parse(JSON.stringify(json)) as T;
 }
 
+/** Deep-copies JSON data. Unlike `copyJson`, it shares the strings, so their length costs nothing. */
+export function copyPacked<T>(json: T, depth = 0): T {
+  // `unpack` rejects a value that is nested more deeply, so no code can mutate such a part.
+  if (typeof json !== 'object' || json === null || depth > packedDepthMax) return json;
+  if (Array.isArray(json)) return json.map((item: unknown) => copyPacked(item, depth + 1)) as T;
+  const copy = { ...json };
+  for (const name in copy) {
+    if (typeof copy[name] === 'object') copy[name] = copyPacked(copy[name], depth + 1);
+  }
+  return copy;
+}
+
 /** Maximum nesting depth. A deeper value could overflow the stack on one server but not another. */
 export const depthMax = 100;
 

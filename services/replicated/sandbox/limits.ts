@@ -8,6 +8,10 @@ export const limits = {
   activitiesPerInstanceMax: 256,
   /** The default for how many calls of one machine's activity the leader runs concurrently. */
   activitiesAtOnceMax: 256,
+  /** The default for how many attempts of an activity may be interrupted by a lost leader. */
+  interruptionsMax: 5,
+  /** An attempt of XState's own logic that runs this long resets that count, in ms. */
+  stableAttemptMs: 60_000,
   delayMsMax: 1_000 * 365 * 24 * 60 * 60 * 1_000,
   bigintDigitsMax: 10_000,
   /** Maximum number of transitions that one event may trigger. */
@@ -22,6 +26,15 @@ export const limits = {
   firedPerTickMax: 128,
   /** Maximum number of timers fired before each command. It is low, as commands come in batches. */
   firedPerCommandMax: 4,
+  /**
+   * The work after which a log entry starts no further optional step, in characters of state that
+   * were read or written. The remaining events, timers, messages and claims go into later entries.
+   */
+  workPerEntryMax: 2 * 1024 * 1024,
+  /** The work that is charged for a step, and for each timer and activity of a changed instance. */
+  workPerItem: 200,
+  /** How long a timer waits if its step found the outbox full, in ms of log time. */
+  timerHoldMs: 500,
   /**
    * Maximum count and total characters of the recent changes kept for remote watchers. A watcher
    * that needs older changes receives the current state instead. A step is not rejected for

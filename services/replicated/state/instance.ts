@@ -20,6 +20,10 @@ export interface Timer {
   readonly to?: number | undefined;
   /** When the timer was set, in ms of log time. Stored only for an `after` with a named delay. */
   readonly armedMs?: number;
+  /** Set by backpressure: the log time before which the timer is not tried again, in ms. */
+  readonly heldUntilMs?: number;
+  /** The digest of a long `event`; see {@link payloadDigestOf}. */
+  readonly payloadDigest?: string;
 }
 
 /** A side effect that an instance has invoked and the leader runs. */
@@ -46,6 +50,10 @@ export interface Activity {
   readonly failures?: number;
   /** The log time before which the next attempt does not start, in ms. */
   readonly notBeforeMs?: number;
+  /** The number of attempts that ended because their leader crashed or was replaced. */
+  readonly interruptions?: number;
+  /** The digest of a long `input`; see {@link payloadDigestOf}. */
+  readonly payloadDigest?: string;
 }
 
 /** The data that `retry` needs to resume a failed instance. */
@@ -102,10 +110,42 @@ export function formatDigest({ low, high }: StateDigest): string {
   return [high, low].map((half) => (half >>> 0).toString(16).padStart(8, '0')).join('');
 }
 
+/** Returns the log time at which a timer is tried next, in ms. */
+export function firesAtMs({ dueMs, heldUntilMs = 0 }: Timer): number {
+  return Math.max(dueMs, heldUntilMs);
+}
+
+/** A payload whose JSON is longer than this gets a digest of its own. */
+const inlinePayloadLengthMax = 200;
+
+/**
+ * Returns the field that stands for a long payload (a timer's event or an activity's input) in the
+ * digest of its instance. The payload is then hashed once, instead of at each change.
+ */
+export function payloadDigestOf(payload: Packed | undefined): Pick<Timer, 'payloadDigest'> {
+  const json = JSON.stringify(payload ?? null);
+  if (json.length <= inlinePayloadLengthMax) return {};
+  return { payloadDigest: formatDigest(digestOf(json, '')) };
+}
+
+function withoutLongPayloads<T extends Pick<Instance, 'timers' | 'activities'>>(holder: T): T {
+  const { timers, activities } = holder;
+  if (!timers.some(hasLongPayload) && !activities.some(hasLongPayload)) return holder;
+  return {
+    ...holder,
+    timers: timers.map((timer) => (hasLongPayload(timer) ? { ...timer, event: null } : timer)),
+    activities: activities.map((item) => (hasLongPayload(item) ? { ...item, input: null } : item)),
+  };
+}
+
+function hasLongPayload({ payloadDigest }: Timer | Activity): boolean {
+  return payloadDigest !== undefined;
+}
+
 /** Creates an instance. Its digest covers its line in a snapshot, except for `reason`. */
 export function createInstance(fields: Omit<Instance, 'digest'>): Instance {
   const { address, version, text, timers, activities, failure, reason, release } = fields;
-  const digest = digestOf(serializeHeader(fields), text);
+  const digest = digestOf(serializeHeader(withoutLongPayloads(fields)), text);
   const instance = { address, version, text, timers, activities, release, digest };
   return failure === undefined ? instance : { ...instance, failure, reason };
 }

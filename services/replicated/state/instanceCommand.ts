@@ -30,6 +30,11 @@ export interface SendCommand {
   readonly start?: { readonly input?: Packed };
   /** An idempotency key. A later command with the same id for this instance is not applied. */
   readonly id?: string;
+  /**
+   * If set, the servers stop once the entry has used its budget. The result then has fewer outcomes
+   * than there are events, and the sender resends the rest.
+   */
+  readonly isDivisible?: true;
   readonly release?: number;
 }
 
@@ -43,7 +48,7 @@ export interface BatchResult {
   readonly index: number;
   readonly at: number;
   /**
-   * One result per command, in order. If the results get too large, the remaining commands are not
+   * One result per command, in order. If the results or the work get too large, the remaining commands are not
    * applied.
    */
   readonly results: readonly (InstanceResult | { readonly error: string })[];

@@ -4,11 +4,14 @@
  * counters belongs to one shard (`shards.ts`).
  */
 
+import { supports } from '../../../actors/capabilities.js';
 import { pushAll } from '../../../machines/arrays.js';
+import { limits } from '../sandbox/limits.js';
 import {
   addDigests,
   createInstance,
   emptyDigest,
+  firesAtMs,
   type Instance,
   type StateDigest,
   subtractDigests,
@@ -153,7 +156,7 @@ export class TimerQueue {
     const oldTimers = before?.timers ?? [];
     const newTimers = after?.timers ?? [];
     if (oldTimers === newTimers) return;
-    for (const timer of oldTimers) if (!newTimers.includes(timer)) this.#remove(timer);
+    for (const timer of missingFrom(newTimers, oldTimers)) this.#remove(timer);
     for (const timer of newTimers) {
       if (!this.#positions.has(timer.number)) this.#add({ address: after!.address, timer });
     }
@@ -209,7 +212,14 @@ export class TimerQueue {
 }
 
 function isBefore({ timer: a }: QueuedTimer, { timer: b }: QueuedTimer): boolean {
-  return a.dueMs < b.dueMs || (a.dueMs === b.dueMs && a.number < b.number);
+  return (firesAtMs(a) - firesAtMs(b) || a.dueMs - b.dueMs || a.number - b.number) < 0;
+}
+
+/** Returns the items that `list` lacks, in linear time. */
+function missingFrom<T>(list: readonly T[], items: readonly T[]): readonly T[] {
+  if (list.length === 0 || items.length === 0) return items;
+  const present = new Set(list);
+  return items.filter((item) => !present.has(item));
 }
 
 export interface StoreCounters {
@@ -237,6 +247,15 @@ export interface NextInstance extends Omit<Instance, 'version' | 'digest'> {
   readonly lastNumber: number;
 }
 
+/** Returns the work of reading or writing an instance once. */
+export function workOf({
+  text,
+  timers,
+  activities,
+}: Pick<Instance, 'text' | 'timers' | 'activities'>): number {
+  return text.length + limits.workPerItem * (1 + timers.length + activities.length);
+}
+
 const initialCounters: StoreCounters = { version: 0, lastNumber: 0, release: 0, rules: 1 };
 
 export class InstanceStore {
@@ -261,6 +280,8 @@ export class InstanceStore {
   rules: number;
   /** The addresses of failed instances, in the order in which this server saw them fail. */
   readonly failed = new Set<string>();
+  /** The work of the current log entry; see `limits.workPerEntryMax`. Snapshots omit it. */
+  work = 0;
   #version: number;
   #lastNumber: number;
 
@@ -278,6 +299,16 @@ export class InstanceStore {
   /** Whether the log may use the commands and fields of feature level 4. */
   get hasActorSystems(): boolean {
     return this.rules >= 4;
+  }
+
+  /** Whether the log uses version 5 of the step semantics, which bounds the cost of an entry. */
+  get isBounded(): boolean {
+    return supports(this.rules, 'boundedSteps');
+  }
+
+  /** Whether the current log entry must leave its remaining optional steps to later entries. */
+  get isOverBudget(): boolean {
+    return this.work >= limits.workPerEntryMax && this.isBounded;
   }
 
   readonly serves = (shard: number): boolean => !this.#unservedShards.has(shard);
@@ -339,7 +370,7 @@ export class InstanceStore {
 
   hasDueTimer(logTimeMs: number): boolean {
     const { earliest } = this.#timerQueue;
-    return earliest !== undefined && earliest.timer.dueMs <= logTimeMs;
+    return earliest !== undefined && firesAtMs(earliest.timer) <= logTimeMs;
   }
 
   earliestTimer(): { readonly instance: Instance; readonly timer: Timer } | undefined {
@@ -348,14 +379,19 @@ export class InstanceStore {
     return { instance: this.#table.get(pending.address)!, timer: pending.timer };
   }
 
-  change(next: NextInstance): Instance {
+  /** Stores a new state of an instance. `version` is given if it was reserved earlier. */
+  change(next: NextInstance, version = this.reserveVersion()): Instance {
     const { address, text, timers, activities, failure, reason, release } = next;
-    const version = ++this.#version;
+    this.work += workOf(next);
     this.#lastNumber = next.lastNumber;
     const fields = { address, version, text, timers, activities, failure, reason, release };
     const instance = createInstance(fields);
     this.put(instance);
     return instance;
+  }
+
+  reserveVersion(): number {
+    return ++this.#version;
   }
 
   put(instance: Instance): void {
@@ -431,13 +467,11 @@ export class ActivityIndex {
       (oldActivities.length === 0 && newActivities.length === 0)
     )
       return;
-    for (const activity of oldActivities) {
-      if (newActivities.includes(activity)) continue;
+    for (const activity of missingFrom(newActivities, oldActivities)) {
       this.#addresses.delete(activity.number);
       this.#changedNumbers?.push(activity.number);
     }
-    for (const activity of newActivities) {
-      if (oldActivities.includes(activity)) continue;
+    for (const activity of missingFrom(oldActivities, newActivities)) {
       this.#addresses.set(activity.number, after!.address);
       this.#changedNumbers?.push(activity.number);
     }

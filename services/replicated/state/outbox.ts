@@ -35,8 +35,17 @@ export type Watermark = readonly [from: number, to: number, number: number];
 export const messageLimits = {
   /** Maximum length of a message's event as JSON, in characters. */
   eventLengthMax: 256 * 1024,
-  /** Maximum total length of the outbox, in characters. Beyond it, steps that send are rejected. */
+  /** The total length at which the outbox is full, in characters. Steps that send must then wait. */
   outboxLengthMax: 64 * 1024 * 1024,
+  /**
+   * The same for the steps that messages cause. It is higher, so that two groups whose outboxes are
+   * full of requests for each other can still respond.
+   */
+  outboxLengthForRepliesMax: 128 * 1024 * 1024,
+  /** The length of the messages that a full outbox still accepts for each receiving shard. */
+  reservedLengthPerShard: 256 * 1024,
+  /** Maximum length of a chain of messages, each caused by the previous one, in one log entry. */
+  chainLengthMax: 32,
   /** Maximum number of messages that one log entry delivers. */
   deliveredPerEntryMax: 512,
   /** Limits of one command that carries messages to another group. */
@@ -52,10 +61,17 @@ export function createMessage(from: string, to: string, event: Packed): Message 
   return { from, to, event: JSON.stringify(event) };
 }
 
+/** Returns a number that identifies the channel of a message. */
+export function channelOf({ from, to }: Message): number {
+  return shardOfAddress(to) * shardCount + shardOfAddress(from);
+}
+
 export class Outbox {
   /** The undelivered messages, by the receiver's shard and then by the sender's shard. */
   readonly #channels = new Map<number, Map<number, NumberedMessage[]>>();
   readonly #watermarks = new Map<number, number>();
+  /** The length of the undelivered messages, by the receiver's shard. */
+  readonly #lengths = new Map<number, number>();
   #length = 0;
   /** The highest message number so far, including the numbers of shards that migrated here. */
   lastNumber = 0;
@@ -63,6 +79,17 @@ export class Outbox {
   /** The total length of the messages in the outbox, in characters. */
   get length(): number {
     return this.#length;
+  }
+
+  /** Whether a message for shard `to` must wait, if the outbox is full at `lengthMax`. */
+  isFullFor(to: number, lengthMax: number): boolean {
+    if (this.#length < lengthMax) return false;
+    return (this.#lengths.get(to) ?? 0) >= messageLimits.reservedLengthPerShard;
+  }
+
+  #addLength(to: number, length: number): void {
+    this.#length += length;
+    this.#lengths.set(to, (this.#lengths.get(to) ?? 0) + length);
   }
 
   destinations(): number[] {
@@ -86,7 +113,7 @@ export class Outbox {
     const channel = bySender.get(from);
     if (channel === undefined) bySender.set(from, [message]);
     else channel.push(message);
-    this.#length += lengthOf(message);
+    this.#addLength(to, lengthOf(message));
   }
 
   /** Returns the oldest messages for shard `to`, from the shards that `isServed` accepts. */
@@ -112,7 +139,7 @@ export class Outbox {
     if (bySender === undefined || channel === undefined) return;
     let count = 0;
     while (count < channel.length && channel[count]!.number <= number) count++;
-    for (const message of channel.splice(0, count)) this.#length -= lengthOf(message);
+    for (const message of channel.splice(0, count)) this.#addLength(to, -lengthOf(message));
     // Round-robin: move this sender and destination to the end of their maps, for fairness.
     bySender.delete(from);
     if (channel.length > 0) bySender.set(from, channel);
@@ -120,12 +147,13 @@ export class Outbox {
     if (bySender.size > 0) this.#channels.set(to, bySender);
   }
 
-  /** Records a message as received. Returns false if it is a duplicate. */
-  markReceived({ from, to, number }: NumberedMessage): boolean {
-    const channel = shardOfAddress(to) * shardCount + shardOfAddress(from);
-    if (number <= (this.#watermarks.get(channel) ?? 0)) return false;
-    this.#watermarks.set(channel, number);
-    return true;
+  /** Whether a message has been applied, so that another delivery is a duplicate. */
+  isReceived(message: NumberedMessage): boolean {
+    return message.number <= (this.#watermarks.get(channelOf(message)) ?? 0);
+  }
+
+  markReceived(message: NumberedMessage): void {
+    this.#watermarks.set(channelOf(message), message.number);
   }
 
   restoreWatermark([from, to, number]: Watermark): void {
