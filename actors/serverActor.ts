@@ -32,7 +32,13 @@ import { minOf, pushAll } from '../machines/arrays.js';
 import { decodeConfiguration, serversOf } from '../machines/configuration.js';
 import type { DiskCondition, ServerContext, ServerEvent, Snapshot } from '../machines/context.js';
 import type { Effect } from '../machines/effects.js';
-import { type Entry, isCommandKind, type ProposedEntry, type ServerId } from '../machines/entry.js';
+import {
+  type Entry,
+  isCommandKind,
+  type ProposedEntry,
+  proposal as proposalOf,
+  type ServerId,
+} from '../machines/entry.js';
 import type { Leadership } from '../machines/leadership.js';
 import type { ServerSnapshot } from '../machines/server.js';
 import { defaultSettings, type Settings, settingsFlaw } from '../machines/settings.js';
@@ -41,6 +47,7 @@ import { Applier } from './applying/applier.js';
 import { ApplyProgress } from './applying/applyProgress.js';
 import type { BytesStateMachine } from './applying/bytesStateMachine.js';
 import { LeaderHooks } from './applying/leaderHooks.js';
+import { decisionBytesMax, type LogAhead } from './applying/logAhead.js';
 import { ownFeatureLevel } from './capabilities.js';
 import { connectTransport } from './connectTransport.js';
 import { DiskWrites } from './durability/diskWrites.js';
@@ -178,6 +185,7 @@ export class ServerActor {
       sessionLimits: options.sessionLimits,
       entriesPerTurnMax: options.turnLimits?.entriesPerTurnMax,
       monotonicMs: () => clock.monotonicMs(),
+      gate: stateMachine.lookAhead?.(this.#createLogAhead()),
     });
     this.#members = new MembershipManager({
       id: options.id,
@@ -646,6 +654,37 @@ export class ServerActor {
       this.#isApplyDeferred = false;
       if (!this.#isStopped) this.#runGuarded(() => this.#applyCommitted());
     });
+  }
+
+  #createLogAhead(): LogAhead<Uint8Array> {
+    const entryAt = (index: number) => this.#context!.log.entryAt(index);
+    return {
+      clock: this.#time.clock,
+      commitIndex: () => this.commitIndex,
+      entryAt,
+      callsAt: (index) => ({ commands: [this.#applier.commandOf(entryAt(index)!)] }),
+      decisionAt: (index) => {
+        const { kind, sessionId, bytes } = entryAt(index)!;
+        return kind === 'command' && sessionId === 0 && bytes.length <= decisionBytesMax
+          ? bytes
+          : undefined;
+      },
+      role: () => {
+        if (this.isLeader) return this.committedTerm === this.term ? 'deciding' : 'leading';
+        return this.leaderId === undefined ? 'leaderless' : 'following';
+      },
+      decide: (command) => {
+        if (!this.isLeader || this.#context!.leadership!.transfer !== undefined) return;
+        if (this.#disk.condition === 'full') return;
+        this.#mailbox.propose(proposalOf('command', command));
+        this.#admission.onProposed(command.length);
+        this.#mailbox.flushSoon();
+      },
+      resume: () => {
+        if (!this.#isStopped) this.#runGuarded(() => this.#applyCommitted());
+      },
+      excusePause: () => this.#time.timers.restartElection(),
+    };
   }
 
   #runLeaderTasks(): void {

@@ -22,6 +22,7 @@ import { tickLimits } from '../tickLimits.js';
 import { entryHeaderBytes } from '../wire/entryFormat.js';
 import type { ApplyProgress } from './applyProgress.js';
 import type { BytesStateMachine } from './bytesStateMachine.js';
+import type { EntryGate } from './logAhead.js';
 import { type SessionLimits, SessionTable } from './sessions.js';
 import { DeferredResult, type Steps } from './slicing.js';
 import { type AppliedEntry, CannotApply } from './stateMachine.js';
@@ -46,6 +47,7 @@ export interface ApplierOptions {
   /** Maximum number of entries applied in one event-loop tick. */
   readonly entriesPerTurnMax?: number | undefined;
   readonly monotonicMs: () => number;
+  readonly gate?: EntryGate | undefined;
 }
 
 const encoder = new TextEncoder();
@@ -121,6 +123,7 @@ export class Applier {
       invariant(entry !== undefined, 'State Machine Safety', `entry ${index} is not in the log`);
       if (progress?.isRecording) progress.onEntry(entry);
       if (!this.#prepare(entry, deadlineMs)) return true;
+      if (this.#options.gate?.(index) === false) return false;
       if (this.#replay !== undefined) this.#endReplayIfEntryIsNew(entry);
       this.#lastApplied = entry;
       this.#entriesSinceSnapshot++;
@@ -128,6 +131,12 @@ export class Applier {
       this.#options.onApplied(entry, this.#applyEntry(entry));
     }
     return end < commitIndex;
+  }
+
+  /** Returns the command that an entry would pass to `apply` if it were next, if there is one. */
+  commandOf(entry: Entry): Uint8Array | undefined {
+    if (!isCommandKind(entry.kind)) return undefined;
+    return entry.sessionId === 0 || this.#sessions.isFresh(entry) ? entry.bytes : undefined;
   }
 
   /** Returns a point-in-time view of everything that a snapshot holds. */

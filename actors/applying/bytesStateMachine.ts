@@ -1,5 +1,6 @@
 /** Adapts a typed state machine to the byte-level interface that the server uses. */
 import { mapProposals } from './leaderContext.js';
+import { DecodedCommands } from './logAhead.js';
 import type { Slicing } from './slicing.js';
 import type { Codec, MakeStateMachine, StateMachine } from './stateMachine.js';
 
@@ -21,8 +22,15 @@ export function toBytesStateMachine<C, R, Q, A>(
   machine: ReturnType<MakeStateMachine<C, R, Q, A>>,
   codec: Codec,
 ): BytesStateMachine {
+  const decode = (bytes: Uint8Array) => codec.decode(bytes) as C;
+  const decoded = machine.lookAhead && new DecodedCommands(decode);
   return {
-    apply: (bytes, entry) => machine.apply(codec.decode(bytes) as C, entry),
+    apply: (bytes, entry) =>
+      machine.apply(decoded ? decoded.take(bytes, entry.index) : decode(bytes), entry),
+    ...(decoded && {
+      lookAhead: (log) =>
+        machine.lookAhead!(decoded.viewOf(log, (command) => codec.encode(command))),
+    }),
     query: (bytes) => machine.query?.(codec.decode(bytes) as Q),
     ...(machine.watch && {
       watch: (bytes, answer, fail) => machine.watch!(codec.decode(bytes) as Q, answer, fail),

@@ -14,19 +14,24 @@ export interface UpcomingEntry {
   readonly stampMs: number;
 }
 
+/** The calls that applying an entry makes: `apply` for a command, and `tick` for undefined. */
+export interface UpcomingCalls<C> {
+  readonly commands: readonly (C | undefined)[];
+  /** Whether the calls end early once the state machine reports that it is over its budget. */
+  readonly isDivisible?: boolean;
+}
+
 export interface LogAhead<C> {
   readonly clock: Clock;
-  /** Returns the index of the entry that is being applied. */
-  currentIndex(): number;
   commitIndex(): number;
   /** Returns an entry, which may be uncommitted. Returns undefined beyond the end of the log. */
   entryAt(index: number): UpcomingEntry | undefined;
   /**
-   * Returns the command of an entry, if it has one that can be decoded. `apply` later gets the same
-   * object.
+   * Predicts the calls for an entry. `apply` later gets the same command objects. The next entry
+   * makes exactly these calls, or only the first few of them. For later entries it is a guess.
    */
-  commandAt(index: number): C | undefined;
-  /** Like `commandAt`, but skips, without decoding it, a command that cannot be a decision. */
+  callsAt(index: number): UpcomingCalls<C>;
+  /** Returns an entry's command, unless its size or its session shows that it is no decision. */
   decisionAt(index: number): C | undefined;
   /**
    * Returns this server's part in a decision. A leader is `deciding` once it has committed an entry
@@ -35,20 +40,74 @@ export interface LogAhead<C> {
   role(): 'deciding' | 'leading' | 'following' | 'leaderless';
   /**
    * Appends a decision, even if the server is overloaded or paused, since only the decision lets it
-   * catch up. Does nothing unless the server leads and accepts entries.
+   * catch up. Does nothing unless the server leads, is not handing over, and has disk space.
    */
   decide(command: C): void;
-  /** Applies the postponed entry again. */
+  /** Tries the postponed entry again. */
   resume(): void;
-  /** Restarts the election timer. Call it after a long pause that all servers have made together. */
+  /** Restarts the election timer. Call it after a long pause that all servers make together. */
   excusePause(): void;
 }
 
-/** The largest encoded decision, in bytes. */
-export const decisionBytesMax = 512;
-
 /**
- * Thrown by `apply` or `tick`, before any change of the state, to postpone the entry. The server
- * tries the entry again when the commit index rises, or when `LogAhead.resume` is called.
+ * Called before the entry at `index` is applied. Returning false postpones the entry until the
+ * commit index rises or `LogAhead.resume` is called.
  */
-export class EntryPostponed extends Error {}
+export type EntryGate = (index: number) => boolean;
+
+/** The largest encoded decision, in bytes. */
+export const decisionBytesMax = 256;
+
+/** How far ahead a command that was decoded in the search for decisions is kept, in entries. */
+const cachedEntriesMax = 1_024;
+
+/** Decodes each command once, although it is read ahead of its entry and then applied. */
+export class DecodedCommands<C> {
+  readonly #decode: (bytes: Uint8Array) => C;
+  readonly #commands = new WeakMap<Uint8Array, C>();
+  #nextIndex = 0;
+
+  constructor(decode: (bytes: Uint8Array) => C) {
+    this.#decode = decode;
+  }
+
+  /** Returns the command to apply, and forgets it. */
+  take(bytes: Uint8Array, index: number): C {
+    this.#nextIndex = index + 1;
+    const command = this.#commands.get(bytes);
+    if (command === undefined) return this.#decode(bytes);
+    this.#commands.delete(bytes);
+    return command;
+  }
+
+  /** Returns a view of `log` whose commands are decoded. */
+  viewOf(log: LogAhead<Uint8Array>, encode: (command: C) => Uint8Array): LogAhead<C> {
+    return {
+      ...log,
+      callsAt: (index) => {
+        const [bytes] = log.callsAt(index).commands;
+        if (bytes === undefined) return { commands: [undefined] };
+        const command = this.#peek(bytes, true);
+        return { commands: command === undefined ? [] : [command] };
+      },
+      decisionAt: (index) => {
+        const bytes = log.decisionAt(index);
+        return bytes && this.#peek(bytes, index < this.#nextIndex + cachedEntriesMax);
+      },
+      decide: (command) => log.decide(encode(command)),
+    };
+  }
+
+  #peek(bytes: Uint8Array, isKept: boolean): C | undefined {
+    let command = this.#commands.get(bytes);
+    if (command !== undefined) return command;
+    try {
+      command = this.#decode(bytes);
+    } catch {
+      // Applying the entry throws this error again, and calls nothing.
+      return undefined;
+    }
+    if (isKept) this.#commands.set(bytes, command);
+    return command;
+  }
+}

@@ -158,6 +158,18 @@ export class SessionTable {
     return result === undefined ? freshDecision : { type: 'answered', answer: result };
   }
 
+  /** Whether `admit` would decide to apply this command. Changes nothing. */
+  isFresh(
+    entry: Pick<Entry, 'sessionId' | 'sequence' | 'firstUnacknowledged' | 'stampMs'>,
+  ): boolean {
+    const { sessionExpiryMs, requestsInFlightMax } = this.#limits;
+    const session = this.#sessions.get(entry.sessionId);
+    if (session === undefined || entry.stampMs - session.touchedMs > sessionExpiryMs) return false;
+    const offset =
+      entry.sequence - Math.max(session.firstUnacknowledged, entry.firstUnacknowledged);
+    return offset >= 0 && offset < requestsInFlightMax && !session.answers.has(entry.sequence);
+  }
+
   /** Caches the result of a `fresh` command that has just been applied. */
   cacheResult(
     entry: Pick<Entry, 'index' | 'sessionId' | 'sequence'>,

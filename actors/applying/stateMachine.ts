@@ -3,6 +3,7 @@ import type { ServerId } from '../../machines/entry.js';
 import type { FailedInstance, Failures } from '../failedActors.js';
 import { RaftError, type RaftErrorCode } from '../raftError.js';
 import type { LeaderCleanup, LeaderContext } from './leaderContext.js';
+import type { EntryGate, LogAhead } from './logAhead.js';
 
 /** The entry being applied, as the state machine sees it. It is identical on every server. */
 export interface AppliedEntry {
@@ -49,6 +50,8 @@ export interface StateMachine<C, R, Q = never, A = never> {
    * apply; `index` is that entry's index.
    */
   tick?(at: number, index?: number): void;
+  /** @internal Called once, before the first apply. Returns the gate that each entry must pass. */
+  lookAhead?(log: LogAhead<C>): EntryGate;
   /** Returns the log time (ms) of the earliest pending timer, if any. */
   dueMs?(): number | undefined;
   /**

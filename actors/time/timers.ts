@@ -66,6 +66,13 @@ export class Timers {
     if (timer.wakeMs > timer.deadlineMs) this.#scheduleWake(name, timer, timer.periodMs);
   }
 
+  /** Lets a running election timer start over, with the same period. */
+  restartElection(): void {
+    const timer = this.#timers.election;
+    if (timer.deadlineMs === Number.POSITIVE_INFINITY) return;
+    timer.deadlineMs = this.#clock.monotonicMs() + timer.periodMs;
+  }
+
   clear(name: TimerName): void {
     this.#timers[name].deadlineMs = Number.POSITIVE_INFINITY;
   }

@@ -10,6 +10,7 @@ import {
   scheduleRetry,
 } from './activities/activityClaims.js';
 import type { ReportCommand, SettleCommand } from './activities/systemCommand.js';
+import type { Change } from './changes/changeRing.js';
 import { markFailed, restoreFailed } from './failure.js';
 import {
   beginDraft,
@@ -50,6 +51,8 @@ import { workOf } from './state/instanceStore.js';
 import { messageLimits } from './state/outbox.js';
 import { truncateErrors } from './state/receipts.js';
 import { activityDelivery, type Delivery } from './stepResult.js';
+import { endOfRehearsal } from './timeouts/rehearsal.js';
+import { type StepRunner, StepTimeout } from './timeouts/stepWatchdog.js';
 import { Upgrader } from './upgrader.js';
 import { seedOf } from './validation/stepContext.js';
 
@@ -72,20 +75,26 @@ interface EventSource {
   readonly activity?: Activity;
 }
 
+const upgradeEvent = { type: 'xstate.replicated.upgrade' };
+const initEvent = { type: 'xstate.init' };
+
 export class InstanceSteps extends InstanceViews {
   readonly messages = new MessageDelivery(this);
   readonly upgrader: Upgrader;
   readonly #finalKeptMs: number;
   readonly #listener: StepListener;
+  readonly #runStep: StepRunner;
   /** The length at which the outbox is full for the current step. Messages have a higher one. */
   #outboxLengthMax: number = messageLimits.outboxLengthMax;
 
   constructor(
     { releases, finalKeptMs, isSimulated = false }: InstanceStepsOptions,
     listener: StepListener,
+    runStep: StepRunner,
   ) {
     super(releases, isSimulated);
     this.#listener = listener;
+    this.#runStep = runStep;
     this.#finalKeptMs = finalKeptMs;
     this.upgrader = new Upgrader({
       releases,
@@ -96,6 +105,10 @@ export class InstanceSteps extends InstanceViews {
         stepContext: this.stepContext(this.logTimeMs, 0),
       }),
       store: (draft) => this.#withOutboxLimit(Number.POSITIVE_INFINITY, () => this.#store(draft)),
+      runStep: (instance, compute) => {
+        this.store.work += workOf(instance);
+        return runStep(instance.address, upgradeEvent, instance.version, compute);
+      },
       fail: (instance, error) => this.#failUpgrade(instance, error),
     });
   }
@@ -173,6 +186,7 @@ export class InstanceSteps extends InstanceViews {
         const seed = seedOf(index, `${position} ${address}`);
         outcomes.push({ handled: this.#applyEvent(address, event, seed).handled });
       } catch (thrown) {
+        if (thrown === endOfRehearsal) throw thrown;
         // Store no receipt for a lone event that must wait, so that its sender can resend the id.
         if (thrown instanceof Backpressure && store.isBounded && events.length === 1) throw thrown;
         outcomes.push({ error: asError(thrown).message });
@@ -210,7 +224,7 @@ export class InstanceSteps extends InstanceViews {
     const { release: refusedBy, lastNumber } = this.store;
     // Address the event to actor -1, which does not exist. A later `retry` then delivers nothing,
     // and only resumes the instance.
-    const delivery = { event: { type: 'xstate.replicated.upgrade' }, to: -1 };
+    const delivery = { event: upgradeEvent, to: -1 };
     const failed = markFailed(instance, { delivery, error, activity: undefined });
     const failure = { ...(instance.failure ?? failed.failure!), refusedBy };
     this.#listener.onFailure(this.store.change({ ...failed, failure, lastNumber }));
@@ -262,10 +276,15 @@ export class InstanceSteps extends InstanceViews {
     this.#notifyRejection(address, event, error);
   }
 
+  #notify(change: Change): void {
+    if (!this.store.isRehearsal) this.watchers.notify(change);
+  }
+
   #notifyRejection(address: string, event: Packed, error: Error): void {
+    if (this.store.isRehearsal) return;
     const { version, state } = this.updateOf(address);
     const rejected = { event: describeEvent(event), error };
-    this.watchers.notify({ address, version, text: JSON.stringify(state), emitted: [], rejected });
+    this.#notify({ address, version, text: JSON.stringify(state), emitted: [], rejected });
   }
 
   // ---- activities
@@ -342,7 +361,7 @@ export class InstanceSteps extends InstanceViews {
     }
     const updatedInstance = store.change({ ...restored, lastNumber });
     const { version, text } = updatedInstance;
-    this.watchers.notify({ address, version, text, emitted: [] });
+    this.#notify({ address, version, text, emitted: [] });
     return this.viewOf(updatedInstance);
   }
 
@@ -380,7 +399,7 @@ export class InstanceSteps extends InstanceViews {
     this.store.remove(instance);
     const { address } = instance;
     const { version } = this.store;
-    this.watchers.notify({ address, version, text: undefined, emitted: [] });
+    this.#notify({ address, version, text: undefined, emitted: [] });
   }
 
   /** Fires an instance's due timers. Throws if one must wait, as no event may overtake it. */
@@ -426,7 +445,7 @@ export class InstanceSteps extends InstanceViews {
     const draft =
       instance === undefined
         ? this.#draftFirstEvent(release, address, { event }, options)
-        : this.#step(release, instance, { event }, options);
+        : this.#stepOrFail(release, instance, { event }, options);
     this.#store(draft);
     return draft;
   }
@@ -441,7 +460,10 @@ export class InstanceSteps extends InstanceViews {
     // If the initial state is already final, the event is not delivered.
     if (initial.state.status !== 'active') return { ...initial, handled: false };
     const { lastNumber } = initial;
-    return joinDrafts(initial, this.#step(release, initial, delivery, { ...options, lastNumber }));
+    return joinDrafts(
+      initial,
+      this.#stepOrFail(release, initial, delivery, { ...options, lastNumber }),
+    );
   }
 
   #step(
@@ -451,7 +473,34 @@ export class InstanceSteps extends InstanceViews {
     options: DraftOptions,
   ): Draft {
     this.store.work += workOf(base);
-    return stepDraft(release, base, delivery, options);
+    return this.#runStep(base.address, delivery.event, options.stepContext.seed, () =>
+      stepDraft(release, base, delivery, options),
+    );
+  }
+
+  /**
+   * Like `#step`, but a timeout also fails the instance. Otherwise each repetition of the event would
+   * block the servers again.
+   */
+  #stepOrFail(
+    release: MachineRelease,
+    base: Instance | Draft,
+    delivery: Delivery,
+    options: DraftOptions,
+  ): Draft {
+    try {
+      return this.#step(release, base, delivery, options);
+    } catch (error) {
+      if (!(error instanceof StepTimeout)) throw error;
+      if ('isChanged' in base) this.#store(base);
+      const { address } = base;
+      const failed = markFailed(this.store.get(address)!, { delivery, error, activity: undefined });
+      const instance = this.store.change({ ...failed, lastNumber: this.store.lastNumber });
+      this.#listener.onFailure(instance);
+      const text = JSON.stringify({ ...parseState(instance.text), error: instance.reason });
+      this.#notify({ address, version: instance.version, text, emitted: [] });
+      throw error;
+    }
   }
 
   #begin(address: string, input: { readonly value: unknown } | undefined, options: DraftOptions) {
@@ -459,7 +508,9 @@ export class InstanceSteps extends InstanceViews {
       throw new Error(`the limit of ${limits.instancesMax} instances is reached`);
     }
     try {
-      return beginDraft(this.release(), address, input, options);
+      return this.#runStep(address, initEvent, options.stepContext.seed, () =>
+        beginDraft(this.release(), address, input, options),
+      );
     } catch (cause) {
       if (input !== undefined || !(cause instanceof TypeError)) throw cause;
       const remedy = 'if the machine needs input, call start({ input }) first';
@@ -485,6 +536,7 @@ export class InstanceSteps extends InstanceViews {
       if (!draft.isChanged) this.store.change({ ...instance, lastNumber });
       this.#store(draft);
     } catch (thrown) {
+      if (thrown === endOfRehearsal) throw thrown;
       if (this.#mustWait(thrown)) return false;
       const error = asError(thrown);
       const isFailure = this.store.rules > 1;
@@ -536,7 +588,7 @@ export class InstanceSteps extends InstanceViews {
     const next = { address, text, timers, activities, failure, reason, lastNumber, release };
     const previous = this.store.get(address)?.version;
     const { version } = this.store.change(next);
-    this.watchers.notify({ address, version, previous, text, emitted });
+    this.#notify({ address, version, previous, text, emitted });
   }
 }
 

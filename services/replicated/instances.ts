@@ -10,6 +10,7 @@
 
 import type { LeaderCleanup, LeaderContext } from '../../actors/applying/leaderContext.js';
 import { mapProposals } from '../../actors/applying/leaderContext.js';
+import type { EntryGate, LogAhead } from '../../actors/applying/logAhead.js';
 import {
   type AppliedEntry,
   CannotApply,
@@ -63,7 +64,7 @@ import {
   importShards,
   lastShardThatFits,
 } from './sharding/shardTransfer.js';
-import { type Stored, toStored } from './state/commandCodec.js';
+import { fromStored, type Stored, toStored } from './state/commandCodec.js';
 import { describeInstanceCommand } from './state/describeCommand.js';
 import { addressOf, firesAtMs, formatDigest } from './state/instance.js';
 import {
@@ -77,6 +78,10 @@ import {
 } from './state/instanceCommand.js';
 import { shardCount } from './state/shardMapping.js';
 import type { Delivery, LeaderAction } from './stepResult.js';
+import type { Interrupter } from './timeouts/interrupter.js';
+import type { EntryRecord } from './timeouts/rehearsal.js';
+import { RehearsalStore } from './timeouts/rehearsalStore.js';
+import { type StepRunner, StepWatchdog } from './timeouts/stepWatchdog.js';
 import type { UpgradeQuery } from './upgrade.js';
 
 type ActionErrorListener = (error: unknown, address: string) => void;
@@ -88,6 +93,9 @@ export interface InstancesOptions extends InstanceStepsOptions {
   /** The function that runs activities. By default it awaits their promises. */
   readonly doWork?: ActivityExecutor | undefined;
   readonly onActionError?: ActionErrorListener | undefined;
+  /** The processor time that one step may use, in ms. It is enforced if there is an interrupter. */
+  readonly stepTimeoutMs?: number | undefined;
+  readonly interrupter?: Interrupter | undefined;
 }
 
 interface LeaderTasks {
@@ -104,6 +112,9 @@ type InstancesStateMachine = Shardable<
   InstanceView | InstanceChanges | undefined
 >;
 
+/** The system commands that run none of the machines' code, apart from due timers and upgrades. */
+const kindsWithoutSteps = new Set<unknown>(['check', 'claim', 'delivered', 'stable', 'verdict']);
+
 export class Instances implements InstancesStateMachine, Watchable, HasMachineOverviews {
   readonly shardCount = shardCount;
   readonly #options: InstancesOptions;
@@ -118,21 +129,39 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
   /** Whether this group serves a shard. Undefined unless the machines are sharded. */
   #servesShard: ((shard: number) => boolean) | undefined;
   #route: RouteCommand | undefined;
+  /** The work of the commands since the last tick, with which a transaction's entry begins. */
+  #workSinceTick = 0;
+  readonly #watchdog: StepWatchdog;
+  /** The copy of this state machine that rehearses entries. */
+  #understudy: Instances | undefined;
 
-  constructor(options: InstancesOptions) {
+  /** `runStep` is given for the copy that rehearses. */
+  constructor(options: InstancesOptions, runStep?: StepRunner) {
     this.#options = options;
-    this.#steps = new InstanceSteps(options, {
-      onFailure: (instance) => {
-        if (!this.#isReplaying) this.#onFailure(describeFailure(instance));
-      },
-      onSideEffects: (draft) => this.#runSideEffects(draft),
+    this.#watchdog = new StepWatchdog({
+      interrupter: options.interrupter,
+      stepTimeoutMs: options.stepTimeoutMs ?? limits.stepTimeoutMs,
+      getStore: () => this.#steps.store,
+      mayStep: (command, logTimeMs) => this.#mayStep(command, logTimeMs),
+      fork: () => this.#fork(),
     });
+    this.#steps = new InstanceSteps(
+      options,
+      {
+        onFailure: (instance) => {
+          if (!this.#isReplaying) this.#onFailure(describeFailure(instance));
+        },
+        onSideEffects: (draft) => this.#runSideEffects(draft),
+      },
+      runStep ?? this.#watchdog.runStep,
+    );
     this.#changeFeed = new ChangeFeed(this.#steps);
   }
 
   apply(command: InstanceCommand | Stored<SystemCommand>, entry: AppliedEntry): InstanceResult {
     const { index, at: logTimeMs } = entry;
     this.#lastIndex = index;
+    this.#watchdog.beginCall(command);
     this.#steps.beginEntry();
     try {
       const systemCommand = parseSystemCommand(command);
@@ -152,6 +181,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
       return { index, ...this.#applySystemCommand(systemCommand, entry) } as InstanceResult;
     } finally {
       this.#finishEntry();
+      this.#workSinceTick += this.#steps.store.work;
       this.#digests.record(index, this.#steps.store.digest);
       this.#leaderTasks?.checks.schedule();
     }
@@ -178,6 +208,8 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
 
   tick(logTimeMs: number, index = this.#lastIndex): void {
     this.#lastIndex = index;
+    this.#workSinceTick = 0;
+    this.#watchdog.beginCall(undefined);
     this.#steps.beginEntry();
     this.#steps.fireDueTimers(logTimeMs, limits.firedPerTickMax);
     this.#steps.upgrader.sweep();
@@ -203,6 +235,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
   beginRestore(): IncrementalRestore {
     return new InstancesSnapshotReader(this.#options.releases, (store) => {
       this.#digests.clear();
+      this.#watchdog.reset();
       if (this.#servesShard !== undefined) store.setServed(this.#servesShard);
       this.#steps.upgrader.rescan();
       this.#steps.install(store);
@@ -284,13 +317,53 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
     }
   }
 
+  // ---- step timeouts
+
+  lookAhead(log: LogAhead<InstanceCommand | Stored<SystemCommand>>): EntryGate {
+    this.#watchdog.attach(log as LogAhead<unknown>);
+    return (index) => this.#watchdog.admit(index);
+  }
+
+  #mayStep(command: unknown, logTimeMs: number): boolean {
+    const { store } = this.#steps;
+    if (store.hasDueTimer(logTimeMs) || store.upgradedFrom > 0) return true;
+    return command !== undefined && !kindsWithoutSteps.has(fromStored(command)?.kind);
+  }
+
+  /** Returns a function that applies entries to a throwaway view of the current state. */
+  #fork(): (record: EntryRecord) => void {
+    const copy = (this.#understudy ??= new Instances(this.#options, this.#watchdog.runStep));
+    // As in a replay, the copy reports no failure and compares no digest.
+    copy.#isReplaying = true;
+    copy.#steps.install(new RehearsalStore(this.#steps.store));
+    copy.#steps.upgrader.continueFrom(this.#steps.upgrader);
+    return ({ entry: { index, term, stampMs }, calls }) => {
+      const entry = { index, term, at: stampMs, random: () => 0 };
+      for (const command of calls.commands) {
+        try {
+          if (command === undefined) copy.tick(stampMs, index);
+          else copy.apply(command as InstanceCommand, entry);
+        } catch (error) {
+          // Any other error is the command's outcome, and is thrown again when it is applied.
+          if (error instanceof CannotApply) return;
+        }
+        if (calls.isDivisible === true && copy.isOverBudget()) return;
+      }
+    };
+  }
+
   // ---- sharding
+
+  isOverBudget(): boolean {
+    return this.#steps.store.isBounded && this.#workSinceTick >= limits.workPerEntryMax;
+  }
 
   shardsOf(request: unknown): readonly number[] {
     return shardsOfRequest(request);
   }
 
   whenServing(serves: (shard: number) => boolean): void {
+    this.#watchdog.discard();
     this.#servesShard = serves;
     this.#steps.store.setServed(serves);
     this.#steps.upgrader.rescan();
@@ -311,6 +384,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
   }
 
   take(chunk: Uint8Array, index: number): void {
+    this.#watchdog.discard();
     const { store, watchers } = this.#steps;
     const { release } = store;
     const arrival = importShards(store, chunk, index);
@@ -320,6 +394,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
   }
 
   drop(shards: Shards): void {
+    this.#watchdog.discard();
     dropShards(this.#steps.store, shards);
     this.#steps.upgrader.rescan();
   }
@@ -392,6 +467,9 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
       }
       case 'delivered':
         this.#steps.messages.confirm(command.watermarks);
+        return undefined;
+      case 'verdict':
+        this.#watchdog.assertObeyed(command, index);
         return undefined;
       case 'flush':
         this.#steps.messages.flush();

@@ -72,7 +72,13 @@ function* snapshotLines(store: FrozenInstanceStore): Generator<string> {
 }
 
 /** The counters that are left out of the snapshot header if they are 0. */
-const optionalCounters = ['upgradedFrom', 'tokenOffset', 'lastMessage'] as const;
+const optionalCounters = [
+  'upgradedFrom',
+  'tokenOffset',
+  'lastMessage',
+  'timedOutIndex',
+  'timedOutStep',
+] as const;
 
 export function instanceLine(instance: Instance): string {
   return `${linePrefix(instance)}\t${instance.text}`;

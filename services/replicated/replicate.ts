@@ -19,6 +19,7 @@
  * - `sharding/`: the data of a shard, which moves between groups with `sharded`.
  * - `machineVersions.ts`, `upgrade.ts`, `upgrader.ts`: versions of the user's machines.
  *   `semanticsVersions.ts`: versions of this package's own step semantics.
+ * - `timeouts/`: the time limit of a step, which the leader enforces through the log.
  * - `failure.ts`: instances that failed and wait for `retry` or `forget`.
  * - `validation/`, `sandbox/`, `divergenceDetection.ts`: three defences against nondeterminism.
  *   Machines are checked up front, the platform's clock and randomness give log time and seeded
@@ -60,6 +61,7 @@ import { shardOf, shardsOfRequest } from './sharding/shardsOfRequest.js';
 import { parseAddress } from './state/instance.js';
 import { type InstanceResult, type InstanceView, resolveAddress } from './state/instanceCommand.js';
 import { shardCount } from './state/shardMapping.js';
+import { type Interrupter, systemInterrupter } from './timeouts/interrupter.js';
 import { upgrade as upgradeLog } from './upgrade.js';
 import { type Finding, NotReplicable } from './validation/notReplicable.js';
 import { now } from './validation/stepContext.js';
@@ -107,6 +109,11 @@ export interface ReplicateOptions<Ms extends MachinesByName> {
    * from its leader stops with RAFT_DIVERGED. Default: 10,000.
    */
   readonly compareEveryMs?: number;
+  /**
+   * The processor time that the machine's code may use for one event, in ms, or `Infinity`. Beyond
+   * it the instance fails. The leader's value counts. It needs Node and feature level 5. Default: 500.
+   */
+  readonly stepTimeoutMs?: number;
   /** Called on the leader when a plain function action throws or rejects. Default: print it. */
   readonly onActionError?: (error: unknown, instance: ActorQuery<Ms>) => void;
 }
@@ -194,16 +201,30 @@ export function replicate<Ms extends MachinesByName>(
   const { delayMsMax } = limits;
   assertIntegerInRange('finalKeptMs', finalKeptMs, 0, delayMsMax);
   assertIntegerInRange('compareEveryMs', compareEveryMs, 1, 2 ** 31 - 1);
+  const { stepTimeoutMs = limits.stepTimeoutMs } = options;
+  const hasTimeout = stepTimeoutMs !== Number.POSITIVE_INFINITY;
+  if (hasTimeout) assertIntegerInRange('stepTimeoutMs', stepTimeoutMs, 10, 3_600_000);
   const newest = createRelease(machines, options);
   const releases = new Releases([newest, ...earlierReleases(newest, options.before)]);
   const doWork = Reflect.get(options, activityExecutorOption) as ActivityExecutor | undefined;
-  const instancesOptions = { releases, finalKeptMs, compareEveryMs, doWork };
+  const instancesOptions = { releases, finalKeptMs, compareEveryMs, doWork, stepTimeoutMs };
+  const createInterrupter = Reflect.get(options, interrupterOption) as
+    | ((id?: ServerId) => Interrupter)
+    | undefined;
+  // Real time must not affect a simulated run.
+  const interrupterFor = (id: ServerId | undefined, isSimulated = false) =>
+    createInterrupter?.(id) ?? (hasTimeout && !isSimulated ? systemInterrupter() : undefined);
   const onActionError = (error: unknown, address: string) =>
     options.onActionError === undefined
       ? reportActionError(error, address)
       : options.onActionError(error, parseAddress(address));
-  const create = (_?: ServerId, { isSimulated }: Partial<Surroundings> = {}) =>
-    new Instances({ ...instancesOptions, onActionError, isSimulated });
+  const create = (id?: ServerId, { isSimulated }: Partial<Surroundings> = {}) =>
+    new Instances({
+      ...instancesOptions,
+      onActionError,
+      isSimulated,
+      interrupter: interrupterFor(id, isSimulated),
+    });
   const actor: Replicated<Ms>['actor'] = (connection, name, key) => {
     const { machine: hosted } = resolveAddress({ machine: name, key }, newest.machines);
     const machine = machines[name]!;
@@ -293,6 +314,9 @@ function assertIntegerInRange(name: string, value: number, min: number, max: num
 
 /** The key of a test-only option that replaces the function that runs activities. */
 export const activityExecutorOption = Symbol('how activities are done');
+
+/** The key of a test-only option that creates a server's {@link Interrupter}. */
+export const interrupterOption = Symbol('how steps are interrupted');
 
 /** Creates a throwaway instance, to find errors that would prevent every instance from starting. */
 function dryRun(hosted: HostedMachine, rootId: string): Finding[] {

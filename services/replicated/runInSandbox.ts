@@ -1,12 +1,14 @@
 /** Runs a replicated machine's code with a clock and random numbers derived from the log entry. */
+import { resetPacking } from './packing/pack.js';
 import {
   areTrapsEnabled,
   NotDeterministic,
+  saveGlobals,
   withLogTime,
   withTraps,
 } from './sandbox/nondeterminismGuards.js';
 import { earlierReleaseReason } from './state/instanceCommand.js';
-import { type StepContext, withStepContext } from './validation/stepContext.js';
+import { resetStepContext, type StepContext, withStepContext } from './validation/stepContext.js';
 
 /**
  * The error text for a feature that needs newer step semantics than the log uses. Clients retry if
@@ -22,6 +24,16 @@ export interface SandboxOptions {
   readonly traps: boolean | undefined;
   /** Whether the instance runs as an actor system, as in version 4 of the step semantics. */
   readonly isSystem: boolean;
+}
+
+/** Call it outside any step. Returns a function that cleans up after an interrupted step. */
+export function saveSandboxState(): () => void {
+  const restoreGlobals = saveGlobals();
+  return () => {
+    restoreGlobals();
+    resetStepContext();
+    resetPacking();
+  };
 }
 
 export function inSandbox<T>({ context, salt, traps, isSystem }: SandboxOptions, run: () => T): T {

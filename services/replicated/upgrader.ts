@@ -16,6 +16,7 @@ import { olderServerReason } from './runInSandbox.js';
 import { actorSystemRules } from './semanticsVersions.js';
 import { type Instance, parseAddress } from './state/instance.js';
 import type { InstanceStore } from './state/instanceStore.js';
+import { endOfRehearsal } from './timeouts/rehearsal.js';
 import { IncompatibilityList, type UpgradeCheckResult, type UpgradeQuery } from './upgrade.js';
 
 /** How many instances one query checks, or one log entry upgrades. Rounded up to whole pages. */
@@ -33,6 +34,8 @@ export interface UpgraderHost {
   getStore(): InstanceStore;
   draftOptions(): DraftOptions;
   store(draft: Draft): void;
+  /** Runs the machines' code for an instance as a step of the current log entry. */
+  runStep<T>(instance: Instance, compute: () => T): T;
   /** Marks an instance as failed because it could not be adapted, despite the earlier check. */
   fail(instance: Instance, error: Error): void;
 }
@@ -59,6 +62,12 @@ export class Upgrader {
   rescan(): void {
     this.#nextPage = 0;
     this.#hasSkippedInstances = false;
+  }
+
+  /** Continues the search where another upgrader of the same instances stands. */
+  continueFrom(other: Upgrader): void {
+    this.#nextPage = other.#nextPage;
+    this.#hasSkippedInstances = other.#hasSkippedInstances;
   }
 
   /** Scans one batch of the table for instances that are incompatible with the new version. */
@@ -93,9 +102,10 @@ export class Upgrader {
         (instance) => instance.version > since,
       );
       let budget = rules >= actorSystemRules ? recheckedMax : 0;
-      const obstacles = findIncompatibilities(changedInstances, (instance) =>
-        (budget-- > 0 ? this.#tryAdapting : this.#tryMigrating)(instance, target),
-      );
+      const obstacles = findIncompatibilities(changedInstances, (instance) => {
+        const tryUpgrade = budget-- > 0 ? this.#tryAdapting : this.#tryMigrating;
+        this.#host.runStep(instance, () => tryUpgrade(instance, target));
+      });
       const problem = obstacles.describe(version);
       if (problem !== undefined) throw new Error(problem);
     }
@@ -133,8 +143,11 @@ export class Upgrader {
     const release = this.#host.releases.get(store.release);
     const previous = this.#previousReleaseOf(instance);
     try {
-      this.#host.store(upgradeDraft({ previous, release }, instance, this.#host.draftOptions()));
+      const upgrade = () =>
+        upgradeDraft({ previous, release }, instance, this.#host.draftOptions());
+      this.#host.store(this.#host.runStep(instance, upgrade));
     } catch (cause) {
+      if (cause === endOfRehearsal) throw cause;
       const problem = reasonOf(cause) ?? 'the new chart lacks its state';
       const reason = `version ${release.version} cannot take it over: ${problem}`;
       this.#host.fail(instance, new Error(reason, { cause }));

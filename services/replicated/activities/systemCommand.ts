@@ -49,7 +49,18 @@ export type SystemCommand =
       /** The store's change counter at the time of the compatibility check, if one was run. */
       readonly since?: number;
     }
+  | VerdictCommand
   | OperatorCommand;
+
+/** The leader's decision on a slow step; see `timeouts/stepWatchdog.ts`. It needs feature level 5. */
+export interface VerdictCommand {
+  readonly kind: 'verdict';
+  /** The index of an earlier entry, and the position of the step in it. */
+  readonly index: number;
+  readonly step: number;
+  /** The limit that the step has exceeded, in ms. Absent if the leader has finished the step. */
+  readonly timeoutMs?: number;
+}
 
 /** Resumes a failed instance (`retry`), or removes any instance (`forget`). */
 export interface OperatorCommand {
@@ -130,6 +141,8 @@ const parsers: {
       ? command
       : undefined,
   flush: (command) => command,
+  verdict: (command) =>
+    [command.index, command.step, command.timeoutMs ?? 0].every(isCount) ? command : undefined,
   check: (command) =>
     isCount(command.index) && typeof command.digest === 'string' ? command : undefined,
   upgrade: (command) => (isCount(command.release) && command.release > 0 ? command : undefined),

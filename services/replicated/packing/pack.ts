@@ -68,6 +68,11 @@ export type PackPart = (part: unknown, path: string) => Packed;
 /** The extension that was passed to the `pack` or `unpack` call in progress. */
 let extension: Extension | undefined;
 
+/** Ends a `pack` or `unpack` call that was interrupted. */
+export function resetPacking(): void {
+  extension = undefined;
+}
+
 /**
  * Encodes a value as JSON, without copying the parts that are plain already. `path` names the value
  * in errors. Throws {@link NotPackable}.

@@ -14,6 +14,8 @@ export const limits = {
   stableAttemptMs: 60_000,
   delayMsMax: 1_000 * 365 * 24 * 60 * 60 * 1_000,
   bigintDigitsMax: 10_000,
+  /** The default for the processor time of one step, in ms; see `timeouts/stepWatchdog.ts`. */
+  stepTimeoutMs: 500,
   /** Maximum number of transitions that one event may trigger. */
   microstepsMax: 1_000,
   /** Maximum number of instances. A JavaScript Map holds at most 16 million entries. */

@@ -271,6 +271,22 @@ export function withLogTime<T>(source: SeedSource, isUtc: boolean, step: () => T
   }
 }
 
+/**
+ * Saves everything that `withLogTime` replaces. The returned function restores it, after a step was
+ * interrupted at a point where its `finally` block could not run, or ran only in part.
+ */
+export function saveGlobals(): () => void {
+  const outerStep = currentStep;
+  const targets = replacedGlobals.map(({ holder, name }) => definingObjectOf(holder, name));
+  const values = replacedGlobals.map(({ name }, index) => targets[index]![name]);
+  return () => {
+    currentStep = outerStep;
+    for (const [index, { name }] of replacedGlobals.entries()) {
+      if (targets[index]![name] !== values[index]) targets[index]![name] = values[index];
+    }
+  };
+}
+
 /** Returns a global object, or a dummy if the platform lacks it or has frozen it. */
 function optionalGlobal(name: string): GlobalObject {
   const value = platform[name];
@@ -394,6 +410,12 @@ const utcDateMethods = replacementsFor(
   RealDate.prototype,
   Object.fromEntries(localDateMethods.map((name) => [name, utcDateMethod(name)])),
 );
+
+const replacedGlobals = [
+  ...traps,
+  ...utcDateMethods,
+  ...replacementsFor(Intl, { DateTimeFormat: undefined }),
+];
 
 const utcDateTimeFormat = new Proxy(RealDateTimeFormat, {
   apply: (_, __, args) => createDateTimeFormat(args),

@@ -152,6 +152,17 @@ export class TimerQueue {
     return this.#heap[0];
   }
 
+  /** Iterates over the timers in firing order, lazily. The queue must not change meanwhile. */
+  *inOrder(): Generator<QueuedTimer, undefined> {
+    const frontier = new TimerQueue();
+    for (let next = this.earliest; next !== undefined; next = frontier.earliest) {
+      yield next;
+      frontier.#remove(next.timer);
+      const left = 2 * this.#positions.get(next.timer.number)! + 1;
+      for (const child of this.#heap.slice(left, left + 2)) frontier.#add(child);
+    }
+  }
+
   change(before: Instance | undefined, after: Instance | undefined): void {
     const oldTimers = before?.timers ?? [];
     const newTimers = after?.timers ?? [];
@@ -211,7 +222,7 @@ export class TimerQueue {
   }
 }
 
-function isBefore({ timer: a }: QueuedTimer, { timer: b }: QueuedTimer): boolean {
+export function isBefore({ timer: a }: QueuedTimer, { timer: b }: QueuedTimer): boolean {
   return (firesAtMs(a) - firesAtMs(b) || a.dueMs - b.dueMs || a.number - b.number) < 0;
 }
 
@@ -234,6 +245,8 @@ export interface StoreCounters {
   readonly tokenOffset?: number | undefined;
   /** The sequence number of the latest message that was added to the outbox. */
   readonly lastMessage?: number | undefined;
+  readonly timedOutIndex?: number | undefined;
+  readonly timedOutStep?: number | undefined;
 }
 
 export interface FrozenInstanceStore extends StoreCounters {
@@ -258,15 +271,19 @@ export function workOf({
 
 const initialCounters: StoreCounters = { version: 0, lastNumber: 0, release: 0, rules: 1 };
 
+export type InstanceTableView = Pick<InstanceTable, 'instances' | 'instancesOfShard' | 'pagesFrom'>;
+
 export class InstanceStore {
+  /** Whether this is a throwaway view, whose changes no watcher may see. */
+  readonly isRehearsal: boolean = false;
   readonly #table = new InstanceTable();
   readonly #timerQueue = new TimerQueue();
-  readonly activities = new ActivityIndex();
+  readonly activities: ActivityIndex;
   readonly index = new InstanceIndex();
-  readonly receipts = new Receipts();
-  readonly outbox = new Outbox();
+  readonly receipts: Receipts;
+  readonly outbox: Outbox;
   /** The shards that this group does not own, or is moving away. They must not change. */
-  readonly #unservedShards = new Set<number>();
+  readonly #unservedShards: Set<number>;
   /** The previous machine version while instances are being upgraded, and otherwise 0. */
   upgradedFrom: number;
   /**
@@ -282,10 +299,20 @@ export class InstanceStore {
   readonly failed = new Set<string>();
   /** The work of the current log entry; see `limits.workPerEntryMax`. Snapshots omit it. */
   work = 0;
+  /** The latest step that has timed out: the index of its entry (0 if none), and its position. */
+  timedOutIndex: number;
+  timedOutStep: number;
   #version: number;
   #lastNumber: number;
 
-  constructor(counters: StoreCounters = initialCounters) {
+  /** With `base`, the activities, receipts and messages start as a view of those of `base`. */
+  constructor(counters: StoreCounters = initialCounters, base?: InstanceStore) {
+    this.activities = new ActivityIndex(base && ((number) => this.#inheritedAddress(base, number)));
+    this.receipts = new Receipts(base?.receipts);
+    this.outbox = new Outbox(base?.outbox);
+    this.#unservedShards = base === undefined ? new Set() : base.#unservedShards;
+    this.timedOutIndex = counters.timedOutIndex ?? 0;
+    this.timedOutStep = counters.timedOutStep ?? 0;
     const { version, lastNumber, release, rules } = counters;
     this.upgradedFrom = counters.upgradedFrom ?? 0;
     this.tokenOffset = counters.tokenOffset ?? 0;
@@ -309,6 +336,12 @@ export class InstanceStore {
   /** Whether the current log entry must leave its remaining optional steps to later entries. */
   get isOverBudget(): boolean {
     return this.work >= limits.workPerEntryMax && this.isBounded;
+  }
+
+  #inheritedAddress(base: InstanceStore, activityNumber: number): string | undefined {
+    const address = base.activities.get(activityNumber);
+    const activities = address === undefined ? undefined : this.get(address)?.activities;
+    return activities?.some(({ number }) => number === activityNumber) ? address : undefined;
   }
 
   readonly serves = (shard: number): boolean => !this.#unservedShards.has(shard);
@@ -364,8 +397,12 @@ export class InstanceStore {
     return this.#table.get(address);
   }
 
-  get table(): Pick<InstanceTable, 'instances' | 'instancesOfShard' | 'pagesFrom'> {
+  get table(): InstanceTableView {
     return this.#table;
+  }
+
+  get timerQueue(): Pick<TimerQueue, 'earliest' | 'inOrder'> {
+    return this.#timerQueue;
   }
 
   hasDueTimer(logTimeMs: number): boolean {
@@ -385,9 +422,13 @@ export class InstanceStore {
     this.work += workOf(next);
     this.#lastNumber = next.lastNumber;
     const fields = { address, version, text, timers, activities, failure, reason, release };
-    const instance = createInstance(fields);
+    const instance = this.createInstance(fields);
     this.put(instance);
     return instance;
+  }
+
+  protected createInstance(fields: Omit<Instance, 'digest'>): Instance {
+    return createInstance(fields);
   }
 
   reserveVersion(): number {
@@ -412,10 +453,8 @@ export class InstanceStore {
     this.failed.delete(instance.address);
   }
 
-  /** Returns an immutable view of the store for a snapshot. Only the outbox has to be copied. */
-  freeze(): FrozenInstanceStore {
+  get counters(): StoreCounters {
     return {
-      table: this.#table.freeze(),
       version: this.#version,
       lastNumber: this.#lastNumber,
       release: this.release,
@@ -423,6 +462,16 @@ export class InstanceStore {
       upgradedFrom: this.upgradedFrom,
       tokenOffset: this.tokenOffset,
       lastMessage: this.outbox.lastNumber,
+      timedOutIndex: this.timedOutIndex,
+      timedOutStep: this.timedOutStep,
+    };
+  }
+
+  /** Returns an immutable view of the store for a snapshot. Only the outbox has to be copied. */
+  freeze(): FrozenInstanceStore {
+    return {
+      ...this.counters,
+      table: this.#table.freeze(),
       receipts: this.receipts.freeze(),
       messages: this.outbox.messages(),
       watermarks: this.outbox.watermarks(),
@@ -435,6 +484,13 @@ export class ActivityIndex {
   readonly #addresses = new Map<number, string>();
   /** The activities that began, changed or ended since the last `takeChanges`. Leader only. */
   #changedNumbers: number[] | undefined;
+
+  readonly #fallback: ((number: number) => string | undefined) | undefined;
+
+  /** `fallback` finds the activities that were pending before this index was created. */
+  constructor(fallback?: (number: number) => string | undefined) {
+    this.#fallback = fallback;
+  }
 
   /** Starts to record changes. All pending activities count as changed. */
   trackChanges(): void {
@@ -456,7 +512,7 @@ export class ActivityIndex {
 
   /** Returns the address of the activity's instance, or undefined if the activity has ended. */
   get(number: number): string | undefined {
-    return this.#addresses.get(number);
+    return this.#addresses.get(number) ?? this.#fallback?.(number);
   }
 
   change(before: Instance | undefined, after: Instance | undefined): void {

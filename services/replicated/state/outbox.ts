@@ -66,15 +66,27 @@ export function channelOf({ from, to }: Message): number {
   return shardOfAddress(to) * shardCount + shardOfAddress(from);
 }
 
+/** The undelivered messages for one shard, by the sender's shard. */
+type Channels = Map<number, NumberedMessage[]>;
+
 export class Outbox {
   /** The undelivered messages, by the receiver's shard and then by the sender's shard. */
-  readonly #channels = new Map<number, Map<number, NumberedMessage[]>>();
+  readonly #channels: Map<number, Channels>;
   readonly #watermarks = new Map<number, number>();
   /** The length of the undelivered messages, by the receiver's shard. */
-  readonly #lengths = new Map<number, number>();
-  #length = 0;
+  readonly #lengths: Map<number, number>;
+  readonly #base: Outbox | undefined;
+  #length: number;
   /** The highest message number so far, including the numbers of shards that migrated here. */
   lastNumber = 0;
+
+  /** With `base`, creates a copy-on-write view for sending and delivering. `base` never changes. */
+  constructor(base?: Outbox) {
+    this.#base = base;
+    this.#channels = new Map(base && base.#channels);
+    this.#lengths = new Map(base && base.#lengths);
+    this.#length = base?.length ?? 0;
+  }
 
   /** The total length of the messages in the outbox, in characters. */
   get length(): number {
@@ -89,7 +101,19 @@ export class Outbox {
 
   #addLength(to: number, length: number): void {
     this.#length += length;
-    this.#lengths.set(to, (this.#lengths.get(to) ?? 0) + length);
+    const total = (this.#lengths.get(to) ?? 0) + length;
+    if (total === 0) this.#lengths.delete(to);
+    else this.#lengths.set(to, total);
+  }
+
+  /** Copies a channel, and the map that holds it, if they still belong to the base. */
+  #unshare(from: number, to: number): void {
+    const shared = this.#base && this.#base.#channels.get(to);
+    if (shared === undefined) return;
+    if (this.#channels.get(to) === shared) this.#channels.set(to, new Map(shared));
+    const channel = shared.get(from);
+    const own = this.#channels.get(to);
+    if (channel !== undefined && own?.get(from) === channel) own.set(from, [...channel]);
   }
 
   destinations(): number[] {
@@ -108,6 +132,7 @@ export class Outbox {
 
   restore(message: NumberedMessage): void {
     const [from, to] = [shardOfAddress(message.from), shardOfAddress(message.to)];
+    this.#unshare(from, to);
     const bySender = this.#channels.get(to) ?? new Map<number, NumberedMessage[]>();
     this.#channels.set(to, bySender);
     const channel = bySender.get(from);
@@ -134,6 +159,7 @@ export class Outbox {
 
   /** Removes the messages from shard `from` to shard `to` that are numbered up to `number`. */
   confirm([from, to, number]: Watermark): void {
+    this.#unshare(from, to);
     const bySender = this.#channels.get(to);
     const channel = bySender?.get(from);
     if (bySender === undefined || channel === undefined) return;
@@ -149,7 +175,8 @@ export class Outbox {
 
   /** Whether a message has been applied, so that another delivery is a duplicate. */
   isReceived(message: NumberedMessage): boolean {
-    return message.number <= (this.#watermarks.get(channelOf(message)) ?? 0);
+    const isKnown = message.number <= (this.#watermarks.get(channelOf(message)) ?? 0);
+    return isKnown || this.#base?.isReceived(message) === true;
   }
 
   markReceived(message: NumberedMessage): void {

@@ -33,9 +33,15 @@ export class Receipts {
   #head = 0;
   #bytes = 0;
   readonly #byKey = new Map<string, Receipt>();
+  readonly #base: Receipts | undefined;
+
+  /** With `base`, `get` also finds the receipts of `base`, which is never changed. */
+  constructor(base?: Receipts) {
+    this.#base = base;
+  }
 
   get(address: string, id: string): Receipt | undefined {
-    return this.#byKey.get(keyOf(address, id));
+    return this.#byKey.get(keyOf(address, id)) ?? this.#base?.get(address, id);
   }
 
   /** Drops expired receipts. Throws if there is no capacity for another one. */

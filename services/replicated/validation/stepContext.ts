@@ -52,6 +52,12 @@ export function withStepContext<T>(context: StepContext, step: () => T): T {
   }
 }
 
+/** Ends a step that was interrupted. */
+export function resetStepContext(): void {
+  currentContext = undefined;
+  drawCount = 0;
+}
+
 /**
  * Derives a step's random seed from the instance's address. `stepNumber` is the log index of the
  * event, or the negated number of the timer or activity that caused the step.

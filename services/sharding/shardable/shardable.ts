@@ -75,6 +75,11 @@ export interface Shardable<C, R, Q = never, A = never>
    */
   onlyReads?(command: C): boolean;
   /**
+   * @internal Whether the commands since the last `tick` have used the budget of a log entry. A batch
+   * of independent commands then ends, and its client resends the rest.
+   */
+  isOverBudget?(): boolean;
+  /**
    * Registers a listener for shards that change only because time passes, for example when data
    * expires. The machine must pass such shards to the listener during the call that advances the
    * time. This method is called only once.

@@ -41,6 +41,7 @@
  */
 
 import type { LeaderContext } from '../../../actors/applying/leaderContext.js';
+import type { UpcomingCalls } from '../../../actors/applying/logAhead.js';
 import type {
   AppliedEntry,
   IncrementalRestore,
@@ -220,6 +221,7 @@ class Sharded<C, R, Q, A> {
         shardsOf: (command) => machine.shardsOf(command),
         refuses: (command) => machine.refuses?.(command),
         tick: (at) => machine.tick?.(at),
+        isOverBudget: () => machine.isOverBudget?.() === true,
         onlyReads: (command) => machine.onlyReads?.(command) === true,
         apply: (command, entry) =>
           this.#applyAndTrack(command, entry, this.#shardChanges && machine.shardsOf(command)),
@@ -248,6 +250,10 @@ class Sharded<C, R, Q, A> {
       ...(machine.watch && { watch: (query, answer, fail) => this.#watch(query, answer, fail) }),
       tick: (at, index) => this.#tick(at, index),
       ...(machine.shardSlicing && { slicing: this.#createSlicing(machine.shardSlicing) }),
+      ...(machine.lookAhead && {
+        lookAhead: (log) =>
+          machine.lookAhead!({ ...log, callsAt: (index) => this.#innerCalls(log.callsAt(index)) }),
+      }),
       snapshot: () => withMetadata(this.#packMetadata(), machine.snapshot()),
       restore: (chunks) => {
         const restorer = this.#beginRestore();
@@ -292,6 +298,19 @@ class Sharded<C, R, Q, A> {
   #tick(at: number, index: number | undefined): void {
     if (index !== undefined) this.#shardChanges?.beginEntry(index);
     this.#machine.tick?.(at, index);
+  }
+
+  /** Predicts the calls that this wrapper makes to the machine, given the call that it receives. */
+  #innerCalls(calls: UpcomingCalls<C>): UpcomingCalls<C> {
+    const [command] = calls.commands;
+    if (command === undefined) return calls;
+    try {
+      if (this.#codec.readOrder(command) !== undefined) return { commands: [undefined] };
+      return this.#transactions.callsOf(command) ?? calls;
+    } catch {
+      // The command is malformed, and `apply` rejects it.
+      return { commands: [undefined] };
+    }
   }
 
   #createSlicing(machine: ShardSlicing<C, R>): ShardedSlicing<C, R> {

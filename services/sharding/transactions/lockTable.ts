@@ -16,6 +16,8 @@ export interface ParticipantHost<C, R> {
   /** Checks a command's precondition. Returns the rejection result, or undefined to vote yes. */
   refuses(command: C): R | undefined;
   run(command: C, entry: AppliedEntry): R;
+  /** Whether the current log entry has used its budget. */
+  isOverBudget?(): boolean;
 }
 
 export type PrepareFailure<R> = Extract<

@@ -138,10 +138,29 @@ export class Participant<C, R> {
       : this.#resolveMiddle(command, origin, entry);
   }
 
-  #commitOnePhase({ commands }: CommandOf<C, R, 'run'>, entry: AppliedEntry): ParticipantResult<R> {
+  #commitOnePhase(
+    { commands, isDivisible }: CommandOf<C, R, 'run'>,
+    entry: AppliedEntry,
+  ): ParticipantResult<R> {
     const failure = this.#locks.validate(commands);
     if (failure !== undefined) return failure;
-    return { verdict: 'decided', isDone: true, answers: this.#locks.run(commands, entry) };
+    const answers: CommandResult<R>[] = [];
+    for (const command of commands) {
+      answers.push(this.#locks.run([command], entry)[0]!);
+      if (isDivisible === true && this.#host.isOverBudget?.() === true) break;
+    }
+    return { verdict: 'decided', isDone: true, answers };
+  }
+
+  /** Returns the machine's commands that applying `command` runs, unless it is rejected. */
+  commandsRunBy(command: TransactionCommand<C, R>): readonly C[] {
+    if (command.order === 'run' || command.order === 'decide') return command.commands;
+    if (command.order === 'begin' || command.order === 'hold' || !command.isDone) return [];
+    if (command.order === 'close') {
+      return this.#openTransactions.get(command.transaction)?.parts[0]!.commands ?? [];
+    }
+    const record = this.#origins.get(command.from)?.known.get(command.transaction);
+    return record?.state === 'held' ? record.commands : [];
   }
 
   /**

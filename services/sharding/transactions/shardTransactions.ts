@@ -1,5 +1,6 @@
 /** Connects two-phase commit to a sharded state machine, and checks requests for lock conflicts. */
 import type { LeaderCleanup, LeaderContext } from '../../../actors/applying/leaderContext.js';
+import type { UpcomingCalls } from '../../../actors/applying/logAhead.js';
 import type { AppliedEntry } from '../../../actors/applying/stateMachine.js';
 import type { Shardable, ShardObjection } from '../shardable/shardable.js';
 import type { Shards } from '../shardable/shardRanges.js';
@@ -14,7 +15,10 @@ const lockAgeMaxMs = 500;
 
 export interface ShardTransactionsOptions<C, R> {
   readonly group: string;
-  readonly machine: Pick<Shardable<C, R>, 'shardsOf' | 'onlyReads' | 'refuses' | 'apply' | 'tick'>;
+  readonly machine: Pick<
+    Shardable<C, R>,
+    'shardsOf' | 'onlyReads' | 'refuses' | 'apply' | 'tick' | 'isOverBudget'
+  >;
   /** The codec for protocol commands. If undefined, transactions are disabled. */
   readonly codec: TransactionCodec<C, R> | undefined;
   readonly neighbours: GroupExecutor<C>;
@@ -74,6 +78,17 @@ export class ShardTransactions<C, R> {
     const verdict: ParticipantResult<R> = this.#participant.apply(protocolCommand, entry);
     this.#recovery?.reconcile();
     return codec!.answer(verdict);
+  }
+
+  /** Predicts the calls that `apply` makes to the machine. Returns undefined where `apply` does. */
+  callsOf(command: C): UpcomingCalls<C> | undefined {
+    const protocolCommand = this.#options.codec?.readOrder(command);
+    if (protocolCommand === undefined) return undefined;
+    const isDivisible = protocolCommand.order === 'run' && protocolCommand.isDivisible === true;
+    return {
+      commands: [undefined, ...this.#participant.commandsRunBy(protocolCommand)],
+      isDivisible,
+    };
   }
 
   /** Returns a `busy` redirect if one of the shards is locked. Read locks do not block queries. */
@@ -139,6 +154,7 @@ export class ShardTransactions<C, R> {
       shardsOf: (command: C) => machine.shardsOf(command),
       onlyReads: (command: C) => machine.onlyReads?.(command) === true,
       refuses: (command: C) => machine.refuses?.(command),
+      isOverBudget: () => machine.isOverBudget?.() === true,
       run: (command: C, entry: AppliedEntry) => machine.apply(command, entry),
     };
     return new Participant(host, packed);

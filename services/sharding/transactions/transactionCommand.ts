@@ -41,7 +41,12 @@ interface TransactionIdentity {
  */
 export type TransactionCommand<C, R> =
   /** One-phase commit for a transaction with a single participant. Takes no locks. */
-  | { readonly order: 'run'; readonly commands: readonly C[] }
+  | {
+      readonly order: 'run';
+      readonly commands: readonly C[];
+      /** Set for a batch of independent commands, of which only the first few may be run. */
+      readonly isDivisible?: true;
+    }
   | { readonly order: 'begin'; readonly parts: readonly TransactionPart<C>[] }
   | (TransactionIdentity & { readonly order: 'hold'; readonly commands: readonly C[] })
   | (TransactionIdentity & {

@@ -307,7 +307,10 @@ export class MachineRouter<C, R, Q = never, A = never> {
       mayMixShards: () => true,
       join(members) {
         const commands = members.map(({ request }) => request as C);
-        return { request: codec.transactions!.order({ order: 'run', commands }), members };
+        return {
+          request: codec.transactions!.order({ order: 'run', commands, isDivisible: true }),
+          members,
+        };
       },
       split: (outcome, length) =>
         'results' in outcome ? outcome.results : Array.from({ length }, () => outcome),

@@ -1,0 +1,104 @@
+/**
+ * A throwaway view of the instances, on which entries are rehearsed. It reads through to the real
+ * store and never writes to it, so its user may be interrupted at any point.
+ */
+import { emptyDigest, firesAtMs, type Instance, type Timer } from '../state/instance.js';
+import {
+  InstanceStore,
+  type InstanceTableView,
+  isBefore,
+  type QueuedTimer,
+  TimerQueue,
+} from '../state/instanceStore.js';
+
+export class RehearsalStore extends InstanceStore {
+  override readonly isRehearsal = true;
+  readonly #base: InstanceStore;
+  /** The instances that differ from those of the real store; undefined if removed. */
+  readonly #changed = new Map<string, Instance | undefined>();
+  /** The timers of the changed instances. */
+  readonly #timers = new TimerQueue();
+  /** The real store's timers in firing order, and the first one that has not been passed over. */
+  #baseTimers: Iterator<QueuedTimer, undefined> | undefined;
+  #baseTimer: QueuedTimer | undefined;
+  #addedInstanceCount = 0;
+  #addedTimerCount = 0;
+
+  /** The real store must not change while this view is in use. */
+  constructor(base: InstanceStore) {
+    super(base.counters, base);
+    this.#base = base;
+    this.#baseTimer = base.timerQueue.earliest;
+  }
+
+  override get instanceCount(): number {
+    return this.#base.instanceCount + this.#addedInstanceCount;
+  }
+
+  override get timerCount(): number {
+    return this.#base.timerCount + this.#addedTimerCount;
+  }
+
+  override get(address: string): Instance | undefined {
+    const changed = this.#changed.get(address);
+    return changed !== undefined || this.#changed.has(address) ? changed : this.#base.get(address);
+  }
+
+  /** Omits the instances that the rehearsal has created. Only an upgrade reads the table. */
+  override get table(): InstanceTableView {
+    const { table } = this.#base;
+    const current = (instances: Iterable<Instance>) =>
+      [...instances].flatMap(({ address }) => this.get(address) ?? []);
+    return {
+      instances: () => (this.#changed.size === 0 ? table.instances() : current(table.instances())),
+      instancesOfShard: (shard) => current(table.instancesOfShard(shard)),
+      pagesFrom: (firstPage, countMin) => {
+        const { instances, next } = table.pagesFrom(firstPage, countMin);
+        return { instances: current(instances), next };
+      },
+    };
+  }
+
+  override hasDueTimer(logTimeMs: number): boolean {
+    const isDue = (queued: QueuedTimer | undefined) =>
+      queued !== undefined && firesAtMs(queued.timer) <= logTimeMs;
+    return isDue(this.#timers.earliest) || (isDue(this.#baseTimer) && isDue(this.#nextBaseTimer()));
+  }
+
+  override earliestTimer(): { readonly instance: Instance; readonly timer: Timer } | undefined {
+    const [own, base] = [this.#timers.earliest, this.#nextBaseTimer()];
+    const earliest = own === undefined || (base !== undefined && isBefore(base, own)) ? base : own;
+    return earliest && { instance: this.get(earliest.address)!, timer: earliest.timer };
+  }
+
+  override put(instance: Instance): void {
+    this.#replace(instance.address, instance);
+  }
+
+  override remove({ address }: Instance): void {
+    this.reserveVersion();
+    this.#replace(address, undefined);
+  }
+
+  protected override createInstance(fields: Omit<Instance, 'digest'>): Instance {
+    return Object.assign(fields, { digest: emptyDigest });
+  }
+
+  #replace(address: string, after: Instance | undefined): void {
+    const before = this.get(address);
+    this.#timers.change(this.#changed.get(address), after);
+    this.activities.change(before, after);
+    this.#addedInstanceCount += Number(after !== undefined) - Number(before !== undefined);
+    this.#addedTimerCount += (after?.timers.length ?? 0) - (before?.timers.length ?? 0);
+    this.#changed.set(address, after);
+  }
+
+  /** Returns the earliest timer of the instances that have not changed. */
+  #nextBaseTimer(): QueuedTimer | undefined {
+    while (this.#baseTimer !== undefined && this.#changed.has(this.#baseTimer.address)) {
+      this.#baseTimers ??= this.#base.timerQueue.inOrder();
+      this.#baseTimer = this.#baseTimers.next().value;
+    }
+    return this.#baseTimer;
+  }
+}
