@@ -6,6 +6,7 @@ import type {
 import type { GroupsLaw } from '../../../sim/groups/groupsLaw.js';
 import type { Operation } from '../../../sim/run.js';
 import type { MachineRequest } from '../../shards/machineModel.js';
+import { hazardLaw } from './hazards.js';
 import {
   type ChildContext,
   invocationOf,
@@ -27,7 +28,9 @@ const skewedTimerMs = 1_000;
 
 /** Returns the invariants for one run. The first also updates `observer`, which the others read. */
 export function actorLaws(observer: PeerObserver): readonly GroupsLaw[] {
-  return [eventLaw, messageLaw, timerLaw, activityLaw, progressLaw].map((law) => law(observer));
+  return [eventLaw, messageLaw, timerLaw, activityLaw, progressLaw, hazardLaw].map((law) =>
+    law(observer),
+  );
 }
 
 function firstProblem<T>(items: Iterable<T>, check: (item: T) => string | undefined) {
@@ -49,8 +52,9 @@ function eventLaw(observer: PeerObserver): GroupsLaw {
       ? undefined
       : `${key} has applied an event twice: ${jobs.map(({ job }) => job).join()}`;
   const checkOperation = ({ input, output }: Operation) => {
-    const { key, id } = (input as MachineRequest).commands![0] as SendCommand;
+    const { machine, key, id } = (input as MachineRequest).commands![0] as SendCommand;
     const [result] = (output ?? []) as readonly SendResult[];
+    if (machine !== 'peer') return undefined;
     if (result?.duplicate === true) sometimes['an event was resent with its id']++;
     const isApplied = observer.peers.get(key)?.context.jobs.some(({ job }) => job === id);
     return result === undefined || isApplied ? undefined : `${key} lacks the acknowledged ${id}`;
@@ -182,6 +186,7 @@ function activityLaw(observer: PeerObserver): GroupsLaw {
     'an activity ran again': 0,
     'an activity ran again in another group': 0,
     'an activity ran through an upgrade': 0,
+    'an interrupted attempt was counted': 0,
   };
   const sortedAttempts = (invocation: string) =>
     (observer.attempts.get(invocation) ?? []).toSorted((a, b) => a.attempt - b.attempt);
@@ -214,6 +219,9 @@ function activityLaw(observer: PeerObserver): GroupsLaw {
       sometimes,
       appliedIn() {
         for (const [{ release, activities }, previous] of observer.changes) {
+          const { interruptions = 0, failures = 0, attempt = 1 } = activities[0] ?? {};
+          if (interruptions > 0) sometimes['an interrupted attempt was counted']++;
+          if (interruptions + failures > attempt) return `${attempt} attempts ended too often`;
           if (activities[0]?.claim !== undefined && release > (previous?.release ?? release))
             sometimes['an activity ran through an upgrade']++;
         }

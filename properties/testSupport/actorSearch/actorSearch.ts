@@ -4,6 +4,7 @@
  *
  * Parts:
  * - `messagingMachines.ts`: the machines, in three versions.
+ * - `hazards.ts`: slow and endless steps, and the small limits of every third run.
  * - `peerObserver.ts`: reads each instance after every entry, and records activity attempts.
  * - `actorLaws.ts`: the invariants, each with the situations that must sometimes occur.
  * - `../../mutants/replicated.ts`: bugs that this search must find.
@@ -37,7 +38,9 @@ import {
   type MachineWorkloadOptions,
   operatorLoad,
 } from '../../shards/machineWorkload.js';
+import { SimulatedInterrupter } from '../simulatedInterrupter.js';
 import { actorLaws } from './actorLaws.js';
+import { hazardCommand, hazardCostsMs, withTightLimits } from './hazards.js';
 import { peerKeys, peerMachines } from './messagingMachines.js';
 import { PeerObserver } from './peerObserver.js';
 
@@ -64,18 +67,28 @@ export function actorSchedules(): fc.Arbitrary<GroupsSchedule<Requests>> {
     group: fc.constantFrom(...groups),
     release: fc.constantFrom(2, 2, 3),
   });
+  const hazard = fc.record({
+    time: draftTime(),
+    client: fc.nat(clientCount - 1),
+    costMs: fc.constantFrom(...hazardCostsMs),
+  });
   const parts = fc.tuple(
     cluster,
     fc.array(workRequest, { minLength: 20, maxLength: 50, size: 'max' }),
     fc.array(upgrade, { maxLength: 6, size: 'max' }),
+    fc.array(hazard, { maxLength: 6, size: 'max' }),
   );
-  return parts.map(([drawnFaults, workRequests, upgrades]) => {
+  return parts.map(([drawnFaults, workRequests, upgrades, hazards]) => {
     const { schedule, timeOf } = drawnFaults;
     const load: GroupLoadItem<Requests>[] = [
       ...operatorLoad(drawnFaults),
       ...upgrades.map(({ time, group, release }) => {
         const command = [toStored({ kind: 'upgrade', release, since: 0 })];
         return { at: timeOf(time), client: upgradeClientId, group, command };
+      }),
+      ...hazards.map(({ time, client, costMs }, n) => {
+        const command = [toStored(hazardCommand(n, costMs, busyShards))];
+        return { at: timeOf(time), client, command };
       }),
       ...workRequests.map(({ time, client, key: to, route, job }) => {
         const id = `job${job}`;
@@ -95,10 +108,20 @@ export function actorSchedules(): fc.Arbitrary<GroupsSchedule<Requests>> {
 }
 
 /** Runs one case to its end, or to the first violation. */
-export function playActors({ schedule, seed }: Case<Requests>): Run {
+export function playActors(testCase: Case<Requests>): Run {
+  return testCase.seed % 3 === 0 ? withTightLimits(() => play(testCase)) : play(testCase);
+}
+
+function play({ schedule, seed }: Case<Requests>): Run {
   const observer = new PeerObserver();
+  // Each start of a server has another speed, and stalls at other moments.
+  let startCount = Math.abs(seed % 5);
+  const createInterrupter = () => {
+    const n = startCount++;
+    return new SimulatedInterrupter({ slowness: 1 + (n % 3) / 5, stallEvery: 41 + 10 * (n % 5) });
+  };
   const machines = new Map(
-    groups.map((group) => [group, peerMachines(observer.executorIn(group))]),
+    groups.map((group) => [group, peerMachines(observer.executorIn(group), createInterrupter)]),
   );
   const chunkBytesMax = seed % 2 === 0 ? Number.POSITIVE_INFINITY : 1;
   const view = statusView(shardCount);

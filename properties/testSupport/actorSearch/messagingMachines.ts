@@ -11,9 +11,13 @@ import type { Migrate } from '../../../services/replicated/machineVersions.js';
 import { sendToInstance } from '../../../services/replicated/messages/sendToInstance.js';
 import {
   activityExecutorOption,
+  interrupterOption,
   type Replicated,
   replicate,
 } from '../../../services/replicated/replicate.js';
+import type { Interrupter } from '../../../services/replicated/timeouts/interrupter.js';
+import { burn } from '../simulatedInterrupter.js';
+import { hazardMachine as hazard } from './hazards.js';
 
 export const peerKeys = ['a', 'b', 'c', 'd', 'e', 'f'] as const;
 
@@ -68,6 +72,7 @@ const pay = activity(() => Promise.reject(new Error('the search replaces this fu
   retry: { attempts: 1_000, delayMs: 20, factor: 1 },
   timeoutMs: 200,
   concurrency: 2,
+  interruptionsMax: 1_000,
 });
 
 function createChild(version: PeerVersion): AnyStateMachine {
@@ -114,7 +119,12 @@ function sendNote(routeOf: (args: PeerArgs) => readonly string[]): any[] {
 
 function createPeer(version: PeerVersion): AnyStateMachine {
   const { timedState, peerDelayMs } = peerVersions[version];
-  const update = (change: (args: PeerArgs) => Partial<PeerContext>): any => assign(change);
+  const update = (change: (args: PeerArgs) => Partial<PeerContext>): any =>
+    assign((args: PeerArgs) => {
+      // This throws, and so fails the peer, if the rehearsal has not predicted the step.
+      burn(1);
+      return change(args);
+    });
   const passNote = sendNote(({ event }) => event.route);
   const receive = update(({ context: { received }, event: { from, number } }) => ({
     received: { ...received, [from]: [...(received[from] ?? []), number] },
@@ -181,9 +191,22 @@ const migrate: Migrate = (old) =>
   old.value === peerVersions[1].timedState ? { ...old, value: peerVersions[2].timedState } : old;
 
 /** Returns all three versions. `executor` runs the activities. */
-export function peerMachines(executor: ActivityExecutor): Replicated<any> {
-  const options = { compareEveryMs: 200, [activityExecutorOption]: executor };
-  const first = replicate({ peer: charts[1] }, options);
-  const second = replicate({ peer: charts[2] }, { ...options, version: 2, before: first, migrate });
-  return replicate({ peer: charts[3] }, { ...options, version: 3, before: second, migrate });
+export function peerMachines(
+  executor: ActivityExecutor,
+  createInterrupter: (id: string) => Interrupter,
+): Replicated<any> {
+  const options = {
+    compareEveryMs: 200,
+    [activityExecutorOption]: executor,
+    [interrupterOption]: createInterrupter,
+  };
+  const first = replicate({ peer: charts[1], hazard }, options);
+  const second = replicate(
+    { peer: charts[2], hazard },
+    { ...options, version: 2, before: first, migrate },
+  );
+  return replicate(
+    { peer: charts[3], hazard },
+    { ...options, version: 3, before: second, migrate },
+  );
 }

@@ -10,6 +10,7 @@ import type { Shardable } from '../../../services/sharding/shardable/shardable.j
 import { rangeContaining } from '../../../services/sharding/shardable/shardRanges.js';
 import type { ShardedStateMachine } from '../../../services/sharding/shards/sharded.js';
 import type { AppliedInGroup } from '../../../sim/groups/groupsLaw.js';
+import { hangingInput } from './hazards.js';
 import { type PeerContext, peerKeys } from './messagingMachines.js';
 
 type AnyShardable = Shardable<any, any, any, any>;
@@ -56,6 +57,7 @@ export class PeerObserver {
   executorIn(group: string): ActivityExecutor {
     return (_, call, done, clock) => {
       const { input, id, attempt, token } = call as ActivityCall<string>;
+      if (input === hangingInput) return;
       const attempts = this.attempts.get(input) ?? [];
       this.attempts.set(input, [...attempts, { input, id, attempt, token, group }]);
       const kind = attempt > 3 ? undefined : (['fails', 'hangs'] as const)[token % 8];

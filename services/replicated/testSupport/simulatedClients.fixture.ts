@@ -9,12 +9,21 @@ import type { Clock } from '../../../actors/time/clock.js';
 import { ClientPort } from '../../../sim/clients/clientPort.js';
 import { simulatedClientSettings } from '../../../sim/clients/sessionClients.js';
 import type { FaultWindow } from '../../../sim/faults/fault.js';
+import type { Law } from '../../../sim/law.js';
 import { benign } from '../../../sim/schedule.js';
 import { Simulation } from '../../../sim/simulation.js';
 import { LocalTime } from '../../../sim/time/localTime.js';
 import { HostedMachine } from '../hostedMachine.js';
 import { replicate } from '../replicate.js';
 import { type ReplicatedLogic, replicatedLogic } from '../replicatedLogic.js';
+
+interface ClusterOptions {
+  readonly seed?: number;
+  readonly windows?: readonly FaultWindow[];
+  readonly laws?: readonly Law[];
+  /** Further options of `replicate`. */
+  readonly options?: object;
+}
 
 /** A simulated cluster and its client programs. */
 export class SimulatedClients {
@@ -25,14 +34,22 @@ export class SimulatedClients {
 
   constructor(
     machines: Readonly<Record<string, AnyStateMachine>>,
-    { seed = 1, windows = [] }: { seed?: number; windows?: readonly FaultWindow[] } = {},
+    { seed = 1, windows = [], laws, options }: ClusterOptions = {},
   ) {
     this.#machines = machines;
     this.#simulation = new Simulation({
       schedule: { ...benign(3, 0), windows },
       seed,
-      stateMachine: replicate(machines as Record<string, AnyStateMachine>, { traps: true }),
+      stateMachine: replicate(machines as Record<string, AnyStateMachine>, {
+        traps: true,
+        ...options,
+      }),
+      laws,
     });
+  }
+
+  get simulation(): Simulation<any, any> {
+    return this.#simulation;
   }
 
   /** The true virtual time since the start, in ms. */
