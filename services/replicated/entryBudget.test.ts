@@ -58,7 +58,11 @@ describe('an entry stops at its budget', () => {
   it('in a batch of a sharded client, but not in a transaction', () => {
     const resultCount = (fields: object) => {
       const neighbours = { execute: () => Promise.reject(new Error('unused')) };
-      const machine = sharded(createLog().instances as Shardable<unknown, unknown>, { group: 'g', isFirst: true, neighbours });
+      const machine = sharded(createLog().instances as Shardable<any, any, any, any>, {
+        group: 'g',
+        isFirst: true,
+        neighbours,
+      });
       const commands = keys.map((key) => ({ machine: 'm', key, event }));
       const entry = { index: 9, term: 1, at: 0, random: () => 0 };
       const result = machine.apply(
