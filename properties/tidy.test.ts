@@ -276,6 +276,7 @@ describe('time, randomness and I/O', () => {
     'properties/testSupport/actorSearch/messagingMachines.ts', // its steps get log time from `Date`
     'services/replicated/activities/reportActionError.ts',
     'services/replicated/sandbox/nondeterminismGuards.ts',
+    'services/replicated/timeouts/interrupter.ts',
     'services/replicated/web/platform.ts',
   ]);
 

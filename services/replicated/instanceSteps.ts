@@ -289,7 +289,10 @@ export class InstanceSteps extends InstanceViews {
 
   // ---- activities
 
-  /** Applies an activity's outcome, unless it was cancelled or a later leader has claimed it. Under backpressure nothing changes, and the leader proposes the outcome again. */
+  /**
+   * Applies an activity's outcome, unless it was cancelled or a later leader has claimed it. Under
+   * backpressure nothing changes, and the leader proposes the outcome again.
+   */
   settle(outcome: SettleCommand, logTimeMs: number): void {
     this.upgrader.adapt(this.store.activities.get(outcome.number));
     const pending = findClaimedActivity(this.store, outcome);
@@ -479,8 +482,8 @@ export class InstanceSteps extends InstanceViews {
   }
 
   /**
-   * Like `#step`, but a timeout also fails the instance. Otherwise each repetition of the event would
-   * block the servers again.
+   * Like `#step`, but a timeout also fails the instance. Otherwise each repetition of the event
+   * would block the servers again.
    */
   #stepOrFail(
     release: MachineRelease,

@@ -111,7 +111,8 @@ export interface ReplicateOptions<Ms extends MachinesByName> {
   readonly compareEveryMs?: number;
   /**
    * The processor time that the machine's code may use for one event, in ms, or `Infinity`. Beyond
-   * it the instance fails. The leader's value counts. It needs Node and feature level 5. Default: 500.
+   * it the instance fails. The leader's value counts. It needs Node and feature level 5. Default:
+   * 500.
    */
   readonly stepTimeoutMs?: number;
   /** Called on the leader when a plain function action throws or rejects. Default: print it. */

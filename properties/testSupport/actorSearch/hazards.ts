@@ -93,7 +93,9 @@ export function hazardLaw(): GroupsLaw {
   };
 }
 
-/** Calls `run` with limits so small that a few messages fill an outbox, and a few steps an entry. */
+/**
+ * Calls `run` with limits so small that a few messages fill an outbox, and a few steps an entry.
+ */
 export function withTightLimits<T>(run: () => T): T {
   const saved = [{ ...limits }, { ...messageLimits }];
   Object.assign(limits, { workPerEntryMax: 3_000, timerHoldMs: 50 });

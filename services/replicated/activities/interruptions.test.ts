@@ -43,7 +43,7 @@ describe('an activity whose leaders keep dying', () => {
     expect(runs).toHaveLength(6);
   });
 
-  it('is a callback that may outlive any number of leaders, if each has run it for a minute', () => {
+  it('is a callback that outlives any number of leaders, if each has run it for a minute', () => {
     const { loseLeaders, code } = createLog(fromCallback(() => {}));
     loseLeaders(8, 60_000);
     expect(code()).toBeUndefined();

@@ -52,7 +52,9 @@ export type SystemCommand =
   | VerdictCommand
   | OperatorCommand;
 
-/** The leader's decision on a slow step; see `timeouts/stepWatchdog.ts`. It needs feature level 5. */
+/**
+ * The leader's decision on a slow step; see `timeouts/stepWatchdog.ts`. It needs feature level 5.
+ */
 export interface VerdictCommand {
   readonly kind: 'verdict';
   /** The index of an earlier entry, and the position of the step in it. */

@@ -46,8 +46,8 @@ const backpressurePauseMs = 100;
 
 export class MessageDelivery {
   /**
-   * How long the leader should wait before it proposes the next `flush`, in ms. It leaves the log to
-   * others while instances keep responding to each other. This is a local hint.
+   * How long the leader should wait before it proposes the next `flush`, in ms. It leaves the log
+   * to others while instances keep responding to each other. This is a local hint.
    */
   flushPauseMs = 0;
   readonly #receivers: MessageReceivers;

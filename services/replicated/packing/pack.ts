@@ -34,7 +34,9 @@ export function copyJson<T>(json: T): T {
   return JSON.parse(JSON.stringify(json)) as T;
 }
 
-/** Deep-copies JSON data. Unlike `copyJson`, it shares the strings, so their length costs nothing. */
+/**
+ * Deep-copies JSON data. Unlike `copyJson`, it shares the strings, so their length costs nothing.
+ */
 export function copyPacked<T>(json: T, depth = 0): T {
   // `unpack` rejects a value that is nested more deeply, so no code can mutate such a part.
   if (typeof json !== 'object' || json === null || depth > packedDepthMax) return json;

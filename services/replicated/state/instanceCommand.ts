@@ -48,8 +48,8 @@ export interface BatchResult {
   readonly index: number;
   readonly at: number;
   /**
-   * One result per command, in order. If the results or the work get too large, the remaining commands are not
-   * applied.
+   * One result per command, in order. If the results or the work get too large, the remaining
+   * commands are not applied.
    */
   readonly results: readonly (InstanceResult | { readonly error: string })[];
 }

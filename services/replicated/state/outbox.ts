@@ -35,7 +35,9 @@ export type Watermark = readonly [from: number, to: number, number: number];
 export const messageLimits = {
   /** Maximum length of a message's event as JSON, in characters. */
   eventLengthMax: 256 * 1024,
-  /** The total length at which the outbox is full, in characters. Steps that send must then wait. */
+  /**
+   * The total length at which the outbox is full, in characters. Steps that send must then wait.
+   */
   outboxLengthMax: 64 * 1024 * 1024,
   /**
    * The same for the steps that messages cause. It is higher, so that two groups whose outboxes are

@@ -105,7 +105,9 @@ export class Rehearsal {
     return false;
   }
 
-  /** Runs the step at `position` of the current entry, unless an earlier attempt has recorded it. */
+  /**
+   * Runs the step at `position` of the current entry, unless an earlier attempt has recorded it.
+   */
   step(position: number, address: string, seed: number, compute: () => unknown): unknown {
     if (this.#isOver) throw endOfRehearsal;
     const { interrupter, slowMs } = this.#options;

@@ -162,7 +162,7 @@ describe('a step near the limit', () => {
   });
 });
 
-it('a follower that is far slower than its leader catches up at the next digest check', async () => {
+it('a follower that is far slower than its leader catches up at a digest check', async () => {
   const { cluster, settle, send, expectEqualReplicas } = await startCluster((isLeader) => ({
     slowness: isLeader ? 1 : 100,
   }));

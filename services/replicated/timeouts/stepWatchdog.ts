@@ -201,7 +201,9 @@ export class StepWatchdog {
     return this.#records[0];
   }
 
-  /** Takes the next action for an incomplete entry. Returns how long to wait, unless it is ready. */
+  /**
+   * Takes the next action for an incomplete entry. Returns how long to wait, unless it is ready.
+   */
   #advance(record: EntryRecord): number | undefined {
     const { slowStep, entry } = record;
     const slowMs = this.#slowMs;

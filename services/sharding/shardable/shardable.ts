@@ -75,8 +75,8 @@ export interface Shardable<C, R, Q = never, A = never>
    */
   onlyReads?(command: C): boolean;
   /**
-   * @internal Whether the commands since the last `tick` have used the budget of a log entry. A batch
-   * of independent commands then ends, and its client resends the rest.
+   * @internal Whether the commands since the last `tick` have used the budget of a log entry. A
+   * batch of independent commands then ends, and its client resends the rest.
    */
   isOverBudget?(): boolean;
   /**
