@@ -680,6 +680,9 @@ export class ServerActor {
         this.#admission.onProposed(command.length);
         this.#mailbox.flushSoon();
       },
+      onRunAhead: (index) => {
+        if (this.#progress?.isRecording) this.#progress.onEntry(entryAt(index)!);
+      },
       resume: () => {
         if (!this.#isStopped) this.#runGuarded(() => this.#applyCommitted());
       },

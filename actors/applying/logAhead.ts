@@ -43,6 +43,8 @@ export interface LogAhead<C> {
    * catch up. Does nothing unless the server leads, is not handing over, and has disk space.
    */
   decide(command: C): void;
+  /** Call it before running a later entry's code, so that a crash is blamed on that entry. */
+  onRunAhead(index: number): void;
   /** Tries the postponed entry again. */
   resume(): void;
   /** Restarts the election timer. Call it after a long pause that all servers make together. */

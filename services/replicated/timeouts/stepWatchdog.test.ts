@@ -189,6 +189,7 @@ it('a server that has run a step that timed out stops, and obeys the verdict in 
       clock: log.clock,
       role: () => 'following',
       excusePause: () => {},
+      onRunAhead: () => {},
     } as never);
     const errors = commands.map((command) => {
       while (!gate(log.index + 1)) log.clock.advance(100);

@@ -259,6 +259,7 @@ export class StepWatchdog {
       const isLast = isLong || records.length === rehearsedEntriesMax;
       if (entry === undefined || isLast || this.#verdicts!.on(index) !== undefined)
         return undefined;
+      log.onRunAhead(index);
       records.push(createRecord(entry, log.callsAt(index)));
       this.#beginEntry(index, undefined);
       return records.at(-1);
