@@ -453,6 +453,11 @@ export class ServerActor {
     return this.#applier.lastApplied;
   }
 
+  /** On a leader: the payload size of the entries that are proposed but not yet applied. */
+  get unappliedBytes(): number {
+    return this.#admission.uncommittedBytes;
+  }
+
   get isLeader(): boolean {
     return !this.#isStopped && this.#context?.leadership !== undefined;
   }
@@ -791,6 +796,10 @@ class AdmissionControl {
   constructor(id: ServerId, uncommittedBytesMax: number) {
     this.#id = id;
     this.#uncommittedBytesMax = uncommittedBytesMax;
+  }
+
+  get uncommittedBytes(): number {
+    return this.#uncommittedBytes;
   }
 
   /** Returns why a proposal must be rejected, if at all. `leadership` is set only on a leader. */

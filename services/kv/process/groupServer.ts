@@ -39,6 +39,7 @@ import { errorTextOf, toPortOutcome } from './commandOutcome.js';
 import type { KvPlatform } from './platform.js';
 import { AdminCommands } from './server/adminCommands.js';
 import { creationTrackingHooks } from './server/creationTracking.js';
+import { DataCeiling } from './server/dataCeiling.js';
 import { EntryLimiter } from './server/entryLimiter.js';
 import {
   type GroupHooks,
@@ -312,6 +313,12 @@ export class KvGroupServer implements HostedGroup, ReconciledGroup, IdentifiedGr
       store: this.#store,
       lowestFeatureLevel: () => this.lowestFeatureLevel(),
       limits: () => platform.entryLimits,
+      dataCeiling: new DataCeiling({
+        freeBytes: () => this.memory.leastFreeBytes,
+        groupCount: () => this.memory.groupCountMax,
+        contentBytes: () => this.#store.contentBytes(),
+        unappliedBytes: () => this.actor.unappliedBytes,
+      }),
     });
     return groupStateMachine(this.#shardedStore, hooks, removeStamp, limiter);
   }

@@ -100,10 +100,10 @@ it('gives each command of a batch its own budget', () => {
 describe('the limit on growth', () => {
   it('rolls back a script that adds too much, but not one that removes data or allows it', () => {
     const store = filledStore();
-    store.limits = { growthBytesMax: 10_000 };
+    store.limits = { contentBytesMax: store.machine.contentBytes() + 10_000 };
     expect(store.run(fill(2_000))).toMatch(/^-OOM /u);
     expect(store.run('LLEN l')).toBe(1_000);
-    store.limits = { growthBytesMax: 0 };
+    store.limits = { contentBytesMax: 0 };
     expect(store.run(script("return redis.call('DEL', 'n1', 'n2')"))).toBe(2);
     expect(store.run(script(`#!lua flags=allow-oom\n${fill(10)[1]}`))).toBeNull();
   });

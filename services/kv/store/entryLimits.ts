@@ -17,18 +17,18 @@ export interface EntryLimits {
   /** The most bytes that one command, script or transaction may allocate in the store. */
   readonly allocatedBytesMax: number;
   /**
-   * The most bytes by which the whole entry may grow the data, as `Keyspace.contentBytes` counts
-   * them. A command that goes beyond it is rolled back, and gets `-OOM`.
+   * The size beyond which the entry must not grow the data, as `Keyspace.contentBytes` counts it.
+   * A command that does is rolled back, and gets `-OOM`.
    */
-  readonly growthBytesMax: number;
+  readonly contentBytesMax: number;
 }
 
-export const noGrowthLimit = Number.MAX_SAFE_INTEGER;
+export const noContentLimit = Number.MAX_SAFE_INTEGER;
 
 export const defaultEntryLimits: EntryLimits = {
   stepsMax: 1_000_000_000,
   allocatedBytesMax: 512 * 1024 * 1024,
-  growthBytesMax: noGrowthLimit,
+  contentBytesMax: noContentLimit,
 };
 
 export interface LimitedCommand {
@@ -38,7 +38,7 @@ export interface LimitedCommand {
 
 /** Puts limits in front of a command. Each limit must be a safe integer, and not negative. */
 export function encodeLimited({ limits, command }: LimitedCommand): Uint8Array {
-  const numbers = [limits.stepsMax, limits.allocatedBytesMax, limits.growthBytesMax];
+  const numbers = [limits.stepsMax, limits.allocatedBytesMax, limits.contentBytesMax];
   const bytes = allocateCommand(
     numbers.reduce((sum, n) => sum + varintSize(n), 1 + command.length),
   );
@@ -58,7 +58,7 @@ export function decodeLimited(bytes: Uint8Array): LimitedCommand | undefined {
     const limits: EntryLimits = {
       stepsMax: reader.varint(),
       allocatedBytesMax: reader.varint(),
-      growthBytesMax: reader.varint(),
+      contentBytesMax: reader.varint(),
     };
     return { limits, command: bytes.subarray(reader.offset) };
   } catch (error) {

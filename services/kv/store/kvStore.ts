@@ -46,7 +46,7 @@ import type { Shardable } from '../../sharding/shardable/shardable.js';
 import type { Shards } from '../../sharding/shardable/shardRanges.js';
 import type { Reply } from '../protocol/reply.js';
 import { versionsPerGroup } from './commands/command.js';
-import { featureLevelTests, isOpenEnded, onlyReads } from './commands/commandTraits.js';
+import { featureLevelTests, mayExceedLimits, onlyReads } from './commands/commandTraits.js';
 import { startQuery } from './commands/execution.js';
 import type { StoreEvent } from './commands/storeEvent.js';
 import { failedPrecondition, needsCreationTracking } from './commands/transaction.js';
@@ -95,6 +95,8 @@ export interface LimitedStore {
   useLimits(limits: EntryLimits | undefined, index?: number): void;
   /** @internal Whether an entry with limits has been applied. */
   hasLimits(): boolean;
+  /** @internal The size of keys and values, including the effect of an entry that is running. */
+  contentBytes(): number;
 }
 
 /** Creates an empty store. The server id is unused, since the store is the same on every server. */
@@ -121,7 +123,7 @@ export function shardableKvStateMachine(
   const limits = () => entryLimits;
   /** A participant of a transaction across groups votes to abort if its part exceeds a limit. */
   const limitErrorOf = (command: Uint8Array): Reply | undefined => {
-    if (entryLimits === undefined || !isOpenEnded(command)) return undefined;
+    if (entryLimits === undefined || !mayExceedLimits(command)) return undefined;
     const version = versionBase + entryIndex;
     const options = { version, servesAllSlots: servesAllSlots(), toleratesUnknown: true };
     return keyspace.limitErrorOf(command, { ...options, limits: entryLimits });
@@ -132,6 +134,7 @@ export function shardableKvStateMachine(
       entryLimits = newLimits;
       entryIndex = index;
     },
+    contentBytes: () => keyspace.latest.contentBytes,
     hasLimits: () => keyspace.visible.groupState.hasLimits,
     whenServing: (_serves, servesAllShards = () => false) =>
       void (servesAllCallback = servesAllShards),

@@ -280,7 +280,7 @@ function isSame(write: KeyspaceWrite, bytes: Uint8Array, inputs: WriteInputs): b
 const areSameLimits = (a: EntryLimits | undefined, b: EntryLimits | undefined): boolean =>
   a?.stepsMax === b?.stepsMax &&
   a?.allocatedBytesMax === b?.allocatedBytesMax &&
-  a?.growthBytesMax === b?.growthBytesMax;
+  a?.contentBytesMax === b?.contentBytesMax;
 
 /** Imports a chunk. Returns false if it is malformed; applying its entry reports the error. */
 function tryImport(keyspace: Keyspace, { bytes, version }: KeyspaceWrite): boolean {

@@ -3,7 +3,7 @@
 import type { Steps } from '../../../actors/applying/slicing.js';
 import type { ShardSlicing } from '../../sharding/shardable/shardSlicing.js';
 import type { Reply } from '../protocol/reply.js';
-import { isOpenEnded, onlyReads, slotScopeOf, workOf } from './commands/commandTraits.js';
+import { mayExceedLimits, onlyReads, slotScopeOf, workOf } from './commands/commandTraits.js';
 import { startQuery } from './commands/execution.js';
 import type { EntryLimits } from './entryLimits.js';
 import type { Keyspace } from './keyspace.js';
@@ -50,7 +50,7 @@ export function storeSlicing(
     }));
   return {
     isLarge: (command) => command.length >= longWorkMin * bytesPerWork || limits() !== undefined,
-    votesByRunning: (command) => limits() !== undefined && isOpenEnded(command),
+    votesByRunning: (command) => limits() !== undefined && mayExceedLimits(command),
     prepare(commands, index, at) {
       const timeMs = Math.floor(at);
       const isMassExpiry = keyspace.latest.hasDueLeaves(timeMs, longWorkMin / expiryWorkPerLeaf);

@@ -8,23 +8,26 @@
 import type { SlicedEntry } from '../../../../actors/applying/slicing.js';
 import { supports } from '../../../../actors/capabilities.js';
 import { withoutStamp } from '../../../sharding/admin/identityStamp.js';
-import { isOpenEnded } from '../../store/commands/commandTraits.js';
+import { isOpenEnded, mayAddData } from '../../store/commands/commandTraits.js';
 import {
   decodeLimited,
   defaultEntryLimits,
   type EntryLimits,
   encodeLimited,
-  noGrowthLimit,
+  noContentLimit,
 } from '../../store/entryLimits.js';
 import { reservedOpcodes } from '../../store/kvCommand.js';
 import type { LimitedStore } from '../../store/kvStore.js';
 import { slotCodec } from '../../store/slots.js';
+import type { DataCeiling } from './dataCeiling.js';
 
 export interface EntryLimiterOptions {
   readonly store: LimitedStore;
   readonly lowestFeatureLevel: () => number;
   /** Returns the limits for the next entry, where they differ from the defaults. */
   readonly limits?: (() => Partial<EntryLimits> | undefined) | undefined;
+  /** Enforces `maxmemory`. Default: the data has no limit. */
+  readonly dataCeiling?: DataCeiling | undefined;
 }
 
 export class EntryLimiter {
@@ -36,12 +39,16 @@ export class EntryLimiter {
 
   /** Implements `BytesStateMachine.withLimits`. */
   withLimits(request: Uint8Array): Uint8Array | undefined {
-    const { store, lowestFeatureLevel } = this.#options;
+    const { store, lowestFeatureLevel, dataCeiling } = this.#options;
     const need = needOf(withoutStamp(request));
-    if (need === 'none') return undefined;
+    const ceiling = need.mayAddData
+      ? dataCeiling?.ceilingFor(request.length, need.isOpenEnded)
+      : undefined;
+    if (!need.isOpenEnded && ceiling === undefined) return undefined;
     if (!store.hasLimits() && !supports(lowestFeatureLevel(), 'boundedEntries')) return undefined;
     const limits = { ...defaultEntryLimits, ...this.#options.limits?.() };
-    if (need === 'allButGrowth') limits.growthBytesMax = noGrowthLimit;
+    if (!need.mayAddData) limits.contentBytesMax = noContentLimit;
+    else if (ceiling !== undefined) limits.contentBytesMax = ceiling;
     return encodeLimited({ limits, command: request });
   }
 
@@ -67,18 +74,26 @@ export class EntryLimiter {
 /** Whether a log entry starts like one with limits. */
 export const mayHaveLimits = (bytes: Uint8Array): boolean => bytes[0] === reservedOpcodes.limits;
 
-/** Returns which limits a command needs. */
-function needOf(command: Uint8Array): 'none' | 'all' | 'allButGrowth' {
+/** Why a command needs limits. */
+interface Need {
+  /** Its work may exceed a multiple of its size. */
+  readonly isOpenEnded: boolean;
+  /** The limit on the data applies to it. */
+  readonly mayAddData: boolean;
+}
+
+function needOf(command: Uint8Array): Need {
   // A client must not choose the limits of its own command.
-  if (mayHaveLimits(command)) return 'all';
+  if (mayHaveLimits(command)) return { isOpenEnded: true, mayAddData: true };
   if (command[0] !== reservedOpcodes.transactionControl)
-    return isOpenEnded(command) ? 'all' : 'none';
+    return { isOpenEnded: isOpenEnded(command), mayAddData: mayAddData(command) };
   const step = decodeStep(command);
-  if (step === undefined) return 'none';
+  if (step === undefined) return { isOpenEnded: false, mayAddData: false };
   // These entries commit a part on which the group has voted. Other groups have committed theirs.
-  if (step.order === 'close' || step.order === 'end') return step.isDone ? 'allButGrowth' : 'none';
+  if (step.order === 'close' || step.order === 'end')
+    return { isOpenEnded: step.isDone, mayAddData: false };
   const commands = step.order === 'begin' ? (step.parts[0]?.commands ?? []) : step.commands;
-  return commands.some(isOpenEnded) ? 'all' : 'none';
+  return { isOpenEnded: commands.some(isOpenEnded), mayAddData: commands.some(mayAddData) };
 }
 
 function decodeStep(command: Uint8Array) {

@@ -47,6 +47,21 @@ describe('the memory limit', () => {
     expect(fullFlags()).toEqual([false, false, false]);
   });
 
+  it('gives the leader the free memory of the fullest server, also between two reports', () => {
+    const { clock, servers } = cluster(0, 2_000, 1_000);
+    const { limit, used } = servers[0]!;
+    expect([limit.leastFreeBytes, limit.groupCountMax]).toEqual([1_000, 2]);
+    used.bytes = 1_200;
+    expect(limit.leastFreeBytes).toBe(-200);
+    for (const server of servers) server.used.bytes = 1_200;
+    servers[2]!.limit.stop();
+    clock.advance(7_000);
+    expect(limit.leastFreeBytes).toBe(800);
+    used.bytes = 0;
+    expect(limit.leastFreeBytes).toBe(2_000);
+    expect(cluster(0, 0).servers[0]!.limit.leastFreeBytes).toBe(Number.POSITIVE_INFINITY);
+  });
+
   it('is lifted when the full server is down', () => {
     const { clock, servers, fullFlags } = cluster(0, 0, 50);
     servers[2]!.used.bytes = 60;

@@ -1,9 +1,9 @@
 /**
  * Enforces `maxmemory`, the memory limit for the data.
  *
- * Front ends reject writes before proposing them, so a rejection is definite and no stored format
- * depends on the limit. If the state machine enforced the limit, the limit would have to be the
- * same on every server forever.
+ * A front end rejects writes before proposing them while a server is full. What is already in
+ * flight is stopped by the leader, which puts a ceiling into log entries (`dataCeiling.ts`). No
+ * replicated state depends on the limit, so it may differ between servers and between starts.
  *
  * Every server holds all the data, so the smallest limit must apply to all. Once a second, each
  * server reports to the leader whether it is full and receives the list of full servers. While that
@@ -14,8 +14,8 @@
  * Each report also says how much room the server has left, so that other groups stop moving slots
  * to this one before it is full (`freeMemoryFor`).
  *
- * The limit is soft: about two seconds of writes can exceed it. Native clients ignore the limit,
- * and so do front ends of earlier releases. A server's limit is not enforced while it is down.
+ * Below feature level 5 there is no ceiling: writes in flight and those of native clients can exceed
+ * the limit. A server's limit is not enforced while it is down.
  */
 import type { Cancel, Clock } from '../../../../actors/time/clock.js';
 import type { ServerId } from '../../../../machines/entry.js';
@@ -34,6 +34,8 @@ const reportTtlMs = 5_000;
 const moveFillFraction = 0.9;
 /** A full server logs that state again only after usage drops this fraction below the limit. */
 const logHysteresis = 0.1;
+/** Starts the field with `belowLimitBytes`. Release 0.3.0 takes it for the name of a group. */
+const belowLimitPrefix = 'free=';
 
 export interface MemoryLimitOptions {
   readonly id: ServerId;
@@ -56,6 +58,8 @@ export interface MemoryLimitOptions {
 interface FreeMemory {
   readonly bytes: number;
   readonly groups: readonly string[];
+  /** The bytes up to the limit itself; negative above it. Release 0.3.0 does not report them. */
+  readonly belowLimitBytes?: number | undefined;
 }
 
 /** A server's latest report, as the leader keeps it. */
@@ -76,6 +80,9 @@ export class MemoryLimit implements DataMemory, GroupHooks {
   readonly #reports = new Map<ServerId, MemoryReport>();
   /** The other servers that are over their memory limit, according to the leader's latest reply. */
   #otherFullServers: readonly ServerId[] = [];
+  /** The other servers' reports that have `belowLimitBytes`. Every write reads this list. */
+  #limitReports: readonly MemoryReport[] = [];
+  #ownGroupCount: number | undefined;
   #hasLoggedFull = false;
   #isStopped = false;
   #cancelNextPoll: Cancel | undefined;
@@ -100,10 +107,36 @@ export class MemoryLimit implements DataMemory, GroupHooks {
       : this.#otherFullServers;
   }
 
+  /**
+   * On the leader: the least memory that any server of the group has left, in bytes. It is negative
+   * if a server is above its limit, and infinite if none has a limit.
+   */
+  get leastFreeBytes(): number {
+    const { usedBytes: readUsedBytes, groupBytes = readUsedBytes } = this.#options;
+    const usedBytes = readUsedBytes();
+    let leastBytes = this.maxBytes === 0 ? Number.POSITIVE_INFINITY : this.maxBytes - usedBytes;
+    const ownGroupBytes = groupBytes();
+    for (const report of this.#limitReports) {
+      // Assume that the follower's data has changed as much as the leader's since its report.
+      const growth = Math.max(usedBytes - report.usedBytes, ownGroupBytes - report.groupBytes);
+      leastBytes = Math.min(leastBytes, report.room!.belowLimitBytes! - growth);
+    }
+    return leastBytes;
+  }
+
+  /** On the leader: the most groups that share the memory of any of this group's servers. */
+  get groupCountMax(): number {
+    this.#ownGroupCount ??= Math.max(1, this.#options.hostedGroups?.().length ?? 1);
+    let count = this.#ownGroupCount;
+    for (const { room } of this.#limitReports) count = Math.max(count, room!.groups.length);
+    return count;
+  }
+
   /** Polls the leader until `stop` is called. */
   start(): void {
     if (this.#isStopped) return;
     this.logIfNewlyFull();
+    this.#forgetOldReports();
     const { id, clock, queryLeader } = this.#options;
     const query = encodeFullServersQuery(id, this.#isSelfFull, this.#ownFreeMemory);
     queryLeader(query, (reply) => {
@@ -157,9 +190,11 @@ export class MemoryLimit implements DataMemory, GroupHooks {
     const fields: string[] = [];
     while (reader.hasMore) fields.push(decoder.decode(reader.field()));
     const [id = '', bytes, ...groups] = fields;
+    const belowLimit = groups.at(-1)?.startsWith(belowLimitPrefix) ? groups.pop() : undefined;
+    const belowLimitBytes = integerOrUndefined(Number(belowLimit?.slice(belowLimitPrefix.length)));
     this.#reports.set(id, {
       isFull: reader.flags !== 0,
-      room: bytes === undefined ? undefined : { bytes: Number(bytes), groups },
+      room: bytes === undefined ? undefined : { bytes: Number(bytes), groups, belowLimitBytes },
       receivedMs: clock.monotonicMs(),
       usedBytes: this.usedBytes,
       groupBytes: groupBytes(),
@@ -173,12 +208,17 @@ export class MemoryLimit implements DataMemory, GroupHooks {
     const nowMs = this.#options.clock.monotonicMs();
     for (const [server, { receivedMs }] of this.#reports)
       if (nowMs - receivedMs >= reportTtlMs) this.#reports.delete(server);
+    this.#limitReports = [...this.#reports].flatMap(([server, report]) =>
+      server === this.#options.id || report.room?.belowLimitBytes === undefined ? [] : [report],
+    );
+    this.#ownGroupCount = undefined;
   }
 
   get #ownFreeMemory(): FreeMemory | undefined {
     if (this.maxBytes === 0) return undefined;
     const bytes = Math.max(0, Math.floor(this.maxBytes * moveFillFraction) - this.usedBytes);
-    return { bytes, groups: this.#options.hostedGroups?.() ?? [] };
+    const groups = this.#options.hostedGroups?.() ?? [];
+    return { bytes, groups, belowLimitBytes: Math.floor(this.maxBytes - this.usedBytes) };
   }
 
   get #isSelfFull(): boolean {
@@ -197,6 +237,8 @@ export class MemoryLimit implements DataMemory, GroupHooks {
   }
 }
 
+const integerOrUndefined = (value: number) => (Number.isSafeInteger(value) ? value : undefined);
+
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
@@ -210,6 +252,7 @@ export function encodeFullServersQuery(
   room?: FreeMemory,
 ): Uint8Array {
   const texts = room === undefined ? [id] : [id, String(room.bytes), ...room.groups];
+  if (room?.belowLimitBytes !== undefined) texts.push(belowLimitPrefix + room.belowLimitBytes);
   const fields = texts.map((text) => encoder.encode(text));
   return commandFromFields(reservedOpcodes.fullServers, Number(isFull), fields);
 }

@@ -47,12 +47,10 @@ export class Budget {
   #meteredSteps = 0;
   #meteredBytes = 0;
 
-  /** `entryContentBytes` is the size of the data before the entry's first command. */
-  constructor(limits: EntryLimits, keyspace: Keyspace, entryContentBytes: number) {
+  constructor(limits: EntryLimits, keyspace: Keyspace) {
     this.#limits = limits;
     this.#keyspace = keyspace;
-    const entryMax = entryContentBytes + limits.growthBytesMax;
-    this.#contentBytesMax = Math.max(keyspace.contentBytes, entryMax);
+    this.#contentBytesMax = Math.max(keyspace.contentBytes, limits.contentBytesMax);
   }
 
   /** Runs a command's steps. Throws `LimitReached`. */

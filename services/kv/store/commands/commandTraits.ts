@@ -23,7 +23,7 @@ import {
   type SlotScope,
   searchPerArgument,
 } from './command.js';
-import { operationsByOpcode } from './commandTable.js';
+import { operationsByOpcode, storeCommands } from './commandTable.js';
 import { countArguments } from './encodedFields.js';
 
 /** Calls `read`. Returns `fallback` if the command is malformed; executing it reports the error. */
@@ -138,6 +138,40 @@ export function isOpenEnded(command: Uint8Array): boolean {
     ),
   );
 }
+
+/** The writes that work while memory is full, although some of them add a few bytes. */
+const opcodesAllowedWhenFull = new Set<number>([
+  operation.remove,
+  operation.expire,
+  operation.persist,
+  operation.getAndRemove,
+  operation.getAndExpire,
+  operation.rename,
+  operation.clear,
+  operation.clearSlots,
+  operation.trackCreations,
+  ...storeCommands.flatMap(({ operation: own, flags, group }) =>
+    own === undefined || flags.includes('denyoom') || group === 'scripting' ? [] : [own.opcode],
+  ),
+]);
+
+const mayAddDataByOpcode: readonly boolean[] = operationsByOpcode.map(
+  (definition, opcode) =>
+    definition !== undefined && opcode < firstQueryOpcode && !opcodesAllowedWhenFull.has(opcode),
+);
+
+/** Whether `maxmemory` applies to a command, or to a command of a transaction or batch. */
+export function mayAddData(command: Uint8Array): boolean {
+  const opcode = command[0] ?? 0;
+  if (!isContainer(opcode)) return mayAddDataByOpcode[opcode]!;
+  return unlessMalformed(false, () =>
+    hasNestedOpcode(command, (nested) => mayAddDataByOpcode[nested]!),
+  );
+}
+
+/** Whether a command may be rolled back in an entry with limits. */
+export const mayExceedLimits = (command: Uint8Array): boolean =>
+  isOpenEnded(command) || mayAddData(command);
 
 /** Whether a command can fail on the length of a reply or of a string. */
 const mayHitLimit = (opcode: number): boolean =>

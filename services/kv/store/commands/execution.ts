@@ -115,11 +115,10 @@ export class Execution implements CommandContext {
     const { limits } = this.#options;
     if (limits === undefined) return this.#start(command);
     const { keyspace } = this;
-    const { groupState, contentBytes } = keyspace;
+    const { groupState } = keyspace;
     if (this.version !== 0 && !groupState.hasLimits)
       keyspace.groupState = { ...groupState, hasLimits: true };
-    const startLimited = (part: Uint8Array) =>
-      this.#runLimited(part, new Budget(limits, keyspace, contentBytes));
+    const startLimited = (part: Uint8Array) => this.#runLimited(part, new Budget(limits, keyspace));
     if (command[0] !== opcodes.batch) return startLimited(command);
     // The commands of a batch come from different clients, so each has its own budget.
     return catchStepErrors(this.#runBatch(command, startLimited));
