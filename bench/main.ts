@@ -5,6 +5,7 @@
 import { run as appendEntries } from './appendEntries.js';
 import { run as cluster } from './cluster/cluster.js';
 import { run as ladder } from './concurrencyLevels.js';
+import { run as hostile } from './hostile/hostile.js';
 import { run as instances } from './instances/instances.js';
 import { run as linearizability } from './linearizability.js';
 import { run as mapReduce } from './mapReduce/mapReduce.js';
@@ -45,6 +46,7 @@ const benchmarks: Readonly<Record<string, Benchmark>> = {
   shards,
   transactions,
   viewer,
+  hostile,
 };
 
 async function main(args: readonly string[]): Promise<number> {

@@ -1,0 +1,142 @@
+/** The hostile cases of the key-value store. */
+import { connect } from 'node:net';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Redis } from 'ioredis';
+import { ioredisClient } from '../harness/ioredisClient.js';
+import { StoreCluster } from './cappedCluster.js';
+import { type HostileCase, outcomeOf } from './hostileCase.js';
+
+const mebibyte = 1024 * 1024;
+
+interface StoreCase {
+  /** Default: 400mb. */
+  readonly maxmemory?: string;
+  readonly prepare?: (redis: Redis) => Promise<unknown>;
+  /** `clients` has one client for each server, the leader's first. */
+  readonly attack: (redis: Redis, clients: readonly Redis[]) => Promise<string>;
+}
+
+function storeCase(family: string, name: string, definition: StoreCase): HostileCase {
+  const { maxmemory = '400mb', prepare, attack } = definition;
+  return {
+    family,
+    name,
+    createCluster: (folder, layout) => new StoreCluster(folder, layout, maxmemory),
+    async run(cluster, startMeasuring) {
+      const ports = new Set([await cluster.leaderPort(), ...cluster.memberPorts]);
+      const clients = [...ports].map((port) => ioredisClient(port));
+      const redis = clients[0]!;
+      try {
+        await Promise.all(clients.map((client) => client.ping()));
+        await prepare?.(redis);
+        await startMeasuring();
+        const outcome = await attack(redis, clients);
+        await cluster.waitUntilCaughtUp();
+        await redis.del('ordinary');
+        return outcome;
+      } finally {
+        for (const client of clients) client.disconnect();
+      }
+    },
+  };
+}
+
+/** Runs the Lua statement `body` for each `i` from 1 to `count`, in scripts of a modest length. */
+async function fill(redis: Redis, count: number, body: string): Promise<void> {
+  for (let first = 1; first <= count; first += 10_000) {
+    const last = Math.min(count, first + 9_999);
+    await redis.eval(`for i = ${first}, ${last} do ${body} end`, 0);
+  }
+}
+
+const script = (source: string) => (redis: Redis) => outcomeOf(redis.eval(source, 0));
+
+async function infoNumber(redis: Redis, field: string): Promise<number> {
+  return Number(new RegExp(`^${field}:(\\d+)`, 'mu').exec(await redis.info())![1]);
+}
+
+/** Describes the size of the data. Throws if it is more than a quarter above `maxmemory`. */
+async function dataSize(redis: Redis): Promise<string> {
+  const usedBytes = await infoNumber(redis, 'used_memory');
+  const maxBytes = await infoNumber(redis, 'maxmemory');
+  const text = `data: ${Math.round(usedBytes / mebibyte)} of ${maxBytes / mebibyte} MiB`;
+  if (usedBytes > 1.25 * maxBytes) throw new Error(text);
+  return text;
+}
+
+const storeTemplate = (redis: Redis) => redis.set('template', Buffer.alloc(4_000_000));
+
+/** A pattern that makes a backtracking matcher try every split of a long key. */
+const slowPattern = `*${'a'.repeat(20_000)}b*`;
+const storeLongKeys = (redis: Redis) =>
+  fill(redis, 20, "redis.call('SET', string.rep('a', 100000) .. i, 1)");
+
+export const storeCases: readonly HostileCase[] = [
+  storeCase('commands', 'SORT and SUNIONSTORE of 300,000', {
+    prepare: (redis) => fill(redis, 300_000, "redis.call('SADD', 'set', i * 7919 % 1000003)"),
+    async attack(redis) {
+      await redis.sunionstore('union', 'set', 'set', 'set');
+      return outcomeOf(redis.sort('set', 'ALPHA', 'STORE', 'sorted'));
+    },
+  }),
+  storeCase('commands', 'LCS of two long strings', {
+    prepare: (redis) => redis.mset('a', 'ab'.repeat(5_000), 'b', 'ba'.repeat(5_000)),
+    attack: (redis) => outcomeOf(redis.call('LCS', 'a', 'b')),
+  }),
+  storeCase('scripts', 'an endless loop', { attack: script('while true do end') }),
+  storeCase('scripts', 'endless allocation', {
+    attack: script("local t = {} for i = 1, 1e9 do t[i] = string.rep('x', 1000) .. i end"),
+  }),
+  storeCase('scripts', '3,000 SETRANGE on 1 MB', {
+    prepare: (redis) => redis.setrange('page', 1_000_000, 'x'),
+    attack: script("for i = 1, 3000 do redis.call('SETRANGE', 'page', i, 'y') end"),
+  }),
+  storeCase('transactions', 'a write and a slow MATCH', {
+    prepare: storeLongKeys,
+    attack: (redis) => outcomeOf(redis.multi().set('a', 1).keys(slowPattern).exec()),
+  }),
+  storeCase('transactions', '500 COPY of 4 MB', {
+    maxmemory: '64mb',
+    prepare: storeTemplate,
+    async attack(redis) {
+      const transaction = redis.multi();
+      for (let i = 0; i < 500; i++) transaction.copy('template', `copy:${i}`);
+      await outcomeOf(transaction.exec());
+      return dataSize(redis);
+    },
+  }),
+  storeCase('memory', 'pipelines of COPY at all servers', {
+    maxmemory: '64mb',
+    prepare: storeTemplate,
+    async attack(redis, clients) {
+      const copies = clients.flatMap((client, server) =>
+        Array.from({ length: 500 }, (_, i) => client.copy('template', `copy:${server}:${i}`)),
+      );
+      await Promise.allSettled(copies);
+      return dataSize(redis);
+    },
+  }),
+  storeCase('memory', 'a script that adds keys forever', {
+    maxmemory: '32mb',
+    async attack(redis) {
+      await script("for i = 1, 1e9 do redis.call('SET', i, string.rep('x', 200)) end")(redis);
+      return dataSize(redis);
+    },
+  }),
+  storeCase('slow readers', '200 clients that never read', {
+    maxmemory: '64mb',
+    prepare: (redis) => fill(redis, 1_000, "redis.call('RPUSH', 'list', string.rep('x', 2000))"),
+    async attack(redis) {
+      const sockets = Array.from({ length: 200 }, () =>
+        connect(redis.options.port!, '127.0.0.1')
+          .on('error', () => {})
+          .pause(),
+      );
+      for (const socket of sockets) socket.write('LRANGE list 0 -1\r\n'.repeat(20));
+      await sleep(6_000);
+      const evictedCount = await infoNumber(redis, 'evicted_clients');
+      for (const socket of sockets) socket.destroy();
+      return `${evictedCount} clients closed`;
+    },
+  }),
+];
