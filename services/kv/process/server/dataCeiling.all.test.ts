@@ -78,6 +78,12 @@ const floods: Record<string, (store: LimitedStore) => readonly Command[]> = {
       `for i = 1, 2000 do redis.call('ZADD', 'z', i, '${i}${text(400)}' .. i) end`,
       '0',
     ]),
+  'scripts that make the most wasteful lists': () =>
+    range(400, (i) => [
+      'EVAL',
+      `for i = 1, 40 do redis.call('RPUSH', '${i}.' .. i % 20, string.rep('x', 1050)) end`,
+      '0',
+    ]),
   'a script that deletes first': () => [
     loop("redis.call('DEL', 'a') redis.call('SET', i, string.rep('x', 50000))"),
   ],

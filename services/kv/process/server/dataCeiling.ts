@@ -12,8 +12,11 @@
  * without one while everything in flight clearly fits.
  */
 
-/** The memory that one byte of content may take, with spare capacity and indexes. */
-const memoryPerContentByte = 2;
+/**
+ * The memory that one byte of content may take, with spare capacity and indexes. Long strings take
+ * 1, most data about 1.5, and collections of 1 or 2 kB the most.
+ */
+const memoryPerContentByte = 3;
 /** The memory that one byte of a plain write may take. A sorted set stores each member twice. */
 const memoryPerCommandByte = 8;
 /** The data may exceed the limit by this much, so that a server becomes full and reports it. */
