@@ -7,8 +7,8 @@ export interface HostileCase {
   readonly name: string;
   createCluster(folder: string, layout: ClusterLayout): CappedCluster;
   /**
-   * Prepares the data, calls `startMeasuring`, and sends the hostile requests. Returns their outcome
-   * in a few words. Rejects if the cluster does not serve an ordinary request afterwards.
+   * Prepares the data, calls `startMeasuring`, and sends the hostile requests. Returns their
+   * outcome in a few words. Rejects if the cluster does not serve an ordinary request afterwards.
    */
   run(cluster: CappedCluster, startMeasuring: () => Promise<void>): Promise<string>;
 }

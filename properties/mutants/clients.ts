@@ -151,9 +151,11 @@ export const clientMutants: readonly Mutant[] = [
     breaks: ['Fresh Reads', 'Linearizability'],
     text: replaceIn(
       'actors/serverActor.ts',
-      `const hasMoreEntries = this.#applier.apply(log, commitIndex);
+      `const hasMoreEntries = this.#applier.apply(log, commitIndex, this.#progress);
+          this.#progress?.onPause(hasMoreEntries);
           this.#reads.serveReady(this.#applier.lastApplied);`,
-      `const hasMoreEntries = this.#applier.apply(log, commitIndex);
+      `const hasMoreEntries = this.#applier.apply(log, commitIndex, this.#progress);
+          this.#progress?.onPause(hasMoreEntries);
           this.#reads.serveReady(commitIndex);`,
     ),
   },

@@ -30,7 +30,8 @@ import { writeSync } from 'node:fs';
 import { bootstrapServer, createServer } from '${moduleUrl('index.js')}';
 import { directoryStore, tcpTransport } from '${moduleUrl('exports/node.js')}';
 const [address, ...words] = process.argv.slice(2);
-const options = { id: 's1', cluster: 'app', servers: { s1: address }, store: directoryStore('app') };
+const store = directoryStore('app');
+const options = { id: 's1', cluster: 'app', servers: { s1: address }, store };
 const state = [];
 const stateMachine = () => ({
   apply({ word }) {
@@ -43,7 +44,8 @@ const stateMachine = () => ({
   restore() {},
 });
 await bootstrapServer(options);
-const server = createServer({ ...options, stateMachine, transport: tcpTransport(), timeoutMs: 1e6 });
+const transport = tcpTransport();
+const server = createServer({ ...options, stateMachine, transport, timeoutMs: 1e6 });
 await server.start();
 for (const word of words) console.log(String(await server.execute({ word })));
 await server.stop();`;

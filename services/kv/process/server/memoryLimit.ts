@@ -14,8 +14,8 @@
  * Each report also says how much room the server has left, so that other groups stop moving slots
  * to this one before it is full (`freeMemoryFor`).
  *
- * Below feature level 5 there is no ceiling: writes in flight and those of native clients can exceed
- * the limit. A server's limit is not enforced while it is down.
+ * Below feature level 5 there is no ceiling: writes in flight and those of native clients can
+ * exceed the limit. A server's limit is not enforced while it is down.
  */
 import type { Cancel, Clock } from '../../../../actors/time/clock.js';
 import type { ServerId } from '../../../../machines/entry.js';
