@@ -40,6 +40,9 @@ function actorCase(name: string, machine: MachineName, event: AnyEventObject): H
 
 export const actorCases: readonly HostileCase[] = [
   actorCase('an endless action', 'loan', { type: 'plan', cents: 0 }),
-  actorCase('200 activities with 10 kB', 'newsletter', { type: 'send', html: 'x'.repeat(10_000) }),
+  actorCase('start 200 activities with 10 kB', 'newsletter', {
+    type: 'send',
+    html: 'x'.repeat(10_000),
+  }),
   actorCase('two instances flood each other', 'player', { type: 'from bob' }),
 ];

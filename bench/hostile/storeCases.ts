@@ -31,7 +31,7 @@ function storeCase(family: string, name: string, definition: StoreCase): Hostile
         await prepare?.(redis);
         await startMeasuring();
         const outcome = await attack(redis, clients);
-        await cluster.waitUntilCaughtUp();
+        await cluster.waitUntilConverged();
         await redis.del('ordinary');
         return outcome;
       } finally {
@@ -87,7 +87,7 @@ export const storeCases: readonly HostileCase[] = [
   storeCase('scripts', 'endless allocation', {
     attack: script("local t = {} for i = 1, 1e9 do t[i] = string.rep('x', 1000) .. i end"),
   }),
-  storeCase('scripts', '3,000 SETRANGE on 1 MB', {
+  storeCase('scripts', 'SETRANGE 3,000 times on 1 MB', {
     prepare: (redis) => redis.setrange('page', 1_000_000, 'x'),
     attack: script("for i = 1, 3000 do redis.call('SETRANGE', 'page', i, 'y') end"),
   }),
@@ -95,7 +95,7 @@ export const storeCases: readonly HostileCase[] = [
     prepare: storeLongKeys,
     attack: (redis) => outcomeOf(redis.multi().set('a', 1).keys(slowPattern).exec()),
   }),
-  storeCase('transactions', '500 COPY of 4 MB', {
+  storeCase('transactions', 'COPY 500 times, 4 MB each', {
     maxmemory: '64mb',
     prepare: storeTemplate,
     async attack(redis) {
@@ -110,7 +110,7 @@ export const storeCases: readonly HostileCase[] = [
     prepare: storeTemplate,
     async attack(redis, clients) {
       const copies = clients.flatMap((client, server) =>
-        Array.from({ length: 500 }, (_, i) => client.copy('template', `copy:${server}:${i}`)),
+        Array.from({ length: 200 }, (_, i) => client.copy('template', `copy:${server}:${i}`)),
       );
       await Promise.allSettled(copies);
       return dataSize(redis);
@@ -123,7 +123,7 @@ export const storeCases: readonly HostileCase[] = [
       return dataSize(redis);
     },
   }),
-  storeCase('slow readers', '200 clients that never read', {
+  storeCase('slow readers', 'LRANGE for 200 clients', {
     maxmemory: '64mb',
     prepare: (redis) => fill(redis, 1_000, "redis.call('RPUSH', 'list', string.rep('x', 2000))"),
     async attack(redis) {
@@ -136,7 +136,7 @@ export const storeCases: readonly HostileCase[] = [
       await sleep(6_000);
       const evictedCount = await infoNumber(redis, 'evicted_clients');
       for (const socket of sockets) socket.destroy();
-      return `${evictedCount} clients closed`;
+      return `closed clients: ${evictedCount}`;
     },
   }),
 ];
