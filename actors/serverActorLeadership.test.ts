@@ -5,6 +5,7 @@ import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { proposal } from '../machines/entry.js';
 import { ActorHarness } from '../properties/testSupport/actorHarness.js';
+import { slow } from '../properties/testSupport/sampling.js';
 import { appendEntries, appended, entry, requestVote } from '../properties/testSupport/script.js';
 
 const uncommittedBytesMax = 100;
@@ -101,7 +102,7 @@ describe('a leader with too many uncommitted bytes', () => {
     expect(remainingCapacity(s1)).toBe(uncommittedBytesMax);
   });
 
-  it('keeps an exact count under random events', () => {
+  it('keeps an exact count under random events', slow, () => {
     const action = fc.constantFrom('propose', 'turn', 'replicate', 'overrule', 'lose', 'elect');
     const property = fc.property(fc.array(action, { maxLength: 40, size: 'max' }), (actions) => {
       const s1 = serving();

@@ -23,7 +23,7 @@ const exceptions: Partial<Readonly<Record<FaultKind, string>>> = {
   strobe: 'servers mostly ignore it; it shows only on a busy leader, see below',
   drift: 'it exposes a lease that ignores drift, see below',
   secondProcess: 'it exposes a missing folder lock, see below',
-  damageSnapshot: 'it strands a follower only after an outage, see snapshotDamage.test.ts',
+  damageSnapshot: 'it strands a follower only after an outage, see snapshotDamage.all.test.ts',
   impatient: 'no effect of its own: short timeouts also split votes',
   ring: 'no effect of its own: clients that give up cause the same situations',
 };

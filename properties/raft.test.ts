@@ -11,7 +11,7 @@ const counterexamples = new URL('./counterexamples/', import.meta.url);
 
 describe('the Raft invariants', () => {
   it('hold under random faults, and are all exercised', () => {
-    const result = assertLaws({ runs: triesAll ? 300 : 20, seed: 1 });
+    const result = assertLaws({ runs: triesAll ? 300 : 12, seed: 1 });
     // A short campaign misses the rare situations.
     if (!triesAll) return expect(result.missed.length).toBeLessThan(requiredSituations.length / 2);
     assertTried(result);

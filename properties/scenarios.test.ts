@@ -11,7 +11,7 @@ import { playedRows } from './testSupport/scenarioRows.js';
 
 const laws = [...raftLaws, ...clientLaws];
 /** A few fast rows from each lab. */
-const sample = ['R3', 'R7', 'R11', 'R15', 'R24', 'R28', 'K20'];
+const sample = ['R3', 'R7', 'R11', 'R28', 'K20'];
 const { rows, seeds } = playedRows(scenarios, sample);
 
 describe('the scenario table', () => {

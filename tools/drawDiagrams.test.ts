@@ -1,5 +1,6 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
+import { slow } from '../properties/testSupport/sampling.js';
 import { drawDiagrams, layoutsPath, ownLayoutsText } from './drawDiagrams.js';
 
 const project = new URL('../', import.meta.url);
@@ -12,7 +13,7 @@ describe('the pictures of the statecharts', () => {
     }
   });
 
-  it('have layouts that are up to date (if not: npm run diagrams)', async () => {
+  it('have layouts that are up to date (if not: npm run diagrams)', slow, async () => {
     const text = await ownLayoutsText();
     expect(readFileSync(new URL(layoutsPath.replaceAll('\\', '/'), project), 'utf8')).toBe(text);
   });

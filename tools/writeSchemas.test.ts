@@ -5,6 +5,7 @@ import { campaignResult } from '../cli/simulator/simulationReport.js';
 import { campaign } from '../properties/search/campaign.js';
 import { play } from '../properties/search/play.js';
 import { schedules } from '../properties/search/schedules.js';
+import { slow } from '../properties/testSupport/sampling.js';
 import { triggerSchema } from '../sim/format/faultSchema.js';
 import { parseJson } from '../sim/format/parseJson.js';
 import { resultSchema } from '../sim/format/resultFormat.js';
@@ -53,7 +54,7 @@ describe('the published schemas', () => {
 });
 
 describe('the result of a campaign', () => {
-  it('matches its schema, even with violations', () => {
+  it('matches its schema, even with violations', slow, () => {
     const broken = { server: 's1', at: 3, law: 'A law', sentence: 'It holds.', detail: 'not' };
     const steps = campaign({
       schedules: schedules({ servers: [3], forMs: 500 }),

@@ -6,6 +6,7 @@ import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { CallOutcome } from '../../machines/client/clientContext.js';
 import { ManualClock } from '../../properties/testSupport/manualClock.js';
+import { slow } from '../../properties/testSupport/sampling.js';
 import { SessionTable } from '../applying/sessions.js';
 import type { ForwardAnswer, ForwardRequest } from '../transport/transport.js';
 import { SessionClient } from './sessionClient.js';
@@ -242,7 +243,7 @@ class FaultyCluster {
 }
 
 describe('SessionClient with a session table and a faulty network', () => {
-  it('applies each command at most once, and reports true outcomes', () => {
+  it('applies each command at most once, and reports true outcomes', slow, () => {
     const seen = new Map<string, number>();
     const check = (
       callBehaviors: readonly NetworkBehavior[],

@@ -5,6 +5,7 @@ import type { ServerId } from '../../machines/entry.js';
 import type { LogBase } from '../../machines/log.js';
 import type { InstallSnapshotRequest } from '../../machines/messages.js';
 import { ManualClock } from '../../properties/testSupport/manualClock.js';
+import { slow } from '../../properties/testSupport/sampling.js';
 import { WatchedStore } from '../../properties/testSupport/watchedStore.js';
 import { memoryStore } from '../store/memoryStore.js';
 import { encodeSnapshot } from './snapshotFormat.js';
@@ -153,7 +154,7 @@ describe('sending a snapshot', () => {
     }
   });
 
-  it('reports damage anywhere instead of sending the last chunk, wherever it resumes', () => {
+  it('reports damage anywhere instead of sending the last chunk, wherever it resumes', slow, () => {
     const damaged = [
       ...bytes7.map((byte, offset) => bytes7.with(offset, byte ^ 1)),
       ...bytes7.map((_, length) => bytes7.slice(0, length)),

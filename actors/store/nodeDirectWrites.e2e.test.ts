@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import * as fc from 'fast-check';
 import { afterAll, afterEach, expect, it } from 'vitest';
+import { slow } from '../../properties/testSupport/sampling.js';
 import { resultOf } from '../../testing/contracts/contractHelpers.js';
 import { DirectWrites, openDirectWrites } from './nodeDirectWrites.js';
 import { NodeDiskFile } from './nodeDiskFile.js';
@@ -42,28 +43,35 @@ const writeArbitrary = fc.record({
   length: fc.constantFrom(1, 100, 4_095, 4_096, 10_000, 300_000, 1_048_576, 1_100_000),
 });
 
-it('produces the same file as ordinary writes, for any offsets and prior content', async () => {
-  const property = fc.asyncProperty(
-    fc.constantFrom(100, 8_192, 20_000, 3 * 2 ** 20),
-    fc.boolean(),
-    fc.array(writeArbitrary, { maxLength: 12 }),
-    async (size, isBlank, writes) => {
-      let expected = Buffer.alloc(size, isBlank ? 0 : 'what was there before');
-      const file = await createFile(expected, isBlank);
-      let end = 0;
-      for (const [number, { skip, length }] of writes.entries()) {
-        const [offset, bytes] = [Math.max(0, end + skip), Buffer.alloc(length, `write ${number}`)];
-        end = offset + length;
-        if (end > expected.length) expected = Buffer.concat([expected], end);
-        expected.set(bytes, offset);
-        await file.write(offset, bytes);
-      }
-      await file.close();
-      expect(fs.readFileSync(path).equals(expected)).toBe(true);
-    },
-  );
-  await fc.assert(property, { seed: 1, numRuns: 150 });
-});
+it(
+  'produces the same file as ordinary writes, for any offsets and prior content',
+  slow,
+  async () => {
+    const property = fc.asyncProperty(
+      fc.constantFrom(100, 8_192, 20_000, 3 * 2 ** 20),
+      fc.boolean(),
+      fc.array(writeArbitrary, { maxLength: 12 }),
+      async (size, isBlank, writes) => {
+        let expected = Buffer.alloc(size, isBlank ? 0 : 'what was there before');
+        const file = await createFile(expected, isBlank);
+        let end = 0;
+        for (const [number, { skip, length }] of writes.entries()) {
+          const [offset, bytes] = [
+            Math.max(0, end + skip),
+            Buffer.alloc(length, `write ${number}`),
+          ];
+          end = offset + length;
+          if (end > expected.length) expected = Buffer.concat([expected], end);
+          expected.set(bytes, offset);
+          await file.write(offset, bytes);
+        }
+        await file.close();
+        expect(fs.readFileSync(path).equals(expected)).toBe(true);
+      },
+    );
+    await fc.assert(property, { seed: 1, numRuns: 150 });
+  },
+);
 
 /** Makes the next call do nothing and report the error `code`, or else a short count. */
 function failOnce(name: 'read' | 'write', code: string | undefined): void {

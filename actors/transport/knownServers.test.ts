@@ -1,5 +1,6 @@
 /** Tests of which peers a server admits, and at which addresses it dials them. */
 import { describe, expect, it } from 'vitest';
+import { ownFeatureLevel } from '../capabilities.js';
 import {
   certifiedIdentity,
   handshakeSide,
@@ -165,7 +166,7 @@ describe('a joining server', () => {
       return dialer.validateReply(reply, plainTextIdentity);
     };
     expect(shakeHands({})).toBeUndefined();
-    expect(joiningInfos).toEqual([{ storeId: 'store d', featureLevel: 4 }]);
+    expect(joiningInfos).toEqual([{ storeId: 'store d', featureLevel: ownFeatureLevel }]);
     expect(shakeHands({ d: 'before' })).toMatch(/was known with store "before"/u);
   });
 });

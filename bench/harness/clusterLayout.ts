@@ -1,6 +1,6 @@
 /**
- * The ids and loopback addresses of a cluster of `raftchart serve` processes, and the arguments that
- * follow from them. The clusters of the benchmarks and of the end-to-end tests all start from it.
+ * The ids and loopback addresses of a cluster of `raftchart serve` processes, and the arguments
+ * that follow from them. The clusters of benchmarks and of end-to-end tests all start from it.
  */
 import { join } from 'node:path';
 import { groupPort } from '../../cli/cluster/client/groupPorts.js';

@@ -1,10 +1,10 @@
 /**
- * The Redis client with which tests and benchmarks check a server's guarantees. It is ioredis, so it
- * shares no code with the server's parser.
+ * The Redis client with which tests and benchmarks check a server's guarantees. It is ioredis, so
+ * it shares no code with the server's parser.
  */
 import { Redis, type RedisOptions } from 'ioredis';
 
-/** The options of a client that connects when it is told to, and fails while it is not connected. */
+/** The options of a client that connects on request, and fails while it is not connected. */
 export const singleConnection = {
   lazyConnect: true,
   retryStrategy: null,

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { slow } from '../../properties/testSupport/sampling.js';
 import { simulate } from './simulate.js';
 
 let folder = '';
@@ -39,7 +40,7 @@ function fileOf(schedule: object): string {
 }
 
 describe('a failure that was found', () => {
-  it('is printed even if its report cannot be written', async () => {
+  it('is printed even if its report cannot be written', slow, async () => {
     const schedule = fileOf(staleDiskSchedule);
     const options = { schedule, runs: 1, seed: 1, out: schedule, futures: 0 };
     await simulate(options);

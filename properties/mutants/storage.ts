@@ -14,7 +14,7 @@ export const storageMutants: readonly Mutant[] = [
       'end <= bytes.length && crc32(bytes, payloadStart, end) === header.payloadCrc',
       'end <= bytes.length',
     ),
-    unitTest: 'actors/store/wal/walCrash.test.ts',
+    unitTest: 'actors/store/wal/walCrash.all.test.ts',
   },
   {
     id: 'B58b',
@@ -38,7 +38,7 @@ export const storageMutants: readonly Mutant[] = [
       'else file.sync((failure) => done(failure));',
       'else { done(undefined); file.sync(() => {}); }',
     ),
-    unitTest: 'actors/store/wal/walCrash.test.ts',
+    unitTest: 'actors/store/wal/walCrash.all.test.ts',
   },
   {
     id: 'store-tear',
@@ -49,7 +49,7 @@ export const storageMutants: readonly Mutant[] = [
       'tornRange: this.#tornRange,',
       'tornRange: undefined,',
     ),
-    unitTest: 'actors/store/wal/walCrash.test.ts',
+    unitTest: 'actors/store/wal/walCrash.all.test.ts',
   },
   {
     id: 'store-replaced',

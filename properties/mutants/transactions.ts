@@ -57,7 +57,7 @@ const batchingFile = 'services/sharding/transactions/transactionBatcher.ts';
 const shardedFile = 'services/sharding/shards/sharded.ts';
 
 /** The test file that tries all event orders. It catches bugs that random search rarely hits. */
-const unitTest = 'services/sharding/transactions/interleavings.test.ts';
+const unitTest = 'services/sharding/transactions/interleavings.all.test.ts';
 
 function mutant(
   id: string,

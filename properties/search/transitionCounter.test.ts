@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { createActor, setup } from 'xstate';
 import { initialProgress, progressMachine } from '../../machines/progress.js';
 import { server } from '../../machines/server.js';
+import { slow } from '../testSupport/sampling.js';
 import { ScriptedDiskRun } from '../testSupport/scriptedDiskRun.js';
 import { play, search } from './assertLaws.js';
 import { subchartCoverage } from './subchartCoverage.js';
@@ -108,7 +109,7 @@ describe('an instrumented server', () => {
     expect(counter.result.untaken).not.toContain('preCandidate: always line 1');
   });
 
-  it('reports its coverage to a search', () => {
+  it('reports its coverage to a search', slow, () => {
     const { transitions } = search({
       runs: 3,
       servers: [3],

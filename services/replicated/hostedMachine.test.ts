@@ -1,6 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { assign, createActor, emit, raise, setup } from 'xstate';
+import { slow } from '../../properties/testSupport/sampling.js';
 import { HostedMachine } from './hostedMachine.js';
 import type { PackedState } from './packing/packedState.js';
 
@@ -51,7 +52,7 @@ const machine = setup({
 const stepContext = { at: 0, seed: 0 };
 
 describe('a hosted machine', () => {
-  it('behaves like an XState actor, with only JSON as its state', () => {
+  it('behaves like an XState actor, with only JSON as its state', slow, () => {
     const types = fc.constantFrom('go', 'out', 'back', 'again', 'see', 'stay', 'unknown');
     fc.assert(
       fc.property(fc.array(types, { maxLength: 30, size: 'max' }), (events) => {

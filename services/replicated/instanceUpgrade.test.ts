@@ -2,6 +2,7 @@ import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { type AnyStateMachine, assign, createMachine, raise, sendTo, spawnChild } from 'xstate';
 import { activeStateNodes } from '../../machines/xstateInternals.js';
+import { slow } from '../../properties/testSupport/sampling.js';
 import { activity } from './activities/activity.js';
 import { upgradeDraft } from './instanceUpgrade.js';
 import type { Migrate } from './machineVersions.js';
@@ -300,7 +301,7 @@ describe('over random pairs of charts', () => {
     return { ...value, states };
   }
 
-  it('every timer and invocation matches the new chart, or the upgrade is refused', () => {
+  it('every timer and invocation matches the new chart, or the upgrade is refused', slow, () => {
     const outcomes = new Set<string>();
     const choices = fc.array(fc.nat(5), { minLength: 24, maxLength: 24 });
     const charts = [chartFamily, chartFamily, choices] as const;

@@ -98,7 +98,7 @@ describe('a snapshot of instances', () => {
     expect(Buffer.concat([...view])).toEqual(before);
   });
 
-  it('is written in chunks of about 64 KiB', () => {
+  it('is written in chunks of about 64 KiB', slow, () => {
     const instances = createInstances();
     const steps = Array.from({ length: 3_000 }, (_, n) => ({ key: `${n}`, type: 'add', at: 1 }));
     play(instances, steps);

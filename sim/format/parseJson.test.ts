@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { slow } from '../../properties/testSupport/sampling.js';
 import { BadInput, lineLimits, parseJson, parseJsonLines } from './parseJson.js';
 import type { Schema } from './schema.js';
 
@@ -60,7 +61,7 @@ describe('a file of JSON lines', () => {
     });
   }
 
-  it('is accepted up to the line limit, and rejected beyond it', () => {
+  it('is accepted up to the line limit, and rejected beyond it', slow, () => {
     const longest = '1\n'.repeat(lineLimits.lines);
     expect(parseJsonLines(longest, {}, 'h')).toHaveLength(lineLimits.lines);
     expect(() => parseJsonLines(`${longest}1`, {}, 'h')).toThrow(

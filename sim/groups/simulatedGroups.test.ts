@@ -2,6 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import type { LeaderContext } from '../../actors/applying/leaderContext.js';
 import { jsonCodec, type StateMachine } from '../../actors/applying/stateMachine.js';
+import { slow } from '../../properties/testSupport/sampling.js';
 import type { Directions } from './groupClients.js';
 import { benignGroups, type GroupsSchedule } from './groupsSchedule.js';
 import { type GroupServer, SimulatedGroups, simulateGroups } from './simulatedGroups.js';
@@ -46,7 +47,7 @@ function sumOf(groups: SimulatedGroups, group: string): number {
 }
 
 describe('groups on one virtual clock', () => {
-  it('produce a run that is determined by the schedule and the seed', () => {
+  it('produce a run that is determined by the schedule and the seed', slow, () => {
     const fault = { kind: 'crash', server: 'leader' } as const;
     const windows = [{ at: 900, dur: 300, group: 'east', fault }];
     const digestOf = (seed: number, schedule: GroupsSchedule) =>

@@ -1,5 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { slow } from '../../properties/testSupport/sampling.js';
 import { checkLinearizable, explanationOf } from './checkLinearizable.js';
 import { type KvInput, type KvValue, kv } from './kv.js';
 import { kvHistory } from './kvHistory.js';
@@ -143,7 +144,7 @@ describe('the checker agrees with brute force', () => {
     expectAgreement('many', register, registerInput, output as fc.Arbitrary<RegisterOutput>);
   });
 
-  it('on a key-value store', () => {
+  it('on a key-value store', slow, () => {
     expectAgreement(
       'one',
       kv,
@@ -158,7 +159,7 @@ describe('the checker agrees with brute force', () => {
     expectAgreement('sum', runningSum, input, fc.integer({ min: -1, max: 4 }));
   });
 
-  it('on an unpartitioned object whose states are records', () => {
+  it('on an unpartitioned object whose states are records', slow, () => {
     const input = fc.oneof(
       fc.record({ type: fc.constant('set' as const), key, value }),
       fc.record({ type: fc.constant('swap' as const) }),

@@ -29,7 +29,7 @@ describe('the diagram of a run', () => {
     expect(toSvg(eventfulFilm(0))).not.toMatch(/NaN|Infinity|undefined/u);
   });
 
-  it('shows a part of a long run', () => {
+  it('shows a part of a long run', slow, () => {
     const part = toSvg(eventfulFilm(5_000), { from: 2_000, to: 2_900 });
     expect(part).toContain('>2400 ms</text>');
     expect(part).not.toContain('>4000 ms</text>');

@@ -1,4 +1,5 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { slow } from '../../../properties/testSupport/sampling.js';
 import { transportContract } from '../../../testing/contracts/transportContract.js';
 import {
   awaitConnection,
@@ -121,7 +122,7 @@ describe('reconnecting', () => {
     );
   });
 
-  it('redials a connection on which no message arrives', async () => {
+  it('redials a connection on which no message arrives', slow, async () => {
     const pair = await pairOf({ silenceMs: 20, reconnectMinMs: 1 });
     const silentServer = await startSilentServer(pair);
     await openTransport(pair.a, pair.options('a'));

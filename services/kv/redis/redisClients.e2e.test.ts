@@ -5,6 +5,7 @@ import { createClient } from 'redis';
 import { afterEach, describe, expect, it } from 'vitest';
 import { hangTimeoutMs } from '../../../properties/testSupport/eventually.js';
 import { needs } from '../../../properties/testSupport/programs.js';
+import { slow } from '../../../properties/testSupport/sampling.js';
 import { type LocalPort, localPort } from '../testSupport/commandPort.contract.js';
 import { runTool } from '../testSupport/redisTools.fixture.js';
 import { encodeWords } from '../testSupport/testClient.fixture.js';
@@ -238,7 +239,7 @@ describe('redis-cli and redis-benchmark', needs('redis-cli', 'redis-benchmark'),
     expect(error?.message).toContain('Invalid cluster: 1 node');
   });
 
-  it('redis-benchmark runs without errors', async () => {
+  it('redis-benchmark runs without errors', slow, async () => {
     const { tcpPort, port } = await start();
     const args = ['-p', String(tcpPort), '-n', '5000', '-c', '20', '-P', '16', '-q', '-r', '100'];
     const { stdout, error } = await runTool('redis-benchmark', [
@@ -295,7 +296,7 @@ describe('a socket', () => {
     expect(client.received()).toBe('+OK\r\n'.repeat(5000));
   });
 
-  it('that reads no replies does not make the server buffer them all', async () => {
+  it('that reads no replies does not make the server buffer them all', slow, async () => {
     const { tcpPort, port } = await start({ limits: { unsentBytesMax: 1_000_000 } });
     const client = await rawSocket(tcpPort);
     client.send(encodeWords(['SET', 'a', 'x'.repeat(500_000)]));
@@ -318,7 +319,7 @@ describe('a socket', () => {
       .toBe(5 + 1000 * (500_000 + '$500000\r\n\r\n'.length));
   });
 
-  it('is served alongside 999 others', async () => {
+  it('is served alongside 999 others', slow, async () => {
     const { tcpPort } = await start();
     const clients = await Promise.all(Array.from({ length: 1000 }, () => rawSocket(tcpPort)));
     for (const client of clients) client.send('PING\r\n');

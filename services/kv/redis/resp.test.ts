@@ -1,5 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { slow } from '../../../properties/testSupport/sampling.js';
 import { latin1, latin1Bytes } from '../protocol/latin1.js';
 import { defaultRedisLimits } from './limits.js';
 import { type ParserLimits, RequestParser, splitInline } from './resp.js';
@@ -90,12 +91,12 @@ describe('RequestParser', () => {
     expect(parse(chunksOf(latin1Bytes(text), [11, 3, 40])).requests).toEqual([['get', 'a'], words]);
   });
 
-  it('parses a 1 MiB request that arrives byte by byte in linear time', () => {
+  it('parses a 1 MiB request that arrives byte by byte in linear time', slow, () => {
     const text = encode(['set', 'key', 'x'.repeat(2 ** 20)]);
     expect(parse(chunksOf(latin1Bytes(text), [1])).requests[0]?.[2]?.length).toBe(2 ** 20);
   });
 
-  it('scans a line that arrives byte by byte in linear time', () => {
+  it('scans a line that arrives byte by byte in linear time', slow, () => {
     const word = 'x'.repeat(2 ** 20);
     const limits = { lineBytesMax: 2 ** 20 };
     expect(parse(chunksOf(latin1Bytes(`${word}\n`), [1]), limits).requests).toEqual([[word]]);

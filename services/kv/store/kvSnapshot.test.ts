@@ -1,5 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { slow } from '../../../properties/testSupport/sampling.js';
 import { latin1, latin1Bytes } from '../protocol/latin1.js';
 import { encodeCommand, expireFlag, expiryFlag, operation, setFlag } from './kvCommand.js';
 import { type KvStateMachine, kvStateMachine } from './kvStore.js';
@@ -118,55 +119,60 @@ function expectRestoresTo(bytes: Uint8Array, model: Model): void {
 }
 
 describe('a frozen view', () => {
-  it('yields the state at its creation, however reads of slices and writes interleave', () => {
-    fc.assert(
-      fc.property(
-        fc.array(fc.oneof(change, viewAction), { maxLength: 40, size: 'max' }),
-        (steps) => {
-          const store = kvStateMachine();
-          const reference = kvStateMachine();
-          const model: Model = new Map();
-          const views: { slices: Iterator<Uint8Array>; pulled: Uint8Array[]; whole: Buffer }[] = [];
-          let now = 0;
-          let index = 0;
-          const pull = (view: (typeof views)[number]) => {
-            const { done, value } = view.slices.next();
-            if (done !== true) view.pulled.push(value);
-            return done !== true;
-          };
-          for (const step of steps) {
-            if (step.type === 'open') {
-              const slices = store.snapshot()[Symbol.iterator]();
-              const whole = bytesOf(reference.snapshot());
-              views.push({ slices, pulled: [], whole });
-              expectRestoresTo(whole, model);
-            } else if (step.type === 'pull' || step.type === 'drop') {
-              const at = step.view % Math.max(views.length, 1);
-              const view = views[at];
-              if (view !== undefined && step.type === 'pull') pull(view);
-              else if (view !== undefined) views.splice(at, 1);
-            } else {
-              if (step.type === 'tick') now += step.ms;
-              for (const [name, { expiresAt }] of model) if (expiresAt <= now) model.delete(name);
-              for (const machine of [store, reference]) machine.tick(now);
-              for (const command of commandsOf(step, model, now)) {
-                index++;
-                for (const machine of [store, reference]) {
-                  machine.apply(command, entry(index, now));
+  it(
+    'yields the state at its creation, however reads of slices and writes interleave',
+    slow,
+    () => {
+      fc.assert(
+        fc.property(
+          fc.array(fc.oneof(change, viewAction), { maxLength: 40, size: 'max' }),
+          (steps) => {
+            const store = kvStateMachine();
+            const reference = kvStateMachine();
+            const model: Model = new Map();
+            const views: { slices: Iterator<Uint8Array>; pulled: Uint8Array[]; whole: Buffer }[] =
+              [];
+            let now = 0;
+            let index = 0;
+            const pull = (view: (typeof views)[number]) => {
+              const { done, value } = view.slices.next();
+              if (done !== true) view.pulled.push(value);
+              return done !== true;
+            };
+            for (const step of steps) {
+              if (step.type === 'open') {
+                const slices = store.snapshot()[Symbol.iterator]();
+                const whole = bytesOf(reference.snapshot());
+                views.push({ slices, pulled: [], whole });
+                expectRestoresTo(whole, model);
+              } else if (step.type === 'pull' || step.type === 'drop') {
+                const at = step.view % Math.max(views.length, 1);
+                const view = views[at];
+                if (view !== undefined && step.type === 'pull') pull(view);
+                else if (view !== undefined) views.splice(at, 1);
+              } else {
+                if (step.type === 'tick') now += step.ms;
+                for (const [name, { expiresAt }] of model) if (expiresAt <= now) model.delete(name);
+                for (const machine of [store, reference]) machine.tick(now);
+                for (const command of commandsOf(step, model, now)) {
+                  index++;
+                  for (const machine of [store, reference]) {
+                    machine.apply(command, entry(index, now));
+                  }
                 }
               }
             }
-          }
-          for (const view of views) {
-            while (pull(view));
-            expect(Buffer.concat(view.pulled).equals(view.whole)).toBe(true);
-          }
-          expect(bytesOf(store.snapshot()).equals(bytesOf(reference.snapshot()))).toBe(true);
-        },
-      ),
-      { seed: 1, numRuns: 100 },
-    );
-  });
+            for (const view of views) {
+              while (pull(view));
+              expect(Buffer.concat(view.pulled).equals(view.whole)).toBe(true);
+            }
+            expect(bytesOf(store.snapshot()).equals(bytesOf(reference.snapshot()))).toBe(true);
+          },
+        ),
+        { seed: 1, numRuns: 100 },
+      );
+    },
+  );
 
   it('depends only on the state, not on the order of the writes', () => {
     const grown = kvStateMachine();

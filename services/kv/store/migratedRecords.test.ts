@@ -1,5 +1,6 @@
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
+import { slow } from '../../../properties/testSupport/sampling.js';
 import { MalformedDataError } from '../protocol/fields.js';
 import { latin1Bytes } from '../protocol/latin1.js';
 import { slotCount } from './keySlot.js';
@@ -38,7 +39,7 @@ function put(keyspaces: readonly Keyspace[], batches: readonly KeyBatch[]) {
   }
 }
 
-it('imports migrated records as if each were put individually', () => {
+it('imports migrated records as if each were put individually', slow, () => {
   const run = fc.property(
     fc.array(keyBatch, { maxLength: 4 }),
     fc.array(keyBatch, { maxLength: 4 }),

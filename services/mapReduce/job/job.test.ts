@@ -1,6 +1,7 @@
 /** Tests the transitions of the job statechart. */
 
 import { describe, expect, it } from 'vitest';
+import { slow } from '../../../properties/testSupport/sampling.js';
 import { TestJob } from '../testSupport/testJob.fixture.js';
 import { failureMessage } from './jobFailures.js';
 
@@ -167,7 +168,7 @@ describe('a job', () => {
     expect(publishing.send({ type: 'cancel' }).value).toBe('publishing');
   });
 
-  it('keeps thousands of tasks in a few bytes each', () => {
+  it('keeps thousands of tasks in a few bytes each', slow, () => {
     const testJob = new TestJob({ files: 5_000, reduceCount: 1_000 });
     const before = JSON.stringify(testJob.snapshot.context).length;
     testJob.finish();

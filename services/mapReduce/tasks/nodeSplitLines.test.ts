@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import * as fc from 'fast-check';
 import { afterAll, describe, expect, it } from 'vitest';
+import { slow } from '../../../properties/testSupport/sampling.js';
 import { linesOf } from '../job/app.js';
 import type { ByteRange } from '../job/jobPlan.js';
 import { CurrentRecord } from './currentRecord.js';
@@ -43,7 +44,7 @@ const text = fc.string({
 });
 
 describe('the lines of a split', () => {
-  it('equal the lines of its contents, for any split size', async () => {
+  it('equal the lines of its contents, for any split size', slow, async () => {
     await fc.assert(
       fc.asyncProperty(text, fc.integer({ min: 1, max: 12 }), async (all, splitBytes) => {
         writeFileSync(name, all);

@@ -1,5 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { slow } from '../../../properties/testSupport/sampling.js';
 import type { Json, MapReduceApp } from '../job/app.js';
 import { hashPartition, PairBuffer, type Runs } from './pairBuffer.js';
 import { type KeyValues, valuesOf } from './pairLine.js';
@@ -79,23 +80,27 @@ describe('buffered pairs', () => {
     expect(allValues(readAll(buffer.take()))).toEqual([[{ at: 0 }, { at: 1 }, { at: 2 }]]);
   });
 
-  it.each([1, 10_000])('survive for any keys and values, with %i bytes of memory', (bytesMax) => {
-    const item = fc.tuple(fc.string({ unit: 'binary' }), fc.jsonValue());
-    const app = { ...plain, partition: (key: string) => key.length % 2 };
-    fc.assert(
-      fc.property(fc.array(item, { maxLength: 20 }), (generated) => {
-        const json = generated as readonly (readonly [string, Json])[];
-        const { spills, last } = fillBuffer(app, json, bytesMax);
-        const read = [...spills, last].flat(2);
-        for (const key of new Set(json.map(([name]) => name))) {
-          const expected = json.filter(([name]) => name === key).map(([, value]) => value);
-          const values = read.filter((entry) => entry.key === key).flatMap(valuesOf);
-          expect(values).toEqual(JSON.parse(JSON.stringify(expected)));
-        }
-      }),
-      { seed: 1, numRuns: 200 },
-    );
-  });
+  it.each([1, 10_000])(
+    'survive for any keys and values, with %i bytes of memory',
+    slow,
+    (bytesMax) => {
+      const item = fc.tuple(fc.string({ unit: 'binary' }), fc.jsonValue());
+      const app = { ...plain, partition: (key: string) => key.length % 2 };
+      fc.assert(
+        fc.property(fc.array(item, { maxLength: 20 }), (generated) => {
+          const json = generated as readonly (readonly [string, Json])[];
+          const { spills, last } = fillBuffer(app, json, bytesMax);
+          const read = [...spills, last].flat(2);
+          for (const key of new Set(json.map(([name]) => name))) {
+            const expected = json.filter(([name]) => name === key).map(([, value]) => value);
+            const values = read.filter((entry) => entry.key === key).flatMap(valuesOf);
+            expect(values).toEqual(JSON.parse(JSON.stringify(expected)));
+          }
+        }),
+        { seed: 1, numRuns: 200 },
+      );
+    },
+  );
 
   it.each([undefined, Number.NaN, () => 1, 1n])('are rejected with the value %s', (value) => {
     const buffer = new PairBuffer({ app: plain, parts: 1, bytesMax: 1, spill: () => {} });

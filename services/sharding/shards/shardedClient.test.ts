@@ -37,6 +37,8 @@ beforeAll(async () => {
     groups[group] = await createCluster({ servers: 3, stateMachine });
   }
   await bank.move({ first: 4, last: 7, to: 'west' });
+  for (let account = 0; account < shardCount; account++)
+    await bank.execute({ account, amount: 100 });
 });
 afterAll(async () => {
   for (const group of Object.values(groups)) await group.stop();
@@ -44,7 +46,6 @@ afterAll(async () => {
 
 it('preserves the total balance while accounts move between groups', slow, async () => {
   const accountIds = Array.from({ length: shardCount }, (_, account) => account);
-  for (const account of accountIds) await bank.execute({ account, amount: 100 });
   let isStopped = false;
   let transfers = 0;
   const clients = Array.from({ length: 4 }, async (_, client) => {
