@@ -75,7 +75,7 @@ export function runCommand(request: Request, session: RedisSession): void {
   const subscriberReply = client.subscriber && subscriberModeReply(command, request, client);
   if (subscriberReply !== undefined) return session.reply(subscriberReply);
   if (usesOtherDatabase(command, client)) return reject(databaseNotSelected, session);
-  if (session.frontEnd.port.memory?.isFull === true && mayGrow(command, client)) {
+  if (mayGrow(command, client) && session.frontEnd.port.memory?.isFull === true) {
     return rejectCommand(command, outOfMemoryError, session);
   }
   if (client.transaction !== undefined && command.flags.includes('no_multi')) {
