@@ -7,12 +7,18 @@ import type { Unsubscribable } from 'rxjs';
 import type { ServerContext, ServerEvent } from '../machines/context.js';
 import type { ServerId } from '../machines/entry.js';
 import type { Message } from '../machines/messages.js';
-import type { RpcStreams } from './observing/rpcs.js';
-import type { Observable } from './observing/rxjsImports.js';
+import { clockScheduler } from './observing/clockScheduler.js';
+import { type Link, Links } from './observing/linkOperators.js';
+import type { OutboundRpc, RpcStreams } from './observing/rpcs.js';
+import { Observable } from './observing/rxjsImports.js';
 import type { ServerTime } from './serverTime.js';
 import type { Transport } from './transport/transport.js';
 
 export interface ConnectOptions {
+  readonly id: ServerId;
+  /** The servers that are known at startup. */
+  readonly peers: readonly ServerId[];
+  readonly link: Link | undefined;
   readonly transport: Transport;
   readonly rpcs: RpcStreams;
   readonly time: ServerTime;
@@ -20,7 +26,7 @@ export interface ConnectOptions {
   readonly post: (event: ServerEvent) => void;
   readonly onStoreId: (id: ServerId, storeId: string) => void;
   readonly onRemoved: () => void;
-  /** Called if the transport's `send` throws. */
+  /** Called if the transport's `send` throws, or a link fails. */
   readonly onError: (error: unknown) => void;
 }
 
@@ -60,14 +66,45 @@ export function connectTransport(options: ConnectOptions): readonly Unsubscribab
 }
 
 /** Subscribes the transport to the outbound RPCs. By default, each RPC goes to its `send`. */
-function subscribeToOutbound({ transport, rpcs, onError }: ConnectOptions): Unsubscribable {
-  if (transport.subscribeTo !== undefined) return transport.subscribeTo(rpcs.outbound$);
-  return rpcs.outbound$.subscribe(({ to, message }) => {
+function subscribeToOutbound(options: ConnectOptions): Unsubscribable {
+  const { transport, rpcs, link, onError } = options;
+  const outbound$ = link === undefined ? rpcs.outbound$ : throughLinks(link, options);
+  if (transport.subscribeTo !== undefined) return transport.subscribeTo(outbound$);
+  return outbound$.subscribe(({ to, message }) => {
     try {
       transport.send(to, 0, message);
     } catch (error) {
       onError(error);
     }
+  });
+}
+
+/**
+ * Returns the outbound RPCs that the links let through. The links to known servers open at once, so
+ * that they miss no value of an outside stream. Any other link opens with its first RPC.
+ */
+function throughLinks(link: Link, options: ConnectOptions): Observable<OutboundRpc> {
+  const { id: from, peers, rpcs, time, onError } = options;
+  return new Observable((subscriber) => {
+    const deliver = (to: ServerId, message: Message) => subscriber.next({ to, message });
+    const scheduler = clockScheduler(time.clock);
+    const links = new Links({ link, scheduler, from, deliver, onError });
+    const open = (to: ServerId): void => {
+      try {
+        links.open(to);
+      } catch (error) {
+        onError(error);
+      }
+    };
+    subscriber.add(() => links.close());
+    for (const to of peers) open(to);
+    return rpcs.outbound$.subscribe({
+      next({ to, message }) {
+        open(to);
+        links.send(to, message);
+      },
+      complete: () => subscriber.complete(),
+    });
   });
 }
 

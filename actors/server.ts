@@ -24,6 +24,7 @@ import type { MembersChange } from './membersFormat.js';
 import { type ChangeOptions, requestMembersChange } from './membership/changeMembers.js';
 import { removedReason } from './membership/members.js';
 import { type Inspect, inspectFeed } from './observing/inspectFeed.js';
+import type { Link } from './observing/linkOperators.js';
 import type { RaftEvent } from './observing/raftEvents.js';
 import type { RequestTimer } from './observing/requestTimer.js';
 import type { Rpc } from './observing/rpcs.js';
@@ -148,6 +149,11 @@ export interface ServerOptions<C, R, Q = never, A = never> {
    * provides such inspectors.
    */
   readonly inspect?: Inspect | undefined;
+  /**
+   * An RxJS operator applied to the RPCs that this server sends to each other server, on any
+   * transport, e.g. to delay them. If the link fails, the server stops with a `failed` event.
+   */
+  readonly link?: Link | undefined;
 }
 
 /** Creates a server. It does nothing until `start` is called. */

@@ -509,6 +509,9 @@ export class ServerActor {
       room: (hasRoom) => this.#disk.setHasFreeSpace(hasRoom),
     });
     const subscriptions = connectTransport({
+      id: this.#options.id,
+      peers: Object.keys(this.#options.servers),
+      link: this.#options.link,
       transport,
       rpcs: this.#rpcs,
       time: this.#time,

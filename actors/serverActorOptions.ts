@@ -4,6 +4,7 @@ import type { server } from '../machines/server.js';
 import type { Settings } from '../machines/settings.js';
 import type { BytesStateMachine } from './applying/bytesStateMachine.js';
 import type { SessionLimits } from './applying/sessions.js';
+import type { Link } from './observing/linkOperators.js';
 import type { Random } from './random.js';
 import type { LogStore } from './store/logStore.js';
 import type { TickLimits } from './tickLimits.js';
@@ -19,6 +20,8 @@ export interface ServerActorOptions {
   /** Encodes a result of the state machine. By default, results must already be bytes. */
   readonly encodeValue?: ((value: unknown) => Uint8Array) | undefined;
   readonly transport: Transport;
+  /** An RxJS operator between the server and its transport, for each receiver. */
+  readonly link?: Link | undefined;
   readonly store: LogStore;
   readonly clock: Clock;
   readonly random: Random;

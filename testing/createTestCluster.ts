@@ -139,7 +139,7 @@ class SimulatedCluster<C, R, Q, A> implements TestCluster<C, R, Q, A> {
     this.rpcs$ = this.#rpcs.rpcs$.pipe(map((rpc) => ({ ...rpc, atMs: this.clock.monotonicMs() })));
     const ids = this.#simulation.servers.map(({ id }) => id);
     const { network } = this.#simulation.surroundings;
-    this.#links = link && new VirtualLinks(link, ids, network, this.clock);
+    this.#links = link && new VirtualLinks(link, ids, network, this.clock, seed);
     const idleSkipping = new IdleSkipping(this.#simulation.servers, this.clock);
     this.#faults = new InjectedFaults(this.#simulation, () => idleSkipping.wake());
     this.#timeDriver = new VirtualTimeDriver(

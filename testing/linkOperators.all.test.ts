@@ -1,10 +1,21 @@
 /** Tests the link operators, alone and as the links of a test cluster. */
-import { asyncScheduler, bufferTime, delay, from, map, type OperatorFunction, Subject } from 'rxjs';
+import {
+  asyncScheduler,
+  bufferCount,
+  bufferTime,
+  delay,
+  from,
+  map,
+  mergeMap,
+  type OperatorFunction,
+  Subject,
+  take,
+} from 'rxjs';
 import { TestScheduler } from 'rxjs/testing';
 import { describe, expect, it } from 'vitest';
 import { fromReducer } from '../actors/applying/fromReducer.js';
 import type { Link } from '../actors/observing/linkOperators.js';
-import { type Rpc, toRpc } from '../actors/observing/rpcs.js';
+import { type OutboundRpc, type Rpc, toRpc } from '../actors/observing/rpcs.js';
 import { createTestCluster } from './createTestCluster.js';
 import {
   duplicateRpcs,
@@ -63,6 +74,20 @@ describe('a link operator', () => {
     expect(partitions.map(passes)).toEqual([true, true, false, false]);
   });
 
+  it('works on the outbound stream of a transport', () => {
+    const withOutbound = (operator: OperatorFunction<OutboundRpc, OutboundRpc>) =>
+      arrivals((rpcs$) =>
+        rpcs$.pipe(
+          map(({ to, message }) => ({ to, message })),
+          operator,
+          map(({ to, message }) => toRpc('outbound', to, message, 0)),
+        ),
+      );
+    expect(withOutbound(loseRpcs(0.3))).toEqual(arrivals(loseRpcs(0.3)));
+    expect(withOutbound(isolateServer('s1'))).toEqual([]);
+    expect(withOutbound(partitionRpcs([['s1', 's2']]))).toEqual(terms);
+  });
+
   it('refuses a percentage and a negative time', () => {
     expect(() => loseRpcs(10)).toThrow('probability: 10 is not a number from 0 to 1');
     expect(() => duplicateRpcs(Number.NaN)).toThrow(RangeError);
@@ -119,6 +144,34 @@ describe('the links of a test cluster', () => {
     expect(receivers.has(leader)).toBe(false);
     isolated$.next(undefined);
     await cluster.eventually(() => receivers.has(leader));
+  });
+
+  it('lose RPCs by the seed of the cluster, unless the operator has its own', async () => {
+    const passedWith = async (seed: number, lose: OperatorFunction<Rpc, Rpc>) => {
+      const passed: number[] = [];
+      // The link from s1 to s2 repeats its first RPC with numbers, so only the losses can differ.
+      const link: Link = (rpcs$, context) => {
+        const numbered = (rpc: Rpc) => terms.map((atMs) => ({ ...rpc, atMs }));
+        if (context.from === 's1' && context.to === 's2')
+          rpcs$.pipe(take(1), mergeMap(numbered), lose).subscribe(({ atMs }) => passed.push(atMs));
+        return rpcs$;
+      };
+      await using cluster = createTestCluster({ stateMachine, servers: 2, seed, link });
+      await cluster.eventually(() => passed.length > 0);
+      return passed;
+    };
+    expect(await passedWith(5, loseRpcs(0.5))).toEqual(arrivals(loseRpcs(0.5, { seed: 5 })));
+    expect(await passedWith(5, loseRpcs(0.5, { seed: 0 }))).toEqual(arrivals(loseRpcs(0.5)));
+  });
+
+  it.each([
+    [take(1), 'completed, so no RPC can arrive'],
+    [map(({ message }: Rpc) => message), 'emitted a message instead of the RPC'],
+    [bufferCount(2), 'emitted an array instead of an RPC'],
+    [map(() => undefined), 'emitted a value of type undefined that is not an RPC'],
+  ])('fail the test if their output is wrong (%#)', async (link, problem) => {
+    await using cluster = createTestCluster({ stateMachine, link: link as Link });
+    await expect(cluster.advance(2_000)).rejects.toThrow(problem);
   });
 
   it('fail the test with their error', async () => {

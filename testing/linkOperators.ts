@@ -1,4 +1,7 @@
-/** RxJS operators that make a link lose, duplicate, reorder or partition its RPCs. */
+/**
+ * RxJS operators that make a link lose, duplicate, reorder or partition its RPCs. They also work on
+ * the outbound stream that a transport subscribes to.
+ */
 import {
   asyncScheduler,
   delayWhen,
@@ -14,12 +17,12 @@ import {
   timer,
   withLatestFrom,
 } from 'rxjs';
-import type { Rpc } from '../actors/observing/rpcs.js';
+import type { OutboundRpc, Rpc } from '../actors/observing/rpcs.js';
 import type { ServerId } from '../machines/entry.js';
 import { draw, isWithinPercent, purposes, textHash } from '../sim/random.js';
 
 export interface RandomLinkOptions {
-  /** The random seed that decides which RPCs are affected (default 0). */
+  /** The seed that decides which RPCs are affected. Default: the test cluster's seed, or 0. */
   readonly seed?: number | undefined;
 }
 
@@ -27,29 +30,29 @@ export interface RandomLinkOptions {
 export type Partition = readonly (readonly ServerId[])[];
 
 /** Drops each RPC with a probability from 0 to 1. */
-export function loseRpcs(
+export function loseRpcs<R extends OutboundRpc = Rpc>(
   probability: number,
-  { seed = 0 }: RandomLinkOptions = {},
-): MonoTypeOperatorFunction<Rpc> {
+  { seed }: RandomLinkOptions = {},
+): MonoTypeOperatorFunction<R> {
   const isLost = randomPredicate(probability, seed, purposes.loss);
   return filter((rpc, index) => !isLost(rpc, index));
 }
 
 /** Delivers each RPC twice with a probability from 0 to 1. */
-export function duplicateRpcs(
+export function duplicateRpcs<R extends OutboundRpc = Rpc>(
   probability: number,
-  { seed = 0 }: RandomLinkOptions = {},
-): MonoTypeOperatorFunction<Rpc> {
+  { seed }: RandomLinkOptions = {},
+): MonoTypeOperatorFunction<R> {
   const isDuplicated = randomPredicate(probability, seed, purposes.duplicate);
   return mergeMap((rpc, index) => (isDuplicated(rpc, index) ? [rpc, rpc] : [rpc]));
 }
 
 /** Delays each RPC by a random time of up to `withinMs`, so that later RPCs overtake it. */
-export function reorderRpcs(
+export function reorderRpcs<R extends OutboundRpc = Rpc>(
   withinMs: number,
   options: RandomLinkOptions & { readonly scheduler?: SchedulerLike | undefined } = {},
-): MonoTypeOperatorFunction<Rpc> {
-  const { seed = 0, scheduler = asyncScheduler } = options;
+): MonoTypeOperatorFunction<R> {
+  const { seed, scheduler = asyncScheduler } = options;
   if (!(withinMs >= 0 && withinMs < Number.POSITIVE_INFINITY))
     throw new RangeError(`withinMs: ${withinMs} is not a finite number >= 0`);
   return delayWhen((rpc, index) =>
@@ -61,29 +64,33 @@ export function reorderRpcs(
  * Drops the RPCs between different groups. A server that is in no group is isolated. If given an
  * Observable, uses its latest value. There is no partition until its first value.
  */
-export function partitionRpcs(
+export function partitionRpcs<R extends OutboundRpc = Rpc>(
   partition: Partition | Observable<Partition>,
-): MonoTypeOperatorFunction<Rpc> {
+): MonoTypeOperatorFunction<R> {
   return filterByLatest(
     partition,
     [],
-    ({ from, to }, groups) =>
+    ({ message: { from }, to }, groups) =>
       groups.length === 0 || groups.some((group) => group.includes(from) && group.includes(to)),
   );
 }
 
 /** Drops the RPCs from and to one server. An Observable can emit `undefined` to reconnect it. */
-export function isolateServer(
+export function isolateServer<R extends OutboundRpc = Rpc>(
   server: ServerId | Observable<ServerId | undefined>,
-): MonoTypeOperatorFunction<Rpc> {
-  return filterByLatest(server, undefined, ({ from, to }, id) => from !== id && to !== id);
+): MonoTypeOperatorFunction<R> {
+  return filterByLatest(
+    server,
+    undefined,
+    ({ message: { from }, to }, id) => from !== id && to !== id,
+  );
 }
 
-function filterByLatest<T>(
+function filterByLatest<R, T>(
   setting: T | Observable<T>,
   initial: T,
-  passes: (rpc: Rpc, setting: T) => boolean,
-): MonoTypeOperatorFunction<Rpc> {
+  passes: (rpc: R, setting: T) => boolean,
+): MonoTypeOperatorFunction<R> {
   const setting$ = isObservable(setting) ? setting.pipe(startWith(initial)) : of(setting);
   return (rpcs$) =>
     rpcs$.pipe(
@@ -95,15 +102,20 @@ function filterByLatest<T>(
 
 function randomPredicate(
   probability: number,
-  seed: number,
+  seed: number | undefined,
   purpose: number,
-): (rpc: Rpc, index: number) => boolean {
+): (rpc: OutboundRpc, index: number) => boolean {
   if (!(probability >= 0 && probability <= 1))
     throw new RangeError(`probability: ${probability} is not a number from 0 to 1`);
   return (rpc, index) => isWithinPercent(100 * probability, drawFor(rpc, index, seed, purpose));
 }
 
 /** Returns a random 32-bit number for the RPC at position `index` of its link. */
-function drawFor({ from, to }: Rpc, index: number, seed: number, purpose: number): number {
-  return draw(seed, purpose, textHash(from), textHash(to), index);
+function drawFor(
+  rpc: OutboundRpc & Pick<Rpc, 'seed'>,
+  index: number,
+  seed: number | undefined,
+  purpose: number,
+): number {
+  return draw(seed ?? rpc.seed ?? 0, purpose, textHash(rpc.message.from), textHash(rpc.to), index);
 }

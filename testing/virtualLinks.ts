@@ -11,7 +11,7 @@ export class VirtualLinks {
   readonly #links: readonly Links[];
   readonly #errors: unknown[] = [];
 
-  constructor(link: Link, ids: readonly ServerId[], network: Network, clock: Clock) {
+  constructor(link: Link, ids: readonly ServerId[], network: Network, clock: Clock, seed: number) {
     const scheduler = clockScheduler({
       monotonicMs: () => clock.monotonicMs(),
       schedule: (ms, run) => clock.schedule(ms, () => this.#inVirtualTime(run)),
@@ -22,6 +22,7 @@ export class VirtualLinks {
         link,
         scheduler,
         from,
+        seed,
         deliver: (to, message) => network.send(number, to, message),
         onError: (error) => this.#errors.push(error),
       });

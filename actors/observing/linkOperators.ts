@@ -1,9 +1,9 @@
-/** Models network links as RxJS operators, for the in-memory network and the test cluster. */
-import type { Observable, SchedulerLike, Subscription } from 'rxjs';
+/** Models network links as RxJS operators, for servers, in-memory networks and test clusters. */
+import type { SchedulerLike, Subscription } from 'rxjs';
 import type { ServerId } from '../../machines/entry.js';
 import type { Message } from '../../machines/messages.js';
 import { type Rpc, toRpc } from './rpcs.js';
-import { Subject } from './rxjsImports.js';
+import { Observable, Subject } from './rxjsImports.js';
 
 /** Describes a link: its sender, its receiver, and the scheduler for RxJS time operators. */
 export interface LinkContext {
@@ -15,7 +15,8 @@ export interface LinkContext {
 /**
  * An RxJS operator that models the network link from one server to another. Its input is the RPCs
  * that `from` sends to `to`, and its output is the RPCs that arrive. It is called once for each
- * direction of each pair of servers.
+ * direction of each pair of servers. It is an error if the output completes, or emits a value that
+ * is not an RPC.
  *
  * @example
  * const slow: Link = (rpcs$, { to }) => (to === 's3' ? rpcs$.pipe(delay(20)) : rpcs$);
@@ -26,6 +27,8 @@ export interface LinksOptions {
   readonly link: Link;
   readonly scheduler: SchedulerLike;
   readonly from: ServerId;
+  /** The seed that each RPC carries to the random operators. */
+  readonly seed?: number;
   /** Delivers a message that the link's operator has let through. */
   readonly deliver: (to: ServerId, message: Message) => void;
   /** Receives the error of a link. By default, RxJS reports it as an uncaught exception. */
@@ -50,13 +53,19 @@ export class Links {
     if (typeof (output$ as Partial<typeof output$> | undefined)?.subscribe !== 'function')
       throw new TypeError(`link: the function returned no Observable for ${from} to ${to}`);
     this.#inputs.set(to, input);
-    const next = ({ message }: Rpc) => deliver(to, message);
-    this.#subscriptions.push(output$.subscribe(onError ? { next, error: onError } : { next }));
+    const subject = `link: the Observable for ${from} to ${to}`;
+    const subscription = checked(output$, subject).subscribe({
+      next: ({ message }) => deliver(to, message),
+      ...(onError && { error: onError }),
+    });
+    this.#subscriptions.push(subscription);
   }
 
   /** Passes a message to its link. Drops the message if that link is not open. */
   send(to: ServerId, message: Message): void {
-    this.#inputs.get(to)?.next(toRpc('outbound', to, message, this.#options.scheduler.now()));
+    const { scheduler, seed } = this.#options;
+    const rpc = toRpc('outbound', to, message, scheduler.now());
+    this.#inputs.get(to)?.next(seed === undefined ? rpc : { ...rpc, seed });
   }
 
   /** Ends all links, and drops the messages that their operators hold. */
@@ -64,4 +73,32 @@ export class Links {
     for (const subscription of this.#subscriptions.splice(0)) subscription.unsubscribe();
     this.#inputs.clear();
   }
+}
+
+/** Mirrors a link's output, but fails if it completes or emits a value that is not an RPC. */
+function checked(output$: Observable<unknown>, subject: string): Observable<Rpc> {
+  return new Observable((subscriber) =>
+    output$.subscribe({
+      next(value) {
+        if (isMessage((value as Partial<Rpc> | undefined)?.message)) subscriber.next(value as Rpc);
+        else subscriber.error(new TypeError(`${subject} emitted ${nonRpcText(value)}`));
+      },
+      error: (error: unknown) => subscriber.error(error),
+      complete() {
+        const remedy = 'to drop all RPCs, use filter(() => false) or NEVER';
+        subscriber.error(new Error(`${subject} completed, so no RPC can arrive; ${remedy}`));
+      },
+    }),
+  );
+}
+
+function isMessage(value: unknown): boolean {
+  const { type, from, term } = (value ?? {}) as Partial<Message>;
+  return typeof type === 'string' && typeof from === 'string' && typeof term === 'number';
+}
+
+function nonRpcText(value: unknown): string {
+  if (Array.isArray(value)) return 'an array instead of an RPC; flatten it with mergeAll()';
+  if (isMessage(value)) return 'a message instead of the RPC that contains it';
+  return `a value of type ${value === null ? 'null' : typeof value} that is not an RPC`;
 }

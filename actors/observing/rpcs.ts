@@ -22,6 +22,8 @@ export type Rpc<M extends Message = Message> = M extends Message
       readonly atMs: number;
       /** The servers share this object, so do not modify it. */
       readonly message: M;
+      /** On the link of a test cluster: the cluster's seed, which the random operators use. */
+      readonly seed?: number;
     }
   : never;
 
