@@ -35,7 +35,7 @@ export const actions = {
   serveJobs: lazy(async () => (await import('./mapReduce/mapReduceServe.js')).mapReduceServe),
   runWorkers: lazy(async () => (await import('./mapReduce/mapReduceWorker.js')).mapReduceWorker),
   runFilter: lazy(async () => (await import('./mapReduce/mapReduceStream.js')).mapReduceStream),
-  diagram: lazy(async () => (await import('./diagram/diagram.js')).diagram),
+  diagram: lazy(async () => (await import('./diagram/drawDiagrams.js')).drawDiagrams),
 };
 
 export type Actions = typeof actions;

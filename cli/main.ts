@@ -9,8 +9,8 @@ import { program } from './program.js';
 
 const exitCodes = { failed: 1, badUsage: 2 } as const;
 
-const diagram: Actions['diagram'] = async (machine, options) => {
-  await actions.diagram(machine, options).catch(reportError);
+const diagram: Actions['diagram'] = async (machines, options) => {
+  await actions.diagram(machines, options).catch(reportError);
   // Exit explicitly: the user's module may have started timers or sockets that keep the process
   // alive.
   process.exit();

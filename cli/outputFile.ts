@@ -2,10 +2,14 @@
 import { writeFileSync } from 'node:fs';
 import { CliError } from './cliError.js';
 
-/** Writes a text file. Throws a `CliError` with `exitCode` if the file cannot be written. */
-export function writeOutputFile(file: string, text: string, { exitCode = 2 } = {}): void {
+/** Writes a file. Throws a `CliError` with `exitCode` if the file cannot be written. */
+export function writeOutputFile(
+  file: string,
+  content: string | Uint8Array,
+  { exitCode = 2 } = {},
+): void {
   try {
-    writeFileSync(file, text);
+    writeFileSync(file, content);
   } catch (cause) {
     const { code = 'an error' } = cause as NodeJS.ErrnoException;
     const reason = { ENOENT: 'there is no such folder', EISDIR: 'it is a folder' }[code] ?? code;

@@ -48,6 +48,9 @@ import {
 
 export type { AnyStateMachine } from 'xstate';
 
+/** How a state or transition differs between two versions of a chart. */
+export type Change = 'added' | 'removed' | 'changed';
+
 /** One transition of a state. */
 export interface ChartTransition {
   /** The transition's name in coverage data, for example `leader: persisted line 1`. */
@@ -83,6 +86,8 @@ export interface ChartTransition {
    * without coverage data.
    */
   readonly taken?: number | true;
+  /** In a chart of differences: how the transition differs from the old version. */
+  readonly change?: Change;
 }
 
 /** The initial transition of a compound state, or the default target of a history state. */
@@ -122,6 +127,8 @@ export interface ChartState {
   readonly instances?: number;
   /** The number of descendants that `withDepth` has left out. */
   readonly hiddenStates?: number;
+  /** In a chart of differences: how the state differs from the old version. */
+  readonly change?: Change;
 }
 
 /** A statechart as plain values, represented by its root state. */

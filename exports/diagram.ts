@@ -4,6 +4,7 @@
  * function writes one format.
  */
 export {
+  type Change,
   type Chart,
   type ChartBeginning,
   type ChartOptions,
@@ -11,6 +12,7 @@ export {
   type ChartTransition,
   chartOf,
 } from '../diagram/chart.js';
+export { type ChartDiff, diffCharts } from '../diagram/chartDiff.js';
 export type { SvgOptions } from '../diagram/drawing/svg.js';
 export type { Theme } from '../diagram/drawing/theme.js';
 export { toOverviewSvg, toSvg } from '../diagram/drawing/toSvg.js';

@@ -106,7 +106,7 @@ describe('imports', () => {
     exports: [...parts, 'diagram'],
     fixtures: ['raftchart', 'xstate', 'ioredis', 'exports', ''],
     bench: [...parts, 'cli', 'ioredis', 'bullmq', 'xstate'],
-    cli: [...parts, 'diagram', 'commander'],
+    cli: [...parts, 'diagram', 'commander', 'tinyglobby', 'xstate'],
     tools: [
       ...parts,
       'cli',

@@ -46,6 +46,11 @@ describe('raftchart diagram', () => {
     expect(run('alive.mjs#none').status).toBe(2);
   });
 
+  it('keeps what the module prints out of the diagram', () => {
+    const { stdout, stderr } = run(writeModule('loud.mjs', 'console.log(42);'), '--format', 'dot');
+    expect([stdout.slice(0, 7), stderr]).toEqual(['digraph', '42\n']);
+  });
+
   it('reads a UTF-16 module, and reports the line of a syntax error', () => {
     const text = readFileSync(path.join(folder, writeModule('plain.mjs')), 'utf8');
     writeFileSync(path.join(folder, 'MACHINE.MJS'), `\ufeff${text}`, 'utf16le');

@@ -5,8 +5,9 @@ import { afterAll, describe, expect, it } from 'vitest';
 import { ownLayouts } from '../../diagram/drawing/ownLayouts.js';
 import { CliError } from '../cliError.js';
 import { builtInCharts } from './builtInCharts.js';
-import { type DiagramOptions, diagram } from './diagram.js';
+import type { DiagramOptions } from './diagram.js';
 import { diagramFormats } from './diagramNames.js';
+import { drawDiagrams } from './drawDiagrams.js';
 
 const folder = mkdtempSync(path.join(tmpdir(), 'raftchart-diagram-'));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
@@ -20,7 +21,7 @@ function file(name: string, text?: string): string {
 /** Runs the command, and returns the content of its output file. */
 async function runDiagram(name: string, options: Partial<DiagramOptions> = {}): Promise<string> {
   const out = file('out');
-  await diagram(name, { theme: 'auto', format: 'svg', ...options, out });
+  await drawDiagrams([name], { theme: 'auto', format: 'svg', ...options, out });
   return readFileSync(out, 'utf8');
 }
 
@@ -51,16 +52,16 @@ describe('raftchart diagram', () => {
   });
 
   it('writes a machine in every format', async () => {
-    for (const format of diagramFormats) {
+    for (const format of diagramFormats.filter((name) => name !== 'png')) {
       expect(await runDiagram('client', { format })).toContain('opening');
     }
   });
 
   it('takes the format from the name of the file that it writes', async () => {
     const out = file('client.mmd');
-    await diagram('client', { theme: 'auto', out });
+    await drawDiagrams(['client'], { theme: 'auto', out });
     expect(readFileSync(out, 'utf8')).toMatch(/^stateDiagram-v2/);
-    const error = await diagram('client', { theme: 'auto', out: file('a.b') }).catch(String);
+    const error = await drawDiagrams(['client'], { theme: 'auto', out: file('a.b') }).catch(String);
     expect(error).toContain('add --format');
   });
 
@@ -121,10 +122,10 @@ describe('raftchart diagram of a file', () => {
     expect(await errorMessageOf(file('gone.mjs'))).toContain('there is no such file');
     expect(await errorMessageOf(folder)).toContain('it is a folder');
     expect(await errorMessageOf(file('a.txt', ''))).toContain('not a module');
-    expect(await errorMessageOf(none)).toContain('it exports no XState 5 machine');
+    expect(await errorMessageOf(none)).toContain('it defines no XState machine');
     expect(await errorMessageOf(several)).toContain(`choose one of ${several}#a, ${several}#b`);
-    expect(await errorMessageOf(`${several}#c`)).toContain('c is not exported; it has a, b');
-    expect(await errorMessageOf(`${none}#a`)).toContain('a is not an XState 5 machine');
+    expect(await errorMessageOf(`${several}#c`)).toContain('there is no machine c; it has a, b');
+    expect(await errorMessageOf(`${none}#a`)).toContain('a is not an XState machine');
     expect(await errorMessageOf(broken)).toContain('it cannot be loaded: no luck');
     expect(await errorMessageOf('overview', { format: 'dot' })).toContain(
       'available only as --format svg',

@@ -1,4 +1,4 @@
-/** `raftchart diagram`: exports a built-in statechart or any XState 5 machine. */
+/** Renders one diagram: applies the options of `raftchart diagram`, and writes the format. */
 
 import path from 'node:path';
 import process from 'node:process';
@@ -21,10 +21,9 @@ import { resultSchema } from '../../sim/format/resultFormat.js';
 import type { Schema } from '../../sim/format/schema.js';
 import { badInput, throwAsCliError } from '../cliError.js';
 import { inputJson, inputName, inputText, parseInput } from '../inputFile.js';
-import { writeOutputFile } from '../outputFile.js';
 import type { CampaignResult } from '../simulator/simulationReport.js';
 import type { DiagramFormat } from './diagramNames.js';
-import { type DiagramSource, diagramSource } from './diagramSource.js';
+import type { DiagramSource } from './diagramSource.js';
 
 export interface DiagramOptions {
   /** The output format. Default: inferred from the extension of `out`, or else `svg`. */
@@ -42,13 +41,17 @@ export interface DiagramOptions {
   /** The path of a file with transition coverage. */
   readonly coverage?: string;
   readonly theme: Theme;
-  /** The output file. Default: standard output. */
+  /** The output file, or the folder for several diagrams. Default: standard output. */
   readonly out?: string;
+  /** Whether to compare the output files with what would be written, instead of writing. */
+  readonly check?: boolean;
+  /** Whether to draw again whenever a source changes. */
+  readonly watch?: boolean;
 }
 
 type FormatWriter = (chart: Chart, source: DiagramSource, theme: Theme) => string | Promise<string>;
 
-const writers: Readonly<Record<DiagramFormat, FormatWriter>> = {
+const writers: Readonly<Record<Exclude<DiagramFormat, 'png'>, FormatWriter>> = {
   svg: (chart, { title, isOverview }, theme) => {
     const options = { theme, ...(title !== undefined && { title }) };
     return isOverview ? toOverviewSvg(chart, options) : toSvg(chart, options);
@@ -73,6 +76,7 @@ const writers: Readonly<Record<DiagramFormat, FormatWriter>> = {
 
 const formatsByExtension: Readonly<Record<string, DiagramFormat>> = {
   '.svg': 'svg',
+  '.png': 'png',
   '.html': 'html',
   '.htm': 'html',
   '.mmd': 'mermaid',
@@ -85,23 +89,21 @@ const formatsByExtension: Readonly<Record<string, DiagramFormat>> = {
   '.plantuml': 'plantuml',
 };
 
-/** Exports the chart `name`, and resolves once the output is written. */
-export async function diagram(name: string, options: DiagramOptions): Promise<void> {
-  const { out, theme, role } = options;
-  const format = options.format ?? formatOf(out);
-  const source = await diagramSource(name, options);
-  if (source.isOverview && format !== 'svg') {
-    throw badInput(`${name}: available only as --format svg; use server for other formats`);
-  }
+/** Returns the text of a diagram. For PNG, that is the SVG from which the image is made. */
+export async function renderDiagram(
+  source: DiagramSource,
+  format: DiagramFormat,
+  options: DiagramOptions,
+): Promise<string> {
+  const { role } = options;
+  if (source.isOverview && format !== 'svg' && format !== 'png')
+    throw badInput('overview: available only as --format svg or png; use server for other formats');
+  // An image cannot follow the reader's color scheme.
+  const theme = format === 'png' && options.theme === 'auto' ? 'light' : options.theme;
   const chart = transformedChart(source, options);
-  const write = writers[format];
+  const write = writers[format === 'png' ? 'svg' : format];
   const title = role === undefined ? source.title : `${chart.name}: ${role}`;
-  const text = await Promise.resolve(write(chart, { ...source, title }, theme)).catch(
-    throwAsCliError,
-  );
-  if (out !== undefined) return writeOutputFile(out, text, { exitCode: 1 });
-  // Ignore write errors: the program that reads the output may have closed the pipe.
-  await new Promise<void>((resolve) => process.stdout.write(text, () => resolve()));
+  return Promise.resolve(write(chart, { ...source, title }, theme)).catch(throwAsCliError);
 }
 
 function transformedChart(source: DiagramSource, options: DiagramOptions): Chart {
@@ -125,7 +127,16 @@ function withOptionErrors(option: string, transform: () => Chart): Chart {
   }
 }
 
-function formatOf(out: string | undefined): DiagramFormat {
+/** Returns the usual extension of a format's files, with the dot. */
+export function extensionOf(format: DiagramFormat): string {
+  return Object.keys(formatsByExtension).find((key) => formatsByExtension[key] === format)!;
+}
+
+export function hasFormatExtension(file: string): boolean {
+  return Object.hasOwn(formatsByExtension, path.extname(file).toLowerCase());
+}
+
+export function formatOf(out: string | undefined): DiagramFormat {
   if (out === undefined) return 'svg';
   const format = formatsByExtension[path.extname(out).toLowerCase()];
   if (format !== undefined) return format;

@@ -26,18 +26,21 @@ async function parse(...args: string[]): Promise<unknown> {
 
 describe('the diagram command', () => {
   it('defaults to standard output and the auto theme', async () => {
-    expect(await parse('leader')).toEqual(['leader', { theme: 'auto' }]);
+    expect(await parse('leader')).toEqual([['leader'], { theme: 'auto' }]);
   });
 
   it('parses all options', async () => {
     const args = '--format dot --role leader --active a,b.c --coverage f --theme dark --out o';
     const options = { format: 'dot', role: 'leader', active: ['a', 'b.c'] };
     const rest = { coverage: 'f', theme: 'dark', out: 'o' };
-    expect(await parse('server', ...args.split(' '))).toEqual(['server', { ...options, ...rest }]);
+    expect(await parse('server', ...args.split(' '))).toEqual([
+      ['server'],
+      { ...options, ...rest },
+    ]);
   });
 
   it('rejects an unknown format and a missing machine', async () => {
-    expect(await parse('leader', '--format', 'png')).toContain(
+    expect(await parse('leader', '--format', 'gif')).toContain(
       'svg, html, mermaid, dot, json, scxml',
     );
     expect(await parse()).toContain("missing required argument 'machine'");

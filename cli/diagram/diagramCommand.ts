@@ -4,10 +4,30 @@ import type { Actions } from '../actions.js';
 import type { DiagramOptions } from './diagram.js';
 import { builtInChartNames, diagramFormats } from './diagramNames.js';
 
+const helpText = `
+Examples:
+  raftchart diagram src/door.ts --out door.svg        the machine of a module or JSON file
+  raftchart diagram src/doors.ts#createDoor           one machine or factory of several
+  raftchart diagram 'src/**/*.ts' --out docs/charts   every machine that the files define
+  raftchart diagram README.md                         update the marked blocks
+  raftchart diagram diff OLD NEW --out changes.svg    OLD may be REVISION:FILE in git
+
+Statecharts of raftchart: ${builtInChartNames.join(', ')}`;
+
 export function addDiagram(raftchart: Command, actions: Actions): void {
-  raftchart
-    .command('diagram <machine>')
-    .description('draw a statechart of raftchart, or any XState 5 machine: FILE or FILE#export')
+  const command = raftchart
+    .command('diagram <machine...>')
+    .description('draw XState machines from files, or a statechart of raftchart');
+  withDrawingOptions(command)
+    .option('--check', 'write nothing, and fail if an output file is stale')
+    .addOption(new Option('--watch', 'draw again whenever a source changes').conflicts('check'))
+    .addHelpText('after', helpText)
+    .action((machines: string[], options: DiagramOptions) => actions.diagram(machines, options));
+}
+
+/** Adds the options that describe one diagram, which a marked block in Markdown also takes. */
+export function withDrawingOptions(command: Command): Command {
+  return command
     .addOption(
       new Option('--format <format>', 'default: by the extension of --out, or svg').choices(
         diagramFormats,
@@ -32,9 +52,7 @@ export function addDiagram(raftchart: Command, actions: Actions): void {
         .choices(['light', 'dark', 'auto'])
         .default('auto'),
     )
-    .option('--out <file>', 'output file; default: standard output')
-    .addHelpText('after', `\nStatecharts of raftchart: ${builtInChartNames.join(', ')}`)
-    .action((machine: string, options: DiagramOptions) => actions.diagram(machine, options));
+    .option('--out <file>', 'output file, or folder for several; default: standard output');
 }
 
 function parseDepth(text: string): number {

@@ -8,6 +8,7 @@ export const diagramFormats = [
   'json',
   'scxml',
   'plantuml',
+  'png',
 ] as const;
 
 export type DiagramFormat = (typeof diagramFormats)[number];

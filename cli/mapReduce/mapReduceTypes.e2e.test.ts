@@ -1,4 +1,4 @@
-/** Tests a TypeScript app with imports, run natively by Node or through a loader. */
+/** Tests a TypeScript app with imports, run by Node, a loader or the compiler. */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
@@ -48,10 +48,10 @@ beforeAll(() => {
 afterAll(() => workplace.remove());
 
 /** Runs the job and returns its exit code and standard error. */
-async function runJob(nodeOptions: string, out: string) {
+async function runJob(nodeOptions: string, out: string, app = 'app/lengths.ts') {
   const before = process.env['NODE_OPTIONS'];
   process.env['NODE_OPTIONS'] = nodeOptions;
-  const args = ['--app', 'app/lengths.ts', '--workers', '1', '--reduce', '2', '--out', out];
+  const args = ['--app', app, '--workers', '1', '--reduce', '2', '--out', out];
   const run = workplace.run('mapreduce', 'run', ...args, 'text');
   if (before === undefined) delete process.env['NODE_OPTIONS'];
   else process.env['NODE_OPTIONS'] = before;
@@ -66,10 +66,20 @@ describe('an app in TypeScript', () => {
     expect(readOutputs(inFolder('counts'))).toEqual(['1 2', '2 1', '3 1', '4 1', '5 1']);
   });
 
-  it.skipIf(stripsTypes)('is rejected with a remedy if Node cannot run it', async () => {
-    const { code, stderr } = await runJob('', 'none');
-    expect(code).toBe(1);
-    expect(stderr).toMatch(/does not run TypeScript \(.*lengths\.ts\): .*22\.18.*--import tsx/u);
-    expect(stderr.trimEnd().split('\n')).toHaveLength(1);
+  it('runs without a loader, with an enum, an alias and an import without extension', async () => {
+    writeFileSync(inFolder('app/tsconfig.json'), '{ "compilerOptions": { "baseUrl": "." } }');
+    writeFileSync(inFolder('app/size.ts'), "export enum Size { Short = 'short', Long = 'long' }");
+    writeFileSync(
+      inFolder('app/sizes.ts'),
+      `import { Size } from 'size';
+      import { wordsOf } from './wordsOf';
+      export { reduce } from './lengths';
+      export function map(_: string, contents: string, emit: (key: Size, value: number) => void) {
+        for (const word of wordsOf(contents)) emit(word.length > 3 ? Size.Long : Size.Short, 1);
+      }`,
+    );
+    const { code, stderr } = await runJob('', 'sizes', 'app/sizes.ts');
+    expect(`${stderr}${code}`).toBe('0');
+    expect(readOutputs(inFolder('sizes'))).toEqual(['long 2', 'short 4']);
   });
 });

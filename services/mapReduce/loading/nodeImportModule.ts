@@ -1,4 +1,8 @@
-/** Imports a user's module, even if it is UTF-16 or has an upper-case extension (as on Windows). */
+/**
+ * Imports a user's module. Node's own loader comes first, with any loader that the user registered.
+ * It also gets modules in UTF-16 or with an upper-case extension (as on Windows). A module that
+ * Node cannot parse or link is compiled.
+ */
 import { closeSync, openSync, readFileSync, readSync } from 'node:fs';
 import { register } from 'node:module';
 import path from 'node:path';
@@ -17,8 +21,32 @@ const formats: Readonly<Record<string, string>> = {
 /** The URLs of modules that were already inspected, and got a loader hook if they needed one. */
 const preparedUrls = new Set<string>();
 
+/** The codes of errors with which Node rejects a module that the compiler may accept. */
+const compilableCodes =
+  /MODULE_NOT_FOUND|^ERR_(?:UNKNOWN_FILE_EXTENSION|UNSUPPORTED_|IMPORT_(?:ATTRIBUTE|ASSERTION))/u;
+
 /** Returns the module's exports. Rejects like `import`. */
 export async function importModule(file: string): Promise<Readonly<Record<string, unknown>>> {
+  try {
+    return await importNatively(file);
+  } catch (error) {
+    const { code = '' } = (error ?? {}) as NodeJS.ErrnoException;
+    const needsCompiler = /\.(?:[cm]?ts|[jt]sx)$/iu.test(file);
+    if (!compilableCodes.test(code) && !(needsCompiler && error instanceof SyntaxError))
+      throw error;
+    const { compilerFor } = await import('./nodeCompiler.js');
+    return compilerFor(file)
+      .import(file)
+      .catch((compilerError: unknown) => {
+        // If a JavaScript module lacks an import for both loaders, Node's message says more.
+        const isMissing = (compilerError as NodeJS.ErrnoException | undefined)?.code !== undefined;
+        throw isMissing && !needsCompiler ? error : compilerError;
+      });
+  }
+}
+
+/** Returns the exports of a module that needs no compiler. Rejects like `import`. */
+export async function importNatively(file: string): Promise<Readonly<Record<string, unknown>>> {
   const { href } = pathToFileURL(file);
   if (!preparedUrls.has(href)) registerHookIfNeeded(file, href);
   preparedUrls.add(href);

@@ -61,17 +61,7 @@ function createApp(app: string, factory: MakeApp, parameters: Parameters): MapRe
   }
 }
 
-/** Whether an import failed because neither Node nor a loader handles TypeScript. */
-function isTypeScriptUnsupported(error: unknown): boolean {
-  const { code, message } = error as NodeJS.ErrnoException;
-  return code === 'ERR_UNKNOWN_FILE_EXTENSION' && /\.[mc]?ts\b/iu.test(message);
-}
-
 async function loadErrorMessage(app: string, cause: unknown): Promise<string> {
-  if (isTypeScriptUnsupported(cause)) {
-    const remedies = "use Node 22.18 or later, or NODE_OPTIONS='--import tsx', or compile it";
-    return `Node ${process.version} by itself does not run TypeScript (${app}): ${remedies}`;
-  }
   const { describeLoadError } = await import('./nodeLoadError.js');
   return `the app ${app} cannot be loaded: ${describeLoadError(app, cause)}`;
 }

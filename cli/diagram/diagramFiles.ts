@@ -1,0 +1,96 @@
+/** Expands the patterns of `raftchart diagram`, and finds every machine in the files. */
+import { existsSync } from 'node:fs';
+import path from 'node:path';
+import { globSync, isDynamicPattern } from 'tinyglobby';
+import type { ChartOptions } from '../../diagram/chart.js';
+import { badInput } from '../cliError.js';
+import { builtInCharts } from './builtInCharts.js';
+import {
+  type DiagramSource,
+  diagramSource,
+  isBuiltInChart,
+  type Loading,
+  machinesIn,
+  selectMachine,
+  sourceOf,
+  splitSource,
+} from './diagramSource.js';
+import { isJson, mayDefineMachine } from './loading/findMachines.js';
+import { modulePattern } from './loading/moduleRunner.js';
+
+/** Test files create machines of their own, and fail outside their test runner. */
+const testFilePattern = /\.(?:test|spec|stories|d)\.[cm]?[jt]sx?$|(?:^|\/)__(?:tests|mocks)__\//u;
+
+export function isPattern(argument: string): boolean {
+  return isDynamicPattern(argument) && !existsSync(splitSource(argument).file);
+}
+
+/** Returns the arguments with each pattern replaced by its files. `!pattern` excludes files. */
+export function expandPatterns(args: readonly string[]): readonly string[] {
+  const exclusions = args.filter((argument) => argument.startsWith('!') && isPattern(argument));
+  const ignore = ['**/node_modules/**', ...exclusions.map((pattern) => pattern.slice(1))];
+  const expand = (pattern: string) =>
+    globSync(pattern, { ignore, expandDirectories: false, absolute: path.isAbsolute(pattern) })
+      .filter((file) => testFilePattern.test(pattern) || !testFilePattern.test(file))
+      .sort();
+  const included = args.filter((argument) => !exclusions.includes(argument));
+  return [...new Set(included.flatMap((item) => (isPattern(item) ? expand(item) : item)))];
+}
+
+/** A chart with the path of its diagram in the output folder, without an extension. */
+export interface NamedSource {
+  readonly stem: string;
+  /** Throws a usage error if the machine cannot be drawn. */
+  readonly load: () => DiagramSource;
+}
+
+/** Returns the deepest folder that contains everything that the arguments can name. */
+export function baseFolderOf(args: readonly string[]): string {
+  const folders = args
+    .filter((argument) => !argument.startsWith('!') && !isBuiltInChart(argument))
+    .map((argument) => {
+      const fixed = isPattern(argument) ? argument.replace(/[*?[{(].*/su, '_') : argument;
+      return path.dirname(path.resolve(splitSource(fixed).file)).split(path.sep);
+    });
+  const [first = []] = folders;
+  const depth = first.findIndex((name, i) => folders.some((other) => other[i] !== name));
+  return (depth < 0 ? first : first.slice(0, depth)).join(path.sep) + path.sep;
+}
+
+/**
+ * Returns the charts of one argument. With `isOneOfMany`, a file runs only if its text shows that
+ * it creates a machine, and a file without machines is no error.
+ */
+export async function sourcesOf(
+  argument: string,
+  { base, isOneOfMany }: { readonly base: string; readonly isOneOfMany: boolean },
+  options: ChartOptions,
+  loading: Loading,
+): Promise<readonly NamedSource[]> {
+  if (isBuiltInChart(argument)) return [{ stem: argument, load: () => builtInCharts[argument] }];
+  const { file, name } = splitSource(argument);
+  const stem = path.relative(base, file).replace(/\.[^./\\]+$/u, '');
+  const stemOf = (suffix: string) => `${stem}.${suffix.replaceAll(/[^\p{L}\p{N}_-]+/gu, '_')}`;
+  if (name !== undefined) {
+    const source = await diagramSource(argument, options, loading);
+    return [{ stem: stemOf(name), load: () => source }];
+  }
+  if (isOneOfMany && existsSync(file)) {
+    const isReadable = modulePattern.test(file) || isJson(file);
+    if (!isReadable || !mayDefineMachine(file, loading.read(path.resolve(file)))) return [];
+  }
+  const found = await machinesIn(file, loading);
+  // A machine that the file only passes on is drawn with the file that creates it.
+  const own = found.machines.filter(({ isOwn }) => isOwn);
+  const machines = own.length > 0 || isOneOfMany ? own : found.machines;
+  if (machines.length === 0 && !isOneOfMany) selectMachine(found, file, undefined);
+  return machines.map((machine) => ({
+    stem: machines.length === 1 ? stem : stemOf(machine.names[0]!),
+    load: () => sourceOf(machine, file, options),
+  }));
+}
+
+export function noMachineError(args: readonly string[], fileCount: number): Error {
+  const problem = fileCount === 0 ? 'no file matches' : 'no file calls createMachine';
+  return badInput(`${args.join(' ')}: ${problem}; check the pattern and the current folder`);
+}

@@ -1,0 +1,207 @@
+/**
+ * `raftchart diagram`: draws the machines that its arguments name, and then writes, checks or
+ * watches the output files.
+ *
+ * Parts: `diagramFiles.ts` expands patterns, `diagramSource.ts` selects a machine, `loading/` finds
+ * the machines of an application's module, and `diagram.ts` renders one chart.
+ */
+import { statSync } from 'node:fs';
+import path from 'node:path';
+import process from 'node:process';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { oneLine } from '../../actors/sanitizeText.js';
+import { badInput, CliError } from '../cliError.js';
+import {
+  type DiagramOptions,
+  extensionOf,
+  formatOf,
+  hasFormatExtension,
+  renderDiagram,
+} from './diagram.js';
+import { diffSource } from './diagramDiff.js';
+import {
+  baseFolderOf,
+  expandPatterns,
+  isPattern,
+  type NamedSource,
+  noMachineError,
+  sourcesOf,
+} from './diagramFiles.js';
+import { isMarkdown, markdownOutputs } from './diagramMarkdown.js';
+import { contentOf, isCurrent, type Output, writeOutput } from './diagramOutput.js';
+import { type DiagramSource, diagramSource, type Loading } from './diagramSource.js';
+import { readSource } from './loading/moduleRunner.js';
+
+/** The poll interval of `--watch`, in ms. Polling also works on mounted and network folders. */
+const watchIntervalMs = 300;
+const noteCharsMax = 1000;
+
+/** Where the command's text goes, and what ends `--watch`. */
+export interface DiagramTerminal {
+  readonly note: (text: string) => void;
+  readonly signal?: AbortSignal;
+}
+
+const standardError: DiagramTerminal = {
+  note: (text) => void process.stderr.write(`raftchart: ${oneLine(text, noteCharsMax)}\n`),
+};
+
+/** Runs the command, and resolves once the output is written. */
+export async function drawDiagrams(
+  args: readonly string[],
+  options: DiagramOptions,
+  terminal: DiagramTerminal = standardError,
+): Promise<void> {
+  const { stdout, stderr } = process;
+  const original = Reflect.get(stdout, 'write');
+  // What a user's module prints must stay out of the diagram.
+  stdout.write = stderr.write.bind(stderr);
+  let printed: Output | undefined;
+  try {
+    if (options.watch) return await watch(args, options, terminal);
+    printed = await drawOnce(args, options, { ...terminal, read: readSource, triesNode: true });
+  } finally {
+    stdout.write = original;
+  }
+  if (printed === undefined) return;
+  const content = await contentOf(printed);
+  // Ignore write errors: the program that reads the output may have closed the pipe.
+  await new Promise<void>((resolve) => stdout.write(content, () => resolve()));
+}
+
+/** Writes or checks the files. Returns the diagram for standard output, if there is one. */
+async function drawOnce(
+  args: readonly string[],
+  options: DiagramOptions,
+  loading: Loading,
+): Promise<Output | undefined> {
+  const problems: CliError[] = [];
+  const { outputs, isSingle } = await outputsOf(args, options, loading, problems);
+  let staleCount = 0;
+  for (const output of outputs) {
+    const { file } = output;
+    if (file === undefined) {
+      if (options.check || options.watch) throw needsOutError(options);
+      if (problems.length === 0) return output;
+    } else if (!isCurrent(file, output)) {
+      staleCount++;
+      if (!options.check) await writeOutput(file, output);
+      if (options.check) loading.note(`${file} is stale`);
+      else if (!isSingle || options.watch) loading.note(`wrote ${file}`);
+    }
+  }
+  // The last problem becomes the command's error.
+  for (const { message } of problems.slice(0, -1)) loading.note(message);
+  if (problems.length > 0) throw problems.at(-1)!;
+  if (options.check && staleCount > 0) {
+    const count = `${staleCount} of ${outputs.length}`;
+    throw new CliError(`stale files: ${count}; run the same command without --check`);
+  }
+  return undefined;
+}
+
+function needsOutError({ check }: DiagramOptions): CliError {
+  return badInput(`${check ? '--check' : '--watch'} needs files; add --out`);
+}
+
+/** Renders every diagram. Among several, a machine that fails is added to `problems`. */
+async function outputsOf(
+  args: readonly string[],
+  options: DiagramOptions,
+  loading: Loading,
+  problems: CliError[],
+): Promise<{ readonly outputs: readonly Output[]; readonly isSingle: boolean }> {
+  const { out } = options;
+  const [first = '', ...others] = args;
+  const isOneOfMany = others.length > 0 || isPattern(first);
+  const isFolder = out !== undefined && (/[/\\]$/u.test(out) || isDirectory(out));
+  const render = async (source: DiagramSource, file?: string): Promise<Output> => {
+    const format = options.format ?? formatOf(file);
+    return { file, text: await renderDiagram(source, format, options), isPng: format === 'png' };
+  };
+  if (first === 'diff' || !(isOneOfMany || isFolder || isMarkdown(first))) {
+    const source = await (first === 'diff'
+      ? diffSource(others, options, loading)
+      : diagramSource(first, options, loading));
+    return { outputs: [await render(source, out)], isSingle: true };
+  }
+
+  const collect = (error: unknown): [] => {
+    if (!(error instanceof CliError)) throw error;
+    problems.push(error);
+    return [];
+  };
+  const files = expandPatterns(args);
+  const place = { base: baseFolderOf(args), isOneOfMany };
+  let outputs: readonly Output[] = [];
+  let sources: readonly NamedSource[] = [];
+  for (const file of files) {
+    if (isMarkdown(file))
+      outputs = [...outputs, ...(await markdownOutputs(file, loading).catch(collect))];
+    else sources = [...sources, ...(await sourcesOf(file, place, options, loading).catch(collect))];
+  }
+  if (outputs.length + sources.length + problems.length === 0) {
+    if (files.length === 0 || !files.every(isMarkdown)) throw noMachineError(args, files.length);
+    throw badInput(`${args.join(' ')}: no block is marked with <!-- raftchart diagram FILE -->`);
+  }
+  const folder = isFolder || (out !== undefined && !hasFormatExtension(out)) ? out : undefined;
+  if (folder === undefined && sources.length > 1)
+    throw badInput(`there are ${sources.length} machines; name a folder with --out`);
+  const extension = extensionOf(options.format ?? 'svg');
+  const draw = async ({ stem, load }: NamedSource): Promise<Output[]> => {
+    if (folder === undefined) return [await render(load(), out)];
+    const file = path.join(folder, stem + extension);
+    if (files.some((source) => path.resolve(source) === path.resolve(file)))
+      throw badInput(`${file}: the diagram would replace a source; name another folder with --out`);
+    if (outputs.some((other) => other.file === file))
+      throw badInput(`${file}: two machines have this name; draw them into separate folders`);
+    return [{ ...(await render(load(), file)), createsFolder: true }];
+  };
+  for (const source of sources) outputs = [...outputs, ...(await draw(source).catch(collect))];
+  return { outputs, isSingle: false };
+}
+
+function isDirectory(file: string): boolean {
+  return statOf(file)?.isDirectory() === true;
+}
+
+function statOf(file: string) {
+  try {
+    return statSync(file);
+  } catch {
+    return undefined;
+  }
+}
+
+/** Draws again whenever a file that was read changes, or the patterns match other files. */
+async function watch(
+  args: readonly string[],
+  options: DiagramOptions,
+  { note, signal }: DiagramTerminal,
+): Promise<void> {
+  if (options.out === undefined && !args.some(isMarkdown)) throw needsOutError(options);
+  const versionOf = (file: string) => {
+    const { mtimeMs, size } = statOf(file) ?? {};
+    return `${mtimeMs} ${size}`;
+  };
+  const isStopped = () => signal?.aborted === true;
+  while (!isStopped()) {
+    const files = expandPatterns(args);
+    const inputs = [...files, options.coverage ?? [], options.instances ?? []].flat();
+    const versions = new Map(inputs.map((file) => [file, versionOf(file)]));
+    const read = (file: string) => {
+      if (!versions.has(file)) versions.set(file, versionOf(file));
+      return readSource(file);
+    };
+    await drawOnce(args, options, { read, note, triesNode: false }).catch((error: unknown) => {
+      if (!(error instanceof CliError)) throw error;
+      note(error.message);
+    });
+    note('watching for changes');
+    const hasChanged = () =>
+      [...versions].some(([file, version]) => versionOf(file) !== version) ||
+      expandPatterns(args).join() !== files.join();
+    do await sleep(watchIntervalMs);
+    while (!isStopped() && !hasChanged());
+  }
+}

@@ -1,0 +1,171 @@
+/** Finds the machines of a module or a JSON file: exported or not, and inside factories. */
+import path from 'node:path';
+import type { AnyStateMachine } from 'xstate';
+import { isRecord } from './checkedConfig.js';
+import { type LoadedModule, ModuleRunner, messageOf } from './moduleRunner.js';
+import { placeholder, unknownIn } from './placeholder.js';
+import { machineOf, rejectionPrefix } from './xstateFacade.js';
+
+/** A machine, or the reason why it cannot be drawn. */
+export interface FoundMachine {
+  /** The names that select the machine after `#`. The first one is shown. */
+  readonly names: readonly string[];
+  readonly isExported: boolean;
+  /** Whether the file itself calls `createMachine` for it. */
+  readonly isOwn: boolean;
+  readonly machine?: AnyStateMachine | undefined;
+  readonly problem?: string | undefined;
+}
+
+export interface FoundMachines {
+  readonly machines: readonly FoundMachine[];
+  readonly exportNames: readonly string[];
+  /** The imports and globals that placeholders have replaced. */
+  readonly replaced: readonly string[];
+  /** The errors of the statements that failed. */
+  readonly errors: readonly string[];
+}
+
+/**
+ * Whether a value is an XState 5 machine. Also recognizes machines from another copy of the
+ * package. The check relies on `root`, a property that XState 4 machines lack.
+ */
+export function isMachine(value: unknown): value is AnyStateMachine {
+  if (typeof value !== 'object' || value === null) return false;
+  const { root, transition } = value as { root?: { machine?: unknown }; transition?: unknown };
+  return root?.machine === value && typeof transition === 'function';
+}
+
+/** Whether a file's text is worth running or parsing, when a pattern has matched the file. */
+export function mayDefineMachine(file: string, text: string): boolean {
+  if (!isJson(file)) return /\b(?:createMachine|Machine)\s*[(<]/u.test(text);
+  try {
+    return isConfig(JSON.parse(text));
+  } catch {
+    return false;
+  }
+}
+
+export function isJson(file: string): boolean {
+  return path.extname(file).toLowerCase() === '.json';
+}
+
+/**
+ * Returns the machines of a file, in source order. If `wanted` names an exported function in which
+ * no machine was found, that function is called. Throws if the file cannot be read or compiled.
+ */
+export async function findMachines(
+  file: string,
+  read: (file: string) => string,
+  wanted?: string,
+): Promise<FoundMachines> {
+  if (isJson(file)) return machinesOfJson(JSON.parse(read(file)));
+  const runner = new ModuleRunner(read);
+  const module = runner.run(file);
+  const exports = exportsOf(module);
+  const machines = await ownMachines(module, exports);
+  for (const [name, value] of exports) {
+    if (machines.some(({ names }) => names.includes(name))) continue;
+    const isFactory = name === wanted && typeof value === 'function' && !unknownIn(value);
+    const result = isFactory ? await callFactory(value as () => unknown) : value;
+    // A plain configuration counts only in a file that creates no machine from it.
+    const takesConfig = name === wanted || module.facts.sites.length === 0;
+    const outcome = takesConfig && isConfig(result) ? fromConfig(result) : outcomeOf(result, false);
+    if (outcome) machines.push({ names: [name], isExported: true, isOwn: false, ...outcome });
+  }
+  const [doubt] = runner.doubts;
+  const doubted = doubt === undefined ? {} : { problem: `its states may depend on ${doubt}` };
+  return {
+    machines: machines.map((found) => ({ ...doubted, ...found })),
+    exportNames: exports.map(([name]) => name),
+    replaced: [...runner.replaced],
+    errors: module.errors,
+  };
+}
+
+type Outcome = Pick<FoundMachine, 'machine' | 'problem'>;
+
+function exportsOf({ exports }: LoadedModule): (readonly [string, unknown])[] {
+  return isMachine(exports) || typeof exports === 'function' || isConfig(exports)
+    ? [['default', exports]]
+    : Object.entries(exports ?? {});
+}
+
+async function ownMachines(
+  module: LoadedModule,
+  exports: readonly (readonly [string, unknown])[],
+): Promise<FoundMachine[]> {
+  const machines: FoundMachine[] = [];
+  for (const [i, site] of module.facts.sites.entries()) {
+    const values = module.created[i]!;
+    let failure = module.failure ?? 'the code before it returns early';
+    if (values.length === 0)
+      await module.slices[i]?.().catch((error: unknown) => (failure = messageOf(error)));
+    if (values.length === 0) values.push(placeholder('a machine', rejectionPrefix + failure));
+    for (const value of values) {
+      const outcome = outcomeOf(value, true);
+      if (outcome === undefined) continue;
+      // `provide` returns another machine with the same configuration.
+      const aliases = exports.filter(
+        ([, other]) =>
+          other === value || (isMachine(other) && other.config === outcome.machine?.config),
+      );
+      const machine = aliases.map(([, other]) => other).find(isMachine) ?? outcome.machine;
+      const id = machine?.config.id;
+      const candidates = [...aliases.map(([name]) => name), site.name, id];
+      const names = [...new Set(candidates)].filter(
+        (name): name is string =>
+          name !== undefined && !machines.some((other) => other.names.includes(name)),
+      );
+      if (names.length === 0) names.push(`${site.name ?? 'machine'}${machines.length + 1}`);
+      const isExported = exports.some(([name]) => names.includes(name));
+      machines.push({ names, isExported, isOwn: true, ...outcome, machine });
+    }
+  }
+  return machines;
+}
+
+/** Returns undefined for a value that is no machine, such as one of another library. */
+function outcomeOf(value: unknown, isCreated: boolean): Outcome | undefined {
+  if (isMachine(value)) return { machine: value };
+  const unknown = unknownIn(value);
+  if (unknown === undefined) {
+    const isXstate4 = isRecord(value) && value['__xstatenode'] === true;
+    return isXstate4 ? fromConfig(value['config'], true) : undefined;
+  }
+  const { name, reason } = unknown;
+  if (reason.startsWith(rejectionPrefix) && (isCreated || name.startsWith('a machine')))
+    return { problem: reason.slice(rejectionPrefix.length) };
+  return isCreated ? { problem: `it is the result of ${name}, and ${reason}` } : undefined;
+}
+
+async function callFactory(factory: (...args: unknown[]) => unknown): Promise<unknown> {
+  const args = Array.from({ length: factory.length }, (_, i) =>
+    placeholder(`argument ${i + 1}`, 'it is a parameter'),
+  );
+  try {
+    return await Reflect.apply(factory, undefined, args);
+  } catch (error) {
+    return placeholder('a machine', rejectionPrefix + messageOf(error));
+  }
+}
+
+function isConfig(value: unknown): boolean {
+  if (!isRecord(value) || isMachine(value) || !isRecord(value['states'])) return false;
+  return value['initial'] !== undefined || value['type'] === 'parallel';
+}
+
+function fromConfig(config: unknown, isVersion4 = false): Outcome {
+  try {
+    return { machine: machineOf(config, {}, isVersion4) };
+  } catch (error) {
+    return { problem: messageOf(error) };
+  }
+}
+
+function machinesOfJson(config: unknown): FoundMachines {
+  if (!isConfig(config))
+    throw new Error('it is not the configuration of a machine, which has "initial" and "states"');
+  const found = { names: ['default'], isExported: true, isOwn: true, ...fromConfig(config) };
+  return { machines: [found], exportNames: ['default'], replaced: [], errors: [] };
+}

@@ -1,0 +1,264 @@
+/**
+ * Runs an application's module far enough to find its machines, outside the application.
+ *
+ * An import is loaded only when running code reads it, so what only actions and components use is
+ * never loaded. Whatever is missing or fails becomes a placeholder. This is not a sandbox: the code
+ * that runs has the rights of the user.
+ */
+import { readFileSync, realpathSync } from 'node:fs';
+import { createRequire, isBuiltin } from 'node:module';
+import path from 'node:path';
+import process from 'node:process';
+import { fileURLToPath } from 'node:url';
+import { runInThisContext } from 'node:vm';
+import { bomEncoding } from '../../../actors/textEncoding.js';
+import { compilerFor } from '../../../services/mapReduce/loading/nodeCompiler.js';
+import { type Aliases, aliasesAt } from '../../../services/mapReduce/loading/nodePathAliases.js';
+import { type Hooks, hooksName, instrumentPlugin, type Link, ModuleFacts } from './instrument.js';
+import { isPlaceholder, placeholder, unknownIn, withoutMarks } from './placeholder.js';
+import { xstateFacade } from './xstateFacade.js';
+
+type Exports = Record<string, unknown>;
+
+export interface LoadedModule {
+  readonly facts: ModuleFacts;
+  exports: Exports;
+  /** For each site, the values that its call of `createMachine` has returned. */
+  readonly created: readonly unknown[][];
+  slices: readonly (() => Promise<void>)[];
+  /** The errors of the statements that failed, with their locations. */
+  readonly errors: string[];
+  /** Why the module stopped before its end, if it did. */
+  failure?: string;
+}
+
+interface Compiled {
+  readonly source: string;
+  readonly facts: ModuleFacts;
+  readonly bind: (scope: object) => (...args: unknown[]) => void;
+}
+
+export const modulePattern = /\.(?:[cm]?[jt]s|[jt]sx)$/iu;
+/** Packages that work only inside a rendered component, or that reach the network. */
+const replacedPackages = [
+  /^(?:react|react-dom|react-native|@xstate\/(?:react|vue|svelte|solid))(?:\/|$)/u,
+  /^(?:node:)?(?:child_process|https?|http2|net|tls|dgram)$/u,
+];
+/** Globals that would start work, or that only some versions of Node define. */
+const replacedGlobals =
+  /^(?:fetch|WebSocket|EventSource|set(?:Timeout|Interval)|navigator|(?:local|session)Storage)$/u;
+
+const compiledByFile = new Map<string, Compiled>();
+
+export function readSource(file: string): string {
+  const bytes = readFileSync(file);
+  return new TextDecoder(bomEncoding(bytes)).decode(bytes);
+}
+
+export function messageOf(error: unknown): string {
+  return withoutMarks(error instanceof Error ? error.message : String(error)).split('\n', 1)[0]!;
+}
+
+/** Loads one module and what it needs. Runners share no module instances, except for packages. */
+export class ModuleRunner {
+  /** The imports and globals that placeholders have replaced. */
+  readonly replaced = new Set<string>();
+  /** The skipped or failed statements that seem to build states, each with the reason. */
+  readonly doubts: string[] = [];
+  readonly #modules = new Map<string, LoadedModule>();
+  readonly #aliases = new Map<string, Aliases>();
+  readonly #read: (file: string) => string;
+
+  constructor(read: (file: string) => string = readSource) {
+    this.#read = read;
+  }
+
+  /** Runs a module. Throws if it cannot be read or compiled. */
+  run(file: string): LoadedModule {
+    const realFile = realpathSync(file);
+    const module = this.#load(realFile);
+    for (const source of module.facts.sources) {
+      if (!modulePattern.test(this.#resolve(source, realFile) ?? '') && !isBuiltin(source))
+        this.#require(source, realFile);
+    }
+    return module;
+  }
+
+  #load(file: string): LoadedModule {
+    const known = this.#modules.get(file);
+    if (known !== undefined) return known;
+    const { facts, bind } = this.#compile(file);
+    const created = facts.sites.map(() => []);
+    const module: LoadedModule = { facts, exports: {}, created, slices: [], errors: [] };
+    this.#modules.set(file, module);
+    const required = new Map<string, unknown>();
+    const require = (source: string): unknown => {
+      if (!required.has(source)) required.set(source, this.#require(source, file));
+      return required.get(source);
+    };
+    for (const [name, link] of facts.reexports) {
+      const get = () => importedValue(require(link.source), link, name);
+      Object.defineProperty(module.exports, name, { get, enumerable: true });
+    }
+    if (facts.reexports.size > 0) Object.defineProperty(module.exports, '__esModule', esModuleFlag);
+    const dynamicImport = async (source: string) => require(source);
+    try {
+      const run = bind(this.#scopeOf(facts, require));
+      const hooks = this.#hooksOf(module, file);
+      run(module.exports, require, module, file, path.dirname(file), dynamicImport, hooks);
+    } catch (error) {
+      module.failure = `${shortPath(file)} failed: ${messageOf(error)}`;
+      module.errors.push(messageOf(error));
+      for (const [name, { value, writable }] of Object.entries(
+        Object.getOwnPropertyDescriptors(module.exports),
+      )) {
+        if (writable && value === undefined)
+          module.exports[name] = placeholder(name, module.failure);
+      }
+    }
+    return module;
+  }
+
+  #compile(file: string): Compiled {
+    const source = this.#read(file);
+    const known = compiledByFile.get(file);
+    if (known?.source === source) return known;
+    const facts = new ModuleFacts();
+    const code = compilerFor(file, {}).transform({
+      source,
+      filename: file,
+      ts: /tsx?$/iu.test(file),
+      jsx: !/ts$/iu.test(file),
+      babel: { plugins: [instrumentPlugin(source, facts)] },
+    });
+    const [, errorJson] = /^exports\.__JITI_ERROR__ = (.*)/su.exec(code) ?? [];
+    if (errorJson !== undefined) {
+      const { message, line } = JSON.parse(errorJson) as { message: string; line: number };
+      const [reason = ''] = message.replace(`${file}: `, '').split('\n', 1);
+      throw new Error(`${reason.replace(/\.?\s*(?:\(\d+:\d+\))?\s*$/u, '')} (${file}:${line})`);
+    }
+    // `with` lets the scope supply imports and globals without changing the text of functions.
+    const parameters = `exports, require, module, __filename, __dirname, jitiImport, ${hooksName}`;
+    const wrapper = `(function () { with (arguments[0]) return function (${parameters}) {`;
+    const bind = runInThisContext(`${wrapper}${code}\n}})`, { filename: file }) as Compiled['bind'];
+    compiledByFile.set(file, { source, facts, bind });
+    return { source, facts, bind };
+  }
+
+  /** Returns the object that resolves the free variables of a module. */
+  #scopeOf({ imports }: ModuleFacts, require: (source: string) => unknown): object {
+    const exit = () => {
+      throw new Error('it calls process.exit');
+    };
+    const assigned = new Map<string | symbol, unknown>([
+      ['process', Object.create(process, { exit: { value: exit } })],
+    ]);
+    const get = (_: object, name: string | symbol): unknown => {
+      if (typeof name === 'symbol') return undefined;
+      const link = imports.get(name);
+      if (link !== undefined) return importedValue(require(link.source), link, name);
+      if (assigned.has(name)) return assigned.get(name);
+      this.replaced.add(name);
+      return placeholder(name, `${name} exists only in the application`);
+    };
+    const has = (_: object, name: string | symbol): boolean =>
+      imports.has(name as string) ||
+      assigned.has(name) ||
+      !(name in globalThis) ||
+      replacedGlobals.test(name as string);
+    return new Proxy({}, { has, get, set: (_, name, value) => Boolean(assigned.set(name, value)) });
+  }
+
+  #hooksOf(module: LoadedModule, file: string): Hooks {
+    const doubt = (line: number, text: string) =>
+      this.doubts.push(`the statement at ${shortPath(file)}:${line} ${text}`);
+    let last: unknown;
+    return {
+      get last() {
+        return last;
+      },
+      isUnknown: (value) => isPlaceholder((last = value)),
+      operate(text, operator, [a, b]) {
+        const unknown = unknownIn(a) ?? unknownIn(b);
+        return unknown === undefined ? operator(a, b) : placeholder(text, unknown.reason);
+      },
+      test(value, line, isStructural) {
+        const unknown = unknownIn(value);
+        if (unknown === undefined) return value;
+        if (isStructural) doubt(line, `tests ${unknown.name}, and ${unknown.reason}`);
+        return false;
+      },
+      attempt(run, name, line, isStructural) {
+        try {
+          return run();
+        } catch (error) {
+          module.errors.push(`${messageOf(error)} (${shortPath(file)}:${line})`);
+          if (isStructural) doubt(line, `failed: ${messageOf(error)}`);
+          return placeholder(name, `${shortPath(file)}:${line} failed: ${messageOf(error)}`);
+        }
+      },
+      unknown: placeholder,
+      created(site, value) {
+        module.created[site]!.push(value);
+        return value;
+      },
+      slices: (slices) => void (module.slices = slices),
+    };
+  }
+
+  /** Returns the exports of an imported module, or a placeholder. */
+  #require(source: string, importer: string): unknown {
+    const replace = (reason: string) => {
+      this.replaced.add(source);
+      return placeholder(source, `${source} ${reason}`);
+    };
+    if (/^xstate(?:\/|$)/u.test(source)) return xstateFacade(importer);
+    if (replacedPackages.some((pattern) => pattern.test(source)))
+      return replace('is not loaded for a diagram');
+    try {
+      if (isBuiltin(source)) return createRequire(importer)(source);
+      const file = this.#resolve(source, importer);
+      if (file === undefined)
+        return replace(source.startsWith('.') ? 'does not exist' : 'is not installed');
+      if (file.endsWith('.json')) return JSON.parse(this.#read(file));
+      if (!modulePattern.test(file)) return replace('is not JavaScript');
+      const isPackage = file.split(path.sep).includes('node_modules') && file.endsWith('js');
+      return isPackage ? createRequire(importer)(file) : this.#load(file).exports;
+    } catch (error) {
+      return replace(`cannot be loaded: ${messageOf(error)}`);
+    }
+  }
+
+  #resolve(source: string, importer: string): string | undefined {
+    const folder = path.dirname(importer);
+    if (!this.#aliases.has(folder)) this.#aliases.set(folder, aliasesAt(folder));
+    try {
+      const url = compilerFor(importer, this.#aliases.get(folder)).esmResolve(source, {
+        try: true,
+      });
+      return url === undefined ? undefined : realpathSync(fileURLToPath(url));
+    } catch {
+      // The import names no file, like a bundler's virtual module.
+      return undefined;
+    }
+  }
+}
+
+const esModuleFlag = { value: true, writable: true, configurable: true };
+
+/** Returns one export of a module, with the interoperation of ES modules and CommonJS. */
+function importedValue(exports: unknown, { source, imported }: Link, local: string): unknown {
+  const unknown = unknownIn(exports);
+  if (unknown !== undefined) return placeholder(local, unknown.reason);
+  const values = Object(exports) as Exports;
+  const isEsModule = values['__esModule'] === true || Symbol.toStringTag in values;
+  if (imported === '*' || (imported === 'default' && !isEsModule)) return exports;
+  if (imported in values) return values[imported];
+  // `export *` of a placeholder leaves its mark among the keys.
+  const inherited = Object.keys(values).map(unknownIn).find(Boolean);
+  return placeholder(local, inherited?.reason ?? `${source} does not export it`);
+}
+
+function shortPath(file: string): string {
+  return path.relative('.', file);
+}

@@ -1,0 +1,64 @@
+/**
+ * Placeholders stand for values that cannot be had outside the application, such as the exports of
+ * a package that is not installed. Every operation on a placeholder yields another one. As a string
+ * or a key, a placeholder leaves a mark, so a configuration shows where it depends on one.
+ */
+
+export interface Unknown {
+  /** The expression that the placeholder stands for, such as `Events.Open`. */
+  readonly name: string;
+  /** Why the value is unknown, such as `react is not installed`. */
+  readonly reason: string;
+}
+
+const unknowns = new WeakMap<object, Unknown>();
+/** The reasons by number. A mark holds the number, which survives changes of case. */
+const reasons: string[] = [];
+/** A mark is delimited by noncharacters, which Unicode reserves for internal use. */
+const markPattern = /\ufdd0(\d+)\ufdd1([^\ufdd2]*)\ufdd2/gu;
+/** Iterating a placeholder yields enough items for the usual destructuring of an array. */
+const itemCount = 3;
+
+export function placeholder(name: string, reason: string): unknown {
+  const mark = () => {
+    if (!reasons.includes(reason)) reasons.push(reason);
+    return `\ufdd0${reasons.indexOf(reason)}\ufdd1${name}\ufdd2`;
+  };
+  const item = () => placeholder(name, reason);
+  // A bound function can be called and constructed, and has no property that a proxy must keep.
+  const proxy: object = new Proxy(function () {}.bind(undefined), {
+    get(_, key) {
+      if (key === Symbol.toPrimitive || key === 'toJSON') return mark;
+      if (key === Symbol.iterator) return () => Array.from({ length: itemCount }, item).values();
+      if (typeof key === 'symbol' || key === 'then') return undefined;
+      if (key === 'name') return mark();
+      // The callback may add states, which must then carry the mark.
+      if (key === 'forEach') return (visit: (...args: unknown[]) => void) => visit(item(), item());
+      return placeholder(`${name}.${withoutMarks(key)}`, reason);
+    },
+    set: () => true,
+    apply: () => placeholder(`${name}()`, reason),
+    construct: () => item() as object,
+    ownKeys: () => [mark()],
+    getOwnPropertyDescriptor: () => ({ value: item(), enumerable: true, configurable: true }),
+  });
+  unknowns.set(proxy, { name, reason });
+  return proxy;
+}
+
+export function isPlaceholder(value: unknown): boolean {
+  return typeof value === 'function' && unknowns.has(value);
+}
+
+/** Describes a placeholder, or the first one that went into a string. */
+export function unknownIn(value: unknown): Unknown | undefined {
+  if (typeof value === 'function') return unknowns.get(value);
+  if (typeof value !== 'string' || !/[\ufdd0-\ufdd2]/u.test(value)) return undefined;
+  const [[, number, name = 'a value'] = []] = value.matchAll(markPattern);
+  return { name, reason: reasons[Number(number)] ?? 'it comes from a placeholder' };
+}
+
+/** Replaces each mark with the name of its placeholder. */
+export function withoutMarks(text: string): string {
+  return text.replaceAll(markPattern, '$2');
+}

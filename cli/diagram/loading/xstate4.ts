@@ -1,0 +1,97 @@
+/** Translates the configuration of an XState 4 machine to XState 5, for drawing only. */
+import { and, stateIn } from 'xstate';
+import { type Config, isRecord } from './checkedConfig.js';
+
+const rootKeys = ['predictableActionArguments', 'preserveActionOrder', 'tsTypes'];
+
+/** Whether a configuration has something that only XState 4 understands. */
+export function looksLikeXstate4(state: Config): boolean {
+  const { on, after, always, onDone, invoke, states } = state;
+  const transitions = [on, after, ...listOf(invoke)]
+    .flatMap((map) => Object.values(map ?? {}) as unknown[])
+    .flatMap(listOf);
+  return (
+    [...rootKeys, 'onEntry', 'onExit', 'activities'].some((key) => key in state) ||
+    (isRecord(on) && '' in on) ||
+    [...transitions, ...listOf(always), ...listOf(onDone)].some(
+      (item) => isRecord(item) && ['cond', 'internal', 'in'].some((key) => key in item),
+    ) ||
+    Object.values(states ?? {}).some((child) => looksLikeXstate4(child as Config))
+  );
+}
+
+export function fromXstate4(state: Config, isRoot = true): Config {
+  const { on, after, always, onDone, invoke, states, activities, data, ...rest } = state;
+  const convert = (transitions: unknown) =>
+    (transitions === undefined ? [{}] : listOf(transitions)).map((item) =>
+      transitionOf(item, isRoot),
+    );
+  const convertAll = (map: unknown, keyName: string) => {
+    const converted: Record<string, Config[]> = {};
+    const entries = Array.isArray(map)
+      ? map.map((item: Config) => [String(item[keyName]), item] as const)
+      : Object.entries(map ?? {});
+    for (const [key, item] of entries)
+      converted[key] = [...(converted[key] ?? []), ...convert(item)];
+    return converted;
+  };
+  const { '': transient = [], ...byEvent } = convertAll(on, 'event');
+  const eventless = [...transient, ...(always === undefined ? [] : convert(always))];
+  const invocations = listOf(invoke).map((item) => {
+    const { id, src, onDone: done, onError } = (isMachine(item) ? { src: item } : item) as Config;
+    return {
+      id,
+      src: nameOrLogic(src),
+      ...(done !== undefined && { onDone: convert(done) }),
+      ...(onError !== undefined && { onError: convert(onError) }),
+    };
+  });
+  const children = Object.entries(states ?? {}).map(
+    ([key, child]) => [key, fromXstate4(child as Config, false)] as const,
+  );
+  return {
+    ...rest,
+    id: rest['id'] ?? (isRoot ? rest['key'] : undefined),
+    ...(rest['parallel'] === true && { type: 'parallel' }),
+    entry: rest['entry'] ?? rest['onEntry'],
+    exit: rest['exit'] ?? rest['onExit'],
+    output: data,
+    on: byEvent,
+    after: convertAll(after, 'delay'),
+    ...(eventless.length > 0 && { always: eventless }),
+    ...(onDone !== undefined && { onDone: convert(onDone) }),
+    invoke: [...invocations, ...listOf(activities).map((item) => ({ src: nameOrLogic(item) }))],
+    ...(states !== undefined && { states: Object.fromEntries(children) }),
+  };
+}
+
+function transitionOf(transition: unknown, isRoot: boolean): Config {
+  const fields: Config = isRecord(transition) ? transition : { target: transition };
+  const { cond, in: inState, internal, target, event: _event, delay: _delay, ...rest } = fields;
+  const targets = listOf(target).filter((name) => name !== '') as string[];
+  const guards = [...listOf(cond), ...listOf(inState).map((value) => stateIn(value as never))];
+  // In XState 4, a transition re-enters its state unless a target starts with a dot.
+  const isInternal = internal ?? (targets.length === 0 || targets.some((name) => name[0] === '.'));
+  return {
+    ...rest,
+    // The root has no siblings, so XState 4 looks for its targets among its children.
+    ...(targets.length > 0 && {
+      target: targets.map((name) => (isRoot && !/^[.#]/u.test(name) ? `.${name}` : name)),
+    }),
+    ...(guards.length > 0 && { guard: guards.length > 1 ? and(guards as never) : guards[0] }),
+    reenter: isInternal === false && !isRoot,
+  };
+}
+
+/** XState 4 also names an actor with an object, as in `{ type: 'load' }`. */
+function nameOrLogic(source: unknown): unknown {
+  return isRecord(source) && typeof source['type'] === 'string' ? source['type'] : source;
+}
+
+function isMachine(value: unknown): boolean {
+  return isRecord(value) && 'root' in value;
+}
+
+function listOf(value: unknown): readonly unknown[] {
+  return value === undefined || value === null ? [] : [value].flat();
+}
