@@ -2,7 +2,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { beforeAll, expect, it } from 'vitest';
+import { afterAll, beforeAll, expect, it } from 'vitest';
 import { TempWorkspace } from '../../cli/testSupport/commandRun.fixture.js';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
@@ -19,11 +19,12 @@ const sources = filesBelow('').filter((file) => /\.[cm]?[jt]sx?$/u.test(file));
 const testFiles = sources.filter((file) => /\.(?:test|spec)\./u.test(file));
 const textOf = (file: string) => readFileSync(path.join(root, file), 'utf8');
 
+const workspace = new TempWorkspace();
 let quickFiles: readonly string[];
 let allFiles: readonly string[];
 
 /** Asks vitest which files it runs in the mode of an npm script. */
-async function filesOfScript(workspace: TempWorkspace, script: string): Promise<string[]> {
+async function filesOfScript(script: string): Promise<string[]> {
   const command = JSON.parse(textOf('package.json')).scripts[script] as string;
   const options = command.replace(/^vitest run /u, '').split(' ');
   const vitest = path.join(root, 'node_modules/vitest/vitest.mjs');
@@ -32,12 +33,13 @@ async function filesOfScript(workspace: TempWorkspace, script: string): Promise<
   return Array.from(run.stdout.matchAll(/^\[\w+\] (.*)$/gmu), ([, file]) => file!);
 }
 
+afterAll(() => workspace.remove());
+
 beforeAll(async () => {
-  const workspace = new TempWorkspace();
   [quickFiles, allFiles] = await Promise.all([
-    filesOfScript(workspace, 'test'),
-    filesOfScript(workspace, 'test:all'),
-  ]).finally(() => workspace.remove());
+    filesOfScript('test'),
+    filesOfScript('test:all'),
+  ]);
 });
 
 it('each test file runs in npm test or in test:all, and in one project only', () => {

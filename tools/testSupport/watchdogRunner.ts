@@ -72,6 +72,6 @@ export default class WatchdogRunner extends TestRunner {
   #watch(step: string): void {
     // `--test-timeout 0`, which a debugger needs, turns the watchdog off too.
     const limitMs = timeoutFactor * this.config.testTimeout;
-    if (limitMs > 0) watchdog.postMessage({ step, limitMs });
+    if (limitMs > 0) watchdog.postMessage({ step, limitMs }, []);
   }
 }
