@@ -31,6 +31,8 @@ const temporariesPerNode = 3;
 /** Returns the index of the part of a node in which a frame has paused. */
 type FindPart = (frame: Frame) => number;
 
+const firstPart: FindPart = () => 0;
+
 export abstract class ExpressionCompiler {
   /** The cost, in metered steps, of the nodes that were compiled since the current block began. */
   protected steps = 0;
@@ -114,6 +116,7 @@ export abstract class ExpressionCompiler {
   }
 
   protected partFinder(parts: readonly unknown[]): FindPart {
+    if (!parts.some((part) => this.#pointsOfParts.has(part))) return firstPart;
     const ranges = parts.map((part) => this.#pointsOfParts.get(part));
     return ({ point }) =>
       ranges.findIndex((range) => range && range[0] <= point && point < range[1]);

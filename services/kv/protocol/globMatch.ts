@@ -34,12 +34,14 @@ const anyCharacter = -2;
 const firstClass = -3;
 
 const compileSteps = 10;
+const noClasses = new Int32Array(0);
 
 /** A compiled, case-sensitive pattern. It matches one text at a time. */
 export class Glob {
-  readonly #tokens: number[] = [];
+  readonly #tokens: Int32Array;
   /** For each class: 1 if it is negated, the end of its ranges, and the two bounds of each range. */
-  readonly #classes: number[] = [];
+  readonly #classes: Int32Array;
+  #classesEnd = 0;
   /** The indexes of the first and the last star, or -1 if there is none. */
   readonly #firstStar: number;
   readonly #lastStar: number;
@@ -53,25 +55,29 @@ export class Glob {
 
   constructor(pattern: string) {
     charge(compileSteps + pattern.length);
-    const tokens = this.#tokens;
+    // Allocate both lists once. Growing them takes most of the time for a long pattern.
+    const tokens = new Int32Array(pattern.length);
+    this.#classes = pattern.includes('[') ? new Int32Array(2 * pattern.length) : noClasses;
+    let count = 0;
     for (let index = 0; index < pattern.length; index++) {
       const character = pattern[index]!;
       if (character === '*') {
-        if (tokens.at(-1) !== star) tokens.push(star);
+        if (count === 0 || tokens[count - 1] !== star) tokens[count++] = star;
       } else if (character === '?') {
-        tokens.push(anyCharacter);
+        tokens[count++] = anyCharacter;
       } else if (character === '[') {
         const closingIndex = findClosingBracket(pattern, index);
-        tokens.push(firstClass - this.#classes.length);
-        this.#addClass(pattern.slice(index + 1, closingIndex));
+        tokens[count++] = firstClass - this.#classesEnd;
+        this.#addClass(pattern, index + 1, closingIndex);
         index = closingIndex;
       } else {
         if (character === '\\' && index + 1 < pattern.length) index++;
-        tokens.push(pattern.charCodeAt(index));
+        tokens[count++] = pattern.charCodeAt(index);
       }
     }
-    this.#firstStar = tokens.indexOf(star);
-    this.#lastStar = tokens.lastIndexOf(star);
+    this.#tokens = tokens.subarray(0, count);
+    this.#firstStar = this.#tokens.indexOf(star);
+    this.#lastStar = this.#tokens.lastIndexOf(star);
   }
 
   /** Whether the pattern consists of stars, so that the text need not be decoded. */
@@ -170,24 +176,28 @@ export class Glob {
     return range < end !== (classes[offset] === 1);
   }
 
-  #addClass(content: string): void {
+  /** Adds the class whose content is `pattern[start, end)`. */
+  #addClass(pattern: string, start: number, end: number): void {
     const classes = this.#classes;
-    const isNegated = content.startsWith('^');
-    const endOffset = classes.push(Number(isNegated), 0) - 1;
-    for (let index = isNegated ? 1 : 0; index < content.length; index++) {
-      if (content[index] === '\\' && index + 1 < content.length) index++;
-      const low = content.charCodeAt(index);
-      const isRange = content[index + 1] === '-' && index + 2 < content.length;
-      const high = isRange ? content.charCodeAt(index + 2) : low;
-      classes.push(Math.min(low, high), Math.max(low, high));
+    const isNegated = start < end && pattern[start] === '^';
+    const offset = this.#classesEnd;
+    let range = offset + 2;
+    for (let index = isNegated ? start + 1 : start; index < end; index++) {
+      if (pattern[index] === '\\' && index + 1 < end) index++;
+      const low = pattern.charCodeAt(index);
+      const isRange = index + 2 < end && pattern[index + 1] === '-';
+      const high = isRange ? pattern.charCodeAt(index + 2) : low;
+      classes[range++] = Math.min(low, high);
+      classes[range++] = Math.max(low, high);
       if (isRange) index += 2;
     }
-    classes[endOffset] = classes.length;
+    classes[offset] = Number(isNegated);
+    classes[offset + 1] = this.#classesEnd = range;
   }
 }
 
 /** Computes the failure function of each segment. A border is a prefix that is also a suffix. */
-function bordersOf(tokens: readonly number[]): Int32Array {
+function bordersOf(tokens: Int32Array): Int32Array {
   const borders = new Int32Array(tokens.length);
   for (let index = 0, from = 0, length = 0; index < tokens.length; index++) {
     const token = tokens[index];

@@ -3,8 +3,13 @@
  * for arbitrary bytes, so it is used wherever a key is needed as a string.
  */
 
+/** A text of at least this length is decoded in chunks, which is faster and takes less memory. */
+const chunkedLengthMin = 256;
+const chunkLength = 4_096;
+
 /** Decodes the bytes from `start` to `end`. */
 export function latin1(bytes: Uint8Array, start = 0, end = bytes.length): string {
+  if (end - start >= chunkedLengthMin) return decodeInChunks(bytes, start, end);
   let text = '';
   let offset = start;
   // Convert 16 bytes per call, and the rest 4 at a time. Typical keys then become flat strings in
@@ -19,6 +24,15 @@ export function latin1(bytes: Uint8Array, start = 0, end = bytes.length): string
     );
   }
   for (; offset < end; offset++) text += String.fromCharCode(bytes[offset]!);
+  return text;
+}
+
+function decodeInChunks(bytes: Uint8Array, start: number, end: number): string {
+  let text = '';
+  for (let offset = start; offset < end; offset += chunkLength) {
+    const chunk = bytes.subarray(offset, Math.min(offset + chunkLength, end));
+    text += Reflect.apply(String.fromCharCode, undefined, chunk) as string;
+  }
   return text;
 }
 

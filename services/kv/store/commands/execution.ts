@@ -145,9 +145,9 @@ export class Execution implements CommandContext {
     try {
       reply = yield* budget.enforce(() => this.#start(command));
     } catch (error) {
-      if (!(error instanceof LimitReached)) throw error;
       if (this.version !== 0) keyspace.rollBack(undoLog, mark);
       this.events?.splice(eventCount);
+      if (!(error instanceof LimitReached)) throw error;
       this.isRolledBack = true;
       reply = command[0] === opcodes.transaction ? discardedReply(error.reply) : error.reply;
     } finally {
