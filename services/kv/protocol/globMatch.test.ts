@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { finishSteps } from '../../../actors/applying/slicing.js';
-import { Glob, globMatch, mayBeSlowGlob } from './globMatch.js';
+import { filterByGlobs, Glob, globMatch, mayBeSlowGlob } from './globMatch.js';
 import { workMeter } from './workMeter.js';
 
 describe('globMatch', () => {
@@ -93,4 +93,13 @@ describe('Glob', () => {
       expect(workMeter.steps - steps).toBeLessThan(50_000);
     },
   );
+});
+
+it('filters names by patterns, unless that is too expensive', () => {
+  const filter = (names: string[], patterns: string[]) =>
+    filterByGlobs(names, (name) => name, patterns);
+  expect(filter(['Save', 'timeout', 'x'], ['s*', '*OUT'])).toEqual(['Save', 'timeout']);
+  expect(filter(['a'], ['?'.repeat(20_000)])).toBeUndefined();
+  const longNames = Array.from({ length: 1_000 }, () => 'a'.repeat(4_096));
+  expect(filter(longNames, [`*${'?'.repeat(100)}b*`])).toBeUndefined();
 });

@@ -8,11 +8,43 @@
  * between two stars takes O(segment length * text length) time, and that search can pause.
  */
 import type { Steps } from '../../../actors/applying/slicing.js';
-import { charge, chargeScan, isPauseDue } from './workMeter.js';
+import { errorReply } from './reply.js';
+import { charge, chargeScan, isPauseDue, workMeter } from './workMeter.js';
 
 /** Whether the whole of `text` matches the glob pattern, ignoring case. */
 export function globMatch(pattern: string, text: string): boolean {
   return new Glob(pattern.toLowerCase()).matches(text.toLowerCase());
+}
+
+/** The limits of `filterByGlobs`: the length of all patterns together, and the metered steps. */
+const patternsLengthMax = 16_384;
+const filterStepsMax = 1_000_000;
+
+export const patternsTooExpensive = errorReply(
+  'ERR the patterns are too long or take too long to match',
+);
+
+/**
+ * Returns the items whose short names match any pattern, ignoring case. It cannot pause, so it
+ * returns undefined if that takes more than a few milliseconds of work.
+ */
+export function filterByGlobs<T>(
+  items: readonly T[],
+  nameOf: (item: T) => string,
+  patterns: readonly string[],
+): T[] | undefined {
+  if (patterns.reduce((sum, { length }) => sum + 1 + length, 0) > patternsLengthMax)
+    return undefined;
+  const globs = patterns.map((pattern) => new Glob(pattern.toLowerCase()));
+  const stepsEnd = workMeter.steps + filterStepsMax;
+  const matches: T[] = [];
+  for (const item of items) {
+    const name = nameOf(item).toLowerCase();
+    charge(globs.length);
+    if (globs.some((glob) => glob.matches(name))) matches.push(item);
+    if (workMeter.steps > stepsEnd) return undefined;
+  }
+  return matches;
 }
 
 /** Compiles a pattern into a case-sensitive predicate. */

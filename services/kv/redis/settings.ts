@@ -2,7 +2,7 @@
  * Stores the settings for CONFIG GET and CONFIG SET. They are local to this front end, are not
  * persisted, and have no effect. They exist because tools expect to read back what they set.
  */
-import { globMatch } from '../protocol/globMatch.js';
+import { filterByGlobs } from '../protocol/globMatch.js';
 
 /** Maximum number of settings that clients may add to the built-in ones. */
 const addedSettingsMax = 1000;
@@ -32,9 +32,10 @@ export class ConfigSettings {
     this.#settingCountMax = this.#values.size + addedSettingsMax;
   }
 
-  matching(patterns: readonly string[]): [string, string][] {
+  /** Returns undefined if the patterns are too expensive. */
+  matching(patterns: readonly string[]): [string, string][] | undefined {
     const settings = [...this.#readOnlySettings, ...this.#values];
-    return settings.filter(([name]) => patterns.some((pattern) => globMatch(pattern, name)));
+    return filterByGlobs(settings, ([name]) => name, patterns);
   }
 
   /** Stores all pairs, or none. On failure, returns the offending name and the reason. */

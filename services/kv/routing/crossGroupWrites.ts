@@ -15,7 +15,7 @@ import { latin1 } from '../protocol/latin1.js';
 import { errorReply, ok, type Reply, replyType } from '../protocol/reply.js';
 import type { OnOutcome, PortOutcome } from '../redis/commandPort.js';
 import { defaultRedisLimits } from '../redis/limits.js';
-import { mayHaveLongReply, needsLevel4 } from '../store/commands/commandTraits.js';
+import { isOpenEnded, mayHaveLongReply, needsLevel4 } from '../store/commands/commandTraits.js';
 import {
   CommandReader,
   encodeCommand,
@@ -157,7 +157,8 @@ function mayBatch(command: Uint8Array): boolean {
   if (opcode !== operation.transaction)
     return opcode === operation.setAll || opcode === operation.remove;
   const reader = new CommandReader(command);
-  if (reader.varint() > 0) return false;
+  // A transaction that exceeds a limit would abort the others.
+  if (reader.varint() > 0 || isOpenEnded(command)) return false;
   while (reader.hasMore) {
     const queuedCommand = reader.field();
     if (queuedCommand[0]! >= firstQueryOpcode || mayHaveLongReply(queuedCommand)) return false;

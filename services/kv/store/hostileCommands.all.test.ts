@@ -95,6 +95,7 @@ it.each(storeCommands.map((command) => [command.name, command] as const))(
       for (const server of [restored, sliced])
         expect(Buffer.compare(server.submit(request), reply), label).toBe(0);
       expect(restored.cost, label).toEqual(original.cost);
+      expect(restored.machine.contentBytes(), label).toBe(original.machine.contentBytes());
 
       // Work that its request does not pay for is limited, and runs in slices.
       expect(sliced.cost.blockSteps, label).toBeLessThan(stretchMax);

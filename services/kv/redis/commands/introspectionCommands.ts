@@ -1,7 +1,7 @@
 /** COMMAND and its subcommands, with which clients discover the supported commands. */
 
 import { syntaxError } from '../../protocol/errors.js';
-import { globMatch } from '../../protocol/globMatch.js';
+import { filterByGlobs, patternsTooExpensive } from '../../protocol/globMatch.js';
 import {
   array,
   bulk,
@@ -35,6 +35,10 @@ import {
 } from './command.js';
 import { commandArguments, documentedArguments } from './commandSyntax.js';
 
+/** The most names in COMMAND INFO or COMMAND DOCS. The reply is built without a pause. */
+const namesMax = 1_024;
+const tooManyNames = errorReply(`ERR at most ${namesMax} commands can be described at once`);
+
 /** Defines COMMAND. `table` is lazy because the command table contains COMMAND itself. */
 export function introspectionCommands(
   table: () => readonly RedisCommand[],
@@ -46,13 +50,15 @@ export function introspectionCommands(
     session.reply(listReply(table(), request));
   const handleInfo: CommandHandler = (request, session) => {
     if (request.count === 2) return describeAll(request, session);
+    if (request.count - 2 > namesMax) return session.reply(tooManyNames);
     const found = namedCommands(table(), request);
     session.reply(
       array(found.map((entry) => (entry === undefined ? nil : describeCommand(entry)))),
     );
   };
   const handleDocs: CommandHandler = (request, session) => {
-    const entries = request.count === 2 ? table() : namedCommands(table(), request);
+    if (request.count - 2 > namesMax) return session.reply(tooManyNames);
+    const entries = request.count === 2 ? table() : [...new Set(namedCommands(table(), request))];
     session.reply(docsReply(entries.filter((entry) => entry !== undefined)));
   };
   const handleGetKeys: CommandHandler = (request, session) =>
@@ -121,16 +127,20 @@ function docsReply(entries: readonly RedisCommand[]): Reply {
 /** COMMAND LIST [FILTERBY PATTERN pattern | ACLCAT category | MODULE name]. */
 function listReply(table: readonly RedisCommand[], request: Request): Reply {
   const entries = withSubcommands(table);
-  const namesWhere = (matches: (entry: RedisCommand) => boolean) =>
-    array(entries.filter(matches).map(({ name }) => bulkText(name)));
-  if (request.count === 2) return namesWhere(() => true);
+  const namesOf = (chosen: readonly RedisCommand[]) =>
+    array(chosen.map(({ name }) => bulkText(name)));
+  if (request.count === 2) return namesOf(entries);
   if (request.count !== 5 || keyword(request, 2) !== 'filterby') return syntaxError;
   const pattern = argumentText(request, 4);
   switch (keyword(request, 3)) {
-    case 'pattern':
-      return namesWhere(({ name }) => globMatch(pattern, name));
-    case 'aclcat':
-      return namesWhere(({ categories }) => categories.includes(pattern.toLowerCase()));
+    case 'pattern': {
+      const matches = filterByGlobs(entries, ({ name }) => name, [pattern]);
+      return matches === undefined ? patternsTooExpensive : namesOf(matches);
+    }
+    case 'aclcat': {
+      const category = pattern.toLowerCase();
+      return namesOf(entries.filter(({ categories }) => categories.includes(category)));
+    }
     case 'module':
       return emptyArray;
     default:

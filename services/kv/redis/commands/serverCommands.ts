@@ -1,6 +1,7 @@
 /** Server commands: ROLE, INFO, CONFIG, and stubs that tools expect. */
 
 import { syntaxError, wrongArity } from '../../protocol/errors.js';
+import { patternsTooExpensive } from '../../protocol/globMatch.js';
 import {
   array,
   bulkText,
@@ -158,6 +159,7 @@ const info: CommandHandler = (request, session) =>
 
 const configGet: CommandHandler = (request, session) => {
   const matchingSettings = session.frontEnd.settings.matching(argumentTexts(request, 2));
+  if (matchingSettings === undefined) return session.reply(patternsTooExpensive);
   session.reply(mapReply(matchingSettings.map(([name, value]) => [name, bulkText(value)])));
 };
 
