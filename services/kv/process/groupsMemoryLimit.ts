@@ -5,6 +5,7 @@
  */
 
 import type { Cancel, Clock } from '../../../actors/time/clock.js';
+import { scheduleRetry } from '../../../actors/time/retry.js';
 import type { ServerId } from '../../../machines/entry.js';
 import type { GroupClient } from '../../sharding/admin/storeAccess.js';
 import type { DataMemory } from '../redis/commandPort.js';
@@ -54,9 +55,6 @@ export interface RemoteMemoryOptions {
   readonly clock: Clock;
 }
 
-/** How often remote groups are polled, in ms. Servers poll their own group at the same rate. */
-const pollIntervalMs = 1_000;
-
 /** Tracks the full servers of the groups that this process does not host. */
 export class RemoteMemory {
   readonly #options: RemoteMemoryOptions;
@@ -96,7 +94,7 @@ export class RemoteMemory {
         this.#updateFullServers();
       });
     }
-    this.#cancelNextPoll = clock.schedule(pollIntervalMs, () => this.start());
+    this.#cancelNextPoll = scheduleRetry(clock, 'background', () => this.start());
   }
 
   stop(): void {

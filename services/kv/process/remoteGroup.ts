@@ -12,11 +12,13 @@
  * On a timeout the connection is closed. This ensures that no request arrives after being reported
  * as not done.
  */
+
 import { sessionLimits } from '../../../actors/applying/sessions.js';
 import type { RequestPort } from '../../../actors/client/sessionClient.js';
 import { decodeReport, type MembersReport } from '../../../actors/membersFormat.js';
 import { SequenceMap } from '../../../actors/pending/sequenceMap.js';
 import type { Cancel, Clock } from '../../../actors/time/clock.js';
+import { backoffMs, scheduleRetry } from '../../../actors/time/retry.js';
 import type { ForwardAnswer, ForwardRequest } from '../../../actors/transport/transport.js';
 import { proposal } from '../../../machines/entry.js';
 import type { CommandPort, OnOutcome } from '../redis/commandPort.js';
@@ -59,9 +61,6 @@ interface RemoteRequest {
 const uncertainCountMax = 4;
 
 const openSessionRequest: ForwardRequest = proposal('openSession') as ForwardRequest;
-
-/** Delay before rejected requests are retried, in ms. */
-const retryDelayMs = 20;
 
 /** The first byte of a members report, which is a JSON object. */
 const openingBrace = 0x7b;
@@ -238,7 +237,7 @@ export class RemoteGroup implements Pick<CommandPort, 'execute' | 'query'>, Requ
   }
 
   #retrySoon(): void {
-    this.#cancelRetry ??= this.#options.clock.schedule(retryDelayMs, () => {
+    this.#cancelRetry ??= scheduleRetry(this.#options.clock, 'request', () => {
       this.#cancelRetry = undefined;
       this.#sendQueued();
     });
@@ -269,7 +268,7 @@ export class RemoteGroup implements Pick<CommandPort, 'execute' | 'query'>, Requ
     this.#cancelExpiry =
       pending.length === 0
         ? undefined
-        : clock.schedule(Math.max(retryDelayMs, nextDeadlineMs - nowMs), () =>
+        : clock.schedule(Math.max(backoffMs('request'), nextDeadlineMs - nowMs), () =>
             this.#expireRequests(),
           );
     for (const request of expired)

@@ -2,7 +2,9 @@
  * The route to a remote group of the plan. It stamps each request with the group's identity
  * (`identityStamp.ts`), and reconnects when the plan names other addresses.
  */
+
 import type { Clock } from '../../../actors/time/clock.js';
+import { backoffMs } from '../../../actors/time/retry.js';
 import { isStampMismatch, stampFor, withStamp } from '../../sharding/admin/identityStamp.js';
 import { addressesOf, type ShardConfiguration } from '../../sharding/shards/shardConfiguration.js';
 import type { GroupConnection } from './remoteGroup.js';
@@ -17,8 +19,6 @@ export interface VerifiedRouteOptions {
   readonly log: (line: string) => void;
 }
 
-/** After a request has reached the wrong group, new requests fail immediately for this many ms. */
-const mismatchBackoffMs = 500;
 /** The kinds of request that do not reach the state machine. */
 const unstampedKinds: ReadonlySet<string> = new Set(['members', 'changeMembers', 'openSession']);
 
@@ -48,7 +48,9 @@ export class VerifiedRoute {
   get obstacle(): string | undefined {
     this.#refresh();
     if (this.#lastMismatchMs === undefined) return undefined;
-    const isRecent = this.#options.clock.monotonicMs() < this.#lastMismatchMs + mismatchBackoffMs;
+    // After a request has reached the wrong group, new requests fail immediately for a while.
+    const isRecent =
+      this.#options.clock.monotonicMs() < this.#lastMismatchMs + backoffMs('unavailable');
     return isRecent ? this.#mismatchText() : undefined;
   }
 

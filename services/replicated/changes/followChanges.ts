@@ -2,12 +2,14 @@
  * Delivers an instance's changes once and in order. A server in this process pushes them; a remote
  * server is long-polled.
  */
+
 import type { EventObject } from 'xstate';
 import type { CallOptions, WatchOptions } from '../../../actors/client/asyncClient.js';
 import type { Stream } from '../../../actors/observing/stream.js';
 import { RaftError } from '../../../actors/raftError.js';
 import type { ReadOptions } from '../../../actors/server.js';
 import type { Clock } from '../../../actors/time/clock.js';
+import { scheduleRetry } from '../../../actors/time/retry.js';
 import { type Packed, unpack } from '../packing/pack.js';
 import type {
   InstanceChange,
@@ -43,9 +45,6 @@ export interface ActorConnection {
 export async function groupsOf(connection: ActorConnection): Promise<readonly ActorConnection[]> {
   return ((await connection.connections?.()) ?? [connection]) as readonly ActorConnection[];
 }
-
-/** The delay before a rejected watch is retried, in case the server has been upgraded by then. */
-const watchRetryDelayMs = 1_000;
 
 /** Receives an instance's updates in a later event-loop tick, never while entries are applied. */
 export interface Subscriber {
@@ -178,7 +177,8 @@ function longPoll(
         if (signal.aborted) return;
         const isStopped = error instanceof RaftError && error.code === 'RAFT_STOPPED';
         if (isStopped) return queue.fail(error);
-        cancelRetry = clock.schedule(watchRetryDelayMs, () => poll(after));
+        // The server may have been upgraded by the time of the retry.
+        cancelRetry = scheduleRetry(clock, 'background', () => poll(after));
       },
     );
   };

@@ -2,8 +2,10 @@
  * A reconciliation loop for the groups of a process. It adds new groups to the plan, keeps the
  * recorded addresses of servers up to date, and balances leaders across processes.
  */
+
 import type { MembersReport } from '../../../actors/membersFormat.js';
 import type { Cancel, Clock } from '../../../actors/time/clock.js';
+import { backoffMs } from '../../../actors/time/retry.js';
 import type { ServerId } from '../../../machines/entry.js';
 import type { ShardOrder } from '../shards/controlCommands.js';
 import type { ShardsEvent } from '../shards/planning/nextConfiguration.js';
@@ -46,7 +48,6 @@ const passIntervalMs = 250;
  */
 const joinWaitMs = 10_000;
 
-const retryDelayMs = 2_000;
 /** Number of consecutive failures after which an action is logged. */
 const failuresBeforeLogging = 3;
 
@@ -181,7 +182,10 @@ export class GroupReconciler {
     this.#nextAttemptMs.set(failureText, Number.POSITIVE_INFINITY);
     run((error) => {
       const hasFailed = error !== undefined;
-      this.#nextAttemptMs.set(failureText, hasFailed ? clock.monotonicMs() + retryDelayMs : 0);
+      this.#nextAttemptMs.set(
+        failureText,
+        hasFailed ? clock.monotonicMs() + backoffMs('repair') : 0,
+      );
       const failureCount = hasFailed ? (this.#failureCounts.get(failureText) ?? 0) + 1 : 0;
       this.#failureCounts.set(failureText, failureCount);
       if (failureCount === failuresBeforeLogging) log(`${failureText}: ${error}; retrying`);

@@ -8,6 +8,7 @@
  */
 
 import type { Cancel, Clock } from '../../../actors/time/clock.js';
+import { scheduleRetry } from '../../../actors/time/retry.js';
 import { type PlanErrorCode, planErrorCodeOf } from '../shards/planErrors.js';
 import type { AdminClient, AdminReply } from './adminClient.js';
 import type { PlanRequest } from './planRequests.js';
@@ -30,8 +31,6 @@ export interface ProcedureOptions {
   /** Called with each report while the accepted change is incomplete. */
   readonly onProgress?: (report: ShardsReport) => void;
 }
-
-const pollIntervalMs = 200;
 
 /** How long the procedure waits without progress before it gives up, in ms, for each cause. */
 export const procedureTimeoutsMs = {
@@ -118,7 +117,7 @@ export class ShardsProcedure {
   }
 
   #pollLater(): void {
-    this.#cancelPoll = this.#options.clock.schedule(pollIntervalMs, () => this.#poll());
+    this.#cancelPoll = scheduleRetry(this.#options.clock, 'progress', () => this.#poll());
   }
 
   #onNoReport(error: string): void {

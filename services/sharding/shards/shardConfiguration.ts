@@ -119,8 +119,9 @@ export function recoveryFields(
 }
 
 /** Returns the plan without the result of its latest recovery. */
-export function withoutLastRecovery({ anew: _, ...plan }: ShardConfiguration): ShardConfiguration {
-  return plan;
+export function withoutLastRecovery(plan: ShardConfiguration): ShardConfiguration {
+  const { anew: _, ...otherFields } = plan;
+  return otherFields;
 }
 
 /** The configuration before the first group joins. */

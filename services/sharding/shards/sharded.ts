@@ -429,7 +429,11 @@ class Sharded<C, R, Q, A> {
   }
 
   /** Starts a watch if the group serves its shards. Locks do not delay a watch. */
-  #watch(query: Q, answer: (answer: A) => void, fail = (_: Error): void => {}): () => void {
+  #watch(
+    query: Q,
+    answer: (answer: A) => void,
+    fail: (error: Error) => void = () => {},
+  ): () => void {
     const machine = this.#machine;
     const redirect = this.#moveRedirect(machine.shardsOf(query));
     if (redirect === undefined) {

@@ -17,7 +17,9 @@
  * Below feature level 5 there is no ceiling: writes in flight and those of native clients can
  * exceed the limit. A server's limit is not enforced while it is down.
  */
+
 import type { Cancel, Clock } from '../../../../actors/time/clock.js';
+import { scheduleRetry } from '../../../../actors/time/retry.js';
 import type { ServerId } from '../../../../machines/entry.js';
 import type { DestinationReport } from '../../../sharding/shards/moves/destinations.js';
 import { bulkText, type Reply, replyType } from '../../protocol/reply.js';
@@ -25,7 +27,6 @@ import type { DataMemory } from '../../redis/commandPort.js';
 import { CommandReader, commandFromFields, reservedOpcodes } from '../../store/kvCommand.js';
 import type { GroupHooks } from './groupStateMachine.js';
 
-const pollIntervalMs = 1_000;
 /** How long the leader remembers a server's report, in ms. */
 const reportTtlMs = 5_000;
 /**
@@ -143,7 +144,7 @@ export class MemoryLimit implements DataMemory, GroupHooks {
       if (reply !== undefined)
         this.#otherFullServers = decodeFullServers(reply).filter((other) => other !== id);
       if (!this.#isStopped)
-        this.#cancelNextPoll = clock.schedule(pollIntervalMs, () => this.start());
+        this.#cancelNextPoll = scheduleRetry(clock, 'background', () => this.start());
     });
   }
 

@@ -21,7 +21,9 @@
  * Limits: the order of arrival holds within one process. A push and the pop that it causes are
  * separate log entries, so another command may take the element in between.
  */
+
 import type { Clock } from '../../../../actors/time/clock.js';
+import { scheduleRetry } from '../../../../actors/time/retry.js';
 import { latin1Bytes } from '../../protocol/latin1.js';
 import { replyType } from '../../protocol/reply.js';
 import {
@@ -32,9 +34,6 @@ import {
 } from '../../store/commands/keyState.js';
 import type { CommandPort, PortSuccess } from '../commandPort.js';
 import type { Waiter, WaiterHost } from './waiter.js';
-
-/** The poll interval for a key after a failed read, or if watches are unsupported, in ms. */
-const retryMs = 100;
 
 /** The blocked clients of a process, indexed by the keys that they wait for. */
 export class Waiters implements WaiterHost {
@@ -126,12 +125,12 @@ class KeyQueue {
     if (this.waiters.size === 0) return this.refresh();
     this.#isWatching = true;
     if (seen === undefined || port.groupLogs === undefined)
-      return void clock.schedule(retryMs, onEnd);
+      return void scheduleRetry(clock, 'proposal', onEnd);
     const watch = { key: latin1Bytes(this.#key), seen: seen.value, index: seen.index };
     const group = seen.logName ?? port.groupLogs.names()[0]!;
     port.groupLogs.watch(group, encodeKeyWatch(watch), (outcome) => {
       if (outcome.type === 'done' && outcome.value[0] === replyType.nil) clock.defer(onEnd);
-      else clock.schedule(retryMs, onEnd);
+      else scheduleRetry(clock, 'proposal', onEnd);
     });
   }
 }

@@ -1,5 +1,7 @@
 /** Registers this process's subscriptions in one group, and fetches that group's messages. */
+
 import type { Cancel, Clock } from '../../../../actors/time/clock.js';
+import { backoffMs, scheduleRetry } from '../../../../actors/time/retry.js';
 import { latin1 } from '../../protocol/latin1.js';
 import { type Reply, replyType } from '../../protocol/reply.js';
 import { encodeUpdate } from '../../store/commands/pubSubCommands.js';
@@ -30,7 +32,6 @@ export interface GroupLinkOptions {
 export type OnConfirmed = (error?: Reply) => void;
 
 const renewalMs = 1_000;
-const retryMs = 50;
 const updateBytesMax = 256 * 1024;
 
 export class GroupLink {
@@ -111,7 +112,7 @@ export class GroupLink {
     position: FeedPosition | undefined,
   ): void {
     if (this.#isStopped) return;
-    let delayMs = retryMs;
+    let delayMs = backoffMs('failover');
     if (outcome.type !== 'done' || outcome.value[0] !== replyType.integer) {
       for (const [topic] of changes) this.#changedTopics.add(topic);
       for (const callback of this.#pendingConfirms.keys())
@@ -147,8 +148,9 @@ export class GroupLink {
           if (outcome.type === 'done' && type === replyType.array) this.#receive(outcome.value);
           else if (type === gapReply[0]) this.#restart('no longer has all messages');
           else
-            clock.schedule(
-              retryMs,
+            scheduleRetry(
+              clock,
+              'failover',
               unlessSuperseded(() => this.#poll(after)),
             );
         }),

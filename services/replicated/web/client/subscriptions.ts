@@ -2,8 +2,10 @@
  * Subscribes to the changes of many instances with a single long poll. A cursor advances only when
  * its changes are delivered, so a lost response or a failover neither skips nor repeats a change.
  */
+
 import type { RaftError } from '../../../../actors/raftError.js';
 import type { Cancel } from '../../../../actors/time/clock.js';
+import { backoffMs } from '../../../../actors/time/retry.js';
 import { withPollSlot } from '../platform.js';
 import {
   type Address,
@@ -42,9 +44,6 @@ interface Subscription {
 
 /** How long the server may hold a long poll open, in ms. */
 const waitMs = 10_000;
-
-/** The interval between polls, in ms, when long polling is not allowed. */
-const shortPollMs = 1_000;
 
 export class Subscriptions {
   readonly #channel: HttpChannel;
@@ -182,7 +181,7 @@ export class Subscriptions {
         if (signal.aborted) return;
         const hasChanges = this.#receive(polled, results, epoch);
         if (mayWait || hasChanges) this.#restartPoll();
-        else this.#pause(shortPollMs);
+        else this.#pause(backoffMs('background'));
       },
       (error: RaftError) => {
         if (!signal.aborted) this.#handlePollFailure(polled, error, epoch);
@@ -221,8 +220,8 @@ export class Subscriptions {
   #deliver(subscription: Subscription, result: CursorResult, epoch: number): void {
     if ('error' in result) {
       if (isPermanent(result.error)) return this.#fail(subscription, toRaftError(result.error));
-      const backoffMs = this.#channel.backoffMs(++subscription.failures);
-      subscription.cancelBackoff = this.#channel.clock.schedule(backoffMs, () => {
+      const delayMs = this.#channel.backoffMs(++subscription.failures);
+      subscription.cancelBackoff = this.#channel.clock.schedule(delayMs, () => {
         subscription.cancelBackoff = undefined;
         this.#restartPoll();
       });

@@ -10,6 +10,7 @@
 import { RaftError } from '../../../../actors/raftError.js';
 import type { ReadOptions } from '../../../../actors/server.js';
 import type { Clock } from '../../../../actors/time/clock.js';
+import { scheduleRetry } from '../../../../actors/time/retry.js';
 import {
   parseRedirect,
   type Shardable,
@@ -87,9 +88,6 @@ interface Call {
 type CallOutcome = Settled | { readonly results: readonly Settled[] };
 
 const rejectedBatch: CallOutcome = { results: [] };
-
-/** Pause before a read that failed validation starts over, in ms. */
-const readRetryDelayMs = 5;
 
 export class MachineRouter<C, R, Q = never, A = never> {
   readonly #options: MachineRouterOptions<C, R, Q>;
@@ -183,7 +181,7 @@ export class MachineRouter<C, R, Q = never, A = never> {
         if (mayFallBack && fallback !== undefined) return fallback();
         if (outcome.type === 'silent')
           return done({ error: error ?? timeoutError(`group ${outcome.group} does not answer`) });
-        if (clock.monotonicMs() < deadlineMs) clock.schedule(readRetryDelayMs, attempt);
+        if (clock.monotonicMs() < deadlineMs) scheduleRetry(clock, 'contendedRead', attempt);
         else done({ error: timeoutError('the shards kept changing during the read') });
       });
     attempt();

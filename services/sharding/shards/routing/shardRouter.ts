@@ -19,14 +19,13 @@
  * Invariant: commands given to `execute` that share a shard take effect in submission order,
  * wherever the shard moves.
  */
+
 import type { Clock } from '../../../../actors/time/clock.js';
+import { scheduleRetry } from '../../../../actors/time/retry.js';
 import type { ShardObjection } from '../../shardable/shardable.js';
 import type { RoutingTable } from './routingTable.js';
 import type { ShardRequest } from './shardRequest.js';
 import { type Batching, ShardSequencer } from './shardSequencer.js';
-
-/** Poll interval for requests that wait to be retried, in ms. */
-const pollIntervalMs = 2;
 
 /** Maximum backoff before a retry, in ms. */
 const backoffMaxMs = 50;
@@ -189,7 +188,8 @@ export class ShardRouter<M, O> {
       return routed.request.done(timedOut?.(redirect) ?? outcome);
     routed.rejectedMs = nowMs;
     routed.retryAtMs = nowMs + Math.min(waitedMs / 4, backoffMaxMs);
-    if (this.#retryQueue.push(routed) === 1) clock.schedule(pollIntervalMs, () => this.#retryDue());
+    if (this.#retryQueue.push(routed) === 1)
+      scheduleRetry(clock, 'lockedShard', () => this.#retryDue());
   }
 
   #retryDue(): void {
@@ -204,7 +204,7 @@ export class ShardRouter<M, O> {
       (isStillMigrating || nowMs < routed.retryAtMs ? notDue : due).push(routed);
     }
     this.#retryQueue = notDue;
-    if (notDue.length > 0) clock.schedule(pollIntervalMs, () => this.#retryDue());
+    if (notDue.length > 0) scheduleRetry(clock, 'lockedShard', () => this.#retryDue());
     for (const routed of due) this.#sendToOwner(routed);
   }
 }
