@@ -694,7 +694,7 @@ export class ServerActor {
       resume: () => {
         if (!this.#isStopped) this.#runGuarded(() => this.#applyCommitted());
       },
-      excusePause: () => this.#time.timers.restartElection(),
+      excusePause: () => this.#time.timers.restart(),
     };
   }
 

@@ -47,7 +47,7 @@ export interface LogAhead<C> {
   onRunAhead(index: number): void;
   /** Tries the postponed entry again. */
   resume(): void;
-  /** Restarts the election timer. Call it after a long pause that all servers make together. */
+  /** Restarts the protocol's timers, because a slow entry explains why the servers were silent. */
   excusePause(): void;
 }
 

@@ -66,11 +66,17 @@ export class Timers {
     if (timer.wakeMs > timer.deadlineMs) this.#scheduleWake(name, timer, timer.periodMs);
   }
 
-  /** Lets a running election timer start over, with the same period. */
-  restartElection(): void {
-    const timer = this.#timers.election;
-    if (timer.deadlineMs === Number.POSITIVE_INFINITY) return;
-    timer.deadlineMs = this.#clock.monotonicMs() + timer.periodMs;
+  /**
+   * Lets the running timers start over, with the same periods. A leader sends a heartbeat at once,
+   * so that the followers can respond before it checks its quorum.
+   */
+  restart(): void {
+    for (const name of timerNames) {
+      const timer = this.#timers[name];
+      if (timer.deadlineMs === Number.POSITIVE_INFINITY) continue;
+      timer.deadlineMs = this.#clock.monotonicMs() + timer.periodMs;
+      if (name === 'heartbeat') this.#clock.defer(() => this.#listener.onHeartbeatOverdue());
+    }
   }
 
   clear(name: TimerName): void {

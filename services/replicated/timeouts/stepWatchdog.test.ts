@@ -114,6 +114,25 @@ describe('an endless step', () => {
     await expectEqualReplicas();
   });
 
+  it('causes no election, although the leader is silent while it runs the step', async () => {
+    const { cluster, settle, send, interrupters } = await startCluster();
+    const { simulation } = cluster;
+    const terms = () => simulation.view().map(({ snapshot }) => snapshot?.context.currentTerm);
+    await settle(send('ann', {}));
+    const termsBefore = terms();
+    const result = send('bob', { ms: endless }).catch((error: Error) => error.message);
+    while (interrupters.some((item) => item.interruptionCount === 0))
+      await cluster.runUntil(cluster.nowMs + 1);
+    // A simulated step takes no virtual time, so a pause stands for the leader's silence.
+    simulation.inject({
+      at: cluster.nowMs + 1,
+      dur: 1_200,
+      fault: { kind: 'pause', server: 'leader' },
+    });
+    expect(await settle(result)).toContain('timed out');
+    expect(terms()).toEqual(termsBefore);
+  });
+
   it.each([
     ['a timer', 'later', 'bob'],
     ['a message', 'tell', 'told'],
@@ -144,9 +163,9 @@ describe('an endless step', () => {
 describe('a step near the limit', () => {
   it('fails everywhere if the followers finish it and the leader does not', async () => {
     const { settle, send, read, expectEqualReplicas } = await startCluster((isLeader) => ({
-      slowness: isLeader ? 2.5 : 1,
+      slowness: isLeader ? 3 : 1,
     }));
-    expect(await settle(send('bob', { ms: 300 }))).toContain('timed out');
+    expect(await settle(send('bob', { ms: 230 }))).toContain('timed out');
     expect(await read('bob')).toMatchObject({ status: 'error', context: { done: [] } });
     await expectEqualReplicas();
   });

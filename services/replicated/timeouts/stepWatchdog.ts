@@ -8,8 +8,9 @@
  * With the default limit of 500 ms of processor time:
  * 1. Entries are rehearsed in batches (`rehearsal.ts`), under a timeout of 50 ms.
  * 2. If a step is interrupted, the server pauses for 100 ms. The leader's heartbeats reach the
- *    followers meanwhile, so all servers make the next attempt together and none calls an election.
- * 3. The step gets the full limit. The leader then logs its verdict, and waits for it to commit.
+ *    followers meanwhile, so that they come to the same step.
+ * 3. The leader gives the step the full limit, logs its verdict, and waits for that to commit. The
+ *    followers give it a third of the limit, and then wait without calling an election.
  *
  * Only a step that is far below the limit is applied without a verdict: below a tenth of it on the
  * leader, and below a third on a follower. A step near the limit, which one server finishes and
@@ -63,7 +64,7 @@ export interface WatchdogOptions extends Pick<RehearsalOptions, 'fork'> {
 
 /** The longest first attempt of a step, in ms. It is well below an election timeout. */
 const firstAttemptMsMax = 50;
-/** The pause before the attempt with the full limit, in ms. It spans two heartbeats. */
+/** The pause before a long attempt, in ms. It spans two heartbeats. */
 const regroupMs = 100;
 /** How often a server that waits for a verdict checks whether it must give it, in ms. */
 const pollMs = 50;
@@ -72,6 +73,8 @@ const pollMs = 50;
  * have been fast enough to need none.
  */
 const verdictWaitFactor = 40;
+/** How long a waiting follower tolerates its leader's silence, as a multiple of the limit. */
+const excusedFactor = 20;
 /** A step that blocks without using the processor times out after this multiple of the limit. */
 const blockedFactor = 40;
 const rehearsedEntriesMax = 1_024;
@@ -90,7 +93,9 @@ export class StepWatchdog {
   #callCount = 0;
   #stepCount = 0;
   /** The slow step that the next entry is waiting for, and since when, in monotonic ms. */
-  #wait: { readonly slowStep: SlowStep; readonly sinceMs: number } | undefined;
+  #wait:
+    | { readonly slowStep: SlowStep; readonly role: string; readonly sinceMs: number }
+    | undefined;
   /** The number of attempts in a row that were interrupted outside a step. */
   #overrunCount = 0;
   #cancelTimer: Cancel | undefined;
@@ -215,27 +220,34 @@ export class StepWatchdog {
     }
     const { stepTimeoutMs } = this.#options;
     const role = this.#log!.role();
-    const waitedMs = this.#waitedMs(slowStep);
+    const waitedMs = this.#waitedMs(slowStep, role);
     const isOverdue = role === 'following' && waitedMs > verdictWaitFactor * stepTimeoutMs;
+    // The leader is silent because it runs this step too, and that is no reason to replace it.
+    if (role === 'following' && waitedMs < excusedFactor * stepTimeoutMs) this.#log!.excusePause();
+    // A server that gives no verdict needs only the time in which it could finish without one.
+    const budgetMs = role === 'deciding' || isOverdue ? stepTimeoutMs : stepTimeoutMs / 3;
     if (isFinished) {
       const isLeader = role === 'deciding' || role === 'leading';
-      const needsNoVerdict = isOverdue || (!isLeader && usedMs < stepTimeoutMs / 3);
+      const needsNoVerdict = isOverdue || (!isLeader && usedMs < budgetMs);
       return needsNoVerdict
         ? this.#rehearse(record, firstTimeoutMs)
         : this.#awaitVerdict(entry.index, step, undefined);
     }
-    const hasTimedOut = usedMs >= stepTimeoutMs || timeoutMs >= blockedFactor * stepTimeoutMs;
+    const hasTimedOut = usedMs >= budgetMs || timeoutMs >= blockedFactor * budgetMs;
     if (hasTimedOut && !isOverdue) return this.#awaitVerdict(entry.index, step, stepTimeoutMs);
     // A step that has had little processor time was not slow, but starved by other processes.
     if (usedMs < slowMs / 2) return this.#rehearse(record, 2 * timeoutMs);
     if (waitedMs < regroupMs) return regroupMs - waitedMs;
     // Allow for the share of the processor that the last attempt got.
-    return this.#rehearse(record, (1.2 * stepTimeoutMs * elapsedMs) / usedMs + firstTimeoutMs);
+    return this.#rehearse(record, (1.2 * budgetMs * elapsedMs) / usedMs + firstTimeoutMs);
   }
 
-  #waitedMs(slowStep: SlowStep): number {
+  /** Returns how long the server has waited at this step in this role, in ms. */
+  #waitedMs(slowStep: SlowStep, role: string): number {
     const nowMs = this.#log!.clock.monotonicMs();
-    if (this.#wait?.slowStep !== slowStep) this.#wait = { slowStep, sinceMs: nowMs };
+    if (this.#wait?.slowStep !== slowStep || this.#wait.role !== role) {
+      this.#wait = { slowStep, role, sinceMs: nowMs };
+    }
     return nowMs - this.#wait.sinceMs;
   }
 
