@@ -76,13 +76,33 @@ async function startCluster(
     simulation.inject({ at: cluster.nowMs + 1, dur: 100, fault: { kind: 'crashAll', everyMs: 0 } });
     await cluster.runUntil(cluster.nowMs + 2_000);
   };
+  /** Waits until all servers have met a slow step, and then delays the leader's verdict. */
+  const silenceLeader = async () => {
+    while (interrupters.some((item) => item.interruptionCount === 0))
+      await cluster.runUntil(cluster.nowMs + 1);
+    // A simulated step takes no virtual time, so a pause stands for the leader's silence.
+    simulation.inject({
+      at: cluster.nowMs + 1,
+      dur: 1_200,
+      fault: { kind: 'pause', server: 'leader' },
+    });
+  };
   /** Checks that no law is broken, and that all servers have applied the same entries. */
   const expectEqualReplicas = async () => {
     await cluster.runUntil(cluster.nowMs + 2_000);
     expect(simulation.result().violations).toEqual([]);
     expect(new Set(simulation.view().map(({ lastApplied }) => lastApplied)).size).toBe(1);
   };
-  return { cluster, interrupters, settle, send, read, restartAll, expectEqualReplicas };
+  return {
+    cluster,
+    interrupters,
+    settle,
+    send,
+    read,
+    restartAll,
+    silenceLeader,
+    expectEqualReplicas,
+  };
 }
 
 describe('an endless step', () => {
@@ -115,20 +135,13 @@ describe('an endless step', () => {
   });
 
   it('causes no election, although the leader is silent while it runs the step', async () => {
-    const { cluster, settle, send, interrupters } = await startCluster();
+    const { cluster, settle, send, silenceLeader } = await startCluster();
     const { simulation } = cluster;
     const terms = () => simulation.view().map(({ snapshot }) => snapshot?.context.currentTerm);
     await settle(send('ann', {}));
     const termsBefore = terms();
     const result = send('bob', { ms: endless }).catch((error: Error) => error.message);
-    while (interrupters.some((item) => item.interruptionCount === 0))
-      await cluster.runUntil(cluster.nowMs + 1);
-    // A simulated step takes no virtual time, so a pause stands for the leader's silence.
-    simulation.inject({
-      at: cluster.nowMs + 1,
-      dur: 1_200,
-      fault: { kind: 'pause', server: 'leader' },
-    });
+    await silenceLeader();
     expect(await settle(result)).toContain('timed out');
     expect(terms()).toEqual(termsBefore);
   });
@@ -162,10 +175,14 @@ describe('an endless step', () => {
 
 describe('a step near the limit', () => {
   it('fails everywhere if the followers finish it and the leader does not', async () => {
-    const { settle, send, read, expectEqualReplicas } = await startCluster((isLeader) => ({
-      slowness: isLeader ? 3 : 1,
-    }));
-    expect(await settle(send('bob', { ms: 230 }))).toContain('timed out');
+    const { settle, send, read, silenceLeader, expectEqualReplicas } = await startCluster(
+      (isLeader) => ({
+        slowness: isLeader ? 3 : 1,
+      }),
+    );
+    const result = send('bob', { ms: 230 }).catch((error: Error) => error.message);
+    await silenceLeader();
+    expect(await settle(result)).toContain('timed out');
     expect(await read('bob')).toMatchObject({ status: 'error', context: { done: [] } });
     await expectEqualReplicas();
   });
