@@ -63,7 +63,6 @@ export {
   type Done,
   type GrowingFile,
   type HasTime,
-  type ProgressNote,
   type ReadableFile,
   type Release,
   StoreLocked,
@@ -79,7 +78,7 @@ export {
   type Write,
 } from './actors/store/logStore.js';
 export { type MemoryStoreOptions, memoryStore } from './actors/store/memoryStore.js';
-export type { SkippedEntry } from './actors/store/skippedEntries.js';
+export type { ProgressNote } from './actors/store/progressNote.js';
 export { walStore } from './actors/store/wal/walStore.js';
 export type { WalStoreOptions } from './actors/store/wal/walStoreOptions.js';
 export { type Clock, systemClock } from './actors/time/clock.js';
@@ -97,6 +96,7 @@ export type {
   TransportNotice,
   TransportOptions,
 } from './actors/transport/transport.js';
+export type { SkippedEntry } from './actors/wire/skippedEntries.js';
 export type { ClientSettings } from './machines/client/clientContext.js';
 export type { DiskCondition } from './machines/context.js';
 export type { Entry, EntryKind, ServerId } from './machines/entry.js';

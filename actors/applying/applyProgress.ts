@@ -10,9 +10,8 @@
  * `../membership/skipEntry.ts` gets a cluster past such an entry.
  */
 import { type Entry, isCommandKind } from '../../machines/entry.js';
+import type { LogBase } from '../../machines/log.js';
 import { oneLine } from '../sanitizeText.js';
-import type { ProgressNote } from '../store/disk.js';
-import type { Recovered } from '../store/logStore.js';
 
 /**
  * How long recording continues after the first entry that the recovered log did not have, in ms. A
@@ -26,8 +25,14 @@ const idleNote = 'running';
 const entryNote = /^(\d+) (\d+) (\w+)(?: (.+))?$/u;
 
 export interface ApplyProgressOptions {
-  readonly note: ProgressNote;
-  readonly recovered: Pick<Recovered, 'base' | 'entries'>;
+  /** The store's `ProgressNote`. */
+  readonly note: {
+    read(): string | undefined;
+    write(line: string): void;
+    remove(): void;
+    report(message: string): void;
+  };
+  readonly recovered: { readonly base: LogBase; readonly entries: readonly Entry[] };
   /** Names what a command acts on, or returns undefined. May throw. */
   readonly describe: (command: Uint8Array) => string | undefined;
   readonly monotonicMs: () => number;

@@ -21,8 +21,8 @@ export interface FolderSurvey {
   readonly last: LogBase;
   /** The kinds of the last two log entries. Entries already replaced by a snapshot are omitted. */
   readonly lastKinds: readonly EntryKind[];
-  /** Returns an entry of the log, or undefined if the log does not have it. */
-  readonly entryAt: (index: number) => Entry | undefined;
+  /** The entries that the log still holds. */
+  readonly entries: readonly Entry[];
   /** The last index that the newest snapshot includes; 0 if there is no snapshot. */
   readonly snapshotIndex: number;
   /** A lower bound on the commit index. */
@@ -104,7 +104,7 @@ function surveyOf(recovered: Recovered, snapshot: Snapshot): FolderSurvey {
     currentTerm,
     last: { index, term, stampMs },
     lastKinds: entries.slice(-2).map(({ kind }) => kind),
-    entryAt: (wanted) => entries[wanted - base.index - 1],
+    entries,
     snapshotIndex: snapshot.base.index,
     commitIndex: Math.max(commitIndex, snapshot.base.index),
     configuration,

@@ -3,6 +3,7 @@
  * simulator controls their timing. Errors are passed to the callback with their platform `code`,
  * never thrown.
  */
+import type { ProgressNote } from './progressNote.js';
 
 /** Called exactly once, synchronously or later. If `error` is set, ignore `result`. */
 export type Done<T = void> = (error: Error | undefined, result: T) => void;
@@ -101,21 +102,6 @@ export interface Disk {
   space?(done: (space: DiskSpace | undefined) => void): void;
   /** Without a note, a server cannot report the entry in which it died. */
   readonly progressNote?: ProgressNote | undefined;
-}
-
-/**
- * One line of text that survives the death of the process, though not a power failure. A server
- * uses it to find the log entry that kills it. All methods are synchronous, and never throw. Only
- * the holder of the folder lock may call them.
- */
-export interface ProgressNote {
-  /** Returns the line, or undefined if there is none. */
-  read(): string | undefined;
-  /** Replaces the line. */
-  write(line: string): void;
-  remove(): void;
-  /** Tells the operator what the note has revealed. */
-  report(message: string): void;
 }
 
 export interface DiskSpace {

@@ -33,8 +33,8 @@
  */
 import type { Entry, ServerId } from '../../machines/entry.js';
 import type { LogBase } from '../../machines/log.js';
+import type { SkippedEntry } from '../wire/skippedEntries.js';
 import type { Disk, Done } from './disk.js';
-import type { SkippedEntry } from './skippedEntries.js';
 
 /** Identifies the owner of a data folder. Written at bootstrap. */
 export interface Identity {

@@ -15,7 +15,6 @@ import type {
   Done,
   GrowingFile,
   HasTime,
-  ProgressNote,
   ReadableFile,
   Release,
 } from './disk.js';
@@ -33,6 +32,7 @@ import { lockFileName, lockFolder, noRelease } from './nodeDiskLock.js';
 import { folderWarning } from './nodeFolderWarning.js';
 import { nodeProgressNote, progressFileName } from './nodeProgressNote.js';
 import { isThreadPoolBusy, trackWrite } from './nodeThreadPool.js';
+import type { ProgressNote } from './progressNote.js';
 
 const noBytes = new Uint8Array(0);
 const ownerOnlyMode = 0o600;

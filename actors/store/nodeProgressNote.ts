@@ -4,7 +4,7 @@
  */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
-import type { ProgressNote } from './disk.js';
+import type { ProgressNote } from './progressNote.js';
 
 export const progressFileName = 'progress';
 

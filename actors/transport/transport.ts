@@ -38,7 +38,7 @@ import type { ServerId } from '../../machines/entry.js';
 import type { Message } from '../../machines/messages.js';
 import type { RequestOutcome } from '../../machines/outcome.js';
 import type { OutboundRpc } from '../observing/rpcs.js';
-import type { SkippedEntry } from '../store/skippedEntries.js';
+import type { SkippedEntry } from '../wire/skippedEntries.js';
 
 /** The identity of the server that opens a transport, and its initial peers. */
 export interface TransportOptions {

@@ -151,11 +151,9 @@ export const clientMutants: readonly Mutant[] = [
     breaks: ['Fresh Reads', 'Linearizability'],
     text: replaceIn(
       'actors/serverActor.ts',
-      `const hasMoreEntries = this.#applier.apply(log, commitIndex, this.#progress);
-          this.#progress?.onPause(hasMoreEntries);
+      `this.requestClock.setPaused(this.#applier.isInLongEntry);
           this.#reads.serveReady(this.#applier.lastApplied);`,
-      `const hasMoreEntries = this.#applier.apply(log, commitIndex, this.#progress);
-          this.#progress?.onPause(hasMoreEntries);
+      `this.requestClock.setPaused(this.#applier.isInLongEntry);
           this.#reads.serveReady(commitIndex);`,
     ),
   },
@@ -165,8 +163,8 @@ export const clientMutants: readonly Mutant[] = [
     breaks: ['State Machine Safety', 'Recovery'],
     text: replaceIn(
       'actors/serverActor.ts',
-      'if (this.#isApplyDeferred || this.#snapshots.isRestoring) return;',
-      'if (this.#isApplyDeferred) return;',
+      'if (this.#snapshots.isRestoring) return this.requestClock.setPaused(false);',
+      '',
     ),
     unitTest: 'actors/serverActorInstalling.test.ts',
   },

@@ -13,11 +13,11 @@ import {
   type DiskFile,
   type Done,
   type GrowingFile,
-  type ProgressNote,
   type ReadableFile,
   type Release,
   StoreLocked,
 } from '../../actors/store/disk.js';
+import type { ProgressNote } from '../../actors/store/progressNote.js';
 import { sectorBytes } from '../../actors/store/sectors.js';
 import type {
   DiskFault,

@@ -7,9 +7,9 @@
  * alone is not enough, because some systems mark pages as clean after a failed sync.
  */
 import { type LogBase, logStart } from '../../../machines/log.js';
+import { withoutSkipped } from '../../wire/skippedEntries.js';
 import type { Disk, DiskFile, Done } from '../disk.js';
 import { type Identity, type Recovered, StoreDamaged } from '../logStore.js';
-import { withoutSkipped } from '../skippedEntries.js';
 import { isInterruptedBootstrap } from './walBootstrap.js';
 import { segmentHeaderBytes, segmentName, segmentNumber } from './walFormat.js';
 import { decodeIdentity, identityName, identityRemedy } from './walIdentity.js';

@@ -15,7 +15,7 @@ const moduleUrl = (file: string) =>
 
 /** Gives the store a bug: deleting the key `poison` kills the process, unless it is immune. */
 const buggyServe = `
-import { Keyspace } from '${moduleUrl('services/kv/store/keyspace.js')}';
+const { Keyspace } = await import('${moduleUrl('services/kv/store/keyspace.js')}');
 const { remove } = Keyspace.prototype;
 Keyspace.prototype.remove = function (key) {
   const name = Buffer.from(key.bytes.subarray(key.start, key.end)).toString();
@@ -27,8 +27,8 @@ await import('${moduleUrl('cli/main.js')}');`;
 /** An app whose state machine never returns from one command. */
 const hangingApp = `
 import { writeSync } from 'node:fs';
-import { bootstrapServer, createServer } from '${moduleUrl('index.js')}';
-import { directoryStore, tcpTransport } from '${moduleUrl('exports/node.js')}';
+const { bootstrapServer, createServer } = await import('${moduleUrl('index.js')}');
+const { directoryStore, tcpTransport } = await import('${moduleUrl('exports/node.js')}');
 const [address, ...words] = process.argv.slice(2);
 const store = directoryStore('app');
 const options = { id: 's1', cluster: 'app', servers: { s1: address }, store };

@@ -4,7 +4,12 @@
  */
 import { promisify } from 'node:util';
 import { type FolderSurvey, surveyFolder } from '../../../actors/membership/inspectDataFolder.js';
-import { isSkipped, skipEntry, validateSkip } from '../../../actors/membership/skipEntry.js';
+import {
+  entryAt,
+  isSkipped,
+  skipEntry,
+  validateSkip,
+} from '../../../actors/membership/skipEntry.js';
 import { oneLine } from '../../../actors/sanitizeText.js';
 import { nodeDisk } from '../../../actors/store/nodeDisk.js';
 import { serversOf } from '../../../machines/configuration.js';
@@ -45,9 +50,9 @@ export async function skip({ data, entry: index, acceptLoss }: SkipOptions): Pro
   console.log(`Entry ${index} is skipped. Do the same for every member (${members}); start them.`);
 }
 
-function entryText({ entryAt, last }: FolderSurvey, index: number): string {
-  const entry = entryAt(index);
-  if (entry === undefined) return `not received yet; this log ends with entry ${last.index}`;
+function entryText(survey: FolderSurvey, index: number): string {
+  const entry = entryAt(survey, index);
+  if (entry === undefined) return `not received yet; this log ends with entry ${survey.last.index}`;
   const { term, kind, bytes } = entry;
   const preview = oneLine(new TextDecoder().decode(bytes.subarray(0, previewBytes)));
   return `term ${term}, kind ${kind}, ${bytes.length} bytes: ${preview}`;
