@@ -293,6 +293,7 @@ function tryImport(keyspace: Keyspace, { bytes, version }: KeyspaceWrite): boole
 }
 
 function hasSameBytes(a: Uint8Array, b: Uint8Array): boolean {
+  if (a === b) return true;
   if (a.length !== b.length) return false;
   if (a.buffer === b.buffer && a.byteOffset === b.byteOffset) return true;
   for (let offset = 0; offset < a.length; offset++) if (a[offset] !== b[offset]) return false;

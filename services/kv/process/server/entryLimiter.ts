@@ -14,6 +14,7 @@ import {
   defaultEntryLimits,
   type EntryLimits,
   encodeLimited,
+  type LimitedCommand,
   noContentLimit,
 } from '../../store/entryLimits.js';
 import { reservedOpcodes } from '../../store/kvCommand.js';
@@ -30,8 +31,12 @@ export interface EntryLimiterOptions {
   readonly dataCeiling?: DataCeiling | undefined;
 }
 
+const cachedBytesMax = 64 * 1024;
+
 export class EntryLimiter {
   readonly #options: EntryLimiterOptions;
+  /** The latest short entry, decoded. The applier passes each entry to three methods. */
+  #latest: { readonly bytes: Uint8Array; readonly limited: LimitedCommand | undefined } | undefined;
 
   constructor(options: EntryLimiterOptions) {
     this.#options = options;
@@ -59,7 +64,7 @@ export class EntryLimiter {
   open<T>(bytes: Uint8Array, entry: Omit<SlicedEntry, 'at'>, use: (command: Uint8Array) => T): T {
     const mayHaveLimits =
       entry.featureLevel === undefined || supports(entry.featureLevel, 'boundedEntries');
-    const limited = mayHaveLimits ? decodeLimited(bytes) : undefined;
+    const limited = mayHaveLimits ? this.#decode(bytes) : undefined;
     if (limited === undefined) return use(bytes);
     const { store } = this.#options;
     store.useLimits(limited.limits, entry.index);
@@ -68,6 +73,13 @@ export class EntryLimiter {
     } finally {
       store.useLimits(undefined);
     }
+  }
+
+  #decode(bytes: Uint8Array): LimitedCommand | undefined {
+    if (this.#latest?.bytes === bytes) return this.#latest.limited;
+    const limited = decodeLimited(bytes);
+    if (bytes.length <= cachedBytesMax) this.#latest = { bytes, limited };
+    return limited;
   }
 }
 
