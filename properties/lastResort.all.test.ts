@@ -58,7 +58,7 @@ class Machine {
     const isAlive = () => this.actor === actor;
     const note = this.disk.progressNote;
     const progressNote: typeof note = {
-      read: note.read,
+      read: () => note.read(),
       write: (line) => void (isAlive() && ++this.noteWrites && note.write(line)),
       remove: () => void (isAlive() && note.remove()),
       report: (message) => void this.reports.push(message),

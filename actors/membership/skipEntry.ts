@@ -10,8 +10,10 @@ import { serversOf } from '../../machines/configuration.js';
 import { type Entry, isCommandKind } from '../../machines/entry.js';
 import type { Disk, Done } from '../store/disk.js';
 import { encodeIdentity, identityName } from '../store/wal/walIdentity.js';
-import { skippedEntriesMax } from '../wire/skippedEntries.js';
 import { type FolderSurvey, withSurveyedFolder } from './inspectDataFolder.js';
+
+/** The most entries that a store can skip. All of them fit in a handshake. */
+const skippedEntriesMax = 200;
 
 export function entryAt({ entries }: FolderSurvey, index: number): Entry | undefined {
   return entries.find((entry) => entry.index === index);

@@ -18,9 +18,6 @@ export interface SkippedEntry {
   readonly members: readonly ServerId[];
 }
 
-/** The most entries that a store can skip. All of them fit in a handshake. */
-export const skippedEntriesMax = 200;
-
 /**
  * Replaces the skipped entries of a log. The command of a session closes that session, so that the
  * retries which follow it in the log are not applied either.
