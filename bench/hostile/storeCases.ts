@@ -125,7 +125,7 @@ export const storeCases: readonly HostileCase[] = [
   }),
   storeCase('slow readers', 'LRANGE for 200 clients', {
     maxmemory: '64mb',
-    prepare: (redis) => fill(redis, 1_000, "redis.call('RPUSH', 'list', string.rep('x', 2000))"),
+    prepare: (redis) => fill(redis, 4_000, "redis.call('RPUSH', 'list', string.rep('x', 2000))"),
     async attack(redis) {
       const sockets = Array.from({ length: 200 }, () =>
         connect(redis.options.port!, '127.0.0.1')
