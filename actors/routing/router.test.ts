@@ -2,6 +2,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { done, refused, startRouter } from '../../properties/testSupport/routerHarness.js';
+import { slow } from '../../properties/testSupport/sampling.js';
 import type { ForwardAnswer } from '../transport/transport.js';
 
 describe('a request', () => {
@@ -219,7 +220,7 @@ describe('a request', () => {
 });
 
 describe('the commands of one caller', () => {
-  it('take effect in order and at most once, across leader changes', () => {
+  it('take effect in order and at most once, across leader changes', slow, () => {
     const action = fc.oneof(
       { weight: 3, arbitrary: fc.constant('ask' as const) },
       { weight: 3, arbitrary: fc.constant('take' as const) },

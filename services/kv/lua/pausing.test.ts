@@ -1,5 +1,6 @@
 /** Runs scripts with a pause at every possible point, and compares them with runs without one. */
 import { describe, expect, it } from 'vitest';
+import { slow } from '../../../properties/testSupport/sampling.js';
 import { latin1 } from '../protocol/latin1.js';
 import { chunks } from '../testSupport/corpus.fixture.js';
 import { randomChunk, seededRandom } from '../testSupport/programs.fixture.js';
@@ -61,7 +62,7 @@ describe('a script that pauses', () => {
     expect(expectSameRun(counter + source)).toBeGreaterThan(1);
   });
 
-  it('does so for the corpus and for generated programs', () => {
+  it('does so for the corpus and for generated programs', slow, () => {
     const random = seededRandom(7);
     const sources = [...chunks, ...Array.from({ length: 100 }, () => randomChunk(random))];
     expect(sources.reduce((sum, source) => sum + expectSameRun(source), 0)).toBeGreaterThan(1_000);

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { slow } from '../../../properties/testSupport/sampling.js';
 import { localPort } from '../testSupport/commandPort.contract.js';
 import { encodeWords, type TestClient, testFrontEnd } from '../testSupport/testClient.fixture.js';
 import { ClientMemory, type MemoryHolder } from './clientMemory.js';
@@ -49,7 +50,7 @@ describe('the buffers of all clients', () => {
     expect(memory.usedBytes).toBe(0);
   });
 
-  it('slow down a deep pipeline, which loses no reply', () => {
+  it('slow down a deep pipeline, which loses no reply', slow, () => {
     const { healthy } = setUp();
     let length = healthy.sendRaw(encodeWords(['GET', 'big']).repeat(100)).length;
     for (let more = healthy.tick(); more !== ''; more = healthy.tick()) length += more.length;

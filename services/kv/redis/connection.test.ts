@@ -1,5 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { slow } from '../../../properties/testSupport/sampling.js';
 import { localPort } from '../testSupport/commandPort.contract.js';
 import { encodeWords, type TestClient, testFrontEnd } from '../testSupport/testClient.fixture.js';
 import type { CommandPort, PortOutcome } from './commandPort.js';
@@ -91,31 +92,35 @@ function finishAll(client: TestClient, calls: readonly Call[], order: readonly n
 }
 
 describe('a connection', () => {
-  it('replies as if commands ran sequentially, whatever order the port completes them in', () => {
-    const key = fc.constantFrom('a', 'b');
-    const command = fc.oneof(
-      fc.tuple(fc.constant('SET'), key, fc.constantFrom('x', 'yy')),
-      fc.tuple(fc.constant('APPEND'), key, fc.constantFrom('1', '22')),
-      fc.tuple(fc.constantFrom('GET', 'STRLEN', 'EXISTS', 'DEL', 'FOO'), key),
-      fc.tuple(fc.constant('MGET'), key, key),
-      fc.constantFrom(['PING'], ['ECHO', 'e'], ['HELLO', '3'], ['RESET'], ['CLIENT', 'ID']),
-      fc.constantFrom(['CLIENT', 'REPLY', 'SKIP'], ['CLIENT', 'REPLY', 'ON']),
-    );
-    const commands = fc.array(command, { maxLength: 40, size: 'max' });
-    const numbers = fc.array(fc.nat(1000), { minLength: 1, maxLength: 60, size: 'max' });
-    const limits = fc.constantFrom({}, { unansweredMax: 3 }, { unansweredBytesMax: 30 });
-    fc.assert(
-      fc.property(commands, numbers, limits, (requests, order, chosenLimits) => {
-        const sequential = testFrontEnd(localPort()).connect();
-        const expected = requests.map((words) => sequential.send(...words)).join('');
-        const { calls, client } = setUp(chosenLimits);
-        client.connection.push(new TextEncoder().encode(requests.map(encodeWords).join('')));
-        expect(finishAll(client, calls, order)).toBe(expected);
-        expect(client.isPaused).toBe(false);
-      }),
-      { seed: 1, numRuns: 400 },
-    );
-  });
+  it(
+    'replies as if commands ran sequentially, whatever order the port completes them in',
+    slow,
+    () => {
+      const key = fc.constantFrom('a', 'b');
+      const command = fc.oneof(
+        fc.tuple(fc.constant('SET'), key, fc.constantFrom('x', 'yy')),
+        fc.tuple(fc.constant('APPEND'), key, fc.constantFrom('1', '22')),
+        fc.tuple(fc.constantFrom('GET', 'STRLEN', 'EXISTS', 'DEL', 'FOO'), key),
+        fc.tuple(fc.constant('MGET'), key, key),
+        fc.constantFrom(['PING'], ['ECHO', 'e'], ['HELLO', '3'], ['RESET'], ['CLIENT', 'ID']),
+        fc.constantFrom(['CLIENT', 'REPLY', 'SKIP'], ['CLIENT', 'REPLY', 'ON']),
+      );
+      const commands = fc.array(command, { maxLength: 40, size: 'max' });
+      const numbers = fc.array(fc.nat(1000), { minLength: 1, maxLength: 60, size: 'max' });
+      const limits = fc.constantFrom({}, { unansweredMax: 3 }, { unansweredBytesMax: 30 });
+      fc.assert(
+        fc.property(commands, numbers, limits, (requests, order, chosenLimits) => {
+          const sequential = testFrontEnd(localPort()).connect();
+          const expected = requests.map((words) => sequential.send(...words)).join('');
+          const { calls, client } = setUp(chosenLimits);
+          client.connection.push(new TextEncoder().encode(requests.map(encodeWords).join('')));
+          expect(finishAll(client, calls, order)).toBe(expected);
+          expect(client.isPaused).toBe(false);
+        }),
+        { seed: 1, numRuns: 400 },
+      );
+    },
+  );
 
   it('sends reads along with earlier writes, and makes a write wait for earlier reads', () => {
     const { client, calls } = setUp();

@@ -1,6 +1,7 @@
 /** Tests retries of failed tasks and the skipping of bad records. */
 
 import { describe, expect, it } from 'vitest';
+import { slow } from '../../../properties/testSupport/sampling.js';
 import { TestJob } from '../testSupport/testJob.fixture.js';
 import { assignmentOf } from '../worker.js';
 import { failureMessage, skippedMax } from './jobFailures.js';
@@ -151,7 +152,7 @@ describe('a record on which a map task fails', () => {
     expect(job.snapshot.context).toMatchObject({ maps: [-1], suspects: [] });
   });
 
-  it('fails the job when too many are skipped', () => {
+  it('fails the job when too many are skipped', slow, () => {
     const job = skippingJob({ bytes: skippedMax + 1 });
     for (let from = 0; from <= skippedMax; from++) {
       expect(job.snapshot.value).toBe('mapping');
