@@ -122,9 +122,9 @@ describe('a transition of a chart', () => {
     );
   });
 
-  it('shows anonymous guards and actions as (unnamed)', () => {
+  it('shows the source of an inline guard, and an anonymous action as (unnamed)', () => {
     const line = transitionOf({ on: { go: { guard: () => true, actions: [() => {}] } } }, 'go');
-    expect([line.guard, line.rules]).toEqual(['(unnamed)', ['(unnamed)']]);
+    expect([line.guard, line.rules]).toEqual(['true', ['(unnamed)']]);
   });
 
   it('spells out the built-in actions', () => {
@@ -145,7 +145,7 @@ describe('a transition of a chart', () => {
       'assign(a)',
       'raise next {by: 2}',
       'raise late after 5 ms as clock',
-      'raise (computed)',
+      'raise x',
       'send hi to other after aWhile',
       'emit told',
       'log "a"',
@@ -161,7 +161,7 @@ describe('a transition of a chart', () => {
     const guard = { type: 'isAbove', params: () => 3 };
     const line = transitionOf({ on: { go: { guard, actions } } }, 'go');
     expect(line.rules).toEqual(['sound', 'ring(times: 2)']);
-    expect(line.guard).toBe('isAbove(computed)');
+    expect(line.guard).toBe('isAbove(…)');
   });
 
   it('is forbidden if it has no target and no actions', () => {

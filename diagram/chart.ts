@@ -11,20 +11,23 @@
  * - `formats/` writes Mermaid, DOT, PlantUML, SCXML and JSON. `descriptions.ts` has the text that
  *   the formats share.
  * - `drawing/` writes SVG. `stateBoxLayout.ts` sizes each state's table, and `edges.ts` merges
- *   transitions into arrows. `layeredLayout.ts` places them with ELK's layered algorithm,
- *   `compactLayout.ts` does so state by state for a large chart, and `rowLayout.ts` in one row for
- *   an overview. `svg.ts` renders the result.
+ *   transitions into arrows; `detail.ts` does both for pictures without full tables.
+ *   `layeredLayout.ts` places them with ELK's layered algorithm, `compactLayout.ts` does so state
+ *   by state, and `rowLayout.ts` in one row for an overview. `chooseLayout.ts` picks the detail
+ *   and layout that fit a screen, and `svg.ts` renders the result.
  * - `page/` puts the SVG into an HTML page, with a script to explore it.
  *
  * Invariants:
  * - Output is deterministic: the same chart gives the same bytes.
- * - Only the overview omits anything. What a format cannot express is written as text.
+ * - Only the overview and the lower levels of detail omit anything. What a format cannot express is
+ *   written as text.
  * - Names are escaped for each format. An SVG loads no font, script or image.
  *
- * Limits: the bodies of actions, guards and actors are opaque, so an anonymous one appears as
- * `(unnamed)`, and a value known only at run time as `(computed)`. Text widths are estimated, not
- * measured. `toSvg` needs the optional peer dependency `elkjs`, except for the project's own
- * charts, whose layouts ship in `drawing/ownLayouts.ts`.
+ * Limits: no function of the machine is called. An inline guard appears as a short form of its
+ * source (`functionSource.ts`), an anonymous action or actor as `(unnamed)`, and a value known only
+ * at run time as `…`. Text widths are estimated, not measured. `toSvg` needs the optional peer
+ * dependency `elkjs`, except for the project's own charts, whose layouts ship in
+ * `drawing/ownLayouts.ts`.
  */
 import type { AnyStateMachine, AnyStateNode } from 'xstate';
 import {
@@ -53,7 +56,10 @@ export type Change = 'added' | 'removed' | 'changed';
 
 /** One transition of a state. */
 export interface ChartTransition {
-  /** The transition's name in coverage data, for example `leader: persisted line 1`. */
+  /**
+   * The transition's name in coverage data, for example `leader: persisted line 1`. If two states
+   * of a machine share a key, the name starts with the state's id.
+   */
   readonly line: string;
   /** The trigger as text: an event name, `always`, or a delay such as `after 100 ms`. */
   readonly event: string;
@@ -65,6 +71,8 @@ export interface ChartTransition {
   /** The guard as text. */
   readonly guard: string | undefined;
   readonly condition: GuardCondition | undefined;
+  /** True if the transition has no guard, and is taken when the guards before it are false. */
+  readonly isFallback?: true;
   /** The names of the transition's actions, in the order in which they run. */
   readonly rules: readonly string[];
   /** The ids of the target states. Several targets lie in different parallel regions. */
@@ -139,7 +147,7 @@ export interface ChartOptions {
   readonly children?: boolean | undefined;
 }
 
-/** Converts any XState 5 machine to a chart. Anonymous functions appear as `(unnamed)`. */
+/** Converts any XState 5 machine to a chart. An inline guard is labelled with its source. */
 export function chartOf(machine: AnyStateMachine, options?: ChartOptions): Chart {
   return stateOf(machine.root, options?.children === true ? [machine] : undefined);
 }
@@ -168,9 +176,7 @@ function stateOf(node: AnyStateNode, invokers: readonly AnyStateMachine[] | unde
     invokes: node.invoke.map((invoke, i) => invocationOf(node.id, invoke, i)),
     initial: initialOf(node),
     transitions: [node.always ?? [], ...transitionsByEvent(node).values()].flatMap((candidates) =>
-      (candidates as readonly TransitionDefinition[]).map((transition, i) =>
-        transitionOf(node, transition, i),
-      ),
+      transitionsOf(node, candidates as readonly TransitionDefinition[]),
     ),
     states: [
       ...Object.values(node.states).map((child) => stateOf(child, invokers)),
@@ -222,19 +228,39 @@ function withPrefixes(state: ChartState, idPrefix: string, linePrefix: string): 
   };
 }
 
-/** Converts a transition. `index` is its position among the state's transitions for its event. */
+/** Converts the transitions that a state has for one event. */
+function transitionsOf(
+  node: AnyStateNode,
+  candidates: readonly TransitionDefinition[],
+): readonly ChartTransition[] {
+  const rivals = new Map<string, unknown[]>();
+  const firstUnguarded = candidates.findIndex(({ guard }) => guard === undefined);
+  const stateName = countStates(node.machine.root, node.key) > 1 ? node.id : node.key;
+  return candidates.map((transition, i) => ({
+    line: `${stateName}: ${transition.eventType || 'always'} line ${i + 1}`,
+    ...transitionOf(node, transition, rivals),
+    ...(i > 0 && i === firstUnguarded ? { isFallback: true } : {}),
+  }));
+}
+
+/** Counts the states with the given key, among a state and its descendants. */
+function countStates({ key, states }: AnyStateNode, wanted: string): number {
+  const children: readonly AnyStateNode[] = Object.values(states);
+  return children.reduce((sum, child) => sum + countStates(child, wanted), Number(key === wanted));
+}
+
 function transitionOf(
   node: AnyStateNode,
   transition: TransitionDefinition,
-  index: number,
-): ChartTransition {
+  rivals: Map<string, unknown[]>,
+): Omit<ChartTransition, 'line'> {
   const targets = transition.target ?? [];
   // A compound state that targets itself re-enters its initial child, even without `reenter`.
   const staysInOwnState =
     node.type === 'atomic' && !transition.reenter && targets.every((target) => target === node);
-  const condition = transition.guard === undefined ? undefined : conditionOf(transition.guard);
+  const condition =
+    transition.guard === undefined ? undefined : conditionOf(transition.guard, rivals);
   return {
-    line: `${node.key}: ${transition.eventType || 'always'} line ${index + 1}`,
     event: eventName(transition.eventType, node.id, (id) => actorName(node, id)),
     trigger: triggerOf(transition.eventType),
     type: transition.eventType,
@@ -282,7 +308,7 @@ function historyDefaultTargets(node: AnyStateNode, parent: AnyStateNode): readon
   if (typeof target !== 'string') {
     return parent.type === 'compound' ? parent.initial.target.map(({ id }) => id) : [];
   }
-  if (target.startsWith('#')) return [target.slice(1)];
+  if (target.startsWith('#')) return [node.machine.getStateNodeById(target).id];
   const targetNode = target
     .split('.')
     .reduce<AnyStateNode | undefined>((state, key) => state?.states[key], parent);

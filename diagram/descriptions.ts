@@ -1,6 +1,7 @@
 /** Builds the text that all formats share: properties of states and labels of transitions. */
 import type { Chart, ChartState, ChartTransition } from './chart.js';
 import { withoutControlChars } from './escaping.js';
+import { computedPlaceholder } from './names.js';
 
 /** A property of a state: its label, such as `entry`, and its values. */
 export interface StateProperty {
@@ -49,7 +50,7 @@ export function propertiesOf(state: ChartState): readonly StateProperty[] {
       'invoke',
       invokes.map(({ name }) => name),
     ),
-    ...textProperty('output', output),
+    ...textProperty('output', output === computedPlaceholder ? undefined : output),
   ];
 }
 
@@ -87,7 +88,8 @@ export function stateLines(state: ChartState): readonly string[] {
 export function transitionTexts(transitions: readonly ChartTransition[]): readonly string[] {
   const eventsBySuffix = new Map<string, string[]>();
   for (const transition of transitions) {
-    const { event, guard, rules, taken } = transition;
+    const { event, rules, taken } = transition;
+    const guard = guardTextOf(transition);
     const notes = [
       ...notesOf(transition),
       ...(taken === undefined ? [] : [longTakenCountText(taken)]),
@@ -101,6 +103,33 @@ export function transitionTexts(transitions: readonly ChartTransition[]): readon
   }
   return [...eventsBySuffix].map(
     ([suffix, names]) => withoutControlChars(names.join(', ')) + suffix,
+  );
+}
+
+/** Returns the text between a transition's brackets: its guard, or `else` for a fallback. */
+export function guardTextOf({ guard, isFallback }: ChartTransition): string | undefined {
+  return isFallback === true ? 'else' : guard;
+}
+
+/**
+ * Maps each state id to a name that identifies the state in its chart. A name that several states
+ * share gets as many ancestors as it needs, as in `upload.idle`.
+ */
+export function uniqueNames(chart: Chart): ReadonlyMap<string, string> {
+  const suffixesById = new Map<string, readonly string[]>();
+  const uses = new Map<string, number>();
+  const visit = ({ id, name, states }: ChartState, parentSuffixes: readonly string[]): void => {
+    const suffixes = [name, ...parentSuffixes.map((suffix) => `${suffix}.${name}`)];
+    suffixesById.set(id, suffixes);
+    for (const suffix of suffixes) uses.set(suffix, (uses.get(suffix) ?? 0) + 1);
+    for (const child of states) visit(child, suffixes);
+  };
+  visit(chart, []);
+  return new Map(
+    [...suffixesById].map(([id, suffixes]) => [
+      id,
+      suffixes.find((suffix) => uses.get(suffix) === 1) ?? suffixes.at(-1)!,
+    ]),
   );
 }
 

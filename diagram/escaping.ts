@@ -23,9 +23,15 @@ export function safeIdentifiers(
   );
 }
 
+/**
+ * Matches what XML forbids, and the controls that would reorder the text around a name. Joiners and
+ * direction marks are not included: Persian, Hindi, Hebrew and emoji need them.
+ */
+const controlChars = /[\p{Cc}\p{Cs}\ufffe\uffff\u202a-\u202e\u2066-\u2069]/gu;
+
 /** Replaces line breaks and tabs with spaces, and other control characters with `?`. */
 export function withoutControlChars(text: string): string {
-  return text.replace(/ *[\t\n\v\f\r\u0085\p{Zl}\p{Zp}]+ */gu, ' ').replace(/\p{C}/gu, '?');
+  return text.replace(/ *[\t\n\v\f\r\u0085\p{Zl}\p{Zp}]+ */gu, ' ').replace(controlChars, '?');
 }
 
 /** Matches an `&` that starts something like an HTML entity, as in `c&beta;`. */

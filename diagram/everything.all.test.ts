@@ -22,7 +22,7 @@ const decodedText: Readonly<Record<string, () => string | Promise<string>>> = {
   dot: () => toDot(chart).replace(/\\(["\\])/g, '$1'),
   json: () => toJson(chart),
   scxml: () => toScxml(chart),
-  svg: async () => (await toSvg(chart)).replace(/<\/?tspan[^>]*>/g, ''),
+  svg: async () => (await toSvg(chart, { detail: 'full' })).replace(/<\/?tspan[^>]*>/g, ''),
 };
 
 describe('a machine that uses every XState feature', () => {

@@ -10,6 +10,7 @@ import {
   isInline,
   parseBuiltInEvent,
 } from '../machines/xstateInternals.js';
+import { returnedEventType, shortSourceOf } from './functionSource.js';
 
 /** What triggers a transition. */
 export type Trigger = 'event' | 'always' | 'after' | 'done' | 'error' | 'snapshot';
@@ -37,23 +38,38 @@ export function eventName(
 
 /** A guard as an expression tree: a named guard, a state test, or a combination. */
 export type GuardCondition =
-  | { readonly name: string }
+  /** For an inline function, `name` is a short form of its source. */
+  | { readonly name: string; readonly isInline?: true }
   | { readonly in: string }
   | { readonly and: readonly GuardCondition[] }
   | { readonly or: readonly GuardCondition[] }
   | { readonly not: GuardCondition };
 
-/** Converts an XState guard to an expression tree. */
-export function conditionOf(guard: unknown): GuardCondition {
+/**
+ * Converts an XState guard to an expression tree. `rivals` collects the inline functions of one
+ * event by their labels. Different functions with the same label get a number, as in `n > max #2`.
+ */
+export function conditionOf(guard: unknown, rivals: Map<string, unknown[]>): GuardCondition {
   if (typeof guard === 'string') return { name: guard };
   const { name, guards, stateValue } = guard as BuiltInFunction;
   if (stateValue !== undefined) {
     return { in: typeof stateValue === 'string' ? stateValue : formatValue(stateValue) };
   }
-  if (guards === undefined) return { name: nameWithParams(guard) };
-  const parts = guards.map(conditionOf);
+  if (guards === undefined) return simpleConditionOf(guard, rivals);
+  const parts = guards.map((part) => conditionOf(part, rivals));
   if (name === 'not') return { not: parts[0]! };
   return name === 'or' ? { or: parts } : { and: parts };
+}
+
+function simpleConditionOf(guard: unknown, rivals: Map<string, unknown[]>): GuardCondition {
+  const isInlineGuard = typeof guard === 'function' && inferredNames.has(guard.name);
+  const label = (isInlineGuard ? shortSourceOf(guard) : undefined) ?? nameWithParams(guard);
+  if (typeof guard !== 'function' && !label.includes(computedPlaceholder)) return { name: label };
+  const guards = rivals.get(label) ?? [];
+  if (!guards.includes(guard)) rivals.set(label, [...guards, guard]);
+  const position = rivals.get(label)!.indexOf(guard) + 1;
+  const name = position === 1 ? label : `${label} #${position}`;
+  return isInlineGuard ? { name, isInline: true } : { name };
 }
 
 /** Formats a condition: `isUp and not isStale`. */
@@ -68,16 +84,19 @@ export function conditionText(condition: GuardCondition): string {
 
 function operandText(part: GuardCondition): string {
   const text = conditionText(part);
-  return 'and' in part || 'or' in part ? `(${text})` : text;
+  const hasOperators =
+    'and' in part || 'or' in part || ('isInline' in part && /[^\w$.]/u.test(text));
+  return hasOperators ? `(${text})` : text;
 }
 
 /** The placeholder for a value that is known only at run time. */
-const computedPlaceholder = '(computed)';
+export const computedPlaceholder = '…';
 
 /** Function names to hide: JavaScript derives them from the property key of an inline function. */
 const inferredNames: ReadonlySet<string> = new Set([
   '',
   'guard',
+  'cond',
   'actions',
   'entry',
   'exit',
@@ -99,7 +118,7 @@ export function formatValue(value: unknown): string {
   }
 }
 
-/** The placeholder for an anonymous inline guard, action or actor. */
+/** The placeholder for an anonymous inline action or actor. */
 const unnamedPlaceholder = '(unnamed)';
 
 /** For each type of built-in XState action, a function that formats it as a list of words. */
@@ -151,7 +170,7 @@ function nameWithParams(guardOrAction: unknown): string {
   const { type, params } = guardOrAction as BuiltInFunction;
   const name = typeof type === 'string' ? type : unnamedPlaceholder;
   if (params === undefined) return name;
-  if (typeof params === 'function') return name + computedPlaceholder;
+  if (typeof params === 'function') return `${name}(${computedPlaceholder})`;
   if (typeof params !== 'object' || params === null) return `${name}(${formatValue(params)})`;
   return `${name}(${formatEntries(params)})`;
 }
@@ -186,11 +205,14 @@ function delayText(delay: unknown): string {
 }
 
 function formatInput(input: unknown): readonly string[] {
-  return input === undefined ? [] : ['with', formatValue(input)];
+  return input === undefined || formatValue(input) === computedPlaceholder
+    ? []
+    : ['with', formatValue(input)];
 }
 
 /** Formats an event with its payload: `hurry {by: 3}`. */
 function formatEvent({ event }: BuiltInFunction): string {
+  if (typeof event === 'function') return returnedEventType(event) ?? computedPlaceholder;
   const { type, ...payload } = (event ?? {}) as BuiltInFunction;
   if (typeof type !== 'string') return computedPlaceholder;
   return Object.keys(payload).length === 0 ? type : `${type} {${formatEntries(payload)}}`;
@@ -219,8 +241,7 @@ function formatTarget(value: unknown): string {
 }
 
 function formatOptional(value: unknown): readonly string[] {
-  if (value === undefined) return [];
-  return [typeof value === 'function' ? computedPlaceholder : formatValue(value)];
+  return value === undefined || typeof value === 'function' ? [] : [formatValue(value)];
 }
 
 function isInternalDelayAction({ event, sendId }: BuiltInFunction): boolean {
@@ -249,7 +270,8 @@ export function invocationOf(
   { id, src, input }: InvokeDefinition,
   index: number,
 ): Invocation {
-  const logic = isInline(src) ? unnamedPlaceholder : String(src);
+  const unnamed = index === 0 ? unnamedPlaceholder : `${unnamedPlaceholder} #${index + 1}`;
+  const logic = isInline(src) ? unnamed : String(src);
   // If the source gives an invocation no id, XState generates one from its position in the state.
   const hasExplicitId = id !== defaultInvokeId(stateId, index);
   const name = hasExplicitId && id !== logic ? `${logic} as ${id}` : logic;

@@ -13,9 +13,11 @@ export {
   chartOf,
 } from '../diagram/chart.js';
 export { type ChartDiff, diffCharts } from '../diagram/chartDiff.js';
+export type { LayoutOptions } from '../diagram/drawing/chooseLayout.js';
+export type { Detail, Direction } from '../diagram/drawing/detail.js';
 export type { SvgOptions } from '../diagram/drawing/svg.js';
 export type { Theme } from '../diagram/drawing/theme.js';
-export { toOverviewSvg, toSvg } from '../diagram/drawing/toSvg.js';
+export { type PictureOptions, toOverviewSvg, toSvg } from '../diagram/drawing/toSvg.js';
 export { toDot } from '../diagram/formats/toDot.js';
 export { toJson } from '../diagram/formats/toJson.js';
 export { toMermaid } from '../diagram/formats/toMermaid.js';

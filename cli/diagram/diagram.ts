@@ -3,8 +3,9 @@
 import path from 'node:path';
 import process from 'node:process';
 import { type Chart, statesOf } from '../../diagram/chart.js';
+import type { LayoutOptions } from '../../diagram/drawing/chooseLayout.js';
 import type { Theme } from '../../diagram/drawing/theme.js';
-import { toOverviewSvg, toSvg } from '../../diagram/drawing/toSvg.js';
+import { type PictureOptions, toOverviewSvg, toSvg } from '../../diagram/drawing/toSvg.js';
 import { toDot } from '../../diagram/formats/toDot.js';
 import { toJson } from '../../diagram/formats/toJson.js';
 import { mermaidSizeProblem, toMermaid } from '../../diagram/formats/toMermaid.js';
@@ -25,7 +26,7 @@ import type { CampaignResult } from '../simulator/simulationReport.js';
 import type { DiagramFormat } from './diagramNames.js';
 import type { DiagramSource } from './diagramSource.js';
 
-export interface DiagramOptions {
+export interface DiagramOptions extends LayoutOptions {
   /** The output format. Default: inferred from the extension of `out`, or else `svg`. */
   readonly format?: DiagramFormat;
   /** The name of a top-level state. If set, only that state is drawn. */
@@ -49,15 +50,19 @@ export interface DiagramOptions {
   readonly watch?: boolean;
 }
 
-type FormatWriter = (chart: Chart, source: DiagramSource, theme: Theme) => string | Promise<string>;
+type FormatWriter = (
+  chart: Chart,
+  source: DiagramSource,
+  style: PictureOptions,
+) => string | Promise<string>;
 
 const writers: Readonly<Record<Exclude<DiagramFormat, 'png'>, FormatWriter>> = {
-  svg: (chart, { title, isOverview }, theme) => {
-    const options = { theme, ...(title !== undefined && { title }) };
+  svg: (chart, { title, isOverview }, style) => {
+    const options = { ...style, ...(title !== undefined && { title }) };
     return isOverview ? toOverviewSvg(chart, options) : toSvg(chart, options);
   },
-  html: (chart, { title }, theme) =>
-    toHtml(chart, { theme, ...(title !== undefined && { title }) }),
+  html: (chart, { title }, style) =>
+    toHtml(chart, { ...style, ...(title !== undefined && { title }) }),
   mermaid(chart) {
     const text = toMermaid(chart);
     const problem = mermaidSizeProblem(chart, text);
@@ -95,7 +100,7 @@ export async function renderDiagram(
   format: DiagramFormat,
   options: DiagramOptions,
 ): Promise<string> {
-  const { role } = options;
+  const { role, detail, direction } = options;
   if (source.isOverview && format !== 'svg' && format !== 'png')
     throw badInput('overview: available only as --format svg or png; use server for other formats');
   // An image cannot follow the reader's color scheme.
@@ -103,7 +108,9 @@ export async function renderDiagram(
   const chart = transformedChart(source, options);
   const write = writers[format === 'png' ? 'svg' : format];
   const title = role === undefined ? source.title : `${chart.name}: ${role}`;
-  return Promise.resolve(write(chart, { ...source, title }, theme)).catch(throwAsCliError);
+  return Promise.resolve(write(chart, { ...source, title }, { theme, detail, direction })).catch(
+    throwAsCliError,
+  );
 }
 
 function transformedChart(source: DiagramSource, options: DiagramOptions): Chart {

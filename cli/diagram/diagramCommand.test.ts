@@ -39,6 +39,14 @@ describe('the diagram command', () => {
     ]);
   });
 
+  it('parses the detail and the direction of a picture', async () => {
+    expect(await parse('lock', '--detail', 'events', '--direction', 'right')).toEqual([
+      ['lock'],
+      { theme: 'auto', detail: 'events', direction: 'right' },
+    ]);
+    expect(await parse('lock', '--detail', 'all')).toContain('auto, states, events, actions, full');
+  });
+
   it('rejects an unknown format and a missing machine', async () => {
     expect(await parse('leader', '--format', 'gif')).toContain(
       'svg, html, mermaid, dot, json, scxml',

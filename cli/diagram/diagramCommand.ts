@@ -52,6 +52,22 @@ export function withDrawingOptions(command: Command): Command {
         .choices(['light', 'dark', 'auto'])
         .default('auto'),
     )
+    .addOption(
+      new Option('--detail <level>', 'what svg, png and html show; default: auto').choices([
+        'auto',
+        'states',
+        'events',
+        'actions',
+        'full',
+      ]),
+    )
+    .addOption(
+      new Option('--direction <dir>', 'layout of svg, png and html; default: auto').choices([
+        'auto',
+        'down',
+        'right',
+      ]),
+    )
     .option('--out <file>', 'output file, or folder for several; default: standard output');
 }
 

@@ -1,6 +1,6 @@
 /**
  * Lays out a large chart from the inside out. The children of each state are laid out separately,
- * both in layers and in rows. The smallest arrangement that is not too narrow is used.
+ * in layers, in folded layers and in rows. The smallest arrangement that is not too narrow is used.
  *
  * An arrow therefore never crosses the border of a state. A transition between states with
  * different parents is drawn between their outermost differing ancestors, and its label names the
@@ -9,7 +9,7 @@
  */
 import type { ElkNode } from 'elkjs/lib/elk-api.js';
 import { type Chart, type ChartState, statesOf } from '../chart.js';
-import { hasFrame, notesOf } from '../descriptions.js';
+import { hasFrame, notesOf, uniqueNames } from '../descriptions.js';
 import {
   type Box,
   type Card,
@@ -17,12 +17,16 @@ import {
   type PlacedEdge,
   type PlacedState,
   type Point,
+  readableScaleMin,
   type Size,
+  screenScale,
   textFontSize,
 } from './drawing.js';
 import { type Edge, edgesOf, isNeverTaken, labelOf } from './edges.js';
+import { backwardEdges } from './foldedLayers.js';
 import { type Grid, gridLayout } from './gridLayout.js';
 import {
+  type ArrangeOptions,
   dotSize,
   type EdgeToPlace,
   type ElkOptions,
@@ -41,11 +45,14 @@ import { type TextLine, widthOf, wrap } from './textLayout.js';
 
 const labelLengthMax = 26;
 /** The preferred ratio of width to height, and the range of acceptable ratios. */
-const aspectRatios = { best: 1.3, min: 0.55, max: 1.9 } as const;
+const aspectRatios = { best: 1.3, min: 0.55, max: 1.95 } as const;
 /** A state with more children is never laid out in layers, which would be slow and too narrow. */
 const layeredChildrenMax = 60;
 /** A layout in rows is tried only for a state with at least this many children. */
 const gridChildrenMin = 4;
+
+/** Folded layers are tried only for a state with at least this many children. */
+const foldedChildrenMin = 7;
 
 const baseOptions: ElkOptions = {
   'elk.algorithm': 'layered',
@@ -69,19 +76,23 @@ type Shape = Drawing;
 type Parts = ReadonlyMap<string, Shape>;
 
 /** Positions every state, edge and label of a chart. Rejects if `elkjs` is not installed. */
-export async function compactLayout(chart: Chart): Promise<Drawing> {
-  const [best] = await new CompactLayout(chart).shapesOf(chart);
+export async function compactLayout(chart: Chart, options: ArrangeOptions = {}): Promise<Drawing> {
+  const [best] = await new CompactLayout(chart, options).shapesOf(chart);
   return hasFrame(chart) ? withMargin(best!) : best!;
 }
 
 class CompactLayout {
   readonly #chart: Chart;
+  readonly #options: ArrangeOptions;
+  readonly #names: ReadonlyMap<string, string>;
   /** For each state id, the path of states from the root down to that state. */
   readonly #paths = new Map<string, readonly ChartState[]>();
   readonly #edgesByParent = new Map<string, EdgeToPlace[]>();
 
-  constructor(chart: Chart) {
+  constructor(chart: Chart, options: ArrangeOptions) {
     this.#chart = chart;
+    this.#options = options;
+    this.#names = uniqueNames(chart);
     const visit = (path: readonly ChartState[]): void => {
       const state = path.at(-1)!;
       this.#paths.set(state.id, path);
@@ -113,16 +124,26 @@ class CompactLayout {
     const choices = childChoices(options).map((children) => partsOf(state, children, edges));
     const shapes: Shape[] = [];
     for (const parts of state.states.length > layeredChildrenMax ? [] : choices)
-      for (const elkOptions of elkOptionsToTry(state))
+      for (const elkOptions of elkOptionsToTry(state, this.#options.direction))
         shapes.push(addFrame(await arrangeInLayers(parts, edges, elkOptions)));
+    const isRoot = state === this.#chart;
+    const fitsScreen = () => shapes.some((shape) => screenScale(shape) >= readableScaleMin);
+    const isCompact = isRoot ? fitsScreen() : shapes.some((shape) => aspectDeviation(shape) < 1);
+    // Folded layers run both ways, so they cannot follow a given direction.
+    if (!isCompact && this.#options.direction === undefined) {
+      const direction = { 'elk.direction': 'DOWN' };
+      for (const parts of choices.slice(0, 2))
+        for (const layerCount of layerCountsToTry(state))
+          shapes.push(addFrame(await arrangeInLayers(parts, edges, direction, layerCount)));
+    }
     // Layers are easier to read than rows, so tolerate worse proportions inside nested states.
-    const isAcceptable =
-      state === this.#chart ? isWellProportioned : (shape: Shape) => aspectDeviation(shape) < 1;
-    if (state.states.length >= gridChildrenMin && !shapes.some(isAcceptable)) {
+    const isAcceptable = isRoot ? isWellProportioned : (shape: Shape) => aspectDeviation(shape) < 1;
+    // Rows have no direction, so with a given direction they are only the last resort.
+    const needsRows = this.#options.direction ? shapes.length === 0 : !shapes.some(isAcceptable);
+    if (state.states.length >= gridChildrenMin && needsRows) {
       for (const parts of choices)
         for (const content of arrangeInGrids(parts, edges)) shapes.push(addFrame(content));
     }
-    const isRoot = state === this.#chart;
     const sorted = shapes.toSorted((a, b) => costOf(a, isRoot) - costOf(b, isRoot));
     const [wide, tall] = [(s: Shape) => s.width > s.height, (s: Shape) => s.width <= s.height];
     return [sorted[0]!, sorted.find(wide) ?? sorted[0]!, sorted.find(tall) ?? sorted[0]!];
@@ -136,9 +157,10 @@ class CompactLayout {
     const [from, to] = [this.#childOf(parent, edge.from), this.#childOf(parent, edge.to)];
     const lines = [
       ...this.#endLabel('from', from, edge.from),
-      ...labelOf(edge),
+      ...(this.#options.content?.labelOf(edge) ??
+        labelOf(edge).flatMap((line) => wrap(line, labelLengthMax))),
       ...this.#endLabel('to', to, edge.to),
-    ].flatMap((line) => wrap(line, labelLengthMax));
+    ];
     const ends = { from: from ?? connectorId(parent), to: to ?? connectorId(parent) };
     const style = { isMain: false, isNeverTaken: isNeverTaken(edge) };
     this.#edgesByParent.get(parent.id)!.push({ ...ends, lines, ...style });
@@ -153,15 +175,16 @@ class CompactLayout {
   /** Returns the label `from X` or `to X` for an edge that is drawn to an ancestor of its end X. */
   #endLabel(word: string, drawnId: string | undefined, id: string): readonly TextLine[] {
     if (drawnId === undefined || drawnId === id) return [];
-    return [[{ text: `${word} ${this.#nameOf(id)}`, tone: 'target' }]];
+    return wrap([{ text: `${word} ${this.#nameOf(id)}`, tone: 'target' }], labelLengthMax);
   }
 
   #nameOf(id: string): string {
-    return this.#paths.get(id)!.at(-1)!.name;
+    return this.#names.get(id)!;
   }
 
   /** Lays out a state's name and transition table. Omits transitions that need only an arrow. */
   #cardOf(state: ChartState): Card {
+    if (this.#options.content !== undefined) return this.#options.content.cardOf(state);
     const parentOf = (id: string) => this.#paths.get(id)!.at(-2);
     const isSimpleTransition = (transition: ChartState['transitions'][number]): boolean =>
       !transition.isInternal &&
@@ -203,19 +226,28 @@ function partsOf(
   ]);
 }
 
+/** Arranges the shapes in layers, which are folded if `layerCount` is given. */
 async function arrangeInLayers(
   parts: Parts,
   edges: readonly EdgeToPlace[],
   options: ElkOptions,
+  layerCount?: number,
 ): Promise<Shape> {
+  const reversed =
+    layerCount === undefined ? undefined : backwardEdges([...parts.keys()], edges, layerCount);
   const graph: ElkNode = {
     id: '',
     layoutOptions: { ...baseOptions, ...options },
     children: [...parts].map(([id, { width, height }]) => ({ id, width, height })),
-    edges: edges.map(elkEdgeOf),
+    edges: edges.map((edge, i) =>
+      elkEdgeOf(reversed?.has(edge) ? { ...edge, from: edge.to, to: edge.from } : edge, i),
+    ),
   };
   const layout = unpackLayout(graph, await runElk(graph));
-  const placedEdges = edges.map((edge, i): PlacedEdge => ({ ...edge, ...layout.edges[i]! }));
+  const placedEdges = edges.map((edge, i): PlacedEdge => {
+    const { route, label } = layout.edges[i]!;
+    return { ...edge, label, route: reversed?.has(edge) ? route.toReversed() : route };
+  });
   return assembleShape(parts, {
     ...layout.boxes.get('')!,
     boxes: layout.boxes,
@@ -287,10 +319,21 @@ function childChoices(options: readonly (readonly Shape[])[]): readonly (readonl
 }
 
 /** Returns the ELK options to try: aspect ratios for a parallel state, or else directions. */
-function elkOptionsToTry({ type }: ChartState): readonly ElkOptions[] {
+function elkOptionsToTry(
+  { type }: ChartState,
+  only: ArrangeOptions['direction'],
+): readonly ElkOptions[] {
+  const directions = only === undefined ? ['DOWN', 'RIGHT'] : [only.toUpperCase()];
   return type === 'parallel'
     ? [0.5, 0.8, 1.1, 1.5, 2.2].map((ratio) => ({ 'elk.aspectRatio': `${ratio}` }))
-    : ['DOWN', 'RIGHT'].map((direction) => ({ 'elk.direction': direction }));
+    : directions.map((direction) => ({ 'elk.direction': direction }));
+}
+
+/** Returns the numbers of layers into which a state's children are worth folding. */
+function layerCountsToTry({ type, states: { length } }: ChartState): readonly number[] {
+  if (type === 'parallel' || length < foldedChildrenMin || length > layeredChildrenMax) return [];
+  const side = Math.ceil(Math.sqrt(length));
+  return [side - 1, side, side + 2];
 }
 
 function isWellProportioned({ width, height }: Size): boolean {
@@ -303,11 +346,11 @@ function aspectDeviation({ width, height }: Size): number {
   return Math.sqrt(Math.max(ratio, 1 / ratio)) - 1;
 }
 
-/** Returns a shape's area plus a penalty for bad proportions, which is higher for the root. */
+/** Returns a shape's area plus a penalty for bad proportions. The root must fit a screen. */
 function costOf(size: Size, isRoot: boolean): number {
-  const skew = aspectDeviation(size);
-  const weight = isRoot && !isWellProportioned(size) ? 30 : 0.5;
-  return size.width * size.height * (1 + weight * skew);
+  const area = size.width * size.height;
+  if (!isRoot) return area * (1 + 0.5 * aspectDeviation(size));
+  return (Math.sqrt(area) / screenScale(size)) * (isWellProportioned(size) ? 1 : 1.3);
 }
 
 function withMargin(shape: Shape): Shape {

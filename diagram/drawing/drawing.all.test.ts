@@ -10,6 +10,8 @@ import { everything, hostile } from '../testSupport/everything.fixture.js';
 import { chain, regions, star, workflow, wristwatch } from '../testSupport/largeCharts.fixture.js';
 import { withActive } from '../withActive.js';
 import { withCoverage } from '../withCoverage.js';
+import { compactLayout } from './compactLayout.js';
+import { contentOf } from './detail.js';
 import type { Box, Drawing, PlacedState, Point } from './drawing.js';
 import { layeredLayout } from './layeredLayout.js';
 import { rowLayout } from './rowLayout.js';
@@ -45,6 +47,18 @@ describe('a drawing', () => {
     const row = rowLayout(chart).states.filter(({ kind }) => kind === 'step');
     expect(row.map(({ state }) => state)).toEqual(chart.states);
   });
+
+  it.each([unusualMachine(), everything].map((machine: AnyStateMachine) => chartOf(machine)))(
+    'of $id has no overlaps without tables, in any layout',
+    async (chart) => {
+      const content = contentOf(chart, 'actions');
+      for (const direction of ['down', 'right'] as const)
+        expect(layoutProblems(await layeredLayout(chart, true, { content, direction }))).toEqual(
+          [],
+        );
+      expect(layoutProblems(await compactLayout(chart, { content }))).toEqual([]);
+    },
+  );
 
   it('of a parallel state has its regions side by side in source order', async () => {
     const region = (length: number) => {

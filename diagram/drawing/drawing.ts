@@ -72,6 +72,8 @@ export interface Drawing extends Size {
   /** The centres of the dots that mark initial states. */
   readonly dots: readonly Point[];
   readonly edges: readonly PlacedEdge[];
+  /** A line of text below the drawing, which its size does not include. */
+  readonly caption?: string;
 }
 
 /** The font sizes of state names and of other text, and the height of a line. */
@@ -84,6 +86,16 @@ export const historyCircleOffset = 16;
 
 /** The number of characters at which an edge label wraps. */
 export const labelLengthMax = 46;
+
+/** The screen on which a picture should fit. */
+export const screen: Size = { width: 1920, height: 1080 };
+/** The smallest scale at which text is readable: about 10 pixels high. */
+export const readableScaleMin = 0.85;
+
+/** Returns the largest scale at which a drawing fits on the screen. */
+export function screenScale({ width, height }: Size): number {
+  return Math.min(screen.width / width, screen.height / height);
+}
 
 export function labelSize(lines: readonly TextLine[] = []): Size {
   return { width: maxLineWidth(lines, textFontSize), height: lines.length * lineHeight };

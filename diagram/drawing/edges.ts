@@ -3,6 +3,7 @@
  * share a guard, the label shows only the number of events. The states' tables list every event.
  */
 import { type Chart, type ChartState, type ChartTransition, statesOf } from '../chart.js';
+import { guardTextOf } from '../descriptions.js';
 import type { TextLine } from './textLayout.js';
 
 export interface Edge {
@@ -82,8 +83,8 @@ export function labelOf(
   { transitions }: Pick<Edge, 'transitions'>,
   unguardedMax = Number.POSITIVE_INFINITY,
 ): readonly TextLine[] {
-  return groupBy(transitions, ({ guard }) => guard).flatMap((group) => {
-    const { guard } = group[0]!;
+  return groupBy(transitions, guardTextOf).flatMap((group) => {
+    const guard = guardTextOf(group[0]!);
     const events = [...new Set(group.map(({ event }) => event))];
     const condition: TextLine = guard === undefined ? [] : [{ text: `[${guard}]`, tone: 'guard' }];
     if (events.length > (guard === undefined ? unguardedMax : eventsNamedMax)) {

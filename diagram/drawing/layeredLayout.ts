@@ -6,7 +6,8 @@
 
 import type { ELK, ElkExtendedEdge, ElkNode } from 'elkjs/lib/elk-api.js';
 import { type Chart, type ChartState, statesOf } from '../chart.js';
-import { hasFrame } from '../descriptions.js';
+import { hasFrame, uniqueNames } from '../descriptions.js';
+import type { Content, Direction } from './detail.js';
 import {
   type Box,
   type Card,
@@ -56,18 +57,52 @@ const compactOptions = {
   'elk.layered.nodePlacement.strategy': 'NETWORK_SIMPLEX',
 };
 
+/** The tightest spacing, for pictures that should fit on one screen. */
+const tightOptions = {
+  'elk.spacing.nodeNode': '16',
+  'elk.spacing.edgeNode': '12',
+  'elk.spacing.edgeEdge': '10',
+  'elk.spacing.edgeLabel': '4',
+  'elk.spacing.nodeSelfLoop': '16',
+  'elk.layered.spacing.nodeNodeBetweenLayers': '14',
+  'elk.layered.spacing.edgeNodeBetweenLayers': '12',
+  'elk.layered.spacing.edgeEdgeBetweenLayers': '8',
+};
+
 /** An edge to lay out, with its label. `from` is the id of a state or of an initial dot. */
 export type EdgeToPlace = Omit<PlacedEdge, 'route' | 'label'>;
+
+export interface ArrangeOptions {
+  /** The content of boxes and labels. Default: a table in each state. */
+  readonly content?: Content | undefined;
+  readonly direction?: Direction | undefined;
+}
 
 /**
  * Positions every state, edge and label of a chart. Rejects if the chart has no shipped layout and
  * `elkjs` is not installed. Without `hasTables`, states are drawn without their transitions.
  */
-export async function layeredLayout(chart: Chart, hasTables = true): Promise<Drawing> {
-  const input = layoutInputOf(chart, hasTables);
+export async function layeredLayout(
+  chart: Chart,
+  hasTables = true,
+  options: ArrangeOptions = {},
+): Promise<Drawing> {
+  const input = layoutInputOf(chart, hasTables, options);
   const graph = graphOf(chart, input);
+  return drawingOf(chart, input, graph, (await findLayout(graph)) ?? (await runElk(graph)));
+}
+
+/** Returns the drawing of a chart whose layout ships with this package, or else undefined. */
+export async function shippedLayout(chart: Chart): Promise<Drawing | undefined> {
+  const input = layoutInputOf(chart);
+  const graph = graphOf(chart, input);
+  const layout = await findLayout(graph);
+  return layout && drawingOf(chart, input, graph, layout);
+}
+
+async function findLayout(graph: ElkNode): Promise<PackedLayout | undefined> {
   const { ownLayouts } = await import('./ownLayouts.js');
-  return drawingOf(chart, input, graph, ownLayouts[layoutKey(graph)] ?? (await runElk(graph)));
+  return ownLayouts[layoutKey(graph)];
 }
 
 /** Computes a layout with `elkjs`, even if one is precomputed. Also returns its cache key. */
@@ -102,18 +137,34 @@ interface LayoutInput {
   readonly positionOptions: ReadonlyMap<string, ElkOptions>;
 }
 
-function layoutInputOf(chart: Chart, hasTables = true): LayoutInput {
+function layoutInputOf(
+  chart: Chart,
+  hasTables = true,
+  { content, direction = 'down' }: ArrangeOptions = {},
+): LayoutInput {
   const states = new Map(statesOf(chart).map((state) => [state.id, state]));
-  const nameOf = (id: string) => states.get(id)!.name;
+  const names = uniqueNames(chart);
+  const nameOf = (id: string) => names.get(id)!;
   const stateAsShown = (state: ChartState) => (hasTables ? state : { ...state, transitions: [] });
-  const edges = edgesToPlace(chart, (edge) =>
-    hasTables
+  const edges = edgesToPlace(chart, (edge) => {
+    if (content !== undefined) return content.labelOf(edge);
+    return hasTables
       ? labelOf(edge).flatMap((line) => wrap(line, labelLengthMax))
-      : labelOf(edge, eventsNamedMax).flatMap((line) => line.map((part) => [part])),
-  );
+      : labelOf(edge, eventsNamedMax).flatMap((line) => line.map((part) => [part]));
+  });
   return {
-    options: hasTables ? layoutOptions : { ...layoutOptions, ...compactOptions },
-    cards: new Map([...states].map(([id, state]) => [id, cardOf(stateAsShown(state), nameOf)])),
+    options: {
+      ...layoutOptions,
+      ...(!hasTables && compactOptions),
+      ...(content && tightOptions),
+      'elk.direction': direction.toUpperCase(),
+    },
+    cards: new Map(
+      [...states].map(([id, state]) => [
+        id,
+        content?.cardOf(state) ?? cardOf(stateAsShown(state), nameOf),
+      ]),
+    ),
     edges,
     positionOptions: new Map(
       [...states.values()].flatMap((state) => siblingOptionsOf(state, hasTables ? edges : [])),
@@ -187,7 +238,9 @@ function nodeOf(state: ChartState, input: LayoutInput): ElkNode {
       ...position,
       'elk.padding': paddingOf(margin, height + margin),
       'elk.nodeSize.constraints': 'MINIMUM_SIZE',
-      'elk.nodeSize.minimum': `(0, ${width})`, // elkjs swaps width and height for DOWN
+      // elkjs swaps width and height for DOWN.
+      'elk.nodeSize.minimum':
+        input.options['elk.direction'] === 'DOWN' ? `(0, ${width})` : `(${width}, 0)`,
     },
     children: childrenOf(state, input),
   };

@@ -46,11 +46,22 @@ interface TransitionRow {
   readonly isNeverTaken: boolean;
 }
 
+export interface CardOptions {
+  /** The number of characters at which a property wraps. */
+  readonly lengthMax?: number;
+  /** Lines that follow the state's properties. */
+  readonly lines?: readonly TextLine[];
+}
+
 /** Lays out a state's name, properties and transitions. `nameOf` maps a state id to its name. */
-export function cardOf(state: ChartState, nameOf: (id: string) => string): Card {
+export function cardOf(
+  state: ChartState,
+  nameOf: (id: string) => string,
+  options: CardOptions = {},
+): Card {
   const typeLabel = typeLabelsOf(state).map((text): TextSpan => ({ text, tone: 'hint' }));
   const name: TextLine = [{ text: state.name, tone: 'name' }, ...typeLabel];
-  const properties = propertyLines(state);
+  const properties = propertyLines(state, options);
   const rows = rowsOf(state, nameOf);
   const columns = columnsOf(rows);
   const width = Math.max(
@@ -150,7 +161,10 @@ function centred(line: TextLine, x: number, y: number, fontSize: number): Placed
   return { line, x, y, fontSize, anchor: 'middle' };
 }
 
-function propertyLines(state: ChartState): readonly TextLine[] {
+function propertyLines(
+  state: ChartState,
+  { lengthMax = 2 * cellLengthMax, lines: moreLines = [] }: CardOptions = {},
+): readonly TextLine[] {
   const lines: readonly TextLine[] = [
     ...descriptionLines(state.description).map((text): TextLine => [{ text, tone: 'hint' }]),
     ...propertiesOf(state).map(
@@ -159,9 +173,10 @@ function propertyLines(state: ChartState): readonly TextLine[] {
         ...commaSeparated(texts, isAction ? 'rule' : 'hint'),
       ],
     ),
+    ...moreLines,
   ];
   // `wrap` returns no lines for a blank line of a description, so keep that line explicitly.
-  return lines.flatMap((line) => (line[0]!.text === '' ? [[]] : wrap(line, 2 * cellLengthMax)));
+  return lines.flatMap((line) => (line[0]!.text === '' ? [[]] : wrap(line, lengthMax)));
 }
 
 function rowsOf(
@@ -215,7 +230,7 @@ function wrapCell(line: TextLine): readonly TextLine[] {
   return wrap(line, cellLengthMax);
 }
 
-function commaSeparated(names: readonly string[], tone: Tone): readonly TextSpan[] {
+export function commaSeparated(names: readonly string[], tone: Tone): readonly TextSpan[] {
   return names.map((name, i) => ({ text: i < names.length - 1 ? `${name},` : name, tone }));
 }
 

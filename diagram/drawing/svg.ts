@@ -44,7 +44,10 @@ export function svgOf(
 ): string {
   const indexes = new Map((indexedChart ? statesOf(indexedChart) : []).map(({ id }, i) => [id, i]));
   const indexOf = ({ state }: PlacedState) => indexes.get(state.id);
-  const [width, height] = [Math.ceil(drawing.width), Math.ceil(drawing.height)];
+  const { caption = '' } = drawing;
+  const captionWidth = caption === '' ? 0 : charactersWidth(caption.length + 4, textFontSize);
+  const width = Math.ceil(Math.max(drawing.width, captionWidth));
+  const height = Math.ceil(drawing.height + (caption === '' ? 0 : lineHeight));
   const size = `viewBox="0 0 ${width} ${height}" width="${width}" height="${height}"`;
   return [
     `<svg xmlns="http://www.w3.org/2000/svg" ${size} role="img">`,
@@ -59,9 +62,15 @@ export function svgOf(
     ...drawing.edges.flatMap(svgOfLabel),
     ...drawing.states.filter(hasChildren).flatMap((placed) => svgOfHeader(placed, indexOf(placed))),
     ...drawing.states.flatMap(svgOfInstances),
+    ...(caption === '' ? [] : [svgOfCaption(caption, height)]),
     '</svg>',
     '',
   ].join('\n');
+}
+
+function svgOfCaption(text: string, bottom: number): string {
+  const position = { x: charactersWidth(2, textFontSize), y: bottom - 9, anchor: 'start' } as const;
+  return svgOfText({ line: [{ text, tone: 'hint' }], fontSize: textFontSize, ...position });
 }
 
 /** Whether a state has children. If so, its name and transition table form a header above them. */

@@ -71,14 +71,18 @@ function splitSpan({ text, tone }: TextSpan, lengthMax: number): readonly TextSp
   return fragments;
 }
 
-/** Returns where to break a text: at the last separator or capital letter, or else at the limit. */
+const graphemes = new Intl.Segmenter('en');
+
+/** Returns where to break a text: at the last space, separator or capital, or else at the limit. */
 function breakPosition(text: string, lengthMax: number): number {
   if (text.length <= lengthMax) return text.length;
+  const afterSpace = text.lastIndexOf(' ', lengthMax - 1) + 1;
+  if (afterSpace > lengthMax / 2) return afterSpace;
   const match = /^.+(?:[\s.\-_,]|(?=\p{Lu}))/u.exec(text.slice(0, lengthMax + 1));
   const position = Math.min(match?.[0].length ?? lengthMax, lengthMax);
-  const splitsSurrogatePair = text.codePointAt(position - 1)! > 0xffff;
-  if (!splitsSurrogatePair) return position;
-  return position === 1 ? 2 : position - 1;
+  // A letter stays with its accents, and an emoji in one piece.
+  const { index, segment } = graphemes.segment(text).containing(position)!;
+  return index > 0 ? index : segment.length;
 }
 
 export function charactersWidth(length: number, fontSize: number): number {

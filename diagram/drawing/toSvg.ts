@@ -1,26 +1,25 @@
 /** Draws a statechart as SVG, in full or as an overview. */
-import { type Chart, statesOf } from '../chart.js';
-import { compactLayout } from './compactLayout.js';
+import type { Chart } from '../chart.js';
+import { chooseLayout, type LayoutOptions } from './chooseLayout.js';
 import type { Drawing } from './drawing.js';
-import { layeredLayout } from './layeredLayout.js';
 import { rowLayout } from './rowLayout.js';
 import { type SvgOptions, svgOf } from './svg.js';
 
-/** A chart with more states than this gets the compact layout. */
-const layeredStatesMax = 24;
+/** The title, colours, level of detail and direction of a picture. */
+export interface PictureOptions extends SvgOptions, LayoutOptions {}
 
+/** Lays out a chart with a table in each state. */
 export function layoutOf(chart: Chart): Promise<Drawing> {
-  return statesOf(chart).length - 1 > layeredStatesMax
-    ? compactLayout(chart)
-    : layeredLayout(chart);
+  return chooseLayout(chart, { detail: 'full' });
 }
 
 /**
- * Draws a chart in full: every state with its table, and every change of state as an arrow. Rejects
- * if the layout needs the optional peer dependency `elkjs` but `elkjs` is not installed.
+ * Draws every state of a chart, and every change of state as an arrow. By default, actions are left
+ * out if the picture would not fit on one screen with them. Rejects if the layout needs the
+ * optional peer dependency `elkjs` but `elkjs` is not installed.
  */
-export async function toSvg(chart: Chart, options: SvgOptions = {}): Promise<string> {
-  return svgOf(await layoutOf(chart), options.title ?? chart.name, options.theme);
+export async function toSvg(chart: Chart, options: PictureOptions = {}): Promise<string> {
+  return svgOf(await chooseLayout(chart, options), options.title ?? chart.name, options.theme);
 }
 
 /** Draws only the top-level states of a chart, in a row, with the transitions between them. */

@@ -17,7 +17,7 @@ export function toDot(chart: Chart): string {
   const emphasizedEdges = mainEdges(chart, edges);
   return [
     `digraph ${quoted(chart.id)} {`,
-    `  graph [compound=true, ${font}, fontsize=12, style=rounded, color="#8592a6"]`,
+    `  graph [compound=true, newrank=true, ${font}, fontsize=12, style=rounded, color="#8592a6"]`,
     `  node [shape=box, style="rounded,filled", fillcolor="#ffffff", ${font}, fontsize=11]`,
     `  edge [${font}, fontsize=10, color="#8592a6"]`,
     ...declarationLines(chart).map((line) => `  ${line}`),

@@ -10,6 +10,7 @@ describe('the Mermaid text of a chart', () => {
     expect(toMermaid(chartOf(progressMachine))).toBe(`stateDiagram-v2
   state "progress" as progress {
     [*] --> progress_probing
+    state "in progress" as progress_border
     state "probing" as progress_probing
     progress_probing : sent / sent
     progress_probing : refused [isCurrentRefusal] / refused
@@ -18,9 +19,9 @@ describe('the Mermaid text of a chart', () => {
     progress_replicating : accepted / accepted
     state "snapshotting" as progress_snapshotting
     progress_snapshotting : chunkSent / chunkSent
-    progress_snapshotting : accepted / accepted
+    progress_snapshotting : accepted [else] / accepted
   }
-  progress --> progress_snapshotting : compacted / compacted
+  progress_border --> progress_snapshotting : compacted / compacted
   progress_probing --> progress_replicating : accepted / accepted
   progress_replicating --> progress_probing : refused [isCurrentRefusal] / refused
   progress_snapshotting --> progress_replicating : accepted [coversSnapshot] / accepted
@@ -52,11 +53,12 @@ describe('the Mermaid text of a chart', () => {
     );
   });
 
-  it('keeps the regions of a parallel state apart', () => {
+  it('labels a parallel state, and has no divider, on which Mermaid can throw', () => {
     const region = { initial: 'a', states: { a: {} } };
     const states = { left: region, right: region };
     const text = toMermaid(chartOf(createMachine({ id: 'm', type: 'parallel', states })));
-    expect(text.split('\n').filter((line) => line.trim() === '--')).toHaveLength(1);
+    expect(text).toContain('state "m (parallel)" as m {');
+    expect(text).not.toMatch(/^ *--$/mu);
   });
 
   it('uses unique ids that are not Mermaid keywords', () => {

@@ -3,8 +3,8 @@
  * listed in the state's box. PlantUML cannot draw an arrow into or out of a region (a child of a
  * parallel state). Such transitions are therefore listed in the box too.
  */
-import { type Chart, type ChartState, statesOf } from '../chart.js';
-import { hasFrame, stateLines, titleOf, transitionTexts } from '../descriptions.js';
+import { type Chart, type ChartState } from '../chart.js';
+import { hasFrame, stateLines, titleOf, transitionTexts, uniqueNames } from '../descriptions.js';
 import { edgesOf, historyDefaults } from '../drawing/edges.js';
 import { safeIdentifiers, withoutControlChars } from '../escaping.js';
 
@@ -32,7 +32,7 @@ interface WriteContext {
 export function toPlantUml(chart: Chart): string {
   const context: WriteContext = {
     names: safeIdentifiers(chart, reservedWords),
-    displayNames: new Map(statesOf(chart).map(({ id, name }) => [id, name])),
+    displayNames: uniqueNames(chart),
     arrows: arrowsOf(chart),
     regions: new Map(regionsOf(chart, undefined)),
   };
@@ -145,7 +145,10 @@ function styleOf({ history, isActive }: ChartState): string {
 
 /** Replaces the characters that are syntax in PlantUML with their code points. */
 function escapeText(text: string): string {
-  return withoutControlChars(text).replace(/[\\"<>~|#{}*&]|^=|([_/.-])(?=\1)/g, (character) => {
-    return `<U+${character.codePointAt(0)!.toString(16).padStart(4, '0')}>`;
-  });
+  return withoutControlChars(text).replace(
+    /[\\"<>~|#{}*&%]|^[=-]|([_/.[-])(?=\1)/g,
+    (character) => {
+      return `<U+${character.codePointAt(0)!.toString(16).padStart(4, '0')}>`;
+    },
+  );
 }

@@ -7,6 +7,7 @@ import { type ChartState, type ChartTransition, chartOf } from '../chart.js';
 import { everything, hostile } from '../testSupport/everything.fixture.js';
 import { withActive } from '../withActive.js';
 import { withCoverage } from '../withCoverage.js';
+import { inMatchingOrder } from './scxmlEvents.js';
 import { toScxml } from './toScxml.js';
 
 /** A parsed XML element. */
@@ -21,7 +22,9 @@ describe('the SCXML of a chart', () => {
     'round-trips the chart of $id',
     (machine) => {
       const chart = chartOf(machine);
-      const states = readXml(toScxml(chart)).children.filter(isState);
+      const states = readXml(toScxml(chart).replace(/^.*"_done".*$/gmu, '')).children.filter(
+        isState,
+      );
       const idOf = idsIn(states);
       const isFramed = states.some(({ attributes }) => idOf(attributes['id']!) === chart.id);
       expect(states.map((state) => stateOf(state, idOf))).toEqual(
@@ -152,7 +155,8 @@ function transitionOf({ attributes, children }: Element, idOf: (id: string) => s
   const { event = 'always', cond, target } = attributes;
   return {
     event: attributes['raftchart:event'] ?? event,
-    guard: attributes['raftchart:guard'] ?? cond,
+    guard:
+      attributes['raftchart:guard'] ?? (/^(?:_event|!\(In)/u.test(cond ?? '') ? undefined : cond),
     targets: (attributes['raftchart:target'] ?? target ?? '').split(' ').filter(Boolean).map(idOf),
     rules: rulesOf(children),
   };
@@ -179,12 +183,14 @@ function plainState({ id, type, entry, exit, invokes, transitions, states }: Cha
     entry,
     exit,
     invokes: invokes.map(({ name }) => name),
-    transitions: transitions.map(({ event, guard, targets, rules }: ChartTransition) => ({
-      event,
-      guard,
-      targets,
-      rules,
-    })),
+    transitions: inMatchingOrder(transitions).map(
+      ({ event, guard, targets, rules }: ChartTransition) => ({
+        event,
+        guard,
+        targets,
+        rules,
+      }),
+    ),
     states: states.map(plainState),
   };
 }

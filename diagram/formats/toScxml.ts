@@ -1,27 +1,41 @@
 /**
  * Writes a statechart as W3C SCXML 1.0. Whatever SCXML cannot express (action names, descriptions,
  * tags, coverage) goes into the `raftchart` namespace, which other readers ignore. Guards are
- * variables of the ECMAScript data model.
+ * variables of the ECMAScript data model, which are false until the reader defines them
+ * (`scxmlGuards.ts`). Events select the same transitions as in XState (`scxmlEvents.ts`).
  */
-import { parseBuiltInEvent } from '../../machines/xstateInternals.js';
 import { type Chart, type ChartState, type ChartTransition, statesOf } from '../chart.js';
 import { descriptionLines, stateLines } from '../descriptions.js';
 import { escapeXml, safeIdentifiers } from '../escaping.js';
-import { type GuardCondition, parseCancel, parseRaise } from '../names.js';
+import { parseCancel, parseRaise } from '../names.js';
+import { inMatchingOrder, invalidIdCharacters, ScxmlEvents, scxmlId } from './scxmlEvents.js';
+import { ScxmlGuards } from './scxmlGuards.js';
 
 type Attributes = Readonly<Record<string, string | undefined>>;
 
 interface WriteContext {
   readonly chart: Chart;
   readonly ids: ReadonlyMap<string, string>;
+  readonly events: ScxmlEvents;
+  readonly guards: ScxmlGuards;
+  /** The id of a top-level final state that ends the machine when its root state is done. */
+  readonly endId: string | undefined;
 }
 
 /** Returns the SCXML text of a chart, with a final newline. */
 export function toScxml(source: Chart): string {
   const chart = withoutInvokedMachines(source);
-  const context = { chart, ids: scxmlIds(chart) };
-  const isFramed = chart.type !== 'compound' || stateLines(chart).length > 0;
-  const hasRootElement = isFramed || (chart.initial?.rules.length ?? 0) > 0;
+  const ids = safeIdentifiers(chart, [], invalidIdCharacters);
+  const states = statesOf(chart);
+  const hasRootElement =
+    chart.type !== 'compound' ||
+    stateLines(chart).length + chart.transitions.length + (chart.initial?.rules.length ?? 0) > 0 ||
+    chart.states.some(({ type }) => type === 'history') ||
+    states.some(({ transitions }) => transitions.some((t) => t.targets.includes(chart.id)));
+  let endId = hasRootElement && canFinish(chart) ? '_done' : undefined;
+  while (endId !== undefined && [...ids.values()].includes(endId)) endId += '_';
+  const [events, guards] = [new ScxmlEvents(chart, ids), new ScxmlGuards(chart, ids)];
+  const context = { chart, ids, events, guards, endId };
   const attributes = {
     xmlns: 'http://www.w3.org/2005/07/scxml',
     'xmlns:raftchart': 'urn:raftchart:chart:1',
@@ -33,11 +47,24 @@ export function toScxml(source: Chart): string {
   const childLines = hasRootElement
     ? stateElement(chart, context)
     : chart.states.flatMap((state) => stateElement(state, context));
+  const variables = [...guards.labelsByVariable].flatMap(([id, label]) =>
+    element('data', { id, expr: 'false', 'raftchart:guard': label }),
+  );
   const lines = [
     '<?xml version="1.0" encoding="UTF-8"?>',
-    ...element('scxml', attributes, childLines),
+    ...element('scxml', attributes, [
+      ...(variables.length > 0 ? element('datamodel', {}, variables) : []),
+      ...childLines,
+      ...(endId === undefined ? [] : element('final', { id: endId })),
+    ]),
   ];
   return `${lines.join('\n')}\n`;
+}
+
+/** Whether a state has the final states that it needs to be done. */
+function canFinish({ type, states }: ChartState): boolean {
+  if (type !== 'parallel') return states.some((child) => child.type === 'final');
+  return states.every((child) => child.type === 'history' || canFinish(child));
 }
 
 /** Drops invoked machines, which SCXML would run as substates. The `invoke` elements remain. */
@@ -94,12 +121,22 @@ function childElements(state: ChartState, context: WriteContext): readonly strin
     ...state.invokes.flatMap(({ id, name }) =>
       element('invoke', { id: scxmlId(id), type: 'raftchart', src: name }),
     ),
-    ...state.transitions.flatMap((transition) => transitionElement(state, transition, context)),
+    ...(state === context.chart ? endTransition(context) : []),
+    ...inMatchingOrder(state.transitions).flatMap((transition) =>
+      transitionElement(state, transition, context),
+    ),
     ...state.states.flatMap((child) => stateElement(child, context)),
     ...(state.type === 'final' && isJson(state.output)
       ? element('donedata', {}, element('content', { expr: state.output }))
       : []),
   ];
+}
+
+/** Ends the machine when its root state is done, as XState does. */
+function endTransition({ chart, events, endId }: WriteContext): readonly string[] {
+  if (endId === undefined) return [];
+  const { event, tests } = events.matcherOf(`xstate.done.state.${chart.id}`);
+  return element('transition', { event, cond: tests[0], target: endId });
 }
 
 function transitionElement(
@@ -108,21 +145,30 @@ function transitionElement(
   context: WriteContext,
 ): readonly string[] {
   const { guard, condition, targets, taken } = transition;
-  const event = scxmlEvent(state, transition, context.ids);
-  const cond = condition && scxmlCondition(condition, context.chart);
+  const { event, tests: eventTests } = context.events.matcherOf(transition.type);
+  const tests = [...eventTests, ...regionTests(state, transition, context)];
+  const guardTests = condition ? [context.guards.expressionOf(condition, tests.length > 0)] : [];
+  const cond = [...tests, ...guardTests].join(' && ') || undefined;
+  const staysInside = targetsDescendants(state, transition);
+  // SCXML treats a transition as internal only if its targets are proper descendants.
+  const entered = targets.flatMap((id) =>
+    staysInside && id === state.id ? defaultChildIds(state) : id,
+  );
   const isSelfTransition = targets.every((target) => target === state.id);
   const attributes = {
     event,
     cond,
     // An internal transition gets no target, because SCXML would exit and re-enter a state that
     // targets itself.
-    target: transition.isInternal ? undefined : scxmlIdList(targets, context),
-    type: targetsDescendants(state, transition) ? 'internal' : undefined,
+    target: transition.isInternal ? undefined : scxmlIdList(entered, context),
+    type: staysInside ? 'internal' : undefined,
     'raftchart:event':
       event === undefined || event === transition.event ? undefined : transition.event,
     'raftchart:guard': cond === guard ? undefined : guard,
     'raftchart:target':
-      transition.isInternal && targets.length > 0 ? scxmlIdList(targets, context) : undefined,
+      (transition.isInternal || staysInside) && targets.includes(state.id)
+        ? scxmlIdList(targets, context)
+        : undefined,
     'raftchart:reenter':
       !transition.isInternal && isSelfTransition
         ? String(transition.reenters || state.type === 'atomic')
@@ -133,6 +179,29 @@ function transitionElement(
     'raftchart:taken': taken === undefined ? undefined : String(taken),
   };
   return element('transition', attributes, transition.rules.flatMap(actionElement));
+}
+
+/**
+ * Returns tests that no region inside `state` handles the event. In XState, a region that handles
+ * an event hides it from all ancestors. In SCXML, the event still reaches them from the other
+ * regions, and both transitions are taken if one of them has no target.
+ */
+function regionTests(
+  state: ChartState,
+  { type, isInternal }: ChartTransition,
+  { events, guards, ids }: WriteContext,
+): readonly string[] {
+  const regions = statesOf(state).flatMap((outer) =>
+    outer.type === 'parallel' ? outer.states : [],
+  );
+  return [...new Set(regions.flatMap(statesOf))].flatMap(({ id, transitions }) =>
+    transitions.flatMap(({ condition, ...inner }) => {
+      const eventTests = events.overlapTests(type, inner.type);
+      if (eventTests === undefined || !(isInternal || inner.isInternal)) return [];
+      const guardTests = condition ? [guards.expressionOf(condition, true)] : [];
+      return `!(${[`In('${ids.get(id)}')`, ...eventTests, ...guardTests].join(' && ')})`;
+    }),
+  );
 }
 
 function targetsDescendants(
@@ -148,12 +217,18 @@ function targetsDescendants(
   );
 }
 
+/** Returns the states that a transition without `reenter` enters if a state targets itself. */
+function defaultChildIds({ type, initial, states }: ChartState): readonly string[] {
+  if (type !== 'parallel') return initial?.targets ?? [];
+  return states.filter((child) => child.type !== 'history').map(({ id }) => id);
+}
+
 /** Expresses each delay as an event that the state sends on entry and cancels on exit. */
-function delaysOf(state: ChartState, { ids }: WriteContext) {
+function delaysOf(state: ChartState, context: WriteContext) {
   const events = new Map(
     state.transitions
       .filter(({ trigger }) => trigger === 'after')
-      .map((transition) => [scxmlEvent(state, transition, ids)!, transition.delay] as const),
+      .map((transition) => [context.events.nameOf(transition.type), transition.delay] as const),
   );
   return [...events].map(([event, delay]) => ({
     send: element('send', { id: event, event, ...delayAttributes(delay) })[0]!,
@@ -208,67 +283,4 @@ function element(
   const openingTag = `<${tag}${formatted.join('')}`;
   if (childLines.length === 0) return [`${openingTag}/>`];
   return [`${openingTag}>`, ...childLines.map((line) => `  ${line}`), `</${tag}>`];
-}
-
-const invalidIdCharacters = /[^\p{L}\p{N}._-]/gu;
-
-function scxmlIds(chart: Chart): ReadonlyMap<string, string> {
-  return safeIdentifiers(chart, [], invalidIdCharacters);
-}
-
-/** Sanitizes the id of a timer or an invocation. */
-function scxmlId(id: string): string {
-  return id.replace(invalidIdCharacters, '_').replace(/^(?=\d)/, '_');
-}
-
-/** Returns a transition's SCXML event, if any. A delay is an event that the state sends itself. */
-function scxmlEvent(
-  state: ChartState,
-  { trigger, type, event, delay }: ChartTransition,
-  ids: ReadonlyMap<string, string>,
-): string | undefined {
-  const id = ids.get(state.id)!;
-  switch (trigger) {
-    case 'always':
-      return undefined;
-    case 'after':
-      return `after.${String(delay).replace(invalidIdCharacters, '_')}.${id}`;
-    case 'done':
-      if (event === 'done') return `done.state.${id}`;
-      return `done.invoke.${scxmlId(parseBuiltInEvent(type)!.about)}`;
-    case 'error':
-      return `error.invoke.${scxmlId(parseBuiltInEvent(type)!.about)}`;
-    case 'snapshot':
-      return `snapshot.invoke.${scxmlId(parseBuiltInEvent(type)!.about)}`;
-    default:
-      return type.replace(/\s/g, '_');
-  }
-}
-
-/** Formats a condition as an ECMAScript expression, with a variable for each named guard. */
-function scxmlCondition(condition: GuardCondition, chart: Chart): string {
-  if ('name' in condition) return guardVariable(condition.name);
-  if ('in' in condition) return `In('${resolveStateIn(condition.in, chart)}')`;
-  if ('not' in condition) return `!${scxmlOperand(condition.not, chart)}`;
-  const [operator, parts] =
-    'or' in condition ? (['||', condition.or] as const) : (['&&', condition.and] as const);
-  return parts.map((part) => scxmlOperand(part, chart)).join(` ${operator} `);
-}
-
-/** Converts a guard's name to a variable name, dropping its parameters. */
-function guardVariable(name: string): string {
-  const variable = name.replace(/(?<=.)\(.*$/su, '').replace(/[^\w$]/g, '_');
-  return variable.replace(/^(?=\d)/, '_');
-}
-
-function scxmlOperand(part: GuardCondition, chart: Chart): string {
-  const text = scxmlCondition(part, chart);
-  return 'and' in part || 'or' in part ? `(${text})` : text;
-}
-
-/** Resolves the argument of `stateIn`: `#id` is absolute, anything else is relative to the root. */
-function resolveStateIn(value: string, chart: Chart): string {
-  const id = value.startsWith('#') ? value.slice(1) : `${chart.id}.${value}`;
-  const target = statesOf(chart).find((state) => state.id === id);
-  return scxmlIds(chart).get(target?.id ?? '') ?? scxmlId(value);
 }

@@ -1,6 +1,6 @@
 /** Explores the page of a large chart in Chromium, and compares its steps with XState's. */
 import { expect, it, onTestFinished } from 'vitest';
-import { createActor, SimulatedClock } from 'xstate';
+import { createActor, createMachine, SimulatedClock } from 'xstate';
 import { needs } from '../../properties/testSupport/programs.js';
 import { chromiumProgram, launchChromium } from '../../ui/testSupport/browser.fixture.js';
 import { chartOf } from '../chart.js';
@@ -29,7 +29,9 @@ it('the page of a chart works offline', needs(chromiumProgram), async () => {
   }).start();
   // These events pass through parallel regions, and shallow and deep history.
   for (const type of 'batteryInserted d d a d a a a b b alarmDue anyButton a a a a a'.split(' ')) {
-    await button(type).click();
+    await button(type)
+      .or(button(`${type} [else]`))
+      .click();
     actor.send({ type });
     const shown = (await page.textContent('#active'))!.split(', ');
     expect(shown.toSorted(), type).toEqual(leavesOf(actor.getSnapshot().value).toSorted());
@@ -47,5 +49,20 @@ it('the page of a chart works offline', needs(chromiumProgram), async () => {
   expect((await viewBox())[0]).toBeGreaterThan(before[0]!);
   await button('Zoom in').click();
   expect((await viewBox())[2]).toBeLessThan(before[2]!);
+
+  // Each choice for an event has a button, also if two guards have the same source.
+  const above = (least: number) => () => least > 9;
+  const choices = [{ guard: above(1), target: 'b' }, { guard: above(2), target: 'c' }, 'd'];
+  const states = { a: { on: { go: choices } }, b: {}, c: {}, d: {} };
+  await page.setContent(await toHtml(chartOf(createMachine({ initial: 'a', states } as never))));
+  for (const [guard, target] of Object.entries({
+    'least > 9': 'b',
+    'least > 9 #2': 'c',
+    else: 'd',
+  })) {
+    await button(`go [${guard}]`).click();
+    expect(await page.textContent('#active')).toBe(target);
+    await button('Undo').click();
+  }
   expect(problems).toEqual([]);
 });

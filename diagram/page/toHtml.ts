@@ -1,7 +1,8 @@
 /** Writes a chart as one offline HTML page: the picture, and a script to explore it. */
 import type { Chart } from '../chart.js';
-import { type SvgOptions, svgOf } from '../drawing/svg.js';
-import { layoutOf } from '../drawing/toSvg.js';
+import { chooseLayout } from '../drawing/chooseLayout.js';
+import { svgOf } from '../drawing/svg.js';
+import type { PictureOptions } from '../drawing/toSvg.js';
 import { escapeXml } from '../escaping.js';
 import { pageScript, pageStyle } from './pageParts.js';
 
@@ -9,9 +10,9 @@ import { pageScript, pageStyle } from './pageParts.js';
  * Returns an HTML page in which the user can pan, zoom, search, collapse states and step through
  * events. It loads nothing from the network. Rejects if `elkjs` is needed but not installed.
  */
-export async function toHtml(chart: Chart, options: SvgOptions = {}): Promise<string> {
+export async function toHtml(chart: Chart, options: PictureOptions = {}): Promise<string> {
   const { title = chart.name, theme = 'auto' } = options;
-  const picture = svgOf(await layoutOf(chart), title, theme, chart);
+  const picture = svgOf(await chooseLayout(chart, options), title, theme, chart);
   const data = JSON.stringify(chart).replaceAll('<', '\\u003c');
   const policy = "default-src 'none'; style-src 'unsafe-inline'; script-src 'unsafe-inline'";
   return `<!doctype html>

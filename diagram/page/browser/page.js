@@ -120,11 +120,17 @@ function showConfiguration() {
   /** @type {Map<string, HTMLButtonElement>} */
   const buttons = new Map();
   for (const choice of stepper.choices(configuration)) {
-    const { event, type, guard } = choice.transition;
-    const key = JSON.stringify([type, guard, guard && choice.source.id]);
+    const { event, type, guard, isFallback } = choice.transition;
+    // Guards with equal labels may differ, so each guarded transition has its own button.
+    const position = guard && [
+      choice.source.id,
+      choice.source.transitions.indexOf(choice.transition),
+    ];
+    const key = JSON.stringify([type, position]);
     if (buttons.has(key)) continue;
     const button = document.createElement('button');
-    button.textContent = guard === undefined ? event : `${event} [${guard}]`;
+    const condition = isFallback ? 'else' : guard;
+    button.textContent = condition === undefined ? event : `${event} [${condition}]`;
     button.title = `in ${choice.source.name}`;
     button.addEventListener('click', () => {
       configurations.push(stepper.step(configuration, choice));

@@ -1,8 +1,8 @@
 /** Steps through a chart as XState would, but the reader chooses among guarded transitions. */
 
 /**
- * @typedef {{ event: string, type: string, guard?: string, targets: string[],
- *   reenters: boolean }} Transition
+ * @typedef {{ event: string, type: string, guard?: string, isFallback?: boolean,
+ *   targets: string[], reenters: boolean }} Transition
  * @typedef {{ id: string, name: string, type: string, history?: string, isInvoked?: boolean,
  *   initial?: { targets: string[] }, transitions: Transition[], states: State[] }} State
  * @typedef {{ active: Set<State>, history: Map<State, State[]> }} Configuration

@@ -1,0 +1,94 @@
+/**
+ * Chooses a picture's layout and level of detail by the resulting size. The measure is the scale at
+ * which a drawing fits on a screen.
+ */
+import { type Chart, statesOf } from '../chart.js';
+import { compactLayout } from './compactLayout.js';
+import { contentOf, type Detail, type Direction, hasDetails } from './detail.js';
+import { type Drawing, labelSize, readableScaleMin, screen, screenScale } from './drawing.js';
+import { edgesOf } from './edges.js';
+import { layeredLayout, shippedLayout } from './layeredLayout.js';
+
+/** What a picture shows, and how it is arranged. */
+export interface LayoutOptions {
+  /** Default: `auto`, which is `actions` if that fits on one screen, and otherwise `events`. */
+  readonly detail?: Detail | 'auto' | undefined;
+  /** Default: `auto`, which is the direction that fits a screen best. */
+  readonly direction?: Direction | 'auto' | undefined;
+}
+
+/** With more states than this, a chart is laid out only compactly, with and without tables. */
+const layeredStatesMax = { withTables: 24, withoutTables: 40 } as const;
+/** The arrows of a compact layout are harder to follow, so it must be smaller by this factor. */
+const compactHandicap = 0.87;
+
+/** Boxes and labels fill at most this share of a drawing. The rest is arrows and gaps. */
+const densityMax = 0.3;
+
+/**
+ * Lays out a chart. Unless an option says otherwise, a chart of this package gets its shipped
+ * layout, which has tables. Rejects if `elkjs` is needed but not installed.
+ */
+export async function chooseLayout(
+  chart: Chart,
+  { detail = 'auto', direction = 'auto' }: LayoutOptions,
+): Promise<Drawing> {
+  assertOneOf('detail', detail, ['auto', 'states', 'events', 'actions', 'full']);
+  assertOneOf('direction', direction, ['auto', 'down', 'right']);
+  const canBeShipped = (detail === 'auto' || detail === 'full') && direction !== 'right';
+  const shipped = canBeShipped ? await shippedLayout(chart) : undefined;
+  if (shipped !== undefined) return shipped;
+  const fixedDirection = direction === 'auto' ? undefined : direction;
+  if (detail !== 'auto') return bestLayout(chart, detail, fixedDirection);
+  if (!hasDetails(chart) || showsChanges(chart))
+    return bestLayout(chart, 'actions', fixedDirection);
+  if (canFitScreen(chart)) {
+    const drawing = await bestLayout(chart, 'actions', fixedDirection);
+    if (screenScale(drawing) >= readableScaleMin) return drawing;
+  }
+  const caption = 'Actions and notes are left out. The detail "actions" shows them.';
+  return { ...(await bestLayout(chart, 'events', fixedDirection)), caption };
+}
+
+/** Whether a chart shows the differences between two versions, which may lie in any detail. */
+function showsChanges(chart: Chart): boolean {
+  const parts = statesOf(chart).flatMap((state) => [state, ...state.transitions]);
+  return parts.some(({ change }) => change !== undefined);
+}
+
+/** Whether the boxes and labels of `actions` are small enough that a layout is worth its time. */
+function canFitScreen(chart: Chart): boolean {
+  const content = contentOf(chart, 'actions');
+  const sizes = [
+    ...statesOf(chart).map((state) => content.cardOf(state)),
+    ...edgesOf(chart).map((edge) => labelSize(content.labelOf(edge))),
+  ];
+  const area = sizes.reduce((sum, { width, height }) => sum + width * height, 0);
+  return area * readableScaleMin ** 2 <= densityMax * screen.width * screen.height;
+}
+
+function assertOneOf(option: string, value: string, choices: readonly string[]): void {
+  if (!choices.includes(value))
+    throw new RangeError(`${option}: ${value} is not one of ${choices.join(', ')}`);
+}
+
+/** Returns the first layout that fits a screen at natural size, or else the one that fits best. */
+async function bestLayout(
+  chart: Chart,
+  detail: Detail,
+  direction: Direction | undefined,
+): Promise<Drawing> {
+  const content = detail === 'full' ? undefined : contentOf(chart, detail);
+  const statesMax = layeredStatesMax[detail === 'full' ? 'withTables' : 'withoutTables'];
+  const directions: readonly Direction[] = direction ? [direction] : ['down', 'right'];
+  let best: Drawing | undefined;
+  for (const candidate of statesOf(chart).length - 1 > statesMax ? [] : directions) {
+    const drawing = await layeredLayout(chart, true, { content, direction: candidate });
+    if (screenScale(drawing) >= 1) return drawing;
+    if (best === undefined || screenScale(drawing) > screenScale(best)) best = drawing;
+  }
+  if (best !== undefined && screenScale(best) >= readableScaleMin) return best;
+  const compact = await compactLayout(chart, { content, direction });
+  if (best === undefined) return compact;
+  return compactHandicap * screenScale(compact) > screenScale(best) ? compact : best;
+}

@@ -1,0 +1,160 @@
+/** The levels of detail of a picture: what a state's box and an arrow's label contain. */
+import { maxOf } from '../../machines/arrays.js';
+import { type Chart, type ChartState, type ChartTransition, statesOf } from '../chart.js';
+import {
+  guardTextOf,
+  notesOf,
+  propertiesOf,
+  takenCountText,
+  uniqueNames,
+} from '../descriptions.js';
+import type { Card } from './drawing.js';
+import type { Edge } from './edges.js';
+import { cardOf, commaSeparated } from './stateBoxLayout.js';
+import { type TextLine, type TextSpan, wrap } from './textLayout.js';
+
+/**
+ * How much a picture shows:
+ * - `states`: states and unlabelled arrows
+ * - `events`: also events, guards and invoked actors
+ * - `actions`: everything, with each transition once, as an arrow or as a row in its state
+ * - `full`: everything, with a table of all transitions in each state, beside the arrows
+ */
+export type Detail = 'states' | 'events' | 'actions' | 'full';
+
+/** The direction in which the arrows of a picture mainly point. */
+export type Direction = 'down' | 'right';
+
+/** The content of the boxes and labels of one chart. */
+export interface Content {
+  cardOf(state: ChartState): Card;
+  labelOf(edge: Edge): readonly TextLine[];
+}
+
+/** The numbers of characters at which labels and the lines of a box wrap. */
+const labelLengthMax = { events: 22, actions: 38 } as const;
+const lineLengthMax = 40;
+
+/** Returns the content of a picture in which each transition appears at most once. */
+export function contentOf(chart: Chart, detail: Exclude<Detail, 'full'>): Content {
+  const names = uniqueNames(chart);
+  const nameOf = (id: string) => names.get(id)!;
+  const statesById = new Map(statesOf(chart).map((state) => [state.id, state]));
+  const guards = new Map(statesOf(chart).flatMap(numberedGuards));
+  return {
+    cardOf(state) {
+      // A header spans the children of its state, so its lines can be longer.
+      const lengthMax = lineLengthMax * Math.min(5, Math.ceil(statesOf(state).length / 4));
+      const internal = state.transitions.filter(({ isInternal }) => isInternal);
+      if (detail === 'actions') {
+        const transitions = internal.map((row) => ({ ...row, guard: guards.get(row) }));
+        return cardOf({ ...state, transitions }, nameOf, { lengthMax });
+      }
+      const lines = detail === 'events' ? summaryLines(state, internal) : [];
+      return cardOf(withoutDetails(state), nameOf, { lengthMax, lines });
+    },
+    labelOf({ from, transitions }) {
+      if (detail === 'states') return [];
+      const groups = new Map<string, readonly [events: Set<string>, suffix: TextLine]>();
+      for (const transition of transitions) {
+        const suffix = suffixOf(transition, guards.get(transition), detail === 'actions');
+        const key = JSON.stringify(suffix);
+        if (!groups.has(key)) groups.set(key, [new Set(), suffix]);
+        groups.get(key)![0].add(shortEvent(statesById.get(from)!, transition));
+      }
+      return [...groups.values()].flatMap(([events, suffix]) => {
+        const isImplied =
+          groups.size === 1 &&
+          events.size === 1 &&
+          events.has('always') &&
+          suffix[0]?.tone === 'guard';
+        const spans = isImplied ? [] : commaSeparated([...events], 'event');
+        // An event's name is broken only if it is very long.
+        const longest = maxOf([labelLengthMax[detail], ...spans.map(({ text }) => text.length)]);
+        return wrap([...spans, ...suffix], Math.min(longest, lineLengthMax));
+      });
+    },
+  };
+}
+
+/** Whether the level `events` leaves out anything of a chart. */
+export function hasDetails(chart: Chart): boolean {
+  return statesOf(chart).some(
+    (state) =>
+      state.description !== undefined ||
+      propertiesOf({ ...state, invokes: [] }).length > propertiesOf(withoutDetails(state)).length ||
+      state.transitions.some(
+        (transition) =>
+          transition.rules.length + notesOf(transition).length > 0 ||
+          (transition.isInternal && transition.guard !== undefined),
+      ),
+  );
+}
+
+/**
+ * Returns the guard text of each transition of a state. Arrows have no order, so if an event has
+ * several guards, they are numbered in the order in which they are tried.
+ */
+function numberedGuards({ transitions }: ChartState) {
+  return transitions.map((transition) => {
+    const rivals = transitions.filter(
+      ({ type, guard, change }) =>
+        type === transition.type && guard !== undefined && change !== 'removed',
+    );
+    const position = rivals.length > 1 ? rivals.indexOf(transition) + 1 : 0;
+    const text = guardTextOf(transition);
+    return [transition, position > 0 ? `${position}: ${text}` : text] as const;
+  });
+}
+
+/** Omits the actor's name from `done` and `error` if the state's box leaves no doubt about it. */
+function shortEvent({ invokes, states }: ChartState, { event, trigger }: ChartTransition): string {
+  const isPlain = invokes.length === 1 && states.length === 0;
+  return isPlain && event === `${trigger} ${invokes[0]!.actor}` ? trigger : event;
+}
+
+/** Returns what follows the event in a label: the guard, actions, notes and count. */
+function suffixOf(
+  transition: ChartTransition,
+  guard: string | undefined,
+  hasActions: boolean,
+): TextLine {
+  const { rules, taken } = transition;
+  const actions = rules.map((rule, i) => (i === 0 ? `/ ${rule}` : rule));
+  const notes = notesOf(transition).map((note): TextSpan => ({ text: `(${note})`, tone: 'hint' }));
+  return [
+    ...(guard === undefined ? [] : [{ text: `[${guard}]`, tone: 'guard' } as const]),
+    ...(hasActions ? [...commaSeparated(actions, 'rule'), ...notes] : []),
+    ...(taken === undefined ? [] : [countSpan(taken)]),
+  ];
+}
+
+function countSpan(taken: number | true): TextSpan {
+  return { text: `(${takenCountText(taken)})`, tone: taken === 0 ? 'never' : 'hint' };
+}
+
+/** Lists a state's actors, and the events that it handles without a change of state. */
+function summaryLines({ invokes }: ChartState, internal: readonly ChartTransition[]): TextLine[] {
+  const eventsOf = (transitions: readonly ChartTransition[]) => [
+    ...new Set(transitions.map(({ event }) => event)),
+  ];
+  const lists = [
+    ['invoke', invokes.map(({ actor }) => actor), 'rule'],
+    ['on', eventsOf(internal.filter((transition) => !isIgnored(transition))), 'event'],
+    ['ignores', eventsOf(internal.filter(isIgnored)), 'event'],
+    ['never taken', eventsOf(internal.filter(({ taken }) => taken === 0)), 'never'],
+  ] as const;
+  return lists
+    .filter(([, texts]) => texts.length > 0)
+    .map(([text, texts, tone]) => [{ text, tone: 'hint' }, ...commaSeparated(texts, tone)]);
+}
+
+/** Whether a transition makes its state ignore an event under all conditions. */
+function isIgnored(transition: ChartTransition): boolean {
+  return transition.isForbidden && guardTextOf(transition) === undefined;
+}
+
+function withoutDetails(state: ChartState): ChartState {
+  const noTexts = { description: undefined, meta: undefined, output: undefined };
+  return { ...state, ...noTexts, tags: [], entry: [], exit: [], invokes: [], transitions: [] };
+}

@@ -1,0 +1,67 @@
+/**
+ * Reads the source text of an inline function, to label it in a diagram. The text is what the
+ * engine runs, so a compiler may have changed it. No function is called.
+ */
+
+/** The length at which a short form is cut, in characters. */
+const shortLengthMax = 48;
+/** The number of characters that a cut text keeps of its end. */
+const endLength = 17;
+
+const stringLiteral = /'(?:\\.|[^'\\\n])*'|"(?:\\.|[^"\\\n])*"|`(?:\\.|[^`\\])*`/su;
+const gap = /(?:\s|\/\*.*?\*\/|(?<!\\)\/\/[^\n]*)+/su;
+/** Matches a string literal (group 1), or a run of comments and white space. */
+const stringsAndGaps = new RegExp(`(${stringLiteral.source})|${gap.source}`, 'gsu');
+
+/** Matches the namespace that Vite, Babel or TypeScript puts before an imported name. */
+const importNamespace = String.raw`(?:__vi\w+_import_\d+__|_[a-zA-Z]\w*|\w+_\d+|import_\w+)`;
+const importedCall = new RegExp(String.raw`\(0, ?${importNamespace}\.([\w$]+)\)(?=\()`, 'gu');
+const importedValue = /(?<![\w$.])__vi\w+_import_\d+__\./gu;
+
+/**
+ * Returns a function's body on one line: `context.level > 9` for `({ context }) => context.level >
+ * 9`. A body that only returns a value is reduced to that value, with `…` for any declarations
+ * before it. Returns undefined for a native or bound function.
+ */
+function bodyOf(inlineFunction: object): string | undefined {
+  const source = Function.prototype.toString
+    .call(inlineFunction)
+    .replace(stringsAndGaps, (_gap, literal?: string) => literal ?? ' ')
+    .replace(importedCall, '$1')
+    .replace(importedValue, '');
+  const body = source.slice(bodyStart(source)).trim();
+  const statements = /^\{ ?(.*?);? ?\}$/su.exec(body)?.[1] ?? body;
+  if (statements === '' || statements === '[native code]') return undefined;
+  const [before, returned, ...others] = statements.split(/\breturn\b ?/u);
+  if (returned === undefined || others.length > 0) return statements;
+  if (before === '') return returned;
+  return /^(?:(?:const|let|var) [^;]*; )+$/u.test(before!) ? `… ${returned}` : statements;
+}
+
+/** Returns the offset of the body, which follows the parameters and any arrow. */
+function bodyStart(source: string): number {
+  let depth = 0;
+  for (const { 0: token, index } of source.matchAll(/=>|[(){]/gu)) {
+    if (token === '(') depth++;
+    else if (token === ')') depth--;
+    else if (depth === 0) return token === '{' ? index : index + token.length;
+  }
+  return 0;
+}
+
+/** Returns a function's body, without `context.`, and cut to a length that suits a label. */
+export function shortSourceOf(inlineFunction: object): string | undefined {
+  const body = bodyOf(inlineFunction)?.replace(/(?<![\w$.'"`])context\.(?=\w)/gu, '');
+  if (body === undefined) return undefined;
+  const characters = Array.from(body);
+  if (characters.length <= shortLengthMax) return body;
+  // Similar guards often differ only at the end, so the middle is left out.
+  const start = characters.slice(0, shortLengthMax - endLength - 1).join('');
+  return `${start}…${characters.slice(-endLength).join('')}`;
+}
+
+/** Returns the type of the event that a function returns, if its body is one object literal. */
+export function returnedEventType(inlineFunction: object): string | undefined {
+  const literal = /^\(?\{ ?type: ?(['"])([^'"\\\s]+)\1 ?(?:,(?!.*\.\.\.).*)?\}\)?$/su;
+  return literal.exec(bodyOf(inlineFunction) ?? '')?.[2];
+}
