@@ -130,6 +130,7 @@ function timerLaw(observer: PeerObserver): GroupsLaw {
     'an upgrade changed the timer of an instance': 0,
     'an upgrade changed the timer of a child': 0,
     'a timer moved to another group': 0,
+    'a timer waited for the outbox': 0,
     'an instance moved to a group with a newer version': 0,
   };
   const countSituations = (peer: Peer, previous: Peer) => {
@@ -138,6 +139,7 @@ function timerLaw(observer: PeerObserver): GroupsLaw {
     const isGroupNewer = (observer.releases.get(peer.group) ?? 0) > previous.release;
     if (isMoved && isGroupNewer) sometimes['an instance moved to a group with a newer version']++;
     if (peer.timers.length === 0 || previous.timers.length === 0) return;
+    if (peer.timers[0]!.heldUntilMs !== undefined) sometimes['a timer waited for the outbox']++;
     if (isMoved) sometimes['a timer moved to another group']++;
     if (!isUpgraded) return;
     const owner = peer.state.value === 'working' ? 'a child' : 'an instance';

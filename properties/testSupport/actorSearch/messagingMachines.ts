@@ -30,7 +30,7 @@ export const peerVersions = {
 
 export type PeerVersion = keyof typeof peerVersions;
 
-/** Asks a peer to do a job. The peer sends a message along `route` at the start and at the end. */
+/** Asks a peer to do a job. The peer sends a message along `route` at each of its three stages. */
 export interface WorkEvent {
   readonly type: 'work';
   readonly job: string;
@@ -126,6 +126,7 @@ function createPeer(version: PeerVersion): AnyStateMachine {
       return change(args);
     });
   const passNote = sendNote(({ event }) => event.route);
+  const noteOnJob = sendNote(({ context }) => context.jobs[context.tokens.length]!.route);
   const receive = update(({ context: { received }, event: { from, number } }) => ({
     received: { ...received, [from]: [...(received[from] ?? []), number] },
   }));
@@ -163,7 +164,7 @@ function createPeer(version: PeerVersion): AnyStateMachine {
         },
         [timedState]: {
           entry: update(() => ({ enteredMs: Date.now() })),
-          after: { [peerDelayMs]: 'working' },
+          after: { [peerDelayMs]: { target: 'working', actions: noteOnJob } },
         },
         working: {
           invoke: {
@@ -173,7 +174,7 @@ function createPeer(version: PeerVersion): AnyStateMachine {
             onDone: {
               target: 'idle',
               actions: [
-                ...sendNote(({ context }) => context.jobs[context.tokens.length]!.route),
+                ...noteOnJob,
                 update(({ context, event }) => ({ tokens: [...context.tokens, event.output] })),
               ],
             },
