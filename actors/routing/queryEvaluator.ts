@@ -33,7 +33,7 @@ export interface ConfirmedQuery {
   readonly payload: { readonly bytes: Uint8Array };
   readonly done: Respond;
   readonly whenWritable: Backpressure;
-  /** The time by which this server must have applied the query's read index, on its request clock. */
+  /** When this server must have applied the query's read index, in ms of its request clock. */
   readonly deadlineMs: number;
 }
 

@@ -43,7 +43,8 @@ const stringScripts: KvCommands = {
     firstTwo,
     (store, [a, b, forA, forB]) => stringCommands.MSET!.run(store, [a!, forA!, b!, forB!]),
     sentAs(
-      `redis.call('SET', KEYS[1], ARGV[1]) ${spend('12')} return redis.call('SET', KEYS[2], ARGV[2])`,
+      `redis.call('SET', KEYS[1], ARGV[1]) ${spend('12')} ` +
+        "return redis.call('SET', KEYS[2], ARGV[2])",
     ),
   ),
   // This script runs in slices until it has used up the steps of its entry.

@@ -90,16 +90,20 @@ export function runScript(code: Prototype, input: ScriptInput, host: ScriptHost)
   return new ScriptRun(code, input, host, Infinity).proceed() as ScriptOutcome;
 }
 
-/** How often a script pauses, in steps. It decides when garbage is refunded, and so is replicated. */
+/**
+ * How often a script pauses, in steps. It decides when garbage is refunded, and so is replicated.
+ */
 const stepsPerPauseDefault = 16_384;
-/** Garbage is refunded when less memory is left, and this much was allocated since the last time. */
+/**
+ * Garbage is refunded when less memory is left, and this much was allocated since the last time.
+ */
 const refundBelowBytes = allocatedBytesMax / 2;
 const refundIntervalBytes = allocatedBytesMax / 8;
 const stepsPerReference = 2;
 
 /**
- * Like `runScript`, but pauses regularly, and refunds garbage. Each pause yields the steps since the
- * previous one. The caller limits their sum, and may abandon the run at any pause.
+ * Like `runScript`, but pauses regularly, and refunds garbage. Each pause yields the steps since
+ * the previous one. The caller limits their sum, and may abandon the run at any pause.
  */
 export function* runScriptInSteps(
   code: Prototype,

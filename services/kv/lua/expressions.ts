@@ -122,7 +122,9 @@ export abstract class ExpressionCompiler {
       ranges.findIndex((range) => range && range[0] <= point && point < range[1]);
   }
 
-  /** Whether the script can pause in a part after the first, so that earlier values must be kept. */
+  /**
+   * Whether the script can pause in a part after the first, so that earlier values must be kept.
+   */
   #pausesAfterFirst(parts: readonly unknown[]): boolean {
     return parts.some((part, index) => index > 0 && this.#pointsOfParts.has(part));
   }

@@ -18,8 +18,8 @@ export const referencesPerStep = 4_096;
 const flatteningSink = new Uint8Array(1);
 
 /**
- * Returns the bytes of the reachable tables, functions and short strings. A short string counts once
- * for each reference. Long strings are pinned, and so not counted here.
+ * Returns the bytes of the reachable tables, functions and short strings. A short string counts
+ * once for each reference. Long strings are pinned, and so not counted here.
  */
 export function* countReachable(frames: readonly Frame[], roots: readonly Value[]): Steps<number> {
   const seen = new Set<Reference>();

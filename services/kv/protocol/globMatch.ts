@@ -71,7 +71,9 @@ const noClasses = new Int32Array(0);
 /** A compiled, case-sensitive pattern. It matches one text at a time. */
 export class Glob {
   readonly #tokens: Int32Array;
-  /** For each class: 1 if it is negated, the end of its ranges, and the two bounds of each range. */
+  /**
+   * For each class: 1 if it is negated, the end of its ranges, and the two bounds of each range.
+   */
   readonly #classes: Int32Array;
   #classesEnd = 0;
   /** The indexes of the first and the last star, or -1 if there is none. */
@@ -171,7 +173,9 @@ export class Glob {
     return true;
   }
 
-  /** Returns where the plain tokens `[from, to)` first occur in the rest of the text, or Infinity. */
+  /**
+   * Returns where the plain tokens `[from, to)` first occur in the rest of the text, or Infinity.
+   */
   #findPlain(from: number, to: number): number {
     const [tokens, text, start] = [this.#tokens, this.#text, this.#position];
     const borders = (this.#borders ??= bordersOf(tokens));

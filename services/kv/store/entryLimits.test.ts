@@ -183,6 +183,16 @@ describe('limits', () => {
     expect(exec(restored, 'INCR n', exhaust)).toMatch(/^-EXECABORT /u);
   });
 
+  it('leave equal states after a logged read, whether or not a server defers it', () => {
+    const states = [1, 1_000_000].map((longWorkMin) => {
+      const store = new LimitedStore(longWorkMin);
+      store.run('SET k v');
+      expect(exec(store, 'KEYS *')).toEqual([['k']]);
+      return store.state;
+    });
+    expect(states[0]).toEqual(states[1]);
+  });
+
   it('are not put on commands whose work is proportional to their size', () => {
     const store = new LimitedStore();
     const commands = ['SET k v', 'HSET h f v', 'DEL k'].map(
@@ -201,4 +211,46 @@ describe('limits', () => {
     const entry = { index: 1, term: 1, at: 0, featureLevel: level === 5 ? 5 : 2, random: () => 0 };
     expect(latin1(store.group.apply(bytes, entry))).toContain('no operation 124');
   });
+});
+
+// Logs depend on these numbers: they decide where an entry with limits is rolled back.
+it('charges the costs of feature level 5', () => {
+  const store = new LimitedStore();
+  store.usesSlicing = false;
+  const commands = [
+    fill(600).with(1, `${fill(600)[1]} for i = 1, 600 do redis.call('ZADD', 'z', i, i) end`),
+    ...`SETRANGE p 9000 x; APPEND p y; COPY p q; LCS p n10; INCRBYFLOAT n1 1e-30;
+      SORT l DESC GET n* STORE d; SADD s 3 1 2; SMEMBERS s; ZUNIONSTORE u 2 z s; HSET h f v;
+      HGETALL h; XADD x 1-1 f v; XRANGE x - +; ZSCAN z 0 MATCH *[12]?*; KEYS *1*; ZRANDMEMBER z 50;
+      LREM l 0 7; ZREMRANGEBYRANK z 9 99; DEL n2; FLUSHALL`.split(/;\s+/u),
+  ];
+  const costs = commands.map((command) => {
+    exec(store, 'APPEND log .', command);
+    return `${store.cost.steps}/${store.cost.bytes}`;
+  });
+  expect(costs).toMatchInlineSnapshot(`
+    [
+      "753681/58280",
+      "510/9036",
+      "508/2",
+      "525/9036",
+      "10871/54019",
+      "532/1",
+      "118861/13018",
+      "428/91",
+      "263/1",
+      "152223/22060",
+      "277/59",
+      "197/1",
+      "333/202",
+      "281/1",
+      "360/1",
+      "17380/1",
+      "3682/1",
+      "1471/1",
+      "12070/1",
+      "212/1",
+      "2148/1",
+    ]
+  `);
 });

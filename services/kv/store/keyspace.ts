@@ -300,16 +300,8 @@ export class Keyspace {
 
   /**
    * Calls `visitor` for each key from hash `from` on, in order, until the visitor returns false.
-   * The visitor must not modify the keyspace. Returns the hash at which the visit stopped, or
-   * undefined if it reached the end.
-   */
-  visit(from: number, visitor: (key: ByteSpan, hash: number) => boolean): number | undefined {
-    return this.visitRecords(from, (leaf, index, hash) => visitor(leaf.keyAt(index), hash));
-  }
-
-  /**
-   * Calls `visitor` for each key from hash `from` on, as `visit` does. The visitor receives the
-   * key's leaf and the key's index in that leaf.
+   * The visitor receives the key's leaf and the key's index in that leaf, and must not modify the
+   * keyspace. Returns the hash at which the visit stopped, or undefined if it reached the end.
    */
   visitRecords(
     from: number,

@@ -63,12 +63,11 @@ it('imports migrated records as if each were put individually', slow, () => {
         from = next;
       }
       const { begin, end } = { begin: slots.first * 2 ** 16, end: (slots.last + 1) * 2 ** 16 };
-      source.visit(begin, (key, hash) => {
-        if (hash >= end) return false;
+      for (const [key, hash] of source.keysFrom(begin)) {
+        if (hash >= end) break;
         const item = source.get(key)!;
         expected.put(key, item, version, item.expiresAt);
-        return true;
-      });
+      }
       expect(bytesOf(destination).equals(bytesOf(expected))).toBe(true);
       expect([destination.expiringCount, destination.dueMs]).toEqual([
         expected.expiringCount,

@@ -8,9 +8,9 @@
  * never changes a state or a result.
  *
  * The view is expensive, and nobody can tell in advance whether a script will be long. So an entry
- * with limits first gets a trial: it runs for a few milliseconds with an undo log and no view. If it
- * ends within that time, applying it keeps the result. Otherwise it is rolled back, and starts again
- * in slices.
+ * with limits first gets a trial: it runs for a few milliseconds with an undo log and no view. If
+ * it ends within that time, applying it keeps the result. Otherwise it is rolled back, and starts
+ * again in slices.
  */
 import type { Steps } from '../../../actors/applying/slicing.js';
 import type { Shards } from '../../sharding/shardable/shardRanges.js';

@@ -49,7 +49,9 @@ const hostileWord = fc.constantFrom(
   `${'9'.repeat(5_000)}x`,
   '0'.repeat(longLength),
   ...'1e4900 1e-4900 0 -1 - + -inf +inf * t1 400000 -400000 9007199254740993'.split(' '),
-  ...['while true do end', 'return ARGV', "return redis.call('KEYS', '*')"],
+  'while true do end',
+  'return ARGV',
+  "return redis.call('KEYS', '*')",
 );
 
 /** Generates calls in which some arguments are repeated often, or replaced by hostile ones. */

@@ -116,7 +116,8 @@ export class Execution implements CommandContext {
     if (limits === undefined) return this.#start(command);
     const { keyspace } = this;
     const { groupState } = keyspace;
-    if (this.version !== 0 && !groupState.hasLimits)
+    // A read must leave no trace, because only some servers may run it.
+    if (!groupState.hasLimits && !onlyReads(command))
       keyspace.groupState = { ...groupState, hasLimits: true };
     const startLimited = (part: Uint8Array) => this.#runLimited(part, new Budget(limits, keyspace));
     if (command[0] !== opcodes.batch) return startLimited(command);

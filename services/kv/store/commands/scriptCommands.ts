@@ -5,8 +5,8 @@
  * limit is rolled back, because Redis would have let it finish and its author does not expect a
  * partial run.
  *
- * In an entry with limits, a script pauses regularly, and it shares one budget with the commands that
- * it calls. In an entry without limits, it runs at once and by the counts of release 0.3.0.
+ * In an entry with limits, a script pauses regularly, and it shares one budget with the commands
+ * that it calls. In an entry without limits, it runs at once and by the counts of release 0.3.0.
  */
 
 import type { Steps } from '../../../../actors/applying/slicing.js';
