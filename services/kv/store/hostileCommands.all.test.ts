@@ -1,6 +1,7 @@
 /**
  * Runs hostile calls of every command in the table: alone, repeated in a transaction, and in a
- * script's endless loop. It checks metered work and allocation, with limits scaled down.
+ * script's endless loop. The most expensive of many drawn calls get the full check. It asserts on
+ * metered work and allocation, with limits scaled down.
  */
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
@@ -12,9 +13,9 @@ import {
   longLength,
 } from '../testSupport/hostileCommands.fixture.js';
 import { LimitedStore } from '../testSupport/limitedStore.fixture.js';
+import type { StoreCommand } from './commands/command.js';
 import { storeCommands } from './commands/commandTable.js';
-import { isOpenEnded } from './commands/commandTraits.js';
-import { firstQueryOpcode } from './kvCommand.js';
+import { isOpenEnded, onlyReads } from './commands/commandTraits.js';
 
 const limits = { stepsMax: 300_000, allocatedBytesMax: 2 ** 20 };
 const longWorkMin = 1_024;
@@ -70,47 +71,82 @@ function createServers(): readonly [LimitedStore, LimitedStore, LimitedStore] {
   return servers;
 }
 
+/** The most steps between two pauses. */
+const stretchMaxOf = (request: Uint8Array): number =>
+  60_000 + stepsPerByte * (request.length + 2 * longLength);
+
+const labelOf = (words: Words): string =>
+  words
+    .slice(0, 9)
+    .map((word) => word.slice(0, 20))
+    .join(' ');
+
+/** Draws calls, and returns those with the most metered steps and the most real allocation. */
+function worstCallsOf(command: StoreCommand, state: Uint8Array): Set<Words> {
+  const probe = new LimitedStore(longWorkMin);
+  probe.limits = limits;
+  probe.group.restore([state]);
+  const calls = fc.sample(hostileCallsOf(command), { seed: 5, numRuns: 24, unbiased: true });
+  const costs = calls.map((words) => {
+    const request = paths.alone!(probe, words);
+    if (request === undefined) return { words, steps: 0, bytes: 0 };
+    const [, bytes] = submitCounting(probe, request);
+    expect(probe.cost.blockSteps, labelOf(words)).toBeLessThan(stretchMaxOf(request));
+    // A long request pays for its own work, so prefer a short one.
+    return { words, steps: probe.cost.steps - request.length, bytes: bytes - 4 * request.length };
+  });
+  const worstBy = (measure: 'steps' | 'bytes') =>
+    costs.reduce((worst, cost) => (cost[measure] > worst[measure] ? cost : worst)).words;
+  return new Set([worstBy('steps'), worstBy('bytes')]);
+}
+
 let limitedCount = 0;
 let slicedCount = 0;
+
+function expectBounded(
+  servers: ReturnType<typeof createServers>,
+  request: Uint8Array,
+  label: string,
+): void {
+  const [original, restored, sliced] = servers;
+  const [reply, realBytes] = submitCounting(original, request);
+  const { steps, bytes } = original.cost;
+  const stretchMax = stretchMaxOf(request);
+
+  // The meter misses no copy, and counts the same on every server.
+  // Without limits, one command may copy one value for free.
+  const freeBytes = isOpenEnded(request) ? 2 ** 15 : 4 * longLength;
+  expect(realBytes, label).toBeLessThan(
+    freeBytes + 4 * request.length + 100 * steps + 2 * reply.length,
+  );
+  for (const server of [restored, sliced])
+    expect(Buffer.compare(server.submit(request), reply), label).toBe(0);
+  expect(restored.cost, label).toEqual(original.cost);
+  expect(restored.machine.contentBytes(), label).toBe(original.machine.contentBytes());
+
+  // Work that its request does not pay for is limited, and runs in slices.
+  expect(sliced.cost.blockSteps, label).toBeLessThan(stretchMax);
+  if (!isOpenEnded(request)) expect(steps, label).toBeLessThan(stretchMax + 200 * request.length);
+  else if (!onlyReads(request)) {
+    expect(steps, label).toBeLessThan(limits.stepsMax + 2 * stretchMax);
+    expect(bytes, label).toBeLessThan(limits.allocatedBytesMax + 2 * request.length + 2 ** 20);
+  }
+  if (latin1(reply, 0, Math.min(reply.length, 200)).includes('exceeded the limit')) limitedCount++;
+  if (sliced.cost.pauseCount > 0) slicedCount++;
+}
 
 it.each(storeCommands.map((command) => [command.name, command] as const))(
   'bounds the work and the allocation of %s',
   (_, command) => {
-    const [original, restored, sliced] = createServers();
-    const calls = fc.sample(hostileCallsOf(command), { seed: 5, numRuns: 6, unbiased: true });
-    for (const [run, words] of calls.entries()) {
-      const [path, encode] = Object.entries(paths)[run % 3]!;
-      const request = encode(original, words);
-      if (request === undefined) continue;
-      const label = `${path}: ${words
-        .slice(0, 9)
-        .map((word) => word.slice(0, 20))
-        .join(' ')}`;
-      const [reply, realBytes] = submitCounting(original, request);
-      const { steps, bytes } = original.cost;
-      const stretchMax = 60_000 + stepsPerByte * (request.length + 2 * longLength);
-
-      // The meter misses no copy, and counts the same on every server.
-      expect(realBytes, label).toBeLessThan(2 ** 18 + 150 * steps);
-      for (const server of [restored, sliced])
-        expect(Buffer.compare(server.submit(request), reply), label).toBe(0);
-      expect(restored.cost, label).toEqual(original.cost);
-      expect(restored.machine.contentBytes(), label).toBe(original.machine.contentBytes());
-
-      // Work that its request does not pay for is limited, and runs in slices.
-      expect(sliced.cost.blockSteps, label).toBeLessThan(stretchMax);
-      if (!isOpenEnded(request))
-        expect(steps, label).toBeLessThan(stretchMax + 200 * request.length);
-      else if (request[0]! < firstQueryOpcode) {
-        expect(steps, label).toBeLessThan(limits.stepsMax + 2 * stretchMax);
-        expect(bytes, label).toBeLessThan(limits.allocatedBytesMax + 2 * request.length + 2 ** 20);
+    const servers = createServers();
+    for (const words of worstCallsOf(command, servers[0].state)) {
+      for (const [path, encode] of Object.entries(paths)) {
+        const request = encode(servers[0], words);
+        if (request !== undefined) expectBounded(servers, request, `${path}: ${labelOf(words)}`);
       }
-      if (latin1(reply, 0, Math.min(reply.length, 200)).includes('exceeded the limit'))
-        limitedCount++;
-      if (sliced.cost.pauseCount > 0) slicedCount++;
     }
-    const { state } = original;
-    expect(restored.state.equals(state) && sliced.state.equals(state)).toBe(true);
+    const [state, ...others] = servers.map((server) => server.state);
+    expect(others.every((other) => other.equals(state!))).toBe(true);
   },
 );
 

@@ -37,14 +37,19 @@ export function fillWithHostileData(store: TestStore): void {
   store.submit(encodeUpdate({ id: 'p', sequence: 1, isFirst: true, receivedIndex: 0, changes }));
 }
 
+const pattern = fc.constantFrom(
+  `*${long.slice(0, 50_000)}b*`,
+  `*${'?'.repeat(100)}b*`,
+  `*[${'bc'.repeat(50)}]*`,
+  '*a'.repeat(20_000),
+  '*',
+  't*',
+);
+
 const hostileWord = fc.constantFrom(
   long,
   `[${long}`,
   long.slice(0, 4_096),
-  `*${long.slice(0, 50_000)}b*`,
-  `*${'?'.repeat(2_000)}b*`,
-  `*[${'bc'.repeat(2_000)}]*`,
-  '*a'.repeat(20_000),
   '9'.repeat(5_000),
   `${'9'.repeat(5_000)}x`,
   '0'.repeat(longLength),
@@ -57,7 +62,10 @@ const hostileWord = fc.constantFrom(
 /** Generates calls in which some arguments are repeated often, or replaced by hostile ones. */
 export function hostileCallsOf(command: StoreCommand): fc.Arbitrary<Words> {
   const firstArgument = command.name.split('|').length;
-  const calls = weighted([3, callsOf(command)], [1, callsOf(command, [300])]);
+  const calls = weighted(
+    [7, callsOf(command, [1, 2], { pattern })],
+    [1, callsOf(command, [300], { pattern })],
+  );
   const edits = fc.array(fc.tuple(fc.nat(7), hostileWord), { maxLength: 2 });
   return fc.tuple(calls, edits).map(([call, replacements]) => {
     const words = [...call];

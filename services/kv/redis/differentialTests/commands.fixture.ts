@@ -109,19 +109,27 @@ function wordFor(placeholder: string, command: CommandInfo): Word {
   return wordByPlaceholder[placeholder] ?? smallInteger;
 }
 
+/** The words for some placeholders, in place of the usual ones. */
+type WordOverrides = Readonly<Record<string, Word>>;
+
 const concatenated = (parts: readonly fc.Arbitrary<Words>[]): fc.Arbitrary<Words> =>
   fc.tuple(...parts).map((lists) => lists.flat());
 
 /** Generates an argument. Every repeated argument of a command occurs `count` times. */
-function argumentOf(spec: ArgumentSpec, command: CommandInfo, count: number): fc.Arbitrary<Words> {
+function argumentOf(
+  spec: ArgumentSpec,
+  command: CommandInfo,
+  count: number,
+  overrides: WordOverrides,
+): fc.Arbitrary<Words> {
   const { name, type, token, isOptional, isMultiple } = spec;
-  const parts = spec.parts?.map((part) => argumentOf(part, command, count));
+  const parts = spec.parts?.map((part) => argumentOf(part, command, count, overrides));
   const keyword = token === undefined ? [] : [fc.constantFrom([token], [token.toLowerCase()])];
   let value: fc.Arbitrary<Words>;
   if (parts !== undefined) value = type === 'oneof' ? fc.oneof(...parts) : concatenated(parts);
   else if (type === 'pure-token') value = fc.constant([]);
   else if (name === 'numkeys') value = fc.constant([String(count)]);
-  else value = wordFor(name, command).map((word) => [word]);
+  else value = (overrides[name] ?? wordFor(name, command)).map((word) => [word]);
   const values = Array.from({ length: isMultiple ? count : 1 }, () => value);
   if (!isOptional) return concatenated([...keyword, ...values]);
   const present = concatenated(values.flatMap((each) => [...keyword, each]));
@@ -154,10 +162,16 @@ function damaged(valid: fc.Arbitrary<Words>): fc.Arbitrary<Words> {
  * Generates calls of a command. A repeated argument occurs as often as one of `counts` says. About
  * one call in seven has a damaged argument.
  */
-export function callsOf(command: CommandInfo, counts = [1, 2, 3]): fc.Arbitrary<Words> {
+export function callsOf(
+  command: CommandInfo,
+  counts = [1, 2, 3],
+  overrides: WordOverrides = {},
+): fc.Arbitrary<Words> {
   const specs = commandArguments(command.syntax);
   const valid = fc.oneof(
-    ...counts.map((count) => concatenated(specs.map((spec) => argumentOf(spec, command, count)))),
+    ...counts.map((count) =>
+      concatenated(specs.map((spec) => argumentOf(spec, command, count, overrides))),
+    ),
   );
   return weighted([6, valid], [1, damaged(valid)]).map((words) => [
     ...command.name.split('|'),
