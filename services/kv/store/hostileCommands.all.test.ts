@@ -19,8 +19,6 @@ import { isOpenEnded, onlyReads } from './commands/commandTraits.js';
 
 const limits = { stepsMax: 300_000, allocatedBytesMax: 2 ** 20 };
 const longWorkMin = 1_024;
-/** Between two pauses, a command may spend this much on each byte of its request and one value. */
-const stepsPerByte = 4;
 const loop = 'while true do redis.pcall(unpack(ARGV)) end';
 
 type Words = readonly string[];
@@ -71,9 +69,8 @@ function createServers(): readonly [LimitedStore, LimitedStore, LimitedStore] {
   return servers;
 }
 
-/** The most steps between two pauses. */
-const stretchMaxOf = (request: Uint8Array): number =>
-  60_000 + stepsPerByte * (request.length + 2 * longLength);
+/** The most steps between two pauses: a trial, compiling the request, and scanning two values. */
+const stretchMaxOf = (request: Uint8Array): number => 60_000 + 17 * request.length + 8 * longLength;
 
 const labelOf = (words: Words): string =>
   words

@@ -323,5 +323,6 @@ function toOutOfLine(value: Value): Value | undefined {
   const bytes = new Uint8Array(1 + length);
   bytes[0] = replyType.bulk;
   copyBytes(value.bytes, value.start, value.end, bytes, 1);
-  return { bytes, start: 1, end: bytes.length };
+  // Without the flag, EXPIRE and RENAME would copy the value again.
+  return { bytes, start: 1, end: bytes.length, isOutOfLine: true };
 }
