@@ -17,6 +17,7 @@ import {
 } from './diagramSource.js';
 import { isJson, mayDefineMachine } from './loading/findMachines.js';
 import { modulePattern } from './loading/moduleRunner.js';
+import { parameterReason } from './loading/placeholder.js';
 
 /** Test files create machines of their own, and fail outside their test runner. */
 const testFilePattern = /\.(?:test|spec|stories|d)\.[cm]?[jt]sx?$|(?:^|\/)__(?:tests|mocks)__\//u;
@@ -42,6 +43,8 @@ export interface NamedSource {
   readonly stem: string;
   /** Throws a usage error if the machine cannot be drawn. */
   readonly load: () => DiagramSource;
+  /** The name of the exported function, if the machine's states depend on its arguments. */
+  readonly factory?: string | undefined;
 }
 
 /** Returns the deepest folder that contains everything that the arguments can name. */
@@ -57,13 +60,52 @@ export function baseFolderOf(args: readonly string[]): string {
   return (depth < 0 ? first : first.slice(0, depth)).join(path.sep) + path.sep;
 }
 
+interface Selection {
+  /** The folder that the output folder mirrors. */
+  readonly base: string;
+  readonly isOneOfMany: boolean;
+}
+
+/**
+ * Returns the charts of several files. A factory whose states depend on its arguments is drawn
+ * where the other files call it. `onError` gets the error of each file that cannot be loaded.
+ */
+export async function sourcesOfAll(
+  files: readonly string[],
+  selection: Selection,
+  options: ChartOptions,
+  { onError, ...loading }: Loading & { readonly onError: (error: unknown) => [] },
+): Promise<readonly NamedSource[]> {
+  const byFile = new Map<string, readonly NamedSource[]>();
+  for (const file of files)
+    byFile.set(file, await sourcesOf(file, selection, options, loading).catch(onError));
+  const factoriesOf = (file: string) => byFile.get(file)!.flatMap(({ factory }) => factory ?? []);
+  const allFactories = files.flatMap(factoriesOf).filter((name) => name !== 'default');
+  const drawnFactories = new Set<string | undefined>();
+  const modules = files.filter((file) => modulePattern.test(file) && existsSync(file));
+  for (const file of allFactories.length === 0 ? [] : modules) {
+    const text = loading.read(path.resolve(file));
+    const calls = [...text.matchAll(/([\w$]+)\s*[(<]/gu)].map(([, name]) => name);
+    const factories = allFactories.filter(
+      (name) => calls.includes(name) && !factoriesOf(file).includes(name),
+    );
+    if (factories.length === 0) continue;
+    const callers = { ...loading, factories };
+    const sources = await sourcesOf(file, selection, options, callers).catch(onError);
+    if (sources.length <= byFile.get(file)!.length) continue;
+    byFile.set(file, sources);
+    for (const name of factories) drawnFactories.add(name);
+  }
+  return [...byFile.values()].flat().filter(({ factory }) => !drawnFactories.has(factory));
+}
+
 /**
  * Returns the charts of one argument. With `isOneOfMany`, a file runs only if its text shows that
  * it creates a machine, and a file without machines is no error.
  */
-export async function sourcesOf(
+async function sourcesOf(
   argument: string,
-  { base, isOneOfMany }: { readonly base: string; readonly isOneOfMany: boolean },
+  { base, isOneOfMany }: Selection,
   options: ChartOptions,
   loading: Loading,
 ): Promise<readonly NamedSource[]> {
@@ -75,7 +117,7 @@ export async function sourcesOf(
     const source = await diagramSource(argument, options, loading);
     return [{ stem: stemOf(name), load: () => source }];
   }
-  if (isOneOfMany && existsSync(file)) {
+  if (isOneOfMany && loading.factories === undefined && existsSync(file)) {
     const isReadable = modulePattern.test(file) || isJson(file);
     if (!isReadable || !mayDefineMachine(file, loading.read(path.resolve(file)))) return [];
   }
@@ -87,6 +129,10 @@ export async function sourcesOf(
   return machines.map((machine) => ({
     stem: machines.length === 1 ? stem : stemOf(machine.names[0]!),
     load: () => sourceOf(machine, file, options),
+    factory:
+      machine.isExported && machine.problem?.endsWith(parameterReason)
+        ? machine.names[0]
+        : undefined,
   }));
 }
 

@@ -1,6 +1,7 @@
 /** Writes the files of `raftchart diagram`, or compares them with what it would write. */
 import { existsSync, mkdirSync, readFileSync, statSync } from 'node:fs';
 import path from 'node:path';
+import { globSync } from 'tinyglobby';
 import { writeOutputFile } from '../outputFile.js';
 import { isPngOf, toPng } from './toPng.js';
 
@@ -24,6 +25,24 @@ export function isCurrent(file: string, { text, isPng }: Output): boolean {
   const bytes = readFileSync(file);
   const normalized = (content: string) => content.replaceAll('\r\n', '\n');
   return isPng ? isPngOf(bytes, text) : normalized(bytes.toString()) === normalized(text);
+}
+
+/** Matches the content of a diagram in any format. */
+const diagramPattern =
+  /class="paper"|(?:tEXt|urn:|"format": ")raftchart|^(?:stateDiagram|digraph|@startuml)/u;
+
+/** Returns the diagrams below a folder that have the extension, and are not among `outputs`. */
+export function otherDiagramsIn(
+  folder: string,
+  extension: string,
+  outputs: readonly Output[],
+): readonly string[] {
+  const expected = new Set(outputs.map(({ file = '' }) => path.resolve(file)));
+  return globSync(`**/*${extension}`, { cwd: folder, ignore: ['**/node_modules/**'] })
+    .map((name) => path.join(folder, name))
+    .filter((file) => !expected.has(path.resolve(file)))
+    .filter((file) => diagramPattern.test(readFileSync(file, 'latin1')))
+    .sort();
 }
 
 export async function writeOutput(file: string, output: Output): Promise<void> {

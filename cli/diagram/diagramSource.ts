@@ -13,6 +13,7 @@ import {
   findMachines,
   isJson,
   isMachine,
+  type SearchOptions,
 } from './loading/findMachines.js';
 import { messageOf, modulePattern } from './loading/moduleRunner.js';
 import { withoutMarks } from './loading/placeholder.js';
@@ -23,8 +24,7 @@ export interface DiagramSource extends Omit<BuiltInChart, 'title'> {
 }
 
 /** How a run of the command reads its sources. */
-export interface Loading {
-  readonly read: (file: string) => string;
+export interface Loading extends SearchOptions {
   /** Whether Node's own loader gets the first try. It never reads a module a second time. */
   readonly triesNode: boolean;
   /** Prints a remark for the user. */
@@ -62,11 +62,11 @@ export async function diagramSource(
 /** Returns every machine of a file. Throws a usage error if the file cannot be loaded. */
 export async function machinesIn(
   file: string,
-  { read, note }: Loading,
+  { note, ...options }: Loading,
   name?: string,
 ): Promise<FoundMachines> {
   assertLoadable(file);
-  const found = await findMachines(path.resolve(file), read, name).catch((error: unknown) => {
+  const found = await findMachines(path.resolve(file), options, name).catch((error: unknown) => {
     throw badInput(`${file}: it cannot be loaded: ${messageOf(error)}`, error);
   });
   if (found.machines.length === 0) return found;

@@ -264,6 +264,29 @@ describe('a pattern', () => {
     expect(charts()).toHaveLength(4);
   });
 
+  it('draws a factory where it is called, if its states depend on its arguments', async () => {
+    write({
+      'src/loop.ts': `import { createMachine as create } from 'xstate';
+        export const loop = (event) =>
+          create({ initial: 'a', states: { a: { on: { [event]: 'a' } } } });`,
+      'src/ping.ts': `import { loop } from './loop';
+        const ping = loop('PING');
+        Promise.reject(new Error('there is no server'));`,
+    });
+    expect(await draw()).toBe(0);
+    expect(textOf('charts/ping.mmd')).toContain('PING');
+  });
+
+  it('with --check fails for a diagram whose machine is gone, and keeps the file', async () => {
+    await draw();
+    write({ 'charts/other.mmd': 'flowchart TD' });
+    rmSync(at('src/door.ts'));
+    notes = [];
+    expect([await draw({ check: true }), await draw()]).toEqual([1, 0]);
+    expect(notes[0]).toBe('charts/door.mmd belongs to no machine; delete it');
+    expect([notes.length, existsSync(at('charts/door.mmd'))]).toEqual([3, true]);
+  });
+
   it('needs a match, and a folder for several machines', async () => {
     expect(await run([at('lib/*.ts')], {})).toBe(2);
     expect(notes.at(-1)).toContain('no file matches');

@@ -25,10 +25,16 @@ import {
   isPattern,
   type NamedSource,
   noMachineError,
-  sourcesOf,
+  sourcesOfAll,
 } from './diagramFiles.js';
 import { isMarkdown, markdownOutputs } from './diagramMarkdown.js';
-import { contentOf, isCurrent, type Output, writeOutput } from './diagramOutput.js';
+import {
+  contentOf,
+  isCurrent,
+  type Output,
+  otherDiagramsIn,
+  writeOutput,
+} from './diagramOutput.js';
 import { type DiagramSource, diagramSource, type Loading } from './diagramSource.js';
 import { readSource } from './loading/moduleRunner.js';
 
@@ -56,11 +62,17 @@ export async function drawDiagrams(
   const original = Reflect.get(stdout, 'write');
   // What a user's module prints must stay out of the diagram.
   stdout.write = stderr.write.bind(stderr);
+  // A module's own start-up may fail long after its machines exist.
+  const ignore = () => {};
+  process.on('unhandledRejection', ignore);
   let printed: Output | undefined;
   try {
     if (options.watch) return await watch(args, options, terminal);
     printed = await drawOnce(args, options, { ...terminal, read: readSource, triesNode: true });
   } finally {
+    // Node reports a rejection only after the current callbacks.
+    await sleep(0);
+    process.off('unhandledRejection', ignore);
     stdout.write = original;
   }
   if (printed === undefined) return;
@@ -76,7 +88,7 @@ async function drawOnce(
   loading: Loading,
 ): Promise<Output | undefined> {
   const problems: CliError[] = [];
-  const { outputs, isSingle } = await outputsOf(args, options, loading, problems);
+  const { outputs, orphans = [], isSingle } = await outputsOf(args, options, loading, problems);
   let staleCount = 0;
   for (const output of outputs) {
     const { file } = output;
@@ -90,6 +102,7 @@ async function drawOnce(
       else if (!isSingle || options.watch) loading.note(`wrote ${file}`);
     }
   }
+  for (const file of orphans) loading.note(`${file} belongs to no machine; delete it`);
   // The last problem becomes the command's error.
   for (const { message } of problems.slice(0, -1)) loading.note(message);
   if (problems.length > 0) throw problems.at(-1)!;
@@ -97,11 +110,20 @@ async function drawOnce(
     const count = `${staleCount} of ${outputs.length}`;
     throw new CliError(`stale files: ${count}; run the same command without --check`);
   }
+  if (options.check && orphans.length > 0)
+    throw new CliError(`diagrams without a machine: ${orphans.length}`);
   return undefined;
 }
 
 function needsOutError({ check }: DiagramOptions): CliError {
   return badInput(`${check ? '--check' : '--watch'} needs files; add --out`);
+}
+
+interface Rendered {
+  readonly outputs: readonly Output[];
+  /** The diagrams in the output folder that belong to no machine. */
+  readonly orphans?: readonly string[];
+  readonly isSingle: boolean;
 }
 
 /** Renders every diagram. Among several, a machine that fails is added to `problems`. */
@@ -110,7 +132,7 @@ async function outputsOf(
   options: DiagramOptions,
   loading: Loading,
   problems: CliError[],
-): Promise<{ readonly outputs: readonly Output[]; readonly isSingle: boolean }> {
+): Promise<Rendered> {
   const { out } = options;
   const [first = '', ...others] = args;
   const isOneOfMany = others.length > 0 || isPattern(first);
@@ -134,12 +156,13 @@ async function outputsOf(
   const files = expandPatterns(args);
   const place = { base: baseFolderOf(args), isOneOfMany };
   let outputs: readonly Output[] = [];
-  let sources: readonly NamedSource[] = [];
-  for (const file of files) {
-    if (isMarkdown(file))
-      outputs = [...outputs, ...(await markdownOutputs(file, loading).catch(collect))];
-    else sources = [...sources, ...(await sourcesOf(file, place, options, loading).catch(collect))];
-  }
+  for (const file of files.filter(isMarkdown))
+    outputs = [...outputs, ...(await markdownOutputs(file, loading).catch(collect))];
+  const machineFiles = files.filter((file) => !isMarkdown(file));
+  const sources = await sourcesOfAll(machineFiles, place, options, {
+    ...loading,
+    onError: collect,
+  });
   if (outputs.length + sources.length + problems.length === 0) {
     if (files.length === 0 || !files.every(isMarkdown)) throw noMachineError(args, files.length);
     throw badInput(`${args.join(' ')}: no block is marked with <!-- raftchart diagram FILE -->`);
@@ -158,7 +181,10 @@ async function outputsOf(
     return [{ ...(await render(load(), file)), createsFolder: true }];
   };
   for (const source of sources) outputs = [...outputs, ...(await draw(source).catch(collect))];
-  return { outputs, isSingle: false };
+  // A pattern names all machines, so any other diagram in its folder has lost its machine.
+  const isComplete = folder !== undefined && problems.length === 0 && args.some(isPattern);
+  const orphans = isComplete ? otherDiagramsIn(folder, extension, outputs) : [];
+  return { outputs, orphans, isSingle: false };
 }
 
 function isDirectory(file: string): boolean {

@@ -3,7 +3,7 @@ import path from 'node:path';
 import type { AnyStateMachine } from 'xstate';
 import { isRecord } from './checkedConfig.js';
 import { type LoadedModule, ModuleRunner, messageOf } from './moduleRunner.js';
-import { placeholder, unknownIn } from './placeholder.js';
+import { parameterReason, placeholder, unknownIn } from './placeholder.js';
 import { machineOf, rejectionPrefix } from './xstateFacade.js';
 
 /** A machine, or the reason why it cannot be drawn. */
@@ -15,6 +15,12 @@ export interface FoundMachine {
   readonly isOwn: boolean;
   readonly machine?: AnyStateMachine | undefined;
   readonly problem?: string | undefined;
+}
+
+export interface SearchOptions {
+  readonly read: (file: string) => string;
+  /** The names of functions from other files that return a machine. */
+  readonly factories?: readonly string[];
 }
 
 export interface FoundMachines {
@@ -38,7 +44,7 @@ export function isMachine(value: unknown): value is AnyStateMachine {
 
 /** Whether a file's text is worth running or parsing, when a pattern has matched the file. */
 export function mayDefineMachine(file: string, text: string): boolean {
-  if (!isJson(file)) return /\b(?:createMachine|Machine)\s*[(<]/u.test(text);
+  if (!isJson(file)) return /\b(?:createMachine as |(?:createMachine|Machine)\s*[(<])/u.test(text);
   try {
     return isConfig(JSON.parse(text));
   } catch {
@@ -56,11 +62,11 @@ export function isJson(file: string): boolean {
  */
 export async function findMachines(
   file: string,
-  read: (file: string) => string,
+  { read, factories = [] }: SearchOptions,
   wanted?: string,
 ): Promise<FoundMachines> {
   if (isJson(file)) return machinesOfJson(JSON.parse(read(file)));
-  const runner = new ModuleRunner(read);
+  const runner = new ModuleRunner(read, factories);
   const module = runner.run(file);
   const exports = exportsOf(module);
   const machines = await ownMachines(module, exports);
@@ -141,7 +147,7 @@ function outcomeOf(value: unknown, isCreated: boolean): Outcome | undefined {
 
 async function callFactory(factory: (...args: unknown[]) => unknown): Promise<unknown> {
   const args = Array.from({ length: factory.length }, (_, i) =>
-    placeholder(`argument ${i + 1}`, 'it is a parameter'),
+    placeholder(`argument ${i + 1}`, parameterReason),
   );
   try {
     return await Reflect.apply(factory, undefined, args);

@@ -10,6 +10,7 @@
  *
  * Functions that XState would call later stay unchanged, because diagrams show their source.
  */
+import { parameterReason } from './placeholder.js';
 
 /** The functions that instrumented code calls, through the variable {@link hooksName}. */
 export interface Hooks {
@@ -39,7 +40,7 @@ export interface Link {
   readonly imported: string;
 }
 
-/** A call of `createMachine`. */
+/** A call of `createMachine`, or of a factory. */
 export interface Site {
   /** The name of the variable or function around the call. */
   readonly name: string | undefined;
@@ -52,6 +53,12 @@ export class ModuleFacts {
   readonly imports = new Map<string, Link>();
   readonly reexports = new Map<string, Link>();
   readonly sites: Site[] = [];
+  /** The names of the functions whose calls are sites. */
+  readonly creators: readonly string[];
+
+  constructor(factories: readonly string[]) {
+    this.creators = ['createMachine', 'Machine', ...factories];
+  }
 }
 
 /** A node of Babel's syntax tree, with the fields that this file reads. */
@@ -185,13 +192,20 @@ class Instrumenter {
         for (const [i, item] of child.entries()) child[i] = item && visit(item);
       } else if (child) fields[key] = visit(child);
     }
-    if (isMachineCall(node)) return this.#reported(node, ancestors);
+    if (this.#isSite(node)) return this.#reported(node, ancestors);
     if (
       node.type === 'AwaitExpression' &&
       !ancestors.some(({ type }) => functionPattern.test(type))
     )
       return this.#unknown(this.#textOf(node), 'it needs a top-level await');
     return staysUnchanged ? node : this.#withUnknowns(node);
+  }
+
+  #isSite({ type, callee }: Node): boolean {
+    if (type !== 'CallExpression') return false;
+    const { imports, creators } = this.#facts;
+    const names = [(callee!.property ?? callee!).name, imports.get(callee!.name ?? '')?.imported];
+    return names.some((name) => name !== undefined && creators.includes(name));
   }
 
   #isCallback(node: Node, parent: Node | undefined): boolean {
@@ -294,7 +308,7 @@ class Instrumenter {
     if (parameter.type === 'TSParameterProperty' || parameter.name === 'this') return [];
     const id = parameter.left ?? parameter.argument ?? parameter;
     for (const name of this.#namesIn(parameter)) needed.add(name);
-    const init = parameter.right ?? this.#unknown(id.name ?? 'options', 'it is a parameter');
+    const init = parameter.right ?? this.#unknown(id.name ?? 'options', parameterReason);
     const declarations = [{ type: 'VariableDeclarator', id, init }];
     return [{ type: 'VariableDeclaration', kind: 'let', declarations } as Node];
   }
@@ -391,11 +405,6 @@ function build(template: Template, code: string, parts: object): Node {
     );
   }
   return templates.get(code)!(parts);
-}
-
-function isMachineCall({ type, callee }: Node): boolean {
-  const name = (callee?.property ?? callee)?.name;
-  return type === 'CallExpression' && (name === 'createMachine' || name === 'Machine');
 }
 
 /** Returns the text of an identifier or a string literal. */

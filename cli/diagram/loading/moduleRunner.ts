@@ -68,9 +68,12 @@ export class ModuleRunner {
   readonly #modules = new Map<string, LoadedModule>();
   readonly #aliases = new Map<string, Aliases>();
   readonly #read: (file: string) => string;
+  readonly #factories: readonly string[];
 
-  constructor(read: (file: string) => string = readSource) {
+  /** Calls of the functions named in `factories` are treated like calls of `createMachine`. */
+  constructor(read: (file: string) => string, factories: readonly string[]) {
     this.#read = read;
+    this.#factories = factories;
   }
 
   /** Runs a module. Throws if it cannot be read or compiled. */
@@ -121,9 +124,11 @@ export class ModuleRunner {
 
   #compile(file: string): Compiled {
     const source = this.#read(file);
-    const known = compiledByFile.get(file);
+    const factories = this.#factories.filter((name) => source.includes(name));
+    const key = [file, ...factories].join('#');
+    const known = compiledByFile.get(key);
     if (known?.source === source) return known;
-    const facts = new ModuleFacts();
+    const facts = new ModuleFacts(factories);
     const code = compilerFor(file, {}).transform({
       source,
       filename: file,
@@ -141,7 +146,7 @@ export class ModuleRunner {
     const parameters = `exports, require, module, __filename, __dirname, jitiImport, ${hooksName}`;
     const wrapper = `(function () { with (arguments[0]) return function (${parameters}) {`;
     const bind = runInThisContext(`${wrapper}${code}\n}})`, { filename: file }) as Compiled['bind'];
-    compiledByFile.set(file, { source, facts, bind });
+    compiledByFile.set(key, { source, facts, bind });
     return { source, facts, bind };
   }
 

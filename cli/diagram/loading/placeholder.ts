@@ -11,6 +11,9 @@ export interface Unknown {
   readonly reason: string;
 }
 
+/** The reason of a placeholder that stands for an argument of a factory. */
+export const parameterReason = 'it is a parameter';
+
 const unknowns = new WeakMap<object, Unknown>();
 /** The reasons by number. A mark holds the number, which survives changes of case. */
 const reasons: string[] = [];
