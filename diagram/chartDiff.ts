@@ -72,6 +72,12 @@ export function diffCharts(before: Chart, after: Chart): ChartDiff {
   return { chart: mergeState(old, after), differences };
 }
 
+/** Whether one of the states, or of their transitions, is marked as a difference. */
+export function showsChanges(states: readonly ChartState[]): boolean {
+  const parts = states.flatMap((state) => [state, ...state.transitions]);
+  return parts.some(({ change }) => change !== undefined);
+}
+
 function changeOf(was: unknown, is: unknown, edits: readonly string[]): Change | undefined {
   if (was === undefined) return 'added';
   if (is === undefined) return 'removed';

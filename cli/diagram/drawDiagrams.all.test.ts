@@ -383,6 +383,7 @@ describe('diagram diff', () => {
     expect(await run(args, { out: at('diff.svg') })).toBe(0);
     expect(notes).toEqual(['+ shut: push → open', '− shut: pull → open']);
     expect(textOf('diff.svg')).toMatch(/\+ push[\s\S]*− pull/u);
+    expect(textOf('diff.svg')).toMatch(/class="edge[^"]* changed"/u);
     expect(await run(['diff', 'lock'], {})).toBe(2);
   });
 });

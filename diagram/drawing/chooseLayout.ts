@@ -3,6 +3,7 @@
  * which a drawing fits on a screen.
  */
 import { type Chart, statesOf } from '../chart.js';
+import { showsChanges } from '../chartDiff.js';
 import { compactLayout } from './compactLayout.js';
 import { contentOf, type Detail, type Direction, hasDetails } from './detail.js';
 import { type Drawing, labelSize, readableScaleMin, screen, screenScale } from './drawing.js';
@@ -40,7 +41,8 @@ export async function chooseLayout(
   if (shipped !== undefined) return shipped;
   const fixedDirection = direction === 'auto' ? undefined : direction;
   if (detail !== 'auto') return bestLayout(chart, detail, fixedDirection);
-  if (!hasDetails(chart) || showsChanges(chart))
+  // The differences between two versions may lie in any detail.
+  if (!hasDetails(chart) || showsChanges(statesOf(chart)))
     return bestLayout(chart, 'actions', fixedDirection);
   if (canFitScreen(chart)) {
     const drawing = await bestLayout(chart, 'actions', fixedDirection);
@@ -48,12 +50,6 @@ export async function chooseLayout(
   }
   const caption = 'Actions and notes are left out. The detail "actions" shows them.';
   return { ...(await bestLayout(chart, 'events', fixedDirection)), caption };
-}
-
-/** Whether a chart shows the differences between two versions, which may lie in any detail. */
-function showsChanges(chart: Chart): boolean {
-  const parts = statesOf(chart).flatMap((state) => [state, ...state.transitions]);
-  return parts.some(({ change }) => change !== undefined);
 }
 
 /** Whether the boxes and labels of `actions` are small enough that a layout is worth its time. */

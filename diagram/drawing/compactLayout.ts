@@ -22,7 +22,7 @@ import {
   screenScale,
   textFontSize,
 } from './drawing.js';
-import { type Edge, edgesOf, isNeverTaken, labelOf } from './edges.js';
+import { changeOf, type Edge, edgesOf, isNeverTaken, labelOf } from './edges.js';
 import { backwardEdges } from './foldedLayers.js';
 import { type Grid, gridLayout } from './gridLayout.js';
 import {
@@ -162,7 +162,7 @@ class CompactLayout {
       ...this.#endLabel('to', to, edge.to),
     ];
     const ends = { from: from ?? connectorId(parent), to: to ?? connectorId(parent) };
-    const style = { isMain: false, isNeverTaken: isNeverTaken(edge) };
+    const style = { isMain: false, isNeverTaken: isNeverTaken(edge), change: changeOf(edge) };
     this.#edgesByParent.get(parent.id)!.push({ ...ends, lines, ...style });
   }
 

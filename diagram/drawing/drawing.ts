@@ -3,7 +3,7 @@
  * SVG writer renders it. Units are pixels at natural size. x grows to the right, and y grows
  * downwards.
  */
-import type { ChartState } from '../chart.js';
+import type { Change, ChartState } from '../chart.js';
 import { maxLineWidth, type TextLine } from './textLayout.js';
 
 export interface Point {
@@ -64,6 +64,8 @@ export interface PlacedEdge {
   readonly isMain: boolean;
   /** True if there is coverage data and none of the edge's transitions was taken. */
   readonly isNeverTaken: boolean;
+  /** In a chart of differences: how the edge differs from the old version. */
+  readonly change?: Change | undefined;
 }
 
 export interface Drawing extends Size {

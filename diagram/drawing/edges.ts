@@ -2,7 +2,13 @@
  * Merges the transitions of a chart into labelled edges, one per pair of states. If many events
  * share a guard, the label shows only the number of events. The states' tables list every event.
  */
-import { type Chart, type ChartState, type ChartTransition, statesOf } from '../chart.js';
+import {
+  type Change,
+  type Chart,
+  type ChartState,
+  type ChartTransition,
+  statesOf,
+} from '../chart.js';
 import { guardTextOf } from '../descriptions.js';
 import type { TextLine } from './textLayout.js';
 
@@ -97,6 +103,12 @@ export function labelOf(
           : [{ text, tone: 'event' }, ...condition],
     );
   });
+}
+
+/** In a chart of differences: the change of all the edge's transitions, or else `changed`. */
+export function changeOf({ transitions }: Pick<Edge, 'transitions'>): Change | undefined {
+  const changes = new Set(transitions.map(({ change }) => change));
+  return changes.size > 1 ? 'changed' : transitions[0]?.change;
 }
 
 function externalTransitions(state: ChartState): readonly ChartTransition[] {

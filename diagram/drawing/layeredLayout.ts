@@ -18,7 +18,15 @@ import {
   type PlacedState,
   type Point,
 } from './drawing.js';
-import { type Edge, edgesOf, eventsNamedMax, isNeverTaken, labelOf, mainEdges } from './edges.js';
+import {
+  changeOf,
+  type Edge,
+  edgesOf,
+  eventsNamedMax,
+  isNeverTaken,
+  labelOf,
+  mainEdges,
+} from './edges.js';
 import { layoutKey, type PackedLayout, packLayout, unpackLayout } from './packedLayout.js';
 import { cardOf } from './stateBoxLayout.js';
 import { type TextLine, wrap } from './textLayout.js';
@@ -302,6 +310,7 @@ function edgesToPlace(
     lines: linesOf(edge),
     isMain: emphasizedEdges.has(edge),
     isNeverTaken: isNeverTaken(edge),
+    change: changeOf(edge),
   }));
   return [...statesOf(chart).flatMap(initialEdgesOf), ...edges];
 }

@@ -1,6 +1,7 @@
 /** Writes a drawing as SVG. Numbers are rounded to one decimal, so the output is reproducible. */
 
 import { type Chart, statesOf } from '../chart.js';
+import { showsChanges } from '../chartDiff.js';
 import { historySymbols, takenCountText } from '../descriptions.js';
 import { escapeXml as escapeText } from '../escaping.js';
 import {
@@ -52,7 +53,7 @@ export function svgOf(
   return [
     `<svg xmlns="http://www.w3.org/2000/svg" ${size} role="img">`,
     `<title>${escapeText(title)}</title>`,
-    `<style>\n${styleOf(theme)}\n</style>`,
+    `<style>\n${styleOf(theme, showsChanges(drawing.states.map(({ state }) => state)))}\n</style>`,
     `<rect class="paper" width="${width}" height="${height}" rx="8"/>`,
     ...drawing.states.flatMap((placed) => svgOfState(placed, indexOf(placed))),
     ...drawing.edges.flatMap(svgOfEdge),
@@ -118,6 +119,7 @@ function svgOfState(placed: PlacedState, index: number | undefined): readonly st
     kind,
     ...(isRegion || state.isInvoked ? ['region'] : []),
     ...(state.isActive ? ['active'] : []),
+    ...(state.change === undefined || kind === 'connector' ? [] : [state.change]),
     ...(index === undefined ? [] : ['frame']),
   ];
   const header = index !== undefined && hasChildren(placed) && { 'data-header': card.height };
@@ -162,8 +164,9 @@ function svgOfTable({ x, y, width }: Box, { neverTaken, rulers }: Card): readonl
   ];
 }
 
-function svgOfEdge({ route, isMain, isNeverTaken }: PlacedEdge): readonly string[] {
-  const modifiers = (isMain ? ' main' : '') + (isNeverTaken ? ' untaken' : '');
+function svgOfEdge({ route, isMain, isNeverTaken, change }: PlacedEdge): readonly string[] {
+  const modifiers =
+    (isMain ? ' main' : '') + (isNeverTaken ? ' untaken' : '') + (change ? ` ${change}` : '');
   const tip = route.at(-1)!;
   const base = pointTowards(tip, route.at(-2)!, arrowheadLength);
   const halfWidthOffset = { x: (base.y - tip.y) / 2.4, y: (tip.x - base.x) / 2.4 };
@@ -179,13 +182,14 @@ function svgOfEdge({ route, isMain, isNeverTaken }: PlacedEdge): readonly string
   ];
 }
 
-function svgOfLabel({ lines, label, isMain }: PlacedEdge): readonly string[] {
+function svgOfLabel({ lines, label, isMain, change }: PlacedEdge): readonly string[] {
   const x = label.x + label.width / 2;
   const texts = lines.map((line, i) => {
     const y = label.y + i * lineHeight + 12.5;
     return svgOfText({ line, x, y, fontSize: textFontSize, anchor: 'middle' });
   });
-  return texts.length === 0 ? [] : [`<g class="label${isMain ? ' main' : ''}">`, ...texts, '</g>'];
+  const modifiers = (isMain ? ' main' : '') + (change ? ` ${change}` : '');
+  return texts.length === 0 ? [] : [`<g class="label${modifiers}">`, ...texts, '</g>'];
 }
 
 function svgOfText({ line, x, y, fontSize, anchor }: PlacedLine): string {

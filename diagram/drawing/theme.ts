@@ -66,7 +66,26 @@ const monospaceFonts =
 const proportionalFonts =
   "-apple-system,'Segoe UI',Helvetica,Arial,'Liberation Sans','DejaVu Sans',sans-serif";
 
-export function styleOf(theme: Theme): string {
+/** The line and fill colours of added, removed and changed parts in a chart of differences. */
+const changeColours = {
+  light: {
+    added: ['#116329', '#dafbe1'],
+    removed: ['#b42318', '#ffebe9'],
+    changed: ['#8a5a00', '#fff8c5'],
+  },
+  dark: {
+    added: ['#56d364', '#12261e'],
+    removed: ['#ff9b8f', '#3d1a1d'],
+    changed: ['#e3b341', '#342a10'],
+  },
+} as const;
+
+/** Returns the style sheet. Only a chart of differences needs the rules for changes. */
+export function styleOf(theme: Theme, showsChanges = false): string {
+  const rulesOf = (scheme: 'light' | 'dark') => {
+    const palette = scheme === 'dark' ? darkPalette : lightPalette;
+    return [coloursOf(palette), ...(showsChanges ? changeRules(scheme, palette) : [])].join('\n');
+  };
   const baseRules = [
     `text{font-family:${monospaceFonts}}`,
     `.name{font-family:${proportionalFonts};font-weight:700}`,
@@ -84,10 +103,23 @@ export function styleOf(theme: Theme): string {
     '.region{stroke-dasharray:7 5}',
     '.glass{opacity:.85}',
   ].join('\n');
-  if (theme !== 'auto')
-    return [baseRules, coloursOf(theme === 'dark' ? darkPalette : lightPalette)].join('\n');
-  const darkModeRules = ['@media (prefers-color-scheme:dark){', coloursOf(darkPalette), '}'];
-  return [baseRules, coloursOf(lightPalette), ...darkModeRules].join('\n');
+  if (theme !== 'auto') return [baseRules, rulesOf(theme)].join('\n');
+  const darkModeRules = ['@media (prefers-color-scheme:dark){', rulesOf('dark'), '}'];
+  return [baseRules, rulesOf('light'), ...darkModeRules].join('\n');
+}
+
+function changeRules(scheme: 'light' | 'dark', { edge }: ChartPalette): readonly string[] {
+  return [
+    // Only the changes are emphasized.
+    `.edge.main{stroke:${edge};stroke-width:1.3}`,
+    `.head.main{fill:${edge}}`,
+    ...Object.entries(changeColours[scheme]).flatMap(([change, [line, fill]]) => [
+      `rect.${change}{stroke:${line};fill:${fill};stroke-width:2}`,
+      `.edge.${change}{stroke:${line};stroke-width:2.2}`,
+      `.head.${change},.label.${change} .event{fill:${line}}`,
+    ]),
+    '.removed{stroke-dasharray:6 5}',
+  ];
 }
 
 function coloursOf(palette: ChartPalette): string {

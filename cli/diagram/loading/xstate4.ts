@@ -69,6 +69,9 @@ function transitionOf(transition: unknown, isRoot: boolean): Config {
   const fields: Config = isRecord(transition) ? transition : { target: transition };
   const { cond, in: inState, internal, target, event: _event, delay: _delay, ...rest } = fields;
   const targets = listOf(target).filter((name) => name !== '') as string[];
+  // JavaScript names an inline function after its key, which would hide the guard's source.
+  if (typeof cond === 'function' && cond.name === 'cond')
+    Object.defineProperty(cond, 'name', { value: '' });
   const guards = [...listOf(cond), ...listOf(inState).map((value) => stateIn(value as never))];
   // In XState 4, a transition re-enters its state unless a target starts with a dot.
   const isInternal = internal ?? (targets.length === 0 || targets.some((name) => name[0] === '.'));
