@@ -25,8 +25,8 @@
  *
  * Limits: no function of the machine is called. An inline guard appears as a short form of its
  * source (`functionSource.ts`), an anonymous action or actor as `(unnamed)`, and a value known only
- * at run time as `…`. Text widths are estimated, not measured. `toSvg` needs the optional peer
- * dependency `elkjs`, except for the project's own charts, whose layouts ship in
+ * at run time as `…`. Text widths are estimated, not measured. `toSvg` loads the layout engine
+ * `elkjs`, except for the project's own charts, whose layouts ship in
  * `drawing/ownLayouts.ts`.
  */
 import type { AnyStateMachine, AnyStateNode } from 'xstate';

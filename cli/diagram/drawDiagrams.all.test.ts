@@ -176,12 +176,12 @@ describe('a machine in a function', () => {
   beforeEach(() =>
     write({
       'm.tsx': `${imports}import { useMemo } from 'react';
-        export function createSteps({ api }: Options, count = 2) {
+        export function createSteps({ api, count = 2 }: Options, last = 'end', first?: string) {
           api.connect().missing();
           const states: Record<string, object> = { end: {} };
-          for (let i = 0; i < count; i++) states['s' + i] = { on: { next: 'end' } };
+          for (let i = 0; i < count; i++) states['s' + i] = { on: { next: last } };
           process.exit(1);
-          return createMachine({ initial: 's0', entry: api.log, states });
+          return createMachine({ initial: first ?? 's0', entry: api.log, states });
         }
         const View = () => <p>{useMemo(() => createMachine(${doorConfig}), [])}</p>;
         class Shop { #id = 'x'; async open() {
@@ -285,6 +285,11 @@ describe('a pattern', () => {
     expect([await draw({ check: true }), await draw()]).toEqual([1, 0]);
     expect(notes[0]).toBe('charts/door.mmd belongs to no machine; delete it');
     expect([notes.length, existsSync(at('charts/door.mmd'))]).toEqual([3, true]);
+  });
+
+  it('is not needed for a folder: a name without extension or format is one', async () => {
+    expect(await run(['lock'], { out: at('charts') })).toBe(0);
+    expect(charts()).toEqual(['lock.svg']);
   });
 
   it('needs a match, and a folder for several machines', async () => {

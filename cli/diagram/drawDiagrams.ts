@@ -136,7 +136,7 @@ async function outputsOf(
   const { out } = options;
   const [first = '', ...others] = args;
   const isOneOfMany = others.length > 0 || isPattern(first);
-  const isFolder = out !== undefined && (/[/\\]$/u.test(out) || isDirectory(out));
+  const isFolder = first !== 'diff' && namesFolder(options);
   const render = async (source: DiagramSource, file?: string): Promise<Output> => {
     const format = options.format ?? formatOf(file);
     return { file, text: await renderDiagram(source, format, options), isPng: format === 'png' };
@@ -187,8 +187,11 @@ async function outputsOf(
   return { outputs, orphans, isSingle: false };
 }
 
-function isDirectory(file: string): boolean {
-  return statOf(file)?.isDirectory() === true;
+/** Whether `--out` cannot be meant as a file. */
+function namesFolder({ out, format }: DiagramOptions): boolean {
+  if (out === undefined) return false;
+  const hasNoFormat = format === undefined && path.extname(out) === '';
+  return hasNoFormat || /[/\\]$/u.test(out) || statOf(out)?.isDirectory() === true;
 }
 
 function statOf(file: string) {

@@ -1,6 +1,6 @@
 /**
  * Lays out a detailed chart as nested boxes in layers, from the initial state down. The Eclipse
- * Layout Kernel (`elkjs`, an optional peer dependency) computes the layout. `elkjs` is loaded only
+ * Layout Kernel (`elkjs`) computes the layout. `elkjs` is loaded only
  * if this package has no precomputed layout for the chart.
  */
 

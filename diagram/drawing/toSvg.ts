@@ -15,8 +15,8 @@ export function layoutOf(chart: Chart): Promise<Drawing> {
 
 /**
  * Draws every state of a chart, and every change of state as an arrow. By default, actions are left
- * out if the picture would not fit on one screen with them. Rejects if the layout needs the
- * optional peer dependency `elkjs` but `elkjs` is not installed.
+ * out if the picture would not fit on one screen with them. Rejects if the layout needs
+ * `elkjs`, and that dependency is missing.
  */
 export async function toSvg(chart: Chart, options: PictureOptions = {}): Promise<string> {
   return svgOf(await chooseLayout(chart, options), options.title ?? chart.name, options.theme);

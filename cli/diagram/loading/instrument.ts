@@ -71,6 +71,9 @@ interface Node {
   readonly operator?: string;
   readonly exportKind?: string;
   readonly value?: unknown;
+  readonly optional?: boolean;
+  readonly computed?: boolean;
+  readonly properties?: readonly Node[];
   readonly id?: Node | null;
   readonly key?: Node;
   readonly callee?: Node;
@@ -308,9 +311,22 @@ class Instrumenter {
     if (parameter.type === 'TSParameterProperty' || parameter.name === 'this') return [];
     const id = parameter.left ?? parameter.argument ?? parameter;
     for (const name of this.#namesIn(parameter)) needed.add(name);
-    const init = parameter.right ?? this.#unknown(id.name ?? 'options', parameterReason);
+    const init = parameter.right ?? this.#argumentFor(id);
     const declarations = [{ type: 'VariableDeclarator', id, init }];
     return [{ type: 'VariableDeclaration', kind: 'let', declarations } as Node];
+  }
+
+  /** Returns an argument that leaves out what is optional, and has placeholders for the rest. */
+  #argumentFor({ name = 'options', optional, properties }: Node): Node {
+    if (optional) return this.#babel.types.valueToNode(undefined);
+    if (properties?.every(({ key, computed }) => key && !computed) !== true)
+      return this.#unknown(name, parameterReason);
+    const required = properties.flatMap(({ key, value }) =>
+      (value as Node).type === 'AssignmentPattern'
+        ? []
+        : { type: 'ObjectProperty', key, value: this.#argumentFor(value as Node) },
+    );
+    return { type: 'ObjectExpression', properties: required };
   }
 
   /** Keeps an error in a statement from stopping the statements after it. */

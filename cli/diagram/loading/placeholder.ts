@@ -29,6 +29,7 @@ export function placeholder(name: string, reason: string): unknown {
   };
   const item = () => placeholder(name, reason);
   // A bound function can be called and constructed, and has no property that a proxy must keep.
+  // oxlint-disable-next-line no-extra-bind
   const proxy: object = new Proxy(function () {}.bind(undefined), {
     get(_, key) {
       if (key === Symbol.toPrimitive || key === 'toJSON') return mark;
