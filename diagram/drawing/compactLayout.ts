@@ -131,10 +131,10 @@ class CompactLayout {
     const isCompact = isRoot ? fitsScreen() : shapes.some((shape) => aspectDeviation(shape) < 1);
     // Folded layers run both ways, so they cannot follow a given direction.
     if (!isCompact && this.#options.direction === undefined) {
-      const direction = { 'elk.direction': 'DOWN' };
-      for (const parts of choices.slice(0, 2))
-        for (const layerCount of layerCountsToTry(state))
-          shapes.push(addFrame(await arrangeInLayers(parts, edges, direction, layerCount)));
+      for (const direction of elkOptionsToTry(state, undefined))
+        for (const parts of choices.slice(0, 2))
+          for (const layerCount of layerCountsToTry(state))
+            shapes.push(addFrame(await arrangeInLayers(parts, edges, direction, layerCount)));
     }
     // Layers are easier to read than rows, so tolerate worse proportions inside nested states.
     const isAcceptable = isRoot ? isWellProportioned : (shape: Shape) => aspectDeviation(shape) < 1;
