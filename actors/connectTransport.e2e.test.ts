@@ -1,5 +1,5 @@
 /** Tests the `link` option of servers that are connected by TCP. */
-import { delay, map, Subject, take } from 'rxjs';
+import { BehaviorSubject, delay, map, take } from 'rxjs';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { freePorts } from '../cli/freePorts.js';
 import { eventually } from '../properties/testSupport/eventually.js';
@@ -32,18 +32,15 @@ async function serversWith(link: Link) {
 
 describe('the link of a TCP server', () => {
   it('loses, repeats and delays RPCs, and isolates a server until it is reconnected', async () => {
-    const isolated$ = new Subject<string | undefined>();
+    const isolated$ = new BehaviorSubject<string | undefined>('s3');
     const servers = await serversWith((rpcs$, { scheduler }) =>
       rpcs$.pipe(loseRpcs(0.05), duplicateRpcs(0.1), delay(2, scheduler), isolateServer(isolated$)),
     );
     const partners = new Set<string>();
     for (const { rpcs$ } of servers)
       rpcs$.subscribe((rpc) => rpc.direction === 'inbound' && partners.add(rpc.from).add(rpc.to));
-    await servers[2]!.start();
-    await Promise.all(servers.slice(0, 2).map((server) => server.start()));
-    isolated$.next('s3');
+    await Promise.all(servers.map((server) => server.start()));
     expect(await servers[0]!.execute(1)).toBe(1);
-    partners.clear();
     expect(await servers[0]!.execute(2)).toBe(3);
     expect([...partners].sort()).toEqual(['s1', 's2']);
     isolated$.next(undefined);
