@@ -36,10 +36,7 @@ async function filesOfScript(script: string): Promise<string[]> {
 afterAll(() => workspace.remove());
 
 beforeAll(async () => {
-  [quickFiles, allFiles] = await Promise.all([
-    filesOfScript('test'),
-    filesOfScript('test:all'),
-  ]);
+  [quickFiles, allFiles] = await Promise.all([filesOfScript('test'), filesOfScript('test:all')]);
 });
 
 it('each test file runs in npm test or in test:all, and in one project only', () => {

@@ -20,8 +20,8 @@ import type { SlicedEntry, Slicing } from '../../../../actors/applying/slicing.j
 import type { AppliedEntry, StateMachine } from '../../../../actors/applying/stateMachine.js';
 import { type RemoveStamp, stampMismatch } from '../../../sharding/admin/identityStamp.js';
 import type { Reply } from '../../protocol/reply.js';
-import { decodeLimited } from '../../store/entryLimits.js';
 import { describeStoreCommand } from '../../store/describeCommand.js';
+import { decodeLimited } from '../../store/entryLimits.js';
 import { slotCodec } from '../../store/slots.js';
 import { type EntryLimiter, mayHaveLimits } from './entryLimiter.js';
 
