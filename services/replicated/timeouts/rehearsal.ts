@@ -47,8 +47,11 @@ export interface RehearsalOptions {
   readonly fork: () => (record: EntryRecord) => void;
 }
 
-/** The time after which a rehearsal starts no further step, in ms. */
-export const sliceMs = 4;
+/**
+ * The time after which a rehearsal starts no further step, in ms. It is well below the heartbeat
+ * interval, and long enough to spread the cost of a timeout over many steps.
+ */
+export const sliceMs = 20;
 
 /** Ends a rehearsal between two steps. No step treats it as an error of its machine. */
 export const endOfRehearsal = new CannotApply('RAFT_STOPPED', 'the rehearsal has ended');

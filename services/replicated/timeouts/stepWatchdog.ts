@@ -6,7 +6,7 @@
  * must be run to its end. Every server reads ahead in its log for verdicts, also in a replay.
  *
  * With the default limit of 500 ms of processor time:
- * 1. Entries are rehearsed in batches (`rehearsal.ts`), under a timeout of 50 ms.
+ * 1. Entries are rehearsed in batches (`rehearsal.ts`), under a timeout of 70 ms.
  * 2. If a step is interrupted, the server pauses for 100 ms. The leader's heartbeats reach the
  *    followers meanwhile, so that they come to the same step.
  * 3. The leader gives the step the full limit, logs its verdict, and waits for that to commit. The
