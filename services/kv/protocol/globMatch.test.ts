@@ -8,7 +8,6 @@ describe('globMatch', () => {
   const matching: readonly (readonly [string, string])[] = [
     ['*', ''],
     ['*', 'anything'],
-    ['save', 'SAVE'],
     ['max*', 'maxclients'],
     ['*clients', 'maxclients'],
     ['m*x*s', 'maxclients'],
@@ -26,6 +25,7 @@ describe('globMatch', () => {
   const nonMatching: readonly (readonly [string, string])[] = [
     ['', 'a'],
     ['save', 'saved'],
+    ['save', 'SAVE'],
     ['m?x', 'mx'],
     ['[abc]', 'd'],
     ['[^a]', 'a'],

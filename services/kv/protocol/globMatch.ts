@@ -11,9 +11,9 @@ import type { Steps } from '../../../actors/applying/slicing.js';
 import { errorReply } from './reply.js';
 import { charge, chargeScan, isPauseDue, workMeter } from './workMeter.js';
 
-/** Whether the whole of `text` matches the glob pattern, ignoring case. */
+/** Whether the whole of `text` matches the glob pattern. Case matters. */
 export function globMatch(pattern: string, text: string): boolean {
-  return new Glob(pattern.toLowerCase()).matches(text.toLowerCase());
+  return new Glob(pattern).matches(text);
 }
 
 /** The limits of `filterByGlobs`: the length of all patterns together, and the metered steps. */

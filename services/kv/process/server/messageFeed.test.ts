@@ -14,20 +14,27 @@ import {
   gapReply,
 } from '../../store/messagePoll.js';
 import { type TestClient, testFrontEnd } from '../../testSupport/testClient.fixture.js';
+import { EntryLimiter } from './entryLimiter.js';
 import { type GroupStateMachine, groupStateMachine } from './groupStateMachine.js';
 import { messageFeedHooks } from './messageFeed.js';
 
-function setUp() {
+function setUp(featureLevel = 4) {
   const clock = new ManualClock();
   const store = shardableKvStateMachine();
   const server = { lastApplied: 0, isLeader: false, read: () => {} };
-  const machine = groupStateMachine(store as unknown as GroupStateMachine, [
-    messageFeedHooks({ store, clock, server: () => server }),
-  ]);
+  const limiter = new EntryLimiter({ store, lowestFeatureLevel: () => featureLevel });
+  const machine = groupStateMachine(
+    store as unknown as GroupStateMachine,
+    [messageFeedHooks({ store, clock, server: () => server })],
+    undefined,
+    limiter,
+  );
   const execute = (command: Uint8Array, done: OnOutcome) =>
     clock.defer(() => {
       const index = ++server.lastApplied;
-      const value = machine.apply(command, { index, term: 1, at: clock.wallMs(), random: () => 0 });
+      const limited = limiter.withLimits(command);
+      const entry = { index, term: 1, at: clock.wallMs(), random: () => 0 };
+      const value = machine.apply(limited ?? command, { ...entry, featureLevel: limited ? 5 : 4 });
       done({ type: 'done', index, value });
     });
   let processCount = 0;
@@ -83,6 +90,20 @@ describe('a subscriber', () => {
     expect(send(publisher, 'PUBSUB', 'NUMPAT')).toBe(':1');
     expect(send(client, 'UNSUBSCRIBE')).toBe('*3 unsubscribe a :2 *3 unsubscribe b :1');
     expect(send(publisher, 'PUBLISH', 'b', 'x')).toBe(':0');
+  });
+
+  // An entry of level 4 keeps the count that it had when it was written.
+  it.each([
+    [5, 0],
+    [4, 1],
+  ])('gets no message that differs from its pattern in case, at level %i', (level, extraCount) => {
+    const { send, read, far, publisher } = setUp(level);
+    const client = far.connect();
+    send(client, 'PSUBSCRIBE', 'app:*');
+    send(client, 'SUBSCRIBE', 'APP:known');
+    expect(send(publisher, 'PUBLISH', 'APP:secret', 'x')).toBe(`:${extraCount}`);
+    expect(send(publisher, 'PUBLISH', 'APP:known', 'y')).toBe(`:${1 + extraCount}`);
+    expect(read(client)).toBe('*3 message APP:known y');
   });
 
   it('may send only a few commands in RESP2, and any in RESP3', () => {

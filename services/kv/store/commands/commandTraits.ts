@@ -129,8 +129,12 @@ const isOpenEndedByOpcode: readonly boolean[] = operationsByOpcode.map(
  */
 export function isOpenEnded(command: Uint8Array): boolean {
   const opcode = command[0] ?? 0;
-  if (!isContainer(opcode)) return isOpenEndedByOpcode[opcode]!;
-  const isTransaction = opcode === operation.transaction;
+  return isContainer(opcode) ? hasOpenEndedPart(command) : isOpenEndedByOpcode[opcode]!;
+}
+
+/** A function of its own, so that a single command allocates no closure. */
+function hasOpenEndedPart(command: Uint8Array): boolean {
+  const isTransaction = command[0] === operation.transaction;
   return unlessMalformed(false, () =>
     hasNestedOpcode(
       command,

@@ -130,7 +130,9 @@ function* publish(kind: TopicKind, args: Arguments, context: CommandContext): St
   removeExpired(context);
   const channel = args.text(1);
   const topic = topicOf(kind, channel);
-  const lowerCaseChannel = channel.toLowerCase();
+  // An entry without limits keeps the count of release 0.3.0, whose patterns ignore case.
+  const fold = (text: string) => (context.budget === undefined ? text.toLowerCase() : text);
+  const matchedChannel = fold(channel);
   const recipients: string[] = [];
   let total = 0;
   let work = 0;
@@ -139,8 +141,8 @@ function* publish(kind: TopicKind, args: Arguments, context: CommandContext): St
     chargeTopic(topic);
     let count = counts.get(topic);
     for (const [pattern, subscribers] of kind === topicKind.channel ? counts.patterns : []) {
-      const glob = new Glob(pattern.slice(1).toLowerCase());
-      if (glob.start(lowerCaseChannel) ?? (yield* glob.finish())) count += subscribers;
+      const glob = new Glob(fold(pattern.slice(1)));
+      if (glob.start(matchedChannel) ?? (yield* glob.finish())) count += subscribers;
       if (isPauseDue()) yield;
       work += 1 + ((pattern.length * channel.length) >> 10);
       for (; work >= keysPerStep; work -= keysPerStep) yield;
