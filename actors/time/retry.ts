@@ -86,6 +86,13 @@ export function scheduleRetry(
   return clock.schedule(backoffMs(policy, retryCount), run);
 }
 
+/** The part of `AbortSignal` that `sleep` needs. The simulator is compiled without that type. */
+interface Abortable {
+  readonly aborted: boolean;
+  addEventListener(type: 'abort', listener: () => void, options: { once: boolean }): void;
+  removeEventListener(type: 'abort', listener: () => void): void;
+}
+
 /**
  * Resolves after `ms`, or earlier if `signal` aborts or the callback that `subscribe` receives is
  * called. It never rejects.
@@ -93,7 +100,7 @@ export function scheduleRetry(
 export function sleep(
   clock: Pick<Clock, 'schedule'>,
   ms: number,
-  signal?: AbortSignal,
+  signal?: Abortable,
   subscribe?: (wake: () => void) => void,
 ): Promise<void> {
   return new Promise((resolve) => {
