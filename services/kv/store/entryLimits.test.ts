@@ -1,4 +1,5 @@
 /** Checks entries that carry limits, through the path that a leader and its applier take. */
+import { createHash } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import type { TransactionCommand } from '../../sharding/transactions/transactionCommand.js';
 import { latin1 } from '../protocol/latin1.js';
@@ -253,4 +254,12 @@ it('charges the costs of feature level 5', () => {
       "2148/1",
     ]
   `);
+});
+
+it('keeps the source of a script that a limit has rolled back, but none of its writes', () => {
+  const store = filledStore();
+  const sha = createHash('sha1').update(endless[1]!).digest('hex');
+  expect(store.run(endless)).toContain('limit of steps');
+  expect(store.run(['EVALSHA', sha, '0'])).toContain('limit of steps');
+  expect(store.run('GET k')).toBe('old');
 });

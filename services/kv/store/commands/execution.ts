@@ -28,6 +28,7 @@ import { operationsByOpcode } from './commandTable.js';
 import { isOpenEnded, onlyReads } from './commandTraits.js';
 import { LongStrings } from './longStrings.js';
 import { StoreScriptCaller } from './scriptCaller.js';
+import { scriptOpcode } from './scriptCommands.js';
 import type { StoreEvent } from './storeEvent.js';
 import { discardedReply, runContainer } from './transaction.js';
 
@@ -146,7 +147,12 @@ export class Execution implements CommandContext {
     try {
       reply = yield* budget.enforce(() => this.#start(command));
     } catch (error) {
+      const { scripts } = keyspace.groupState;
       if (this.version !== 0) keyspace.rollBack(undoLog, mark);
+      // As in Redis, a script that fails stays cached, because clients then send only its SHA-1.
+      const isEval = command[0] === scriptOpcode.eval || command[0] === scriptOpcode.evalReadOnly;
+      if (isEval && scripts !== keyspace.groupState.scripts)
+        keyspace.groupState = { ...keyspace.groupState, scripts };
       this.events?.splice(eventCount);
       if (!(error instanceof LimitReached)) throw error;
       this.isRolledBack = true;
