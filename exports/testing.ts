@@ -37,7 +37,8 @@ export {
   type PropertyTestOptions,
   propertyTest,
 } from '../testing/propertyTest.js';
-export type { Sut } from '../testing/systemUnderTest.js';
+export { type LateResultOptions, type TestEventsOptions, testEvents } from '../testing/replay.js';
+export type { RunOptions, Sut, TestEvent } from '../testing/systemUnderTest.js';
 export {
   InvariantFailed,
   NotAllTaken,

@@ -29,6 +29,7 @@ import {
 import {
   canReceive,
   clockAtNextTimer,
+  finishedAfter,
   initialClock,
   type Model,
   type ModelClock,
@@ -150,6 +151,7 @@ const actionsToRun: ReadonlySet<string> = new Set([raise, sendTo, cancel, spawnC
 class ActorTree implements SystemHost {
   lines: string[] = [];
   clock = initialClock;
+  #finished: readonly AnyActorRef[] = [];
   readonly #names: TransitionNames;
   readonly #system = new HostedSystem(this);
   readonly #actors: AnyActorRef[] = [];
@@ -165,7 +167,9 @@ class ActorTree implements SystemHost {
   deliver({ target, event }: Delivery, clock: ModelClock): void {
     this.lines = [];
     this.clock = clock;
-    this.relay(this.#actors[target]!, event);
+    const receiver = this.#actors[target]!;
+    this.#finished = finishedAfter(event, receiver.getSnapshot(), this.#finished);
+    this.relay(receiver, event);
   }
 
   /** Returns the root, and the child machines that have not ended. */
@@ -191,7 +195,7 @@ class ActorTree implements SystemHost {
     // The model runs child machines, so the test must not inject their done or error events.
     if (builtIn?.isOfActor === true && childNamed(builtIn.about) !== undefined) return undefined;
     const receiver = machines.find((actor) =>
-      canReceive(event, actor.getSnapshot() as AnyMachineSnapshot),
+      canReceive(event, actor.getSnapshot() as AnyMachineSnapshot, this.#finished),
     );
     return deliveryTo(receiver, event);
   }

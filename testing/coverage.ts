@@ -1,4 +1,4 @@
-/** Counts the transitions that a model-based test took. The public API calls them "lines". */
+/** Counts the transitions that a model-based test took. */
 
 export interface Coverage {
   /** The number of paths (or random runs) that were tested. `events` counts the events in them. */
@@ -8,10 +8,16 @@ export interface Coverage {
   readonly states: number;
   /** Whether every reachable state was explored, within the `limit` option. */
   readonly isWhole: boolean;
-  /** How often each transition ("line") was taken, by transition name. */
+  /** How often each transition was taken, by transition name. */
+  readonly transitions: Readonly<Record<string, number>>;
+  /** An alias of `transitions`. */
   readonly lines: Readonly<Record<string, number>>;
   /** Names of the transitions that were never taken. */
   readonly untaken: readonly string[];
+  /** How many pairs of consecutive steps `testPaths` tested, within `pairStepsMax`. */
+  readonly pairs?: { readonly taken: number; readonly total: number };
+  /** What could not be tested, such as a listed event that no state can receive. */
+  readonly warnings?: readonly string[];
 }
 
 export class CoverageCounter {
@@ -32,22 +38,30 @@ export class CoverageCounter {
   /** Returns the coverage so far. `names` lists every transition of the model. */
   result(names: readonly string[], states: number, isWhole: boolean): Coverage {
     const counts = names.map((name) => [name, this.#transitionCounts.get(name) ?? 0] as const);
+    const transitions = Object.fromEntries(counts);
     return {
       paths: this.#pathCount,
       events: this.#eventCount,
       states,
       isWhole,
-      lines: Object.fromEntries(counts),
+      transitions,
+      lines: transitions,
       untaken: counts.filter(([, count]) => count === 0).map(([name]) => name),
     };
   }
 }
 
-/** Formats coverage: a summary line, then one line for each transition that was never taken. */
-export function coverageText({ paths, events, states, isWhole, lines, untaken }: Coverage): string {
+/** Formats coverage: a summary line, then one line for each thing that was not tested. */
+export function coverageText(coverage: Omit<Coverage, 'transitions'>): string {
+  const { paths, events, states, isWhole, lines, untaken, pairs, warnings = [] } = coverage;
   const total = Object.keys(lines).length;
-  const takenText = `${total - untaken.length} of ${total} lines taken`;
+  const takenText = `${total - untaken.length} of ${total} transitions taken`;
   const suffix = isWhole ? '' : ', and there are more';
   const summary = `${takenText} in ${paths} paths, ${events} events, ${states} states${suffix}`;
-  return [summary, ...untaken.map((name) => `- never taken: ${name}`)].join('\n');
+  const notes = [
+    ...untaken.map((name) => `never taken: ${name}`),
+    ...(pairs && pairs.taken < pairs.total ? [`${pairs.taken} of ${pairs.total} pairs taken`] : []),
+    ...warnings,
+  ];
+  return [summary, ...notes.map((note) => `- ${note}`)].join('\n');
 }

@@ -8,7 +8,7 @@
  * report which transitions a step took.
  */
 import type { AnyMachineSnapshot, EventObject } from 'xstate';
-import { eventsText } from './formatState.js';
+import { eventsText, messageOf } from './formatState.js';
 import { clockBeforeNextTimer, type Model, type ModelState } from './model.js';
 
 /** An event and the state that it leads to. */
@@ -16,6 +16,8 @@ export interface PathStep extends ModelState {
   readonly event: EventObject;
   /** Whether a timer sent the event. */
   readonly isTimer?: boolean;
+  /** Whether the event is the result of a cancelled actor, which must change nothing. */
+  readonly isLate?: boolean;
 }
 
 /** A sequence of steps from the initial state. */
@@ -24,7 +26,17 @@ export interface ModelPath {
   readonly steps: readonly PathStep[];
 }
 
+/** One move from an explored state. */
+export interface Edge {
+  /** The shortest path that ends with the move. */
+  readonly path: ModelPath;
+  /** The key of the state that the move leads to. */
+  readonly target: string;
+}
+
 export interface ExploredPaths {
+  /** The edges of each explored state, by its key, in the order of `possibleMoves`. */
+  readonly graph: ReadonlyMap<string, readonly Edge[]>;
   readonly states: number;
   /** The test paths. Together they send every event in every state. None is a prefix of another. */
   readonly paths: readonly ModelPath[];
@@ -40,10 +52,15 @@ export interface ExploreModelOptions {
   readonly limit: number;
 }
 
+/** Returns the key that identifies a state in the search. */
+export function searchKey(state: ModelState, { keyOf }: ExploreModelOptions): string {
+  return [keyOf(state), ...state.clock.timers.map(({ event }) => event.type)].join(' ');
+}
+
 export function exploreModel(options: ExploreModelOptions): ExploredPaths {
-  const { model, events, keyOf, limit } = options;
-  const stateKey = (state: ModelState) =>
-    [keyOf(state), ...state.clock.timers.map(({ event }) => event.type)].join(' ');
+  const { model, events, limit } = options;
+  const stateKey = (state: ModelState) => searchKey(state, options);
+  const graph = new Map<string, Edge[]>();
   const initial = model.initialState();
   const visited = new Set([stateKey(initial)]);
   const queue: (readonly PathStep[])[] = [[]];
@@ -52,13 +69,18 @@ export function exploreModel(options: ExploreModelOptions): ExploredPaths {
   for (let queueIndex = 0; queueIndex < queue.length; queueIndex++) {
     const steps = queue[queueIndex]!;
     const moves = possibleMoves(model, steps.at(-1) ?? initial, events);
+    const edges: Edge[] = [];
+    graph.set(stateKey(steps.at(-1) ?? initial), edges);
     for (const move of moves) {
       const extendedPath = appendStep(steps, initial, move);
       const isKnown = (last: PathStep) => visited.has(stateKey(last));
-      const path = isKnown(extendedPath.at(-1)!)
-        ? (repeatUntilNewState(extendedPath, move, isKnown) ?? extendedPath)
-        : extendedPath;
-      const pathEndKey = stateKey(path.at(-1)!);
+      const target = stateKey(extendedPath.at(-1)!);
+      edges.push({ path: { initial, steps: extendedPath }, target });
+      const repeated = visited.has(target)
+        ? repeatUntilNewState(extendedPath, move, isKnown)
+        : undefined;
+      const path = repeated ?? extendedPath;
+      const pathEndKey = repeated === undefined ? target : stateKey(repeated.at(-1)!);
       const isNew = !visited.has(pathEndKey);
       if (isNew && visited.size < limit) {
         visited.add(pathEndKey);
@@ -72,18 +94,18 @@ export function exploreModel(options: ExploreModelOptions): ExploredPaths {
     // the paths to its successors.
     if (moves.length === 0) paths.push({ initial, steps });
   }
-  return { states: visited.size, paths, isTruncated };
+  return { graph, states: visited.size, paths, isTruncated };
 }
 
 /** A possible next step: sending an event, or firing the next timer. */
-interface Move {
+export interface Move {
   readonly isTimer?: boolean;
   readonly eventAt: (before: ModelState) => EventObject;
   readonly step: (before: ModelState) => ModelState;
 }
 
 /** Returns the moves that are possible in a state: each event, and the next timer. */
-function possibleMoves(
+export function possibleMoves(
   model: Model,
   state: ModelState,
   events: ExploreModelOptions['events'],
@@ -92,7 +114,7 @@ function possibleMoves(
   if (snapshot.status !== 'active') return [];
   const moves: Move[] = events(snapshot)
     .filter((event) => model.canReceive(state, event))
-    .map((event) => ({ eventAt: () => event, step: (before) => model.step(before, event) }));
+    .map((event) => eventMove(model, event));
   const fireTimerMove: Move = {
     isTimer: true,
     eventAt: (before) => before.clock.timers[0]!.event,
@@ -132,6 +154,19 @@ function repeatUntilNewState(
   return undefined;
 }
 
+/** Takes a move that the search did not take. Returns undefined if the machine refuses it. */
+export function tryMove(before: ModelState, move: Move): PathStep | undefined {
+  try {
+    return appendStep([], before, move)[0];
+  } catch {
+    return undefined;
+  }
+}
+
+export function eventMove(model: Model, event: EventObject): Move {
+  return { eventAt: () => event, step: (before) => model.step(before, event) };
+}
+
 function appendStep(steps: readonly PathStep[], initial: ModelState, move: Move): PathStep[] {
   const before = steps.at(-1) ?? initial;
   const event = move.eventAt(before);
@@ -139,7 +174,6 @@ function appendStep(steps: readonly PathStep[], initial: ModelState, move: Move)
     return [...steps, { ...move.step(before), event, isTimer: move.isTimer === true }];
   } catch (cause) {
     const events = eventsText([...steps.map((step) => step.event), event]);
-    const message = cause instanceof Error ? cause.message : String(cause);
-    throw new Error(`the machine threw after ${events}: ${message}`, { cause });
+    throw new Error(`the machine threw after ${events}: ${messageOf(cause)}`, { cause });
   }
 }

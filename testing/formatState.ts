@@ -4,7 +4,7 @@ import { historyStateIds } from '../machines/xstateInternals.js';
 
 /** Returns a state's value and context as JSON. */
 export function stateText({ value, context }: AnyMachineSnapshot): string {
-  return JSON.stringify({ value, context }, jsonReplacer);
+  return jsonText({ value, context });
 }
 
 /** Formats the values of a machine's history states. Empty if there are none. */
@@ -22,13 +22,33 @@ const eventTextMax = 80;
 
 function eventText({ type, ...payload }: EventObject): string {
   if (Object.keys(payload).length === 0) return type;
-  const text = JSON.stringify(payload, jsonReplacer);
+  const text = jsonText(payload);
   return `${type} ${text.length > eventTextMax ? `${text.slice(0, eventTextMax)}…` : text}`;
 }
 
-/** A JSON replacer for values that `JSON.stringify` would drop or reject. */
-function jsonReplacer(_key: string, value: unknown): unknown {
+/** Returns a value as JSON. It also accepts maps, sets, errors, big integers and cycles. */
+export function jsonText(root: unknown): string {
+  try {
+    return JSON.stringify(root, (_key, value) => jsonValue(value));
+  } catch {
+    // Tracking objects is slower, so only a value with a cycle pays for it.
+    const numbers = new Map<unknown, number>();
+    return JSON.stringify(root, (_key, value: unknown) => {
+      if (numbers.has(value)) return `[object ${numbers.get(value)}]`;
+      if (typeof value === 'object' && value !== null) numbers.set(value, numbers.size);
+      return jsonValue(value);
+    });
+  }
+}
+
+/** Converts the values that `JSON.stringify` would drop or reject. */
+function jsonValue(value: unknown): unknown {
   if (value instanceof Map || value instanceof Set) return [...value];
+  if (value instanceof Error) return Object.assign({ message: value.message }, value);
   if (typeof value === 'bigint') return `${value}n`;
   return value === undefined ? null : value;
+}
+
+export function messageOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error);
 }

@@ -4,6 +4,7 @@
  * Events take no time on that clock; only timers and explicit waits advance it.
  */
 import type {
+  AnyActorRef,
   AnyActorScope,
   AnyMachineSnapshot,
   AnyStateMachine,
@@ -80,11 +81,13 @@ export interface ModelState {
   readonly clock: ModelClock;
   /** The snapshots of the running child machines, if the model runs them. */
   readonly children?: readonly AnyMachineSnapshot[];
+  /** The spawned actors that have delivered their result. XState keeps listing them as children. */
+  readonly finished?: readonly AnyActorRef[];
 }
 
 /** A machine as a pure function of events and time. Its methods rethrow the machine's errors. */
 export interface Model {
-  /** The names of all transitions. The public API calls transitions "lines". */
+  /** The names of all transitions. */
   readonly lines: readonly string[];
   initialState(): ModelState;
   /** Whether the test may send `event` in this state. */
@@ -129,18 +132,20 @@ export class MachineModel implements Model {
     return this.#runStep(clock, () => from ?? this.#machine.getInitialSnapshot(this.#scope, input));
   }
 
-  canReceive({ snapshot }: ModelState, event: EventObject): boolean {
-    return canReceive(event, snapshot);
+  canReceive({ snapshot, finished }: ModelState, event: EventObject): boolean {
+    return canReceive(event, snapshot, finished);
   }
 
-  step({ snapshot, clock }: ModelState, event: EventObject): ModelState {
-    return this.#runStep(clock, () => this.#machine.transition(snapshot, event, this.#scope));
+  step({ snapshot, clock, finished = [] }: ModelState, event: EventObject): ModelState {
+    const next = this.#runStep(clock, () => this.#machine.transition(snapshot, event, this.#scope));
+    return { ...next, finished: finishedAfter(event, snapshot, finished) };
   }
 
-  fireNextTimer({ snapshot, clock }: ModelState): ModelState {
+  fireNextTimer({ snapshot, clock, finished = [] }: ModelState): ModelState {
     const { event } = clock.timers[0]!;
     const after = clockAtNextTimer(clock);
-    return this.#runStep(after, () => this.#machine.transition(snapshot, event, this.#scope));
+    const next = this.#runStep(after, () => this.#machine.transition(snapshot, event, this.#scope));
+    return { ...next, finished };
   }
 
   #runStep(clock: ModelClock, step: () => unknown): ModelState {
@@ -189,14 +194,40 @@ export class MachineModel implements Model {
 }
 
 /**
- * Whether `event` can be sent in a state. Events from an invoked actor can be sent only while that
- * actor is running. Timer events cannot be sent at all: the clock fires them.
+ * Whether `event` can be sent in a state. Events from an invoked or spawned actor can be sent only
+ * while that actor is running. Timer events cannot be sent at all: the clock fires them.
  */
-export function canReceive({ type }: EventObject, snapshot: AnyMachineSnapshot): boolean {
+export function canReceive(
+  { type }: EventObject,
+  snapshot: AnyMachineSnapshot,
+  finished: readonly AnyActorRef[] = [],
+): boolean {
   const builtIn = parseBuiltInEvent(type);
   if (builtIn?.kind === 'after') return false;
-  if (builtIn?.isOfActor !== true) return true;
-  return activeNodes(snapshot).some(({ invoke }) => invoke.some(({ id }) => id === builtIn.about));
+  if (builtIn?.isOfActor !== true || isInvoked(builtIn.about, snapshot)) return true;
+  const child = snapshot.children[builtIn.about];
+  return child !== undefined && !finished.includes(child);
+}
+
+function isInvoked(actorId: string, snapshot: AnyMachineSnapshot): boolean {
+  return activeNodes(snapshot).some(({ invoke }) => invoke.some(({ id }) => id === actorId));
+}
+
+/** Returns the id of the actor that `event` ends, if it is a done or error event. */
+export function actorEndedBy({ type }: EventObject): string | undefined {
+  const builtIn = parseBuiltInEvent(type);
+  return builtIn?.isOfActor === true && builtIn.kind !== 'snapshot' ? builtIn.about : undefined;
+}
+
+/** Returns the spawned actors that have finished, once `snapshot` has received `event`. */
+export function finishedAfter(
+  event: EventObject,
+  snapshot: AnyMachineSnapshot,
+  finished: readonly AnyActorRef[],
+): readonly AnyActorRef[] {
+  const id = actorEndedBy(event);
+  const child = id === undefined || isInvoked(id, snapshot) ? undefined : snapshot.children[id];
+  return child === undefined ? finished : [...finished, child];
 }
 
 type StateNode = AnyStateMachine['root'];

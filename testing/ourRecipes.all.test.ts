@@ -23,12 +23,15 @@ afterEach(() => void vi.restoreAllMocks());
 
 const claims = ['ann', 'bob'] as const;
 const leaseMs = 1_000;
+/** Every step serializes the instance, so pairs of steps get less than the default budget. */
+const pairStepsMax = 300;
 
 describe('a hosted instance matches its machine on every transition', () => {
   it.each([1, 2])('for a semaphore with %i permits', async (permits) => {
     const machine = semaphore(permits);
     await testPaths(machine, {
       sut: () => hostedSut(machine),
+      pairStepsMax,
       events: ({ context }) =>
         claims.flatMap((claim): SemaphoreEvent[] => [
           { type: 'acquire', claim, holder: claim, leaseMs, mayWait: true },
@@ -56,6 +59,7 @@ describe('a hosted instance matches its machine on every transition', () => {
     await testPaths(machine, {
       from,
       sut: () => hostedSut(machine, from),
+      pairStepsMax,
       // Events that name an unknown group throw, and the chart has no transition for that.
       events: ({ context }) => claims.flatMap((group) => shardsEvents(context.latest, group)),
       abstract: ({ value, context: { latest } }) => {
@@ -72,6 +76,7 @@ describe('a hosted instance matches its machine on every transition', () => {
     await testPaths(cron, {
       from,
       sut: () => hostedSut(cron, from),
+      pairStepsMax,
       events: ({ context: { lastMs, lastToken, owedMs } }) =>
         claims.flatMap((claim): CronEvent[] => [
           ...[lastMs + 1, owedMs ?? lastMs].flatMap((tickMs) =>
@@ -94,6 +99,7 @@ describe('a hosted instance matches its machine on every transition', () => {
   it('for a queue', async () => {
     await testPaths(queue, {
       sut: () => hostedSut(queue),
+      pairStepsMax,
       events: ({ context: { ready, taken, lastToken } }): readonly QueueEvent[] => [
         ...(ready.length + taken.length < 2 ? [{ type: 'push', value: 'parcel' } as const] : []),
         ...taken.map(({ token }) => ({ type: 'acknowledge', token }) as const),
@@ -121,6 +127,7 @@ describe('a hosted instance matches its machine on every transition', () => {
   it('for a map', async () => {
     await testPaths(map, {
       sut: () => hostedSut(map),
+      pairStepsMax,
       events: ({ context: { entries } }) =>
         ['a', 'b'].flatMap((key) => [
           { type: 'set', key, value: 1, version: entries.get(key)?.version ?? 0 } as const,
@@ -134,6 +141,7 @@ describe('a hosted instance matches its machine on every transition', () => {
   it('for a counter', async () => {
     await testPaths(counter, {
       sut: () => hostedSut(counter),
+      pairStepsMax,
       events: () => [
         { type: 'add', by: 2 },
         { type: 'add', by: -1 },

@@ -128,7 +128,8 @@ describe('a server', () => {
         ],
         abstract: (snapshot) => abstractOf(snapshot as ServerSnapshot),
         limit: 250,
-        cover: 'lines',
+        cover: 'transitions',
+        onWarning: (message) => expect(message).toContain('stopped at 250 states'),
         unreachable: role === 'leader' ? unreachableForLeaders : {},
       });
     },

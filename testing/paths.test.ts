@@ -74,7 +74,8 @@ describe('paths', () => {
   });
 
   it('end at a final state', () => {
-    expect(all.filter(({ description }) => /shut → /u.test(description))).toEqual([]);
+    const ending = paths(gate, { events: () => [{ type: 'shut' }] });
+    expect(ending.map(({ description }) => description)).toEqual(['shut: over']);
   });
 
   it('report after which events a system diverges, and why', async () => {
@@ -114,7 +115,12 @@ describe('paths', () => {
   });
 
   it('visit at most `limit` states', () => {
-    const counted = paths(gate, { events: () => [{ type: 'coin', worth: 0.5 }], limit: 3 });
+    const counted = paths(gate, {
+      events: () => [{ type: 'coin', worth: 0.5 }],
+      limit: 3,
+      pairStepsMax: 0,
+      onWarning() {},
+    });
     expect(counted.map(({ description }) => description.split('→').length)).toEqual([3]);
     expect(() => paths(gate, { events, limit: 0 })).toThrow('limit: 0 is not a positive integer');
   });
@@ -128,7 +134,7 @@ describe('paths', () => {
         }),
       },
     }).createMachine({ context: { names: new Set<string>() }, on: { '*': { actions: 'note' } } });
-    const allPaths = paths(seen, { events: () => [{ type: 'a' }, { type: 'b' }] });
+    const allPaths = paths(seen, { events: () => [{ type: 'a' }, { type: 'b' }], pairStepsMax: 0 });
     expect(allPaths).toHaveLength(5);
   });
 });

@@ -6,23 +6,32 @@ import type {
   AnyMachineSnapshot,
   AnyStateMachine,
   EventFromLogic,
-  EventObject,
   InputFrom,
   SnapshotFrom,
 } from 'xstate';
 import { type ChildrenOptions, createModel } from './createModel.js';
-import { type ExploredPaths, exploreModel, type ModelPath } from './explore.js';
+import { type ExploreModelOptions, exploreModel, type ModelPath } from './explore.js';
 import { eventsText, historyText, stateText } from './formatState.js';
 import type { Model, ModelState } from './model.js';
-import { PathFailed } from './pathFailedError.js';
-import type { Sut } from './systemUnderTest.js';
+import { pairPaths } from './pairPaths.js';
+import { boundaryPaths, lateResultPaths } from './probePaths.js';
+import { type LateResultOptions, replayPath } from './replay.js';
+import {
+  type AnySut,
+  type RunOptions,
+  type Sut,
+  type TestEvent,
+  withWarningsOnce,
+} from './systemUnderTest.js';
 import { hasTimers, movesWithWaits, replayTimed, type TimingOptions } from './timedPaths.js';
 
 export interface PathOptions<
   M extends AnyStateMachine,
-  E extends readonly EventFromLogic<M>[] = readonly EventFromLogic<M>[],
+  E extends readonly TestEvent<M>[] = readonly EventFromLogic<M>[],
 > extends TimingOptions,
-    ChildrenOptions {
+    ChildrenOptions,
+    LateResultOptions,
+    RunOptions {
   /** Returns the events to try in a state. The state's timers are tried automatically. */
   events(snapshot: SnapshotFrom<M>): E;
   /**
@@ -32,10 +41,15 @@ export interface PathOptions<
   abstract?(snapshot: SnapshotFrom<M>): string;
   /**
    * Selects which paths are generated. With `events` (the default), every event is sent in every
-   * state. With `lines`, only enough paths are kept to take each transition once. Use `lines` for
-   * machines with many states.
+   * state. With `transitions` (alias: `lines`), only enough paths are kept to take each transition
+   * once. That finds fewer faults, so use it only for machines with many states.
    */
-  readonly cover?: 'events' | 'lines';
+  readonly cover?: 'events' | 'transitions' | 'lines';
+  /**
+   * The number of steps after which no further path for pairs of steps is added. The default is the
+   * number of steps in the shortest paths, and at least 2,000 (200 with `cover: 'transitions'`).
+   */
+  readonly pairStepsMax?: number;
   /** Maximum number of states to visit (default 500). */
   readonly limit?: number;
   /** The machine's input. */
@@ -45,7 +59,7 @@ export interface PathOptions<
 }
 
 export interface Path<M extends AnyStateMachine> {
-  /** The path's events and final state, as in `coin → push: locked`. */
+  /** A unique title: the path's events and final state, as in `coin → push: locked`. */
   readonly description: string;
   /** Replays the path on `sut`. Rejects with {@link PathFailed}. */
   readonly test: (sut: Sut<M>) => Promise<void>;
@@ -53,42 +67,107 @@ export interface Path<M extends AnyStateMachine> {
 
 const defaultStateLimit = 500;
 
+/** The most characters that a title spends on events, and on the final state. */
+const titleEventsMax = 90;
+const titleStateMax = 40;
+
 /** Returns the paths of a machine, in a form that `it.each` accepts. */
-export function paths<M extends AnyStateMachine, const E extends readonly EventFromLogic<M>[]>(
+export function paths<M extends AnyStateMachine, const E extends readonly TestEvent<M>[]>(
   machine: M,
   options: PathOptions<NoInfer<M>, E>,
 ): readonly Path<M>[] {
-  const model = createModel(machine, options);
-  const selected = selectPaths(model, options).paths;
-  const untimedPaths = selected.map(
-    (path): Path<M> => ({
-      description: describePath(path),
-      test: (sut) => replayPath(path, sut as unknown as Sut<AnyStateMachine>),
-    }),
-  );
-  return [...untimedPaths, ...pathsWithWaits(model, selected, options)];
+  const plan = planTests(createModel(machine, options), withWarningsOnce(options).options as never);
+  const titles = new Set<string>();
+  return plan.cases.map((testCase) => {
+    const title = describePath(testCase.path) + (testCase.isSlow ? ', slowly' : '');
+    let description = title;
+    for (let number = 2; titles.has(description); number++) description = `${title} (${number})`;
+    titles.add(description);
+    return { description, test: (sut) => plan.run(testCase, sut as unknown as AnySut) };
+  });
 }
 
-/** Explores the model and selects the paths that `options.cover` asks for. */
-export function selectPaths<M extends AnyStateMachine>(
-  model: Model,
-  options: PathOptions<M>,
-): ExploredPaths {
-  const { limit = defaultStateLimit, cover = 'events' } = options;
+export type AnyPathOptions = PathOptions<AnyStateMachine>;
+
+/** A path, and whether time passes between its events. */
+export interface TestCase {
+  readonly path: ModelPath;
+  readonly isSlow: boolean;
+}
+
+export interface TestPlan {
+  readonly search: ExploreModelOptions;
+  readonly states: number;
+  readonly isTruncated: boolean;
+  /** The shortest paths that `cover` asks for. */
+  readonly shortest: readonly ModelPath[];
+  /** The longer paths, which cover pairs of steps. */
+  readonly pairs: ReturnType<typeof pairPaths>;
+  /** All tests, with the short ones first, so that the first failure is easy to read. */
+  readonly cases: readonly TestCase[];
+  run(testCase: TestCase, sut: AnySut): Promise<void>;
+}
+
+/** Explores the model, generates its tests, and warns of what they leave out. */
+export function planTests(model: Model, options: AnyPathOptions): TestPlan {
+  const { limit = defaultStateLimit, cover = 'events', pairStepsMax } = options;
   if (!(Number.isSafeInteger(limit) && limit >= 1)) {
     throw new RangeError(`limit: ${limit} is not a positive integer`);
   }
-  const events = (snapshot: AnyMachineSnapshot) => options.events(snapshot as never);
-  const explored = exploreModel({ model, events, keyOf: stateKeyFunction(options), limit });
-  return cover === 'events'
-    ? explored
-    : { ...explored, paths: pathsCoveringTransitions(explored.paths) };
+  if (pairStepsMax !== undefined && !(pairStepsMax >= 0))
+    throw new RangeError(`pairStepsMax: ${pairStepsMax} is not a number of steps`);
+  const listedTypes = new Set<string>();
+  const events = (snapshot: AnyMachineSnapshot) => {
+    options.signal?.throwIfAborted();
+    const listed = options.events(snapshot as never);
+    for (const event of listed) listedTypes.add(nameOf(event));
+    return listed;
+  };
+  const search = { model, events, keyOf: stateKeyFunction(options), limit };
+  const { graph, paths: all, states, isTruncated } = exploreModel(search);
+  for (const { steps } of all) for (const { event } of steps) listedTypes.delete(nameOf(event));
+  for (const type of listedTypes)
+    options.onWarning?.(`${type} was never sent, because no explored state can receive it`);
+  if (isTruncated)
+    options.onWarning?.(
+      `the search stopped at ${limit} states; raise \`limit\`, or use \`abstract\``,
+    );
+
+  const shortest = cover === 'events' ? all : pathsCoveringTransitions(all);
+  const selectedSteps = new Set(shortest.flatMap(({ steps }) => steps));
+  const edges = [...graph.values()]
+    .flat()
+    .filter(({ path }) => selectedSteps.has(path.steps.at(-1)!));
+  const stepCount = shortest.reduce((sum, { steps }) => sum + steps.length, 0);
+  const stepsMax = pairStepsMax ?? Math.max(stepCount, cover === 'events' ? 2_000 : 200);
+  const pairs = pairPaths(search, graph, edges, stepsMax);
+  const quick = (list: readonly ModelPath[]) => list.map((path) => ({ path, isSlow: false }));
+  const slow = (list: readonly ModelPath[]) =>
+    list
+      .filter(({ initial, steps }) => options.timing !== false && hasTimers([initial, ...steps]))
+      .map((path) => ({ path, isSlow: true }));
+  const cases = [
+    ...quick(shortest),
+    ...quick(boundaryPaths(search, graph, new Set(edges))),
+    ...quick(lateResultPaths(search, edges, options)),
+    ...slow(shortest),
+    ...quick(pairs.paths),
+    ...slow(pairs.paths),
+  ];
+  const run = async ({ path, isSlow }: TestCase, sut: AnySut): Promise<void> => {
+    if (isSlow) await replayTimed(model, movesWithWaits(path.steps, search.keyOf), sut, options);
+    else await replayPath(path, sut, options);
+  };
+  return { search, states, isTruncated, shortest, pairs, cases, run };
+}
+
+/** Names an event in a warning. The events of `toChild` share one type, so it adds the child. */
+function nameOf({ type, child }: { readonly type: string; readonly child?: unknown }): string {
+  return typeof child === 'string' ? `${type} (${child})` : type;
 }
 
 /** Returns the function that decides which states count as one. */
-function stateKeyFunction<M extends AnyStateMachine>(
-  options: PathOptions<M>,
-): (state: ModelState) => string {
+function stateKeyFunction(options: AnyPathOptions): (state: ModelState) => string {
   const childText = (child: AnyMachineSnapshot) =>
     options.abstract === undefined ? stateText(child) : JSON.stringify(child.value);
   return ({ snapshot, children = [] }) =>
@@ -97,25 +176,6 @@ function stateKeyFunction<M extends AnyStateMachine>(
       historyText(snapshot),
       ...children.map((child) => childText(child) + historyText(child)),
     ].join(' ');
-}
-
-/** For each path that involves a timer, returns a variant in which time passes between events. */
-export function pathsWithWaits<M extends AnyStateMachine>(
-  model: Model,
-  untimedPaths: readonly ModelPath[],
-  options: PathOptions<M>,
-): readonly Path<M>[] {
-  if (options.timing === false) return [];
-  const pathsWithTimers = untimedPaths.filter(({ initial, steps }) =>
-    hasTimers([initial, ...steps]),
-  );
-  return pathsWithTimers.map((path) => ({
-    description: `${describePath(path)}, slowly`,
-    async test(sut) {
-      const moves = movesWithWaits(path.steps, stateKeyFunction(options));
-      await replayTimed(model, moves, sut as unknown as Sut<AnyStateMachine>, options);
-    },
-  }));
 }
 
 /** Keeps a path only if it takes a transition that no earlier path takes. */
@@ -129,29 +189,20 @@ function pathsCoveringTransitions(candidates: readonly ModelPath[]): readonly Mo
   });
 }
 
-/** Replays a path on a system, and compares the system with the machine after each step. */
-export async function replayPath(path: ModelPath, sut: Sut<AnyStateMachine>): Promise<void> {
-  const sentEvents: EventObject[] = [];
-  try {
-    await sut.check(path.initial.snapshot);
-    let { nowMs } = path.initial.clock;
-    for (const { event, snapshot, clock } of path.steps) {
-      sentEvents.push(event);
-      await sut.send(event as never, { afterMs: clock.nowMs - nowMs });
-      nowMs = clock.nowMs;
-      await sut.check(snapshot);
-    }
-  } catch (cause) {
-    throw new PathFailed(sentEvents, cause);
-  } finally {
-    await sut.stop?.();
-  }
-}
-
 function describePath({ initial, steps }: ModelPath): string {
   const { value } = (steps.at(-1) ?? initial).snapshot;
-  const finalState = typeof value === 'string' ? value : JSON.stringify(value);
+  const finalState = elide(
+    typeof value === 'string' ? value : JSON.stringify(value),
+    titleStateMax,
+  );
   return steps.length === 0
     ? finalState
-    : `${eventsText(steps.map(({ event }) => event))}: ${finalState}`;
+    : `${elide(eventsText(steps.map(({ event }) => event)), titleEventsMax)}: ${finalState}`;
+}
+
+/** Shortens a text in its middle. The end of a path says most, so more of it is kept. */
+function elide(text: string, lengthMax: number): string {
+  if (text.length <= lengthMax) return text;
+  const head = Math.floor(lengthMax / 3);
+  return `${text.slice(0, head)}…${text.slice(head + 1 - lengthMax)}`;
 }

@@ -1,21 +1,22 @@
 /** Tests a system against its machine with random event sequences, and shrinks a failing one. */
 import * as fc from 'fast-check';
-import type { AnyStateMachine, EventFromLogic, EventObject, InputFrom, SnapshotFrom } from 'xstate';
+import type { AnyStateMachine, EventObject, InputFrom, SnapshotFrom } from 'xstate';
 import { type Coverage, CoverageCounter } from './coverage.js';
 import { type ChildrenOptions, createModel } from './createModel.js';
 import type { PathStep } from './explore.js';
 import { eventsText, stateText } from './formatState.js';
 import type { Model, ModelState } from './model.js';
 import { PathFailed } from './pathFailedError.js';
-import { replayPath } from './paths.js';
-import type { Sut } from './systemUnderTest.js';
+import { replayPath } from './replay.js';
+import { type RunOptions, type Sut, type TestEvent, withWarningsOnce } from './systemUnderTest.js';
 import { hasTimers, replayTimed, type TimedMove, type TimingOptions } from './timedPaths.js';
 
 export interface PropertyTestOptions<M extends AnyStateMachine>
   extends TimingOptions,
-    ChildrenOptions {
+    ChildrenOptions,
+    RunOptions {
   /** Generates an event, regardless of the current state. */
-  readonly event: fc.Arbitrary<EventFromLogic<M>>;
+  readonly event: fc.Arbitrary<TestEvent<M>>;
   /** Creates a fresh system under test. */
   sut(): Sut<M> | Promise<Sut<M>>;
   /** Number of event sequences to try (default 100). */
@@ -43,6 +44,7 @@ export async function propertyTest<M extends AnyStateMachine>(
   const model = createModel(machine, options);
   const counter = new CoverageCounter();
   const states = new Set<string>();
+  const { options: runOptions, warnings } = withWarningsOnce(options);
   let isTimed = false;
   const newSut = async () => (await options.sut()) as unknown as Sut<AnyStateMachine>;
   const recordPath = (path: readonly ModelState[]): void => {
@@ -56,8 +58,12 @@ export async function propertyTest<M extends AnyStateMachine>(
     run: (steps: readonly T[]) => Promise<readonly ModelState[]>,
   ): Promise<void> => {
     const stepLists = fc.array(step, { maxLength: eventsMax, size: 'max' });
-    const property = fc.asyncProperty(stepLists, async (steps) => recordPath(await run(steps)));
+    const property = fc.asyncProperty(stepLists, async (steps) => {
+      // After an abort the remaining runs do nothing, so that fast-check ends at once.
+      if (options.signal?.aborted !== true) recordPath(await run(steps));
+    });
     const report = await fc.check(property, { numRuns: runs, seed });
+    options.signal?.throwIfAborted();
     if (!report.failed) return;
     const { counterexample, errorInstance, numShrinks } = report;
     throw new PropertyFailed(eventsOf(counterexample?.[0] ?? []), errorInstance, seed, numShrinks);
@@ -69,7 +75,7 @@ export async function propertyTest<M extends AnyStateMachine>(
     async (events) => {
       const initial = model.initialState();
       const steps = stepsOf(model, initial, events);
-      await replayPath({ initial, steps }, await newSut());
+      await replayPath({ initial, steps }, await newSut(), runOptions);
       return [initial, ...steps];
     },
   );
@@ -77,10 +83,10 @@ export async function propertyTest<M extends AnyStateMachine>(
     await checkProperty(
       timedMoves(anyEvent),
       (moves) => moves.flatMap((move) => move.event ?? []),
-      async (moves) => replayTimed(model, moves, await newSut(), options),
+      async (moves) => replayTimed(model, moves, await newSut(), runOptions),
     );
   }
-  return counter.result(model.lines, states.size, true);
+  return { ...counter.result(model.lines, states.size, true), warnings: [...warnings] };
 }
 
 /** Generates random steps: an immediate event, an event after a wait, or firing the next timer. */

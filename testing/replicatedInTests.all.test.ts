@@ -114,6 +114,6 @@ describe('replicated machines in a test cluster', () => {
     };
     const events = () => [{ type: 'coin' }, { type: 'push' }] as const;
     const { untaken, paths } = await testPaths(turnstile, { events, sut });
-    expect([untaken, paths]).toEqual([[], 4]);
+    expect([untaken, paths]).toEqual([[], 6]);
   });
 });

@@ -1,5 +1,30 @@
 /** The system under test (SUT) of a model-based test. */
-import type { AnyStateMachine, EventFromLogic, SnapshotFrom } from 'xstate';
+import type { AnyStateMachine, EventFromLogic, EventObject, SnapshotFrom } from 'xstate';
+import { afterEventType } from '../machines/xstateInternals.js';
+import { messageOf } from './formatState.js';
+
+/**
+ * Every event of a test: the machine's own, and those of timers, waits, actors and child machines.
+ * Declare the parameter of `send` with this type to tell them apart.
+ */
+export type TestEvent<M extends AnyStateMachine> =
+  | EventFromLogic<M>
+  | { readonly type: `xstate.${'after'}.${string}`; readonly ms?: number }
+  | { readonly type: `xstate.done.actor.${string}`; readonly output?: unknown }
+  | { readonly type: `xstate.error.actor.${string}`; readonly error?: unknown }
+  | { readonly type: `xstate.snapshot.${string}`; readonly snapshot?: unknown }
+  | { readonly type: 'raftchart.toChild'; readonly child: string; readonly event: EventObject };
+
+/**
+ * The event that only lets time pass. It looks like a timer's event, so a system that advances its
+ * clock for timer events needs no extra code for it.
+ */
+export const waitEvent: EventObject = { type: afterEventType('wait', 0) };
+
+/** Returns a wait as an entry of the list that `testEvents` replays. */
+export function waitOf(ms: number): EventObject {
+  return { ...waitEvent, ms } as EventObject;
+}
 
 /** The system under test, one per path. Its methods are awaited, and an error fails the path. */
 export interface Sut<M extends AnyStateMachine> {
@@ -13,4 +38,88 @@ export interface Sut<M extends AnyStateMachine> {
   check(expected: SnapshotFrom<M>): unknown;
   /** Called at the end of each path, whether it passed or failed. */
   stop?(): unknown;
+}
+
+export type AnySut = Sut<AnyStateMachine>;
+
+export interface RunOptions {
+  /** Ends the test: the current system is stopped, and the test rejects with the signal's reason. */
+  readonly signal?: AbortSignal;
+  /** Receives, once each, the notes on what could not be tested (default: `console.warn`). */
+  onWarning?(message: string): void;
+}
+
+/** Runs one path on `sut`, and then stops it. An error of `stop` never replaces a failure. */
+export async function runAndStop<T>(
+  sut: AnySut,
+  { signal }: RunOptions,
+  run: (sut: AnySut) => Promise<T>,
+): Promise<T> {
+  let result: T;
+  try {
+    result = await run(signal === undefined ? sut : abortable(sut, signal));
+    signal?.throwIfAborted();
+  } catch (error) {
+    try {
+      await sut.stop?.();
+    } catch (stopError) {
+      if (error instanceof Error && error !== signal?.reason)
+        error.message += `\nstop also failed: ${messageOf(stopError)}`;
+    }
+    signal?.throwIfAborted();
+    throw error;
+  }
+  await sut.stop?.();
+  return result;
+}
+
+/** Wraps a system so that its calls fail once `signal` aborts, even a call that is pending. */
+function abortable(sut: AnySut, signal: AbortSignal): AnySut {
+  const call = (method: () => unknown): unknown => {
+    signal.throwIfAborted();
+    const result = method();
+    if (!isThenable(result)) return result;
+    return new Promise((resolve, reject) => {
+      const abort = () => reject(signal.reason);
+      if (signal.aborted) abort();
+      signal.addEventListener('abort', abort);
+      void Promise.resolve(result)
+        .then(resolve, reject)
+        .finally(() => signal.removeEventListener('abort', abort));
+    });
+  };
+  return {
+    send: (event, time) => call(() => sut.send(event, time)),
+    check: (expected) => call(() => sut.check(expected)),
+  };
+}
+
+export function isThenable(value: unknown): boolean {
+  return typeof (Object(value) as { then?: unknown }).then === 'function';
+}
+
+/** Returns options that pass on each distinct warning once, and collect them in `warnings`. */
+export function withWarningsOnce<T extends RunOptions>(options: T) {
+  const warnings = new Set<string>();
+  const onWarning = (message: string): void => {
+    if (warnings.has(message)) return;
+    warnings.add(message);
+    if (options.onWarning === undefined) console.warn(`raftchart/testing: ${message}`);
+    else options.onWarning(message);
+  };
+  return { options: { ...options, onWarning }, warnings };
+}
+
+/** Calls `send` without the warning that XState prints if a finished actor is sent `event`. */
+export function withoutStoppedWarning(event: EventObject, send: () => unknown): unknown {
+  const { warn } = console;
+  console.warn = (...parts: unknown[]) => {
+    if (!String(parts[0]).includes(`"${event.type}" was sent to stopped`))
+      warn.apply(console, parts);
+  };
+  try {
+    return send();
+  } finally {
+    console.warn = warn;
+  }
 }

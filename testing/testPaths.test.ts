@@ -64,7 +64,7 @@ describe('testPaths', () => {
     expect(coverage).toMatchObject({ isWhole: true, states: 7 });
     expect(coverage.lines['open: pay line 1']).toBeGreaterThan(0);
     expect(coverageText(coverage)).toMatch(
-      /^3 of 5 lines taken in \d+ paths, \d+ events, 7 states\n/u,
+      /^3 of 5 transitions taken in \d+ paths, \d+ events, 7 states\n/u,
     );
   });
 
@@ -99,7 +99,7 @@ describe('testPaths', () => {
   });
 
   it('reports that there are more states than `limit`', async () => {
-    const truncated = testPaths(order, { ...options, limit: 2 });
+    const truncated = testPaths(order, { ...options, limit: 2, onWarning() {} });
     await expect(truncated).rejects.toThrow('2 states, and there are more');
   });
 });

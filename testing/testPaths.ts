@@ -13,12 +13,15 @@
  * - actorTreeModel.ts does the same for a machine with its child machines.
  * - timedPaths.ts repeats paths with waits, to find deadlines that are early, late or missing.
  * - explore.ts searches the states breadth first, so that paths are short.
- * - coverage.ts counts transitions, which the public API calls "lines".
+ * - pairPaths.ts continues after each step, to find faults in state that `check` cannot see.
+ * - probePaths.ts tries the boundaries of guards, and late results of cancelled actors.
+ * - replay.ts sends a path to the system, and shrink.ts shortens a path that failed.
+ * - coverage.ts counts transitions.
  * - systemUnderTest.ts is the interface that the user implements.
  *
  * Invariants:
  * - Every path can be replayed: its snapshots come from stepping the machine along that path.
- * - Timers fire in order of due time, and an actor's events are sent only while it is invoked.
+ * - Timers fire in order of due time, and only a running actor's events change the model.
  * - `testPaths` passes only if each transition is either taken or listed in `unreachable`, not
  *   both.
  *
@@ -35,12 +38,14 @@ import { type Coverage, CoverageCounter, coverageText } from './coverage.js';
 import { createModel } from './createModel.js';
 import type { ModelPath } from './explore.js';
 import { eventsText } from './formatState.js';
-import { type PathOptions, pathsWithWaits, replayPath, selectPaths } from './paths.js';
-import type { Sut } from './systemUnderTest.js';
+import { PathFailed } from './pathFailedError.js';
+import { type PathOptions, planTests } from './paths.js';
+import { shrinkFailure } from './shrink.js';
+import { type AnySut, type Sut, type TestEvent, withWarningsOnce } from './systemUnderTest.js';
 
 export interface TestPathsOptions<
   M extends AnyStateMachine,
-  E extends readonly EventFromLogic<M>[] = readonly EventFromLogic<M>[],
+  E extends readonly TestEvent<M>[] = readonly EventFromLogic<M>[],
 > extends PathOptions<M, E> {
   /** Creates a fresh system under test. */
   sut(): Sut<M> | Promise<Sut<M>>;
@@ -54,22 +59,38 @@ export interface TestPathsOptions<
  * Replays all paths sequentially. Rejects with `PathFailed` if the system diverges from its
  * machine, with {@link InvariantFailed}, or with {@link NotAllTaken}.
  */
-export async function testPaths<
-  M extends AnyStateMachine,
-  const E extends readonly EventFromLogic<M>[],
->(machine: M, options: TestPathsOptions<NoInfer<M>, E>): Promise<Coverage> {
+export async function testPaths<M extends AnyStateMachine, const E extends readonly TestEvent<M>[]>(
+  machine: M,
+  options: TestPathsOptions<NoInfer<M>, E>,
+): Promise<Coverage> {
   const model = createModel(machine, options);
-  const { paths, states, isTruncated } = selectPaths(model, options);
-  assertInvariant(paths, (snapshot) => options.invariant?.(snapshot as never) !== false);
-  const counter = new CoverageCounter();
-  for (const path of paths) {
-    await replayPath(path, (await options.sut()) as unknown as Sut<AnyStateMachine>);
-    counter.addPath([path.initial, ...path.steps]);
+  const { options: planOptions, warnings } = withWarningsOnce(options);
+  const plan = planTests(model, planOptions as never);
+  assertInvariant(plan.shortest, (snapshot) => options.invariant?.(snapshot as never) !== false);
+  const newSut = async () => {
+    options.signal?.throwIfAborted();
+    return (await options.sut()) as unknown as AnySut;
+  };
+  for (const testCase of plan.cases) {
+    try {
+      await plan.run(testCase, await newSut());
+    } catch (error) {
+      if (!(error instanceof PathFailed && plan.pairs.paths.includes(testCase.path))) throw error;
+      throw await shrinkFailure(plan.search, testCase.path, error, async (path) =>
+        plan.run({ ...testCase, path }, await newSut()),
+      );
+    }
   }
-  for (const { test } of pathsWithWaits(model, paths, options)) await test(await options.sut());
-  const coverage = counter.result(model.lines, states, !isTruncated);
-  assertCoverage(coverage, options.unreachable ?? {});
-  return coverage;
+  const coverageOf = (paths: readonly ModelPath[]): Coverage => {
+    const counter = new CoverageCounter();
+    for (const { initial, steps } of paths) counter.addPath([initial, ...steps]);
+    const { taken, total } = plan.pairs;
+    const counts = counter.result(model.lines, plan.states, !plan.isTruncated);
+    return { ...counts, pairs: { taken, total }, warnings: [...warnings] };
+  };
+  // Only the search decides what is reachable, so that `unreachable` does not depend on a budget.
+  assertCoverage(coverageOf(plan.shortest), options.unreachable ?? {});
+  return coverageOf(plan.cases.filter(({ isSlow }) => !isSlow).map(({ path }) => path));
 }
 
 /** Thrown if a reachable state violates the `invariant` option. */

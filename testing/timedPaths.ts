@@ -3,14 +3,21 @@
  *
  * A timed path waits until just before each timer, to reveal a deadline that is too early. It also
  * waits before ordinary events, to reveal a timer that is wrongly restarted or kept. At its end it
- * fires the next timer, or else waits longer than any delay, to reveal an uncancelled timer.
+ * fires the remaining timers and waits longer than any delay, to reveal an uncancelled timer.
  */
-import type { AnyStateMachine, EventObject } from 'xstate';
-import { afterEventType } from '../machines/xstateInternals.js';
+import type { EventObject } from 'xstate';
 import type { PathStep } from './explore.js';
 import type { Model, ModelState } from './model.js';
 import { PathFailed } from './pathFailedError.js';
-import type { Sut } from './systemUnderTest.js';
+import {
+  type AnySut,
+  isThenable,
+  type RunOptions,
+  runAndStop,
+  waitEvent,
+  waitOf,
+  withoutStoppedWarning,
+} from './systemUnderTest.js';
 
 export interface TimingOptions {
   /** Whether time passes between events, to test deadlines (default true). */
@@ -31,28 +38,39 @@ export interface TimedMove {
   readonly isExpected?: (state: ModelState) => boolean;
 }
 
-/**
- * The event that only lets time pass. It looks like a timer's event, so a system that advances its
- * clock for timer events needs no extra code for it.
- */
-const waitEvent: EventObject = { type: afterEventType('wait', 0) };
+/** The most timers that fire after a path's last move. A periodic timer would never end. */
+const finalTimersMax = 4;
+
+/** How often a wait is doubled before the system counts as ignoring waits. */
+const doublingsMax = 8;
 
 /** Replays `moves` with waits between them. Returns the states that the machine went through. */
-export async function replayTimed(
+export function replayTimed(
   model: Model,
   moves: readonly TimedMove[],
-  sut: Sut<AnyStateMachine>,
-  options: TimingOptions,
+  system: AnySut,
+  options: TimingOptions & RunOptions,
 ): Promise<readonly ModelState[]> {
-  const replay = new TimedReplay(model, sut, options.toleranceMs);
-  try {
-    await replay.run(moves);
+  return runAndStop(system, options, async (sut) => {
+    const replay = new TimedReplay(model, sut, options.toleranceMs);
+    try {
+      await replay.run(moves);
+    } catch (cause) {
+      throw new PathFailed(
+        replay.sentEvents,
+        cause,
+        replay.states.at(-1)?.snapshot,
+        replay.entries,
+      );
+    }
+    if (replay.cannotWait && options.signal?.aborted !== true) {
+      options.onWarning?.(
+        'some deadlines were not tested, because `send` does not let exactly `afterMs` pass ' +
+          'for every event; change `send`, or set `timing: false`',
+      );
+    }
     return replay.states;
-  } catch (cause) {
-    throw new PathFailed(replay.sentEvents, cause);
-  } finally {
-    await sut.stop?.();
-  }
+  });
 }
 
 /** Whether a timer is armed anywhere on a path. */
@@ -74,9 +92,11 @@ export function movesWithWaits(
 
 class TimedReplay {
   readonly sentEvents: EventObject[] = [];
+  /** The same events, in the form that `testEvents` replays. */
+  readonly entries: EventObject[] = [];
   readonly states: ModelState[] = [];
   readonly #model: Model;
-  readonly #sut: Sut<AnyStateMachine>;
+  readonly #sut: AnySut;
   readonly #toleranceMs: number | undefined;
   #state: ModelState;
   #isAsynchronous = false;
@@ -85,10 +105,12 @@ class TimedReplay {
   /** The total of all waits so far. */
   #waitedMs = 0;
   #longestDelayMs = 0;
+  /** The latest due time of any timer so far, including cancelled ones. */
+  #latestDueMs = 0;
   /** Set if the system cannot let time pass without firing a timer. The path then ends. */
-  #cannotWait = false;
+  cannotWait = false;
 
-  constructor(model: Model, sut: Sut<AnyStateMachine>, toleranceMs: number | undefined) {
+  constructor(model: Model, sut: AnySut, toleranceMs: number | undefined) {
     this.#model = model;
     this.#sut = sut;
     this.#toleranceMs = toleranceMs;
@@ -101,30 +123,42 @@ class TimedReplay {
     for (const { event, wait, isExpected } of moves) {
       if (this.#state.snapshot.status !== 'active') break;
       await (event === undefined ? this.#fireTimer() : this.#sendEvent(event, wait));
-      if (this.#cannotWait) return;
+      if (this.cannotWait) return;
       if (isExpected?.(this.#state) === false) break;
     }
-    if (this.#state.snapshot.status === 'active' && this.#state.clock.timers.length > 0)
+    await this.#outlastTimers();
+  }
+
+  /** Lets time pass beyond every deadline of the path, so that an uncancelled timer fires. */
+  async #outlastTimers(): Promise<void> {
+    const untilMs = this.#latestDueMs;
+    for (let fired = 0; fired < finalTimersMax && !this.cannotWait; fired++) {
+      const { snapshot, clock } = this.#state;
+      if (snapshot.status !== 'active' || clock.timers.length === 0)
+        return this.#wait(2 * this.#longestDelayMs);
+      if (fired > 0 && clock.nowMs >= untilMs) return;
       await this.#fireTimer();
-    else await this.#wait(2 * this.#longestDelayMs);
+    }
   }
 
   async #sendEvent(event: EventObject, waitFraction: number): Promise<void> {
     if (!this.#model.canReceive(this.#state, event)) return;
     await this.#wait(Math.floor(waitFraction * this.#safeWaitMs()));
-    if (!this.#cannotWait) await this.#step(event, this.#model.step(this.#state, event));
+    if (!this.cannotWait) await this.#step(event, this.#model.step(this.#state, event));
   }
 
   async #fireTimer(): Promise<void> {
     const [timer] = this.#state.clock.timers;
     if (timer === undefined) return;
     await this.#wait(this.#safeWaitMs());
-    if (this.#cannotWait) return;
+    if (this.cannotWait) return;
+    const before = this.#state;
+    const next = this.#model.fireNextTimer(before);
     try {
-      await this.#step(timer.event, this.#model.fireNextTimer(this.#state));
+      await this.#step(timer.event, next);
     } catch (error) {
-      this.#cannotWait = await this.#ignoresWaits(timer.event);
-      if (!this.#cannotWait) throw error;
+      this.cannotWait = await this.#ignoresWaits(timer.event, before);
+      if (!this.cannotWait) throw error;
     }
   }
 
@@ -148,12 +182,13 @@ class TimedReplay {
     if (ms <= 0) return;
     // First try a 0 ms wait, to detect systems that reject `waitEvent` or fire a timer on it.
     const isAccepted = await succeeds(() => this.#send(waitEvent, 0));
-    this.#cannotWait = !(await succeeds(() => this.#check()));
-    if (this.#cannotWait) return;
+    this.cannotWait = !(await succeeds(() => this.#check()));
+    if (this.cannotWait) return;
     const { clock } = this.#state;
     this.#state = { ...this.#state, clock: { ...clock, nowMs: clock.nowMs + ms } };
     this.#waitedMs += ms;
     this.sentEvents.push({ type: `wait ${ms} ms` });
+    this.entries.push(waitOf(ms));
     if (!isAccepted) this.#deferredWaitMs += ms;
     else await this.#send(waitEvent, ms);
     await this.#check();
@@ -161,22 +196,26 @@ class TimedReplay {
 
   /**
    * Whether a timer failed to fire only because the system ignores `afterMs` except on timer
-   * events. To find out, resends the total waiting time as a plain wait, and then with
-   * `timerEvent`.
+   * events. Such a system stays in the state `before` however long a plain wait is, and catches up
+   * when `timerEvent` carries the time. A system with a late deadline moves during a plain wait.
    */
-  async #ignoresWaits(timerEvent: EventObject): Promise<boolean> {
-    const catchesUpOn = (event: EventObject) =>
-      succeeds(async () => {
-        await this.#send(event, this.#waitedMs);
-        await this.#check();
-      });
-    return this.#waitedMs > 0 && !(await catchesUpOn(waitEvent)) && catchesUpOn(timerEvent);
+  async #ignoresWaits(timerEvent: EventObject, before: ModelState): Promise<boolean> {
+    if (this.#waitedMs === 0) return false;
+    for (let doublings = 0; doublings <= doublingsMax; doublings++) {
+      await succeeds(() => this.#send(waitEvent, this.#waitedMs * 2 ** doublings));
+      if (!(await succeeds(() => this.#sut.check(before.snapshot)))) return false;
+    }
+    return succeeds(async () => {
+      await this.#send(timerEvent, this.#waitedMs);
+      await this.#check();
+    });
   }
 
   async #step(event: EventObject, next: ModelState): Promise<void> {
     const afterMs = this.#deferredWaitMs + next.clock.nowMs - this.#state.clock.nowMs;
     this.#deferredWaitMs = 0;
     this.sentEvents.push(event);
+    this.entries.push(event);
     this.#enter(next);
     await this.#send(event, afterMs);
     await this.#check();
@@ -185,13 +224,15 @@ class TimedReplay {
   #enter(state: ModelState): void {
     this.#state = state;
     this.states.push(state);
-    for (const { delayMs } of state.clock.timers)
+    for (const { delayMs, dueMs } of state.clock.timers) {
       this.#longestDelayMs = Math.max(this.#longestDelayMs, delayMs);
+      this.#latestDueMs = Math.max(this.#latestDueMs, dueMs);
+    }
   }
 
   #send(event: EventObject, afterMs: number): unknown {
     const send = () => this.#sut.send(event as never, { afterMs });
-    return this.#detectAsync(event === waitEvent ? withoutWaitWarning(send) : send());
+    return this.#detectAsync(event === waitEvent ? withoutStoppedWarning(event, send) : send());
   }
 
   #check(): unknown {
@@ -199,23 +240,8 @@ class TimedReplay {
   }
 
   #detectAsync(result: unknown): unknown {
-    this.#isAsynchronous ||= typeof (Object(result) as { then?: unknown }).then === 'function';
+    this.#isAsynchronous ||= isThenable(result);
     return result;
-  }
-}
-
-/** Hides XState's warning if the test passes `waitEvent` on to an actor that has finished. */
-function withoutWaitWarning(send: () => unknown): unknown {
-  const { console } = globalThis as unknown as { console: { warn: (...parts: unknown[]) => void } };
-  const { warn } = console;
-  console.warn = (...parts) => {
-    if (!String(parts[0]).includes(`"${waitEvent.type}" was sent to stopped`))
-      warn.apply(console, parts);
-  };
-  try {
-    return send();
-  } finally {
-    console.warn = warn;
   }
 }
 

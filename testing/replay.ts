@@ -1,0 +1,117 @@
+/** Sends a path to a system, and compares the system with the machine after each step. */
+import type { AnyStateMachine, EventObject, InputFrom, SnapshotFrom } from 'xstate';
+import { type ChildrenOptions, createModel } from './createModel.js';
+import type { ModelPath, PathStep } from './explore.js';
+import { messageOf } from './formatState.js';
+import { actorEndedBy, type Model, type ModelState } from './model.js';
+import { PathFailed } from './pathFailedError.js';
+import {
+  type AnySut,
+  type RunOptions,
+  runAndStop,
+  type Sut,
+  type TestEvent,
+  waitEvent,
+  waitOf,
+  withoutStoppedWarning,
+} from './systemUnderTest.js';
+
+export interface LateResultOptions {
+  /**
+   * Whether the results of cancelled actors are sent, which must change nothing. By default only
+   * done events are sent, and a `send` that throws on one causes a warning. With `true`, error
+   * events are sent too, and a `send` that throws fails the test.
+   */
+  readonly lateResults?: boolean;
+}
+
+/** Replays a path on a system, and stops the system. Rejects with {@link PathFailed}. */
+export function replayPath(
+  path: ModelPath,
+  system: AnySut,
+  options: RunOptions & LateResultOptions,
+): Promise<void> {
+  return runAndStop(system, options, async (sut) => {
+    const sentEvents: EventObject[] = [];
+    const entries: EventObject[] = [];
+    let expected = path.initial.snapshot;
+    try {
+      await sut.check(expected);
+      let { nowMs } = path.initial.clock;
+      for (const { event, snapshot, clock, isTimer, isLate } of path.steps) {
+        const afterMs = clock.nowMs - nowMs;
+        const isWait = event === waitEvent;
+        expected = snapshot;
+        sentEvents.push(isWait ? { type: `wait ${afterMs} ms` } : event);
+        if (afterMs > 0 && isTimer !== true) entries.push(waitOf(afterMs));
+        if (!isWait) entries.push(event);
+        const send = () => sut.send(event as never, { afterMs });
+        try {
+          await (isWait || isLate === true ? withoutStoppedWarning(event, send) : send());
+        } catch (error) {
+          options.signal?.throwIfAborted();
+          // A system that refuses waits gets their time with the next event.
+          if (isWait) continue;
+          if (isLate !== true || options.lateResults === true) throw error;
+          options.onWarning?.(
+            `a late ${event.type} was not tested, because \`send\` threw: ${messageOf(error)}`,
+          );
+          return;
+        }
+        nowMs = clock.nowMs;
+        await sut.check(snapshot);
+      }
+    } catch (cause) {
+      throw new PathFailed(sentEvents, cause, expected, entries);
+    }
+  });
+}
+
+export interface TestEventsOptions<M extends AnyStateMachine> extends ChildrenOptions, RunOptions {
+  /** The events to send, as a failure prints them. */
+  readonly events: readonly TestEvent<M>[];
+  /** Creates the system under test. */
+  sut(): Sut<M> | Promise<Sut<M>>;
+  /** The machine's input. */
+  readonly input?: InputFrom<M>;
+  /** The state in which the machine and the system start, if not the machine's initial state. */
+  readonly from?: SnapshotFrom<M>;
+}
+
+/**
+ * Tests one list of events, such as the list that a failure printed. Rejects with
+ * {@link PathFailed}, or with a `RangeError` if the machine cannot take the list.
+ */
+export async function testEvents<M extends AnyStateMachine>(
+  machine: M,
+  options: TestEventsOptions<NoInfer<M>>,
+): Promise<void> {
+  const model = createModel(machine, options);
+  const initial = model.initialState();
+  const steps: PathStep[] = [];
+  for (const event of options.events) steps.push(stepOf(model, steps.at(-1) ?? initial, event));
+  const sut = (await options.sut()) as unknown as AnySut;
+  await replayPath({ initial, steps }, sut, { ...options, lateResults: true });
+}
+
+function stepOf(model: Model, state: ModelState, event: EventObject): PathStep {
+  const isActive = state.snapshot.status === 'active';
+  const timer = isActive ? state.clock.timers[0] : undefined;
+  if (event.type === waitEvent.type) {
+    const nowMs = state.clock.nowMs + ((event as { ms?: number }).ms ?? 0);
+    if (timer !== undefined && nowMs > timer.dueMs)
+      throw new RangeError(`a wait passes the timer ${timer.event.type}; list that event first`);
+    const clock = { ...state.clock, nowMs };
+    return { ...state, clock, lines: [], event: waitEvent, isTimer: false, isLate: false };
+  }
+  if (timer?.event.type === event.type)
+    return { ...model.fireNextTimer(state), event, isTimer: true };
+  if (isActive && model.canReceive(state, event)) return { ...model.step(state, event), event };
+  if (actorEndedBy(event) !== undefined) return lateStep(state, event);
+  throw new RangeError(`${event.type} cannot happen in ${JSON.stringify(state.snapshot.value)}`);
+}
+
+/** Returns the step in which a cancelled actor delivers its result, and nothing changes. */
+export function lateStep(state: ModelState, event: EventObject): PathStep {
+  return { ...state, lines: [], event, isTimer: false, isLate: true };
+}
