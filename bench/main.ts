@@ -19,6 +19,7 @@ import { run as kvSize } from './size/kvSize.js';
 import { run as stackSize } from './size/largeCluster.js';
 import { run as restart } from './size/restart.js';
 import { type Print, print } from './table.js';
+import { run as testing } from './testing/testing.js';
 import { run as transactions } from './transactions/transactions.js';
 import { run as viewer } from './viewer.js';
 
@@ -47,6 +48,7 @@ const benchmarks: Readonly<Record<string, Benchmark>> = {
   transactions,
   viewer,
   hostile,
+  testing,
 };
 
 async function main(args: readonly string[]): Promise<number> {

@@ -105,7 +105,7 @@ describe('imports', () => {
     examples: ['raftchart', 'xstate', '@xstate/test', 'rxjs', 'fast-check', 'fastify', 'vite'],
     exports: [...parts, 'diagram'],
     fixtures: ['raftchart', 'xstate', 'ioredis', 'exports', ''],
-    bench: [...parts, 'cli', 'ioredis', 'bullmq', 'xstate'],
+    bench: [...parts, 'cli', 'ioredis', 'bullmq', 'xstate', 'fast-check'],
     cli: [...parts, 'diagram', 'commander', 'tinyglobby', 'xstate'],
     tools: [
       ...parts,
