@@ -12,7 +12,7 @@ import { build, createLogger } from 'vite';
 import { hangTimeoutMs } from '../../../properties/testSupport/eventually.js';
 import { type Program } from '../../../properties/testSupport/programs.js';
 
-const chromiumPath = [
+export const chromiumPath = [
   process.env['CHROMIUM'] ?? '/usr/bin/chromium',
   '/usr/bin/chromium-browser',
   '/usr/bin/google-chrome',
