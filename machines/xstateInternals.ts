@@ -285,6 +285,9 @@ export function actionsOf(node: AnyStateNode): readonly unknown[] {
   return [node.entry, node.exit, node.initial.actions, transitionActions].flat();
 }
 
+/** The type of any event that a state's `after` raises. */
+export type AfterEventType = `xstate.after.${string}`;
+
 /** Returns the type of the event that a state's `after` raises, which is also the timer's id. */
 export function afterEventType(stateId: string, delay: number | string): string {
   return `xstate.after.${delay}.${stateId}`;

@@ -1,6 +1,6 @@
 /** The system under test (SUT) of a model-based test. */
 import type { AnyStateMachine, EventFromLogic, EventObject, SnapshotFrom } from 'xstate';
-import { afterEventType } from '../machines/xstateInternals.js';
+import { type AfterEventType, afterEventType } from '../machines/xstateInternals.js';
 import { messageOf } from './formatState.js';
 
 /**
@@ -9,7 +9,7 @@ import { messageOf } from './formatState.js';
  */
 export type TestEvent<M extends AnyStateMachine> =
   | EventFromLogic<M>
-  | { readonly type: `xstate.${'after'}.${string}`; readonly ms?: number }
+  | { readonly type: AfterEventType; readonly ms?: number }
   | { readonly type: `xstate.done.actor.${string}`; readonly output?: unknown }
   | { readonly type: `xstate.error.actor.${string}`; readonly error?: unknown }
   | { readonly type: `xstate.snapshot.${string}`; readonly snapshot?: unknown }
