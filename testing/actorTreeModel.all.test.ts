@@ -65,7 +65,7 @@ const sutOf = (machine: AnyStateMachine) => () => {
       clock.increment(afterMs);
       const { children } = actor.getSnapshot();
       if (event.type === 'raftchart.toChild') children[event.child].send(event.event);
-      else if (event.type === 'xstate.done.actor.charge') children.payment.send(event);
+      else if (event.type === 'xstate.done.actor.charge') children.payment?.send(event);
       else if (!event.type.startsWith('xstate.after')) actor.send(event);
     },
     check: (expected: AnyMachineSnapshot) =>

@@ -113,7 +113,8 @@ describe('replicated machines in a test cluster', () => {
       };
     };
     const events = () => [{ type: 'coin' }, { type: 'push' }] as const;
-    const { untaken, paths } = await testPaths(turnstile, { events, sut });
+    const onWarning = (message: string) => expect(message).toContain('deadlines were not tested');
+    const { untaken, paths } = await testPaths(turnstile, { events, sut, onWarning });
     expect([untaken, paths]).toEqual([[], 6]);
   });
 });

@@ -43,7 +43,7 @@ export interface Sut<M extends AnyStateMachine> {
 export type AnySut = Sut<AnyStateMachine>;
 
 export interface RunOptions {
-  /** Ends the test: the current system is stopped, and the test rejects with the signal's reason. */
+  /** Ends the test: the current system stops, and the test rejects with the signal's reason. */
   readonly signal?: AbortSignal;
   /** Receives, once each, the notes on what could not be tested (default: `console.warn`). */
   onWarning?(message: string): void;

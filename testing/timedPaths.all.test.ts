@@ -120,13 +120,15 @@ describe.each(Object.entries(generators))('%s', (_, generate) => {
     ['only on its own timer', (p, type, ms) => (type === timerType ? p.pass(ms) : p.act(type))],
     ['by a fixed time', (p, type) => (type.startsWith('xstate.') ? p.pass(30_000) : p.act(type))],
   ])('accepts a correct program whose test advances the clock %s', async (_, send) => {
-    await generate(() => {
+    const sut: MakeSut = () => {
       const correct = program();
       return {
         send: ({ type }, { afterMs }) => send(correct, type, afterMs),
         check: correct.check,
       };
-    });
+    };
+    const onWarning = (message: string) => expect(message).toContain('deadlines were not tested');
+    await generate(sut, { onWarning });
   });
 
   it('accepts an actor that is sent the events of its timers', async () => {
