@@ -258,6 +258,7 @@ describe('a client', () => {
       events: clientEvents,
       abstract: abstractionOf,
       limit: 60,
+      onWarning: (message) => expect(message).toContain('stopped at 60 states'),
     });
     expect(coverage.untaken).toEqual([]);
   });
