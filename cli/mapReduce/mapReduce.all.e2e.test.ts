@@ -46,18 +46,13 @@ afterAll(() => workplace.remove());
 
 describe('a job that cannot run', () => {
   const text = exampleNames[0]!;
-  const stripsTypes = Boolean((process.features as { typescript?: unknown }).typescript);
   const cases: [string, string[], RegExp][] = [
     ['a missing file', ['--app', 'wordCount', 'none.txt'], /the input none\.txt cannot be read/u],
     ['an empty folder', ['--app', 'wordCount', 'empty'], /the input empty has no files in it/u],
     ['an app that is not there', ['--app', 'none.js', text], /there is no app .*none\.js/u],
     ['an app without a map', ['--app', 'noMap.js', text], /does not export a function named map/u],
     ['an app with a syntax error', ['--app', 'broken.js', text], /broken\.js cannot be loaded/u],
-    [
-      'TypeScript',
-      ['--app', 'typed.ts', text],
-      stripsTypes ? /does not export a function named map/u : /compile it/u,
-    ],
+    ['TypeScript', ['--app', 'typed.ts', text], /does not export a function named map/u],
     ['an app without its parameter', ['--app', 'grep', text], /--set pattern=/u],
     [
       'an output folder below a file',
