@@ -100,7 +100,8 @@ function libraryChunkNamer(modules: string, entries: readonly string[]) {
     (names ??= assignNames(context)).get(id);
 }
 
-function exportedModules(project: string): string[] {
+/** Returns the modules that `exports` in package.json names, as paths in `dist`. */
+export function exportedModules(project: string): string[] {
   const { exports } = JSON.parse(readFileSync(path.join(project, 'package.json'), 'utf8')) as {
     readonly exports: Readonly<Record<string, string | { readonly default: string }>>;
   };

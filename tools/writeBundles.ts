@@ -1,13 +1,14 @@
 /** Writes the bundled files of the package into `dist`. This is the last step of a build. */
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { gzipSync } from 'node:zlib';
 import { lazyLuaEngineFiles, lazyLuaEngineLoader } from './lazyLuaEngine.js';
 import { livePage } from './livePage.js';
-import { packageModules } from './packageModules.js';
+import { exportedModules, packageModules } from './packageModules.js';
 import { pageParts, pageSources } from './pageParts.js';
 import { playgroundPage } from './playgroundPage.js';
+import { unusedDeclarations } from './unusedDeclarations.js';
 
 const modules = path.resolve(fileURLToPath(new URL('..', import.meta.url)));
 const project = path.dirname(modules);
@@ -48,3 +49,4 @@ async function generate(generators: Generators, folders: readonly string[]): Pro
 
 await Promise.all([generate(assets, [modules, dist]), generate(generatedModules, [modules])]);
 for (const [name, code] of await packageModules(modules)) write(dist, name, code);
+for (const file of unusedDeclarations(dist, exportedModules(project))) rmSync(file);
