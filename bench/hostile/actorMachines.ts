@@ -32,7 +32,7 @@ const newsletter = setup({ actors: { mail } }).createMachine({
   },
 });
 
-/** Answers every message with two, so that two players flood each other without end. */
+/** Replies to each message twice, so that two players flood each other without end. */
 const returnTo = (key: string, back: string) =>
   sendToInstance('player', key, { type: `from ${back}` });
 const player = createMachine({

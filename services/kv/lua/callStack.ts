@@ -52,7 +52,7 @@ export const thread: {
   objectNumbers: Map<Value, number> | undefined;
   /** The number of calls in progress that cannot be resumed, such as those of metamethods. */
   nativeCalls: number;
-  /** Whether the script is on its way back to the point where it paused. */
+  /** Whether the script is returning to the point where it paused. */
   isResuming: boolean;
 } = {
   frame: new Frame(undefined),

@@ -1,4 +1,4 @@
-/** Answers the query for a group's health (`../../store/groupHealth.ts`) on the group's leader. */
+/** Handles the query for a group's health (`../../store/groupHealth.ts`) on the group's leader. */
 import { supports } from '../../../../actors/capabilities.js';
 import type { Status } from '../../../../actors/observing/status.js';
 import { encodeHealth, sourceOfHealthQuery } from '../../store/groupHealth.js';

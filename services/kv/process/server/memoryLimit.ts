@@ -153,7 +153,7 @@ export class MemoryLimit implements DataMemory, GroupHooks {
     this.#cancelNextPoll?.();
   }
 
-  /** Answers the query about which servers exceed their memory limit, and no other query. */
+  /** Handles the query about which servers exceed their memory limit, and no other query. */
   answerQuery(query: Uint8Array): Reply | undefined {
     return query[0] === reservedOpcodes.fullServers ? this.#handleQuery(query) : undefined;
   }
