@@ -44,7 +44,7 @@ module raft {
   ///
   ///   kind                     index, logTerm               other fields
   ///   PreVote                  lastLogIndex, lastLogTerm    term is the proposed term
-  ///   PreVoteResponse                                       success (then term is the proposed term)
+  ///   PreVoteResponse                                       success; a grant echoes the term
   ///   RequestVote              lastLogIndex, lastLogTerm    transfer
   ///   RequestVoteResponse                                   success
   ///   AppendEntries            prevLogIndex, prevLogTerm    entries, leaderCommit, round
@@ -281,7 +281,8 @@ module raft {
     pure val count = m.entries.length()
     pure val lastNew = m.index + count
     pure val lastNewTerm = if (count == 0) m.logTerm else m.entries[count - 1].term
-    pure val merged = range(0, count).foldl(s, (t, k) => t.acceptEntry(m.index + k + 1, m.entries[k]))
+    pure val merged =
+      range(0, count).foldl(s, (t, k) => t.acceptEntry(m.index + k + 1, m.entries[k]))
     if (not(s.log.holds(m.index, m.logTerm))) outcome("rejectEntries", s, [reply])
     else outcome("acceptEntries",
       { ...merged, commitIndex: max(s.commitIndex, min(m.leaderCommit, lastNew)) },
@@ -297,7 +298,7 @@ module raft {
     else outcome("recordMatch", { ...acked, matchIndex: s.matchIndex.raise(m.src, m.index) }, [])
   }
 
-  /// The leader counts itself only if it is a voter (§6) and has written the entry (thesis §10.2.1).
+  /// The leader counts itself only as a voter (§6) that has written the entry (thesis §10.2.1).
   pure def isOnQuorum(s: Server, i: int): bool = s.config().allVoters().filter(id =>
     if (id == s.id) s.disk.log.holds(i, s.log.termAt(i)) else s.matchIndex.at(id) >= i
   ).isQuorum(s.config())
@@ -316,9 +317,11 @@ module raft {
 
   // ---- Snapshots (§7, Figure 13) ----
 
-  /// Any server may snapshot a state that it has applied.
+  /// Any server may snapshot a state that it has applied. The snapshot records the configuration
+  /// at that index, which a server that joined knows only from its first configuration entry on.
   pure def takeSnapshot(s: Server, i: int): Outcome =
-    if (i <= s.snapshot.index or i > s.lastApplied) forbidden(s)
+    if (i <= s.snapshot.index or i > s.lastApplied or s.log.prefixAt(i).config == NO_CONFIG)
+      forbidden(s)
     else outcome("takeSnapshot", write({ ...s, snapshot: s.log.prefixAt(i) }), [])
 
   /// A server may discard the entries that its snapshot covers, or only the older ones.
@@ -344,7 +347,8 @@ module raft {
     else if (not(s.log.holds(p.index, p.term)))
       outcome("replaceLogWithSnapshot", write({ ...loaded, log: emptyLog(p) }), ack)
     else if (prefersLog or p.index <= s.snapshot.index) outcome("skipSnapshot", informed, ack)
-    else outcome("keepLogAfterSnapshot", write({ ...loaded, log: s.log.discardThrough(p.index) }), ack)
+    else outcome("keepLogAfterSnapshot",
+      write({ ...loaded, log: s.log.discardThrough(p.index) }), ack)
   }
 
   // ---- Membership changes (§6, thesis §4.2 and §4.3) ----
@@ -382,15 +386,17 @@ module raft {
     else outcome("timeoutNow", s, [s.message("TimeoutNow", s.transferee)])
 
   pure def abortTransfer(s: Server): Outcome =
-    if (s.transferee == NIL) forbidden(s) else outcome("abortTransfer", { ...s, transferee: NIL }, [])
+    if (s.transferee == NIL) forbidden(s)
+    else outcome("abortTransfer", { ...s, transferee: NIL }, [])
 
-  /// The target starts an election at once, with the leader's permission to disrupt (thesis §4.2.3).
+  /// The target starts an election at once, with permission to disrupt (thesis §4.2.3).
   pure def handleTimeoutNow(s: Server, m: Message): Outcome =
-    if (m.term != s.currentTerm or s.isLeader() or not(s.mayLead())) outcome("dropTimeoutNow", s, [])
+    if (m.term != s.currentTerm or s.isLeader() or not(s.mayLead()))
+      outcome("dropTimeoutNow", s, [])
     else outcome("handleTimeoutNow", s.campaign(),
       s.voteRequests("RequestVote", s.currentTerm + 1, true))
 
-  // ---- ReadIndex (§8, thesis §6.4). The `id` of a read is never reused, even after a restart. ----
+  // ---- ReadIndex (§8, thesis §6.4). A read's `id` is never reused, even after a restart. ----
 
   /// Steps 1 and 2: a leader that has committed an entry of its term records its commit index.
   pure def readIndex(s: Server, id: int, origin: ServerId): Outcome =
@@ -419,7 +425,8 @@ module raft {
   /// Steps 4 and 5: the server answers once its state machine has reached the read index.
   pure def serveRead(s: Server, id: int): Outcome =
     if (s.confirmedReads.select(r => r.id == id and r.index <= s.lastApplied) == []) forbidden(s)
-    else outcome("serveRead", { ...s, confirmedReads: s.confirmedReads.select(r => r.id != id) }, [])
+    else outcome("serveRead",
+      { ...s, confirmedReads: s.confirmedReads.select(r => r.id != id) }, [])
 
   /// A follower asks the leader for a read index, and then performs steps 4 and 5 itself.
   pure def askReadIndex(s: Server, id: int, dest: ServerId): Outcome =
@@ -439,9 +446,11 @@ module raft {
     if (m.dest != s.id) forbidden(s)
     else if (m.kind == "AppendEntries" or m.kind == "InstallSnapshot")
       // The rejection of a stale request (§5.1) acknowledges no round: rounds restart in each term.
-      if (m.term < s.currentTerm) outcome("rejectStaleLeader", s, [s.message(
-        if (m.kind == "AppendEntries") "AppendEntriesResponse" else "InstallSnapshotResponse", m.src)])
-      else if (t.isLeader()) forbidden(s)
+      if (m.term < s.currentTerm) {
+        pure val kind =
+          if (m.kind == "AppendEntries") "AppendEntriesResponse" else "InstallSnapshotResponse"
+        outcome("rejectStaleLeader", s, [s.message(kind, m.src)])
+      } else if (t.isLeader()) forbidden(s)
       else if (m.kind == "AppendEntries") t.becomeFollower().handleAppendEntries(m)
       else t.becomeFollower().handleInstallSnapshot(m, prefersLog)
     else if (m.kind == "AppendEntriesResponse" or m.kind == "InstallSnapshotResponse")
