@@ -104,6 +104,16 @@ export type { LogBase } from './machines/log.js';
 export type { Message } from './machines/messages.js';
 export type { FailureType, OutcomeType, RequestOutcome } from './machines/outcome.js';
 export { defaultSettings, type Settings } from './machines/settings.js';
+export type {
+  ActorAdmin,
+  AdminFilter,
+  HistoryEntry,
+  InstanceDescription,
+  InstanceSummary,
+  MachineSummary,
+  RepairRequest,
+  RepairResult,
+} from './services/operations/admin/actorAdmin.js';
 export {
   type BackupConnection,
   type BackupOptions,
@@ -126,6 +136,8 @@ export {
   activity,
   type RetryOptions,
 } from './services/replicated/activities/activity.js';
+export { actorAdmin } from './services/replicated/admin/createActorAdmin.js';
+export type { HistoryOptions } from './services/replicated/admin/historyRecorder.js';
 export type { ActorConnection } from './services/replicated/changes/followChanges.js';
 export type { InstanceCounts } from './services/replicated/listing/listInstances.js';
 export type { Migrate, OldChild, OldInstance } from './services/replicated/machineVersions.js';

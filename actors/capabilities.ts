@@ -48,6 +48,8 @@ export const capabilities = {
   boundedEntries: 5,
   /** Replicated actors: steps time out, entries have a budget, and a full outbox delays steps. */
   boundedSteps: 5,
+  /** Replicated actors: histories, pauses, bulk repairs, and the last error of an activity. */
+  actorRepairs: 5,
 } as const;
 
 export type Capability = keyof typeof capabilities;

@@ -1,4 +1,4 @@
-/** Defines how `events$` and `status()` report replicated actors that have failed. */
+/** Defines how `events$` and `status()` report replicated actors that are in trouble. */
 
 /** An instance of a replicated machine that has failed. */
 export interface FailedInstance {
@@ -6,7 +6,25 @@ export interface FailedInstance {
   readonly key: string;
   /** The error message. Either the instance's machine or one of its activities threw the error. */
   readonly error: string;
+  /** Where the error was thrown. Only an event has it, and only on a server that ran the code. */
+  readonly stack?: string;
 }
+
+/** Trouble that fails no instance. Only the leader emits these events. */
+export type InstanceWarning =
+  /** An attempt of an activity threw. Without `retryInMs` it was the last. */
+  | (FailedInstance & {
+      readonly type: 'activityFailed';
+      readonly activity: string;
+      readonly attempt: number;
+      readonly retryInMs?: number;
+    })
+  /** A machine threw on an event or a message, which therefore had no effect. */
+  | (FailedInstance & { readonly type: 'eventRejected'; readonly eventType: string })
+  /** Timers wait to fire, and the earliest was due `ms` ago. */
+  | { readonly type: 'timersLate'; readonly ms: number }
+  /** `count` messages between instances wait for delivery, the oldest for `ms`. */
+  | { readonly type: 'messagesWaiting'; readonly count: number; readonly ms: number };
 
 /** The failed instances that still need an operator's attention. */
 export interface Failures {

@@ -178,6 +178,7 @@ export class ServerActor {
     stateMachine.whenFailed?.((failed) =>
       clock.defer(() => this.#emit({ type: 'instanceFailed', ...failed })),
     );
+    stateMachine.whenWarned?.((warning) => clock.defer(() => this.#emit(warning)));
     this.#applier = new Applier({
       stateMachine,
       encodeValue: options.encodeValue ?? ((value) => value as Uint8Array),

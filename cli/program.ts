@@ -2,6 +2,7 @@
 import { Command, Option } from 'commander';
 import { logFormats, logLevels } from '../services/operations/monitoring/logger.js';
 import type { Actions } from './actions.js';
+import { addActorsCommands } from './actors/actorsCommands.js';
 import type { KeyOptions } from './cluster/admin/keyCommands.js';
 import type { StatusOptions } from './cluster/admin/status.js';
 import type { TransferOptions } from './cluster/admin/transfer.js';
@@ -85,6 +86,7 @@ export function program(version: string, actions: Actions): Command {
   addSkip(raftchart, actions);
   addBackupCommands(raftchart, actions, addConnectOptions);
   addKeyCommands(raftchart, actions);
+  addActorsCommands(raftchart, actions);
   addSimulatorCommands(raftchart, actions);
   addMapReduce(raftchart, actions);
   addDiagram(raftchart, actions);

@@ -51,6 +51,7 @@ export function toBytesStateMachine<C, R, Q, A>(
     }),
     ...(machine.failures && { failures: () => machine.failures!() }),
     ...(machine.whenFailed && { whenFailed: (listener) => machine.whenFailed!(listener) }),
+    ...(machine.whenWarned && { whenWarned: (listener) => machine.whenWarned!(listener) }),
     ...(machine.elected && { elected: (level) => encodeIfDefined(machine.elected!(level), codec) }),
     ...(machine.lead && {
       lead: (context) => machine.lead!(mapProposals(context, (command) => codec.encode(command))),

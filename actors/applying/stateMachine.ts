@@ -1,6 +1,6 @@
 /** Defines the interfaces of the state machine, which applies commands (§2), and of its codec. */
 import type { ServerId } from '../../machines/entry.js';
-import type { FailedInstance, Failures } from '../failedActors.js';
+import type { FailedInstance, Failures, InstanceWarning } from '../failedActors.js';
 import { RaftError, type RaftErrorCode } from '../raftError.js';
 import type { LeaderCleanup, LeaderContext } from './leaderContext.js';
 import type { EntryGate, LogAhead } from './logAhead.js';
@@ -92,6 +92,8 @@ export interface StateMachine<C, R, Q = never, A = never> {
    * server emits the failure on `events$`.
    */
   whenFailed?(listener: (failed: FailedInstance) => void): void;
+  /** Like `whenFailed`, for trouble that fails no instance. */
+  whenWarned?(listener: (warning: InstanceWarning) => void): void;
   /**
    * Called when this server is the leader and has applied all entries that were committed in
    * earlier terms. Returns a cleanup function, which is called once when the server loses

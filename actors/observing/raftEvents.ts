@@ -2,7 +2,7 @@
 import type { DiskCondition, ServerEvent } from '../../machines/context.js';
 import type { ServerId } from '../../machines/entry.js';
 import { roleOf, type ServerSnapshot } from '../../machines/server.js';
-import type { FailedInstance } from '../failedActors.js';
+import type { FailedInstance, InstanceWarning } from '../failedActors.js';
 import type { Status } from './status.js';
 
 export type RaftEvent =
@@ -51,6 +51,7 @@ export type RaftEvent =
   | { readonly type: 'clockApart'; readonly ms: number }
   /** A replicated instance failed, and is frozen until repaired. Every server emits this. */
   | ({ readonly type: 'instanceFailed' } & FailedInstance)
+  | InstanceWarning
   /** The server stopped itself because its store failed or an invariant was violated. */
   | { readonly type: 'failed'; readonly error: Error };
 

@@ -4,6 +4,8 @@
  */
 import { expect, vi } from 'vitest';
 import type { Actions } from '../actions.js';
+import { repairActors } from '../actors/repairActors.js';
+import { listActors, showActor, showActorHistory } from '../actors/showActors.js';
 import { CliError } from '../cliError.js';
 import { getKey, setKey } from '../cluster/admin/keyCommands.js';
 import { takeSnapshots } from '../cluster/admin/snapshot.js';
@@ -27,9 +29,13 @@ const inProcessActions = {
   changeShards,
   get: getKey,
   init,
+  listActors,
   listMembers,
+  repairActors,
   repairShards,
   set: setKey,
+  showActor,
+  showActorHistory,
   showShards,
   snapshot: takeSnapshots,
   status: showStatus,

@@ -65,7 +65,8 @@ export function restoreFailed(instance: Instance, lastNumber: number) {
   let activityNumber = lastNumber;
   const activities = failure.activities.map((activity) => {
     // Keep the idempotency key, but reset the counts of failed and interrupted attempts.
-    const { claim: _, failures: _failures, interruptions: _count, ...unclaimed } = activity;
+    const { claim: _, failures: _failures, interruptions: _count, ...rest } = activity;
+    const { lastError: _error, ...unclaimed } = rest;
     return { ...unclaimed, number: ++activityNumber };
   });
   const text = JSON.stringify({ ...parseState(instance.text), status: 'active' });

@@ -42,6 +42,8 @@ export type DraftBase = Omit<Instance, 'version' | 'digest'>;
 
 export interface Draft extends DraftBase {
   readonly state: PackedState;
+  /** The initial state, if the draft both creates the instance and applies an event. */
+  readonly initialState?: PackedState;
   readonly lastNumber: number;
   /** Whether the step changed the instance or emitted events. If not, the draft is not stored. */
   readonly isChanged: boolean;
@@ -98,6 +100,7 @@ export function stepDraft(
 export function joinDrafts(first: Draft, second: Draft): Draft {
   return {
     ...second,
+    initialState: first.state,
     isChanged: first.isChanged || second.isChanged,
     emitted: [...first.emitted, ...second.emitted],
     effects: [...first.effects, ...second.effects],

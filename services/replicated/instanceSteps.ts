@@ -4,12 +4,16 @@
  */
 import { CannotApply } from '../../actors/applying/stateMachine.js';
 import { asError } from '../../actors/raftError.js';
+import type { HistoryCause } from '../operations/admin/actorAdmin.js';
 import {
   findClaimedActivity,
   replaceActivity,
   scheduleRetry,
 } from './activities/activityClaims.js';
 import type { ReportCommand, SettleCommand } from './activities/systemCommand.js';
+import { type HistoryByMachine, HistoryRecorder } from './admin/historyRecorder.js';
+import { statusAndValueOf } from './admin/instanceSummary.js';
+import { holdDelivery } from './admin/pausing.js';
 import type { Change } from './changes/changeRing.js';
 import { markFailed, restoreFailed } from './failure.js';
 import {
@@ -33,7 +37,13 @@ import {
 import { copyPacked, type Packed, unpack } from './packing/pack.js';
 import { describeEvent, parseState } from './packing/packedState.js';
 import { limits } from './sandbox/limits.js';
-import { type Activity, addressOf, type Instance, type Timer } from './state/instance.js';
+import {
+  type Activity,
+  addressOf,
+  type HeldMessage,
+  type Instance,
+  type Timer,
+} from './state/instance.js';
 import {
   type BatchCommand,
   type BatchResult,
@@ -61,10 +71,13 @@ export interface InstanceStepsOptions {
   /** How long an instance is retained after it reaches a final state, in ms of log time. */
   readonly finalKeptMs: number;
   readonly isSimulated?: boolean | undefined;
+  readonly history?: HistoryByMachine | false | undefined;
 }
 
 export interface StepListener {
-  onFailure(instance: Instance): void;
+  onFailure(instance: Instance, error: Error): void;
+  /** Called if a machine throws on an event or a message. */
+  onRejection(address: string, event: Packed, error: Error): void;
   /** Called after a step that triggered plain function actions or sent events to activities. */
   onSideEffects(draft: Draft): void;
 }
@@ -73,6 +86,7 @@ interface EventSource {
   /** The number of the timer or activity. It seeds the step's random number generator. */
   readonly number: number;
   readonly activity?: Activity;
+  readonly cause: HistoryCause;
 }
 
 const upgradeEvent = { type: 'xstate.replicated.upgrade' };
@@ -81,20 +95,25 @@ const initEvent = { type: 'xstate.init' };
 export class InstanceSteps extends InstanceViews {
   readonly messages = new MessageDelivery(this);
   readonly upgrader: Upgrader;
+  /** Undefined if no machine keeps a history. */
+  readonly history: HistoryRecorder | undefined;
   readonly #finalKeptMs: number;
   readonly #listener: StepListener;
   readonly #runStep: StepRunner;
   /** The length at which the outbox is full for the current step. Messages have a higher one. */
   #outboxLengthMax: number = messageLimits.outboxLengthMax;
+  /** While a held message is delivered: its log time. Later timers must not overtake it. */
+  #heldSinceMs: number | undefined;
 
   constructor(
-    { releases, finalKeptMs, isSimulated = false }: InstanceStepsOptions,
+    { releases, finalKeptMs, isSimulated = false, history = {} }: InstanceStepsOptions,
     listener: StepListener,
     runStep: StepRunner,
   ) {
     super(releases, isSimulated);
     this.#listener = listener;
     this.#runStep = runStep;
+    this.history = history === false ? undefined : new HistoryRecorder(this, history);
     this.#finalKeptMs = finalKeptMs;
     this.upgrader = new Upgrader({
       releases,
@@ -104,7 +123,10 @@ export class InstanceSteps extends InstanceViews {
         ...this.#draftOptions(0),
         stepContext: this.stepContext(this.logTimeMs, 0),
       }),
-      store: (draft) => this.#withOutboxLimit(Number.POSITIVE_INFINITY, () => this.#store(draft)),
+      store: (draft) => {
+        this.#withOutboxLimit(Number.POSITIVE_INFINITY, () => this.#store(draft));
+        this.history?.record(draft.address, 'upgrade');
+      },
       runStep: (instance, compute) => {
         this.store.work += workOf(instance);
         return runStep(instance.address, upgradeEvent, instance.version, compute);
@@ -126,7 +148,7 @@ export class InstanceSteps extends InstanceViews {
     unpackEvent(command);
     // Fire this instance's overdue timers before the event, even if that exceeds the limit on
     // timers per log entry.
-    this.#fireInstanceTimers(address, logTimeMs);
+    this.fireInstanceTimers(address, logTimeMs);
     const draft = this.#applyEvent(address, command.event as never, seedOf(index, address));
     const { version, snapshot, release } = this.#viewAfter(draft);
     const result = this.store.hasActorSystems
@@ -162,10 +184,12 @@ export class InstanceSteps extends InstanceViews {
     const { id, start, events } = command;
     const receipt = id === undefined ? undefined : store.receipts.get(address, id);
     try {
-      this.#fireInstanceTimers(address, logTimeMs);
+      this.fireInstanceTimers(address, logTimeMs);
     } catch (error) {
       // A duplicate applies nothing, and must not be reported as rejected.
-      if (receipt === undefined || !(error instanceof Backpressure)) throw error;
+      const isWithoutEffect =
+        receipt !== undefined || (events.length === 0 && store.get(address)?.pause !== undefined);
+      if (!isWithoutEffect || !(error instanceof Backpressure)) throw error;
     }
     if (receipt !== undefined) {
       const { address: _, id: _id, ...originalResult } = receipt;
@@ -177,6 +201,7 @@ export class InstanceSteps extends InstanceViews {
       const input =
         start.input === undefined ? undefined : { value: unpack(copyPacked(start.input), 'input') };
       this.#store(this.#begin(address, input, this.#draftOptions(seedOf(index, address))));
+      this.history?.record(address, 'start');
     }
     const outcomes: EventOutcome[] = [];
     for (const [position, event] of events.entries()) {
@@ -227,7 +252,8 @@ export class InstanceSteps extends InstanceViews {
     const delivery = { event: upgradeEvent, to: -1 };
     const failed = markFailed(instance, { delivery, error, activity: undefined });
     const failure = { ...(instance.failure ?? failed.failure!), refusedBy };
-    this.#listener.onFailure(this.store.change({ ...failed, failure, lastNumber }));
+    this.#listener.onFailure(this.store.change({ ...failed, failure, lastNumber }), error);
+    this.history?.record(instance.address, 'upgrade', { error });
     this.#notifyRejection(instance.address, delivery.event, error);
   }
 
@@ -243,6 +269,16 @@ export class InstanceSteps extends InstanceViews {
     return this.#withOutboxLimit(outboxLengthMax, () => this.#receive(address, event));
   }
 
+  /** Delivers a message from the inbox of a resumed instance. Returns false if it must wait. */
+  deliverHeld(message: HeldMessage): boolean {
+    this.#heldSinceMs = message.atMs;
+    try {
+      return this.messages.deliver(message);
+    } finally {
+      this.#heldSinceMs = undefined;
+    }
+  }
+
   #withOutboxLimit<T>(lengthMax: number, run: () => T): T {
     const outerLengthMax = this.#outboxLengthMax;
     this.#outboxLengthMax = lengthMax;
@@ -255,8 +291,8 @@ export class InstanceSteps extends InstanceViews {
 
   #receive(address: string, event: Packed): ReceiveFailure | undefined {
     try {
-      this.#fireInstanceTimers(address, this.logTimeMs);
-      this.#applyEvent(address, event, seedOf(this.logTimeMs, address));
+      this.fireInstanceTimers(address, this.logTimeMs);
+      this.#applyEvent(address, event, seedOf(this.logTimeMs, address), 'message');
       return undefined;
     } catch (thrown) {
       if (thrown instanceof CannotApply) throw thrown;
@@ -298,7 +334,14 @@ export class InstanceSteps extends InstanceViews {
     const pending = findClaimedActivity(this.store, outcome);
     if (pending === undefined) return;
     if (outcome.retryInMs !== undefined && this.store.hasActorSystems) {
-      return scheduleRetry(this.store, pending, logTimeMs + outcome.retryInMs);
+      const { lastError: error = { name: 'Error', message: 'unknown' } } = outcome;
+      scheduleRetry(this.store, pending, logTimeMs + outcome.retryInMs, error);
+      const { source: activity, attempt = 1 } = pending.activity;
+      return this.history?.record(pending.instance.address, 'attempt', {
+        activity,
+        attempt,
+        error,
+      });
     }
     const { instance, activity } = pending;
     const activities = instance.activities.filter((other) => other !== activity);
@@ -306,7 +349,7 @@ export class InstanceSteps extends InstanceViews {
       outcome.error === undefined
         ? activityDelivery(activity, 'done', outcome.output)
         : activityDelivery(activity, 'error', outcome.error);
-    const source = { number: outcome.number, activity };
+    const source = { number: outcome.number, activity, cause: 'activity' } as const;
     this.#applyInternalEvent({ ...instance, activities }, delivery, source);
   }
 
@@ -324,7 +367,7 @@ export class InstanceSteps extends InstanceViews {
         ...pending.activity,
         claim,
       });
-      const source = { number: instance.version };
+      const source = { number: instance.version, cause: 'activity' } as const;
       const delivery =
         kind === 'delivery'
           ? (value as unknown as Delivery)
@@ -341,9 +384,10 @@ export class InstanceSteps extends InstanceViews {
     this.upgrader.adapt(address);
     const instance = this.store.isServed(address) ? this.store.get(address) : undefined;
     if (instance === undefined || parseState(instance.text).status !== 'active') return;
+    if (instance.pause) return holdDelivery(this.store, instance, delivery, this.logTimeMs);
     // The event is proposed only once, so it cannot wait for the outbox as long as others do.
     this.#withOutboxLimit(messageLimits.outboxLengthForRepliesMax, () =>
-      this.#applyInternalEvent(instance, delivery, { number: index }),
+      this.#applyInternalEvent(instance, delivery, { number: index, cause: 'action' }),
     );
   }
 
@@ -354,15 +398,20 @@ export class InstanceSteps extends InstanceViews {
   retry(instance: Instance, index: number): InstanceView {
     const { address } = instance;
     const { store } = this;
+    if (instance.pause !== undefined) throw new Error(`${address} is paused: resume it first`);
     const { instance: restored, event, lastNumber } = restoreFailed(instance, store.lastNumber);
     if (event !== undefined) {
       const options = { ...this.#draftOptions(seedOf(index, address)), lastNumber };
       const delivery = { event, to: instance.failure?.to };
       const draft = this.#step(this.release(), restored, delivery, options);
       this.#store(draft);
-      if (draft.isChanged) return this.#viewAfter(draft);
+      if (draft.isChanged) {
+        this.history?.record(address, 'retry', { event });
+        return this.#viewAfter(draft);
+      }
     }
     const updatedInstance = store.change({ ...restored, lastNumber });
+    this.history?.record(address, 'retry', { event });
     const { version, text } = updatedInstance;
     this.#notify({ address, version, text, emitted: [] });
     return this.viewOf(updatedInstance);
@@ -400,16 +449,27 @@ export class InstanceSteps extends InstanceViews {
   /** Removes an instance in any state. The next event for its key creates a new one. */
   forget(instance: Instance): void {
     this.store.remove(instance);
+    for (const message of instance.pause?.inbox ?? [])
+      this.messages.returnToSender(message, 'final');
     const { address } = instance;
     const { version } = this.store;
     this.#notify({ address, version, text: undefined, emitted: [] });
   }
 
-  /** Fires an instance's due timers. Throws if one must wait, as no event may overtake it. */
-  #fireInstanceTimers(address: string, logTimeMs: number): void {
+  /**
+   * Fires an instance's due timers before an event. Throws if the event must wait, because the
+   * instance is paused, or because a timer must wait, which no event may overtake.
+   */
+  fireInstanceTimers(address: string, logTimeMs: number): void {
     this.upgrader.adapt(address);
-    if (this.store.timerCount === 0) return;
-    const due = this.store.get(address)?.timers.filter(({ dueMs }) => dueMs <= logTimeMs) ?? [];
+    const { timers, pause } = this.store.get(address) ?? {};
+    if (pause !== undefined) throw new Backpressure(`${address} is paused: resume it first`);
+    if (timers === undefined || timers.length === 0) return;
+    const sinceMs = this.#heldSinceMs;
+    // A held message has arrived before the end of its instance, and so before the removal.
+    const due = timers.filter(({ dueMs, event }) =>
+      sinceMs === undefined ? dueMs <= logTimeMs : dueMs <= sinceMs && event !== undefined,
+    );
     for (const { number } of due.toSorted(byDeadline)) {
       const instance = this.store.get(address);
       // An earlier timer may have cancelled this one or removed the instance.
@@ -427,8 +487,8 @@ export class InstanceSteps extends InstanceViews {
     }
     const delivery = { event: timer.event, to: timer.to };
     const timers = removeTimer(instance.timers, timer);
-    const { number } = timer;
-    if (this.#applyInternalEvent({ ...instance, timers }, delivery, { number })) return true;
+    const source = { number: timer.number, cause: 'timer' } as const;
+    if (this.#applyInternalEvent({ ...instance, timers }, delivery, source)) return true;
     // Hold the later timers too, so that they keep their order.
     const heldUntilMs = this.logTimeMs + limits.timerHoldMs;
     const heldTimers = instance.timers.map((other) =>
@@ -441,16 +501,35 @@ export class InstanceSteps extends InstanceViews {
   // ---- steps
 
   /** Applies an event, creating the instance if needed. Has no effect if it throws. */
-  #applyEvent(address: string, event: Packed, seed: number): Draft {
+  #applyEvent(address: string, event: Packed, seed: number, cause: HistoryCause = 'event'): Draft {
     const release = this.release();
     const options = this.#draftOptions(seed);
     const instance = this.store.get(address);
-    const draft =
-      instance === undefined
-        ? this.#draftFirstEvent(release, address, { event }, options)
-        : this.#stepOrFail(release, instance, { event }, options);
-    this.#store(draft);
+    let draft: Draft;
+    try {
+      draft =
+        instance === undefined
+          ? this.#draftFirstEvent(release, address, { event }, options)
+          : this.#stepOrFail(release, instance, { event }, options);
+      this.#store(draft);
+    } catch (thrown) {
+      if (instance === undefined || statusAndValueOf(instance).status === 'active')
+        this.#recordRejection(address, cause, event, thrown);
+      throw thrown;
+    }
+    if (instance === undefined)
+      this.history?.record(address, 'start', { state: draft.initialState ?? draft.state });
+    this.history?.record(address, cause, { event, state: draft.state, isIgnored: !draft.handled });
     return draft;
+  }
+
+  #recordRejection(address: string, cause: HistoryCause, event: Packed, thrown: unknown): void {
+    if (thrown instanceof CannotApply || thrown instanceof Backpressure) return;
+    if (this.store.isRehearsal) return;
+    const error = asError(thrown);
+    this.#listener.onRejection(address, event, error);
+    if (this.store.get(address) !== undefined)
+      this.history?.record(address, cause, { event, error });
   }
 
   #draftFirstEvent(
@@ -499,7 +578,7 @@ export class InstanceSteps extends InstanceViews {
       const { address } = base;
       const failed = markFailed(this.store.get(address)!, { delivery, error, activity: undefined });
       const instance = this.store.change({ ...failed, lastNumber: this.store.lastNumber });
-      this.#listener.onFailure(instance);
+      this.#listener.onFailure(instance, error);
       const text = JSON.stringify({ ...parseState(instance.text), error: instance.reason });
       this.#notify({ address, version: instance.version, text, emitted: [] });
       throw error;
@@ -527,7 +606,7 @@ export class InstanceSteps extends InstanceViews {
    * Returns false, with no effect, if the step must wait for the end of a shortage.
    */
   #applyInternalEvent(instance: Instance, delivery: Delivery, source: EventSource): boolean {
-    const { number, activity } = source;
+    const { number, activity, cause } = source;
     const { address } = instance;
     const { lastNumber } = this.store;
     // Look up the version of the machines outside the `try`: a server that lacks that version must
@@ -538,6 +617,7 @@ export class InstanceSteps extends InstanceViews {
       const draft = this.#step(release, instance, delivery, options);
       if (!draft.isChanged) this.store.change({ ...instance, lastNumber });
       this.#store(draft);
+      this.history?.record(address, cause, { event: delivery.event, state: draft.state });
     } catch (thrown) {
       if (thrown === endOfRehearsal) throw thrown;
       if (this.#mustWait(thrown)) return false;
@@ -547,7 +627,8 @@ export class InstanceSteps extends InstanceViews {
         ? markFailed(instance, { delivery, error, activity })
         : instance;
       this.store.change({ ...updatedInstance, lastNumber });
-      if (isFailure) this.#listener.onFailure(updatedInstance);
+      if (isFailure) this.#listener.onFailure(updatedInstance, error);
+      this.history?.record(address, cause, { event: delivery.event, error });
       this.#notifyRejection(address, delivery.event, error);
     }
     return true;
@@ -588,8 +669,8 @@ export class InstanceSteps extends InstanceViews {
     }
     const { release } = this.store;
     const { failure, reason } = draft;
-    const next = { address, text, timers, activities, failure, reason, lastNumber, release };
-    const previous = this.store.get(address)?.version;
+    const { version: previous, pause } = this.store.get(address) ?? {};
+    const next = { address, text, timers, activities, failure, reason, pause, lastNumber, release };
     const { version } = this.store.change(next);
     this.#notify({ address, version, previous, text, emitted });
   }

@@ -16,9 +16,11 @@ import {
   CannotApply,
   type IncrementalRestore,
 } from '../../actors/applying/stateMachine.js';
-import type { FailedInstance, Failures } from '../../actors/failedActors.js';
+import { supports } from '../../actors/capabilities.js';
+import type { FailedInstance, Failures, InstanceWarning } from '../../actors/failedActors.js';
 import type {
   HasMachineOverviews,
+  InstanceStatistics,
   MachineOverview,
 } from '../operations/monitoring/machineOverview.js';
 import type { Shardable, ShardPiece } from '../sharding/shardable/shardable.js';
@@ -34,6 +36,10 @@ import {
   parseSystemCommand,
   type SystemCommand,
 } from './activities/systemCommand.js';
+import { Diagnostics } from './admin/diagnostics.js';
+import { dropDisabledHistories } from './admin/historyRecorder.js';
+import { type InspectQuery, inspect } from './admin/inspectQueries.js';
+import { applyRepair, type RepairReply } from './admin/repairs.js';
 import { ChangeFeed, validateAfter } from './changes/changeFeed.js';
 import {
   type InstanceUpdate,
@@ -42,7 +48,7 @@ import {
   type Watchable,
 } from './changes/watchable.js';
 import { assertSameDigest, DigestProposer, RecentDigests } from './divergenceDetection.js';
-import { describeFailure, listFailures } from './failure.js';
+import { describeFailure, listFailures, UnhandledActivityError } from './failure.js';
 import type { Draft } from './instanceDraft.js';
 import { InstanceSteps, type InstanceStepsOptions } from './instanceSteps.js';
 import { InstancesSnapshotReader, writeInstancesSnapshot } from './instancesSnapshot.js';
@@ -66,7 +72,7 @@ import {
 } from './sharding/shardTransfer.js';
 import { fromStored, type Stored, toStored } from './state/commandCodec.js';
 import { describeInstanceCommand } from './state/describeCommand.js';
-import { addressOf, firesAtMs, formatDigest } from './state/instance.js';
+import { addressOf, firesAtMs, formatDigest, type Instance } from './state/instance.js';
 import {
   earlierReleaseReason,
   type InstanceChanges,
@@ -121,6 +127,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
   readonly #steps: InstanceSteps;
   readonly #changeFeed: ChangeFeed;
   readonly #digests = new RecentDigests();
+  readonly #diagnostics = new Diagnostics();
   #onFailure: (failed: FailedInstance) => void = () => {};
   /** True while applying entries that this server may have applied before it restarted. */
   #isReplaying = false;
@@ -148,9 +155,9 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
     this.#steps = new InstanceSteps(
       options,
       {
-        onFailure: (instance) => {
-          if (!this.#isReplaying) this.#onFailure(describeFailure(instance));
-        },
+        onFailure: (instance, error) => this.#reportFailure(instance, error),
+        onRejection: (address, event, error) =>
+          this.#leaderTasks && this.#diagnostics.reportRejection(address, event, error),
         onSideEffects: (draft) => this.#runSideEffects(draft),
       },
       runStep ?? this.#watchdog.runStep,
@@ -178,6 +185,9 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
             : steps.sendBatch(systemCommand, index, logTimeMs)
         ) as InstanceResult;
       }
+      // An earlier release rejects this command before it fires any timer.
+      if (systemCommand.kind === 'repair' && !supports(this.#steps.store.rules, 'actorRepairs'))
+        throw new Error(`${systemCommand.operation}: ${earlierReleaseReason}, or is down`);
       return { index, ...this.#applySystemCommand(systemCommand, entry) } as InstanceResult;
     } finally {
       this.#finishEntry();
@@ -191,6 +201,17 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
     this.#steps.messages.finishEntry();
     this.#leaderTasks?.runner.reconcile();
     this.#leaderTasks?.outboxSender.reconcile();
+    if (this.#leaderTasks) this.#diagnostics.checkOutbox(this.#steps.store, this.#steps.logTimeMs);
+  }
+
+  #reportFailure(instance: Instance, error: Error): void {
+    if (this.#steps.store.isRehearsal) return;
+    const failed = describeFailure(instance);
+    // The stack of an activity's error is known only to the leader that ran the attempt.
+    const isWrapper = error instanceof UnhandledActivityError;
+    if (!isWrapper) this.#diagnostics.keepStack(instance.address, failed.error, error);
+    if (this.#isReplaying) return;
+    this.#onFailure({ ...failed, ...this.#diagnostics.stackField(instance.address, failed.error) });
   }
 
   query(query: InstanceQuery & { readonly watch: true }): InstanceChanges;
@@ -200,6 +221,8 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
     const { upgrade, page } = query as Partial<UpgradeQuery>;
     if (upgrade !== undefined) return this.#steps.upgrader.check({ upgrade, page: page! }) as never;
     if ('scan' in query) return scanInstances(this.#steps, query as unknown as ScanQuery) as never;
+    if ('inspect' in query)
+      return inspect(this.#steps, this.#diagnostics, query as InspectQuery) as never;
     const address = this.#addressOf(query);
     if (query.watch === true) return this.#changeFeed.read(address, validateAfter(query));
     const instance = this.#steps.store.get(address);
@@ -212,6 +235,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
     this.#watchdog.beginCall(undefined);
     this.#steps.beginEntry();
     this.#steps.fireDueTimers(logTimeMs, limits.firedPerTickMax);
+    if (this.#leaderTasks) this.#diagnostics.checkTimers(this.#steps.store, logTimeMs);
     this.#steps.upgrader.sweep();
     this.#finishEntry();
   }
@@ -239,6 +263,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
       if (this.#servesShard !== undefined) store.setServed(this.#servesShard);
       this.#steps.upgrader.rescan();
       this.#steps.install(store);
+      dropDisabledHistories(store, this.#options.history);
     });
   }
 
@@ -265,6 +290,15 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
     this.#onFailure = listener;
   }
 
+  whenWarned(listener: (warning: InstanceWarning) => void): void {
+    this.#diagnostics.onWarning = listener;
+  }
+
+  instanceStatistics(nowMs: number): InstanceStatistics {
+    const runningCount = this.#leaderTasks?.runner.runningCount ?? 0;
+    return this.#diagnostics.statistics(this.#steps.store, nowMs, runningCount);
+  }
+
   elected(level: number): Stored<SystemCommand> | undefined {
     const command = rulesUpgradeCommand(this.#steps.store, level);
     return command && toStored(command);
@@ -284,6 +318,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
       leaderContext,
       getStore,
       executor: doWork,
+      onAttemptEnded: (attempt) => this.#diagnostics.reportAttempt(attempt),
       logicOf: (name, source) => this.#steps.release().machines.get(name)?.activityLogic(source),
       getLogTimeMs: () => this.#steps.logTimeMs,
     });
@@ -372,7 +407,13 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
   }
 
   whenRouting(route: RouteCommand<Stored<SystemCommand>>): void {
-    this.#route = (command, done) => route(toStored(command), done);
+    this.#route = (command, done) =>
+      route(toStored(command), (isApplied) => {
+        // While the receivers are unreachable, this group may apply no entry.
+        const clock = isApplied ? undefined : this.#leaderTasks?.leaderContext.clock;
+        if (clock) this.#diagnostics.checkOutbox(this.#steps.store, clock.wallMs());
+        done(isApplied);
+      });
   }
 
   give(shards: Shards, from: Uint8Array | undefined, bytesMax: number): ShardPiece {
@@ -434,7 +475,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
   #applySystemCommand(
     command: Exclude<SystemCommand, { readonly kind: 'send' | 'batch' }>,
     entry: AppliedEntry,
-  ): Partial<InstanceView> | undefined {
+  ): Partial<InstanceView> | RepairReply | undefined {
     const { index, term, at: logTimeMs } = entry;
     this.#steps.fireDueTimers(logTimeMs, limits.firedPerCommandMax);
     // The command has a budget of its own, so that expensive timers cannot starve it.
@@ -485,6 +526,8 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
       case 'upgrade':
         this.#upgrade(decodeRelease(command.release), command.since);
         return undefined;
+      case 'repair':
+        return applyRepair(this.#steps, command, index);
       default:
         return this.#applyOperatorCommand(command, index);
     }

@@ -8,12 +8,14 @@
  * - one line per instance: its address, version and metadata as JSON, a tab, and its state as JSON
  * - from feature level 4 on, one line per receipt, waiting message and message watermark, as an
  *   object with that one field
+ * - from feature level 5 on, one such line per history, which depends on the option `history`
  * - a trailer: `{"digest":"…"}`, the digest of all instances
  */
 import type { IncrementalRestore } from '../../actors/applying/stateMachine.js';
 import type { Releases } from './machineVersions.js';
 import type { Packed } from './packing/pack.js';
 import { decodeRelease, encodeRelease } from './semanticsVersions.js';
+import { isStoredHistory } from './state/histories.js';
 import {
   type Activity,
   createInstance,
@@ -68,6 +70,7 @@ function* snapshotLines(store: FrozenInstanceStore): Generator<string> {
   for (const receipt of store.receipts) yield `${JSON.stringify({ receipt })}\n`;
   for (const message of store.messages) yield `${JSON.stringify({ message })}\n`;
   for (const watermark of store.watermarks) yield `${JSON.stringify({ watermark })}\n`;
+  for (const history of store.histories) yield `${JSON.stringify({ history })}\n`;
   yield `${JSON.stringify({ digest: formatDigest(table.digest) })}\n`;
 }
 
@@ -89,12 +92,13 @@ export function parseInstanceLine(line: string): Omit<Instance, 'digest'> {
   return { ...parseInstanceHeader(line.slice(0, tab)), text: line.slice(tab + 1) };
 }
 
-/** Restores a receipt, message or watermark line. Returns false for any other kind of line. */
+/** Restores a receipt, message, watermark or history. Returns false for any other line. */
 export function restoreRecord(store: InstanceStore, record: object): boolean {
-  const { receipt, message, watermark } = record as Readonly<Record<string, unknown>>;
+  const { receipt, message, watermark, history } = record as Readonly<Record<string, unknown>>;
   if (isReceipt(receipt)) store.receipts.add(receipt);
   else if (isNumberedMessage(message)) store.outbox.restore(message);
   else if (isWatermark(watermark)) store.outbox.restoreWatermark(watermark);
+  else if (isStoredHistory(history)) store.histories.set(history[0], history[1]);
   else return false;
   return true;
 }
@@ -226,18 +230,20 @@ function parseInstanceHeader(json: string): Omit<Instance, 'text' | 'digest'> {
     timers = emptyList,
     activities = emptyList,
     failure,
+    pause,
   } = metadata as Partial<Instance>;
   const isInstance = typeof address === 'string' && isCount(version) && isCount(release);
   const hasFailed = failure !== undefined;
   if (
     !isInstance ||
     !hasTimersAndActivities({ timers, activities }) ||
-    (hasFailed && !hasTimersAndActivities(failure))
+    (hasFailed && !hasTimersAndActivities(failure)) ||
+    (pause !== undefined && !Array.isArray(pause?.inbox))
   ) {
     throw new UnreadableSnapshot(`${json.slice(0, 60)} is not a valid instance`);
   }
   const failureFields = hasFailed ? { failure, reason: reason as Packed } : {};
-  return { address, version, release, timers, activities, ...failureFields };
+  return { address, version, release, timers, activities, ...failureFields, pause };
 }
 
 function hasTimersAndActivities(value: unknown): boolean {

@@ -16,6 +16,7 @@
  * - `activities/`: side effects. The leader claims an activity through the log, runs it, and
  *   proposes its outcome. The claim's log index is the fencing token.
  * - `messages/`: messages between instances, through an outbox. `listing/`: lists and counts.
+ * - `admin/`: what an operator sees and repairs: descriptions, histories, pauses, diagnostics.
  * - `sharding/`: the data of a shard, which moves between groups with `sharded`.
  * - `machineVersions.ts`, `upgrade.ts`, `upgrader.ts`: versions of the user's machines.
  *   `semanticsVersions.ts`: versions of this package's own step semantics.
@@ -46,6 +47,7 @@ import type { ServerId } from '../../machines/entry.js';
 import type { Shardable } from '../sharding/shardable/shardable.js';
 import type { ActivityExecutor } from './activities/activityRunner.js';
 import { reportActionError } from './activities/reportActionError.js';
+import { type HistoryOptions, validateHistory } from './admin/historyRecorder.js';
 import type { ActorConnection } from './changes/followChanges.js';
 import { HostedMachine } from './hostedMachine.js';
 import { Instances } from './instances.js';
@@ -115,6 +117,11 @@ export interface ReplicateOptions<Ms extends MachinesByName> {
    * 500.
    */
   readonly stepTimeoutMs?: number;
+  /**
+   * What each instance records of its recent steps, by machine. `false` records nothing. A history
+   * never affects a step, so this may change without a new `version`. Default: 20 steps each.
+   */
+  readonly history?: false | { readonly [K in keyof Ms]?: HistoryOptions | false };
   /** Called on the leader when a plain function action throws or rejects. Default: print it. */
   readonly onActionError?: (error: unknown, instance: ActorQuery<Ms>) => void;
 }
@@ -205,6 +212,8 @@ export function replicate<Ms extends MachinesByName>(
   const { stepTimeoutMs = limits.stepTimeoutMs } = options;
   const hasTimeout = stepTimeoutMs !== Number.POSITIVE_INFINITY;
   if (hasTimeout) assertIntegerInRange('stepTimeoutMs', stepTimeoutMs, 10, 3_600_000);
+  const { history = {} } = options;
+  if (history !== false) validateHistory(history, Object.keys(machines));
   const newest = createRelease(machines, options);
   const releases = new Releases([newest, ...earlierReleases(newest, options.before)]);
   const doWork = Reflect.get(options, activityExecutorOption) as ActivityExecutor | undefined;
@@ -222,6 +231,7 @@ export function replicate<Ms extends MachinesByName>(
   const create = (id?: ServerId, { isSimulated }: Partial<Surroundings> = {}) =>
     new Instances({
       ...instancesOptions,
+      history,
       onActionError,
       isSimulated,
       interrupter: interrupterFor(id, isSimulated),

@@ -6,6 +6,7 @@ import { addressesValue, addressText } from '../../optionValues.js';
 
 export interface LiveViewFlags {
   readonly httpToken?: string | undefined;
+  readonly httpAdminToken?: string | undefined;
   readonly httpHosts?: readonly string[] | undefined;
   readonly httpPeers?: readonly Address[] | undefined;
 }
@@ -17,13 +18,22 @@ export function addLiveViewOptions(command: Command): void {
     .option('--http-hosts <names>', 'host names under which viewers reach it', hostsValue)
     .hook('preAction', () => {
       // Validate here, not in an option parser, whose error message would print the token.
-      const { httpToken } = command.opts<LiveViewFlags>();
-      if (httpToken && !/^[\w.~-]{16,}$/u.test(httpToken))
-        command.error('error: --http-token needs at least 16 letters, digits or any of . _ ~ -');
+      const { httpToken, httpAdminToken } = command.opts<LiveViewFlags>();
+      const tokens = { '--http-token': httpToken, '--http-admin-token': httpAdminToken };
+      for (const [flag, token] of Object.entries(tokens)) {
+        if (token && !/^[\w.~-]{16,}$/u.test(token))
+          command.error(`error: ${flag} needs at least 16 letters, digits or any of . _ ~ -`);
+      }
+      if (httpToken && httpToken === httpAdminToken)
+        command.error('error: --http-admin-token must differ from --http-token');
     });
   if (command.name() === 'start') return;
   const peers = "where viewers reach the other servers' live views, if not at their --http";
   command.option('--http-peers <addresses>', peers, addressesValue);
+  const admin = 'secret for changing replicated actors; with --http-token, changes need it';
+  command.addOption(
+    new Option('--http-admin-token <token>', admin).env('RAFTCHART_HTTP_ADMIN_TOKEN'),
+  );
 }
 
 function hostsValue(text: string): readonly string[] {
@@ -33,10 +43,11 @@ function hostsValue(text: string): readonly string[] {
 }
 
 export function liveViewOptionsOf(http: Address, flags: LiveViewFlags): LiveViewOptions {
-  const { httpToken, httpHosts = [], httpPeers = [] } = flags;
+  const { httpToken, httpAdminToken, httpHosts = [], httpPeers = [] } = flags;
   const url = `http://${addressText(http)}/`;
   return {
     token: httpToken || undefined,
+    adminToken: httpAdminToken || undefined,
     hosts: /^[\w.-]+$/u.test(http.host) ? [http.host, ...httpHosts] : httpHosts,
     peers: httpPeers.map((peer) => `http://${addressText(peer)}/`),
     // A URL cannot hold an IPv6 address with a zone.

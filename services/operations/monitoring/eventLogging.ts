@@ -2,6 +2,7 @@
  * Turns a server's events into rate-limited log lines. Only events that an operator may need to act
  * on are logged.
  */
+import type { FailedInstance } from '../../../actors/failedActors.js';
 import type { RaftEvent } from '../../../actors/observing/raftEvents.js';
 import type { Status } from '../../../actors/observing/status.js';
 import type { LogLevel, LogRecord } from './logger.js';
@@ -73,6 +74,7 @@ export class EventLogger {
  */
 function rateLimitKeyOf(event: RaftEvent): string {
   if (event.type === 'membersChanged') return `members at ${event.status.membersIndex}`;
+  if (event.type === 'activityFailed') return `activity ${event.machine}/${event.activity}`;
   return event.type === 'diskChanged' ? `disk ${event.cause ?? event.disk}` : event.type;
 }
 
@@ -127,6 +129,14 @@ function clockLine(aheadMs: number): string {
   return `the wall clock is ${offset} the others, and is not followed: set it, or theirs`;
 }
 
+/** The number of stack frames in a log line. The event and `describe` have all of them. */
+const loggedFramesMax = 3;
+
+function instanceLine({ machine, key, error, stack }: FailedInstance, predicate: string): string {
+  const frames = stack?.match(/(?<=\n\s+)at .*/gu)?.slice(0, loggedFramesMax) ?? [];
+  return [`instance ${key} of ${machine} ${predicate}: ${error}`, ...frames].join('; ');
+}
+
 function logLineOf(event: RaftEvent): string | undefined {
   switch (event.type) {
     case 'diskChanged':
@@ -156,7 +166,19 @@ function logLineOf(event: RaftEvent): string | undefined {
       return `${summary}: ${cause}; if nobody has put a copy back, replace its disk`;
     }
     case 'instanceFailed':
-      return `instance ${event.key} of ${event.machine} failed: ${event.error}`;
+      return instanceLine(event, 'failed');
+    case 'eventRejected':
+      return instanceLine(event, `threw on the event ${event.eventType}`);
+    case 'activityFailed': {
+      const next = event.retryInMs === undefined ? 'the last' : `retry in ${event.retryInMs} ms`;
+      return instanceLine(event, `failed attempt ${event.attempt} of ${event.activity} (${next})`);
+    }
+    case 'timersLate':
+      return `timers of instances fire ${event.ms} ms late; more are due than the group can run`;
+    case 'messagesWaiting': {
+      const summary = `${event.count} messages between instances wait, the oldest for ${event.ms} ms`;
+      return `${summary}; look for a group that is down, or a paused instance`;
+    }
     case 'transferStarted':
       return `hands leadership over to ${event.to}`;
     case 'transferAborted':

@@ -1,4 +1,5 @@
 /** The types that describe replicated machines to monitoring tools. */
+import type { HistogramData } from './histogram.js';
 
 export interface OutlineState {
   /** The state's path, with dots between the levels, such as `paying.card`. */
@@ -30,7 +31,22 @@ export interface MachineOverview {
   readonly isPartial: boolean;
 }
 
+/** The instances of one server and their pending work. Only a leader runs attempts. */
+export interface InstanceStatistics {
+  readonly byCondition: Readonly<Record<string, number>>;
+  readonly activities: Readonly<Record<'running' | 'waiting', number>>;
+  readonly attempts: Readonly<Record<'succeeded' | 'retried' | 'failed', number>>;
+  readonly attemptDurations: HistogramData;
+  readonly timers: number;
+  /** How long the earliest timer has been due, or 0. */
+  readonly timerLagMs: number;
+  readonly outbox: { readonly count: number; readonly length: number; readonly ageMs: number };
+  readonly historyLength: number;
+}
+
 /** Provides machine overviews for monitoring. The state machine from `replicate` implements it. */
 export interface HasMachineOverviews {
   machineOverviews(): readonly MachineOverview[];
+  /** `nowMs` is the cluster's time. */
+  instanceStatistics(nowMs: number): InstanceStatistics;
 }

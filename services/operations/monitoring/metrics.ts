@@ -159,6 +159,32 @@ const instanceMetrics: readonly Metric<ServerObservation>[] = [
     (s) => s.status.failures?.count ?? 0,
   ],
   ['instance_failures_total', 'Failures of instances.', (s) => s.counts.instanceFailures],
+  ['instances', 'Instances, by condition.', (s) => byLabel('condition', s.instances?.byCondition)],
+  [
+    'activities',
+    'Activities that this server runs, and the other pending ones.',
+    (s) => byLabel('phase', s.instances?.activities),
+  ],
+  [
+    'activity_attempts_total',
+    'Attempts of activities that ended on this server.',
+    (s) => byLabel('outcome', s.instances?.attempts),
+  ],
+  ['activity_duration_seconds', 'The time of an attempt.', (s) => s.instances?.attemptDurations],
+  ['timers', 'Pending timers of instances.', (s) => s.instances?.timers],
+  [
+    'timer_lag_seconds',
+    'How long the earliest timer has been due, or 0.',
+    (s) => s.instances && s.instances.timerLagMs / 1_000,
+  ],
+  ['outbox_messages', 'Undelivered messages between instances.', (s) => s.instances?.outbox.count],
+  ['outbox_bytes', 'The size of the undelivered messages.', (s) => s.instances?.outbox.length],
+  [
+    'oldest_message_age_seconds',
+    'The age of the oldest undelivered message, or 0.',
+    (s) => s.instances && s.instances.outbox.ageMs / 1_000,
+  ],
+  ['history_bytes', 'The size of the histories of instances.', (s) => s.instances?.historyLength],
 ];
 
 const commandMetrics: readonly Metric<CommandObservation>[] = [

@@ -101,8 +101,13 @@ function adapters(
     },
     async fastify(app) {
       app.addHook('preClose', async () => endStreams());
-      for (const path of routes.keys()) {
-        app.get(path, (request: any, reply: any) => {
+      if ([...routes.values()].some(({ isPost }) => isPost)) {
+        // The routes read a body themselves. This affects only the plugin's scope.
+        app.removeAllContentTypeParsers();
+        app.addContentTypeParser('*', async () => undefined);
+      }
+      for (const [path, { isPost }] of routes) {
+        app[isPost ? 'post' : 'get'](path, (request: any, reply: any) => {
           reply.hijack();
           serve(path, request.raw.url, nodeResponder(request.raw, reply.raw));
         });

@@ -5,6 +5,7 @@ import type { TransportStatistics } from '../../../actors/transport/transport.js
 import type { ShardActivity } from '../../sharding/shards/shardActivity.js';
 import type { ShardStatus } from '../../sharding/shards/shardStatus.js';
 import type { HistogramData } from './histogram.js';
+import type { InstanceStatistics } from './machineOverview.js';
 
 export interface Observation {
   /** When the observation was made, in ms since 1970. */
@@ -33,6 +34,8 @@ export interface ServerObservation {
   readonly transport: TransportStatistics | undefined;
   /** The group's shard status and activity. Absent unless the state machine is sharded. */
   readonly shards: (ShardActivity & { readonly status: ShardStatus }) | undefined;
+  /** Absent unless the state machine is from `replicate`. */
+  readonly instances: InstanceStatistics | undefined;
 }
 
 export const noEvents = {

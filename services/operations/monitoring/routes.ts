@@ -20,8 +20,11 @@ export interface RouteResponse {
   readonly body: string | Uint8Array | ReadableStream<Uint8Array>;
 }
 
-/** Serves GET and HEAD requests for one path. */
-export type Route = (request: RouteRequest) => RouteResponse | Promise<RouteResponse>;
+/** Serves the requests for one path: GET and HEAD, or POST if `isPost` is set. */
+export interface Route {
+  (request: RouteRequest): RouteResponse | Promise<RouteResponse>;
+  readonly isPost?: true;
+}
 
 /** Routes by their path, such as `/metrics`. */
 export type Routes = ReadonlyMap<string, Route>;
@@ -93,6 +96,7 @@ async function responseOf(
   const route = routes.get(path);
   if (route === undefined)
     return { status: 404, body: `not found; the paths are ${[...routes.keys()].join(', ')}\n` };
-  if (['GET', 'HEAD'].includes(request.exchange.method)) return route(request);
-  return { status: 405, headers: { allow: 'GET, HEAD' }, body: 'use GET\n' };
+  const methods = route.isPost ? ['POST'] : ['GET', 'HEAD'];
+  if (methods.includes(request.exchange.method)) return route(request);
+  return { status: 405, headers: { allow: methods.join(', ') }, body: `use ${methods[0]}\n` };
 }

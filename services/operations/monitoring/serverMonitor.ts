@@ -6,6 +6,7 @@ import type { DiskSpace } from '../../../actors/store/disk.js';
 import { hasLostQuorum } from '../../../machines/rules/election.js';
 import { followerTimer } from '../../../machines/rules/timeouts.js';
 import { Histogram } from './histogram.js';
+import type { HasMachineOverviews } from './machineOverview.js';
 import { type EventCounts, noEvents, type ServerObservation } from './observation.js';
 import type { MonitoredServer } from './source.js';
 
@@ -59,6 +60,7 @@ export class ServerMonitor {
     const actor = this.#actor;
     const status = actor.status();
     const activity = this.#server.shardActivity?.();
+    const machines = this.#server.stateMachine as Partial<HasMachineOverviews> | undefined;
     return {
       group: this.#server.name,
       status,
@@ -72,6 +74,7 @@ export class ServerMonitor {
       diskSpace: this.#diskSpace,
       transport: actor.dependencies.transport.statistics?.(),
       shards: activity && { ...activity, status: this.#server.shardStatus!() },
+      instances: machines?.instanceStatistics?.(actor.wallMs()),
     };
   }
 

@@ -3,8 +3,9 @@
  * attempts, and its idempotency key.
  */
 import type { AppliedEntry } from '../../../actors/applying/stateMachine.js';
+import { supports } from '../../../actors/capabilities.js';
 import { type Activity, digestOf, formatDigest, type Instance } from '../state/instance.js';
-import { type InstanceStore, workOf } from '../state/instanceStore.js';
+import { type InstanceStore, type NextInstance, workOf } from '../state/instanceStore.js';
 
 export interface PendingActivity {
   readonly instance: Instance;
@@ -141,12 +142,30 @@ export function withAttemptFields(
   return { ...activity, uid: idempotencyKeyOf(activity, instance), attempt: 1 };
 }
 
+/** Releases the leader's claim on an activity, so that its current attempt counts for nothing. */
+export function withoutClaim(activity: Activity, instance: Pick<Instance, 'address'>): Activity {
+  const { claim: _, ...unclaimed } = withAttemptFields(activity, instance);
+  return unclaimed;
+}
+
 /** Schedules a retry of a failed activity, by releasing the leader's claim on it. */
-export function scheduleRetry(store: InstanceStore, pending: PendingActivity, notBeforeMs: number) {
-  const {
-    claim: _,
-    failures = 0,
-    ...activity
-  } = withAttemptFields(pending.activity, pending.instance);
-  replaceActivity(store, pending, { ...activity, failures: failures + 1, notBeforeMs });
+export function scheduleRetry(
+  store: InstanceStore,
+  pending: PendingActivity,
+  notBeforeMs: number,
+  lastError: Activity['lastError'],
+): void {
+  const { failures = 0, ...activity } = withoutClaim(pending.activity, pending.instance);
+  const error = supports(store.rules, 'actorRepairs') && lastError && { lastError };
+  replaceActivity(store, pending, { ...activity, failures: failures + 1, notBeforeMs, ...error });
+}
+
+/** Ends the retry delays of an instance's activities. A new number makes the leader claim each. */
+export function withoutBackoff(instance: Instance, previousNumber: number): NextInstance {
+  let lastNumber = previousNumber;
+  const activities = instance.activities.map((activity) => {
+    const { notBeforeMs, ...rest } = activity;
+    return notBeforeMs === undefined ? activity : { ...rest, number: ++lastNumber };
+  });
+  return { ...instance, activities, lastNumber };
 }

@@ -8,6 +8,8 @@ import type { AnyActorLogic, EventObject } from 'xstate';
 import type { LeaderContext } from '../../../actors/applying/leaderContext.js';
 import type { Cancel, Clock } from '../../../actors/time/clock.js';
 import { scheduleRetry } from '../../../actors/time/retry.js';
+import type { ErrorDescription } from '../../operations/admin/actorAdmin.js';
+import { errorLengthMax } from '../admin/instanceSummary.js';
 import { copyJson, type Extension, type Packed, pack } from '../packing/pack.js';
 import { plainDataExtension, withErrors } from '../packing/packExtensions.js';
 import { packError } from '../packing/packedState.js';
@@ -35,7 +37,19 @@ export type ActivityExecutor = (
 
 export type ActivityOutcome = { readonly output: unknown } | { readonly error: unknown };
 
+export interface EndedAttempt {
+  readonly address: string;
+  /** The name of the activity's logic. */
+  readonly activity: string;
+  readonly attempt: number;
+  readonly durationMs: number;
+  readonly failure:
+    | { readonly thrown: unknown; readonly message: string; readonly retryInMs: number | undefined }
+    | undefined;
+}
+
 export interface RunOptions {
+  readonly onAttemptEnded: (attempt: EndedAttempt) => void;
   readonly leaderContext: LeaderContext<SystemCommand>;
   readonly getStore: () => InstanceStore;
   readonly executor: ActivityExecutor | undefined;
@@ -60,6 +74,7 @@ export class ActivityRun {
    * record them.
    */
   #localFailureCount = 0;
+  #attemptStartMs = 0;
   #sendToLogic: ((event: EventObject) => void) | undefined;
   readonly #reports: ActivityReport[] = [];
   #appliedReportCount = 0;
@@ -111,6 +126,7 @@ export class ActivityRun {
     const { activity, instance } = this.#pending;
     const controller = new AbortController();
     this.#abortController = controller;
+    this.#attemptStartMs = leaderContext.clock.monotonicMs();
     const done = (outcome: ActivityOutcome) =>
       this.#abortController === controller && this.#finish(outcome);
     if (this.#logic === undefined) {
@@ -191,7 +207,7 @@ export class ActivityRun {
   #finish(outcome: ActivityOutcome, isFinal = false): void {
     this.#abortController = undefined;
     this.#cancelTimer?.();
-    const { number, failures = 0 } = this.#pending.activity;
+    const { number, source, attempt = 1, failures = 0 } = this.#pending.activity;
     const { hasActorSystems } = this.#options.getStore();
     const delayMs =
       'error' in outcome && !isFinal
@@ -201,6 +217,15 @@ export class ActivityRun {
             outcome.error,
           )
         : undefined;
+    const thrown = 'error' in outcome ? outcome.error : undefined;
+    const lastError = 'error' in outcome ? describeThrown(thrown) : undefined;
+    this.#options.onAttemptEnded({
+      address: this.#pending.instance.address,
+      activity: source,
+      attempt: attempt + this.#localFailureCount,
+      durationMs: this.#options.leaderContext.clock.monotonicMs() - this.#attemptStartMs,
+      failure: lastError && { thrown, message: lastError.message, retryInMs: delayMs },
+    });
     if (delayMs !== undefined && !hasActorSystems) {
       this.#localFailureCount++;
       this.#cancelTimer = this.#options.leaderContext.clock.schedule(delayMs, () =>
@@ -208,7 +233,10 @@ export class ActivityRun {
       );
       return;
     }
-    const fields = delayMs === undefined ? this.#packOutcome(outcome) : { retryInMs: delayMs };
+    const fields =
+      delayMs === undefined
+        ? this.#packOutcome(outcome)
+        : { retryInMs: delayMs, lastError: lastError! };
     this.#outcome = { kind: 'settle', number, token: this.token, ...fields };
     this.#proposeNext();
   }
@@ -309,6 +337,22 @@ function packThrown(thrown: unknown, keepsErrors: boolean): Packed {
   }
   const fields = () => Object.entries(thrown).filter(([, value]) => isSerializable(value));
   return tryPack(() => packValue(Object.fromEntries(fields()))) ?? packError(thrown);
+}
+
+/** Describes any thrown value in a few short texts. */
+function describeThrown(thrown: unknown): ErrorDescription {
+  const textOf = (value: unknown) =>
+    typeof value === 'string' ? value.slice(0, errorLengthMax) : undefined;
+  try {
+    const { name, message, code } = Object(thrown) as Partial<ErrorDescription>;
+    return {
+      name: textOf(name) ?? 'Error',
+      message: textOf(message) ?? textOf(thrown) ?? textOf(JSON.stringify(thrown)) ?? 'unknown',
+      ...(typeof code === 'string' && { code: textOf(code)! }),
+    };
+  } catch {
+    return { name: 'Error', message: 'unknown' };
+  }
 }
 
 function tryPack(run: () => Packed): Packed | undefined {

@@ -93,6 +93,11 @@ export class ActivityRunner {
     if (task.inbox.length < inboxLengthMax) task.inbox.push(event);
   }
 
+  /** The number of activities that have an attempt in progress. */
+  get runningCount(): number {
+    return [...this.#lanes.values()].reduce((sum, { active }) => sum + active.size, 0);
+  }
+
   /** Aborts all running activities. Called when this server loses leadership. */
   stop(): void {
     this.#isStopped = true;

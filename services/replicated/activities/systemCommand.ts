@@ -3,6 +3,12 @@
  * kinds that they do not know. `commandCodec.ts` defines the stored form.
  */
 
+import {
+  type AdminFilter,
+  type ErrorDescription,
+  type RepairOperation,
+  repairOperations,
+} from '../../operations/admin/actorAdmin.js';
 import type { Packed } from '../packing/pack.js';
 import { fromStored } from '../state/commandCodec.js';
 import { isCount } from '../state/instance.js';
@@ -50,6 +56,7 @@ export type SystemCommand =
       readonly since?: number;
     }
   | VerdictCommand
+  | RepairCommand
   | OperatorCommand;
 
 /**
@@ -71,6 +78,16 @@ export interface OperatorCommand {
   readonly key: string;
 }
 
+/** A repair from the administration interface; see `admin/repairs.ts`. It needs feature level 5. */
+export interface RepairCommand extends Pick<SendCommand, 'machine' | 'key' | 'id' | 'release'> {
+  readonly kind: 'repair';
+  readonly operation: RepairOperation;
+  /** If set, the repair is skipped unless the instance exists and matches. */
+  readonly where?: AdminFilter;
+  /** The event of a `send`. */
+  readonly event?: Packed;
+}
+
 export interface SettleCommand {
   readonly kind: 'settle';
   readonly number: number;
@@ -80,6 +97,8 @@ export interface SettleCommand {
   readonly error?: Packed;
   /** The delay before the next attempt, in ms. If set, `output` and `error` are absent. */
   readonly retryInMs?: number;
+  /** With `retryInMs`: why the attempt has failed. */
+  readonly lastError?: ErrorDescription;
 }
 
 /** Carries what a running callback or observable has sent to its parent. */
@@ -148,6 +167,10 @@ const parsers: {
   check: (command) =>
     isCount(command.index) && typeof command.digest === 'string' ? command : undefined,
   upgrade: (command) => (isCount(command.release) && command.release > 0 ? command : undefined),
+  repair: (command) => {
+    validateSend({ ...command, kind: 'send', events: [] });
+    return repairOperations.includes(command.operation) ? command : undefined;
+  },
   // The commands `retry` and `forget` are validated later, when they are applied.
   retry: (command) => command,
   forget: (command) => command,

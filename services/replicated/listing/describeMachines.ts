@@ -25,7 +25,7 @@ export function describeMachines(source: InstanceViews): MachineOverview[] {
   });
 }
 
-function outlineOf(root: AnyStateNode): ChartOutline {
+export function outlineOf(root: AnyStateNode): ChartOutline {
   const transitions: OutlineTransition[] = [];
   const visit = (node: AnyStateNode): OutlineState => {
     const from = node.path.join('.');

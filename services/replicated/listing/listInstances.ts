@@ -5,6 +5,7 @@ import { RaftError } from '../../../actors/raftError.js';
 import type { ReadOptions } from '../../../actors/server.js';
 import { systemClock } from '../../../actors/time/clock.js';
 import { backoffMs, sleep } from '../../../actors/time/retry.js';
+import type { InstanceSummary } from '../../operations/admin/actorAdmin.js';
 import { type ActorConnection, groupsOf } from '../changes/followChanges.js';
 import type { PackedState } from '../packing/packedState.js';
 import { earlierReleaseReason, isRejection, type ReleaseTag } from '../state/instanceCommand.js';
@@ -19,6 +20,8 @@ import {
 export interface ListedState extends ReleaseTag {
   readonly address: string;
   readonly snapshot: PackedState;
+  /** Replaces `snapshot` if the query has `isSummary`. */
+  readonly summary?: InstanceSummary;
 }
 
 export interface InstanceCounts {
@@ -37,7 +40,7 @@ const timeoutMsDefault = 5_000;
 
 export async function listInstances(
   connection: ActorConnection,
-  query: InstanceFilter & { readonly limit: number; readonly after: string | undefined },
+  query: Omit<ScanQuery, 'scan'> & { readonly limit: number },
   options?: ReadOptions,
 ): Promise<{ readonly states: readonly ListedState[]; readonly next: string | undefined }> {
   const states: ListedState[] = [];
@@ -48,7 +51,9 @@ export async function listInstances(
     const results = await scanAllShards(connection, scanQuery, options);
     next = lowestCursor(results);
     const listedStates = results
-      .flatMap(({ instances, release = 1 }) => instances.map((state) => ({ ...state, release })))
+      .flatMap(({ instances, release = 1 }) =>
+        instances.map((state) => ({ ...state, release }) as ListedState),
+      )
       .filter(({ address }) => next === undefined || address <= next)
       .sort((a, b) => (a.address < b.address ? -1 : 1));
     if (listedStates.length > limit) next = listedStates[limit - 1]!.address;
@@ -66,6 +71,14 @@ export async function countInstances(
   filter: InstanceFilter,
   options?: ReadOptions,
 ): Promise<InstanceCounts> {
+  return summarize(await countStates(connection, filter, options));
+}
+
+export async function countStates(
+  connection: ActorConnection,
+  filter: InstanceFilter,
+  options?: ReadOptions,
+): Promise<readonly StateCount[]> {
   const counts: StateCount[] = [];
   const scan = async (query: ScanQuery): Promise<void> => {
     const results = await scanAllShards(connection, query, options);
@@ -76,7 +89,7 @@ export async function countInstances(
     );
   };
   await scan({ ...filter, scan: 'count' });
-  return summarize(counts);
+  return counts;
 }
 
 export function summarize(counts: readonly StateCount[]): InstanceCounts {
@@ -145,7 +158,7 @@ async function scanAllShards(
 }
 
 /** Replaces the misleading error that a raftchart 0.2.0 server returns for a list query. */
-function withClearerMessage(cause: unknown): unknown {
+export function withClearerMessage(cause: unknown): unknown {
   if (!isRejection(cause, 'noListQuery')) return cause;
   return new RaftError('RAFT_VERSION', 'notDone', `cannot list: ${earlierReleaseReason}`, {
     cause,

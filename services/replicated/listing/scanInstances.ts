@@ -1,8 +1,10 @@
 /** Serves one group's list and count queries. Each query does bounded work and returns a cursor. */
 import { matchesState, type StateValue } from 'xstate';
+import type { InstanceCondition, InstanceSummary } from '../../operations/admin/actorAdmin.js';
+import { summaryOf } from '../admin/instanceSummary.js';
 import type { InstanceViews } from '../instanceViews.js';
 import type { PackedState } from '../packing/packedState.js';
-import { type Instance, parseAddress } from '../state/instance.js';
+import { conditionOf, type Instance, parseAddress } from '../state/instance.js';
 import { type ReleaseTag, resolveAddress } from '../state/instanceCommand.js';
 import { labelOf } from '../state/instanceIndex.js';
 import { shardCount, shardOfAddress } from '../state/shardMapping.js';
@@ -24,19 +26,30 @@ export interface ScanQuery extends InstanceFilter {
   /** The cursor: the scan starts after the instance with this address. */
   readonly after?: string | undefined;
   readonly limit?: number | undefined;
+  readonly condition?: InstanceCondition | undefined;
+  /** Lists summaries instead of states. Earlier releases ignore this field and `condition`. */
+  readonly isSummary?: boolean;
 }
 
 export interface StateCount {
   readonly machine: string;
   readonly status: PackedState['status'];
   readonly value: StateValue;
+  /** Absent in the response of an earlier release. */
+  readonly condition?: InstanceCondition;
   readonly count: number;
+}
+
+interface ScannedInstance {
+  readonly address: string;
+  readonly snapshot?: PackedState;
+  readonly summary?: InstanceSummary;
 }
 
 export interface ScanResult extends ReleaseTag {
   /** The shards that were scanned. They are the requested shards that this group serves. */
   readonly shards: readonly number[];
-  readonly instances: readonly { readonly address: string; readonly snapshot: PackedState }[];
+  readonly instances: readonly ScannedInstance[];
   readonly counts: readonly StateCount[];
   /** The cursor for the next scan: the last address examined. Absent if the scan is complete. */
   readonly next?: string;
@@ -80,12 +93,12 @@ export function scanInstances(source: InstanceViews, query: ScanQuery): ScanResu
     .buckets()
     .filter((bucket) => machine === undefined || bucket.machine === machine);
   const areBucketsCurrent = !buckets.some(({ release }) => source.needsMigration(release));
-  const matchingBuckets = buckets.filter(({ label }) => scan.match(label) !== undefined);
+  const matchingBuckets = buckets.filter((it) => scan.match(it.label, it.condition) !== undefined);
   const result = { shards, instances: scan.instances, counts: [], ...releaseTag };
   if (shards.length === 0 || (areBucketsCurrent && matchingBuckets.length === 0)) return result;
   const isFromIndex = query.scan === 'count' && prefix === '' && after === undefined;
   if (isFromIndex && areBucketsCurrent && scan.subtractOtherShards()) {
-    for (const bucket of matchingBuckets) scan.count(bucket.machine, bucket.label, bucket.count);
+    for (const it of matchingBuckets) scan.count(it.machine, it.label, it.condition, it.count);
     return { ...result, counts: scan.counts() };
   }
   const next = scan.run();
@@ -93,7 +106,7 @@ export function scanInstances(source: InstanceViews, query: ScanQuery): ScanResu
 }
 
 class Scan {
-  readonly instances: { readonly address: string; readonly snapshot: PackedState }[] = [];
+  readonly instances: ScannedInstance[] = [];
   readonly #source: InstanceViews;
   readonly #query: ScanQuery;
   readonly #shards: ReadonlySet<number>;
@@ -110,7 +123,8 @@ class Scan {
    * Parses a label, which is the start of an instance's JSON state, into its status and state
    * value. Returns undefined if the filter excludes them.
    */
-  match(label: string): Summary | undefined {
+  match(label: string, condition: InstanceCondition): Summary | undefined {
+    if ((this.#query.condition ?? condition) !== condition) return undefined;
     if (!this.#matchByLabel.has(label)) {
       const summary = JSON.parse(`${label}}`) as Summary;
       const { state, status = summary.status } = this.#query;
@@ -121,12 +135,12 @@ class Scan {
     return this.#matchByLabel.get(label);
   }
 
-  count(machine: string, label: string, difference: number): void {
-    const summary = this.match(label);
+  count(machine: string, label: string, condition: InstanceCondition, difference: number): void {
+    const summary = this.match(label, condition);
     if (summary === undefined || (this.#query.machine ?? machine) !== machine) return;
-    const key = `${machine}/${label}`;
+    const key = `${machine}/${condition}/${label}`;
     const count = (this.#counts.get(key)?.count ?? 0) + difference;
-    this.#counts.set(key, { machine, ...summary, count });
+    this.#counts.set(key, { machine, ...summary, condition, count });
   }
 
   counts(): StateCount[] {
@@ -146,8 +160,9 @@ class Scan {
         if (excludedInstances.push(instance) > workBudget) return false;
       }
     }
-    for (const { address, text } of excludedInstances) {
-      this.count(parseAddress(address).machine, labelOf(text), -1);
+    for (const instance of excludedInstances) {
+      const { machine } = parseAddress(instance.address);
+      this.count(machine, labelOf(instance.text), conditionOf(instance), -1);
     }
     return true;
   }
@@ -158,9 +173,9 @@ class Scan {
     const { machine, prefix = '', after = '', limit = listLimitMax, scan } = this.#query;
     const addressPrefix = machine === undefined ? '' : `${machine}/${prefix}`;
     let [workSpent, length, last] = [0, 0, after];
-    for (const address of source.store.index.addresses.from(
-      after > addressPrefix ? after : addressPrefix,
-    )) {
+    const { index } = source.store;
+    const addresses = index.byCondition[this.#query.condition ?? 'normal'] ?? index.addresses;
+    for (const address of addresses.from(after > addressPrefix ? after : addressPrefix)) {
       if (!address.startsWith(addressPrefix)) break;
       if (address === after) continue;
       const isFull = this.instances.length >= Math.min(limit, listLimitMax);
@@ -173,8 +188,13 @@ class Scan {
       const isMigrated = source.needsMigration(instance.release);
       if (isMigrated) workSpent += migrationCost;
       const label = labelOf(isMigrated ? JSON.stringify(source.stateOf(instance)) : instance.text);
-      if (scan === 'count') this.count(address.slice(0, slash), label, 1);
-      else if (this.match(label) !== undefined) {
+      const condition = conditionOf(instance);
+      const match = this.match(label, condition);
+      if (match === undefined) continue;
+      if (scan === 'count') this.count(address.slice(0, slash), label, condition, 1);
+      else if (this.#query.isSummary === true) {
+        this.instances.push({ address, summary: summaryOf(instance, match as PackedState) });
+      } else {
         this.instances.push({ address, snapshot: source.stateOf(instance) });
         length += instance.text.length;
       }

@@ -1,5 +1,6 @@
 /** Delivers messages to the instances of this group, as part of applying a log entry. */
 import type { EventObject } from 'xstate';
+import { holdMessage } from '../admin/pausing.js';
 import type { MachineRelease } from '../machineVersions.js';
 import { type Packed, pack } from '../packing/pack.js';
 import { addressOf, parseAddress } from '../state/instance.js';
@@ -104,7 +105,7 @@ export class MessageDelivery {
       for (const message of messages) {
         const [from, to] = [shardOfAddress(message.from), shardOfAddress(message.to)];
         const isDirect = store.serves(to) && !store.outbox.hasWaiting(from, to);
-        if (isDirect && !isChainCut && this.#hasBudget && this.#deliver(message)) continue;
+        if (isDirect && !isChainCut && this.#hasBudget && this.deliver(message)) continue;
         store.outbox.add(message, logTimeMs);
         const isReply = this.#deliveredCount > 0 && (chainLength > 1 || this.#isFlush);
         if (isReply && store.serves(to)) this.flushPauseMs ||= chainPauseMs;
@@ -141,7 +142,7 @@ export class MessageDelivery {
     return messages.filter((message) => {
       if (store.outbox.isReceived(message)) return true;
       const mustWait = store.isOverBudget || waitingChannels.has(channelOf(message));
-      if (mustWait || !this.#deliver(message)) {
+      if (mustWait || !this.deliver(message)) {
         waitingChannels.add(channelOf(message));
         return false;
       }
@@ -162,8 +163,14 @@ export class MessageDelivery {
   }
 
   /** Delivers a message, or returns it to its sender. Returns false if the message must wait. */
-  #deliver(message: Message): boolean {
-    this.#receivers.store.work += lengthOf(message);
+  deliver(message: Message): boolean {
+    const { store, logTimeMs } = this.#receivers;
+    store.work += lengthOf(message);
+    if (store.get(message.to)?.pause !== undefined) {
+      const isHeld = holdMessage(store, message, logTimeMs);
+      if (isHeld) this.#deliveredCount++;
+      return isHeld;
+    }
     const isDelivered = message.isBounce
       ? this.#deliverBounce(message)
       : this.#deliverEvent(message);
@@ -171,17 +178,22 @@ export class MessageDelivery {
     return isDelivered;
   }
 
-  #deliverEvent({ from, to, event: json }: Message): boolean {
-    const parse = () => JSON.parse(json) as Packed;
-    const reason = this.#receivers.receive(to, parse(), messageLimits.outboxLengthForRepliesMax);
+  #deliverEvent(message: Message): boolean {
+    const { outboxLengthForRepliesMax } = messageLimits;
+    const event = JSON.parse(message.event) as Packed;
+    const reason = this.#receivers.receive(message.to, event, outboxLengthForRepliesMax);
     if (reason === 'backpressure') return false;
-    if (reason === undefined) return true;
+    if (reason !== undefined) this.returnToSender(message, reason);
+    return true;
+  }
+
+  returnToSender({ from, to, event, isBounce }: Message, reason: UndeliveredEvent['reason']): void {
+    if (isBounce) return;
     const bounce = { type: '@undelivered', ...parseAddress(to), reason };
     this.#sentMessages.push({
-      ...createMessage(to, from, { ...bounce, event: parse() }),
+      ...createMessage(to, from, { ...bounce, event: JSON.parse(event) as Packed }),
       isBounce: true,
     });
-    return true;
   }
 
   /** A notice of non-delivery never creates an instance, and never causes another notice. */

@@ -1,7 +1,7 @@
 /**
- * Exports, imports and drops the data of shards: their instances, receipts, waiting messages and
- * message watermarks. A chunk holds lines in the format of snapshots, after a header with the
- * source group's counters.
+ * Exports, imports and drops the data of shards: their instances, receipts, waiting messages,
+ * message watermarks and histories. A chunk holds lines in the format of snapshots, after a header
+ * with the source group's counters.
  *
  * Each group has its own counters, and the destination raises them to the source's. So an
  * instance's versions, activity numbers and fencing tokens keep rising when it moves.
@@ -10,7 +10,7 @@ import { jsonCodec } from '../../../actors/applying/stateMachine.js';
 import { minOf } from '../../../machines/arrays.js';
 import type { ShardPiece } from '../../sharding/shardable/shardable.js';
 import type { Shards } from '../../sharding/shardable/shardRanges.js';
-import { withAttemptFields } from '../activities/activityClaims.js';
+import { withoutClaim } from '../activities/activityClaims.js';
 import type { ShardArrival } from '../changes/changeRing.js';
 import { instanceLine, parseInstanceLine, restoreRecord } from '../instancesSnapshot.js';
 import type { Activity, Instance, Timer } from '../state/instance.js';
@@ -104,6 +104,9 @@ function sectionsOf(store: InstanceStore, { first, last }: Shards): Section[] {
       receipts.filter(({ address }) => isIncluded(shardOfAddress(address))),
     );
   });
+  // Cursors count the sections, and earlier releases end before these.
+  for (let shard = first; shard <= last; shard++)
+    sections.push(() => records('history', [...store.histories.ofShard(shard)]));
   return sections;
 }
 
@@ -165,10 +168,9 @@ function renumberInstance(instance: Omit<Instance, 'digest'>, previousNumber: nu
   let lastNumber = previousNumber;
   const renumber = (pending: Pick<Instance, 'timers' | 'activities'>) => ({
     timers: pending.timers.map((timer): Timer => ({ ...timer, number: ++lastNumber })),
-    activities: pending.activities.map((activity): Activity => {
-      const { claim: _, ...unclaimed } = withAttemptFields(activity, instance);
-      return { ...unclaimed, number: ++lastNumber };
-    }),
+    activities: pending.activities.map(
+      (activity): Activity => ({ ...withoutClaim(activity, instance), number: ++lastNumber }),
+    ),
   });
   const failure = instance.failure && { ...instance.failure, ...renumber(instance.failure) };
   const { timers, activities } = renumber(instance);

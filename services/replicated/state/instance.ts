@@ -2,7 +2,9 @@
  * Defines an instance: the state of one machine for one key. Instances are immutable, so a snapshot
  * can refer to them without copying.
  */
+import type { ErrorDescription, InstanceCondition } from '../../operations/admin/actorAdmin.js';
 import type { Packed } from '../packing/pack.js';
+import type { Message } from './outbox.js';
 
 /** A timer that sends a delayed event, or removes a finished instance. */
 export interface Timer {
@@ -48,6 +50,8 @@ export interface Activity {
   readonly attempt?: number;
   /** The number of failed attempts that were retried. */
   readonly failures?: number;
+  /** The error of the latest of those attempts, without its stack. It needs feature level 5. */
+  readonly lastError?: ErrorDescription;
   /** The log time before which the next attempt does not start, in ms. */
   readonly notBeforeMs?: number;
   /** The number of attempts that ended because their leader crashed or was replaced. */
@@ -69,6 +73,17 @@ export interface InstanceFailure {
   readonly activities: readonly Activity[];
 }
 
+/** A message that has reached a paused instance at the log time `atMs`. */
+export interface HeldMessage extends Message {
+  readonly atMs: number;
+}
+
+export interface Pause {
+  /** When the instance was paused, in ms of log time. */
+  readonly atMs: number;
+  readonly inbox: readonly HeldMessage[];
+}
+
 export interface Instance {
   /** The address of the instance, in the form `machine/key`. */
   readonly address: string;
@@ -82,6 +97,8 @@ export interface Instance {
   readonly failure?: InstanceFailure | undefined;
   /** The error that made the instance fail. The digest omits it, as messages vary by JS engine. */
   readonly reason?: Packed | undefined;
+  /** Set while an operator has paused the instance; see `admin/pausing.ts`. */
+  readonly pause?: Pause | undefined;
   /** The version of the machines that produced the state. */
   readonly release: number;
   readonly digest: StateDigest;
@@ -89,6 +106,26 @@ export interface Instance {
 
 /** An empty array that all instances without timers or activities share, to save memory. */
 export const emptyList: readonly never[] = [];
+
+/** Returns the timers that may fire. */
+export function liveTimersOf(instance: Instance | undefined): readonly Timer[] {
+  return instance === undefined || instance.pause !== undefined ? emptyList : instance.timers;
+}
+
+/** Returns the activities that may run. */
+export function liveActivitiesOf(instance: Instance | undefined): readonly Activity[] {
+  return instance === undefined || instance.pause !== undefined ? emptyList : instance.activities;
+}
+
+export function conditionOf({ failure, pause, activities }: Instance): InstanceCondition {
+  if (failure !== undefined) return 'failed';
+  if (pause !== undefined) return 'paused';
+  return activities.length > 0 && activities.some(hasFailures) ? 'retrying' : 'normal';
+}
+
+function hasFailures({ failures }: Activity): boolean {
+  return failures !== undefined;
+}
 
 /** A 64-bit hash, as two 32-bit halves. Digests of instances are combined by addition. */
 export interface StateDigest {
@@ -144,15 +181,16 @@ function hasLongPayload({ payloadDigest }: Timer | Activity): boolean {
 
 /** Creates an instance. Its digest covers its line in a snapshot, except for `reason`. */
 export function createInstance(fields: Omit<Instance, 'digest'>): Instance {
-  const { address, version, text, timers, activities, failure, reason, release } = fields;
+  const { address, version, text, timers, activities, failure, reason, pause, release } = fields;
   const digest = digestOf(serializeHeader(withoutLongPayloads(fields)), text);
   const instance = { address, version, text, timers, activities, release, digest };
+  if (pause !== undefined) return { ...instance, pause, ...(failure && { failure, reason }) };
   return failure === undefined ? instance : { ...instance, failure, reason };
 }
 
 export function serializeHeader(instance: Omit<Instance, 'digest' | 'text'>): string {
-  const { address, version, timers, activities, failure, release } = instance;
-  if (release === 1 && timers.length + activities.length === 0 && failure === undefined) {
+  const { address, version, timers, activities, failure, pause, release } = instance;
+  if (release === 1 && timers.length + activities.length === 0 && !failure && !pause) {
     return `[${JSON.stringify(address)},${version}]`;
   }
   const metadata = {
@@ -160,6 +198,7 @@ export function serializeHeader(instance: Omit<Instance, 'digest' | 'text'>): st
     ...(timers.length === 0 ? {} : { timers }),
     ...(activities.length === 0 ? {} : { activities }),
     ...(failure === undefined ? {} : { failure }),
+    ...(pause === undefined ? {} : { pause }),
   };
   const metadataJson = Object.keys(metadata).length === 0 ? '' : `,${JSON.stringify(metadata)}`;
   return `[${JSON.stringify(address)},${version}${metadataJson}]`;

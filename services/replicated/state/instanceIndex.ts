@@ -2,7 +2,8 @@
  * The indexes behind listing and counting: the addresses in sorted order, and the number of
  * instances in each state. They are derived from the instances, and are not part of snapshots.
  */
-import type { Instance } from './instance.js';
+import type { InstanceCondition } from '../../operations/admin/actorAdmin.js';
+import { conditionOf, type Instance } from './instance.js';
 
 const leafLengthMax = 512;
 
@@ -58,10 +59,11 @@ export function partitionPoint<T>(items: readonly T[], isBefore: (item: T) => bo
   return low;
 }
 
-/** Counts the instances of one machine that share a status, state value and machine version. */
+/** Counts the instances of one machine that share a state, a condition and a machine version. */
 export interface StateBucket {
   readonly machine: string;
   readonly release: number;
+  readonly condition: InstanceCondition;
   /** The status and state value that these instances share, as text from {@link labelOf}. */
   readonly label: string;
   count: number;
@@ -69,7 +71,13 @@ export interface StateBucket {
 
 export class InstanceIndex {
   readonly addresses = new SortedAddresses();
-  /** The instance counts by machine, then by state label, with one bucket per machine version. */
+  /** The addresses of the instances that need attention. */
+  readonly byCondition: Partial<Record<InstanceCondition, SortedAddresses>> = {
+    failed: new SortedAddresses(),
+    retrying: new SortedAddresses(),
+    paused: new SortedAddresses(),
+  };
+  /** The instance counts by machine and state label, with a bucket per version and condition. */
   readonly #buckets = new Map<string, Map<string, StateBucket[]>>();
   #newBucketCount = 0;
   #bucketCountAtCleanup = 0;
@@ -89,15 +97,23 @@ export class InstanceIndex {
       before && labelOf(before.text),
       after && labelOf(after.text),
     ];
-    if (labelBefore === labelAfter && before?.release === after?.release) return;
+    const conditionBefore = before && conditionOf(before);
+    const conditionAfter = after && conditionOf(after);
+    if (conditionBefore !== conditionAfter) {
+      if (conditionBefore !== undefined) this.byCondition[conditionBefore]?.remove(address);
+      if (conditionAfter !== undefined) this.byCondition[conditionAfter]?.add(address);
+    } else if (labelBefore === labelAfter && before?.release === after?.release) return;
     const machine = address.slice(0, address.indexOf('/'));
-    if (before !== undefined) this.#bucketOf(machine, labelBefore!, before.release).count--;
-    if (after !== undefined) this.#bucketOf(machine, labelAfter!, after.release).count++;
+    if (before !== undefined) this.#bucketOf(machine, labelBefore!, before).count--;
+    if (after !== undefined) this.#bucketOf(machine, labelAfter!, after).count++;
   }
 
-  #bucketOf(machine: string, label: string, release: number): StateBucket {
+  #bucketOf(machine: string, label: string, instance: Instance): StateBucket {
+    const { release } = instance;
+    const condition = conditionOf(instance);
     const labelBuckets = this.#buckets.get(machine)?.get(label);
-    for (const bucket of labelBuckets ?? []) if (bucket.release === release) return bucket;
+    for (const bucket of labelBuckets ?? [])
+      if (bucket.release === release && bucket.condition === condition) return bucket;
     const byLabel = this.#buckets.get(machine) ?? new Map<string, StateBucket[]>();
     this.#buckets.set(machine, byLabel);
     // Empty buckets are usually needed again soon, so they are removed only now and then.
@@ -106,6 +122,7 @@ export class InstanceIndex {
     const bucket = {
       machine,
       release,
+      condition,
       label: JSON.parse(JSON.stringify(label)) as string,
       count: 0,
     };

@@ -7,12 +7,15 @@
 import { supports } from '../../../actors/capabilities.js';
 import { pushAll } from '../../../machines/arrays.js';
 import { limits } from '../sandbox/limits.js';
+import { Histories, type StoredHistory } from './histories.js';
 import {
   addDigests,
   createInstance,
   emptyDigest,
   firesAtMs,
   type Instance,
+  liveActivitiesOf,
+  liveTimersOf,
   type StateDigest,
   subtractDigests,
   type Timer,
@@ -164,8 +167,8 @@ export class TimerQueue {
   }
 
   change(before: Instance | undefined, after: Instance | undefined): void {
-    const oldTimers = before?.timers ?? [];
-    const newTimers = after?.timers ?? [];
+    const oldTimers = liveTimersOf(before);
+    const newTimers = liveTimersOf(after);
     if (oldTimers === newTimers) return;
     for (const timer of missingFrom(newTimers, oldTimers)) this.#remove(timer);
     for (const timer of newTimers) {
@@ -254,6 +257,7 @@ export interface FrozenInstanceStore extends StoreCounters {
   readonly receipts: Iterable<Receipt>;
   readonly messages: readonly NumberedMessage[];
   readonly watermarks: readonly Watermark[];
+  readonly histories: Iterable<StoredHistory>;
 }
 
 export interface NextInstance extends Omit<Instance, 'version' | 'digest'> {
@@ -280,6 +284,7 @@ export class InstanceStore {
   readonly #timerQueue = new TimerQueue();
   readonly activities: ActivityIndex;
   readonly index = new InstanceIndex();
+  readonly histories: Histories;
   readonly receipts: Receipts;
   readonly outbox: Outbox;
   /** The shards that this group does not own, or is moving away. They must not change. */
@@ -309,6 +314,7 @@ export class InstanceStore {
   constructor(counters: StoreCounters = initialCounters, base?: InstanceStore) {
     this.activities = new ActivityIndex(base && ((number) => this.#inheritedAddress(base, number)));
     this.receipts = new Receipts(base?.receipts);
+    this.histories = base?.histories ?? new Histories();
     this.outbox = new Outbox(base?.outbox);
     this.#unservedShards = base === undefined ? new Set() : base.#unservedShards;
     this.timedOutIndex = counters.timedOutIndex ?? 0;
@@ -340,7 +346,7 @@ export class InstanceStore {
 
   #inheritedAddress(base: InstanceStore, activityNumber: number): string | undefined {
     const address = base.activities.get(activityNumber);
-    const activities = address === undefined ? undefined : this.get(address)?.activities;
+    const activities = address === undefined ? undefined : liveActivitiesOf(this.get(address));
     return activities?.some(({ number }) => number === activityNumber) ? address : undefined;
   }
 
@@ -418,10 +424,10 @@ export class InstanceStore {
 
   /** Stores a new state of an instance. `version` is given if it was reserved earlier. */
   change(next: NextInstance, version = this.reserveVersion()): Instance {
-    const { address, text, timers, activities, failure, reason, release } = next;
+    const { address, text, timers, activities, failure, reason, pause, release } = next;
     this.work += workOf(next);
     this.#lastNumber = next.lastNumber;
-    const fields = { address, version, text, timers, activities, failure, reason, release };
+    const fields = { address, version, text, timers, activities, failure, reason, pause, release };
     const instance = this.createInstance(fields);
     this.put(instance);
     return instance;
@@ -450,6 +456,7 @@ export class InstanceStore {
     this.activities.change(instance, undefined);
     this.index.change(instance, undefined);
     this.#table.remove(instance);
+    this.histories.delete(instance.address);
     this.failed.delete(instance.address);
   }
 
@@ -475,6 +482,7 @@ export class InstanceStore {
       receipts: this.receipts.freeze(),
       messages: this.outbox.messages(),
       watermarks: this.outbox.watermarks(),
+      histories: this.histories.freeze(),
     };
   }
 }
@@ -516,8 +524,8 @@ export class ActivityIndex {
   }
 
   change(before: Instance | undefined, after: Instance | undefined): void {
-    const oldActivities = before?.activities ?? [];
-    const newActivities = after?.activities ?? [];
+    const oldActivities = liveActivitiesOf(before);
+    const newActivities = liveActivitiesOf(after);
     if (
       oldActivities === newActivities ||
       (oldActivities.length === 0 && newActivities.length === 0)

@@ -63,6 +63,11 @@ export function createMessage(from: string, to: string, event: Packed): Message 
   return { from, to, event: JSON.stringify(event) };
 }
 
+/** Returns the log time at which a message entered the outbox, in ms. */
+export function sentAtMs({ number }: NumberedMessage): number {
+  return Math.floor(number / 1_000);
+}
+
 /** Returns a number that identifies the channel of a message. */
 export function channelOf({ from, to }: Message): number {
   return shardOfAddress(to) * shardCount + shardOfAddress(from);
@@ -194,6 +199,32 @@ export class Outbox {
     return [...this.#channels.values()].flatMap((bySender) =>
       [...bySender].flatMap(([from, channel]) => (isIncluded(from) ? channel : [])),
     );
+  }
+
+  /** Returns the oldest messages to and from an instance, from the shards that `isServed` accepts. */
+  messagesOf(address: string, isServed: (shard: number) => boolean, countMax: number) {
+    const shard = shardOfAddress(address);
+    const found: NumberedMessage[] = [];
+    for (const [to, bySender] of this.#channels) {
+      for (const [from, channel] of bySender) {
+        if ((to !== shard && from !== shard) || !isServed(from)) continue;
+        const matches = channel.filter((it) => it.to === address || it.from === address);
+        for (const message of matches.slice(0, countMax)) found.push(message);
+      }
+    }
+    return found.sort((a, b) => a.number - b.number).slice(0, countMax);
+  }
+
+  /** Returns the number of messages, and the log time of the oldest (`Infinity` if none). */
+  backlog(): { readonly count: number; readonly oldestMs: number } {
+    let [count, oldestMs] = [0, Number.POSITIVE_INFINITY];
+    for (const bySender of this.#channels.values()) {
+      for (const channel of bySender.values()) {
+        count += channel.length;
+        oldestMs = Math.min(oldestMs, sentAtMs(channel[0]!));
+      }
+    }
+    return { count, oldestMs };
   }
 
   /** Returns a copy of the watermarks (highest received message numbers) of the given shards. */

@@ -2,7 +2,13 @@
  * A throwaway view of the instances, on which entries are rehearsed. It reads through to the real
  * store and never writes to it, so its user may be interrupted at any point.
  */
-import { emptyDigest, firesAtMs, type Instance, type Timer } from '../state/instance.js';
+import {
+  emptyDigest,
+  firesAtMs,
+  type Instance,
+  liveTimersOf,
+  type Timer,
+} from '../state/instance.js';
 import {
   InstanceStore,
   type InstanceTableView,
@@ -89,7 +95,7 @@ export class RehearsalStore extends InstanceStore {
     this.#timers.change(this.#changed.get(address), after);
     this.activities.change(before, after);
     this.#addedInstanceCount += Number(after !== undefined) - Number(before !== undefined);
-    this.#addedTimerCount += (after?.timers.length ?? 0) - (before?.timers.length ?? 0);
+    this.#addedTimerCount += liveTimersOf(after).length - liveTimersOf(before).length;
     this.#changed.set(address, after);
   }
 

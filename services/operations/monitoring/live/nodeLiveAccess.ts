@@ -1,4 +1,4 @@
-/** Decides who may see the live view: checks the token, and the headers `Host` and `Origin`. */
+/** Decides who may see the live view, and who may repair: checks tokens, `Host` and `Origin`. */
 import { createHash, timingSafeEqual } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import { isIP, type Server } from 'node:net';
@@ -10,6 +10,8 @@ import { isHttpUrl, type PeerViews } from './peerViews.js';
 export interface AccessOptions {
   /** The secret that viewers must present. If it is unset, the page is served on loopback only. */
   readonly token?: string | undefined;
+  /** The secret for changing instances, which also allows viewing. With `token`, repairs need it. */
+  readonly adminToken?: string | undefined;
   /** The host names that viewers use, besides `localhost` and IP addresses. */
   readonly hosts?: readonly string[] | undefined;
   /** The URLs of the other processes' live views. The page fails over to them. */
@@ -26,20 +28,26 @@ const proxyHeaders = ['forwarded', 'x-forwarded-for', 'x-forwarded-host', 'x-rea
 
 export class LiveAccess {
   readonly #tokenDigest: Buffer | undefined;
+  readonly #adminTokenDigest: Buffer | undefined;
   readonly #hosts: ReadonlySet<string>;
   readonly #peers: readonly string[];
   readonly #peerViews: PeerViews;
 
   /** Throws a RangeError for an invalid option. */
-  constructor({ token, hosts = [], peers = [] }: AccessOptions, peerViews: PeerViews) {
-    if (token !== undefined && !tokenPattern.test(token))
-      throw new RangeError('token: use at least 16 letters, digits or characters of . _ ~ -');
+  constructor({ token, adminToken, hosts = [], peers = [] }: AccessOptions, peerViews: PeerViews) {
+    for (const [name, secret] of Object.entries({ token, adminToken })) {
+      if (secret !== undefined && !tokenPattern.test(secret))
+        throw new RangeError(`${name}: use at least 16 letters, digits or characters of . _ ~ -`);
+    }
+    if (token !== undefined && token === adminToken)
+      throw new RangeError('adminToken: it must differ from token, which viewers have');
     const badHost = hosts.find((host) => hostNameOf(host) === undefined);
     if (badHost !== undefined) throw new RangeError(`hosts: ${badHost} is not a host name`);
     const badPeer = peers.find((peer) => !isHttpUrl(peer));
     if (badPeer !== undefined) throw new RangeError(`peers: ${badPeer} is not an HTTP URL`);
     const urls = peers.map((peer) => new URL(peer));
     this.#tokenDigest = token === undefined ? undefined : digestOf(token);
+    this.#adminTokenDigest = adminToken === undefined ? undefined : digestOf(adminToken);
     this.#hosts = new Set([...hosts, ...urls.map(({ host }) => host)].map((it) => hostNameOf(it)!));
     this.#peers = peers;
     this.#peerViews = peerViews;
@@ -53,16 +61,33 @@ export class LiveAccess {
       const remedy = 'list its name in --http-hosts, or in the option hosts';
       return { status: 403, body: `the live view does not answer to this Host; ${remedy}\n` };
     }
+    if (this.#hasAdminToken(request)) return undefined;
     if (this.#tokenDigest === undefined) {
       if (isLoopback({ host, port: 0 }) && isDirectlyOnLoopback(request)) return undefined;
       const remedy = 'set --http-token, or the option token';
       return { status: 403, body: `beyond loopback the live view needs a token; ${remedy}\n` };
     }
-    const bearer = /^Bearer (.+)$/iu.exec(request.header('authorization') ?? '')?.[1];
-    const presentedToken = query.get('token') ?? bearer ?? '';
+    const presentedToken = query.get('token') ?? bearerOf(request);
     if (timingSafeEqual(digestOf(presentedToken), this.#tokenDigest)) return undefined;
     const body = 'the token is missing or wrong; add ?token=... to the address\n';
     return { status: 401, headers: { 'www-authenticate': 'Bearer' }, body };
+  }
+
+  /** Returns an error response if the request may not change instances. Check `rejectionOf` too. */
+  repairRejectionOf(request: WebRequest): RouteResponse | undefined {
+    if (this.#adminTokenDigest === undefined) {
+      if (this.#tokenDigest === undefined) return undefined;
+      const remedy = 'set --http-admin-token, or the option adminToken';
+      return { status: 403, body: `this server allows no changes; ${remedy}\n` };
+    }
+    if (this.#hasAdminToken(request)) return undefined;
+    return { status: 403, body: 'a change needs the admin token\n' };
+  }
+
+  /** The admin token is never read from the address, which browsers and proxies record. */
+  #hasAdminToken(request: WebRequest): boolean {
+    const digest = this.#adminTokenDigest;
+    return digest !== undefined && timingSafeEqual(digestOf(bearerOf(request)), digest);
   }
 
   /** Whether a page from `origin` may read the stream. Check `rejectionOf` before this. */
@@ -80,6 +105,10 @@ export class LiveAccess {
     const { ownUrl } = this.#peerViews;
     return this.#hosts.has(name) || (ownUrl !== undefined && new URL(ownUrl).hostname === name);
   }
+}
+
+function bearerOf(request: WebRequest): string {
+  return /^Bearer (.+)$/iu.exec(request.header('authorization') ?? '')?.[1] ?? '';
 }
 
 function digestOf(text: string): Buffer {

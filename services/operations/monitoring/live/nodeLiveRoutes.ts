@@ -1,15 +1,19 @@
-/** The HTTP routes of the live view: the page, and the stream of frames. */
+/** The HTTP routes of the live view: the page, the stream of frames, and those of actors. */
 import { readFileSync } from 'node:fs';
 import { gunzipSync } from 'node:zlib';
 import type { Clock } from '../../../../actors/time/clock.js';
+import type { ActorAdmin } from '../../admin/actorAdmin.js';
 import type { Monitor } from '../monitor.js';
 import type { Route, RouteRequest, RouteResponse, Routes } from '../routes.js';
 import { LiveFeed, type Viewer, viewersMax } from './liveFeed.js';
+import { actorRoutes } from './nodeActorRoutes.js';
 import { type AccessOptions, LiveAccess } from './nodeLiveAccess.js';
 
 export interface LiveViewOptions extends AccessOptions {
   /** Whether to show the keys and error messages of failed instances. Default: false. */
   readonly showKeys?: boolean | undefined;
+  /** Serves this result of `actorAdmin` at `/actors`. Viewers can then read all contexts. */
+  readonly actors?: ActorAdmin | undefined;
 }
 
 export interface LiveView {
@@ -20,12 +24,13 @@ export interface LiveView {
 
 /** Creates the routes of the live view. Throws a RangeError for an invalid option. */
 export function liveView(monitor: Monitor, clock: Clock, options: LiveViewOptions): LiveView {
-  const { showKeys, peers = [], url } = options;
+  const { showKeys, peers = [], url, actors } = options;
   const feed = new LiveFeed(monitor, clock, { showKeys: showKeys === true, peers, url });
   const access = new LiveAccess(options, feed.peerViews);
   const routes = new Map<string, Route>([
     ['/', (request) => access.rejectionOf(request) ?? pageResponse()],
     ['/events', (request) => access.rejectionOf(request) ?? streamResponse(request, feed, access)],
+    ...(actors === undefined ? [] : actorRoutes(actors, access)),
   ]);
   return { routes, close: () => feed.close() };
 }

@@ -1,0 +1,143 @@
+/** Runs `raftchart actors` against the HTTP routes of two groups in this process. */
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import Fastify from 'fastify';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { type Cluster, createCluster } from '../../actors/cluster.js';
+import { eventually } from '../../properties/testSupport/eventually.js';
+import type { LiveViewOptions } from '../../services/operations/monitoring/live/nodeLiveRoutes.js';
+import { createMonitoringHandler } from '../../services/operations/monitoring/nodeMonitoringHandler.js';
+import { actorAdmin } from '../../services/replicated/admin/createActorAdmin.js';
+import {
+  orderMachines,
+  TroubledOrders,
+} from '../../services/replicated/testSupport/troubledOrders.fixture.js';
+import { sharded } from '../../services/sharding/shards/sharded.js';
+import { ShardedClient } from '../../services/sharding/shards/shardedClient.js';
+import { runInProcess } from '../testSupport/inProcess.fixture.js';
+
+const [token, adminToken] = ['a-token-for-reading', 'a-token-for-changing'];
+
+async function serve(liveView: LiveViewOptions, servers: Cluster<any, any, any, any>[] = []) {
+  const handler = createMonitoringHandler(new Map(servers.entries()) as never, { liveView });
+  const server = createServer(handler.node).listen(0, '127.0.0.1');
+  onTestFinished(() => server.close().closeAllConnections());
+  await once(server, 'listening');
+  const http = `127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const run = (line: string) => runInProcess('actors', ...line.split(' '), '--http', http);
+  return { handler, http, run };
+}
+
+it('shows and repairs instances in two groups, before and after they move', async () => {
+  const machines = orderMachines();
+  const groups: Record<string, Cluster<any, any, any, any>> = {};
+  const neighbours = {
+    execute: (group: string, command: unknown) => groups[group]!.execute(command),
+  };
+  for (const group of ['east', 'west']) {
+    const stateMachine = () =>
+      sharded(machines(), { group, isFirst: group === 'east', neighbours });
+    groups[group] = await createCluster({ servers: 1, stateMachine });
+    onTestFinished(() => groups[group]!.stop());
+  }
+  const client = new ShardedClient<any, any, any, any>({ groups, machine: machines });
+  const { handler, run } = await serve({ actors: actorAdmin(client) }, Object.values(groups));
+  const output = async (line: string) => {
+    const { stdout, stderr, exitCode } = await run(line);
+    expect([stderr, exitCode]).toEqual(['', 0]);
+    return stdout;
+  };
+  expect(await output('send order a b c d e f --event {"type":"note","text":1}')).toMatch(
+    /6 done/u,
+  );
+  await output('send order e --event pay');
+  await output('send order f --event delay');
+  await output('pause order --prefix d');
+  await output('send order a --event {"type":"tell","to":"d","event":{"type":"close"}}');
+  await eventually(async () => expect(await output('list --limit 2')).toMatch(/failed.*retry/su));
+  expect(await output('show order f')).toMatch(/TypeError: the order has no plan\n +at .*LateFee/u);
+  expect(await output('show order e')).toMatch(/charge: backoff, attempt 1, next at .*declined/su);
+  const metrics = await handler.metrics();
+  expect(metrics).toMatch(/^raftchart_instances\{.*condition="retrying"\} 1$/mu);
+  expect(metrics).toMatch(/^raftchart_activity_attempts_total\{.*outcome="retried"\} 1$/mu);
+
+  const keys = [...'abcdef'];
+  const histories = async () => {
+    const texts: string[] = [];
+    for (const key of keys) texts.push(await output(`history order ${key}`));
+    return texts;
+  };
+  const before = await histories();
+  expect(before[5]).toMatch(/start +open\n.* note \{"text":1\} .* failed: the order has no plan/su);
+  await client.move({ first: 0, last: 127, to: 'west' });
+  expect(new Set(keys.map((key) => machines.shardOf('order', key) < 128)).size).toBe(2);
+  expect(await output('list order')).toBe(
+    [
+      'machine  key  state        condition  error',
+      'order    f    late         failed     the order has no plan',
+      'order    e    paying.card  retrying   the card was declined',
+      'order    d    open         paused',
+      ...[...'abc'].map((key) => `order    ${key}    open         active`),
+      '',
+    ].join('\n'),
+  );
+  expect(await output('list order --counts')).toMatch(/\(all\) +6 +2\n.*open +4 +0\n/su);
+  await client.move({ first: 128, last: 255, to: 'west' });
+  await client.move({ first: 0, last: 127, to: 'east' });
+  expect(await histories()).toEqual(before);
+  expect(await output('show order d')).toMatch(/order\/a to order\/d: close/u);
+  expect(await output('resume order --all')).toMatch(/d +done +closed\n1 done/u);
+
+  expect(await run('retry order --condition failed')).toMatchObject({ exitCode: 1 });
+  expect(await output('forget order --state open --dry-run')).toMatch(/3 planned; this dry run/u);
+  expect(JSON.parse(await output('forget order --state open --json')).instances).toHaveLength(3);
+  const exitCodes = { 'show order a': 1, 'pause order a': 1, 'forget order': 2, 'list lamp': 2 };
+  for (const [line, exitCode] of Object.entries(exitCodes))
+    expect(await run(line), line).toMatchObject({ exitCode });
+});
+
+describe('the routes of actors', () => {
+  const { admin: actors } = new TroubledOrders();
+  const json = { 'content-type': 'application/json' };
+
+  it.each([
+    [{}, ['yes yes', 'yes yes', 'yes yes']],
+    [{ token }, ['no no', 'yes no', 'no no']],
+    [{ adminToken }, ['yes no', 'yes no', 'yes yes']],
+    [{ token, adminToken }, ['no no', 'yes no', 'yes yes']],
+  ])('let each token read and change as far as %j allows', async (tokens, expected) => {
+    const { run } = await serve({ ...tokens, actors });
+    const actual: string[] = [];
+    for (const flag of ['', ` --token ${token}`, ` --token ${adminToken}`]) {
+      const results = [await run(`list${flag}`), await run(`send order a --event other${flag}`)];
+      actual.push(results.map(({ exitCode }) => (exitCode === 0 ? 'yes' : 'no')).join(' '));
+    }
+    expect(actual).toEqual(expected);
+  });
+
+  it('reject what a page of another origin or a proxy could send', async () => {
+    const { http } = await serve({ actors });
+    const status = async (init: RequestInit) =>
+      (await fetch(`http://${http}/actors/list`, { method: 'POST', ...init })).status;
+    expect(await status({ headers: json })).toBe(200);
+    expect(await status({ body: '{}' })).toBe(415);
+    expect(await status({ method: 'OPTIONS' })).toBe(405);
+    expect(await status({ headers: { ...json, 'x-forwarded-for': '192.0.2.1' } })).toBe(403);
+    expect(await status({ headers: json, body: '{' })).toBe(400);
+    expect((await (await serve({})).run('list')).stderr).toContain('serves no actors');
+    await expect(serve({ token, adminToken: token })).rejects.toThrow('must differ');
+  });
+
+  it('work under Fastify, and take the admin token only from its header', async () => {
+    const app = Fastify();
+    onTestFinished(() => app.close());
+    const liveView = { token, adminToken, actors };
+    await app.register(createMonitoringHandler([], { liveView }).fastify);
+    const url = await app.listen({ port: 0, host: '127.0.0.1' });
+    const args = ['send', 'order', 'z', '--event', 'close', '--http', url, '--token', adminToken];
+    expect((await runInProcess('actors', ...args)).stdout).toMatch(/z +done +closed/u);
+    const init = { method: 'POST', headers: json };
+    expect((await fetch(`${url}/actors/forget?token=${adminToken}`, init)).status).toBe(401);
+  });
+});

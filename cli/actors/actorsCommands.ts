@@ -1,0 +1,108 @@
+/** Defines the subcommands of `raftchart actors` and their help. */
+import { type Command, InvalidArgumentError, Option } from 'commander';
+import {
+  type AdminEvent,
+  instanceConditions,
+  type RepairOperation,
+} from '../../services/operations/admin/actorAdmin.js';
+import type { Actions } from '../actions.js';
+import { addressText, addressValue, countValue } from '../optionValues.js';
+import type { AdminOptions } from './adminClient.js';
+import type { RepairActorsOptions } from './repairActors.js';
+import type { ListActorsOptions } from './showActors.js';
+
+/** The address of `raftchart dev`. */
+const defaultActorsHttp = '127.0.0.1:7300';
+
+const repairDescriptions: Readonly<Record<RepairOperation, string>> = {
+  send: 'send an event; an instance that is named by its key is created if needed',
+  retry: 'resume failed instances, or start the next attempt of retrying ones now',
+  pause: 'hold back the timers, activities and messages of instances, and reject their events',
+  resume: 'let paused instances continue',
+  forget: 'remove instances in any state',
+};
+
+export function addActorsCommands(raftchart: Command, actions: Actions): void {
+  const actors = raftchart
+    .command('actors')
+    .description('see and repair the instances of replicated machines');
+  const addSubcommand = (usage: string, description: string): Command =>
+    addAdminOptions(actors.command(usage).description(description));
+  addFilterOptions(
+    addSubcommand('list [machine]', 'list instances, failed and retrying ones first'),
+  )
+    .option('--limit <number>', 'the most instances to list', countValue, 100)
+    .addOption(
+      new Option('--counts', 'print the number of instances in each state instead').conflicts([
+        'prefix',
+        'state',
+        'status',
+        'condition',
+      ]),
+    )
+    .action((machine: string | undefined, options: ListActorsOptions) =>
+      actions.listActors(machine, options),
+    );
+  addSubcommand(
+    'show <machine> <key>',
+    'show the state, context, children, timers, activities and messages of an instance',
+  ).action((machine: string, key: string, options: AdminOptions) =>
+    actions.showActor({ machine, key }, options),
+  );
+  addSubcommand('history <machine> <key>', 'show the recent steps of an instance').action(
+    (machine: string, key: string, options: AdminOptions) =>
+      actions.showActorHistory({ machine, key }, options),
+  );
+  for (const [operation, description] of Object.entries(repairDescriptions)) {
+    const command = addSubcommand(`${operation} <machine> [key...]`, description);
+    if (operation === 'send') {
+      command
+        .requiredOption('--event <event>', 'a type, or JSON: \'{"type":"pay"}\'', eventValue)
+        .option('--id <id>', 'an idempotency key: each instance applies the event only once');
+    }
+    addFilterOptions(command)
+      .option('--all', 'instead of keys or a filter: all instances of the machine')
+      .option('--dry-run', 'print which instances would be affected, and change nothing')
+      .action((machine: string, keys: readonly string[], options: RepairActorsOptions) =>
+        actions.repairActors(operation as RepairOperation, { machine, keys }, options),
+      );
+  }
+}
+
+function addAdminOptions(command: Command): Command {
+  const http = new Option('--http <address>', 'the --http address of any server, or its URL')
+    .env('RAFTCHART_HTTP')
+    .argParser(urlValue)
+    .default(urlValue(defaultActorsHttp), defaultActorsHttp);
+  const token = 'default: RAFTCHART_HTTP_ADMIN_TOKEN, or else RAFTCHART_HTTP_TOKEN';
+  return command
+    .addOption(http)
+    .option('--token <token>', `the server's --http-token or --http-admin-token; ${token}`)
+    .option('--json', 'print one JSON document');
+}
+
+function addFilterOptions(command: Command): Command {
+  const choice = (flags: string, description: string, choices: readonly string[]) =>
+    new Option(flags, description).choices(choices);
+  return command
+    .option('--prefix <text>', 'only keys that start with this text')
+    .option('--state <state>', 'only instances in this state, such as paying or paying.card')
+    .addOption(choice('--status <status>', 'only this status', ['active', 'done', 'error']))
+    .addOption(choice('--condition <condition>', 'only this condition', instanceConditions));
+}
+
+function urlValue(text: string): string {
+  if (!/^https?:\/\//u.test(text)) return `http://${addressText(addressValue(text))}`;
+  if (!URL.canParse(text)) throw new InvalidArgumentError('Give host:port, or an HTTP URL.');
+  const { origin, pathname } = new URL(text);
+  return `${origin}${pathname}`;
+}
+
+function eventValue(text: string): AdminEvent {
+  if (!text.trimStart().startsWith('{')) return { type: text };
+  try {
+    return JSON.parse(text) as AdminEvent;
+  } catch {
+    throw new InvalidArgumentError('Give a type, or JSON such as {"type":"pay"}.');
+  }
+}

@@ -1,0 +1,87 @@
+/** Implements `raftchart actors send`, `retry`, `pause`, `resume` and `forget`. */
+import type {
+  AdminEvent,
+  RepairOperation,
+  RepairOutcome,
+  RepairRequest,
+} from '../../services/operations/admin/actorAdmin.js';
+import { badInput, CliError } from '../cliError.js';
+import { leftColumn, textTable } from '../terminal/textTable.js';
+import {
+  type AdminOptions,
+  type FilterOptions,
+  filterOf,
+  pageLength,
+  printInstances,
+  stateText,
+  withAdmin,
+} from './adminClient.js';
+
+export interface RepairActorsOptions extends AdminOptions, FilterOptions {
+  readonly all?: boolean;
+  readonly dryRun?: boolean;
+  readonly event?: AdminEvent;
+  readonly id?: string;
+}
+
+/** The text lists this many instances, those with problems first. `--json` lists all. */
+const rowsMax = 100;
+
+export async function repairActors(
+  operation: RepairOperation,
+  { machine, keys }: { readonly machine: string; readonly keys: readonly string[] },
+  options: RepairActorsOptions,
+): Promise<void> {
+  const { all = false, dryRun = false, event, id } = options;
+  const filter = filterOf(options);
+  const hasFilter = Object.values(filter).some((value) => value !== undefined);
+  if ([keys.length > 0, hasFilter, all].filter(Boolean).length !== 1)
+    throw badInput('give either keys, or a filter such as --state, or --all');
+  let instances: readonly RepairOutcome[] = [];
+  const repair = async (target: RepairRequest) => {
+    const request = { ...target, dryRun, event: event!, id };
+    const result = await withAdmin(options, (admin) => admin[operation](request));
+    instances = instances.concat(result.instances);
+    return result;
+  };
+  let isComplete = false;
+  try {
+    for (const key of keys) await repair({ machine, key });
+    isComplete = keys.length > 0;
+    for (let cursor: string | undefined; !isComplete; ) {
+      const result = await repair({ where: { ...filter, machine }, limit: pageLength, cursor });
+      if (result.isAborted) throw new CliError('gave up early; more instances may match');
+      ({ cursor } = result);
+      isComplete = cursor === undefined;
+    }
+  } finally {
+    // Print what was done also if a later request has failed.
+    if (isComplete || instances.length > 0)
+      printInstances(options, { instances, isComplete }, outcomeLines(instances, dryRun));
+  }
+  const isMissing = ({ outcome, value }: RepairOutcome) =>
+    keys.length > 0 && outcome === 'skipped' && value === undefined;
+  const failures = instances.filter((it) => hasFailed(it) || isMissing(it)).length;
+  if (failures > 0)
+    throw new CliError(`${operation} failed for ${failures} of ${instances.length}`);
+}
+
+function hasFailed({ outcome }: RepairOutcome): boolean {
+  return !['done', 'planned', 'skipped'].includes(outcome);
+}
+
+function outcomeLines(instances: readonly RepairOutcome[], isDryRun: boolean): string[] {
+  if (instances.length === 0) return ['No instance matches.'];
+  const rows = instances
+    .toSorted((a, b) => Number(hasFailed(b)) - Number(hasFailed(a)))
+    .slice(0, rowsMax)
+    .map(({ key, outcome, value, reason = '' }) => [key, outcome, stateText(value), reason]);
+  const counts = new Map<string, number>();
+  for (const { outcome } of instances) counts.set(outcome, (counts.get(outcome) ?? 0) + 1);
+  const totals = [...counts].map(([outcome, count]) => `${count} ${outcome}`).join(', ');
+  return [
+    ...textTable(['key', 'outcome', 'state', 'note'].map(leftColumn), rows),
+    ...(instances.length > rowsMax ? [`and ${instances.length - rowsMax} more`] : []),
+    `${totals}${isDryRun ? '; this dry run has changed nothing' : ''}`,
+  ];
+}

@@ -1,0 +1,163 @@
+/** Implements `raftchart actors list`, `show` and `history`. */
+import type {
+  ActivityDescription,
+  AdminEvent,
+  ErrorDescription,
+  HistoryEntry,
+  InstanceDescription,
+  InstanceName,
+  InstanceSummary,
+  MachineSummary,
+} from '../../services/operations/admin/actorAdmin.js';
+import { badInput, CliError } from '../cliError.js';
+import { leftColumn, rightColumn, textTable } from '../terminal/textTable.js';
+import {
+  type AdminOptions,
+  type FilterOptions,
+  filterOf,
+  pageLength,
+  printInstances,
+  stateText,
+  withAdmin,
+} from './adminClient.js';
+
+export interface ListActorsOptions extends AdminOptions, FilterOptions {
+  readonly limit: number;
+  readonly counts?: boolean;
+}
+
+export async function listActors(machine: string | undefined, options: ListActorsOptions) {
+  if (options.counts) return showCounts(machine, options);
+  let instances: readonly InstanceSummary[] = [];
+  let cursor: string | undefined;
+  do {
+    const limit = Math.min(pageLength, options.limit - instances.length);
+    const request = { ...filterOf(options), machine, limit, cursor };
+    const page = await withAdmin(options, (admin) => admin.list(request));
+    instances = instances.concat(page.instances);
+    ({ cursor } = page);
+  } while (cursor !== undefined && instances.length < options.limit);
+  const rows = instances.map((it) => [
+    it.machine,
+    it.key,
+    stateText(it.value),
+    conditionText(it),
+    it.error ?? '',
+  ]);
+  const table = textTable(['machine', 'key', 'state', 'condition', 'error'].map(leftColumn), rows);
+  const hasMore = cursor !== undefined;
+  printInstances(options, { instances, hasMore }, [
+    ...(rows.length === 0 ? ['No instance matches.'] : table),
+    ...(hasMore ? ['More instances match; raise --limit, or add a filter.'] : []),
+  ]);
+}
+
+async function showCounts(machine: string | undefined, options: AdminOptions): Promise<void> {
+  const all = await withAdmin(options, (admin) => admin.machines());
+  const machines = all.machines.filter(({ name }) => (machine ?? name) === name);
+  if (machines.length === 0 && machine !== undefined)
+    throw badInput(`there is no machine ${machine}`);
+  const rowsOf = ({ name, total, byCondition, byState, troubledByState }: MachineSummary) => [
+    [name, '(all)', total, byCondition.failed + byCondition.retrying],
+    ...Object.entries(byState).map(([state, count]) => {
+      const troubled = Object.hasOwn(troubledByState, state) ? troubledByState[state] : 0;
+      return [name, state, count, troubled];
+    }),
+  ];
+  const columns = [
+    ...['machine', 'state'].map(leftColumn),
+    ...['instances', 'failed or retrying'].map(rightColumn),
+  ];
+  const rows = machines.flatMap(rowsOf).map((row) => row.map(String));
+  const counts = machines.map(({ chart: _, ...rest }) => rest);
+  printInstances(options, { machines: counts }, textTable(columns, rows));
+}
+
+export async function showActor(name: InstanceName, options: AdminOptions): Promise<void> {
+  const instance = await withAdmin(options, (admin) => admin.describe(name));
+  if (instance === null) throw missingInstance(name);
+  printInstances(options, instance, descriptionLines(instance));
+}
+
+export async function showActorHistory(name: InstanceName, options: AdminOptions): Promise<void> {
+  const history = await withAdmin(options, (admin) => admin.history(name));
+  if (history === null) throw missingInstance(name);
+  const columns = ['time', 'cause', 'event', 'state', 'note'].map(leftColumn);
+  const rows = history.entries.map((entry) => [
+    timeText(entry.atMs),
+    entry.cause,
+    entry.activity ?? (entry.event === undefined ? '' : eventText(entry.event)),
+    stateText(entry.value),
+    noteOf(entry),
+  ]);
+  const empty = 'The history is empty: it is turned off, or has been dropped to save memory.';
+  printInstances(options, history, rows.length === 0 ? [empty] : textTable(columns, rows));
+}
+
+function missingInstance(name: InstanceName): CliError {
+  return new CliError(`there is no instance ${nameText(name)}`);
+}
+
+function noteOf({ error, attempt, status, isIgnored }: HistoryEntry): string {
+  if (error === undefined) return isIgnored ? 'no transition' : '';
+  if (attempt !== undefined) return `attempt ${attempt} failed: ${error}`;
+  return `${status === 'error' ? 'failed' : 'rejected'}: ${error}`;
+}
+
+function descriptionLines(instance: InstanceDescription): string[] {
+  const { context, output, failure, children, timers, activities, messages } = instance;
+  const { pausedAtMs } = instance;
+  const sections = {
+    instance: [nameText(instance)],
+    state: [stateText(instance.value)],
+    condition: [conditionText(instance)],
+    paused: pausedAtMs === undefined ? [] : [`since ${timeText(pausedAtMs)}`],
+    error: failure === undefined ? [] : errorLines(failure),
+    'on event': failure?.event === undefined ? [] : [eventText(failure.event)],
+    context: [JSON.stringify(context)],
+    output: output === undefined ? [] : [JSON.stringify(output)],
+    children: children.map(
+      ({ path, status, value, context: own }) =>
+        `${path}: ${stateText(value) || status} ${JSON.stringify(own) ?? ''}`,
+    ),
+    timers: timers.map(({ dueAtMs, event, to }) => {
+      const action = event === undefined ? 'removes the instance' : eventText(event);
+      return `${timeText(dueAtMs)} ${action}${to === undefined ? '' : ` for ${to}`}`;
+    }),
+    activities: activities.flatMap(activityLines),
+    messages: messages.map(({ sinceMs, from, to, event }) => {
+      return `${timeText(sinceMs)} ${nameText(from)} to ${nameText(to)}: ${eventText(event)}`;
+    }),
+  };
+  return Object.entries(sections).flatMap(([title, lines]) =>
+    lines.map((line, i) => `${(i === 0 ? title : '').padEnd(12)}${line}`.trimEnd()),
+  );
+}
+
+function activityLines(activity: ActivityDescription): string[] {
+  const { source, phase, attempt, nextRetryAtMs, lastError } = activity;
+  const next = nextRetryAtMs === undefined ? '' : `, next at ${timeText(nextRetryAtMs)}`;
+  const errors = lastError === undefined ? [] : errorLines(lastError);
+  return [`${source}: ${phase}, attempt ${attempt}${next}`, ...errors.map((line) => `  ${line}`)];
+}
+
+function errorLines({ name, message, stack = '' }: ErrorDescription): string[] {
+  const frames = stack.match(/(?<=\n\s+)at .*/gu) ?? [];
+  return [`${name}: ${message}`, ...frames.map((frame) => `  ${frame}`)];
+}
+
+function conditionText({ condition, status }: InstanceSummary): string {
+  return condition === 'normal' ? status : condition;
+}
+
+function eventText({ type, ...payload }: AdminEvent): string {
+  return Object.keys(payload).length === 0 ? type : `${type} ${JSON.stringify(payload)}`;
+}
+
+function nameText({ machine, key }: InstanceName): string {
+  return `${machine}/${key}`;
+}
+
+function timeText(ms: number): string {
+  return new Date(ms).toISOString();
+}

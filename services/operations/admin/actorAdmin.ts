@@ -1,0 +1,228 @@
+/**
+ * The administration interface of replicated actors: what an operator can see and repair.
+ *
+ * Every request and result is JSON, and the caller needs no code of the machines. Contexts and
+ * events are in their stored form, in which a `Map` is `{ "$map": [...] }`. All times are in ms
+ * since 1970, by the cluster's clock.
+ *
+ * `services/replicated/admin` implements the interface on a connection. `httpAdmin.ts` implements
+ * it as a client of the HTTP routes, for the command line and the console.
+ */
+import type { MachineOverview } from '../monitoring/machineOverview.js';
+
+/** The states that are active, as in XState: `'open'` or `{ paying: 'card' }`. */
+export type ActiveStates = string | { readonly [name: string]: ActiveStates | undefined };
+
+/** All conditions, in the order in which a list has them. */
+export const instanceConditions = ['failed', 'retrying', 'paused', 'normal'] as const;
+
+/** Whether an instance needs attention. It is `retrying` if an attempt of its activity failed. */
+export type InstanceCondition = (typeof instanceConditions)[number];
+
+export interface InstanceName {
+  readonly machine: string;
+  readonly key: string;
+}
+
+/** Selects the instances that match all the given fields. */
+export interface AdminFilter {
+  readonly machine?: string | undefined;
+  /** The start of the key. */
+  readonly prefix?: string | undefined;
+  /** A state, as for `snapshot.matches`: `'paying'`, `'paying.card'` or `{ paying: 'card' }`. */
+  readonly state?: ActiveStates | undefined;
+  readonly status?: 'active' | 'done' | 'error' | undefined;
+  readonly condition?: InstanceCondition | undefined;
+}
+
+export interface AdminPageRequest {
+  /** The maximum number of instances. */
+  readonly limit?: number | undefined;
+  /** The `cursor` of the previous result. */
+  readonly cursor?: string | undefined;
+}
+
+/** A machine's chart, and its instances in all groups. */
+export interface MachineSummary extends Omit<MachineOverview, 'isPartial'> {
+  readonly byCondition: Readonly<Record<InstanceCondition, number>>;
+  /** The number of failed and retrying instances in each state, by dotted path. */
+  readonly troubledByState: Readonly<Record<string, number>>;
+}
+
+export interface InstanceSummary extends InstanceName {
+  readonly status: 'active' | 'done' | 'error' | 'stopped';
+  readonly value: ActiveStates;
+  readonly condition: InstanceCondition;
+  /** The message of the error because of which the instance has failed or is retrying. */
+  readonly error?: string;
+  /** When the instance was paused. A failed instance may be paused as well. */
+  readonly pausedAtMs?: number;
+}
+
+export interface ErrorDescription {
+  readonly name: string;
+  readonly message: string;
+  readonly code?: string;
+  /** Present if the responding server ran the code that threw, since its last start. */
+  readonly stack?: string;
+}
+
+export interface ChildDescription {
+  /** The ids of the child's ancestors and its own, with slashes between them. */
+  readonly path: string;
+  /** The name of its logic. */
+  readonly source: string;
+  readonly status: string;
+  readonly value?: ActiveStates;
+  readonly context?: unknown;
+}
+
+export interface TimerDescription {
+  readonly dueAtMs: number;
+  /** Absent for the timer that removes a finished instance. */
+  readonly event?: AdminEvent;
+  /** The path of the child that receives the event. */
+  readonly to?: string;
+}
+
+export interface ActivityDescription {
+  readonly id: string;
+  readonly source: string;
+  readonly input?: unknown;
+  /** `waiting`: for a leader or a free slot. `suspended`: the instance is paused or has failed. */
+  readonly phase: 'waiting' | 'running' | 'backoff' | 'suspended';
+  /** The number of attempts that have started, and how many of them failed and were retried. */
+  readonly attempt: number;
+  readonly failures: number;
+  /** The `id` that each attempt receives. Absent before the first attempt. */
+  readonly idempotencyKey?: string;
+  readonly lastError?: ErrorDescription;
+  readonly nextRetryAtMs?: number;
+}
+
+/** A message between instances that has been sent, and that its receiver has not confirmed. */
+export interface WaitingMessage {
+  readonly from: InstanceName;
+  readonly to: InstanceName;
+  readonly event: AdminEvent;
+  readonly sinceMs: number;
+}
+
+export interface AdminEvent {
+  readonly type: string;
+  readonly [field: string]: unknown;
+}
+
+export interface InstanceDescription extends InstanceSummary {
+  /** The version of the machines that the instance's group uses. */
+  readonly machineVersion: number;
+  readonly context: unknown;
+  readonly output?: unknown;
+  /** Why the instance has failed, and the event that `retry` would deliver again. */
+  readonly failure?: ErrorDescription & { readonly event?: AdminEvent };
+  readonly children: readonly ChildDescription[];
+  readonly timers: readonly TimerDescription[];
+  readonly activities: readonly ActivityDescription[];
+  /** The oldest 100 messages to and from the instance. A group that is down contributes none. */
+  readonly messages: readonly WaitingMessage[];
+}
+
+/** One step or repair of an instance. Its transition starts at the previous entry's `value`. */
+export interface HistoryEntry {
+  readonly atMs: number;
+  readonly cause: HistoryCause;
+  /** The event. If it is long, or `payloads` is off, it has only its type. */
+  readonly event?: AdminEvent;
+  /** The state after the step. */
+  readonly value: ActiveStates;
+  readonly status: InstanceSummary['status'];
+  /** Set if no transition took the event. */
+  readonly isIgnored?: true;
+  /** Set if the step or the attempt threw. The step then had no effect. */
+  readonly error?: string;
+  /** For the cause `attempt`: the activity, and the number of its latest failed attempt. */
+  readonly activity?: string;
+  readonly attempt?: number;
+}
+
+/** `event` comes from a client, `message` from an instance. `attempt`: an activity will retry. */
+export type HistoryCause =
+  | 'start'
+  | 'event'
+  | 'message'
+  | 'timer'
+  | 'activity'
+  | 'action'
+  | 'attempt'
+  | 'upgrade'
+  | 'retry'
+  | 'pause'
+  | 'resume';
+
+/**
+ * Names one instance, or all instances of a machine that match `where`. The filter is checked again
+ * as each repair is applied, so an instance that has stopped matching is skipped. Without `limit`,
+ * one call repairs all matches.
+ */
+export type RepairRequest = { readonly dryRun?: boolean | undefined } & (
+  | InstanceName
+  | ({ readonly where: AdminFilter & { readonly machine: string } } & AdminPageRequest)
+);
+
+export interface RepairOutcome extends InstanceName {
+  /**
+   * - `planned`: a dry run has selected the instance.
+   * - `skipped`: the repair does not apply to the instance.
+   * - `rejected`: the machine or the servers threw.
+   * - `notDone`, `unknown`: the cluster did not respond. The repair had no effect, or may have had.
+   */
+  readonly outcome: 'done' | 'planned' | 'skipped' | 'rejected' | 'notDone' | 'unknown';
+  readonly reason?: string;
+  /** The state after the repair. Absent if the instance does not exist. */
+  readonly value?: ActiveStates;
+}
+
+export interface RepairResult {
+  readonly instances: readonly RepairOutcome[];
+  /** Set if `limit` was reached, and more instances may match. */
+  readonly cursor?: string;
+  /** Set if the call gave up after an outcome `notDone` or `unknown`. More instances may match. */
+  readonly isAborted?: true;
+}
+
+/** An invalid request rejects with a `RangeError`. Repairs need feature level 5. */
+export interface ActorAdmin {
+  /** Returns each machine's chart and counts. The time does not grow with the instances. */
+  machines(): Promise<{ readonly machines: readonly MachineSummary[] }>;
+  /** Lists instances by condition, failed ones first, and then by key. `limit`: 100, up to 1,000. */
+  list(
+    request?: AdminFilter & AdminPageRequest,
+  ): Promise<{ readonly instances: readonly InstanceSummary[]; readonly cursor?: string }>;
+  /** Resolves with null if the instance does not exist. */
+  describe(instance: InstanceName): Promise<InstanceDescription | null>;
+  /** Returns the recent steps, oldest first. Resolves with null if the instance does not exist. */
+  history(instance: InstanceName): Promise<{ readonly entries: readonly HistoryEntry[] } | null>;
+  /**
+   * Sends an event. A single instance is created if it does not exist. With an `id`, each instance
+   * applies the event once, however often the call is repeated.
+   */
+  send(
+    request: RepairRequest & { readonly event: AdminEvent; readonly id?: string | undefined },
+  ): Promise<RepairResult>;
+  /** Resumes a failed instance, or starts the next attempt of an activity without its delay. */
+  retry(request: RepairRequest): Promise<RepairResult>;
+  /**
+   * Stops an instance until `resume`. Its timers and messages wait, its activities are aborted, and
+   * the events of clients are rejected.
+   */
+  pause(request: RepairRequest): Promise<RepairResult>;
+  /** Applies the messages and timers that have waited, in order, and runs the activities again. */
+  resume(request: RepairRequest): Promise<RepairResult>;
+  /** Removes an instance in any state, with its history. */
+  forget(request: RepairRequest): Promise<RepairResult>;
+}
+
+export const readOperations = ['machines', 'list', 'describe', 'history'] as const;
+export const repairOperations = ['send', 'retry', 'pause', 'resume', 'forget'] as const;
+
+export type RepairOperation = (typeof repairOperations)[number];

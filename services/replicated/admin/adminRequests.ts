@@ -1,0 +1,65 @@
+/**
+ * Validates the requests of the administration interface. An unknown or empty field is an error,
+ * because a filter that lost a field would select more instances than the operator meant.
+ */
+import { asError } from '../../../actors/raftError.js';
+import {
+  type AdminFilter,
+  type AdminPageRequest,
+  type InstanceName,
+  instanceConditions,
+} from '../../operations/admin/actorAdmin.js';
+import { validateFilter } from '../listing/scanInstances.js';
+import { commandLimits, resolveAddress, unpackEvent } from '../state/instanceCommand.js';
+
+/** The machines of the cluster, by name. */
+export type KnownMachines = ReadonlyMap<string, unknown>;
+
+export const filterFields = ['machine', 'prefix', 'state', 'status', 'condition'];
+export const pageFields = ['limit', 'cursor'];
+
+export function assertFields(request: unknown, fields: readonly string[]): void {
+  if (typeof request !== 'object' || request === null || Array.isArray(request))
+    throw new RangeError(`expected an object with the fields ${fields.join(', ')}`);
+  const unknown = Object.keys(request).find((name) => !fields.includes(name));
+  if (unknown !== undefined)
+    throw new RangeError(`${unknown} is not one of the fields ${fields.join(', ')}`);
+}
+
+export function assertName(name: InstanceName, machines: KnownMachines): void {
+  asRangeError(() => resolveAddress(name, machines));
+}
+
+export function assertFilter(filter: AdminFilter, machines: KnownMachines): void {
+  const { prefix, state, condition } = filter;
+  asRangeError(() => validateFilter(filter as never, machines));
+  if (prefix === '' || (state !== undefined && Object.keys(state).length === 0))
+    throw new RangeError('prefix and state must not be empty');
+  if (condition !== undefined && !instanceConditions.includes(condition))
+    throw new RangeError(`condition: ${condition} is not one of ${instanceConditions.join(', ')}`);
+}
+
+export function assertPage({ limit, cursor }: AdminPageRequest, limitMax: number): void {
+  if (limit !== undefined && !(Number.isInteger(limit) && limit >= 1 && limit <= limitMax))
+    throw new RangeError(`limit: ${limit} is not an integer from 1 to ${limitMax}`);
+  if (cursor !== undefined && typeof cursor !== 'string') throw invalidCursor();
+}
+
+export function invalidCursor(): RangeError {
+  return new RangeError('cursor must come from the previous page');
+}
+
+export function assertEvent({ event, id }: { readonly event?: unknown; readonly id?: unknown }) {
+  asRangeError(() => unpackEvent({ event: event ?? null }));
+  const { idLengthMax } = commandLimits;
+  if (id !== undefined && (typeof id !== 'string' || id === '' || id.length > idLengthMax))
+    throw new RangeError(`an id must be a string of 1 to ${idLengthMax} characters`);
+}
+
+function asRangeError(validate: () => void): void {
+  try {
+    validate();
+  } catch (cause) {
+    throw new RangeError(asError(cause).message, { cause });
+  }
+}

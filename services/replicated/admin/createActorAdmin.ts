@@ -1,0 +1,282 @@
+/**
+ * Administration: lets an operator see and repair instances, without the code of their machines.
+ *
+ * This file implements the interface (`operations/admin/actorAdmin.ts`) on a connection. A read is
+ * a query of the instance's group, or a bounded scan of all groups. A repair is one log entry for
+ * each instance, which carries the filter, so the decision is made on the state that it changes.
+ *
+ * Parts:
+ * - `inspectQueries.ts`, `repairs.ts`, `pausing.ts`: the server's side of reads and repairs.
+ * - `historyRecorder.ts`: the recent steps of each instance.
+ * - `diagnostics.ts`: stacks, metrics and warnings, which are local to a server.
+ *
+ * Limits: a bulk repair is not atomic, and misses instances that begin to match behind its cursor.
+ */
+import { asError, RaftError } from '../../../actors/raftError.js';
+import type { ReadOptions } from '../../../actors/server.js';
+import {
+  type ActorAdmin,
+  type AdminFilter,
+  type AdminPageRequest,
+  type InstanceName,
+  type InstanceSummary,
+  instanceConditions,
+  type MachineSummary,
+  type RepairOperation,
+  type RepairOutcome,
+  type RepairRequest,
+  type RepairResult,
+} from '../../operations/admin/actorAdmin.js';
+import type { RepairCommand } from '../activities/systemCommand.js';
+import { type ActorConnection, groupsOf } from '../changes/followChanges.js';
+import {
+  countStates,
+  listInstances,
+  summarize,
+  withClearerMessage,
+} from '../listing/listInstances.js';
+import { type InstanceFilter, listLimitMax } from '../listing/scanInstances.js';
+import { copyJson, type Packed } from '../packing/pack.js';
+import { toStored } from '../state/commandCodec.js';
+import { addressOf } from '../state/instance.js';
+import { earlierReleaseReason, isUnsupported } from '../state/instanceCommand.js';
+import {
+  assertEvent,
+  assertFields,
+  assertFilter,
+  assertName,
+  assertPage,
+  filterFields,
+  invalidCursor,
+  pageFields,
+} from './adminRequests.js';
+import { describedMessagesMax, type InspectQuery, type InspectReplies } from './inspectQueries.js';
+import { obstacleOf } from './instanceSummary.js';
+import { missingReason, type RepairReply } from './repairs.js';
+
+/**
+ * Returns the administration interface of the replicated machines behind a server, a cluster or a
+ * client, with one group or several.
+ *
+ * @example
+ * await actorAdmin(cluster).retry({ where: { machine: 'order', condition: 'failed' } });
+ */
+export function actorAdmin(connection: ActorConnection): ActorAdmin {
+  return {
+    machines: () => summarizeMachines(connection),
+    list: (request = {}) => list(connection, request),
+    describe: (instance) => describe(connection, instance),
+    history: (instance) => inspectInstance(connection, 'history', instance),
+    send: (request) => repair(connection, 'send', request),
+    retry: (request) => repair(connection, 'retry', request),
+    pause: (request) => repair(connection, 'pause', request),
+    resume: (request) => repair(connection, 'resume', request),
+    forget: (request) => repair(connection, 'forget', request),
+  };
+}
+
+/** How many repairs are in flight at a time. It is low, so that other clients are still served. */
+const repairsAtOnce = 64;
+/** How long a description waits for each group's messages, in ms. */
+const messagesTimeoutMs = 1_000;
+
+async function inspect<Q extends InspectQuery>(
+  connection: ActorConnection,
+  query: Q,
+  options?: ReadOptions,
+): Promise<InspectReplies[Q['inspect']]> {
+  const reply = await connection.query(query as never, options).catch((error: unknown) => {
+    throw withClearerMessage(error);
+  });
+  if (reply?.inspected === undefined) throw earlierReleaseError();
+  return reply.inspected;
+}
+
+function earlierReleaseError(): RaftError {
+  return new RaftError('RAFT_VERSION', 'notDone', `cannot inspect: ${earlierReleaseReason}`);
+}
+
+/** Reads the charts from the first group that responds. */
+async function readCharts(connection: ActorConnection) {
+  const replies = (await groupsOf(connection)).map((it) => inspect(it, { inspect: 'charts' }));
+  const { release, machines } = await Promise.any(replies).catch((error: AggregateError) => {
+    throw error.errors[0];
+  });
+  return { release, charts: new Map(machines.map(({ name, chart }) => [name, chart])) };
+}
+
+async function summarizeMachines(connection: ActorConnection) {
+  const { charts } = await readCharts(connection);
+  const allCounts = await countStates(connection, {});
+  const machines = [...charts].map(([name, chart]): MachineSummary => {
+    const counts = allCounts.filter(({ machine }) => machine === name);
+    const inCondition = (...conditions: readonly unknown[]) =>
+      summarize(counts.filter(({ condition = 'normal' }) => conditions.includes(condition)));
+    const { total, byState, byStatus } = summarize(counts);
+    const totals = instanceConditions.map((condition) => [condition, inCondition(condition).total]);
+    const byCondition = Object.fromEntries(totals) as MachineSummary['byCondition'];
+    const troubledByState = inCondition('failed', 'retrying').byState;
+    return { name, chart, total, byState, byStatus, byCondition, troubledByState };
+  });
+  return { machines };
+}
+
+/** Returns a page of summaries in the order of their addresses. */
+async function scan(
+  connection: ActorConnection,
+  filter: AdminFilter,
+  limit: number,
+  after: string | undefined,
+) {
+  const query = { ...(filter as InstanceFilter), isSummary: true, limit, after };
+  const { states, next } = await listInstances(connection, query);
+  const summaries = states.map(({ summary }) => summary);
+  if (summaries.includes(undefined)) throw earlierReleaseError();
+  return { summaries: summaries as InstanceSummary[], next };
+}
+
+/** Scans one condition after the other. The cursor is `<condition>:<address>`. */
+async function list(connection: ActorConnection, request: AdminFilter & AdminPageRequest) {
+  assertFields(request, [...filterFields, ...pageFields]);
+  assertPage(request, listLimitMax);
+  const { limit = 100, cursor, ...filter } = request;
+  assertFilter(filter, (await readCharts(connection)).charts);
+  const conditions = instanceConditions.filter((it) => (filter.condition ?? it) === it);
+  const first = conditions.findIndex((it) => cursor?.startsWith(`${it}:`) ?? true);
+  if (first < 0) throw invalidCursor();
+  let after = cursor?.slice(cursor.indexOf(':') + 1);
+  let instances: readonly InstanceSummary[] = [];
+  for (const condition of conditions.slice(first)) {
+    // Ask for one more than fits, to learn whether there is another page.
+    const count = limit + 1 - instances.length;
+    const { summaries } = await scan(connection, { ...filter, condition }, count, after);
+    instances = instances.concat(summaries);
+    after = undefined;
+    if (instances.length <= limit) continue;
+    const last = instances[limit - 1]!;
+    const next = `${last.condition}:${addressOf(last.machine, last.key)}`;
+    return { instances: instances.slice(0, limit), cursor: next };
+  }
+  return { instances };
+}
+
+async function inspectInstance<K extends 'describe' | 'history'>(
+  connection: ActorConnection,
+  kind: K,
+  name: InstanceName,
+): Promise<InspectReplies[K]> {
+  // Other fields are ignored here, so that a caller can pass an item of a list.
+  const { machine, key } = Object(name) as InstanceName;
+  assertName({ machine, key }, (await readCharts(connection)).charts);
+  return inspect(connection, { inspect: kind, machine, key });
+}
+
+async function describe(connection: ActorConnection, name: InstanceName) {
+  const description = await inspectInstance(connection, 'describe', name);
+  if (description === null) return null;
+  const query = { inspect: 'messages', address: addressOf(name.machine, name.key) } as const;
+  const options = { timeoutMs: messagesTimeoutMs };
+  const inOutboxes = await Promise.all(
+    (await groupsOf(connection)).map((group) => inspect(group, query, options).catch(() => [])),
+  );
+  const messages = [...description.messages, ...inOutboxes.flat()]
+    .sort((a, b) => a.sinceMs - b.sinceMs)
+    .slice(0, describedMessagesMax);
+  return { ...description, messages };
+}
+
+async function repair(
+  connection: ActorConnection,
+  operation: RepairOperation,
+  request: RepairRequest & { readonly event?: unknown; readonly id?: string | undefined },
+): Promise<RepairResult> {
+  const targetFields = 'where' in Object(request) ? ['where', ...pageFields] : ['machine', 'key'];
+  const isSend = operation === 'send';
+  assertFields(request, [...targetFields, 'dryRun', ...(isSend ? ['event', 'id'] : [])]);
+  const { dryRun = false, event, id } = request;
+  if (typeof dryRun !== 'boolean') throw new RangeError('dryRun must be true or false');
+  if (isSend) assertEvent(request);
+  const { charts, release } = await readCharts(connection);
+  const fields = { kind: 'repair', operation, release, event: event as Packed, id } as const;
+  const execute = ({ machine, key }: InstanceName, where?: AdminFilter) =>
+    executeRepair(connection, copyJson({ ...fields, machine, key, where }) as RepairCommand);
+  if (!('where' in request)) {
+    assertName(request, charts);
+    return {
+      instances: [await (dryRun ? plan(connection, operation, request) : execute(request))],
+    };
+  }
+  const { where, limit = Number.POSITIVE_INFINITY } = request;
+  assertFields(where, filterFields);
+  if (where.machine === undefined) throw new RangeError('where must name a machine');
+  assertFilter(where, charts);
+  assertPage(request, Number.MAX_SAFE_INTEGER);
+  const instances: RepairOutcome[] = [];
+  let { cursor } = request;
+  do {
+    const count = Math.min(limit - instances.length, listLimitMax);
+    const { summaries, next } = await scan(connection, where, count, cursor);
+    const selected = summaries.filter((summary) => obstacleOf(operation, summary) === undefined);
+    for (let first = 0; first < selected.length; first += repairsAtOnce) {
+      const batch = selected.slice(first, first + repairsAtOnce);
+      const outcomes = dryRun
+        ? batch.map(plannedOutcome)
+        : await Promise.all(batch.map((summary) => execute(summary, where)));
+      for (const outcome of outcomes) instances.push(outcome);
+      if (outcomes.some(({ outcome }) => outcome === 'notDone' || outcome === 'unknown'))
+        return { instances, isAborted: true };
+    }
+    cursor = next;
+  } while (cursor !== undefined && instances.length < limit);
+  return cursor === undefined ? { instances } : { instances, cursor };
+}
+
+function plannedOutcome({ machine, key, value }: InstanceSummary): RepairOutcome {
+  return { machine, key, outcome: 'planned', value };
+}
+
+async function plan(
+  connection: ActorConnection,
+  operation: RepairOperation,
+  { machine, key }: InstanceName,
+): Promise<RepairOutcome> {
+  const instance = await inspect(connection, { inspect: 'describe', machine, key });
+  if (instance === null) {
+    const outcome = operation === 'send' ? 'planned' : 'skipped';
+    return { machine, key, outcome, reason: missingReason };
+  }
+  const reason = obstacleOf(operation, instance);
+  return {
+    ...plannedOutcome(instance),
+    ...(reason !== undefined && { outcome: 'skipped', reason }),
+  };
+}
+
+async function executeRepair(
+  connection: ActorConnection,
+  command: RepairCommand,
+): Promise<RepairOutcome> {
+  const { machine, key } = command;
+  const execute = (next: RepairCommand): Promise<RepairReply> =>
+    connection.execute(toStored(next) as never);
+  try {
+    let reply = await execute(command);
+    // A long inbox takes several entries, during which the instance may leave the filter's state.
+    const { where: _, ...unconditional } = command;
+    for (let before = Number.POSITIVE_INFINITY; reply.remaining !== undefined; ) {
+      if (reply.remaining >= before) {
+        const reason = `it stays paused, as ${reply.remaining} messages could not be applied yet`;
+        return { machine, key, outcome: 'rejected', reason: `${reason}; try again` };
+      }
+      before = reply.remaining;
+      reply = await execute(unconditional);
+    }
+    const { outcome, reason, value } = reply;
+    return { machine, key, outcome, ...(reason && { reason }), ...(value && { value }) };
+  } catch (error) {
+    const outcome = error instanceof RaftError ? error.outcome : 'unknown';
+    const failure = outcome === 'done' ? 'rejected' : outcome;
+    const reason = asError(error).message;
+    return { machine, key, outcome: isUnsupported(error) ? 'notDone' : failure, reason };
+  }
+}

@@ -1,0 +1,66 @@
+import { describe, expect, it } from 'vitest';
+import type { RaftEvent } from '../../../actors/observing/raftEvents.js';
+import { EventLogger } from '../../operations/monitoring/eventLogging.js';
+import { shardOf } from '../sharding/shardsOfRequest.js';
+import { TroubledOrders } from '../testSupport/troubledOrders.fixture.js';
+
+function linesOf(events: readonly RaftEvent[]): string[] {
+  const lines: string[] = [];
+  const logger = new EventLogger(
+    () => 0,
+    (line) => lines.push(line),
+  );
+  for (const event of events) logger.onEvent(event);
+  return lines;
+}
+
+describe('a leader', () => {
+  it('logs where an activity and a machine threw, and counts the attempts', () => {
+    const orders = new TroubledOrders();
+    const events: RaftEvent[] = orders.warnings;
+    orders.log.instances.whenFailed((failed) => events.push({ type: 'instanceFailed', ...failed }));
+    for (const key of 'ab') orders.send(key, 'pay');
+    orders.failLastAttempt();
+    expect(() => orders.send('a', 'crash')).toThrow('no plan');
+    orders.send('c', 'delay');
+    orders.tick(1);
+    expect(linesOf(events)).toEqual([
+      expect.stringMatching(
+        /^instance b .* attempt 1 of charge \(retry in 60000 ms\).*declineCard/u,
+      ),
+      expect.stringMatching(/^instance a of order threw on the event crash: .*computeLateFee/u),
+      expect.stringMatching(/^instance c of order failed: the order has no plan; at .*LateFee/u),
+    ]);
+    expect(orders.log.instances.instanceStatistics(1)).toMatchObject({
+      byCondition: { failed: 1, retrying: 1, paused: 0, normal: 1 },
+      activities: { running: 1, waiting: 1 },
+      attempts: { succeeded: 0, retried: 1, failed: 0 },
+    });
+  });
+
+  it('reports timers that fall behind', () => {
+    const orders = new TroubledOrders();
+    for (let key = 0; key < 300; key++) orders.send(String(key), 'reserve');
+    const lagMs = () => orders.log.instances.instanceStatistics(31_000).timerLagMs;
+    expect(lagMs()).toBe(30_000);
+    for (let tick = 0; tick < 3; tick++) orders.tick(31_000);
+    expect([orders.warnings, lagMs()]).toEqual([[{ type: 'timersLate', ms: 30_000 }], 0]);
+    expect(linesOf(orders.warnings)[0]).toContain('30000 ms late');
+  });
+
+  it('reports messages that another group does not take', () => {
+    const orders = new TroubledOrders();
+    const { log } = orders;
+    log.instances.whenServing((shard) => shard !== shardOf('order', 'far'));
+    log.stepDown().instances.whenRouting((_, done) => done(false));
+    log.becomeLeader();
+    orders.nowMs = log.clock.wallMs();
+    orders.send('a', 'tell', { to: 'far', event: { type: 'pay' } });
+    log.clock.advance(9_000);
+    expect(orders.warnings).toEqual([]);
+    log.clock.advance(16_000);
+    expect(linesOf(orders.warnings)).toEqual([expect.stringMatching(/^1 messages between/u)]);
+    const { outbox } = log.instances.instanceStatistics(log.clock.wallMs());
+    expect(outbox).toMatchObject({ count: 1, ageMs: 25_000 });
+  });
+});

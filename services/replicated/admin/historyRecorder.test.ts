@@ -1,0 +1,93 @@
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { Histories, historyLimits } from '../state/histories.js';
+import { pageIndexOf } from '../state/shardMapping.js';
+import { orderMachines, TroubledOrders } from '../testSupport/troubledOrders.fixture.js';
+
+const a = { machine: 'order', key: 'a' };
+
+describe('a history', () => {
+  it('has each step with its time, cause, event and resulting state', async () => {
+    const orders = new TroubledOrders();
+    orders.send('a', 'confirm', { by: 'ann' });
+    orders.tick(10);
+    expect(() => orders.send('a', 'crash')).toThrow('no plan');
+    orders.send('b', 'tell', { to: 'a', event: { type: 'delay' } });
+    orders.tick(20);
+    expect(() => orders.send('a', 'confirm')).toThrow('has failed');
+    const [open, late] = ['open', 'late'].map((value) => ({ value, status: 'active' }));
+    const [error, timer] = ['the order has no plan', { type: 'xstate.after.1.order.late' }];
+    expect(await orders.restarted().history('a')).toEqual([
+      { atMs: 0, cause: 'start', ...open },
+      { atMs: 0, cause: 'event', event: { type: 'confirm', by: 'ann' }, isIgnored: true, ...open },
+      { atMs: 10, cause: 'event', event: { type: 'crash' }, error, ...open },
+      { atMs: 10, cause: 'message', event: { type: 'delay' }, ...late },
+      { atMs: 20, cause: 'timer', event: timer, error, ...late, status: 'error' },
+    ]);
+  });
+
+  it('has one entry for a run of failed attempts, and the repairs', async () => {
+    const orders = new TroubledOrders();
+    orders.send('a', 'pay');
+    for (let attempt = 1; attempt <= 30; attempt++) {
+      orders.failLastAttempt();
+      if (attempt < 30) orders.log.clock.advance(60_000);
+      orders.log.commit();
+    }
+    for (const operation of ['pause', 'resume', 'retry'] as const) await orders.admin[operation](a);
+    const entries = await orders.history('a');
+    expect(entries.map(({ cause }) => cause).join()).toBe('start,event,attempt,pause,resume,retry');
+    expect(entries[2]).toMatchObject({ activity: 'charge', attempt: 30 });
+  });
+
+  it('keeps the latest entries, and no long or unwanted payload', async () => {
+    const eventsWith = async (order: object) => {
+      const orders = new TroubledOrders({ history: { order } });
+      for (const text of ['a', 'b', 'c\n', 'x'.repeat(1_000)]) orders.send('a', 'note', { text });
+      return (await orders.history('a')).map(({ event }) => event);
+    };
+    const type = 'note';
+    expect(await eventsWith({ entries: 2 })).toEqual([{ type, text: 'c\n' }, { type }]);
+    expect(await eventsWith({ entries: 2, payloads: false })).toEqual([{ type }, { type }]);
+    expect(await eventsWith({ entries: 1 })).toEqual([{ type }]);
+  });
+
+  it('changes no instance, and ends with its instance or when it is turned off', async () => {
+    const [on, off] = [new TroubledOrders(), new TroubledOrders({ history: false })];
+    for (const orders of [on, off]) for (const key of 'ab') orders.send(key, 'pay');
+    expect(on.log.instances.digest()).toBe(off.log.instances.digest());
+    expect(await off.history('a')).toEqual([]);
+    for (const history of [false, { order: false }])
+      expect(await on.restarted({ history }).history('a')).toEqual([]);
+    await on.admin.forget({ where: { machine: 'order' } });
+    expect(on.log.instances.instanceStatistics(0).historyLength).toBe(0);
+  });
+
+  it.each([{ lamp: false }, { order: { entries: 0 } }, { order: 5 }, true])(
+    'rejects the option %j',
+    (history) => expect(() => orderMachines({ history })).toThrow(RangeError),
+  );
+});
+
+describe('the store of histories', () => {
+  const addresses = Array.from({ length: 20_000 }, (_, n) => `m/${n}`);
+  const [first, second, third] = addresses.filter((it) => pageIndexOf(it) === pageIndexOf('m/0'));
+
+  it('drops the least recently extended ones beyond its limit', () => {
+    const { totalLengthMax } = historyLimits;
+    onTestFinished(() => void Object.assign(historyLimits, { totalLengthMax }));
+    historyLimits.totalLengthMax = 250;
+    const histories = new Histories();
+    for (const address of [first, second, first, third]) histories.set(address!, 'line\n');
+    expect([...histories.freeze()].map(([address]) => address)).toEqual([first, third]);
+  });
+
+  it('leaves earlier views unchanged', () => {
+    const histories = new Histories();
+    const views = ['1', '2'].map((lines) => {
+      histories.set(first!, lines);
+      return histories.freeze();
+    });
+    histories.delete(first!);
+    expect(views.map((view) => [...view])).toEqual([[[first, '1']], [[first, '2']]]);
+  });
+});

@@ -1,0 +1,127 @@
+/** Records the steps of instances in their histories, as the option `history` prescribes. */
+import { supports } from '../../../actors/capabilities.js';
+import type { AdminEvent, HistoryCause, HistoryEntry } from '../../operations/admin/actorAdmin.js';
+import type { Packed } from '../packing/pack.js';
+import type { PackedState } from '../packing/packedState.js';
+import { historyLimits } from '../state/histories.js';
+import { parseAddress } from '../state/instance.js';
+import type { InstanceStore } from '../state/instanceStore.js';
+import { activityEventTypes } from '../stepResult.js';
+import { clipEvent, errorLengthMax, statusAndValueOf } from './instanceSummary.js';
+
+export interface HistoryOptions {
+  /** How many steps each instance keeps, from 1 to 1,000. Default: 20. */
+  readonly entries?: number;
+  /** Whether to keep the fields of events, up to 1,000 characters each. Default: true. */
+  readonly payloads?: boolean;
+}
+
+/** For each machine, its options or `false`. A machine that is not named has the defaults. */
+export type HistoryByMachine = Readonly<Record<string, HistoryOptions | false | undefined>>;
+
+export interface RecordedStep extends Pick<HistoryEntry, 'activity' | 'attempt'> {
+  readonly event?: Packed | undefined;
+  /** The state after the step. Default: the stored state of the instance. */
+  readonly state?: Pick<PackedState, 'status' | 'value'>;
+  readonly isIgnored?: boolean;
+  readonly error?: { readonly message: string };
+}
+
+interface HistorySource {
+  readonly store: InstanceStore;
+  readonly logTimeMs: number;
+}
+
+export function validateHistory(history: HistoryByMachine, names: readonly string[]): void {
+  if (typeof history !== 'object' || history === null)
+    throw new RangeError('history: use false, or options for each machine');
+  for (const [name, options] of Object.entries(history)) {
+    if (!names.includes(name)) throw new RangeError(`history: there is no machine ${name}`);
+    if (options === undefined || options === false) continue;
+    if (typeof options !== 'object' || options === null)
+      throw new RangeError(`history.${name}: use false or { entries, payloads }`);
+    const { entries = 1 } = options;
+    const { entriesMax } = historyLimits;
+    if (Number.isInteger(entries) && entries >= 1 && entries <= entriesMax) continue;
+    const problem = `${entries} is not an integer from 1 to ${entriesMax}`;
+    throw new RangeError(`history.${name}.entries: ${problem}`);
+  }
+}
+
+export class HistoryRecorder {
+  readonly #source: HistorySource;
+  readonly #options: ReadonlyMap<string, HistoryOptions | false | undefined>;
+
+  constructor(source: HistorySource, options: HistoryByMachine) {
+    this.#source = source;
+    this.#options = new Map(Object.entries(options));
+  }
+
+  /** Appends an entry to the history of an instance that exists. */
+  record(address: string, cause: HistoryCause, step: RecordedStep = {}): void {
+    const { store, logTimeMs: atMs } = this.#source;
+    if (store.isRehearsal || !supports(store.rules, 'actorRepairs')) return;
+    const options = this.#optionsOf(address);
+    if (options === false) return;
+    const { entries = historyLimits.entriesDefault, payloads = true } = options;
+    const { status, value } = step.state ?? statusAndValueOf(store.get(address)!);
+    const { activity, attempt } = step;
+    const event = step.event && recordedEvent(step.event, payloads);
+    const isIgnored = step.isIgnored || undefined;
+    const error = step.error && String(step.error.message).slice(0, errorLengthMax);
+    const entry = { cause, activity, atMs, event, value, status, isIgnored, error, attempt };
+    let lines = store.histories.get(address) ?? '';
+    if (cause === 'attempt') lines = withoutLastAttempt(lines, activity!);
+    store.histories.set(address, `${lastLines(lines, entries - 1)}${JSON.stringify(entry)}\n`);
+  }
+
+  #optionsOf(address: string): HistoryOptions | false {
+    if (this.#options.size === 0) return defaultOptions;
+    return this.#options.get(address.slice(0, address.indexOf('/'))) ?? defaultOptions;
+  }
+}
+
+const defaultOptions: HistoryOptions = {};
+
+/** Drops the restored histories of the machines that keep none. */
+export function dropDisabledHistories(
+  { histories }: InstanceStore,
+  options: HistoryByMachine | false = {},
+): void {
+  if (options !== false && !Object.values(options).includes(false)) return;
+  for (const [address] of histories.freeze()) {
+    if (options === false || options[parseAddress(address).machine] === false)
+      histories.delete(address);
+  }
+}
+
+export function parseHistory(lines = ''): HistoryEntry[] {
+  return JSON.parse(`[${lines.trimEnd().replaceAll('\n', ',')}]`) as HistoryEntry[];
+}
+
+function recordedEvent(packed: Packed, hasPayload: boolean): AdminEvent {
+  const outer = packed as AdminEvent;
+  const event = outer.type === activityEventTypes.event ? (outer['value'] as Packed) : packed;
+  return clipEvent(event, hasPayload ? historyLimits.eventLengthMax : 0);
+}
+
+function lastLines(lines: string, count: number): string {
+  const starts = [0];
+  for (let end = lines.indexOf('\n'); end >= 0; end = lines.indexOf('\n', end + 1))
+    starts.push(end + 1);
+  return lines.slice(starts[starts.length - 1 - count] ?? 0);
+}
+
+/**
+ * Removes an activity's entry from the failed attempts at the end of a history. Otherwise an
+ * activity that retries for long would displace the steps that led to it.
+ */
+function withoutLastAttempt(lines: string, activity: string): string {
+  const entries = lines.split('\n');
+  const prefix = '{"cause":"attempt","activity":';
+  for (let index = entries.length - 2; entries[index]?.startsWith(prefix); index--) {
+    if (entries[index]!.startsWith(`${prefix}${JSON.stringify(activity)},`))
+      return entries.toSpliced(index, 1).join('\n');
+  }
+  return lines;
+}

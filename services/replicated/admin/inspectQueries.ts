@@ -1,0 +1,148 @@
+/** Serves an operator's queries in one group: charts, descriptions, histories and messages. */
+import type {
+  ActivityDescription,
+  ChildDescription,
+  ErrorDescription,
+  HistoryEntry,
+  InstanceDescription,
+  InstanceName,
+  WaitingMessage,
+} from '../../operations/admin/actorAdmin.js';
+import type { MachineOverview } from '../../operations/monitoring/machineOverview.js';
+import type { InstanceViews } from '../instanceViews.js';
+import { outlineOf } from '../listing/describeMachines.js';
+import type { Packed } from '../packing/pack.js';
+import { type PackedActor, packError, unpackError } from '../packing/packedState.js';
+import { type Activity, addressOf, type Instance, parseAddress } from '../state/instance.js';
+import { type Message, sentAtMs } from '../state/outbox.js';
+import type { Diagnostics } from './diagnostics.js';
+import { parseHistory } from './historyRecorder.js';
+import { clipEvent, summaryOf } from './instanceSummary.js';
+
+export type InspectQuery =
+  | { readonly inspect: 'charts' }
+  | ({ readonly inspect: 'describe' | 'history' } & InstanceName)
+  /** This query has no `key`, so that every group serves it. */
+  | { readonly inspect: 'messages'; readonly address: string };
+
+export interface InspectReplies {
+  readonly charts: {
+    readonly release: number;
+    readonly machines: readonly Pick<MachineOverview, 'name' | 'chart'>[];
+  };
+  readonly describe: InstanceDescription | null;
+  readonly history: { readonly entries: readonly HistoryEntry[] } | null;
+  readonly messages: readonly WaitingMessage[];
+}
+
+export const describedMessagesMax = 100;
+/** A description omits a longer input, and the payload of a longer event. In characters of JSON. */
+const payloadLengthMax = 10_000;
+
+/** The result is wrapped, because an earlier release responds with the state of the instance. */
+export function inspect(
+  source: InstanceViews,
+  diagnostics: Diagnostics,
+  query: InspectQuery,
+): { readonly inspected: InspectReplies[InspectQuery['inspect']] } {
+  const { store } = source;
+  if (query.inspect === 'charts') {
+    const { version: release, machines } = source.release();
+    const charts = [...machines].map(([name, { chart }]) => ({
+      name,
+      chart: outlineOf(chart.original.root),
+    }));
+    return { inspected: { release, machines: charts } };
+  }
+  if (query.inspect === 'messages') {
+    const messages = store.outbox.messagesOf(query.address, store.serves, describedMessagesMax);
+    return { inspected: messages.map((message) => describeMessage(message, sentAtMs(message))) };
+  }
+  const instance = store.get(addressOf(query.machine, query.key));
+  if (instance === undefined) return { inspected: null };
+  if (query.inspect === 'describe') return { inspected: describe(source, diagnostics, instance) };
+  return { inspected: { entries: parseHistory(store.histories.get(instance.address)) } };
+}
+
+function describe(
+  source: InstanceViews,
+  diagnostics: Diagnostics,
+  instance: Instance,
+): InstanceDescription {
+  const { address, failure, reason, pause } = instance;
+  const state = source.stateOf(instance);
+  const { timers, activities } = failure ?? instance;
+  const actors = new Map(state.actors?.map((actor) => [actor.number, actor]));
+  const pathOf = (number: number): string => {
+    const { id = String(number), parent = 0 } = actors.get(number) ?? {};
+    return parent === 0 ? id : `${pathOf(parent)}/${id}`;
+  };
+  const withStack = (error: ErrorDescription) => ({
+    ...error,
+    ...diagnostics.stackField(address, error.message),
+  });
+  const activityActors = new Set(activities.map(({ actor }) => actor));
+  const isSuspended = failure !== undefined || pause !== undefined;
+  const error = reason ?? state.error;
+  return {
+    ...summaryOf(instance, state),
+    machineVersion: source.release().version,
+    context: state.context,
+    ...(state.output !== undefined && { output: state.output }),
+    ...(error !== undefined && {
+      failure: {
+        ...withStack(packError(unpackError(error)) as unknown as ErrorDescription),
+        ...(failure?.event && { event: clipEvent(failure.event, payloadLengthMax) }),
+      },
+    }),
+    children: [...actors.values()]
+      .filter(({ number }) => !activityActors.has(number))
+      .map((actor) => describeChild(actor, pathOf(actor.number))),
+    timers: timers
+      .toSorted((a, b) => a.dueMs - b.dueMs)
+      .map(({ dueMs, event, to }) => ({
+        dueAtMs: dueMs,
+        ...(event !== undefined && { event: clipEvent(event, payloadLengthMax) }),
+        ...(to !== undefined && { to: pathOf(to) }),
+      })),
+    activities: activities.map((activity) => ({
+      ...describeActivity(activity, isSuspended),
+      ...(activity.lastError && { lastError: withStack(activity.lastError) }),
+    })),
+    messages: (pause?.inbox ?? [])
+      .slice(0, describedMessagesMax)
+      .map((message) => describeMessage(message, message.atMs)),
+  };
+}
+
+function describeChild({ src, state, snapshot }: PackedActor, path: string): ChildDescription {
+  const { status, value, context } = Object(state ?? snapshot) as ChildDescription;
+  return {
+    path,
+    source: src,
+    status,
+    ...(state !== undefined && { value: value! }),
+    ...(context !== undefined && { context }),
+  };
+}
+
+function describeActivity(activity: Activity, isSuspended: boolean): ActivityDescription {
+  const { id, source, input, claim, uid, attempt = 0, failures = 0, notBeforeMs } = activity;
+  const unclaimedPhase = notBeforeMs === undefined ? 'waiting' : 'backoff';
+  const phase = claim === undefined ? unclaimedPhase : 'running';
+  return {
+    id,
+    source,
+    ...(input !== undefined && JSON.stringify(input).length <= payloadLengthMax && { input }),
+    phase: isSuspended ? 'suspended' : phase,
+    attempt,
+    failures,
+    ...(uid !== undefined && { idempotencyKey: uid }),
+    ...(notBeforeMs !== undefined && !isSuspended && { nextRetryAtMs: notBeforeMs }),
+  };
+}
+
+function describeMessage({ from, to, event }: Message, sinceMs: number): WaitingMessage {
+  const clipped = clipEvent(JSON.parse(event) as Packed, payloadLengthMax);
+  return { from: parseAddress(from), to: parseAddress(to), event: clipped, sinceMs };
+}

@@ -1,0 +1,67 @@
+/** Summarizes an instance for an operator, and decides which repairs apply to it. */
+import { matchesState, type StateValue } from 'xstate';
+import type {
+  AdminEvent,
+  AdminFilter,
+  InstanceSummary,
+  RepairOperation,
+} from '../../operations/admin/actorAdmin.js';
+import type { Packed } from '../packing/pack.js';
+import { type PackedState, unpackError } from '../packing/packedState.js';
+import { conditionOf, type Instance, parseAddress } from '../state/instance.js';
+import { labelOf } from '../state/instanceIndex.js';
+
+/** Error messages in summaries, histories and activities are cut to this many characters. */
+export const errorLengthMax = 500;
+
+type StatusAndValue = Pick<PackedState, 'status' | 'value'>;
+
+export function statusAndValueOf({ text }: Instance): StatusAndValue {
+  return JSON.parse(`${labelOf(text)}}`) as StatusAndValue;
+}
+
+/** `state` is given if the stored state needs a migration. */
+export function summaryOf(instance: Instance, state = statusAndValueOf(instance)): InstanceSummary {
+  const { address, reason, activities, pause } = instance;
+  const error =
+    reason === undefined
+      ? activities.find(({ lastError }) => lastError !== undefined)?.lastError
+      : unpackError(reason);
+  return {
+    ...parseAddress(address),
+    status: state.status,
+    value: state.value as InstanceSummary['value'],
+    condition: conditionOf(instance),
+    ...(error && { error: String(error.message).slice(0, errorLengthMax) }),
+    ...(pause && { pausedAtMs: pause.atMs }),
+  };
+}
+
+/** Returns the event, or only its type if its JSON is longer than `lengthMax`. */
+export function clipEvent(event: Packed, lengthMax: number): AdminEvent {
+  const fields = Object(event) as AdminEvent;
+  if (typeof fields.type === 'string' && lengthMax > 0 && JSON.stringify(event).length <= lengthMax)
+    return fields;
+  return { type: typeof fields.type === 'string' ? fields.type.slice(0, errorLengthMax) : '' };
+}
+
+export function matchesFilter(summary: InstanceSummary, filter: AdminFilter): boolean {
+  const { state, status = summary.status, condition = summary.condition } = filter;
+  if (status !== summary.status || condition !== summary.condition) return false;
+  return state === undefined || matchesState(state as StateValue, summary.value as StateValue);
+}
+
+/** Returns why a repair does not apply to an instance, or undefined if it does. */
+export function obstacleOf(
+  operation: RepairOperation,
+  { status, condition, pausedAtMs }: InstanceSummary,
+): string | undefined {
+  const isPaused = pausedAtMs !== undefined;
+  if (operation === 'forget') return undefined;
+  if (operation === 'resume') return isPaused ? undefined : 'it is not paused';
+  if (isPaused) return 'it is paused';
+  if (operation === 'retry')
+    return condition === 'normal' ? 'it has not failed and is not retrying' : undefined;
+  if (status === 'active') return undefined;
+  return status === 'error' ? 'it has failed' : 'it is final';
+}
