@@ -40,6 +40,7 @@ const runs = Math.ceil(Number(steps) / stepsPerRun);
 const quint = spawnSync(
   process.execPath,
   [
+    '--max-semi-space-size=64',
     ...['--require', pathOf('fastRecords.cjs')],
     pathOf('node_modules/@informalsystems/quint/dist/src/cli.js'),
     'run',

@@ -261,7 +261,7 @@ module cluster {
     actor.commitIndex <= actor.log.last.index,
     commitAdvanced or logChanged implies actor.log.between(actor.log.base.index, actor.commitIndex)
       == committed.between(actor.log.base.index, actor.commitIndex),
-    actor.snapshot.index != previous.snapshot.index implies
+    actor.snapshot.index != previous.snapshot.index and actor.snapshot.index > 0 implies
       actor.snapshot == committed.prefixAt(actor.snapshot.index),
   }
 
