@@ -16,6 +16,13 @@ const diagram: Actions['diagram'] = async (machines, options) => {
   process.exit();
 };
 
+const serve: Actions['serve'] = async (options) => {
+  if (options.machines === undefined) return actions.serve(options);
+  await actions.serve(options).catch(reportError);
+  // As above. The empty write lets a pipe take the last lines first.
+  process.stdout.write('', () => process.stderr.write('', () => process.exit()));
+};
+
 /** Reads the version from package.json, relative to this module's build in dist/cli. */
 function readVersion(): string {
   const text = readFileSync(new URL('../../package.json', import.meta.url), 'utf8');
@@ -63,7 +70,7 @@ function main(): void {
       reportError(new CliError('exiting early: a module awaits a promise that never settles'));
     isFinished = true;
   });
-  const raftchart = program(readVersion(), { ...actions, diagram });
+  const raftchart = program(readVersion(), { ...actions, diagram, serve });
   const commandFinished = raftchart.parseAsync().catch(reportError);
   void commandFinished.finally(() => {
     isFinished = true;

@@ -219,6 +219,13 @@ function addServe(raftchart: Command, actions: Actions): void {
       electionTimeoutMsValue,
     )
     .addOption(httpOption('default: off'))
+    .addOption(
+      new Option(
+        '--machines <module>',
+        'host the machines of this module instead of keys; --redis then serves only administration',
+      ).conflicts(['maxmemory', 'redisCluster']),
+    )
+    .option('--web <address>', 'with --machines: address for the web handler', addressValue)
     .addOption(logFormatOption('format of the log; plain omits time and level; default: text'))
     .addOption(logLevelOption())
     .addOption(new Option('--supervised').hideHelp())
@@ -230,6 +237,7 @@ function addServe(raftchart: Command, actions: Actions): void {
       const { id, waitForInit } = options;
       if (id !== undefined) assertListedInServers({ ...options, id }, command);
       else if (!waitForInit) command.error("error: required option '--id <id>' not specified");
+      if (options.web && !options.machines) command.error('error: --web needs --machines');
       assertFirstStartOptions(options, command);
       assertServerTls(options, command);
       return actions.serve(options);

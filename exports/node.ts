@@ -16,6 +16,11 @@ export { tcpTransport } from '../actors/transport/tcp/nodeTcpTransport.js';
 export { type TlsOptions, type TlsSource, tlsFiles } from '../actors/transport/tcp/nodeTls.js';
 export type { ListenerTlsOptions } from '../actors/transport/tcp/nodeTlsFiles.js';
 export {
+  type MachineServer,
+  type ServeMachinesOptions,
+  serveMachines,
+} from '../services/machineServer/nodeServeMachines.js';
+export {
   type BackupFileOptions,
   backupToFile,
 } from '../services/operations/backup/nodeBackupFile.js';

@@ -69,6 +69,7 @@ import {
   exportShards,
   importShards,
   lastShardThatFits,
+  measureShards,
 } from './sharding/shardTransfer.js';
 import { fromStored, type Stored, toStored } from './state/commandCodec.js';
 import { describeInstanceCommand } from './state/describeCommand.js';
@@ -422,6 +423,10 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
 
   fit(shards: Shards, bytesMax: number): number {
     return lastShardThatFits(this.#steps.store, shards, bytesMax);
+  }
+
+  measure(shards: Shards): { readonly keys: number; readonly bytes: number } {
+    return measureShards(this.#steps.store, shards);
   }
 
   take(chunk: Uint8Array, index: number): void {

@@ -13,6 +13,7 @@ import { systemRandom } from '../../../actors/random.js';
 import { directoryStore } from '../../../actors/store/nodeDirectoryStore.js';
 import { identityName } from '../../../actors/store/wal/walIdentity.js';
 import { groupFolder } from '../../../services/kv/process/nodeKvFolder.js';
+import { writeMachinesMarker } from '../../../services/machineServer/nodeMachinesFolder.js';
 import { inspectBackup, writeRestored } from '../../../services/operations/backup/backup.js';
 import type { BackupHeader } from '../../../services/operations/backup/backupFormat.js';
 import { syncFolder } from '../../../services/operations/backup/nodeBackupFile.js';
@@ -79,11 +80,13 @@ async function restoreFile(
   const backup = await inspectBackup(backupReader('verified')).catch((error: Error) => {
     throw new CliError(`${label}: ${error.message}; nothing was written`);
   });
+  const { hasMachines } = backup.header;
   const groups = assignGroupServers(backup.header, options);
   const hostedGroups = groups.filter(({ servers }) => Object.hasOwn(servers, id));
   if (hostedGroups.length === 0) throw new CliError(`no group is placed on server ${id}`);
-  await createAtomically(data, (staging) =>
-    writeRestored(backupReader('restored'), {
+  await createAtomically(data, async (staging) => {
+    if (hasMachines) await writeMachinesMarker(staging);
+    await writeRestored(backupReader('restored'), {
       backup,
       targets: hostedGroups.map(({ oldName, name, servers }, position) => {
         const store = directoryStore(groupFolder(staging, position === 0 ? 1 : groupNumber(name)));
@@ -93,13 +96,14 @@ async function restoreFile(
       nameOf: (oldName) => groupName(cluster, groupNumber(oldName)),
       addressesOf: (name) =>
         Object.values(groups.find(({ oldName }) => oldName === name)?.servers ?? {}).sort(),
-    }),
-  );
+    });
+  });
   const names = hostedGroups.map(({ name }) => name);
   const clusterOption = names[0] === 'main' ? '' : ` --cluster ${names[0]}`;
   console.log(`${label} holds ${describeBackup(backup.header)}`);
   console.log(`restored server ${id} of cluster ${names.join(', ')} in ${data}`);
-  console.log(`start it with: raftchart serve --id ${id} --data ${data}${clusterOption}`);
+  const flags = `${clusterOption}${hasMachines ? ' --machines MODULE' : ''}`;
+  console.log(`start it with: raftchart serve --id ${id} --data ${data}${flags}`);
 }
 
 async function* readWithProgress(
@@ -131,7 +135,7 @@ function assignGroupServers(
   options: RestoreOptions,
 ): readonly RestoredGroup[] {
   const { cluster, servers, place = {} } = options;
-  if (header.service !== 'kv')
+  if (header.service !== 'kv' && !header.hasMachines)
     throw new CliError("this is the backup of a program's state machine; use restoreServer");
   const groups = header.groups
     .toSorted((a, b) => groupNumber(a.name) - groupNumber(b.name))

@@ -1,21 +1,13 @@
 /** Derives the Raft ports of additional groups from the port of the first group. */
 import { type Address, parseAddress } from '../../../actors/transport/address.js';
 import type { ServerId } from '../../../machines/entry.js';
+import { groupPort, groupPortOffset } from '../../../services/sharding/admin/groupName.js';
 import { CliError } from '../../cliError.js';
 import { addressText } from '../../optionValues.js';
 
-/**
- * The distance between a server's Raft ports in consecutive groups. `raftchart start` runs at most
- * nine servers on consecutive ports, so the ports of different groups do not overlap.
- */
-export const groupPortOffset = 10;
+export { groupPort, groupPortOffset };
 
 const portMax = 65_535;
-
-/** Returns a server's port in group `groupNumber` (from 1), given its port in the first group. */
-export function groupPort(port: number, groupNumber: number): number {
-  return port + (groupNumber - 1) * groupPortOffset;
-}
 
 /** Returns a server's address in a group. Throws a {@link CliError} if the port is out of range. */
 export function groupAddress(address: Address, groupNumber: number): Address {

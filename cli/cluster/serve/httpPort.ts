@@ -27,16 +27,7 @@ export class HttpPort {
 
   /** Starts listening. Rejects with a {@link CliError} if the port cannot be opened. */
   listen(address: Address): Promise<void> {
-    return new Promise((resolve, reject) => {
-      // This listener is never removed, because a failed `accept` must not end the process.
-      this.#server.on('error', (cause: NodeJS.ErrnoException) => {
-        const reason =
-          cause.code === 'EADDRINUSE' ? 'another program listens there' : cause.message;
-        const problem = `cannot serve HTTP on ${addressText(address)}: ${reason}`;
-        reject(new CliError(`${problem}; choose another address with --http`, { cause }));
-      });
-      this.#server.listen(address, resolve);
-    });
+    return listenForHttp(this.#server, address, '--http');
   }
 
   close(): void {
@@ -60,4 +51,17 @@ export class HttpPort {
     this.#sockets.delete(oldest!);
     oldest!.destroy();
   }
+}
+
+/** Opens the port that `flag` names. Rejects with a {@link CliError} if that fails. */
+export function listenForHttp(server: Server, address: Address, flag: string): Promise<void> {
+  return new Promise((resolve, reject) => {
+    // This listener is never removed, because a failed `accept` must not end the process.
+    server.on('error', (cause: NodeJS.ErrnoException) => {
+      const reason = cause.code === 'EADDRINUSE' ? 'another program listens there' : cause.message;
+      const problem = `cannot serve HTTP on ${addressText(address)}: ${reason}`;
+      reject(new CliError(`${problem}; choose another address with ${flag}`, { cause }));
+    });
+    server.listen(address, resolve);
+  });
 }

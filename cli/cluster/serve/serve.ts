@@ -5,7 +5,13 @@ import type { Address } from '../../../actors/transport/address.js';
 import { tlsFiles } from '../../../actors/transport/tcp/nodeTls.js';
 import type { ServerId } from '../../../machines/entry.js';
 import type { Settings } from '../../../machines/settings.js';
+import { hasMachinesMarker } from '../../../services/kv/process/nodeKvFolder.js';
 import { type KvServer, kvServer } from '../../../services/kv/process/nodeKvServer.js';
+import {
+  isGroupRemoved,
+  markGroupRemoved,
+  removedGroupText,
+} from '../../../services/kv/process/nodeRemovedGroups.js';
 import type { KvGroupOptions } from '../../../services/kv/process/server/kvServerOptions.js';
 import type { LogLevel, LogRecord } from '../../../services/operations/monitoring/logger.js';
 import { sourceOf } from '../../../services/operations/monitoring/source.js';
@@ -26,7 +32,7 @@ import { fetchMembership, prepareJoin } from '../members/join.js';
 import { joinInstructions } from '../members/joinAdvice.js';
 import { HttpPort } from './httpPort.js';
 import { bootstrapFolder, type InitOptions } from './init.js';
-import { isGroupRemoved, markGroupRemoved, removedGroupText } from './removedGroups.js';
+import type { MachinesApp } from './machinesApp.js';
 import type { ServerSettings } from './serverProcess.js';
 import {
   ipcSupervisor,
@@ -76,6 +82,10 @@ export interface ResolvedServeOptions
   readonly http?: Address;
   /** Whether to wait while the data folder is empty. */
   readonly waitForInit?: boolean;
+  /** The module whose machines the server hosts instead of keys. */
+  readonly machines?: string;
+  /** The address for the web handler of those machines. Default: none. */
+  readonly web?: Address;
 }
 
 /** The options as given. With `--wait-for-init`, `id` may be absent and comes from the folder. */
@@ -84,6 +94,7 @@ export type ServeOptions = Omit<ResolvedServeOptions, 'id'> & { readonly id?: Se
 interface ProcessContext {
   readonly supervisor: Supervisor;
   readonly http: HttpPort | undefined;
+  app?: MachinesApp;
   /** Logs a message about the whole process. */
   readonly log: (level: LogLevel, message: string, details?: Partial<LogRecord>) => void;
   onStopRequest: (mode: StopMode) => void;
@@ -107,7 +118,11 @@ export async function serve(options: ServeOptions): Promise<void> {
   };
   supervisor.onStopRequest((mode) => processContext.onStopRequest(mode));
   try {
-    const createServer = serverFactory(options);
+    if (options.machines !== undefined) {
+      const { MachinesApp } = await import('./machinesApp.js');
+      processContext.app = await MachinesApp.load(options.machines, options.web);
+    }
+    const createServer = serverFactory(options, processContext.app?.createServer);
     await processContext.http?.listen(options.http!);
     if (options.waitForInit === true) {
       const storedId = await waitForInit(options.data, () =>
@@ -121,6 +136,7 @@ export async function serve(options: ServeOptions): Promise<void> {
     processContext.log('error', error.message);
     process.exitCode = error.exitCode;
   } finally {
+    processContext.app?.close();
     processContext.http?.close();
     supervisor.close();
   }
@@ -139,8 +155,11 @@ async function serveFolder(
   createServer: (groups: readonly KvGroupOptions[]) => KvServer,
   processContext: ProcessContext,
 ): Promise<void> {
-  const { supervisor, http, log } = processContext;
+  const { supervisor, http, app, log } = processContext;
   const instructions = await prepareFolder(options);
+  if (app !== undefined) await app.claimFolder(options.data);
+  else if (hasMachinesMarker(options.data))
+    throw new CliError(`${options.data} holds machines, not keys; pass --machines`);
   if (isGroupRemoved(options.data)) {
     supervisor.report({ type: 'removed' });
     return log('info', removedGroupText(options.cluster, options.data), { isState: true });
@@ -151,7 +170,7 @@ async function serveFolder(
     const monitoring = await import(
       '../../../services/operations/monitoring/nodeMonitoringHandler.js'
     );
-    const liveView = liveViewOptionsOf(options.http!, options);
+    const liveView = { ...liveViewOptionsOf(options.http!, options), actors: app?.admin };
     http.handler = monitoring.createMonitoringHandler(server, { liveView });
   }
   server.onGroupRemoval((name) => {
@@ -184,6 +203,7 @@ async function prepareFolder(options: ResolvedServeOptions): Promise<readonly st
 /** Returns a server factory. Reads the TLS and token files at once, to report errors early. */
 function serverFactory(
   options: ServeOptions,
+  createServer = kvServer,
 ): (id: ServerId, groups: readonly KvGroupOptions[]) => KvServer {
   const { cluster, servers = {}, listen, data, redis, drainMs } = options;
   const tls = tlsPathsOf(options);
@@ -205,7 +225,7 @@ function serverFactory(
     drainMs,
     settings: settingsOf(options.electionTimeoutMs),
   };
-  return (id, groups) => kvServer({ ...serverOptions, id, groups });
+  return (id, groups) => createServer({ ...serverOptions, id, groups });
 }
 
 /** Derives all timeouts from the election timeout, in the proportions of the defaults. */
@@ -237,6 +257,7 @@ async function runUntilStopped(
       if (!isStopping) forceExitAfter(options.drainMs + shutdownGraceMs, log);
       isStopping = true;
       if (failure === undefined) http?.handler?.drain();
+      processContext.app?.close();
       const isLeader = Object.values(server.statuses()).some(({ role }) => role === 'leader');
       // If the leadership transfer fails, the failure is reported as a notice, and the server stops
       // anyway.

@@ -13,8 +13,8 @@ import {
   type ShardConfiguration,
 } from '../../sharding/shards/shardConfiguration.js';
 import type { OnOutcome } from '../redis/commandPort.js';
-import { requestKindOf } from '../store/commands/commandTraits.js';
 import { toPortOutcome } from './commandOutcome.js';
+import type { GroupService } from './groupService.js';
 import type { KvPlatform } from './platform.js';
 import { type GroupConnection, RemoteGroup } from './remoteGroup.js';
 import { VerifiedRoute } from './verifiedRoute.js';
@@ -23,6 +23,7 @@ type HostedServer = GroupClient & Pick<RemoteGroup, 'watch'> & { readonly reques
 
 export interface GroupConnectionsOptions {
   readonly platform: KvPlatform;
+  readonly service: Pick<GroupService, 'kindOf' | 'stampOpcode'>;
   /** Returns the hosted group of this name, if its identity matches the plan. */
   readonly hosted: (group: string) => HostedServer | undefined;
   /** Returns the newest plan known to this process. */
@@ -69,13 +70,14 @@ export class GroupConnections implements ShardNeighbours<Uint8Array> {
   }
 
   #remote(group: string, connections: Map<string, RemoteGroup>, timeoutMs?: number): RemoteGroup {
-    const { plan, obstacle, platform, log } = this.#options;
+    const { plan, obstacle, platform, service, log } = this.#options;
     const existing = connections.get(group);
     if (existing !== undefined) return existing;
     const { clock } = platform;
     const route = new VerifiedRoute({
       group,
       clock,
+      stampOpcode: service.stampOpcode,
       plan,
       connect: (servers) => this.connect(group, servers),
       log: (line) => log(group, line),
@@ -85,6 +87,7 @@ export class GroupConnections implements ShardNeighbours<Uint8Array> {
       obstacle: () => obstacle() ?? route.obstacle,
       isOutdated: () => route.isOutdated,
       clock,
+      kindOf: service.kindOf,
       timeoutMs,
       usesSession: true,
       isGivenUp: () => isGroupLost(plan(), group),
@@ -99,8 +102,9 @@ export class GroupConnections implements ShardNeighbours<Uint8Array> {
    * caller must close the client.
    */
   openAt(group: string, servers: readonly string[]): RemoteGroup {
-    const { clock } = this.#options.platform;
-    return new RemoteGroup({ connect: () => this.connect(group, servers), clock });
+    const { platform, service } = this.#options;
+    const connect = () => this.connect(group, servers);
+    return new RemoteGroup({ connect, clock: platform.clock, kindOf: service.kindOf });
   }
 
   execute(group: string, command: Uint8Array): Promise<Uint8Array> {
@@ -119,28 +123,47 @@ export class GroupConnections implements ShardNeighbours<Uint8Array> {
     );
   }
 
-  #sessionWith(group: string): SessionClient {
-    const { platform, plan, hosted } = this.#options;
-    // A session id is a log index, so it must not be used with another group of the same name.
-    const identity = `${group} ${plannedIdOf(plan(), group)} ${plan().epoch}`;
-    const existing = this.#sessions.get(identity);
-    if (existing !== undefined) return existing;
-    const port: RequestPort = {
+  /**
+   * Returns a text that changes when another group takes this name. A session id is a log index, so
+   * it must not be used with another group of the same name.
+   */
+  identityOf(group: string): string {
+    const plan = this.#options.plan();
+    return `${group} ${plannedIdOf(plan, group)} ${plan.epoch}`;
+  }
+
+  /** Returns the port for a client with a session. `onLost` is called if the group was given up. */
+  portTo(group: string, onLost: () => void): RequestPort {
+    const { plan, hosted, service } = this.#options;
+    return {
       request: (request, done) => {
         // Sessions are closed only at shutdown, when the servers have already stopped.
         if (request.kind === 'closeSession') return done({ type: 'notDone', reason: 'stopped' });
         if (isGroupLost(plan(), group)) {
           // A group that was declared lost never responds, so fail its commands immediately.
-          this.#sessions.delete(identity);
-          client.stop(() => {});
+          onLost();
           return done({ type: 'notDone', reason: `${group} was given up` });
         }
-        const kind = request.kind === 'command' ? requestKindOf(request.bytes) : request.kind;
-        const target = hosted(group)?.requests ?? this.#remote(group, this.#remoteGroups);
+        const kind = request.kind === 'command' ? service.kindOf(request.bytes) : request.kind;
+        const target =
+          hosted(group)?.requests ??
+          (kind === 'watch'
+            ? this.#remote(group, this.#watchedGroups, watchTimeoutMs)
+            : this.#remote(group, this.#remoteGroups));
         target.request({ ...request, kind }, done);
       },
     };
-    const { clock } = platform;
+  }
+
+  #sessionWith(group: string): SessionClient {
+    const identity = this.identityOf(group);
+    const existing = this.#sessions.get(identity);
+    if (existing !== undefined) return existing;
+    const port = this.portTo(group, () => {
+      this.#sessions.delete(identity);
+      client.stop(() => {});
+    });
+    const { clock } = this.#options.platform;
     const client: SessionClient = new SessionClient({ port, clock, settings: sessionSettings });
     this.#sessions.set(identity, client);
     return client;

@@ -16,44 +16,27 @@ import type { ProposedEntry, ServerId } from '../../../machines/entry.js';
 import { defaultSettings } from '../../../machines/settings.js';
 import { EventLogger } from '../../operations/monitoring/eventLogging.js';
 import type { LogLevel } from '../../operations/monitoring/logger.js';
-import { groupNumber } from '../../sharding/admin/groupName.js';
 import type { ReconciledGroup } from '../../sharding/admin/groupReconciler.js';
 import type { IdentifiedGroup } from '../../sharding/admin/hostedGroupIdentities.js';
 import { stampRemover } from '../../sharding/admin/identityStamp.js';
 import type { GroupClient } from '../../sharding/admin/storeAccess.js';
 import { groupPeers } from '../../sharding/admin/storeAccess.js';
-import type { Shards } from '../../sharding/shardable/shardRanges.js';
 import type { ShardOrder } from '../../sharding/shards/controlCommands.js';
-import type { ProbeDestination } from '../../sharding/shards/moves/destinations.js';
-import type { ShardNeighbours } from '../../sharding/shards/planning/planExchange.js';
 import type { ShardActivity } from '../../sharding/shards/shardActivity.js';
-import { sharded } from '../../sharding/shards/sharded.js';
 import type { ShardStatus } from '../../sharding/shards/shardStatus.js';
 import type { OnOutcome, PortSuccess, ServerAdmin } from '../redis/commandPort.js';
 import type { HostedGroup } from '../routing/hostedGroup.js';
-import { requestKindOf } from '../store/commands/commandTraits.js';
-import { decodeHealth, encodeHealthQuery } from '../store/groupHealth.js';
-import { bytesCodec, shardableKvStateMachine } from '../store/kvStore.js';
-import { slotCodec } from '../store/slots.js';
 import { errorTextOf, toPortOutcome } from './commandOutcome.js';
+import type { GroupService, GroupStore, GroupStoreHost } from './groupService.js';
 import type { KvPlatform } from './platform.js';
 import { AdminCommands } from './server/adminCommands.js';
-import { creationTrackingHooks } from './server/creationTracking.js';
-import { DataCeiling } from './server/dataCeiling.js';
-import { EntryLimiter } from './server/entryLimiter.js';
-import {
-  type GroupHooks,
-  type GroupStateMachine,
-  groupStateMachine,
-} from './server/groupStateMachine.js';
+import { type GroupStateMachine, groupStateMachine } from './server/groupStateMachine.js';
 import { healthHooks } from './server/healthQuery.js';
 import { IdentityHooks } from './server/identityHooks.js';
 import { statusLines } from './server/infoFields.js';
-import { keyWatchHooks } from './server/keyWatches.js';
 import type { KvReport } from './server/kvReport.js';
 import type { KvGroupOptions, KvServerOptions } from './server/kvServerOptions.js';
 import { MemoryLimit } from './server/memoryLimit.js';
-import { messageFeedHooks } from './server/messageFeed.js';
 
 type OnDone = (error: Error | undefined) => void;
 
@@ -63,6 +46,7 @@ export type HostOptions = Omit<KvServerOptions, keyof KvGroupOptions | 'groups'>
 /** What a process provides to each of its group servers. */
 export interface GroupHost {
   readonly platform: KvPlatform;
+  readonly service: GroupService;
   /** Whether the process hosts several groups, which share a CPU and use smaller batches. */
   readonly hasSeveralGroups: boolean;
   /** The memory limit for the data of all hosted groups. `heldBytes` returns the current usage. */
@@ -70,7 +54,7 @@ export interface GroupHost {
   readonly heldBytes: () => number;
   readonly hostedGroups: () => readonly string[];
   readonly redisAddress: string;
-  readonly neighbours: ShardNeighbours<Uint8Array> & { connectionTo(group: string): GroupClient };
+  readonly neighbours: GroupStoreHost['neighbours'];
   readonly randomId: () => string;
   /** Whether this is the process's first group. Only that group logs process-wide events. */
   readonly isFirst: boolean;
@@ -86,35 +70,41 @@ export class KvGroupServer implements HostedGroup, ReconciledGroup, IdentifiedGr
   readonly startup: IdentifiedGroup['startup'];
   /** The `CommandPort` for this group's commands and queries, which is this object itself. */
   readonly port = this;
-  readonly #shardedStore: ReturnType<typeof shardedStore>;
   readonly actor: ServerActor;
   readonly adminCommands: AdminCommands;
   readonly memory: MemoryLimit;
   readonly #router: Router;
-  readonly #store: ReturnType<typeof shardableKvStateMachine>;
+  readonly #service: GroupService;
+  readonly #store: GroupStore;
   readonly #identity: IdentityHooks;
-  readonly #creationTracking: GroupHooks;
 
   constructor(options: HostOptions & KvGroupOptions, host: GroupHost) {
     const { id, settings, cluster, servers } = options;
-    const { platform, log } = host;
+    const { platform, service, neighbours, log } = host;
     const { clock } = platform;
     this.name = cluster;
     this.serverId = id;
     this.startup = options;
-    this.#store = shardableKvStateMachine(groupNumber(cluster), platform.longWorkMin);
+    this.#service = service;
     this.memory = this.#createMemoryLimit(id, host);
-    this.#shardedStore = shardedStore(this.#store, cluster, host.neighbours);
     const propose = (entry: ProposedEntry, onSettled: () => void) =>
       'index' in this.actor.propose(entry, onSettled);
-    this.#creationTracking = creationTrackingHooks({ group: cluster, store: this.#store, propose });
+    this.#store = service.createStore({
+      group: cluster,
+      serverId: id,
+      platform,
+      neighbours,
+      memory: this.memory,
+      server: () => this.actor,
+      propose,
+    });
+    const { codec, encodeValue } = service;
     this.#identity = new IdentityHooks({
       group: cluster,
       clock,
+      codec,
       status: () => this.shardStatus(),
-      peers: groupPeers(slotCodec, (name) =>
-        name === cluster ? this : host.neighbours.connectionTo(name),
-      ),
+      peers: groupPeers(codec, (name) => (name === cluster ? this : neighbours.connectionTo(name))),
       randomId: host.randomId,
       log: (line) => log(id, line),
       propose,
@@ -125,13 +115,13 @@ export class KvGroupServer implements HostedGroup, ReconciledGroup, IdentifiedGr
       front: host.redisAddress,
       rejectsLostProposals: true,
       servers,
-      stateMachine: this.#createStateMachine(host),
+      stateMachine: this.#createStateMachine(),
+      encodeValue,
       settings: { thrifty: host.hasSeveralGroups, ...settings },
     };
     const warn = (line: string) => log(id, line);
     const { actor, transport } = platform.createServer(actorOptions, options, warn);
     this.actor = actor;
-    const encodeValue = (value: unknown) => bytesCodec.encode(value);
     const random = () => platform.random();
     this.#router = new Router({ actor, transport, clock, encodeValue, random });
     const { electionTimeoutMaxMs } = { ...defaultSettings, ...settings };
@@ -174,6 +164,11 @@ export class KvGroupServer implements HostedGroup, ReconciledGroup, IdentifiedGr
     return this.#router;
   }
 
+  /** The sharded state machine of the service, for monitoring. */
+  get stateMachine(): GroupStore['stateMachine'] {
+    return this.#store.stateMachine;
+  }
+
   get isLeader(): boolean {
     return this.actor.isLeader;
   }
@@ -183,11 +178,11 @@ export class KvGroupServer implements HostedGroup, ReconciledGroup, IdentifiedGr
   }
 
   shardStatus(): ShardStatus {
-    return this.#shardedStore.shardStatus();
+    return this.stateMachine.shardStatus();
   }
 
   shardActivity(): ShardActivity {
-    return this.#shardedStore.shardActivity!();
+    return this.stateMachine.shardActivity!();
   }
 
   transfer(to: ServerId): void {
@@ -199,9 +194,10 @@ export class KvGroupServer implements HostedGroup, ReconciledGroup, IdentifiedGr
   }
 
   submitControl(command: ShardOrder, done: (error: string | undefined) => void): void {
-    this.execute(slotCodec.order(command), (outcome) => {
+    const { codec } = this.#service;
+    this.execute(codec.order(command), (outcome) => {
       if (outcome.type !== 'done') return done(outcome.reason);
-      const result = slotCodec.readAnswer(outcome.value);
+      const result = codec.readAnswer(outcome.value);
       if (result === undefined) return done(errorTextOf(outcome.value));
       done('reason' in result ? result.reason : undefined);
     });
@@ -214,7 +210,7 @@ export class KvGroupServer implements HostedGroup, ReconciledGroup, IdentifiedGr
 
   /** Appends a command to the group's log, as `CommandPort.execute` describes. */
   execute(bytes: Uint8Array, done: OnOutcome): void {
-    this.#router.request(requestOf(requestKindOf(bytes), bytes), respondTo(done));
+    this.#router.request(requestOf(this.#service.kindOf(bytes), bytes), respondTo(done));
   }
 
   query(bytes: Uint8Array, done: OnOutcome, whenWritable?: Backpressure): void {
@@ -235,8 +231,7 @@ export class KvGroupServer implements HostedGroup, ReconciledGroup, IdentifiedGr
   }
 
   peek(query: Uint8Array): PortSuccess {
-    const value = this.#creationTracking.answerQuery!(query) ?? this.#shardedStore.query!(query);
-    return { type: 'done', index: this.actor.lastApplied, value };
+    return { type: 'done', index: this.actor.lastApplied, value: this.#store.peek(query) };
   }
 
   members(done: (report: MembersReport | undefined) => void): void {
@@ -297,30 +292,13 @@ export class KvGroupServer implements HostedGroup, ReconciledGroup, IdentifiedGr
   };
 
   /** Returns the state machine of the Raft server. The hooks run in the order of this list. */
-  #createStateMachine({ platform }: GroupHost): GroupStateMachine {
-    const server = () => this.actor;
-    const watchOptions = { store: this.#store, clock: platform.clock, server };
-    const hooks: readonly GroupHooks[] = [
-      this.#identity,
-      healthHooks({ server, memory: this.memory }),
-      messageFeedHooks(watchOptions),
-      keyWatchHooks((query) => this.#shardedStore.query!(query), watchOptions),
-      this.memory,
-      this.#creationTracking,
-    ];
-    const removeStamp = stampRemover(this.name, () => this.shardStatus());
-    const limiter = new EntryLimiter({
-      store: this.#store,
-      lowestFeatureLevel: () => this.lowestFeatureLevel(),
-      limits: () => platform.entryLimits,
-      dataCeiling: new DataCeiling({
-        freeBytes: () => this.memory.leastFreeBytes,
-        groupCount: () => this.memory.groupCountMax,
-        contentBytes: () => this.#store.contentBytes(),
-        unappliedBytes: () => this.actor.unappliedBytes,
-      }),
-    });
-    return groupStateMachine(this.#shardedStore, hooks, removeStamp, limiter);
+  #createStateMachine(): GroupStateMachine {
+    const { stateMachine, hooks: storeHooks, limiter } = this.#store;
+    const { codec, stampOpcode } = this.#service;
+    const health = healthHooks({ server: () => this.actor, memory: this.memory });
+    const hooks = [this.#identity, health, this.memory, ...storeHooks];
+    const removeStamp = stampRemover(this.name, () => this.shardStatus(), stampOpcode);
+    return groupStateMachine(stateMachine, hooks, removeStamp, limiter, codec);
   }
 
   #createMemoryLimit(id: ServerId, host: GroupHost) {
@@ -348,25 +326,4 @@ function requestOf(kind: ForwardRequest['kind'], bytes: Uint8Array): ForwardRequ
 
 function respondTo(done: OnOutcome): (response: ForwardAnswer) => void {
   return (response) => done(toPortOutcome(response));
-}
-
-/** Wraps the store with shard ownership. The first group starts with all slots. */
-function shardedStore(
-  store: ReturnType<typeof shardableKvStateMachine>,
-  group: string,
-  neighbours: GroupHost['neighbours'],
-) {
-  const isFirst = groupNumber(group) === 1;
-  const probe: ProbeDestination = (destination, done) =>
-    neighbours.connectionTo(destination).query(encodeHealthQuery(group), (outcome) => {
-      if (outcome.type !== 'done') return done(undefined);
-      const health = decodeHealth(outcome.value);
-      // Refuse a move that the destination cannot finish: it would leave the slots unavailable.
-      const obstacleFor = (slots: Shards) =>
-        health.storesCollections !== true && store.holdsCollections(slots)
-          ? `${destination} has a server that is too old to store collections; upgrade it`
-          : undefined;
-      done({ ...health, obstacleFor });
-    });
-  return sharded(store, { group, isFirst, neighbours, probe, codec: slotCodec });
 }

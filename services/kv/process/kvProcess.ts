@@ -19,6 +19,8 @@
  * addresses, `leaderBalancer.ts` spreads leaders over processes, `shardsAdmin.ts` serves RAFTCHART
  * SHARDS and PLAN, and `relocation.ts` and `shardsCheck.ts` implement the repairs.
  *
+ * The groups replicate a `GroupService`, which is the store unless the caller gives another one.
+ *
  * Sockets, disks and clocks come from a `KvPlatform`: Node's in `nodeKvServer.ts`, or the
  * simulator's. A simulated run is synchronous, so the process uses callbacks and never `await`.
  *
@@ -49,11 +51,13 @@ import { type ShardConfiguration, supersedes } from '../../sharding/shards/shard
 import type { CommandPort } from '../redis/commandPort.js';
 import { clientBytesMaxFor, defaultRedisLimits } from '../redis/limits.js';
 import { RedisServer } from '../redis/redisServer.js';
+import { groupNamesOf } from '../routing/hostedGroup.js';
 import { checkRedisAuth, loadRedisUsers } from './checkRedisAuth.js';
 import { GroupConnections } from './groupConnections.js';
 import { type HostOptions, KvGroupServer } from './groupServer.js';
+import type { GroupService } from './groupService.js';
 import { RemoteMemory } from './groupsMemoryLimit.js';
-import { kvAdminCodec } from './kvAdminCodec.js';
+import { kvService } from './kvService.js';
 import type { KvPlatform } from './platform.js';
 import { ProcessBackups } from './processBackups.js';
 import { processPort } from './processCommandPort.js';
@@ -119,6 +123,7 @@ export interface Notice {
 export class KvProcess implements KvServer, HasMonitoredSource {
   readonly #options: KvServerOptions;
   readonly #platform: KvPlatform;
+  readonly #service: GroupService;
   readonly #clock: Clock;
   readonly #groups: readonly KvGroupServer[];
   /** The hosted groups of which this server is still a member. */
@@ -145,7 +150,8 @@ export class KvProcess implements KvServer, HasMonitoredSource {
   #state: 'new' | 'serving' | 'stopping' | 'stopped' = 'new';
   #commandTimer: RequestTimer | undefined;
 
-  constructor(options: KvServerOptions, platform: KvPlatform) {
+  constructor(options: KvServerOptions, platform: KvPlatform, service = kvService) {
+    this.#service = service;
     this.#options = options;
     this.#platform = platform;
     this.#clock = platform.clock;
@@ -165,6 +171,7 @@ export class KvProcess implements KvServer, HasMonitoredSource {
     };
     const connections = new GroupConnections({
       platform,
+      service,
       hosted: verifiedGroup,
       plan,
       obstacle,
@@ -184,7 +191,7 @@ export class KvProcess implements KvServer, HasMonitoredSource {
     const access: ShardsCheckOptions & ShardsAdminOptions = {
       firstGroup: firstGroup(options.cluster),
       ownGroup: options.cluster,
-      codec: kvAdminCodec,
+      codec: service.codec,
       connectionTo,
       clock,
       plan,
@@ -192,7 +199,7 @@ export class KvProcess implements KvServer, HasMonitoredSource {
       displacedGroup,
       openAt: (group, servers) => connections.openAt(group, servers),
       randomId: this.#randomId,
-      peers: groupPeers(kvAdminCodec, connectionTo),
+      peers: groupPeers(service.codec, connectionTo),
     };
     this.#identities = new HostedIdentities({
       ...access,
@@ -211,6 +218,7 @@ export class KvProcess implements KvServer, HasMonitoredSource {
     this.#remoteMemory = new RemoteMemory({ groups: remoteGroupNames, connectionTo, clock });
     this.#backups = new ProcessBackups({
       ...access,
+      service,
       hosted: verifiedGroup,
       connect: (group, servers) => connections.connect(group, servers),
       obstacle,
@@ -224,6 +232,7 @@ export class KvProcess implements KvServer, HasMonitoredSource {
       shardsAdmin,
       access,
       remoteMemory: this.#remoteMemory,
+      rejection: service.redisRejection,
     });
     this.#redisServer = this.#createRedisServer(this.#port);
     this.#reconciler = this.#createReconciler(shardsAdmin, plan);
@@ -326,6 +335,16 @@ export class KvProcess implements KvServer, HasMonitoredSource {
     this.#noticeListeners.push(listener);
   }
 
+  /** The connections to all groups, for clients in this process. */
+  get connections(): Pick<GroupConnections, 'identityOf' | 'portTo'> {
+    return this.#connections;
+  }
+
+  /** Returns the names of all groups in the newest known plan, whether hosted here or not. */
+  groupNames(): readonly string[] {
+    return groupNamesOf(newestPlan(this.#activeGroups), this.#activeGroups);
+  }
+
   monitoredSource(): MonitoredSource {
     const phases = {
       new: 'starting',
@@ -340,7 +359,7 @@ export class KvProcess implements KvServer, HasMonitoredSource {
         return this.#commandTimer;
       },
       phase: () => phases[this.#state],
-      keyValue: () => this.#observe(),
+      ...(this.#service === kvService && { keyValue: () => this.#observe() }),
       onLog: (listener) => void this.#logListeners.push(listener),
     };
   }
@@ -363,6 +382,7 @@ export class KvProcess implements KvServer, HasMonitoredSource {
     const { cluster } = options;
     return new KvGroupServer(options, {
       platform: this.#platform,
+      service: this.#service,
       hasSeveralGroups: this.#hasSeveralGroups,
       dataBytesMax: maxBytes,
       heldBytes: () => this.#groups.reduce((sum, { heldBytes }) => sum + heldBytes, 0),

@@ -1,5 +1,5 @@
 /** Inspects and bootstraps the data folder of a key-value server. */
-import { readdir } from 'node:fs';
+import { existsSync, readdir } from 'node:fs';
 import { join } from 'node:path';
 import { bootstrapStore } from '../../../actors/bootstrap.js';
 import { systemRandom } from '../../../actors/random.js';
@@ -117,4 +117,13 @@ export function foundKvServer(options: KvFounding, done: (error: Error | undefin
       store.close(() => done(bootstrapError)),
     );
   });
+}
+
+/** Returns the file whose existence says that a folder holds replicated machines, not keys. */
+export function machinesMarkerOf(folder: string): string {
+  return join(folder, 'machines');
+}
+
+export function hasMachinesMarker(folder: string): boolean {
+  return existsSync(machinesMarkerOf(folder));
 }

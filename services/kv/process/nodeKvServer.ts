@@ -19,7 +19,7 @@ export function kvServer(options: KvServerOptions): KvServer {
   return new KvProcess(options, nodePlatform(options));
 }
 
-function nodePlatform(options: KvServerOptions): KvPlatform {
+export function nodePlatform(options: KvServerOptions): KvPlatform {
   const { tls, clientToken, password, plainTextBeyondLoopback = false } = options;
   const redisPlatform = nodeRedisPlatform();
   const { clock } = redisPlatform;

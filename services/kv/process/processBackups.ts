@@ -9,10 +9,12 @@ import { BackupError } from '../../operations/backup/backupFormat.js';
 import { BackupReader } from '../../operations/backup/backupReader.js';
 import { memberNames } from '../../sharding/shards/identity/groupIdentity.js';
 import { addressesOf, type ShardConfiguration } from '../../sharding/shards/shardConfiguration.js';
+import type { GroupService } from './groupService.js';
 import type { GroupConnection } from './remoteGroup.js';
 
 export interface ProcessBackupsOptions {
   readonly clock: Clock;
+  readonly service: Pick<GroupService, 'backup'>;
   /** The group to back up while there is no plan. */
   readonly ownGroup: string;
   /** Returns the newest plan known to this process. */
@@ -82,12 +84,12 @@ export class ProcessBackups {
   }
 
   #start(client: BackupClient): RunningBackup {
-    const { clock, randomId } = this.#options;
+    const { clock, service, randomId } = this.#options;
     this.#end(client.id);
     this.#sweep();
     const connections = new Map<string, GroupConnection>();
     const groups = () => this.#portsOfGroups(connections);
-    const reader = new BackupReader({ id: randomId(), service: 'kv', clock, groups });
+    const reader = new BackupReader({ id: randomId(), ...service.backup, clock, groups });
     const backup = { client, reader, connections, offset: 0, lastReadMs: clock.monotonicMs() };
     this.#backups.set(client.id, backup);
     this.#scheduleSweep();

@@ -4,6 +4,7 @@ import { runRepairRequest } from '../../sharding/admin/repairRequests.js';
 import type { ShardsAdmin } from '../../sharding/admin/shardsAdmin.js';
 import { checkShards, type ShardsCheckOptions } from '../../sharding/admin/shardsCheck.js';
 import { isGroupLost } from '../../sharding/shards/shardConfiguration.js';
+import { errorReply } from '../protocol/reply.js';
 import type { CommandPort, ProcessAdmin } from '../redis/commandPort.js';
 import { GroupsPort, type GroupsPortOptions } from '../routing/groupsPort.js';
 import type { GroupAccess } from '../routing/hostedGroup.js';
@@ -26,6 +27,8 @@ export interface ProcessPortOptions {
   readonly shardsAdmin: ShardsAdmin;
   readonly backups: ProcessBackups;
   readonly remoteMemory: RemoteMemory;
+  /** If set, the port serves only administration, and data commands get this error. */
+  readonly rejection?: string | undefined;
 }
 
 export function processPort(options: ProcessPortOptions): CommandPort {
@@ -39,6 +42,11 @@ export function processPort(options: ProcessPortOptions): CommandPort {
     sendOverdueHeartbeats: () => groups.forEach(({ actor }) => actor.breathe()),
     admin: createProcessAdmin(options),
   };
+  if (options.rejection !== undefined) {
+    const outcome = outcomeWithReply(errorReply(`ERR ${options.rejection}`));
+    const reject: CommandPort['execute'] = (_, done) => clock.defer(() => done(outcome));
+    return { ...processInfo, execute: reject, query: reject };
+  }
   const remote = (name: string) =>
     redirectingIfLost(connectionTo(name), () => isGroupLost(access.plan(), name));
   return new GroupsPort({ hosted: routed, remote, watch, executeOnce, processInfo, clock });

@@ -38,6 +38,8 @@ export interface RemoteGroupOptions {
   /** Whether the current connection must be replaced before the next request. */
   readonly isOutdated?: () => boolean;
   readonly clock: Clock;
+  /** Returns the kind of request that a command needs. Default: as for the key-value store. */
+  readonly kindOf?: typeof requestKindOf;
   /** Request timeout in ms. The default is 6,000, just above a server's own timeout of 5,000. */
   readonly timeoutMs?: number;
   /** Whether `execute` sends the writes of clients in a session. Default false. */
@@ -90,7 +92,8 @@ export class RemoteGroup implements Pick<CommandPort, 'execute' | 'query'>, Requ
     const needsSession = this.#options.usesSession === true && isClientWrite(bytes);
     if (this.#isGroupLost({ needsSession }))
       return done({ type: 'notDone', reason: 'its group was given up' });
-    this.#enqueue(requestKindOf(bytes), bytes, done, needsSession);
+    const { kindOf = requestKindOf } = this.#options;
+    this.#enqueue(kindOf(bytes), bytes, done, needsSession);
   }
 
   query(bytes: Uint8Array, done: OnOutcome, whenWritable = (run: () => void) => run()): void {

@@ -12,6 +12,7 @@ import type { GroupConnection } from './remoteGroup.js';
 export interface VerifiedRouteOptions {
   readonly group: string;
   readonly clock: Clock;
+  readonly stampOpcode: number;
   /** Returns the newest plan known to this process. */
   readonly plan: () => ShardConfiguration;
   /** Opens a connection. Returns undefined if the addresses are unusable. */
@@ -88,11 +89,11 @@ export class VerifiedRoute {
   }
 
   #refresh(): ShardConfiguration {
-    const { group } = this.#options;
+    const { group, stampOpcode } = this.#options;
     const plan = this.#options.plan();
     if (plan === this.#plan) return plan;
     this.#plan = plan;
-    this.#stamp = stampFor(plan, group);
+    this.#stamp = stampFor(plan, group, stampOpcode);
     this.#lastMismatchMs = undefined;
     const connectedTo = this.#connectedTo;
     const isStillListed = addressesOf(plan, group).some((server) =>

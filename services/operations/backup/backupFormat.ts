@@ -29,6 +29,8 @@ export interface BackupHeader {
   readonly id: string;
   /** `kv` for the key-value store, `program` for any other state machine. */
   readonly service: 'kv' | 'program';
+  /** Set if `raftchart serve --machines` or `serveMachines` ran the program. */
+  readonly hasMachines?: true;
   /** The feature level of the release that made the backup. */
   readonly level: number;
   /** When the state was captured, in ms since 1970. */

@@ -51,7 +51,7 @@ import { captureCut } from './consistentCut.js';
 import { GroupLink, gather } from './groupLink.js';
 import { MetadataParser, validateGroups } from './groupMetadata.js';
 
-export interface BackupReaderOptions extends Pick<BackupHeader, 'id' | 'service'> {
+export interface BackupReaderOptions extends Pick<BackupHeader, 'id' | 'service' | 'hasMachines'> {
   readonly clock: Clock;
   /** Returns the groups to back up in the next attempt, or an error message. */
   readonly groups: () => ReadonlyMap<string, RequestPort> | string;
@@ -157,10 +157,11 @@ export class BackupReader {
   }
 
   #writeHeader(bases: readonly LogBase[], links: readonly GroupLink[]): void {
-    const { id, service, clock } = this.#options;
+    const { id, service, hasMachines, clock } = this.#options;
     const header: BackupHeader = {
       id,
       service,
+      ...(hasMachines && { hasMachines }),
       level: ownFeatureLevel,
       createdMs: Math.floor(clock.wallMs()),
       groups: bases.map((base, position) => ({ name: links[position]!.name, ...base })),

@@ -38,7 +38,7 @@ export async function backupToFile(
  */
 export async function writeAtomically(
   path: string,
-  chunks: AsyncIterable<Uint8Array>,
+  chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
   onProgress?: (bytes: number) => void,
 ): Promise<number> {
   const target = await realpath(path).catch(() => path);

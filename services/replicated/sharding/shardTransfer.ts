@@ -114,12 +114,22 @@ function sectionsOf(store: InstanceStore, { first, last }: Shards): Section[] {
 export function lastShardThatFits(store: InstanceStore, { first, last }: Shards, bytesMax: number) {
   let bytes = 0;
   for (let shard = first; shard <= last; shard++) {
-    for (const { address, text } of store.table.instancesOfShard(shard)) {
-      bytes += address.length + text.length;
-    }
+    bytes += measureShards(store, { first: shard, last: shard }).bytes;
     if (bytes > bytesMax) return Math.max(first, shard - 1);
   }
   return last;
+}
+
+/** Returns the number of instances in the shards, and about how many bytes a move would send. */
+export function measureShards(store: InstanceStore, { first, last }: Shards) {
+  let [keys, bytes] = [0, 0];
+  for (let shard = first; shard <= last; shard++) {
+    for (const { address, text } of store.table.instancesOfShard(shard)) {
+      keys++;
+      bytes += address.length + text.length;
+    }
+  }
+  return { keys, bytes };
 }
 
 export function importShards(

@@ -12,8 +12,8 @@ import type { ShardConfiguration } from '../shards/shardConfiguration.js';
 import { plannedIdOf } from '../shards/shardConfiguration.js';
 import type { ShardStatus } from '../shards/shardStatus.js';
 
-/** The first byte of a stamped request. The store uses this opcode for nothing else. */
-const stampOpcode = 123;
+/** The first byte of a stamped request to the key-value store, which uses it for nothing else. */
+const storeOpcode = 123;
 const stampBytes = 9;
 
 /** The one-byte response to a request with a wrong stamp. No normal reply starts with this byte. */
@@ -21,19 +21,23 @@ const mismatchType = 2;
 
 const encoder = new TextEncoder();
 
-function stampOf(id: string, epoch = ''): Uint8Array {
+function stampOf(opcode: number, id: string, epoch = ''): Uint8Array {
   const stamp = new Uint8Array(stampBytes);
   const view = new DataView(stamp.buffer);
-  view.setUint8(0, stampOpcode);
+  view.setUint8(0, opcode);
   view.setUint32(1, crc32(encoder.encode(id)));
   view.setUint32(5, crc32(encoder.encode(epoch)));
   return stamp;
 }
 
 /** Returns the stamp for requests to a group. Undefined while the plan has no id for the group. */
-export function stampFor(plan: ShardConfiguration, group: string): Uint8Array | undefined {
+export function stampFor(
+  plan: ShardConfiguration,
+  group: string,
+  opcode = storeOpcode,
+): Uint8Array | undefined {
   const id = plannedIdOf(plan, group);
-  return id === undefined ? undefined : stampOf(id, plan.epoch);
+  return id === undefined ? undefined : stampOf(opcode, id, plan.epoch);
 }
 
 export function withStamp(stamp: Uint8Array, request: Uint8Array): Uint8Array {
@@ -49,8 +53,8 @@ export function stampMismatch(): Uint8Array {
 }
 
 /** Returns a request without its stamp, if it has one. The stamp is not checked. */
-export function withoutStamp(request: Uint8Array): Uint8Array {
-  return request[0] === stampOpcode ? request.subarray(stampBytes) : request;
+export function withoutStamp(request: Uint8Array, opcode = storeOpcode): Uint8Array {
+  return request[0] === opcode ? request.subarray(stampBytes) : request;
 }
 
 export function isStampMismatch(result: Uint8Array): boolean {
@@ -76,7 +80,11 @@ export function hasPlannedId(
 export type RemoveStamp = (request: Uint8Array) => Uint8Array | undefined;
 
 /** Returns the function with which a group's state machine checks and removes stamps. */
-export function stampRemover(group: string, shardStatus: () => ShardStatus): RemoveStamp {
+export function stampRemover(
+  group: string,
+  shardStatus: () => ShardStatus,
+  opcode = storeOpcode,
+): RemoveStamp {
   let ownIdentity: { readonly id: string; readonly epoch?: string | undefined } | undefined;
   let ownStamp: Uint8Array = new Uint8Array(0);
   const hasOwnStamp = (request: Uint8Array): boolean => {
@@ -85,11 +93,11 @@ export function stampRemover(group: string, shardStatus: () => ShardStatus): Rem
     const [id, epoch] = [status.identity?.id, status.plan.epoch];
     if (id === undefined) return false;
     if (ownIdentity?.id !== id || ownIdentity.epoch !== epoch)
-      [ownIdentity, ownStamp] = [{ id, epoch }, stampOf(id, epoch)];
+      [ownIdentity, ownStamp] = [{ id, epoch }, stampOf(opcode, id, epoch)];
     return ownStamp.every((byte, offset) => byte === request[offset]);
   };
   return (request) => {
-    if (request[0] !== stampOpcode) return request;
+    if (request[0] !== opcode) return request;
     return hasOwnStamp(request) ? request.subarray(stampBytes) : undefined;
   };
 }

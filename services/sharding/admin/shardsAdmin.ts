@@ -90,7 +90,8 @@ export class ShardsAdmin {
   }
 
   #reportOf({ plan, responses }: ClusterSurvey): ShardsReport {
-    return shardsReport(plan, responses, this.#options.clock.wallMs());
+    const { clock, codec } = this.#options;
+    return { ...shardsReport(plan, responses, clock.wallMs()), slotCount: codec.slotCount };
   }
 
   /** Submits a join. Adds the first group's addresses to the plan if missing, for new groups. */

@@ -23,9 +23,9 @@ export function isStillPlanned(report: ShardsReport, request: PlanRequest): bool
 export function hasTakenEffect(
   report: ShardsReport,
   request: PlanRequest,
-  slotCount: number,
+  defaultSlotCount: number,
 ): boolean {
-  const { groups, left, isRecovering = false } = report;
+  const { groups, left, isRecovering = false, slotCount = defaultSlotCount } = report;
   switch (request.type) {
     case 'join':
       return Object.keys(request.groups).every((name) => hasPlannedSlots(report, name));

@@ -28,6 +28,8 @@ export interface ShardsReport {
   readonly bytesPerSecond?: number | null;
   /** The number of the latest plan that cancelled moves, or null. */
   readonly cancelled?: number | null;
+  /** The number of slots in the cluster. Releases before 0.4.0 omit it, and have 16,384. */
+  readonly slotCount?: number;
 }
 
 export interface ShardGroupReport {

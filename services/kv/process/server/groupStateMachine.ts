@@ -16,9 +16,11 @@
  * returns a value ends the request. A rejected command still advances the store's time.
  */
 import type { LeaderCleanup, LeaderContext } from '../../../../actors/applying/leaderContext.js';
+import type { LogAhead } from '../../../../actors/applying/logAhead.js';
 import type { SlicedEntry, Slicing } from '../../../../actors/applying/slicing.js';
 import type { AppliedEntry, StateMachine } from '../../../../actors/applying/stateMachine.js';
 import { type RemoveStamp, stampMismatch } from '../../../sharding/admin/identityStamp.js';
+import type { ShardCodec } from '../../../sharding/shards/shardCodec.js';
 import type { Reply } from '../../protocol/reply.js';
 import { describeStoreCommand } from '../../store/describeCommand.js';
 import { decodeLimited } from '../../store/entryLimits.js';
@@ -53,15 +55,17 @@ export interface GroupHooks {
 }
 
 /**
- * Combines a store with its hooks. Without `removeStamp`, requests must carry no stamp. Without
+ * Combines a store with its hooks. Without `checkStamp`, requests must carry no stamp. Without
  * `limiter`, entries carry no limits.
  */
 export function groupStateMachine(
   store: GroupStateMachine,
   hooks: readonly GroupHooks[],
-  removeStamp: RemoveStamp = (request) => request,
+  checkStamp: RemoveStamp = (request) => request,
   limiter?: EntryLimiter,
+  codec: ShardCodec<Uint8Array, Reply> = slotCodec,
 ): GroupStateMachine {
+  const removeStamp = store.lookAhead === undefined ? checkStamp : withStableViews(checkStamp);
   const having = <K extends keyof GroupHooks>(name: K) =>
     hooks.filter((hook) => hook[name] !== undefined) as Required<Pick<GroupHooks, K>>[];
   const commandGuards = having('rejectCommand');
@@ -107,14 +111,18 @@ export function groupStateMachine(
     // Time, snapshots and the feature levels of commands concern only the store.
     ...store,
     apply: (bytes, entry) => (isLimited(bytes) ? applyLimited : applyRequest)(bytes, entry),
-    recovered: (id, entry) => void apply(slotCodec.order({ order: 'recovered', id }), entry),
+    recovered: (id, entry) => void apply(codec.order({ order: 'recovered', id }), entry),
     isMisdirected: (request) =>
       removeStamp(decodeLimited(request)?.command ?? request) === undefined,
     ...(limiter && { withLimits: (request) => limiter.withLimits(request) }),
     describeCommand(bytes) {
       const request = decodeLimited(bytes)?.command ?? bytes;
-      return describeStoreCommand(removeStamp(request) ?? request);
+      const command = removeStamp(request) ?? request;
+      return store.describeCommand?.(command) ?? describeStoreCommand(command);
     },
+    ...(store.lookAhead && {
+      lookAhead: (log) => store.lookAhead!(withoutStamps(log, removeStamp)),
+    }),
     query(request) {
       const query = removeStamp(request);
       if (query === undefined) return stampMismatch();
@@ -162,5 +170,26 @@ export function groupStateMachine(
         for (const cleanup of cleanups.toReversed()) cleanup?.();
       };
     },
+  };
+}
+
+/** Returns the same object whenever it gets the same request, as `LogAhead.callsAt` promises. */
+function withStableViews(removeStamp: RemoveStamp): RemoveStamp {
+  const views = new WeakMap<Uint8Array, Uint8Array>();
+  return (request) => {
+    const command = removeStamp(request);
+    if (command === undefined || command === request) return command;
+    if (!views.has(request)) views.set(request, command);
+    return views.get(request);
+  };
+}
+
+/** Returns the log as the store sees it. A command with a wrong stamp is only a tick. */
+function withoutStamps(log: LogAhead<Uint8Array>, removeStamp: RemoveStamp): LogAhead<Uint8Array> {
+  return {
+    ...log,
+    callsAt: (index) => ({
+      commands: log.callsAt(index).commands.map((request) => request && removeStamp(request)),
+    }),
   };
 }

@@ -1,0 +1,59 @@
+/** What `raftchart serve --machines` adds to `serve`: the module, its process, and its web port. */
+import { createServer, type Server } from 'node:http';
+import type { Address } from '../../../actors/transport/address.js';
+import type { KvServer } from '../../../services/kv/process/kvProcess.js';
+import { nodePlatform } from '../../../services/kv/process/nodeKvServer.js';
+import type { KvServerOptions } from '../../../services/kv/process/server/kvServerOptions.js';
+import { MachineProcess } from '../../../services/machineServer/machineProcess.js';
+import { claimFolder } from '../../../services/machineServer/nodeMachinesFolder.js';
+import type { ActorAdmin } from '../../../services/operations/admin/actorAdmin.js';
+import { actorAdmin } from '../../../services/replicated/admin/createActorAdmin.js';
+import { createWebHandler, type WebHandler } from '../../../services/replicated/web/webHandler.js';
+import { badInput, throwAsCliError } from '../../cliError.js';
+import { loadMachinesModule, type MachinesModule } from '../../machines/machinesModule.js';
+import { listenForHttp } from './httpPort.js';
+
+export class MachinesApp {
+  readonly #module: MachinesModule;
+  #webServer: Server | undefined;
+  #webHandler: WebHandler | undefined;
+  /** The administration interface, once the server exists. */
+  admin: ActorAdmin | undefined;
+
+  private constructor(module: MachinesModule) {
+    this.#module = module;
+  }
+
+  /** Loads the module, and opens the web port. Rejects with a `CliError`. */
+  static async load(file: string, web: Address | undefined): Promise<MachinesApp> {
+    const app = new MachinesApp(await loadMachinesModule(file));
+    if (web === undefined) return app;
+    if (typeof app.#module.access?.authorize !== 'function')
+      throw badInput(`--web would refuse every request: export access = { authorize } in ${file}`);
+    app.#webServer = createServer((request, response) => {
+      if (app.#webHandler !== undefined) app.#webHandler.node(request, response);
+      else response.writeHead(503, { 'retry-after': '1' }).end();
+    });
+    await listenForHttp(app.#webServer, web, '--web');
+    return app;
+  }
+
+  claimFolder(folder: string): Promise<void> {
+    return claimFolder(folder).catch(throwAsCliError);
+  }
+
+  readonly createServer = (options: KvServerOptions): KvServer => {
+    const { machines, access } = this.#module;
+    const server = new MachineProcess(machines, options, nodePlatform(options));
+    this.admin = actorAdmin(server.connection);
+    if (this.#webServer !== undefined)
+      this.#webHandler = createWebHandler(machines, server.connection, access);
+    return server;
+  };
+
+  /** Ends the open web requests, so that their clients move to another server. */
+  close(): void {
+    this.#webHandler?.close();
+    this.#webServer?.close();
+  }
+}

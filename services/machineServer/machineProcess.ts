@@ -1,0 +1,96 @@
+/**
+ * One process of a cluster that hosts replicated machines, with one group or several.
+ *
+ * It is the process of the key-value service (`../kv/process/kvProcess.ts`) with another state
+ * machine, so membership, shard moves, identities, backups and monitoring are the same code. Its
+ * Redis port serves only those administrative commands.
+ *
+ * Parts:
+ * - `machineService.ts`: the state machine of a group, and the encoding of its requests.
+ * - `nodeServeMachines.ts`: the library form of `raftchart serve --machines`.
+ * - `nodeMachinesFolder.ts`: keeps machines and keys out of each other's data folders.
+ *
+ * Limits: `maxmemory` does not apply to instances, and a shard move does not check the memory of
+ * its destination.
+ */
+import type { Surroundings } from '../../actors/applying/stateMachine.js';
+import { AsyncClient } from '../../actors/client/asyncClient.js';
+import type { RequestPort } from '../../actors/client/sessionClient.js';
+import { RequestTimer } from '../../actors/observing/requestTimer.js';
+import type { Clock } from '../../actors/time/clock.js';
+import { KvProcess } from '../kv/process/kvProcess.js';
+import type { KvPlatform } from '../kv/process/platform.js';
+import type { KvServerOptions } from '../kv/process/server/kvServerOptions.js';
+import type { MonitoredSource } from '../operations/monitoring/source.js';
+import type { Replicated } from '../replicated/replicate.js';
+import { ShardedClient } from '../sharding/shards/shardedClient.js';
+import { machineService } from './machineService.js';
+
+type GroupClient = AsyncClient<any, any, any, any>;
+
+export class MachineProcess extends KvProcess {
+  /** Reaches every instance, in whichever group and process it is. */
+  readonly connection: ShardedClient<any, any, any, any>;
+  readonly #clock: Clock;
+  readonly #timer: RequestTimer;
+  /** The client of each group, by the group's identity. */
+  readonly #clients = new Map<string, GroupClient>();
+  #isStopping = false;
+
+  constructor(
+    machines: Replicated<any>,
+    options: KvServerOptions,
+    platform: KvPlatform,
+    surroundings?: Surroundings,
+  ) {
+    super({ ...options, dataBytesMax: 0 }, platform, machineService(machines, surroundings));
+    const { clock } = platform;
+    this.#clock = clock;
+    this.#timer = new RequestTimer(clock);
+    // Groups come and go, so the record is a view of the plan.
+    const groups = new Proxy<Record<string, GroupClient>>(
+      {},
+      {
+        ownKeys: () => this.groupNames(),
+        getOwnPropertyDescriptor: () => ({ enumerable: true, configurable: true }),
+        get: (_, name: string) => this.#clientOf(name),
+      },
+    );
+    this.connection = new ShardedClient<any, any, any, any>({ groups, machine: machines, clock });
+  }
+
+  override stop(done: () => void): void {
+    this.#isStopping = true;
+    for (const client of this.#clients.values()) void client.stop(stoppedReason);
+    super.stop(done);
+  }
+
+  override monitoredSource(): MonitoredSource {
+    return { ...super.monitoredSource(), commandTimer: () => this.#timer };
+  }
+
+  #clientOf(group: string): GroupClient {
+    const identity = this.connections.identityOf(group);
+    const existing = this.#clients.get(identity);
+    if (existing !== undefined) return existing;
+    const port = this.connections.portTo(group, () => {
+      this.#clients.delete(identity);
+      void client.stop(`${group} was given up`);
+    });
+    const client: GroupClient = new AsyncClient({ port: this.#timed(port), clock: this.#clock });
+    this.#clients.set(identity, client);
+    if (this.#isStopping) void client.stop(stoppedReason);
+    return client;
+  }
+
+  #timed(port: RequestPort): RequestPort {
+    return {
+      request: (request, done) => {
+        const kind = request.kind === 'query' ? 'read' : 'write';
+        port.request(request, request.kind === 'watch' ? done : this.#timer.time(kind, done));
+      },
+    };
+  }
+}
+
+const stoppedReason = 'the server stopped';
