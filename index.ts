@@ -39,6 +39,7 @@ export type { ElectionReason, LossReason, RaftEvent } from './actors/observing/r
 export type { OutboundRpc, Rpc } from './actors/observing/rpcs.js';
 export type { FollowerStatus, MemberStatus, Status } from './actors/observing/status.js';
 export type { Stream } from './actors/observing/stream.js';
+export type { ServerVersions, VersionStatus } from './actors/observing/versionStatus.js';
 export { RaftError, type RaftErrorCode } from './actors/raftError.js';
 export type { Random } from './actors/random.js';
 export {
@@ -163,6 +164,11 @@ export type {
 } from './services/replicated/replicatedLogic.js';
 export { NotReplicable } from './services/replicated/validation/notReplicable.js';
 export { now, random } from './services/replicated/validation/stepContext.js';
+export {
+  type FitReport,
+  findUnfitInstances,
+  type UnfitInstance,
+} from './services/replicated/versions/findUnfitInstances.js';
 export type { ShardHolder } from './services/sharding/shardable/shardable.js';
 export {
   type Shardable,

@@ -46,10 +46,14 @@ export const capabilities = {
 
   /** The time and memory of one log entry are bounded. */
   boundedEntries: 5,
-  /** Replicated actors: steps time out, entries have a budget, and a full outbox delays steps. */
+  /** Replicated actors: steps time out, entries have budgets and seals, a full outbox delays. */
   boundedSteps: 5,
   /** Replicated actors: histories, pauses, bulk repairs, and the last error of an activity. */
   actorRepairs: 5,
+  /** An upgrade over several versions of the machines runs the `migrate` of each. */
+  chainedMigrations: 5,
+  /** `finalKeptMs` belongs to a version of the machines, and a version may lack a machine. */
+  versionedOptions: 5,
 } as const;
 
 export type Capability = keyof typeof capabilities;

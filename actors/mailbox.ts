@@ -20,6 +20,8 @@ export interface MailboxOptions {
     after: ServerSnapshot,
     effects: readonly Effect[],
   ) => void;
+  /** Called before each step, with the queued proposals and their time. It may propose more. */
+  readonly beforeAppend: (proposals: readonly ProposedEntry[], wallMs: number) => void;
   readonly onError: (thrown: unknown) => void;
 }
 
@@ -63,6 +65,10 @@ export class Mailbox {
     return this.#stepper!.snapshot.context.log.lastIndex + this.#pendingProposals.push(proposal);
   }
 
+  get pendingProposals(): readonly ProposedEntry[] {
+    return this.#pendingProposals;
+  }
+
   /** Passes the queued proposals and reads to the statechart at the end of this tick. */
   flushSoon(): void {
     if (this.#isFlushDeferred) return;
@@ -104,19 +110,27 @@ export class Mailbox {
   }
 
   #flushRequests(): void {
-    const { time, reads } = this.#options;
+    const { time, reads, beforeAppend } = this.#options;
+    const earlyWallMs = this.#pendingProposals.length > 0 ? this.#proposalTimeMs() : undefined;
+    beforeAppend(this.#pendingProposals, earlyWallMs ?? 0);
     if (this.#pendingProposals.length > 0) {
       const proposals = this.#pendingProposals;
       this.#pendingProposals = [];
       const atMs = time.clock.monotonicMs();
-      time.clusterTime.onLeadershipGained();
-      this.#step({ type: 'ClientRequest', proposals, wallMs: time.clock.wallMs(), atMs });
+      const wallMs = earlyWallMs ?? this.#proposalTimeMs();
+      this.#step({ type: 'ClientRequest', proposals, wallMs, atMs });
     }
     const isLeading = !this.#isClosed && this.snapshot!.context.leadership !== undefined;
     const readBatchId = isLeading ? reads.nextBatch() : undefined;
     if (readBatchId !== undefined) {
       this.#step({ type: 'ReadRequest', batch: readBatchId, atMs: time.clock.monotonicMs() });
     }
+  }
+
+  #proposalTimeMs(): number {
+    const { clusterTime, clock } = this.#options.time;
+    clusterTime.onLeadershipGained();
+    return clock.wallMs();
   }
 
   #step(event: ServerEvent): void {

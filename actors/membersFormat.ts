@@ -1,6 +1,7 @@
 /** Encodes membership requests and reports. They are rare and small, so they use readable JSON. */
 import type { ServerId } from '../machines/entry.js';
 import type { MemberStatus, Status } from './observing/status.js';
+import type { VersionStatus } from './observing/versionStatus.js';
 
 /** Additions, removals and address changes that are applied together to the current members. */
 export interface MembersChange {
@@ -39,6 +40,8 @@ export interface MembersReport {
   readonly followers?: Status['followers'] | undefined;
   /** The URL of the process's live view, in response to a {@link ViewUrl}. 0.2.0 omits it. */
   readonly viewUrl?: string | undefined;
+  /** The server's versions of replicated machines. Releases before 0.4.0 omit them. */
+  readonly versions?: VersionStatus | undefined;
 }
 
 /** A `members` request with this payload asks the leader to include its followers' status. */

@@ -32,14 +32,9 @@ import { minOf, pushAll } from '../machines/arrays.js';
 import { decodeConfiguration, serversOf } from '../machines/configuration.js';
 import type { DiskCondition, ServerContext, ServerEvent, Snapshot } from '../machines/context.js';
 import type { Effect } from '../machines/effects.js';
-import {
-  type Entry,
-  isCommandKind,
-  type ProposedEntry,
-  proposal as proposalOf,
-  type ServerId,
-} from '../machines/entry.js';
+import { type Entry, isCommandKind, type ProposedEntry, type ServerId } from '../machines/entry.js';
 import type { Leadership } from '../machines/leadership.js';
+import { toEntries } from '../machines/rules/leading.js';
 import type { ServerSnapshot } from '../machines/server.js';
 import { defaultSettings, type Settings, settingsFlaw } from '../machines/settings.js';
 import { createStepper } from '../machines/stepper.js';
@@ -47,7 +42,7 @@ import { Applier } from './applying/applier.js';
 import { ApplyProgress } from './applying/applyProgress.js';
 import type { BytesStateMachine } from './applying/bytesStateMachine.js';
 import { LeaderHooks } from './applying/leaderHooks.js';
-import { decisionBytesMax, type LogAhead } from './applying/logAhead.js';
+import { decisionEntry, isDecision, type LogAhead } from './applying/logAhead.js';
 import { ownFeatureLevel } from './capabilities.js';
 import { connectTransport } from './connectTransport.js';
 import { DiskWrites } from './durability/diskWrites.js';
@@ -58,11 +53,13 @@ import {
   MembershipManager,
   removedReason,
 } from './membership/members.js';
+import { pollVersions } from './membership/pollVersions.js';
 import { detectLostEntries, type RaftEvent } from './observing/raftEvents.js';
 import { RoleTracker } from './observing/roleTracker.js';
 import { type Rpc, RpcStreams } from './observing/rpcs.js';
 import { type Observable, Subject } from './observing/rxjsImports.js';
 import { membersStatusOf, type Status, statusOf } from './observing/status.js';
+import type { VersionStatus } from './observing/versionStatus.js';
 import type { EntryOutcome, SettleCallback } from './outcome.js';
 import { IndexWaiters } from './pending/indexWaiters.js';
 import { LeaderReads } from './pending/leaderReads.js';
@@ -131,6 +128,10 @@ export class ServerActor {
   readonly #syncLatencies = new Subject<number>();
   readonly #subscriptions: Unsubscribable[] = [];
   #progress: ApplyProgress | undefined;
+  /** The state machine's listener of `LogAhead.beforeAppend`, and the entries that it may read. */
+  #appendListener: ((nextIndex: number) => void) | undefined;
+  #entriesToAppend: readonly Entry[] = [];
+  #isApplying = false;
   #isApplyDeferred = false;
   #isStopped = false;
 
@@ -167,12 +168,17 @@ export class ServerActor {
       time,
       reads: this.#reads.queue,
       onStep: this.#onStep,
+      beforeAppend: (proposals, wallMs) => this.#beforeAppend(proposals, wallMs),
       onError: (thrown) => this.#fail(asError(thrown)),
     });
     this.#leaderHooks = new LeaderHooks({
       stateMachine,
       clock,
       lowestFeatureLevel: () => this.lowestFeatureLevel(),
+      pollVersions: (done) => {
+        const own = () => [this.id, this.#versions()] as const;
+        pollVersions({ transport, clock, term: this.term, peerIds: this.#peerIds(), own }, done);
+      },
       propose: (proposal, settle) => this.#proposeAfterPause(proposal, settle),
     });
     stateMachine.whenFailed?.((failed) =>
@@ -312,7 +318,12 @@ export class ServerActor {
       sessions: this.#applier.sessions,
       disk: this.#disk.condition,
       ...(stateMachine.failures === undefined ? {} : { failures: stateMachine.failures() }),
+      ...(stateMachine.versions === undefined ? {} : { versions: this.#versions()! }),
     };
+  }
+
+  #versions(): VersionStatus | undefined {
+    return this.#options.stateMachine.versions?.(this.#snapshots.newestIndex);
   }
 
   /** Recovers the store, opens the transport and starts as a follower. */
@@ -400,7 +411,9 @@ export class ServerActor {
 
   /** Returns the membership according to the local log; undefined before recovery. */
   members(): MembersReport | undefined {
-    return this.#context === undefined ? undefined : this.#members.report(this.#context);
+    if (this.#context === undefined) return undefined;
+    const versions = this.#versions();
+    return { ...this.#members.report(this.#context), ...(versions && { versions }) };
   }
 
   /** Calls `done` once the log has a configuration after `index`. Returns a cancel function. */
@@ -530,7 +543,11 @@ export class ServerActor {
   }
 
   #startStatechart(recovered: Recovered, snapshot: Snapshot): void {
-    const { currentTerm, votedFor, base, entries, commitIndex = 0 } = recovered;
+    const { currentTerm, votedFor, commitIndex = 0 } = recovered;
+    // Entries before the snapshot may need old code, which a joining server need not have.
+    const base =
+      (this.#versions()?.active ?? 1) > 1 && recovered.snapshot ? snapshot.base : recovered.base;
+    const entries = recovered.entries.slice(base.index - recovered.base.index);
     const { id, machine, store, stateMachine } = this.#options;
     const settings = this.#settings;
     const nowMs = this.#time.clock.monotonicMs();
@@ -601,8 +618,11 @@ export class ServerActor {
     const { featureLevels } = transport;
     if (featureLevels === undefined) return ownFeatureLevel;
     if (this.#context === undefined) return 0;
-    const peerIds = serversOf(this.#context.configuration).filter((id) => id !== this.id);
-    return minOf([ownFeatureLevel, ...peerIds.map((id) => featureLevels.get(id) ?? 0)]);
+    return minOf([ownFeatureLevel, ...this.#peerIds().map((id) => featureLevels.get(id) ?? 0)]);
+  }
+
+  #peerIds(): readonly ServerId[] {
+    return serversOf(this.#context!.configuration).filter((id) => id !== this.id);
   }
 
   #emit(event: RaftEvent): void {
@@ -650,7 +670,9 @@ export class ServerActor {
     if (this.#isApplyDeferred) return;
     if (this.#snapshots.isRestoring) return this.requestClock.setPaused(false);
     const { log, commitIndex } = this.#context!;
+    this.#isApplying = true;
     const hasMoreEntries = this.#applier.apply(log, commitIndex, this.#progress);
+    this.#isApplying = false;
     this.#progress?.onPause(hasMoreEntries);
     this.requestClock.setPaused(this.#applier.isInLongEntry);
     this.#reads.serveReady(this.#applier.lastApplied);
@@ -665,18 +687,28 @@ export class ServerActor {
     });
   }
 
+  #beforeAppend(proposals: readonly ProposedEntry[], wallMs: number): void {
+    if (this.#appendListener === undefined || !this.isLeader) return;
+    // After a crash, entries must reach the log before they run, so that an operator can skip one.
+    if (this.#isApplying || this.#snapshots.isRestoring || this.#progress?.isRecording) return;
+    const { lastApplied, commitIndex, lastIndex } = this;
+    if (lastApplied < commitIndex || lastApplied === lastIndex + proposals.length) return;
+    this.#entriesToAppend = toEntries(this.#context!, proposals, wallMs);
+    this.#appendListener(lastApplied + 1);
+    this.#entriesToAppend = [];
+  }
+
   #createLogAhead(): LogAhead<Uint8Array> {
-    const entryAt = (index: number) => this.#context!.log.entryAt(index);
+    const entryAt = (index: number) =>
+      this.#context!.log.entryAt(index) ?? this.#entriesToAppend[index - this.lastIndex - 1];
     return {
       clock: this.#time.clock,
       commitIndex: () => this.commitIndex,
       entryAt,
       callsAt: (index) => ({ commands: [this.#applier.commandOf(entryAt(index)!)] }),
       decisionAt: (index) => {
-        const { kind, sessionId, bytes } = entryAt(index)!;
-        return kind === 'command' && sessionId === 0 && bytes.length <= decisionBytesMax
-          ? bytes
-          : undefined;
+        const entry = entryAt(index)!;
+        return isDecision(entry) ? entry.bytes : undefined;
       },
       role: () => {
         if (this.isLeader) return this.committedTerm === this.term ? 'deciding' : 'leading';
@@ -684,10 +716,13 @@ export class ServerActor {
       },
       decide: (command) => {
         if (!this.isLeader || this.#context!.leadership!.transfer !== undefined) return;
-        if (this.#disk.condition === 'full') return;
-        this.#mailbox.propose(proposalOf('command', command));
+        if (this.#mailbox.pendingProposals.some(isDecision)) return;
+        this.#mailbox.propose(decisionEntry(command));
         this.#admission.onProposed(command.length);
         this.#mailbox.flushSoon();
+      },
+      beforeAppend: (listener) => {
+        this.#appendListener = listener;
       },
       onRunAhead: (index) => {
         if (this.#progress?.isRecording) this.#progress.onEntry(entryAt(index)!);

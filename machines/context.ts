@@ -161,7 +161,13 @@ export type ServerEvent =
       readonly atMs: number;
     }
   /** A local snapshot has been stored. */
-  | { readonly type: 'snapshotTaken'; readonly snapshot: Snapshot; readonly atMs: number }
+  | {
+      readonly type: 'snapshotTaken';
+      readonly snapshot: Snapshot;
+      readonly atMs: number;
+      /** If set, no entry that the snapshot covers is kept for slow followers. */
+      readonly dropsEntries?: boolean;
+    }
   /** The snapshot chunk that ends at `offset` has been written. */
   | {
       readonly type: 'chunkStored';

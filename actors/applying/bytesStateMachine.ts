@@ -50,6 +50,8 @@ export function toBytesStateMachine<C, R, Q, A>(
       describeCommand: (bytes) => machine.describeCommand!(codec.decode(bytes) as C),
     }),
     ...(machine.failures && { failures: () => machine.failures!() }),
+    ...(machine.versions && { versions: (index) => machine.versions!(index) }),
+    ...(machine.snapshotNeed && { snapshotNeed: (index) => machine.snapshotNeed!(index) }),
     ...(machine.whenFailed && { whenFailed: (listener) => machine.whenFailed!(listener) }),
     ...(machine.whenWarned && { whenWarned: (listener) => machine.whenWarned!(listener) }),
     ...(machine.elected && { elected: (level) => encodeIfDefined(machine.elected!(level), codec) }),

@@ -1,4 +1,5 @@
 /** Defines the leader context, which a state machine uses to do work only on the leader. */
+import type { VersionsByServer } from '../observing/versionStatus.js';
 import type { Clock } from '../time/clock.js';
 
 /** Leader context: passed to `StateMachine.lead`, and valid while the server is the leader. */
@@ -8,6 +9,8 @@ export interface LeaderContext<C> {
   readonly clock: Clock;
   /** Returns the lowest feature level among the servers, or 0 until all handshakes complete. */
   level?(): number;
+  /** @internal Asks all members for their versions. Calls `done` once, asynchronously. */
+  pollVersions?(done: (versions: VersionsByServer) => void): void;
   /**
    * Appends a command to the log. `onSettled` is called once, asynchronously: with true when the
    * command has been applied locally, or with false if it failed or its outcome is unknown.
@@ -28,6 +31,7 @@ export function mapProposals<C, E>(
     term: context.term,
     clock: context.clock,
     ...(context.level && { level: () => context.level!() }),
+    ...(context.pollVersions && { pollVersions: (done) => context.pollVersions!(done) }),
     propose: (command, onSettled) => context.propose(encode(command), onSettled),
   };
 }

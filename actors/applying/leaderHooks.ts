@@ -3,13 +3,14 @@ import { type ProposedEntry, proposal } from '../../machines/entry.js';
 import type { SettleCallback } from '../outcome.js';
 import type { Clock } from '../time/clock.js';
 import type { BytesStateMachine } from './bytesStateMachine.js';
-import type { LeaderCleanup } from './leaderContext.js';
+import type { LeaderCleanup, LeaderContext } from './leaderContext.js';
 import { commandKindOf } from './stateMachine.js';
 
 export interface LeaderHooksOptions {
   readonly stateMachine: BytesStateMachine;
   readonly clock: Clock;
   readonly lowestFeatureLevel: () => number;
+  readonly pollVersions: NonNullable<LeaderContext<unknown>['pollVersions']>;
   /** Proposes an entry, and returns whether it was appended to the log. */
   readonly propose: (entry: ProposedEntry, settle: SettleCallback) => boolean;
 }
@@ -32,13 +33,14 @@ export class LeaderHooks {
 
   /** Calls the `lead` hook once per term. The leader must have applied an entry of its term. */
   startLeading(term: number): void {
-    const { stateMachine, clock, lowestFeatureLevel } = this.#options;
+    const { stateMachine, clock, lowestFeatureLevel, pollVersions } = this.#options;
     if (this.#isLeading || stateMachine.lead === undefined) return;
     this.#isLeading = true;
     this.#cleanup = stateMachine.lead({
       term,
       clock,
       level: lowestFeatureLevel,
+      pollVersions,
       propose: (command, onSettled = () => {}) => this.#propose(command, onSettled),
     });
   }

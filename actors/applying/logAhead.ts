@@ -5,6 +5,7 @@
  * limit ended its work. The leader then writes a decision into a later entry, and every server
  * waits for that decision before it applies the earlier one.
  */
+import { type ProposedEntry, proposal } from '../../machines/entry.js';
 import type { Clock } from '../time/clock.js';
 
 /** The position and the timestamp of a log entry. */
@@ -31,7 +32,7 @@ export interface LogAhead<C> {
    * makes exactly these calls, or only the first few of them. For later entries it is a guess.
    */
   callsAt(index: number): UpcomingCalls<C>;
-  /** Returns an entry's command, unless its size or its session shows that it is no decision. */
+  /** Returns an entry's command if `decide` has appended it. */
   decisionAt(index: number): C | undefined;
   /**
    * Returns this server's part in a decision. A leader is `deciding` once it has committed an entry
@@ -40,9 +41,16 @@ export interface LogAhead<C> {
   role(): 'deciding' | 'leading' | 'following' | 'leaderless';
   /**
    * Appends a decision, even if the server is overloaded or paused, since only the decision lets it
-   * catch up. Does nothing unless the server leads, is not handing over, and has disk space.
+   * catch up. Does nothing unless the server leads, is not handing over, and has appended its
+   * previous decision.
    */
   decide(command: C): void;
+  /**
+   * Registers a listener for a leader that has applied every committed entry and has further ones.
+   * It gets the next index. During the call, the log includes the entries that are about to be
+   * appended, and a decision is appended together with them.
+   */
+  beforeAppend(listener: (nextIndex: number) => void): void;
   /** Call it before running a later entry's code, so that a crash is blamed on that entry. */
   onRunAhead(index: number): void;
   /** Tries the postponed entry again. */
@@ -57,8 +65,14 @@ export interface LogAhead<C> {
  */
 export type EntryGate = (index: number) => boolean;
 
-/** The largest encoded decision, in bytes. */
-export const decisionBytesMax = 256;
+/** Returns the entry for a decision. It is marked by a field that only sessions use otherwise. */
+export function decisionEntry(command: Uint8Array): ProposedEntry {
+  return { ...proposal('command', command), firstUnacknowledged: 1 };
+}
+
+export function isDecision({ kind, sessionId, firstUnacknowledged }: ProposedEntry): boolean {
+  return firstUnacknowledged === 1 && sessionId === 0 && kind === 'command';
+}
 
 /** How far ahead a command that was decoded in the search for decisions is kept, in entries. */
 const cachedEntriesMax = 1_024;

@@ -1,6 +1,7 @@
 /** Defines the interfaces of the state machine, which applies commands (§2), and of its codec. */
 import type { ServerId } from '../../machines/entry.js';
 import type { FailedInstance, Failures, InstanceWarning } from '../failedActors.js';
+import type { VersionStatus } from '../observing/versionStatus.js';
 import { RaftError, type RaftErrorCode } from '../raftError.js';
 import type { LeaderCleanup, LeaderContext } from './leaderContext.js';
 import type { EntryGate, LogAhead } from './logAhead.js';
@@ -86,6 +87,13 @@ export interface StateMachine<C, R, Q = never, A = never> {
   describeCommand?(command: C): string;
   /** Returns the failed instances that need an operator's attention, for `status()`. */
   failures?(): Failures;
+  /** @internal Returns the versions of the code, if the newest snapshot ends at this index. */
+  versions?(snapshotIndex: number): VersionStatus;
+  /**
+   * @internal Overrides the schedule of automatic snapshots. One is `due` if it would end the need
+   * for old code, and `unsafe` if the state has not been verified yet.
+   */
+  snapshotNeed?(snapshotIndex: number): 'due' | 'unsafe' | undefined;
   /**
    * Registers a listener for failed instances. Called once, before the first apply. The state
    * machine calls `listener` for each instance that fails, and may do so during an apply. The

@@ -6,6 +6,7 @@ import type { Log } from '../../machines/log.js';
 import type { Progress } from '../../machines/progress.js';
 import type { Role } from '../../machines/server.js';
 import type { Failures } from '../failedActors.js';
+import type { VersionStatus } from './versionStatus.js';
 
 export interface Status {
   readonly id: ServerId;
@@ -38,6 +39,8 @@ export interface Status {
   readonly followers: Readonly<Record<ServerId, FollowerStatus>>;
   /** Failed instances of replicated machines, as known to this server. */
   readonly failures?: Failures;
+  /** The versions of replicated machines. */
+  readonly versions?: VersionStatus;
 }
 
 /** A cluster member. A learner does not vote yet; a leaving member votes until it is removed. */

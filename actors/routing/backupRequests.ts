@@ -43,6 +43,8 @@ const viewsMax = 8;
 const evictableIdleMs = 5_000;
 const readBytesMax = 1024 * 1024;
 const applyWaitMsMax = 5_000;
+/** How often a pause waits for the log to be applied. The log keeps growing if the pause ends. */
+const decisionRoundsMax = 4;
 
 interface View {
   readonly chunks: Iterator<Uint8Array>;
@@ -102,10 +104,22 @@ export class BackupRequests {
     if (request.type === 'pause') actor.pause.begin(request.id, request.ms);
     actor.flush();
     const response = { type: 'done', index: actor.lastIndex, bytes: noBytes } as const;
-    if (request.type === 'pause') return respond(response);
+    if (request.type === 'pause') return this.#respondWhenDecided(respond, decisionRoundsMax);
     // A deposed leader may lack committed entries, so confirm leadership with a majority.
     actor.read((reason) => respond(reason === undefined ? response : { type: 'notDone', reason }));
     actor.pause.end(request.id);
+  }
+
+  /** Responds with the last index, once the leader has appended its decisions on the entries. */
+  #respondWhenDecided(respond: Respond, roundsLeft: number): void {
+    const actor = this.#actor;
+    const { lastIndex: index, lastApplied, stateMachine } = actor;
+    if (stateMachine.lookAhead === undefined || lastApplied >= index || roundsLeft === 0)
+      return respond({ type: 'done', index, bytes: noBytes });
+    actor.whenApplied(index, (reason) => {
+      if (reason === undefined) this.#respondWhenDecided(respond, roundsLeft - 1);
+      else respond({ type: 'notDone', reason });
+    });
   }
 
   #whenApplied({ type, id, index, ms }: RequestOf<'catchUp' | 'freeze'>, respond: Respond): void {

@@ -15,7 +15,8 @@
  *
  * A snapshot is due after `snapshotAfterEntries` applied entries, or after `snapshotAfterBytes` of
  * entries but no fewer bytes than the previous snapshot has, which bounds write amplification.
- * After a failure, the next automatic attempt waits for one second.
+ * After a failure, the next automatic attempt waits for one second. The state machine can also ask
+ * for a snapshot, so that no replay needs an old version of its code.
  *
  * A leader that cannot read its newest snapshot replaces it with one of the state in memory. If no
  * entry was applied since, the replacement has the same base and the transfer resumes. Otherwise
@@ -50,7 +51,7 @@ import type { LogStore } from '../store/logStore.js';
 import { folderRemedy } from '../store/recoveryAdvice.js';
 import type { TickLimits } from '../tickLimits.js';
 import type { Clock } from '../time/clock.js';
-import { backoffMs } from '../time/retry.js';
+import { backoffMs, scheduleRetry } from '../time/retry.js';
 import { LocalSnapshots } from './localSnapshot.js';
 import { type RestoreCallback, restoreSnapshot } from './restoreSnapshot.js';
 import { SnapshotDamaged } from './snapshotDecoder.js';
@@ -86,6 +87,8 @@ export class Snapshots {
   #isDamaged = false;
   /** Cancels the timer, if any, for the next attempt to replace a damaged snapshot. */
   #cancelReplacement: (() => void) | undefined;
+  /** Cancels the timer, if any, that retries a snapshot that the state machine has asked for. */
+  #cancelRetry: (() => void) | undefined;
   /** The value of `appliedSinceSnapshot` when the snapshot in progress was started. */
   #appliedSizeAtStart: AppliedSize = { entries: 0, bytes: 0 };
   /** Earliest monotonic time for a retry after a failure, in ms. */
@@ -133,6 +136,11 @@ export class Snapshots {
     return this.#localSnapshots.isInProgress || this.isRestoring;
   }
 
+  /** Index of the last entry that the newest snapshot includes. */
+  get newestIndex(): number {
+    return this.#snapshotIndex;
+  }
+
   // ---- taking
 
   /** Starts writing a snapshot of the current state. Must not be called while `isBusy`. */
@@ -144,20 +152,37 @@ export class Snapshots {
 
   /** Takes a snapshot if enough entries or bytes have been applied since the last one. */
   takeIfDue(): void {
-    const { applier, settings, clock } = this.#options;
+    const { applier, settings, clock, stateMachine } = this.#options;
+    const need = stateMachine.snapshotNeed?.(this.#snapshotIndex);
+    if (need === 'unsafe') return;
+    // Retry by a timer, because no further entry may be applied.
+    if (need === 'due') this.#cancelRetry ??= scheduleRetry(clock, 'progress', this.#retry);
     const { entries, bytes } = applier.appliedSinceSnapshot;
     const isDue =
+      need === 'due' ||
       entries >= settings.snapshotAfterEntries ||
       bytes >= Math.max(settings.snapshotAfterBytes, this.#snapshotBytes);
     if (isDue && !this.isBusy && clock.monotonicMs() >= this.#retryAtMs) this.take();
   }
 
+  readonly #retry = (): void => {
+    this.#cancelRetry = undefined;
+    try {
+      this.takeIfDue();
+    } catch (error) {
+      this.#options.onFailed(asError(error));
+    }
+  };
+
   #onTaken(snapshot: Snapshot, bytes: number): void {
-    const { clock, post, emit, applier } = this.#options;
+    const { clock, post, emit, applier, stateMachine } = this.#options;
+    // A server that joins without the old code must get this snapshot, and not the entries.
+    const dropsEntries = stateMachine.snapshotNeed?.(this.#snapshotIndex) === 'due';
     this.#snapshotBytes = bytes;
     this.#onNewSnapshot(snapshot.base);
     applier.onSnapshotStored(this.#appliedSizeAtStart);
-    post({ type: 'snapshotTaken', snapshot, atMs: clock.monotonicMs() });
+    const atMs = clock.monotonicMs();
+    post({ type: 'snapshotTaken', snapshot, atMs, ...(dropsEntries && { dropsEntries }) });
     emit({ type: 'snapshotTaken', index: snapshot.base.index, bytes });
   }
 
@@ -300,6 +325,7 @@ export class Snapshots {
   stop(): void {
     this.#isStopped = true;
     this.#cancelReplacement?.();
+    this.#cancelRetry?.();
     this.#localSnapshots.stop();
     this.#sender.stop();
     this.#receiver.stop();

@@ -30,7 +30,8 @@ type SnapshotResponse = EventOf<'InstallSnapshotResponse'>;
 export function compactLog(context: ServerContext, event: EventOf<'snapshotTaken'>): RuleResult {
   const { snapshot } = event;
   if (snapshot.base.index <= context.snapshot.base.index) return noChange;
-  const log = context.log.compact(compactionIndex(context, snapshot.base.index));
+  const { index } = snapshot.base;
+  const log = context.log.compact(event.dropsEntries ? index : compactionIndex(context, index));
   const effects: Effect[] = [{ type: 'compact', index: log.base.index }];
   const nextContext = { ...context, log, snapshot };
   const leadership = startSnapshotTransfers(nextContext, event.atMs, effects);

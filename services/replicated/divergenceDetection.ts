@@ -1,6 +1,6 @@
 /**
- * Detects replicas that have diverged. The leader writes a digest of its state to the log, and a
- * server whose own digest differs stops.
+ * Detects replicas that have diverged, while the log has no seals (`timeouts/seals.ts`). The leader
+ * writes a digest of its state to the log, and a server whose own digest differs stops.
  */
 
 import type { LeaderContext } from '../../actors/applying/leaderContext.js';
@@ -58,8 +58,8 @@ export function assertSameDigest(
     'RAFT_DIVERGED',
     `after entry ${index} the state digest is ${formatDigest(localDigest)} here, but ` +
       `${leaderDigest} on the leader of term ${term}: the machines are nondeterministic or ` +
-      'differ between servers. Fix them and restart all servers with the same code; each ' +
-      'replays its log. Do not delete any data folder',
+      'differ between servers. Restart all servers with the same code. If that code cannot give ' +
+      'the same results, set rewriteHistoryBeforeMs to the present time. Do not delete any data folder',
   );
 }
 

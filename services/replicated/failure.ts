@@ -5,13 +5,9 @@
  * `forget`, because that state is the only record of the instance's side effects.
  */
 import type { FailedInstance, Failures } from '../../actors/failedActors.js';
+import { type Migrations, publicAddressOf } from './machineVersions.js';
 import { packError, parseState, unpackError } from './packing/packedState.js';
-import {
-  type Activity,
-  type Instance,
-  type InstanceFailure,
-  parseAddress,
-} from './state/instance.js';
+import { type Activity, type Instance, type InstanceFailure } from './state/instance.js';
 import { instanceEndedMessage } from './state/instanceCommand.js';
 import type { InstanceStore } from './state/instanceStore.js';
 import type { Delivery } from './stepResult.js';
@@ -84,18 +80,21 @@ export function inactiveInstanceError({
   return new Error(`${address} has failed (${unpackError(reason).message}): ${remedy}`);
 }
 
-export function describeFailure({ address, reason }: Instance): FailedInstance {
-  return { ...parseAddress(address), error: unpackError(reason).message };
+export function describeFailure(
+  { address, reason }: Instance,
+  release: Migrations,
+): FailedInstance {
+  return { ...publicAddressOf(release, address), error: unpackError(reason).message };
 }
 
 const reportedFailuresMax = 100;
 
 /** Returns the number of failed instances, with details for up to `reportedFailuresMax` of them. */
-export function listFailures(store: InstanceStore): Failures {
+export function listFailures(store: InstanceStore, release: Migrations): Failures {
   const { failed } = store;
   const addresses = [...failed].slice(0, reportedFailuresMax);
   return {
     count: failed.size,
-    first: addresses.map((address) => describeFailure(store.get(address)!)),
+    first: addresses.map((address) => describeFailure(store.get(address)!, release)),
   };
 }

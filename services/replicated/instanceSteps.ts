@@ -3,6 +3,7 @@
  * is computed as a draft and stored only if it succeeds. Every change follows from the log.
  */
 import { CannotApply } from '../../actors/applying/stateMachine.js';
+import { supports } from '../../actors/capabilities.js';
 import { asError } from '../../actors/raftError.js';
 import type { HistoryCause } from '../operations/admin/actorAdmin.js';
 import {
@@ -61,6 +62,7 @@ import { workOf } from './state/instanceStore.js';
 import { messageLimits } from './state/outbox.js';
 import { truncateErrors } from './state/receipts.js';
 import { activityDelivery, type Delivery } from './stepResult.js';
+import type { Interrupter } from './timeouts/interrupter.js';
 import { endOfRehearsal } from './timeouts/rehearsal.js';
 import { type StepRunner, StepTimeout } from './timeouts/stepWatchdog.js';
 import { Upgrader } from './upgrader.js';
@@ -68,8 +70,7 @@ import { seedOf } from './validation/stepContext.js';
 
 export interface InstanceStepsOptions {
   readonly releases: Releases;
-  /** How long an instance is retained after it reaches a final state, in ms of log time. */
-  readonly finalKeptMs: number;
+  readonly interrupter?: Interrupter | undefined;
   readonly isSimulated?: boolean | undefined;
   readonly history?: HistoryByMachine | false | undefined;
 }
@@ -97,7 +98,7 @@ export class InstanceSteps extends InstanceViews {
   readonly upgrader: Upgrader;
   /** Undefined if no machine keeps a history. */
   readonly history: HistoryRecorder | undefined;
-  readonly #finalKeptMs: number;
+  readonly #releases: Releases;
   readonly #listener: StepListener;
   readonly #runStep: StepRunner;
   /** The length at which the outbox is full for the current step. Messages have a higher one. */
@@ -106,15 +107,15 @@ export class InstanceSteps extends InstanceViews {
   #heldSinceMs: number | undefined;
 
   constructor(
-    { releases, finalKeptMs, isSimulated = false, history = {} }: InstanceStepsOptions,
+    { releases, interrupter, isSimulated = false, history = {} }: InstanceStepsOptions,
     listener: StepListener,
     runStep: StepRunner,
   ) {
-    super(releases, isSimulated);
+    super(releases, isSimulated, interrupter);
     this.#listener = listener;
     this.#runStep = runStep;
     this.history = history === false ? undefined : new HistoryRecorder(this, history);
-    this.#finalKeptMs = finalKeptMs;
+    this.#releases = releases;
     this.upgrader = new Upgrader({
       releases,
       getStore: () => this.store,
@@ -127,6 +128,8 @@ export class InstanceSteps extends InstanceViews {
         this.#withOutboxLimit(Number.POSITIVE_INFINITY, () => this.#store(draft));
         this.history?.record(draft.address, 'upgrade');
       },
+      forget: (instance) => this.forget(instance),
+      runCheck: (release, instance, compute) => this.runCheck(release, instance, compute),
       runStep: (instance, compute) => {
         this.store.work += workOf(instance);
         return runStep(instance.address, upgradeEvent, instance.version, compute);
@@ -137,6 +140,7 @@ export class InstanceSteps extends InstanceViews {
 
   /** Resets the budget. Call it before each log entry. */
   beginEntry(): void {
+    this.isInEntry = true;
     this.store.work = 0;
     this.#outboxLengthMax = messageLimits.outboxLengthMax;
     this.messages.beginEntry();
@@ -251,7 +255,8 @@ export class InstanceSteps extends InstanceViews {
     // and only resumes the instance.
     const delivery = { event: upgradeEvent, to: -1 };
     const failed = markFailed(instance, { delivery, error, activity: undefined });
-    const failure = { ...(instance.failure ?? failed.failure!), refusedBy };
+    const hasTimedOut = error.cause instanceof StepTimeout || undefined;
+    const failure = { ...(instance.failure ?? failed.failure!), refusedBy, hasTimedOut };
     this.#listener.onFailure(this.store.change({ ...failed, failure, lastNumber }), error);
     this.history?.record(instance.address, 'upgrade', { error });
     this.#notifyRejection(instance.address, delivery.event, error);
@@ -643,7 +648,11 @@ export class InstanceSteps extends InstanceViews {
     // Batched commands share a log index, so use the store's version to vary their seeds.
     const salt = this.store.hasActorSystems ? Math.imul(this.store.version, 0x9e3779b1) : 0;
     const stepContext = this.stepContext(this.logTimeMs, (seed ^ salt) >>> 0);
-    return { stepContext, rules, finalKeptMs: this.#finalKeptMs, lastNumber };
+    // Under earlier rules, every server takes this option from its newest code.
+    const { finalKeptMs } = supports(rules, 'versionedOptions')
+      ? this.release()
+      : this.#releases.newest;
+    return { stepContext, rules, finalKeptMs, lastNumber };
   }
 
   /** Stores a draft if it changes anything, and passes on the effects that the step requested. */

@@ -22,6 +22,7 @@ import {
 } from '../../machines/xstateInternals.js';
 import { type NewInvocation, withActivityActors } from './actorSystem.js';
 import { activitySource, childLogic, type HostedChart, type HostedLogic } from './hostedLogic.js';
+import type { HostedMachine } from './hostedMachine.js';
 import { applyStep, type Draft, type DraftBase, type DraftOptions } from './instanceDraft.js';
 import { endActor, type MachineRelease, migrateState } from './machineVersions.js';
 import { copyJson, type Packed } from './packing/pack.js';
@@ -35,6 +36,7 @@ import {
   stringifyState,
 } from './packing/packedState.js';
 import { inSandbox } from './runInSandbox.js';
+import { actorSystemRules } from './semanticsVersions.js';
 import { type Activity, parseAddress, type Timer } from './state/instance.js';
 import { timerDelayMs } from './stepResult.js';
 
@@ -47,8 +49,18 @@ export interface ReleaseChange {
 /** Thrown if an instance's root actor is in a state that the new version of the machine lacks. */
 export class MissingState extends Error {}
 
+/** Returns the machine of an instance in a new version. Throws if that version has removed it. */
+export function hostedMachineOf(release: MachineRelease, address: string): HostedMachine {
+  const { machine } = parseAddress(address);
+  const hosted = release.machines.get(machine);
+  if (hosted !== undefined) return hosted;
+  const remedy = 'let its instances end, forget them, or name it in `storedAs`';
+  throw new Error(`the new version lacks the machine ${machine}; ${remedy}`);
+}
+
 /** Returns an instance's state under the new machine version. A failed instance stays failed. */
 export function upgradeDraft(change: ReleaseChange, base: DraftBase, options: DraftOptions): Draft {
+  hostedMachineOf(change.release, base.address);
   const { failure, reason } = base;
   if (failure === undefined) return new InstanceUpgrade(change, base, options).draft();
   // If an `after` timer caused the failure, the upgrade may rename its event. So treat the failed
@@ -71,6 +83,7 @@ export function upgradeDraft(change: ReleaseChange, base: DraftBase, options: Dr
     failure: {
       ...failure,
       refusedBy: undefined,
+      hasTimedOut: undefined,
       ...(failedEvent === undefined ? {} : { event: upgrade.renameOutcome(failedEvent) }),
       timers: draft.timers.filter(({ number }) => number !== 0),
       activities: draft.activities,
@@ -131,8 +144,14 @@ class InstanceUpgrade {
     this.#lastNumber = options.lastNumber;
     const readStored = () => withActivityActors({ ...base, key, state: parseState(base.text) });
     // Each migration gets its own copy, because `migrate` may mutate its argument.
+    const rules = Math.max(options.rules, actorSystemRules);
     const migrateTo = (release: MachineRelease) =>
-      migrateState(release, { address, state: readStored().state, from }, options.stepContext);
+      migrateState(
+        release,
+        { address, state: readStored().state, from },
+        options.stepContext,
+        rules,
+      );
     this.#activities = readStored().activities;
     const failedInUpgrade = base.failure?.refusedBy !== undefined;
     this.#oldState = failedInUpgrade ? readStored().state : migrateTo(change.previous);

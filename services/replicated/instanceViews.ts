@@ -1,11 +1,19 @@
 /** Reads the instances of one server, for queries and watchers. */
 import { Watchers } from './changes/changeFeed.js';
 import type { InstanceUpdate } from './changes/watchable.js';
-import { type MachineRelease, migratedStateOf, type Releases } from './machineVersions.js';
+import {
+  type MachineRelease,
+  migratedStateOf,
+  migrationsFrom,
+  type Releases,
+} from './machineVersions.js';
 import { type PackedState, parseState } from './packing/packedState.js';
+import { actorSystemRules } from './semanticsVersions.js';
 import type { Instance } from './state/instance.js';
 import type { InstanceView, ReleaseTag } from './state/instanceCommand.js';
 import { InstanceStore } from './state/instanceStore.js';
+import type { Interrupter } from './timeouts/interrupter.js';
+import { MigrationTimeout, withinTimeLimit } from './timeouts/timeLimit.js';
 import type { StepContext } from './validation/stepContext.js';
 
 export class InstanceViews {
@@ -16,7 +24,14 @@ export class InstanceViews {
   /** The timestamp of the most recently applied log entry, in ms. */
   logTimeMs = 0;
 
-  constructor(releases: Releases, isSimulated: boolean) {
+  /** Whether an entry is being applied. Its results must not depend on this server's speed. */
+  isInEntry = false;
+  readonly #interrupter: Interrupter | undefined;
+  /** The instances whose migration has timed out here, so that no read or check repeats it. */
+  readonly #timeouts = new WeakMap<Instance, { release: MachineRelease; error: Error }>();
+
+  constructor(releases: Releases, isSimulated: boolean, interrupter: Interrupter | undefined) {
+    this.#interrupter = interrupter;
     this.#releases = releases;
     this.#isSimulated = isSimulated;
   }
@@ -54,7 +69,7 @@ export class InstanceViews {
 
   /** Whether states that were produced by machine version `version` need migrating before use. */
   needsMigration(version: number): boolean {
-    return version < this.#store.release && this.release().migrate !== undefined;
+    return version < this.#store.release && migrationsFrom(this.release(), version).length > 0;
   }
 
   updateOf(address: string): InstanceUpdate {
@@ -68,16 +83,42 @@ export class InstanceViews {
     return { at: logTimeMs, seed, isSimulated: this.#isSimulated };
   }
 
+  /** Runs the code of `release` for a read or a check of an instance, within its time limit. */
+  protected runCheck<T>(release: MachineRelease, instance: Instance, compute: () => T): T {
+    const known = this.#timeouts.get(instance);
+    if (known?.release === release) throw known.error;
+    try {
+      return withinTimeLimit(this.#interrupter, release.stepTimeoutMs, compute);
+    } catch (error) {
+      if (error instanceof MigrationTimeout) this.#timeouts.set(instance, { release, error });
+      throw error;
+    }
+  }
+
+  #migrate(instance: Instance): PackedState {
+    const release = this.release();
+    if (!this.needsMigration(instance.release) || instance.failure?.hasTimedOut)
+      return parseState(instance.text);
+    const rules = Math.max(this.#store.rules, actorSystemRules);
+    const migrate = () =>
+      migratedStateOf(release, instance, this.stepContext(this.logTimeMs, 0), rules);
+    return this.isInEntry ? migrate() : this.runCheck(release, instance, migrate);
+  }
+
   #migratedState(instance: Instance): PackedState {
-    const state = migratedStateOf(this.release(), instance, this.stepContext(this.logTimeMs, 0));
+    const state = this.#migrate(instance);
     return instance.reason === undefined ? state : { ...state, error: instance.reason };
   }
 
-  /** Returns the state that watchers see. If its migration throws, returns an error state. */
-  stateOf(instance: Instance): PackedState {
+  /**
+   * Returns the state that watchers see. If its migration throws, returns an error state. With
+   * `throwsOnTimeout`, a timeout is thrown instead, so that a scan does not wait for many of them.
+   */
+  stateOf(instance: Instance, throwsOnTimeout = false): PackedState {
     try {
       return this.#migratedState(instance);
     } catch (error) {
+      if (throwsOnTimeout && error instanceof MigrationTimeout) throw error;
       return { ...parseState(instance.text), status: 'error', error: (error as Error).message };
     }
   }

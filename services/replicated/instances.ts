@@ -18,6 +18,8 @@ import {
 } from '../../actors/applying/stateMachine.js';
 import { supports } from '../../actors/capabilities.js';
 import type { FailedInstance, Failures, InstanceWarning } from '../../actors/failedActors.js';
+import type { VersionStatus } from '../../actors/observing/versionStatus.js';
+import type { Clock } from '../../actors/time/clock.js';
 import type {
   HasMachineOverviews,
   InstanceStatistics,
@@ -71,7 +73,7 @@ import {
   lastShardThatFits,
   measureShards,
 } from './sharding/shardTransfer.js';
-import { fromStored, type Stored, toStored } from './state/commandCodec.js';
+import { type Stored, storedKindOf, toStored } from './state/commandCodec.js';
 import { describeInstanceCommand } from './state/describeCommand.js';
 import { addressOf, firesAtMs, formatDigest, type Instance } from './state/instance.js';
 import {
@@ -85,11 +87,13 @@ import {
 } from './state/instanceCommand.js';
 import { shardCount } from './state/shardMapping.js';
 import type { Delivery, LeaderAction } from './stepResult.js';
-import type { Interrupter } from './timeouts/interrupter.js';
-import type { EntryRecord } from './timeouts/rehearsal.js';
+import type { EntryRecord, Fork } from './timeouts/rehearsal.js';
 import { RehearsalStore } from './timeouts/rehearsalStore.js';
+import { historyError, stateHashOf } from './timeouts/seals.js';
 import { type StepRunner, StepWatchdog } from './timeouts/stepWatchdog.js';
 import type { UpgradeQuery } from './upgrade.js';
+import { Rollout, serverStatus } from './versions/rollout.js';
+import { VersionUse } from './versions/versionUse.js';
 
 type ActionErrorListener = (error: unknown, address: string) => void;
 
@@ -97,12 +101,11 @@ type ActionErrorListener = (error: unknown, address: string) => void;
 export interface InstancesOptions extends InstanceStepsOptions {
   /** How often the servers compare their state digests while the state is changing, in ms. */
   readonly compareEveryMs: number;
+  /** Entries with an earlier timestamp may have other results than the log records. */
+  readonly rewriteHistoryBeforeMs: number;
   /** The function that runs activities. By default it awaits their promises. */
   readonly doWork?: ActivityExecutor | undefined;
   readonly onActionError?: ActionErrorListener | undefined;
-  /** The processor time that one step may use, in ms. It is enforced if there is an interrupter. */
-  readonly stepTimeoutMs?: number | undefined;
-  readonly interrupter?: Interrupter | undefined;
 }
 
 interface LeaderTasks {
@@ -110,6 +113,7 @@ interface LeaderTasks {
   readonly runner: ActivityRunner;
   readonly outboxSender: OutboxSender;
   readonly checks: DigestProposer;
+  readonly rollout: Rollout;
 }
 
 type InstancesStateMachine = Shardable<
@@ -120,7 +124,9 @@ type InstancesStateMachine = Shardable<
 >;
 
 /** The system commands that run none of the machines' code, apart from due timers and upgrades. */
-const kindsWithoutSteps = new Set<unknown>(['check', 'claim', 'delivered', 'stable', 'verdict']);
+const kindsWithoutSteps = new Set<unknown>(['check', 'claim', 'delivered', 'stable']);
+/** The leader's decisions on other entries. They change nothing, so they need no decision. */
+const decisionKinds = new Set<unknown>(['seal', 'verdict']);
 
 export class Instances implements InstancesStateMachine, Watchable, HasMachineOverviews {
   readonly shardCount = shardCount;
@@ -129,9 +135,12 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
   readonly #changeFeed: ChangeFeed;
   readonly #digests = new RecentDigests();
   readonly #diagnostics = new Diagnostics();
+  readonly #versionUse = new VersionUse();
   #onFailure: (failed: FailedInstance) => void = () => {};
   /** True while applying entries that this server may have applied before it restarted. */
   #isReplaying = false;
+  /** The entry after which the replayed state differs from the log's latest digest, or 0. */
+  #differsAfter = 0;
   #leaderTasks: LeaderTasks | undefined;
   #lastIndex = 0;
   /** Whether this group serves a shard. Undefined unless the machines are sharded. */
@@ -140,6 +149,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
   /** The work of the commands since the last tick, with which a transaction's entry begins. */
   #workSinceTick = 0;
   readonly #watchdog: StepWatchdog;
+  #clock: Clock | undefined;
   /** The copy of this state machine that rehearses entries. */
   #understudy: Instances | undefined;
 
@@ -148,7 +158,13 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
     this.#options = options;
     this.#watchdog = new StepWatchdog({
       interrupter: options.interrupter,
-      stepTimeoutMs: options.stepTimeoutMs ?? limits.stepTimeoutMs,
+      getStepTimeoutMs: () => {
+        const { release } = this.#steps.store;
+        const { releases } = options;
+        return (releases.has(release) ? releases.get(release) : releases.newest).stepTimeoutMs;
+      },
+      rewriteHistoryBeforeMs: options.rewriteHistoryBeforeMs,
+      needsRealState: (command) => storedKindOf(command) === 'upgrade',
       getStore: () => this.#steps.store,
       mayStep: (command, logTimeMs) => this.#mayStep(command, logTimeMs),
       fork: () => this.#fork(),
@@ -176,6 +192,8 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
       if (systemCommand === undefined) {
         return this.#steps.send(command as InstanceCommand, index, logTimeMs);
       }
+      if (systemCommand.kind === 'seal' || systemCommand.kind === 'verdict')
+        return { index } as InstanceResult;
       if (systemCommand.kind === 'send' || systemCommand.kind === 'batch') {
         const steps = this.#steps;
         if (!steps.store.hasActorSystems)
@@ -194,12 +212,14 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
       this.#finishEntry();
       this.#workSinceTick += this.#steps.store.work;
       this.#digests.record(index, this.#steps.store.digest);
-      this.#leaderTasks?.checks.schedule();
+      if (!this.#steps.store.isBounded) this.#leaderTasks?.checks.schedule();
     }
   }
 
   #finishEntry(): void {
     this.#steps.messages.finishEntry();
+    this.#steps.isInEntry = false;
+    this.#versionUse.update(this.#steps.store, this.#lastIndex);
     this.#leaderTasks?.runner.reconcile();
     this.#leaderTasks?.outboxSender.reconcile();
     if (this.#leaderTasks) this.#diagnostics.checkOutbox(this.#steps.store, this.#steps.logTimeMs);
@@ -207,7 +227,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
 
   #reportFailure(instance: Instance, error: Error): void {
     if (this.#steps.store.isRehearsal) return;
-    const failed = describeFailure(instance);
+    const failed = describeFailure(instance, this.#options.releases.newest);
     // The stack of an activity's error is known only to the leader that ran the attempt.
     const isWrapper = error instanceof UnhandledActivityError;
     if (!isWrapper) this.#diagnostics.keepStack(instance.address, failed.error, error);
@@ -260,7 +280,9 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
   beginRestore(): IncrementalRestore {
     return new InstancesSnapshotReader(this.#options.releases, (store) => {
       this.#digests.clear();
+      this.#differsAfter = 0;
       this.#watchdog.reset();
+      this.#versionUse.reset(store);
       if (this.#servesShard !== undefined) store.setServed(this.#servesShard);
       this.#steps.upgrader.rescan();
       this.#steps.install(store);
@@ -272,6 +294,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
     this.#isReplaying = true;
     return () => {
       this.#isReplaying = false;
+      this.#assertReplayMatches();
     };
   }
 
@@ -280,7 +303,22 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
   }
 
   failures(): Failures {
-    return listFailures(this.#steps.store);
+    return listFailures(this.#steps.store, this.#options.releases.newest);
+  }
+
+  versions(snapshotIndex: number): VersionStatus {
+    const deployed = this.#options.releases.newest.version;
+    const active = this.#steps.store.release;
+    const oldestNeeded = this.#versionUse.oldestAfter(snapshotIndex);
+    const own = { active, deployed, oldestNeeded };
+    return this.#leaderTasks?.rollout.status(own) ?? serverStatus(own);
+  }
+
+  snapshotNeed(snapshotIndex: number): 'due' | 'unsafe' | undefined {
+    // Without seals, a replayed state is verified only at the end of the replay.
+    if (this.#differsAfter > 0 || (this.#isReplaying && !this.#steps.store.isBounded))
+      return 'unsafe';
+    return this.#versionUse.needsSnapshot(snapshotIndex) ? 'due' : undefined;
   }
 
   machineOverviews(): readonly MachineOverview[] {
@@ -330,7 +368,9 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
       () => this.#steps.messages.flushPauseMs,
     );
     const checks = new DigestProposer(leaderContext, this.#digests, compareEveryMs);
-    this.#leaderTasks = { leaderContext, runner, outboxSender, checks };
+    const check = (query: UpgradeQuery) => this.#steps.upgrader.check(query);
+    const rollout = new Rollout({ leaderContext, releases, getStore, check });
+    this.#leaderTasks = { leaderContext, runner, outboxSender, checks, rollout };
     const cancel = adoptNewestRules(leaderContext, getStore);
     return () => {
       cancel();
@@ -338,6 +378,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
       runner.stop();
       outboxSender.stop();
       checks.stop();
+      rollout.stop();
     };
   }
 
@@ -356,24 +397,36 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
   // ---- step timeouts
 
   lookAhead(log: LogAhead<InstanceCommand | Stored<SystemCommand>>): EntryGate {
+    this.#clock = log.clock;
     this.#watchdog.attach(log as LogAhead<unknown>);
-    return (index) => this.#watchdog.admit(index);
+    return (index) => {
+      // No seal may record a state that a digest in the log contradicts.
+      if (this.#steps.store.isBounded) this.#assertReplayMatches();
+      return this.#watchdog.admit(index);
+    };
+  }
+
+  #assertReplayMatches(): void {
+    if (this.#differsAfter === 0) return;
+    const problem = `have reached another state after entry ${this.#differsAfter} than the log records`;
+    throw historyError(problem, this.#clock?.wallMs() ?? this.#steps.logTimeMs);
   }
 
   #mayStep(command: unknown, logTimeMs: number): boolean {
     const { store } = this.#steps;
+    const kind = storedKindOf(command);
+    if (decisionKinds.has(kind)) return false;
     if (store.hasDueTimer(logTimeMs) || store.upgradedFrom > 0) return true;
-    return command !== undefined && !kindsWithoutSteps.has(fromStored(command)?.kind);
+    return command !== undefined && !kindsWithoutSteps.has(kind);
   }
 
-  /** Returns a function that applies entries to a throwaway view of the current state. */
-  #fork(): (record: EntryRecord) => void {
+  #fork(): Fork {
     const copy = (this.#understudy ??= new Instances(this.#options, this.#watchdog.runStep));
-    // As in a replay, the copy reports no failure and compares no digest.
+    // As in a replay, the copy reports no failure.
     copy.#isReplaying = true;
     copy.#steps.install(new RehearsalStore(this.#steps.store));
     copy.#steps.upgrader.continueFrom(this.#steps.upgrader);
-    return ({ entry: { index, term, stampMs }, calls }) => {
+    const apply = ({ entry: { index, term, stampMs }, calls }: EntryRecord) => {
       const entry = { index, term, at: stampMs, random: () => 0 };
       for (const command of calls.commands) {
         try {
@@ -381,11 +434,12 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
           else copy.apply(command as InstanceCommand, entry);
         } catch (error) {
           // Any other error is the command's outcome, and is thrown again when it is applied.
-          if (error instanceof CannotApply) return;
+          if (error instanceof CannotApply) throw error;
         }
         if (calls.isDivisible === true && copy.isOverBudget()) return;
       }
     };
+    return { apply, stateHash: () => stateHashOf(copy.#steps.store) };
   }
 
   // ---- sharding
@@ -434,6 +488,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
     const { store, watchers } = this.#steps;
     const { release } = store;
     const arrival = importShards(store, chunk, index);
+    this.#versionUse.update(store, index);
     this.#steps.upgrader.rescan();
     if (release !== 0 && release !== store.release) watchers.recent.reset(store.version);
     watchers.recent.addArrival({ ...arrival, version: store.version });
@@ -478,10 +533,10 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
 
   /** Applies a system command, and returns the fields of its result other than `index`. */
   #applySystemCommand(
-    command: Exclude<SystemCommand, { readonly kind: 'send' | 'batch' }>,
+    command: Exclude<SystemCommand, { readonly kind: 'send' | 'batch' | 'seal' | 'verdict' }>,
     entry: AppliedEntry,
   ): Partial<InstanceView> | RepairReply | undefined {
-    const { index, term, at: logTimeMs } = entry;
+    const { index, at: logTimeMs } = entry;
     this.#steps.fireDueTimers(logTimeMs, limits.firedPerCommandMax);
     // The command has a budget of its own, so that expensive timers cannot starve it.
     this.#steps.store.work = 0;
@@ -514,9 +569,6 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
       case 'delivered':
         this.#steps.messages.confirm(command.watermarks);
         return undefined;
-      case 'verdict':
-        this.#watchdog.assertObeyed(command, index);
-        return undefined;
       case 'flush':
         this.#steps.messages.flush();
         return undefined;
@@ -524,9 +576,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
         this.#steps.settle(command, logTimeMs);
         return undefined;
       case 'check':
-        // Skip the comparison during replay, because the machines' code may have been fixed since
-        // the digest was recorded.
-        if (!this.#isReplaying) assertSameDigest(this.#digests, command, term);
+        if (logTimeMs >= this.#options.rewriteHistoryBeforeMs) this.#compareDigest(command, entry);
         return undefined;
       case 'upgrade':
         this.#upgrade(decodeRelease(command.release), command.since);
@@ -536,6 +586,15 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
       default:
         return this.#applyOperatorCommand(command, index);
     }
+  }
+
+  #compareDigest(check: SystemCommand & { readonly kind: 'check' }, { term }: AppliedEntry): void {
+    if (!this.#isReplaying) return assertSameDigest(this.#digests, check, term);
+    // In a replay only the last digest counts. An earlier one may come from machines that were
+    // replaced under a release that did not check replays.
+    const own = this.#digests.get(check.index);
+    if (own !== undefined)
+      this.#differsAfter = formatDigest(own) === check.digest ? 0 : check.index;
   }
 
   #applyOperatorCommand(command: OperatorCommand, index: number) {

@@ -75,13 +75,7 @@ function* snapshotLines(store: FrozenInstanceStore): Generator<string> {
 }
 
 /** The counters that are left out of the snapshot header if they are 0. */
-const optionalCounters = [
-  'upgradedFrom',
-  'tokenOffset',
-  'lastMessage',
-  'timedOutIndex',
-  'timedOutStep',
-] as const;
+const optionalCounters = ['upgradedFrom', 'tokenOffset', 'lastMessage'] as const;
 
 export function instanceLine(instance: Instance): string {
   return `${linePrefix(instance)}\t${instance.text}`;
@@ -134,7 +128,7 @@ export class UnreadableSnapshot extends Error {
 
 /** Restores a snapshot from chunks of any size. After an error, every call throws that error. */
 export class InstancesSnapshotReader implements IncrementalRestore {
-  readonly #releases: Releases;
+  readonly #releases: Releases | undefined;
   readonly #onRestored: (store: InstanceStore) => void;
   readonly #lines = new LineReader(lineBytesMax, (line) => this.#readLine(line));
   #header: SnapshotHeader | undefined;
@@ -142,8 +136,11 @@ export class InstancesSnapshotReader implements IncrementalRestore {
   #isComplete = false;
   #error: Error | undefined;
 
-  /** `onRestored` receives the instances once the whole snapshot is verified. */
-  constructor(releases: Releases, onRestored: (store: InstanceStore) => void) {
+  /**
+   * `onRestored` receives the instances once the whole snapshot is verified. Without `releases`,
+   * they may belong to any machine.
+   */
+  constructor(releases: Releases | undefined, onRestored: (store: InstanceStore) => void) {
     this.#releases = releases;
     this.#onRestored = onRestored;
   }
@@ -181,7 +178,8 @@ export class InstancesSnapshotReader implements IncrementalRestore {
     }
     const fields = parseInstanceLine(line);
     const { machine: name } = parseAddress(fields.address);
-    if (!this.#releases.newest.machines.has(name)) {
+    // An instance that an upgrade could not take over may belong to a removed machine.
+    if (this.#releases?.hasMachine(name) === false && fields.failure?.refusedBy === undefined) {
       const remedy = 'which this server does not replicate; add the machine';
       throw new UnreadableSnapshot(`it has instances of ${name}, ${remedy}`);
     }

@@ -4,6 +4,7 @@
  */
 import type { StateValue } from 'xstate';
 import { CannotApply } from '../../actors/applying/stateMachine.js';
+import { supports } from '../../actors/capabilities.js';
 import type { HostedMachine } from './hostedMachine.js';
 import { type Extension, pack, unpack } from './packing/pack.js';
 import { withActors } from './packing/packExtensions.js';
@@ -54,18 +55,62 @@ export interface OldChild {
 /**
  * Converts an instance of version `from` to this version. The function must be deterministic. After
  * an upgrade, every server runs it once for each instance, and also to read an instance that is not
- * converted yet. A client runs it while the cluster uses an older version than the client does.
+ * converted yet. A client runs it while the cluster uses an older version than the client does. An
+ * instance that skips versions first passes through their `migrate`, as far as `before` has them.
  */
 export type Migrate = (old: OldInstance, from: number) => OldInstance;
 
-export interface MachineRelease {
+/** The part of a version of the machines that converts the states of earlier versions. */
+export interface Migrations {
   /** The version number, which is 1 or higher. */
   readonly version: number;
-  readonly machines: ReadonlyMap<string, HostedMachine>;
   /** Converts states that earlier machine versions wrote. If undefined, they are used unchanged. */
   readonly migrate: Migrate | undefined;
   /** Whether to detect nondeterminism by running the first step of each kind twice. */
   readonly traps: boolean | undefined;
+  /** The version that was given as `before`. */
+  readonly earlier?: Migrations | undefined;
+  /** The stored names of the machines that were renamed, by their names in the code. */
+  readonly storedNames?: ReadonlyMap<string, string>;
+  /** The processor time that one step may use, in ms. */
+  readonly stepTimeoutMs?: number;
+}
+
+/** One version of the machines, with every option that affects a step. */
+export interface MachineRelease extends Migrations {
+  /** The machines by their stored names, which commands and addresses use. */
+  readonly machines: ReadonlyMap<string, HostedMachine>;
+  /** How long an instance is retained after it reaches a final state, in ms of log time. */
+  readonly finalKeptMs: number;
+  readonly stepTimeoutMs: number;
+  readonly autoUpgrade?: boolean | undefined;
+}
+
+/** Returns the name under which the instances of a machine are stored. */
+export function storedNameOf({ storedNames }: Migrations, name: string): string {
+  return storedNames?.get(name) ?? name;
+}
+
+/** The inverse of {@link storedNameOf}. */
+export function publicNameOf({ storedNames }: Migrations, storedName: string): string {
+  for (const [name, stored] of storedNames ?? []) if (stored === storedName) return name;
+  return storedName;
+}
+
+/** Like `parseAddress`, but returns the name that the machine has in the code of `release`. */
+export function publicAddressOf(release: Migrations, address: string) {
+  const { machine, key } = parseAddress(address);
+  return { machine: publicNameOf(release, machine), key };
+}
+
+/** Returns the versions whose `migrate` converts a state of version `from`, oldest first. */
+export function migrationsFrom(
+  release: Migrations | undefined,
+  from: number,
+): readonly Migrations[] {
+  if (release === undefined || from >= release.version) return [];
+  const earlier = migrationsFrom(release.earlier, from);
+  return release.migrate === undefined ? earlier : [...earlier, release];
 }
 
 export class Releases {
@@ -84,6 +129,13 @@ export class Releases {
 
   has(version: number): boolean {
     return this.#byVersion.has(version);
+  }
+
+  hasMachine(storedName: string): boolean {
+    return (
+      this.newest.machines.has(storedName) ||
+      this.all().some(({ machines }) => machines.has(storedName))
+    );
   }
 
   /** Returns the machines of this version. Throws {@link CannotApply} if this server lacks them. */
@@ -123,18 +175,35 @@ export interface VersionedState {
 
 /** Migrates a state from an older version to `release`. Errors from `migrate` propagate. */
 export function migrateState(
-  release: Omit<MachineRelease, 'machines'>,
-  { address, state, from }: VersionedState,
+  release: Migrations,
+  versioned: VersionedState,
   stepContext: StepContext,
   rules = newestRules,
 ): PackedState {
-  const { migrate, version, traps } = release;
-  if (from >= version || migrate === undefined) return state;
+  if (versioned.from >= release.version) return versioned.state;
+  const chain = migrationsFrom(release, versioned.from).filter(
+    (link) => link === release || supports(rules, 'chainedMigrations'),
+  );
+  let { state, from } = versioned;
+  for (const link of chain) {
+    state = migrateOnce(link, { address: versioned.address, state, from }, stepContext, rules);
+    from = link.version;
+  }
+  return state;
+}
+
+function migrateOnce(
+  release: Migrations,
+  { address, state, from }: VersionedState,
+  stepContext: StepContext,
+  rules: number,
+): PackedState {
+  const { migrate, traps } = release;
   const isSystem = rules >= actorSystemRules || state.lastActor !== undefined;
   const migration = new Migration(state, isSystem);
-  const old: OldInstance = { ...parseAddress(address), ...migration.unpackRoot() };
+  const old: OldInstance = { ...publicAddressOf(release, address), ...migration.unpackRoot() };
   const options = { context: stepContext, salt: `migrate ${address}`, traps, isSystem };
-  return inSandbox(options, () => migration.packRoot(migrate(old, from)));
+  return inSandbox(options, () => migration.packRoot(migrate!(old, from)));
 }
 
 class ActorPlaceholder {

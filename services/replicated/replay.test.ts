@@ -59,14 +59,19 @@ describe('entries that were in the log when the server started', () => {
     });
   });
 
-  it('skip digest checks, because the machines may have been fixed since', () => {
+  it.each([
+    ['refuse a state that differs from the last digest', 'another', true],
+    ['accept a state that matches the last digest', undefined, false],
+  ])('%s, and are not snapshotted before that', (_, lastDigest, isRefused) => {
     const log = new InstancesLog(shop);
     const endReplay = log.instances.replay();
     log.send(sell);
-    const check = { duty: 'check', index: 1, digest: 'that of a machine as it was' };
-    log.apply(check);
-    endReplay();
-    expect(() => log.apply(check)).toThrow(expect.objectContaining({ code: 'RAFT_DIVERGED' }));
+    log.apply({ duty: 'check', index: 1, digest: 'that of a machine as it was' });
+    log.apply({ duty: 'check', index: 1, digest: lastDigest ?? log.instances.digest() });
+    expect(log.instances.snapshotNeed(0)).toBe('unsafe');
+    if (isRefused) expect(endReplay).toThrow(expect.objectContaining({ code: 'RAFT_DIVERGED' }));
+    else endReplay();
+    expect(log.instances.snapshotNeed(0)).toBe(isRefused ? 'unsafe' : undefined);
   });
 });
 
@@ -97,25 +102,33 @@ describe('a restarted server', () => {
     }
   });
 
-  it('recovers from a divergence once the machines are fixed', async () => {
+  it('recovers from a divergence once the machines are fixed and the change is accepted', async () => {
     let counter = 0;
-    const marked = (mark: () => number) =>
+    const marked = (mark: () => number, rewriteHistoryBeforeMs = 0) =>
       replicate(
         {
           m: setup({}).createMachine({
             on: { sell: { actions: assign(() => ({ mark: mark() })) } },
           }),
         },
-        { compareEveryMs: 20, traps: false },
+        { traps: false, rewriteHistoryBeforeMs },
       );
-    const [nondeterministic, fixed] = [marked(() => ++counter), marked(() => 7)];
+    const nondeterministic = marked(() => ++counter);
     const cluster = await RollingCluster.start(nondeterministic);
-    try {
-      await nondeterministic.actor(cluster.connection, 'm', 'k').execute(sell);
-      const failures = serverIds.map((id) => cluster.failure(id).then(() => id));
+    const twoFailures = async () => {
+      const failures = serverIds.map((id) => cluster.failure(id).then((error) => ({ id, error })));
       const first = await Promise.race(failures);
-      await Promise.race(failures.filter((_, index) => serverIds[index] !== first));
+      await Promise.race(failures.filter((_, index) => serverIds[index] !== first.id));
       await cluster.stop();
+      return first.error.message;
+    };
+    try {
+      // An id needs a recent feature level, so the event waits until the log has seals.
+      const logic = nondeterministic.actor(cluster.connection, 'm', 'k');
+      void logic.execute(sell, { id: 'first' }).catch(() => {});
+      const message = await twoFailures();
+      expect(message).toContain('history of m/k');
+      const fixed = marked(() => 7, Number(/rewriteHistoryBeforeMs: (\d+)/u.exec(message)![1]));
       for (const id of serverIds) await cluster.restart(id, fixed);
       const { snapshot } = await fixed.actor(cluster.connection, 'm', 'k').execute(sell);
       expect(snapshot.context).toEqual({ mark: 7 });

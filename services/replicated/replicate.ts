@@ -18,9 +18,10 @@
  * - `messages/`: messages between instances, through an outbox. `listing/`: lists and counts.
  * - `admin/`: what an operator sees and repairs: descriptions, histories, pauses, diagnostics.
  * - `sharding/`: the data of a shard, which moves between groups with `sharded`.
- * - `machineVersions.ts`, `upgrade.ts`, `upgrader.ts`: versions of the user's machines.
+ * - `machineVersions.ts`, `upgrade.ts`, `upgrader.ts`, `versions/`: versions of the user's machines.
  *   `semanticsVersions.ts`: versions of this package's own step semantics.
- * - `timeouts/`: the time limit of a step, which the leader enforces through the log.
+ * - `timeouts/`: rehearses entries before they are applied. The leader records their results and
+ *   their timeouts in the log.
  * - `failure.ts`: instances that failed and wait for `retry` or `forget`.
  * - `validation/`, `sandbox/`, `divergenceDetection.ts`: three defences against nondeterminism.
  *   Machines are checked up front, the platform's clock and randomness give log time and seeded
@@ -33,6 +34,7 @@
  * - An activity may run more than once, but only the outcome under its latest claim is applied.
  * - A message is applied once, and in order with the others between the same two instances.
  * - An actor sees changes in log order and at most once. A gap is reported as `@compacted`.
+ * - The log records each entry's result. A server whose machines give another one stops first.
  * - The log determines the version of the machines. A server that lacks it stops.
  *
  * Limits: all instances are in memory, and each step copies the state of its instance, which may be
@@ -47,20 +49,30 @@ import type { ServerId } from '../../machines/entry.js';
 import type { Shardable } from '../sharding/shardable/shardable.js';
 import type { ActivityExecutor } from './activities/activityRunner.js';
 import { reportActionError } from './activities/reportActionError.js';
-import { type HistoryOptions, validateHistory } from './admin/historyRecorder.js';
+import {
+  type HistoryByMachine,
+  type HistoryOptions,
+  validateHistory,
+} from './admin/historyRecorder.js';
 import type { ActorConnection } from './changes/followChanges.js';
 import { HostedMachine } from './hostedMachine.js';
 import { Instances } from './instances.js';
 import { countInstances, type InstanceCounts, listInstances } from './listing/listInstances.js';
 import { type InstanceFilter, listLimitMax, validateFilter } from './listing/scanInstances.js';
-import { type MachineRelease, type Migrate, Releases } from './machineVersions.js';
+import {
+  type MachineRelease,
+  type Migrate,
+  publicAddressOf,
+  publicNameOf,
+  Releases,
+  storedNameOf,
+} from './machineVersions.js';
 import { NotPackable } from './packing/pack.js';
 import { type ReplicatedLogic, replicatedLogic } from './replicatedLogic.js';
 import { limits } from './sandbox/limits.js';
 import { NotDeterministic } from './sandbox/nondeterminismGuards.js';
 import { versionsMax } from './semanticsVersions.js';
 import { shardOf, shardsOfRequest } from './sharding/shardsOfRequest.js';
-import { parseAddress } from './state/instance.js';
 import { type InstanceResult, type InstanceView, resolveAddress } from './state/instanceCommand.js';
 import { shardCount } from './state/shardMapping.js';
 import { type Interrupter, systemInterrupter } from './timeouts/interrupter.js';
@@ -101,16 +113,29 @@ export interface ReplicateOptions<Ms extends MachinesByName> {
   readonly version?: number;
   /**
    * The previous version of the machines. Keep it while a log may hold entries written for it. With
-   * both versions, servers can be redeployed one by one before `upgrade` is called.
+   * both versions, servers can be redeployed one by one before the upgrade. `status().versions` says
+   * when it can be removed.
    */
   readonly before?: Replicated<any>;
+  /**
+   * Makes the leader upgrade to this version by itself, once every server of its group has the code
+   * and every instance can follow. It needs feature level 5. Default: false.
+   */
+  readonly autoUpgrade?: boolean;
+  /** For each renamed machine, its first name, under which its instances remain stored. */
+  readonly storedAs?: { readonly [K in keyof Ms]?: string };
   /** Converts states that earlier machine versions wrote. By default they are used unchanged. */
   readonly migrate?: Migrate;
   /**
-   * Interval at which servers compare their states after a change, in ms. A server that differs
-   * from its leader stops with RAFT_DIVERGED. Default: 10,000.
+   * Interval at which servers below feature level 5 compare their states after a change, in ms.
+   * From that level on they compare every entry. Default: 10,000.
    */
   readonly compareEveryMs?: number;
+  /**
+   * The last resort for machines that cannot reproduce their past results, in ms since 1970. Older
+   * entries are replayed without a check, so acknowledged states may change and activities repeat.
+   */
+  readonly rewriteHistoryBeforeMs?: number;
   /**
    * The processor time that the machine's code may use for one event, in ms, or `Infinity`. Beyond
    * it the instance fails. The leader's value counts. It needs Node and feature level 5. Default:
@@ -160,6 +185,8 @@ export interface Replicated<Ms extends MachinesByName> {
   readonly shardCount: number;
   /** Returns the shard of an instance. */
   shardOf(machine: keyof Ms & string, key: string): number;
+  /** @internal Returns the name that commands use for a machine; see `storedAs`. */
+  storedNameOf(machine: string): string;
   /** Returns the shards of a command or query, for `ShardedClient`. */
   shardsOf(request: ActorCommand<Ms> | ActorQuery<Ms>): readonly number[];
   /** Returns a page of the instances that match, ordered by machine and key. */
@@ -194,7 +221,21 @@ export interface Replicated<Ms extends MachinesByName> {
 const finalKeptMsDefault = 60 * 60 * 1_000;
 const compareEveryMsDefault = 10_000;
 
-const releasesByFactory = new WeakMap<Replicated<any>, Releases>();
+/** The arguments of `replicate`, and the versions of the machines that follow from them. */
+export interface Definition {
+  readonly machines: MachinesByName;
+  readonly options: ReplicateOptions<any>;
+  readonly releases: Releases;
+}
+
+const definitions = new WeakMap<Replicated<any>, Definition>();
+
+/** Returns what `replicated` was made from. Throws unless it is a result of `replicate`. */
+export function definitionOf(replicated: Replicated<any>): Definition {
+  const definition = definitions.get(replicated);
+  if (definition === undefined) throw new TypeError('expected the result of replicate()');
+  return definition;
+}
 
 /**
  * Turns statecharts into a replicated state machine. Validates each machine and creates a throwaway
@@ -205,29 +246,34 @@ export function replicate<Ms extends MachinesByName>(
   machines: Ms,
   options: ReplicateOptions<Ms> = {},
 ): Replicated<Ms> {
-  const { finalKeptMs = finalKeptMsDefault, compareEveryMs = compareEveryMsDefault } = options;
-  const { delayMsMax } = limits;
-  assertIntegerInRange('finalKeptMs', finalKeptMs, 0, delayMsMax);
+  const { compareEveryMs = compareEveryMsDefault, rewriteHistoryBeforeMs = 0 } = options;
+  assertIntegerInRange(
+    'rewriteHistoryBeforeMs',
+    rewriteHistoryBeforeMs,
+    0,
+    Number.MAX_SAFE_INTEGER,
+  );
   assertIntegerInRange('compareEveryMs', compareEveryMs, 1, 2 ** 31 - 1);
-  const { stepTimeoutMs = limits.stepTimeoutMs } = options;
-  const hasTimeout = stepTimeoutMs !== Number.POSITIVE_INFINITY;
-  if (hasTimeout) assertIntegerInRange('stepTimeoutMs', stepTimeoutMs, 10, 3_600_000);
-  const { history = {} } = options;
-  if (history !== false) validateHistory(history, Object.keys(machines));
-  const newest = createRelease(machines, options);
-  const releases = new Releases([newest, ...earlierReleases(newest, options.before)]);
+  const { history: historyByName = {} } = options;
+  if (historyByName !== false) validateHistory(historyByName, Object.keys(machines));
+  const earlier = options.before === undefined ? [] : definitionOf(options.before).releases.all();
+  const newest = createRelease(machines, options, earlier[0]);
+  const releases = new Releases([newest, ...earlier]);
+  const history =
+    historyByName &&
+    withNames(historyByName as HistoryByMachine, (name) => storedNameOf(newest, name));
   const doWork = Reflect.get(options, activityExecutorOption) as ActivityExecutor | undefined;
-  const instancesOptions = { releases, finalKeptMs, compareEveryMs, doWork, stepTimeoutMs };
+  const instancesOptions = { releases, compareEveryMs, rewriteHistoryBeforeMs, doWork };
   const createInterrupter = Reflect.get(options, interrupterOption) as
     | ((id?: ServerId) => Interrupter)
     | undefined;
   // Real time must not affect a simulated run.
   const interrupterFor = (id: ServerId | undefined, isSimulated = false) =>
-    createInterrupter?.(id) ?? (hasTimeout && !isSimulated ? systemInterrupter() : undefined);
+    createInterrupter?.(id) ?? (isSimulated ? undefined : systemInterrupter());
   const onActionError = (error: unknown, address: string) =>
     options.onActionError === undefined
       ? reportActionError(error, address)
-      : options.onActionError(error, parseAddress(address));
+      : options.onActionError(error, publicAddressOf(newest, address));
   const create = (id?: ServerId, { isSimulated }: Partial<Surroundings> = {}) =>
     new Instances({
       ...instancesOptions,
@@ -236,8 +282,16 @@ export function replicate<Ms extends MachinesByName>(
       isSimulated,
       interrupter: interrupterFor(id, isSimulated),
     });
+  const hostedByName = new Map(
+    [...newest.machines].map(([stored, hosted]) => [publicNameOf(newest, stored), hosted]),
+  );
+  const toStoredFilter = <T extends InstanceFilter>(given: T) => {
+    const [filter, readOptions] = validateFilter(given, hostedByName);
+    const machine = filter.machine && storedNameOf(newest, filter.machine);
+    return [{ ...filter, machine }, readOptions] as const;
+  };
   const actor: Replicated<Ms>['actor'] = (connection, name, key) => {
-    const { machine: hosted } = resolveAddress({ machine: name, key }, newest.machines);
+    const { machine: hosted } = resolveAddress({ machine: name, key }, hostedByName);
     const machine = machines[name]!;
     return replicatedLogic({ connection, hosted, machine, key, release: newest });
   };
@@ -249,41 +303,62 @@ export function replicate<Ms extends MachinesByName>(
     if (after !== undefined && typeof after !== 'string') {
       throw new RangeError('cursor must come from the previous page');
     }
-    const [filter, readOptions] = validateFilter(rest, newest.machines);
+    const [filter, readOptions] = toStoredFilter(rest);
     const page = await listInstances(connection, { ...filter, limit, after }, readOptions);
-    const instances = page.states.map((state) => {
-      const { machine, key } = parseAddress(state.address);
+    const instances = page.states.flatMap((state) => {
+      const { machine, key } = publicAddressOf(newest, state.address);
+      // Until the upgrade, the cluster may have instances of a machine that this code has removed.
+      if (!hostedByName.has(machine)) return [];
       const snapshot = actor(connection, machine, key).resolve(state.snapshot, state);
       return { machine, key, snapshot };
     });
     return { instances, cursor: page.next };
   };
   const count: Replicated<Ms>['count'] = async (connection, countOptions = {}) => {
-    const [filter, readOptions] = validateFilter(countOptions, newest.machines);
-    return countInstances(connection, filter, readOptions);
+    const [filter, readOptions] = toStoredFilter(countOptions);
+    const counts = await countInstances(connection, filter, readOptions);
+    return {
+      ...counts,
+      byMachine: withNames(counts.byMachine, (name) => publicNameOf(newest, name)),
+    };
   };
-  const sharding = { shardCount, shardOf, shardsOf: shardsOfRequest };
-  const members = { actor, upgrade, list, count, version: newest.version, ...sharding };
+  const sharding = {
+    shardCount,
+    shardOf: (name: string, key: string) => shardOf(storedNameOf(newest, name), key),
+    shardsOf: shardsOfRequest,
+  };
+  const members = {
+    storedNameOf: (name: string) => storedNameOf(newest, name),
+    actor,
+    upgrade,
+    list,
+    count,
+    version: newest.version,
+    ...sharding,
+  };
   const replicated = Object.assign(create, members) as unknown as Replicated<Ms>;
-  releasesByFactory.set(replicated, releases);
+  definitions.set(replicated, { machines, options, releases });
   return replicated;
 }
 
 function createRelease<Ms extends MachinesByName>(
   machines: Ms,
   options: ReplicateOptions<Ms>,
+  earlier: MachineRelease | undefined,
 ): MachineRelease {
-  const { version = 1, traps, migrate, effects } = options;
+  const { version = 1, traps, migrate, effects, autoUpgrade } = options;
+  const { finalKeptMs = finalKeptMsDefault, stepTimeoutMs = limits.stepTimeoutMs } = options;
+  assertIntegerInRange('finalKeptMs', finalKeptMs, 0, limits.delayMsMax);
+  if (stepTimeoutMs !== Number.POSITIVE_INFINITY)
+    assertIntegerInRange('stepTimeoutMs', stepTimeoutMs, 10, 3_600_000);
   if (effects !== undefined && effects !== 'leader') {
     throw new RangeError(`effects: ${String(effects)} is not 'leader'`);
   }
   assertIntegerInRange('version', version, 1, versionsMax - 1);
+  if (earlier !== undefined && earlier.version >= version)
+    throw new RangeError(`version: ${version} must be higher than ${earlier.version}`);
   const entries = Object.entries(machines);
-  const badlyNamedEntry = entries.find(([name]) => name === '' || name.includes('/'));
-  if (badlyNamedEntry !== undefined)
-    throw new RangeError(
-      `${badlyNamedEntry[0]}: a machine name must be non-empty and have no slash`,
-    );
+  const storedNames = storedNamesOf(Object.keys(machines), options.storedAs);
   const inputs: Readonly<Record<string, ((key: string) => unknown) | undefined>> =
     options.input ?? {};
   const hosted = new Map<string, HostedMachine>();
@@ -291,31 +366,40 @@ function createRelease<Ms extends MachinesByName>(
     const staticFindings = validateMachine(name, machine, effects);
     if (staticFindings.length > 0) return staticFindings;
     const input = inputs[name] ?? ((key: string) => ({ key }));
-    const hostedMachine = new HostedMachine({ name, machine, input, traps, effects });
-    hosted.set(name, hostedMachine);
+    const storedName = storedNames.get(name) ?? name;
+    const hostedMachine = new HostedMachine({ name: storedName, machine, input, traps, effects });
+    hosted.set(storedName, hostedMachine);
     return dryRun(hostedMachine, machine.id);
   });
   if (findings.length > 0) throw new NotReplicable(findings);
-  return { version, machines: hosted, migrate, traps };
+  const stepOptions = { migrate, traps, finalKeptMs, stepTimeoutMs };
+  return { version, machines: hosted, storedNames, earlier, autoUpgrade, ...stepOptions };
 }
 
-/** Throws unless `newest` has a higher version than `before` and still defines every machine. */
-function earlierReleases(
-  newest: MachineRelease,
-  before: Replicated<any> | undefined,
-): readonly MachineRelease[] {
-  if (before === undefined) return [];
-  const releases = releasesByFactory.get(before)!;
-  const { version, machines } = releases.newest;
-  if (version >= newest.version) {
-    throw new RangeError(`version: ${newest.version} must be higher than ${version}`);
+/** Validates the names of the machines, and returns the stored names of the renamed ones. */
+function storedNamesOf(
+  names: readonly string[],
+  storedAs: Readonly<Record<string, string | undefined>> = {},
+): ReadonlyMap<string, string> {
+  const renames = Object.entries(storedAs).filter(
+    (entry): entry is [string, string] => entry[1] !== undefined,
+  );
+  const storedNames = new Map(renames);
+  for (const name of [...names, ...storedNames.values()]) {
+    if (name === '' || name.includes('/'))
+      throw new RangeError(`${name}: a machine name must be non-empty and have no slash`);
   }
-  const missing = [...machines.keys()].filter((name) => !newest.machines.has(name));
-  if (missing.length > 0) {
-    const reason = `it may have instances, but version ${newest.version} lacks it`;
-    throw new RangeError(`${missing.join()}: ${reason}`);
+  for (const [name, storedName] of renames) {
+    if (!names.includes(name)) throw new RangeError(`storedAs: there is no machine ${name}`);
+    const other = names.find((it) => it !== name && (storedNames.get(it) ?? it) === storedName);
+    if (other !== undefined)
+      throw new RangeError(`storedAs: ${name} and ${other} would both be stored as ${storedName}`);
   }
-  return releases.all();
+  return storedNames;
+}
+
+function withNames<T>(byName: Readonly<Record<string, T>>, rename: (name: string) => string) {
+  return Object.fromEntries(Object.entries(byName).map(([name, value]) => [rename(name), value]));
 }
 
 function assertIntegerInRange(name: string, value: number, min: number, max: number): void {

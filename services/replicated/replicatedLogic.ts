@@ -47,7 +47,7 @@ import type { InstanceUpdate, Unsubscribe } from './changes/watchable.js';
 import { withClusterTime } from './clusterTime.js';
 import { batcherOf, type EventBatcher } from './eventBatcher.js';
 import type { HostedMachine } from './hostedMachine.js';
-import { type MachineRelease, migrateState } from './machineVersions.js';
+import { type Migrations, migrateState, migrationsFrom } from './machineVersions.js';
 import { copyJson, type Packed, pack } from './packing/pack.js';
 import {
   type PackedState,
@@ -77,6 +77,8 @@ import {
   type SendCommand,
   type SendResult,
 } from './state/instanceCommand.js';
+import { systemInterrupter } from './timeouts/interrupter.js';
+import { withinTimeLimit } from './timeouts/timeLimit.js';
 
 export interface ExecuteOptions extends CallOptions {
   /**
@@ -158,7 +160,7 @@ export interface ReplicatedLogicOptions {
   readonly machine: AnyStateMachine;
   readonly key: string;
   /** The version of the machines that this process has, with its migration function. */
-  readonly release: Omit<MachineRelease, 'machines'>;
+  readonly release: Migrations;
   /** The clock to use. Default: the connection's clock, or else the system clock. */
   readonly clock?: Clock;
 }
@@ -439,7 +441,10 @@ class InstanceProxy {
   #resolveServerState(state: PackedState, { release: from = 1 }: ReleaseTag): AnyMachineSnapshot {
     const { hosted, key, release } = this.#options;
     const versionedState = { address: addressOf(hosted.name, key), state, from };
-    return this.#resolve(migrateState(release, versionedState, this.#stepContext()));
+    if (migrationsFrom(release, from).length === 0) return this.#resolve(state);
+    const { stepTimeoutMs = Number.POSITIVE_INFINITY } = release;
+    const migrate = () => migrateState(release, versionedState, this.#stepContext());
+    return this.#resolve(withinTimeLimit(systemInterrupter(), stepTimeoutMs, migrate));
   }
 
   #resolve(state: PackedState): AnyMachineSnapshot {

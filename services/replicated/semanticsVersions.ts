@@ -11,7 +11,8 @@
  * 4. An instance is a system of actors, with children. `Date` and `Math.random` give log time and
  *    seeded values. An upgrade of the machines adapts running timers and invocations.
  * 5. The time of a step, the work of an entry and the interrupted attempts of an activity are
- *    bounded. A step that finds the outbox full waits, instead of failing its instance.
+ *    bounded. A step that finds the outbox full waits, instead of failing its instance. An entry
+ *    is applied only once the log holds a seal of its result.
  *
  * Commands and snapshots encode the rules in the version number of the machines, above any valid
  * version. A server of the first release therefore stops with RAFT_VERSION and asks for newer code.

@@ -61,9 +61,7 @@ export async function upgrade(
     for (let page: number | undefined = 0; page !== undefined; ) {
       const response: UpgradeCheckResult = await check(group, page);
       if (page === 0) checkedVersions.set(group, response.version);
-      for (const [label, count] of Object.entries(response.unfit)) {
-        incompatibilities.add(label, count, response.keys?.[label] ?? []);
-      }
+      incompatibilities.addAll(response);
       page = response.next;
     }
   }
@@ -93,6 +91,10 @@ export class IncompatibilityList implements Incompatibilities {
   add(label: string, count: number, keys: readonly string[]): void {
     this.unfit[label] = (this.unfit[label] ?? 0) + count;
     this.keys[label] = (this.keys[label] ?? []).concat(keys).slice(0, keysMax);
+  }
+
+  addAll({ unfit, keys }: Incompatibilities): void {
+    for (const [label, count] of Object.entries(unfit)) this.add(label, count, keys?.[label] ?? []);
   }
 
   /** Returns the reason to refuse an upgrade to `version`, or undefined if there is none. */

@@ -8,8 +8,9 @@
  * adapted. Under earlier semantics, only the state is migrated, at the instance's next step.
  */
 import { CannotApply } from '../../actors/applying/stateMachine.js';
+import { supports } from '../../actors/capabilities.js';
 import type { Draft, DraftOptions } from './instanceDraft.js';
-import { MissingState, upgradeDraft } from './instanceUpgrade.js';
+import { hostedMachineOf, MissingState, upgradeDraft } from './instanceUpgrade.js';
 import { type MachineRelease, migratedStateOf, type Releases } from './machineVersions.js';
 import { parseState } from './packing/packedState.js';
 import { olderServerReason } from './runInSandbox.js';
@@ -17,6 +18,7 @@ import { actorSystemRules } from './semanticsVersions.js';
 import { type Instance, parseAddress } from './state/instance.js';
 import type { InstanceStore } from './state/instanceStore.js';
 import { endOfRehearsal } from './timeouts/rehearsal.js';
+import { MigrationTimeout } from './timeouts/timeLimit.js';
 import { IncompatibilityList, type UpgradeCheckResult, type UpgradeQuery } from './upgrade.js';
 
 /** How many instances one query checks, or one log entry upgrades. Rounded up to whole pages. */
@@ -34,6 +36,9 @@ export interface UpgraderHost {
   getStore(): InstanceStore;
   draftOptions(): DraftOptions;
   store(draft: Draft): void;
+  forget(instance: Instance): void;
+  /** Runs the code of `release` for an instance outside any log entry, within its time limit. */
+  runCheck(release: MachineRelease, instance: Instance, compute: () => void): void;
   /** Runs the machines' code for an instance as a step of the current log entry. */
   runStep<T>(instance: Instance, compute: () => T): T;
   /** Marks an instance as failed because it could not be adapted, despite the earlier check. */
@@ -73,7 +78,7 @@ export class Upgrader {
   /** Scans one batch of the table for instances that are incompatible with the new version. */
   check({ upgrade, page }: UpgradeQuery): UpgradeCheckResult {
     const { releases } = this.#host;
-    const { version, release, table } = this.#host.getStore();
+    const { version, release, rules, table } = this.#host.getStore();
     if (upgrade <= release)
       return { unfit: {}, version, ...(this.isAdapting && { isAdapting: true }) };
     if (!releases.has(upgrade)) {
@@ -82,10 +87,15 @@ export class Upgrader {
     }
     const { instances, next } = table.pagesFrom(page, instancesPerBatch);
     const target = releases.get(upgrade);
-    const { unfit, keys } = findIncompatibilities(instances, (instance) =>
-      this.#tryAdapting(instance, target),
+    const names = release === 0 ? [] : [...releases.get(release).machines.keys()];
+    const removed = names.find((name) => !target.machines.has(name));
+    if (removed !== undefined && !supports(rules, 'versionedOptions'))
+      throw new Error(`the machine ${removed} cannot be removed while ${olderServerReason}`);
+    const { obstacles, hasTimedOut } = findIncompatibilities(instances, (instance) =>
+      this.#host.runCheck(target, instance, () => this.#tryAdapting(instance, target)),
     );
-    return { unfit, keys, version, ...(next === undefined ? {} : { next }) };
+    const { unfit, keys } = obstacles;
+    return { unfit, keys, version, ...(next === undefined || hasTimedOut ? {} : { next }) };
   }
 
   /**
@@ -102,7 +112,7 @@ export class Upgrader {
         (instance) => instance.version > since,
       );
       let budget = rules >= actorSystemRules ? recheckedMax : 0;
-      const obstacles = findIncompatibilities(changedInstances, (instance) => {
+      const { obstacles } = findIncompatibilities(changedInstances, (instance) => {
         const tryUpgrade = budget-- > 0 ? this.#tryAdapting : this.#tryMigrating;
         this.#host.runStep(instance, () => tryUpgrade(instance, target));
       });
@@ -142,6 +152,10 @@ export class Upgrader {
     // Look up the versions outside the `try`, because a server that lacks one of them must stop.
     const release = this.#host.releases.get(store.release);
     const previous = this.#previousReleaseOf(instance);
+    if (isLeftBehind(instance, release)) {
+      this.#host.forget(instance);
+      return true;
+    }
     try {
       const upgrade = () =>
         upgradeDraft({ previous, release }, instance, this.#host.draftOptions());
@@ -168,6 +182,7 @@ export class Upgrader {
 
   readonly #tryAdapting = (instance: Instance, release: MachineRelease): void => {
     const options = this.#host.draftOptions();
+    if (isLeftBehind(instance, release)) return;
     if (options.rules < actorSystemRules) this.#tryMigrating(instance, release);
     const draft = upgradeDraft(
       { previous: this.#previousReleaseOf(instance), release },
@@ -185,13 +200,20 @@ export class Upgrader {
   /** Checks only that the state can be migrated, as version 2 of the step semantics does. */
   readonly #tryMigrating = (instance: Instance, release: MachineRelease): void => {
     const { stepContext, rules } = this.#host.draftOptions();
-    const hosted = release.machines.get(parseAddress(instance.address).machine)!;
+    if (isLeftBehind(instance, release)) return;
+    const hosted = hostedMachineOf(release, instance.address);
     if (!hosted.hasState(migratedStateOf(release, instance, stepContext, rules))) {
       throw new MissingState();
     }
   };
 }
 
+/** Whether an instance has finished and its machine is removed. An upgrade then drops it. */
+export function isLeftBehind({ address, text }: Instance, release: MachineRelease): boolean {
+  return !release.machines.has(parseAddress(address).machine) && parseState(text).status === 'done';
+}
+
+/** Tries each instance. Stops after one that times out, because all others may take as long. */
 function findIncompatibilities(
   instances: readonly Instance[],
   tryUpgrade: (instance: Instance) => void,
@@ -206,12 +228,14 @@ function findIncompatibilities(
       const subject = `${machine} in ${JSON.stringify(parseState(instance.text).value)}`;
       const reason = reasonOf(error);
       obstacles.add(reason === undefined ? subject : `${subject}\n${reason}`, 1, [key]);
+      if (error instanceof MigrationTimeout) return { obstacles, hasTimedOut: true };
     }
   }
-  return obstacles;
+  return { obstacles, hasTimedOut: false };
 }
 
-function reasonOf(thrown: unknown): string | undefined {
+/** Returns why an instance cannot be adapted, or undefined if the new chart lacks its state. */
+export function reasonOf(thrown: unknown): string | undefined {
   if (thrown instanceof MissingState) return undefined;
   return (thrown instanceof Error ? thrown.message : String(thrown)).slice(0, 300);
 }

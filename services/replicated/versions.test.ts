@@ -188,11 +188,21 @@ describe('versions of replicated machines', () => {
     expect(times).toEqual([300]);
   });
 
-  it('must increase, and must keep every machine', () => {
+  it('must increase', () => {
     const { m } = { m: second as never };
     expect(() => replicate({ m }, { before: onlyOne })).toThrow('version: 1 must be higher than 1');
-    expect(() => replicate({ n: m }, { version: 2, before: onlyOne })).toThrow('m: it may have');
     expect(() => replicate({ m }, { version: 0 })).toThrow('version: 0');
+  });
+
+  it('stop a server whose log has entries for a version that it lacks', async () => {
+    const cluster = await RollingCluster.start(onlyOne);
+    try {
+      await onlyOne.actor(cluster.server('s1'), 'm', 'k').execute(brew as never, { id: 'first' });
+      await cluster.restart('s1', onlyTwo);
+      expect(await cluster.failure('s1')).toMatchObject({ code: 'RAFT_VERSION' });
+    } finally {
+      await cluster.stop();
+    }
   });
 
   it('allow a rolling upgrade: first the code on each server, then the log', async () => {
@@ -214,11 +224,10 @@ describe('versions of replicated machines', () => {
       expect((snapshot.context as any).kinds).toEqual(new Map([['any', 5]]));
       await expect(onlyOne.upgrade(cluster.connection)).rejects.toThrow('cannot go back');
       await expect(old.read()).rejects.toMatchObject({ code: 'RAFT_VERSION' });
-      // Its log still has entries for version 1.
+      await eventually(() => expect(cluster.server('s1').status().versions!.oldestNeeded).toBe(2));
       await cluster.restart('s1', onlyTwo);
-      expect(await cluster.failure('s1')).toMatchObject({ code: 'RAFT_VERSION' });
-      await cluster.restart('s1', both);
-      expect((await upgraded.read()).context).toEqual(snapshot.context);
+      const restarted = both.actor(cluster.server('s1'), 'm', 'k');
+      expect((await restarted.read()).context).toEqual(snapshot.context);
     } finally {
       await cluster.stop();
     }

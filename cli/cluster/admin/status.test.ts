@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { KvReport } from '../../../services/kv/process/server/kvReport.js';
 import { CliError } from '../../cliError.js';
 import { leaderReport, type ReportResult } from '../client/serverReports.js';
-import { statusDocument, statusTable } from './status.js';
+import { statusDocument, statusTable, versionLines } from './status.js';
 
 function resultOf(port: number, report: Partial<KvReport>): ReportResult {
   const fullReport: KvReport = {
@@ -75,6 +75,14 @@ describe('the table of servers', () => {
     expect(leaderReport([deposedLeader, leader, down])?.id).toBe('s2');
     expect(leaderReport([follower, down])).toBeUndefined();
   });
+});
+
+it('shows the versions of replicated machines as the leader reports them', () => {
+  const versions = { active: 2, deployed: 2, oldestNeeded: 2, summary: 'version 2 is active' };
+  const servers = [follower, resultOf(2, { role: 'leader', versions })];
+  expect(versionLines(servers)).toEqual(['machines: version 2 is active']);
+  expect(versionLines(servers, 'main/2')).toEqual(['machines of main/2: version 2 is active']);
+  expect(versionLines([follower, leader])).toEqual([]);
 });
 
 describe('the JSON status', () => {

@@ -1,5 +1,7 @@
 /** `raftchart status`: prints each server's status as a table or JSON, once or repeatedly. */
+
 import process from 'node:process';
+import { oneLine } from '../../../actors/sanitizeText.js';
 import type { KvReport } from '../../../services/kv/process/server/kvReport.js';
 import { addressText } from '../../optionValues.js';
 import { repeatUntilAborted } from '../../polling.js';
@@ -93,7 +95,20 @@ async function watchStatus(options: StatusOptions): Promise<void> {
 function formatStatus({ json }: StatusOptions, view: ClusterView): string[] {
   const { seedProcesses, groups } = view;
   if (json === true) return [JSON.stringify(clusterDocument(view))];
-  return groups.length === 0 ? statusTable(seedProcesses) : groupsTable(view);
+  if (groups.length === 0) return [...statusTable(seedProcesses), ...versionLines(seedProcesses)];
+  const versions = groups.flatMap(({ name, servers }) => versionLines(servers, name));
+  return [...groupsTable(view), ...versions];
+}
+
+/** Returns the leader's line on the versions of replicated machines, if the group runs any. */
+export function versionLines(
+  servers: readonly Pick<ReportResult, 'report'>[],
+  group?: string,
+): string[] {
+  const summary = leaderReport(servers)?.versions?.summary;
+  if (summary === undefined) return [];
+  // The summary may quote keys and error messages, which must not control the terminal.
+  return [`machines${group === undefined ? '' : ` of ${group}`}: ${oneLine(summary, 2_000)}`];
 }
 
 type Cell = string | number | null | undefined;

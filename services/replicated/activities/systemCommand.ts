@@ -57,18 +57,28 @@ export type SystemCommand =
     }
   | VerdictCommand
   | RepairCommand
+  | SealCommand
   | OperatorCommand;
 
 /**
- * The leader's decision on a slow step; see `timeouts/stepWatchdog.ts`. It needs feature level 5.
+ * The leader's decision that a step has timed out; see `timeouts/stepWatchdog.ts`. It needs feature level 5.
  */
 export interface VerdictCommand {
   readonly kind: 'verdict';
   /** The index of an earlier entry, and the position of the step in it. */
   readonly index: number;
   readonly step: number;
-  /** The limit that the step has exceeded, in ms. Absent if the leader has finished the step. */
-  readonly timeoutMs?: number;
+  /** The limit that the step has exceeded, in ms. */
+  readonly timeoutMs: number;
+}
+
+/** The results of earlier entries; see `timeouts/seals.ts`. It needs feature level 5. */
+export interface SealCommand {
+  readonly kind: 'seal';
+  /** The index of the first entry, and the hash of the leader's real state before it. */
+  readonly index: number;
+  readonly from: number;
+  readonly entries: readonly string[];
 }
 
 /** Resumes a failed instance (`retry`), or removes any instance (`forget`). */
@@ -163,7 +173,13 @@ const parsers: {
       : undefined,
   flush: (command) => command,
   verdict: (command) =>
-    [command.index, command.step, command.timeoutMs ?? 0].every(isCount) ? command : undefined,
+    [command.index, command.step, command.timeoutMs].every(isCount) ? command : undefined,
+  seal: (command) =>
+    isCount(command.index) &&
+    Array.isArray(command.entries) &&
+    command.entries.every((entry) => typeof entry === 'string')
+      ? command
+      : undefined,
   check: (command) =>
     isCount(command.index) && typeof command.digest === 'string' ? command : undefined,
   upgrade: (command) => (isCount(command.release) && command.release > 0 ? command : undefined),

@@ -8,6 +8,7 @@ import type {
   OutlineTransition,
 } from '../../operations/monitoring/machineOverview.js';
 import type { InstanceViews } from '../instanceViews.js';
+import { publicNameOf } from '../machineVersions.js';
 import { summarize } from './listInstances.js';
 import { scanInstances } from './scanInstances.js';
 
@@ -16,12 +17,19 @@ import { scanInstances } from './scanInstances.js';
  * cannot cover all instances.
  */
 export function describeMachines(source: InstanceViews): MachineOverview[] {
-  const { machines } = source.release();
+  const release = source.release();
   const { counts, next } = scanInstances(source, { scan: 'count' });
-  return [...machines].map(([name, hosted]) => {
+  return [...release.machines].map(([name, hosted]) => {
     const { total, byState, byStatus } = summarize(counts.filter((it) => it.machine === name));
     const chart = outlineOf(hosted.chart.original.root);
-    return { name, chart, total, byState, byStatus, isPartial: next !== undefined };
+    return {
+      name: publicNameOf(release, name),
+      chart,
+      total,
+      byState,
+      byStatus,
+      isPartial: next !== undefined,
+    };
   });
 }
 

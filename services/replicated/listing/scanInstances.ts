@@ -187,7 +187,9 @@ class Scan {
       const instance = source.store.get(address)!;
       const isMigrated = source.needsMigration(instance.release);
       if (isMigrated) workSpent += migrationCost;
-      const label = labelOf(isMigrated ? JSON.stringify(source.stateOf(instance)) : instance.text);
+      const label = labelOf(
+        isMigrated ? JSON.stringify(source.stateOf(instance, true)) : instance.text,
+      );
       const condition = conditionOf(instance);
       const match = this.match(label, condition);
       if (match === undefined) continue;

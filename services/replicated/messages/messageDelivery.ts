@@ -1,9 +1,9 @@
 /** Delivers messages to the instances of this group, as part of applying a log entry. */
 import type { EventObject } from 'xstate';
 import { holdMessage } from '../admin/pausing.js';
-import type { MachineRelease } from '../machineVersions.js';
+import { type MachineRelease, publicAddressOf, storedNameOf } from '../machineVersions.js';
 import { type Packed, pack } from '../packing/pack.js';
-import { addressOf, parseAddress } from '../state/instance.js';
+import { addressOf } from '../state/instance.js';
 import { resolveAddress, unpackEvent } from '../state/instanceCommand.js';
 import type { InstanceStore } from '../state/instanceStore.js';
 import {
@@ -31,6 +31,7 @@ export type ReceiveFailure = UndeliveredEvent['reason'] | 'backpressure';
 export interface MessageReceivers {
   readonly store: InstanceStore;
   readonly logTimeMs: number;
+  release(): MachineRelease;
   /** Applies a message's event, with the outbox counting as full at `outboxLengthMax`. */
   receive(address: string, event: Packed, outboxLengthMax: number): ReceiveFailure | undefined;
   reportRejection(address: string, event: Packed, error: Error): void;
@@ -70,7 +71,10 @@ export class MessageDelivery {
     if (!store.isBounded && store.outbox.length >= outboxLengthMax)
       throw new Error(outboxFullReason);
     const messages = events.map((sent) => {
-      const { machine, key } = resolveAddress(sent, release.machines);
+      const { machine, key } = resolveAddress(
+        { machine: storedNameOf(release, sent.machine), key: sent.key },
+        release.machines,
+      );
       const event = pack(sent.event, 'the event of a message');
       unpackEvent({ event });
       const message = createMessage(from, addressOf(machine.name, key), event);
@@ -189,7 +193,11 @@ export class MessageDelivery {
 
   returnToSender({ from, to, event, isBounce }: Message, reason: UndeliveredEvent['reason']): void {
     if (isBounce) return;
-    const bounce = { type: '@undelivered', ...parseAddress(to), reason };
+    const bounce = {
+      type: '@undelivered',
+      ...publicAddressOf(this.#receivers.release(), to),
+      reason,
+    };
     this.#sentMessages.push({
       ...createMessage(to, from, { ...bounce, event: JSON.parse(event) as Packed }),
       isBounce: true,

@@ -13,6 +13,11 @@ export function toStored<C extends { readonly kind: string }>(command: C): Store
   return { duty: kind, ...fields } as unknown as Stored<C>;
 }
 
+/** Returns the kind of a stored system command, or undefined for any other request. */
+export function storedKindOf(request: unknown): unknown {
+  return (request as { readonly duty?: unknown } | null | undefined)?.duty;
+}
+
 /** The inverse of {@link toStored}, without validation. Returns undefined for any other request. */
 export function fromStored(request: unknown): { readonly kind: unknown } | undefined {
   const stored = Object(request) as { readonly duty?: unknown };

@@ -64,6 +64,8 @@ export interface Activity {
 export interface InstanceFailure {
   /** If the instance failed in an upgrade, the machine version that could not adapt it. */
   readonly refusedBy?: number | undefined;
+  /** Set if that version's migration has timed out. Reads then show the stored state. */
+  readonly hasTimedOut?: true | undefined;
   /** The event on which the machine threw; absent if an activity failed. */
   readonly event?: Packed;
   /** The number of the actor that receives `event`. Absent for the root. */
@@ -227,7 +229,7 @@ export function digestOf(header: string, text: string): StateDigest {
   return { low: mixBits(low), high: mixBits(high ^ low) };
 }
 
-function mixBits(half: number): number {
+export function mixBits(half: number): number {
   let x = Math.imul(half ^ (half >>> 16), 0x21f0aaad);
   x = Math.imul(x ^ (x >>> 15), 0x735a2d97);
   return (x ^ (x >>> 15)) | 0;

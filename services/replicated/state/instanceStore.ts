@@ -16,6 +16,7 @@ import {
   type Instance,
   liveActivitiesOf,
   liveTimersOf,
+  mixBits,
   type StateDigest,
   subtractDigests,
   type Timer,
@@ -248,8 +249,6 @@ export interface StoreCounters {
   readonly tokenOffset?: number | undefined;
   /** The sequence number of the latest message that was added to the outbox. */
   readonly lastMessage?: number | undefined;
-  readonly timedOutIndex?: number | undefined;
-  readonly timedOutStep?: number | undefined;
 }
 
 export interface FrozenInstanceStore extends StoreCounters {
@@ -304,9 +303,8 @@ export class InstanceStore {
   readonly failed = new Set<string>();
   /** The work of the current log entry; see `limits.workPerEntryMax`. Snapshots omit it. */
   work = 0;
-  /** The latest step that has timed out: the index of its entry (0 if none), and its position. */
-  timedOutIndex: number;
-  timedOutStep: number;
+  /** A hash of the set of shards that this group serves. */
+  servedHash: number;
   #version: number;
   #lastNumber: number;
 
@@ -317,8 +315,7 @@ export class InstanceStore {
     this.histories = base?.histories ?? new Histories();
     this.outbox = new Outbox(base?.outbox);
     this.#unservedShards = base === undefined ? new Set() : base.#unservedShards;
-    this.timedOutIndex = counters.timedOutIndex ?? 0;
-    this.timedOutStep = counters.timedOutStep ?? 0;
+    this.servedHash = base?.servedHash ?? 0;
     const { version, lastNumber, release, rules } = counters;
     this.upgradedFrom = counters.upgradedFrom ?? 0;
     this.tokenOffset = counters.tokenOffset ?? 0;
@@ -365,6 +362,7 @@ export class InstanceStore {
     for (let shard = 0; shard < shardCount; shard++) {
       const isServed = serves(shard);
       if (isServed === this.serves(shard)) continue;
+      this.servedHash ^= mixBits(shard + 1);
       if (isServed) this.#unservedShards.delete(shard);
       else this.#unservedShards.add(shard);
       for (const instance of this.#table.instancesOfShard(shard)) {
@@ -395,7 +393,7 @@ export class InstanceStore {
     return this.#lastNumber;
   }
 
-  get digest() {
+  get digest(): StateDigest {
     return this.#table.digest;
   }
 
@@ -428,13 +426,9 @@ export class InstanceStore {
     this.work += workOf(next);
     this.#lastNumber = next.lastNumber;
     const fields = { address, version, text, timers, activities, failure, reason, pause, release };
-    const instance = this.createInstance(fields);
+    const instance = createInstance(fields);
     this.put(instance);
     return instance;
-  }
-
-  protected createInstance(fields: Omit<Instance, 'digest'>): Instance {
-    return createInstance(fields);
   }
 
   reserveVersion(): number {
@@ -469,8 +463,6 @@ export class InstanceStore {
       upgradedFrom: this.upgradedFrom,
       tokenOffset: this.tokenOffset,
       lastMessage: this.outbox.lastNumber,
-      timedOutIndex: this.timedOutIndex,
-      timedOutStep: this.timedOutStep,
     };
   }
 

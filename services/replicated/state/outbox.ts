@@ -13,6 +13,7 @@
  * Invariant: the receiver applies each channel's messages once and in order.
  */
 import type { Packed } from '../packing/pack.js';
+import { digestOf } from './instance.js';
 import { shardCount, shardOfAddress } from './shardMapping.js';
 
 export interface Message {
@@ -84,6 +85,7 @@ export class Outbox {
   readonly #lengths: Map<number, number>;
   readonly #base: Outbox | undefined;
   #length: number;
+  #hash: number;
   /** The highest message number so far, including the numbers of shards that migrated here. */
   lastNumber = 0;
 
@@ -93,11 +95,17 @@ export class Outbox {
     this.#channels = new Map(base && base.#channels);
     this.#lengths = new Map(base && base.#lengths);
     this.#length = base?.length ?? 0;
+    this.#hash = base?.hash ?? 0;
   }
 
   /** The total length of the messages in the outbox, in characters. */
   get length(): number {
     return this.#length;
+  }
+
+  /** A hash of the receivers and the events of the messages in the outbox. */
+  get hash(): number {
+    return this.#hash;
   }
 
   /** Whether a message for shard `to` must wait, if the outbox is full at `lengthMax`. */
@@ -106,7 +114,10 @@ export class Outbox {
     return (this.#lengths.get(to) ?? 0) >= messageLimits.reservedLengthPerShard;
   }
 
-  #addLength(to: number, length: number): void {
+  /** Accounts for a message that is added (`sign` is 1) or removed (-1). */
+  #count(to: number, message: Message, sign: 1 | -1): void {
+    const length = sign * lengthOf(message);
+    this.#hash = (this.#hash + sign * digestOf(message.to, message.event).low) | 0;
     this.#length += length;
     const total = (this.#lengths.get(to) ?? 0) + length;
     if (total === 0) this.#lengths.delete(to);
@@ -145,7 +156,7 @@ export class Outbox {
     const channel = bySender.get(from);
     if (channel === undefined) bySender.set(from, [message]);
     else channel.push(message);
-    this.#addLength(to, lengthOf(message));
+    this.#count(to, message, 1);
   }
 
   /** Returns the oldest messages for shard `to`, from the shards that `isServed` accepts. */
@@ -172,7 +183,7 @@ export class Outbox {
     if (bySender === undefined || channel === undefined) return;
     let count = 0;
     while (count < channel.length && channel[count]!.number <= number) count++;
-    for (const message of channel.splice(0, count)) this.#addLength(to, -lengthOf(message));
+    for (const message of channel.splice(0, count)) this.#count(to, message, -1);
     // Round-robin: move this sender and destination to the end of their maps, for fairness.
     bySender.delete(from);
     if (channel.length > 0) bySender.set(from, channel);

@@ -35,28 +35,33 @@ export class Receipts {
   readonly #byKey = new Map<string, Receipt>();
   readonly #base: Receipts | undefined;
 
-  /** With `base`, `get` also finds the receipts of `base`, which is never changed. */
+  /** The receipts of `base` that this view has dropped. They are its oldest ones. */
+  readonly #droppedFromBase = new Set<Receipt>();
+
+  /** With `base`, creates a view for `get`, `reserve` and `add`. `base` is never changed. */
   constructor(base?: Receipts) {
     this.#base = base;
+    if (base !== undefined) this.#bytes = base.#bytes;
   }
 
   get(address: string, id: string): Receipt | undefined {
-    return this.#byKey.get(keyOf(address, id)) ?? this.#base?.get(address, id);
+    const receipt = this.#byKey.get(keyOf(address, id)) ?? this.#base?.get(address, id);
+    return receipt === undefined || this.#droppedFromBase.has(receipt) ? undefined : receipt;
   }
 
   /** Drops expired receipts. Throws if there is no capacity for another one. */
   reserve(logTimeMs: number): void {
     const { keptMsMin, keptMsMax, usualBytesMax, bytesMax } = receiptLimits;
     // Limit the work per log entry. The queue still shrinks, as a command adds only one receipt.
-    for (
-      let droppedCount = 0;
-      droppedCount < 64 && this.#head < this.#queue.length;
-      droppedCount++
-    ) {
-      const oldest = this.#queue[this.#head]!;
+    for (let droppedCount = 0; droppedCount < 64; droppedCount++) {
+      const base = this.#base;
+      const inherited = base && base.#queue[base.#head + this.#droppedFromBase.size];
+      const oldest = inherited ?? this.#queue[this.#head];
+      if (oldest === undefined) break;
       if (logTimeMs - oldest.at < (this.#bytes > usualBytesMax ? keptMsMin : keptMsMax)) break;
       this.#unindex(oldest);
-      this.#head++;
+      if (inherited === undefined) this.#head++;
+      else this.#droppedFromBase.add(inherited);
     }
     if (this.#head * 2 > this.#queue.length) this.#replaceQueue(this.#queue.slice(this.#head));
     if (this.#bytes < bytesMax) return;

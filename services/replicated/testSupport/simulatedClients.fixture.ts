@@ -3,6 +3,7 @@
  * clock and client, and can be paused, resumed or killed.
  */
 import type { AnyStateMachine } from 'xstate';
+import type { MakeStateMachine } from '../../../actors/applying/stateMachine.js';
 import { AsyncClient } from '../../../actors/client/asyncClient.js';
 import type { RequestPort } from '../../../actors/client/sessionClient.js';
 import type { Clock } from '../../../actors/time/clock.js';
@@ -23,6 +24,9 @@ interface ClusterOptions {
   readonly laws?: readonly Law[];
   /** Further options of `replicate`. */
   readonly options?: object;
+  readonly servers?: number;
+  /** Replaces the state machine that is made from `machines` and `options`. */
+  readonly stateMachine?: MakeStateMachine<any, any, any, any>;
 }
 
 /** A simulated cluster and its client programs. */
@@ -34,16 +38,18 @@ export class SimulatedClients {
 
   constructor(
     machines: Readonly<Record<string, AnyStateMachine>>,
-    { seed = 1, windows = [], laws, options }: ClusterOptions = {},
+    { seed = 1, windows = [], laws, options, servers = 3, stateMachine }: ClusterOptions = {},
   ) {
     this.#machines = machines;
     this.#simulation = new Simulation({
-      schedule: { ...benign(3, 0), windows },
+      schedule: { ...benign(servers, 0), windows },
       seed,
-      stateMachine: replicate(machines as Record<string, AnyStateMachine>, {
-        traps: true,
-        ...options,
-      }),
+      stateMachine:
+        stateMachine ??
+        replicate(machines as Record<string, AnyStateMachine>, {
+          traps: true,
+          ...options,
+        }),
       laws,
     });
   }
@@ -66,7 +72,7 @@ export class SimulatedClients {
     const { clock, network } = this.#simulation.surroundings;
     const port = new ClientPort({
       client: 10 + this.#programs.length,
-      servers: 3,
+      servers: this.#simulation.servers.length,
       clock,
       network,
       onSend: () => {},

@@ -1,5 +1,5 @@
 /** The port that measures synchronous code and interrupts it, and its adapter for Node. */
-import { systemClock } from '../../../actors/time/clock.js';
+import { type Clock, systemClock } from '../../../actors/time/clock.js';
 
 export interface Interrupter {
   /**
@@ -31,6 +31,15 @@ interface NodeProcess {
   cpuUsage?(): CpuUsage;
   /** Available since Node 22.19. */
   threadCpuUsage?(): CpuUsage;
+}
+
+/** Returns an interrupter that lets all work finish, and finds no step slow. */
+export function withoutInterruptions(clock: Clock): Interrupter {
+  const run = (work: () => void) => {
+    work();
+    return true;
+  };
+  return { run, nowMs: () => clock.monotonicMs(), usedMs: () => 0 };
 }
 
 let nodeInterrupter: Interrupter | undefined;

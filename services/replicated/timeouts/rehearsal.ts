@@ -4,6 +4,9 @@
  * An interruption can come at any point and skips `finally` blocks, so it must not hit the real
  * state. The entries are therefore applied to a throwaway view (`rehearsalStore.ts`). Applying them
  * for real then takes each step's result from the record, and runs none of the machines' code.
+ *
+ * Invariant: an entry has the same result on the view as on the real store, wherever its batch
+ * began. Servers rehearse in different batches, and compare their results (`seals.ts`).
  */
 import type { UpcomingCalls, UpcomingEntry } from '../../../actors/applying/logAhead.js';
 import { CannotApply } from '../../../actors/applying/stateMachine.js';
@@ -37,14 +40,28 @@ export interface EntryRecord {
   isComplete: boolean;
   /** The step at which the rehearsal of this entry has stopped. */
   slowStep: SlowStep | undefined;
+  /** Why this server cannot apply the entry, for example because it lacks its version. */
+  error: CannotApply | undefined;
+  /** The hashes of the state before and after the entry. */
+  readonly hashBefore: number;
+  hashAfter: number;
+  /** For each step that ran: its instance, and the hash of the state after it. */
+  readonly addresses: string[];
+  readonly hashesAfter: number[];
+}
+
+/** A throwaway view of the real state. */
+export interface Fork {
+  /** Applies an entry to the view. Throws only {@link CannotApply}, or an interruption. */
+  apply(record: EntryRecord): void;
+  stateHash(): number;
 }
 
 export interface RehearsalOptions {
   readonly interrupter: Interrupter;
   /** A step that uses more processor time than this is slow, in ms. */
   readonly slowMs: number;
-  /** Creates a fresh view of the real state. Returns a function that applies an entry to it. */
-  readonly fork: () => (record: EntryRecord) => void;
+  readonly fork: () => Fork;
 }
 
 /**
@@ -64,6 +81,7 @@ export function resultOf({ hasThrown, value }: StepRecord): unknown {
 /** One attempt to rehearse entries. */
 export class Rehearsal {
   readonly #options: RehearsalOptions;
+  readonly #fork: Fork;
   #record: EntryRecord | undefined;
   #startMs = 0;
   #startUsedMs = 0;
@@ -77,6 +95,7 @@ export class Rehearsal {
 
   constructor(options: RehearsalOptions) {
     this.#options = options;
+    this.#fork = options.fork();
   }
 
   /**
@@ -84,12 +103,11 @@ export class Rehearsal {
    * is slow. Returns false if it was interrupted.
    */
   run(first: EntryRecord, next: () => EntryRecord | undefined, timeoutMs: number): boolean {
-    const { interrupter, fork } = this.#options;
-    const applyEntry = fork();
+    const { interrupter } = this.#options;
     const work = () => {
       this.#startMs = interrupter.nowMs();
       for (this.#record = first; this.#record !== undefined; this.#record = next()) {
-        applyEntry(this.#record);
+        this.#applyEntry(this.#record);
         const nowMs = interrupter.nowMs();
         this.#record.isComplete = !this.#isOver;
         if (this.#isOver || nowMs > this.#startMs + sliceMs) return;
@@ -108,6 +126,20 @@ export class Rehearsal {
     return false;
   }
 
+  #applyEntry(record: EntryRecord): void {
+    record.addresses.length = 0;
+    record.hashesAfter.length = 0;
+    try {
+      this.#fork.apply(record);
+    } catch (error) {
+      if (!(error instanceof CannotApply)) throw error;
+      if (!this.#isOver) record.error = error;
+      this.#isOver = true;
+    }
+    record.hashAfter = this.#fork.stateHash();
+    if (record.addresses.length > 0) record.hashesAfter.push(record.hashAfter);
+  }
+
   /**
    * Runs the step at `position` of the current entry, unless an earlier attempt has recorded it.
    */
@@ -115,6 +147,7 @@ export class Rehearsal {
     if (this.#isOver) throw endOfRehearsal;
     const { interrupter, slowMs } = this.#options;
     const record = this.#record!;
+    if (record.addresses.push(address) > 1) record.hashesAfter.push(this.#fork.stateHash());
     const known = record.steps[position];
     if (known?.address === address && known.seed === seed) return resultOf(known);
     const startMs = interrupter.nowMs();

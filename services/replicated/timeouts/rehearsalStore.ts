@@ -3,10 +3,12 @@
  * store and never writes to it, so its user may be interrupted at any point.
  */
 import {
-  emptyDigest,
+  addDigests,
   firesAtMs,
   type Instance,
   liveTimersOf,
+  type StateDigest,
+  subtractDigests,
   type Timer,
 } from '../state/instance.js';
 import {
@@ -29,12 +31,18 @@ export class RehearsalStore extends InstanceStore {
   #baseTimer: QueuedTimer | undefined;
   #addedInstanceCount = 0;
   #addedTimerCount = 0;
+  #digest: StateDigest;
 
   /** The real store must not change while this view is in use. */
   constructor(base: InstanceStore) {
     super(base.counters, base);
     this.#base = base;
+    this.#digest = base.digest;
     this.#baseTimer = base.timerQueue.earliest;
+  }
+
+  override get digest(): StateDigest {
+    return this.#digest;
   }
 
   override get instanceCount(): number {
@@ -50,7 +58,7 @@ export class RehearsalStore extends InstanceStore {
     return changed !== undefined || this.#changed.has(address) ? changed : this.#base.get(address);
   }
 
-  /** Omits the instances that the rehearsal has created. Only an upgrade reads the table. */
+  /** Omits the instances that the rehearsal has created. Only an upgrade reads the table, and its command begins a batch. */
   override get table(): InstanceTableView {
     const { table } = this.#base;
     const current = (instances: Iterable<Instance>) =>
@@ -86,16 +94,14 @@ export class RehearsalStore extends InstanceStore {
     this.#replace(address, undefined);
   }
 
-  protected override createInstance(fields: Omit<Instance, 'digest'>): Instance {
-    return Object.assign(fields, { digest: emptyDigest });
-  }
-
   #replace(address: string, after: Instance | undefined): void {
     const before = this.get(address);
     this.#timers.change(this.#changed.get(address), after);
     this.activities.change(before, after);
     this.#addedInstanceCount += Number(after !== undefined) - Number(before !== undefined);
     this.#addedTimerCount += liveTimersOf(after).length - liveTimersOf(before).length;
+    if (before !== undefined) this.#digest = subtractDigests(this.#digest, before.digest);
+    if (after !== undefined) this.#digest = addDigests(this.#digest, after.digest);
     this.#changed.set(address, after);
   }
 

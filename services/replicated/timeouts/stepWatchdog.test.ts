@@ -1,6 +1,5 @@
 import { describe, expect, it } from 'vitest';
 import { assign, createMachine, raise } from 'xstate';
-import { CannotApply } from '../../../actors/applying/stateMachine.js';
 import { equalState } from '../../../properties/laws/raft/replicasAgree.js';
 import {
   burn,
@@ -9,8 +8,6 @@ import {
 } from '../../../properties/testSupport/simulatedInterrupter.js';
 import { sendToInstance } from '../messages/sendToInstance.js';
 import { interrupterOption } from '../replicate.js';
-import { encodeRelease, newestRules } from '../semanticsVersions.js';
-import { InstancesLog } from '../testSupport/instancesLog.fixture.js';
 import { SimulatedClients } from '../testSupport/simulatedClients.fixture.js';
 
 const endless = 1e12;
@@ -198,48 +195,55 @@ describe('a step near the limit', () => {
   });
 });
 
-it('a follower that is far slower than its leader catches up at a digest check', async () => {
-  const { cluster, settle, send, expectEqualReplicas } = await startCluster((isLeader) => ({
+it('a follower that is far slower than its leader runs a sealed step to its end', async () => {
+  const { settle, send, expectEqualReplicas } = await startCluster((isLeader) => ({
     slowness: isLeader ? 1 : 100,
   }));
   expect(await settle(send('bob', { ms: 20, items: [1] }))).toEqual([1]);
-  await cluster.runUntil(cluster.nowMs + 10_000);
   await expectEqualReplicas();
 });
 
-it('a server that has run a step that timed out stops, and obeys the verdict in its replay', () => {
-  const commands = [
-    { duty: 'upgrade', release: encodeRelease({ release: 0, rules: newestRules }) },
-    { machine: 'm', key: 'k', event: { type: 'work' } },
-    { duty: 'verdict', index: 2, step: 1, timeoutMs: 500 },
-  ];
-  /** Applies the commands. The server sees `lookAheadCount` entries beyond the current one. */
-  const replay = (lookAheadCount: number) => {
-    const log = new InstancesLog(createMachine({ on: { work: {} } }));
-    const entries = commands.map((_, position) => ({ index: position + 1, term: 1, stampMs: 0 }));
-    const gate = log.instances.lookAhead({
-      commitIndex: () => commands.length,
-      entryAt: (index: number) => entries.slice(0, log.index + 1 + lookAheadCount)[index - 1],
-      callsAt: (index: number) => ({ commands: [commands[index - 1]] }),
-      decisionAt: (index: number) => commands[index - 1],
-      clock: log.clock,
-      role: () => 'following',
-      excusePause: () => {},
-      onRunAhead: () => {},
-    } as never);
-    const errors = commands.map((command) => {
-      while (!gate(log.index + 1)) log.clock.advance(100);
-      try {
-        log.apply(command);
-        return undefined;
-      } catch (error) {
-        return error instanceof CannotApply ? error.code : 'rejected';
-      }
-    });
-    return [...errors, log.state()?.status];
-  };
-  expect(replay(0)).toEqual([undefined, undefined, 'RAFT_DIVERGED', 'active']);
-  expect(replay(1)).toEqual([undefined, 'rejected', undefined, 'error']);
+describe('a step that is fast on one server and times out on another', () => {
+  it('is applied by no follower, however long the verdict takes', async () => {
+    const { cluster, settle, send, read, interrupters, expectEqualReplicas } = await startCluster(
+      (isLeader) => ({ slowness: isLeader ? 100 : 1 }),
+    );
+    const result = send('bob', { ms: 10 }).catch((error: Error) => error.message);
+    expect(await settle(result)).toContain('timed out');
+    expect(interrupters.filter((item) => item.interruptionCount === 0)).toHaveLength(2);
+    await cluster.runUntil(cluster.nowMs + 500);
+    expect(await read('bob')).toMatchObject({ status: 'error', context: { done: [] } });
+    await expectEqualReplicas();
+  });
+
+  it.each(['isolate', 'crash'] as const)(
+    'is not applied by a leader that finishes it, and then suffers the fault %s',
+    async (kind) => {
+      const { cluster, settle, send, read, expectEqualReplicas } = await startCluster(
+        (isLeader) => ({
+          slowness: isLeader ? 1 : 100,
+        }),
+      );
+      const { simulation } = cluster;
+      await settle(send('ann', {}));
+      const server = simulation.servers.findIndex(({ actor }) => actor!.isLeader);
+      const leader = simulation.servers[server]!.actor!;
+      const index = leader.lastIndex + 1;
+      // The step is slow, so its seal follows the commit. The fault keeps it from the followers.
+      const result = send('bob', { ms: 60 }).catch((error: Error) => error.message);
+      let heal: (() => void) | undefined;
+      leader.steps$.subscribe(({ after }) => {
+        if (after.context.commitIndex >= index) heal ??= simulation.begin({ kind: 'mute', server });
+      });
+      while (leader.lastIndex <= index) await cluster.runUntil(cluster.nowMs + 1);
+      simulation.inject({ at: cluster.nowMs + 1, dur: 2_000, fault: { kind, server } });
+      expect(await settle(result)).toContain('timed out');
+      heal!();
+      await cluster.runUntil(cluster.nowMs + 2_000);
+      expect(await read('bob')).toMatchObject({ status: 'error', context: { done: [] } });
+      await expectEqualReplicas();
+    },
+  );
 });
 
 it('steps are neither failed nor repeated on servers that often lose their processor', async () => {

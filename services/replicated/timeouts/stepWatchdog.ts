@@ -1,34 +1,30 @@
 /**
- * Step timeouts: a watchdog for the machines' code, whose decisions go through the log.
- *
- * Time differs between servers, so no server may fail a step because its own timeout expired. It
- * postpones the entry instead, and the leader appends a verdict: the step either has timed out, or
- * must be run to its end. Every server reads ahead in its log for verdicts, also in a replay.
+ * The gate that each entry passes before it is applied. It enforces the time limit of a step, and
+ * the results that the log records (`seals.ts`). Both decisions are the leader's, and go through
+ * the log, where every server reads ahead for them, also in a replay.
  *
  * With the default limit of 500 ms of processor time:
- * 1. Entries are rehearsed in batches (`rehearsal.ts`), under a timeout of 70 ms.
- * 2. If a step is interrupted, the server pauses for 100 ms. The leader's heartbeats reach the
- *    followers meanwhile, so that they come to the same step.
- * 3. The leader gives the step the full limit, logs its verdict, and waits for that to commit. The
- *    followers give it a third of the limit, and then wait without calling an election.
+ * 1. Entries are rehearsed in batches (`rehearsal.ts`), under a timeout of 70 ms. An idle leader
+ *    does that before it appends them, so their seal shares their write and their round trip.
+ * 2. If a step is interrupted, the leader pauses for 100 ms. Its heartbeats reach the followers
+ *    meanwhile, so that they come to the same step, and wait there without calling an election.
+ * 3. The leader gives the step the full limit. If the step does not finish, the leader logs a
+ *    verdict, which makes the step throw in every later rehearsal.
+ * 4. The leader seals the entry. A server that is slower runs a sealed step to its end.
  *
- * Only a step that is far below the limit is applied without a verdict: below a tenth of it on the
- * leader, and below a third on a follower. A step near the limit, which one server finishes and
- * another does not, therefore waits for the verdict everywhere.
- *
- * Invariant: a step's verdicts all agree, because a leader decides only with a complete log.
- *
- * Limit: a server that is over three times as fast as its leader can apply a step that then times
- * out. It stops when it reaches the verdict, and obeys the verdict when it replays its log.
+ * Invariants:
+ * - No server applies an entry before its seal is committed. An entry's verdicts precede its seal,
+ *   so the speed of a server never affects its state.
+ * - The decisions on an entry agree, because a leader decides only with a complete log.
  */
 import type { LogAhead, UpcomingCalls } from '../../../actors/applying/logAhead.js';
-import { CannotApply } from '../../../actors/applying/stateMachine.js';
 import type { Cancel } from '../../../actors/time/clock.js';
 import type { VerdictCommand } from '../activities/systemCommand.js';
 import type { Packed } from '../packing/pack.js';
 import { toStored } from '../state/commandCodec.js';
 import type { InstanceStore } from '../state/instanceStore.js';
-import type { Interrupter } from './interrupter.js';
+import { Decisions } from './decisions.js';
+import { type Interrupter, withoutInterruptions } from './interrupter.js';
 import {
   type EntryRecord,
   Rehearsal,
@@ -37,7 +33,8 @@ import {
   type SlowStep,
   sliceMs,
 } from './rehearsal.js';
-import { Verdicts } from './verdicts.js';
+import { createSeal, findDifference, historyError, keyOf, stateHashOf } from './seals.js';
+import { blockedFactor } from './timeLimit.js';
 
 /** Runs a step, which is a pure function. `event` names it in the error if it times out. */
 export type StepRunner = <T>(address: string, event: Packed, seed: number, compute: () => T) => T;
@@ -56,34 +53,33 @@ export class StepTimeout extends Error {
 export interface WatchdogOptions extends Pick<RehearsalOptions, 'fork'> {
   /** Without an interrupter, this server times out no step, but obeys the verdicts of others. */
   readonly interrupter: Interrupter | undefined;
-  readonly stepTimeoutMs: number;
+  /** Returns the time limit of the active version of the machines, in ms. */
+  readonly getStepTimeoutMs: () => number;
+  /** Entries with an earlier timestamp may have other results than their seals record. */
+  readonly rewriteHistoryBeforeMs: number;
   readonly getStore: () => InstanceStore;
   /** Whether a call (see {@link UpcomingCalls}) at this log time may run a step. */
   readonly mayStep: (command: unknown, logTimeMs: number) => boolean;
+  /** Whether a call can be rehearsed only on the real state, and not after other entries. */
+  readonly needsRealState: (command: unknown) => boolean;
 }
 
 /** The longest first attempt of a step, in ms. It is well below an election timeout. */
 const firstAttemptMsMax = 50;
 /** The pause before a long attempt, in ms. It spans two heartbeats. */
 const regroupMs = 100;
-/** How often a server that waits for a verdict checks whether it must give it, in ms. */
+/** How often a server that waits for a decision checks whether it must make it, in ms. */
 const pollMs = 50;
-/**
- * How long a follower waits for a verdict, as a multiple of the limit. After that, the leader must
- * have been fast enough to need none.
- */
-const verdictWaitFactor = 40;
 /** How long a waiting follower tolerates its leader's silence, as a multiple of the limit. */
 const excusedFactor = 20;
-/** A step that blocks without using the processor times out after this multiple of the limit. */
-const blockedFactor = 40;
 const rehearsedEntriesMax = 1_024;
+/** How many entries without steps an idle leader looks past for one that needs a seal. */
+const peekedEntriesMax = 16;
 
 export class StepWatchdog {
   readonly #options: WatchdogOptions;
-  readonly #slowMs: number;
   #log: LogAhead<unknown> | undefined;
-  #verdicts: Verdicts | undefined;
+  #decisions: Decisions | undefined;
   /** The records of consecutive entries. Only the last one can be incomplete. */
   #records: EntryRecord[] = [];
   #rehearsal: Rehearsal | undefined;
@@ -102,12 +98,12 @@ export class StepWatchdog {
 
   constructor(options: WatchdogOptions) {
     this.#options = options;
-    this.#slowMs = Math.min(firstAttemptMsMax, options.stepTimeoutMs / 10);
   }
 
   attach(log: LogAhead<unknown>): void {
     this.#log = log;
-    this.#verdicts = new Verdicts(log, () => this.discard());
+    this.#decisions = new Decisions(log, () => this.discard());
+    log.beforeAppend((index) => this.#sealEarly(index));
   }
 
   /** Drops the rehearsed results. Call it if the state changes other than by `apply` or `tick`. */
@@ -118,34 +114,97 @@ export class StepWatchdog {
 
   /** Call it after a snapshot has replaced the state. */
   reset(): void {
-    this.#verdicts?.clear();
+    this.#decisions?.clear();
     this.discard();
   }
 
-  /** Returns whether the entry may be applied. If not, arranges for the next try. */
+  /**
+   * Returns whether the entry may be applied. If not, arranges for the next try. Throws if this
+   * server's machines cannot give the entry its sealed result.
+   */
   admit(index: number): boolean {
     const store = this.#options.getStore();
     if (!store.isBounded) return true;
+    this.#endEntry();
+    const [log, decisions] = [this.#log!, this.#decisions!];
+    if (!decisions.scan(index)) return this.#postpone(0);
+    if (decisions.isPending(index)) return this.#postpone(pollMs);
+    const stateHash = stateHashOf(store);
+    const isChecked = log.entryAt(index)!.stampMs >= this.#options.rewriteHistoryBeforeMs;
+    if (isChecked) this.#assertSameState(index, stateHash);
+    const record = this.#recordFor(index, stateHash, false);
+    if (record !== undefined) {
+      const key = isChecked ? keyOf(stateHash, record.entry, record.calls) : '';
+      const seal = decisions.findSeal(index, (_, sealed) => sealed.startsWith(key));
+      const waitMs = record.isComplete ? undefined : this.#advance(record, seal !== undefined);
+      if (record.error !== undefined) throw record.error;
+      if (waitMs !== undefined) return this.#postpone(waitMs);
+      if (seal === undefined) return this.#awaitSeal();
+      // The gate is asked again when the commit index rises.
+      if (seal.loggedAt > log.commitIndex()) return false;
+      const sealed = seal.command.entries[index - seal.command.index]!;
+      const error = isChecked ? findDifference(record, sealed, log.clock.wallMs()) : undefined;
+      if (error !== undefined) throw error;
+    }
+    this.#records.shift();
+    this.#beginEntry(index, record);
+    decisions.forget(index);
+    return true;
+  }
+
+  /** On a leader that has applied all committed entries: seals the entries from `index` on. */
+  #sealEarly(index: number): void {
+    const store = this.#options.getStore();
+    const [log, decisions] = [this.#log!, this.#decisions!];
+    if (!store.isBounded || log.role() !== 'deciding') return;
+    this.#endEntry();
+    // An entry that has a decision is left to the gate, even if its seal turns out not to cover it.
+    if (!decisions.scan(index) || decisions.findSeal(index, () => true) !== undefined) return;
+    if (decisions.verdictsOn(index) !== undefined || !this.#hasStepsAhead(index)) return;
+    const record = this.#recordFor(index, stateHashOf(store), true)!;
+    if (record.slowStep !== undefined || record.error !== undefined) return;
+    if (!record.isComplete) this.#rehearse(record, this.#firstTimeoutMs);
+    if (record.isComplete) log.decide(toStored(createSeal(this.#records)));
+  }
+
+  #hasStepsAhead(from: number): boolean {
+    for (let index = from; index < from + peekedEntriesMax; index++) {
+      const entry = this.#log!.entryAt(index);
+      if (entry === undefined) return false;
+      if (this.#mayStep(entry, this.#log!.callsAt(index))) return true;
+    }
+    return false;
+  }
+
+  #mayStep({ stampMs }: EntryRecord['entry'], { commands }: UpcomingCalls<unknown>): boolean {
+    return commands.some((command) => this.#options.mayStep(command, stampMs));
+  }
+
+  /** Throws if a seal begins at this entry, and its leader had another state there. */
+  #assertSameState(index: number, stateHash: number): void {
+    const seal = this.#decisions!.findSeal(
+      index,
+      (command) => command.index === index && command.from !== stateHash,
+    );
+    if (seal === undefined) return;
+    const problem = `have reached another state before entry ${index} than the log records`;
+    throw historyError(problem, this.#log!.clock.wallMs());
+  }
+
+  #awaitSeal(): false {
+    const log = this.#log!;
+    // A new leader's first commit asks the gate again, so only a leader needs to poll.
+    if (log.role() !== 'deciding') return false;
+    log.decide(toStored(createSeal(this.#records)));
+    return this.#postpone(pollMs);
+  }
+
+  #endEntry(): void {
     // The rehearsal has gone beyond what really happened if the previous entry ended early.
     if (this.#record !== undefined && this.#callCount !== this.#record.calls.commands.length) {
       this.discard();
     }
     this.#record = undefined;
-    const verdicts = this.#verdicts!;
-    if (!verdicts.scan(index)) return this.#postpone(0);
-    if (verdicts.isPending(index)) return this.#postpone(pollMs);
-    const record = this.#recordFor(index);
-    if (record !== undefined && !record.isComplete) {
-      const waitMs = this.#advance(record);
-      if (waitMs !== undefined) return this.#postpone(waitMs);
-    }
-    this.#records.shift();
-    this.#beginEntry(index, record);
-    verdicts.forget(index);
-    for (const { step, timeoutMs } of this.#entryVerdicts ?? []) {
-      if (timeoutMs !== undefined) [store.timedOutIndex, store.timedOutStep] = [index, step];
-    }
-    return true;
   }
 
   /** Call it at the start of each `apply`, and with undefined at the start of each `tick`. */
@@ -174,72 +233,63 @@ export class StepWatchdog {
     return compute();
   };
 
-  /** Applies a verdict's own entry. Stops this server if it has run a step that timed out. */
-  assertObeyed({ index, step, timeoutMs }: VerdictCommand, loggedAt: number): void {
-    if (timeoutMs === undefined || index >= loggedAt || this.#log === undefined) return;
-    const { timedOutIndex, timedOutStep } = this.#options.getStore();
-    if (timedOutIndex > index || (timedOutIndex === index && timedOutStep >= step)) return;
-    throw new CannotApply(
-      'RAFT_DIVERGED',
-      `this server has applied a step of entry ${index} that timed out on the leader, which ` +
-        'must be much slower or have other code. Restart this server, so that it replays its log ' +
-        'without that step. If it stops again, its snapshot contains the step: replace the server',
-    );
-  }
-
   #beginEntry(index: number, record: EntryRecord | undefined): void {
     this.#record = record;
-    this.#entryVerdicts = this.#verdicts!.on(index);
+    this.#entryVerdicts = this.#decisions!.verdictsOn(index);
     this.#callCount = 0;
     this.#stepCount = 0;
   }
 
   /** Returns the record of the next entry, or undefined if the entry needs no rehearsal. */
-  #recordFor(index: number): EntryRecord | undefined {
-    const { interrupter, mayStep } = this.#options;
-    if (interrupter === undefined) return undefined;
+  #recordFor(index: number, stateHash: number, isForced: boolean): EntryRecord | undefined {
     const [entry, calls] = [this.#log!.entryAt(index)!, this.#log!.callsAt(index)];
     const known = this.#records[0];
-    if (known?.entry === entry && isSameCalls(known.calls, calls)) return known;
-    const isNeeded = calls.commands.some((command) => mayStep(command, entry.stampMs));
-    this.#records = isNeeded ? [createRecord(entry, calls)] : [];
-    return this.#records[0];
+    const isKnown =
+      known !== undefined &&
+      known.entry.index === index &&
+      known.entry.term === entry.term &&
+      known.hashBefore === stateHash &&
+      isSameCalls(known.calls, calls);
+    const isNeeded = isForced || this.#mayStep(entry, calls);
+    if (!isKnown) this.#records = isNeeded ? [createRecord(entry, calls, stateHash)] : [];
+    return isNeeded ? this.#records[0] : undefined;
+  }
+
+  get #slowMs(): number {
+    return Math.min(firstAttemptMsMax, this.#options.getStepTimeoutMs() / 10);
+  }
+
+  get #firstTimeoutMs(): number {
+    return (sliceMs + this.#slowMs) * 2 ** this.#overrunCount;
   }
 
   /**
    * Takes the next action for an incomplete entry. Returns how long to wait, unless it is ready.
    */
-  #advance(record: EntryRecord): number | undefined {
+  #advance(record: EntryRecord, isSealed: boolean): number | undefined {
     const { slowStep, entry } = record;
-    const slowMs = this.#slowMs;
-    const firstTimeoutMs = (sliceMs + slowMs) * 2 ** this.#overrunCount;
-    if (slowStep === undefined) return this.#rehearse(record, firstTimeoutMs);
+    if (slowStep === undefined) return this.#rehearse(record, this.#firstTimeoutMs);
     const { step, isFinished, usedMs, elapsedMs, timeoutMs } = slowStep;
-    if (this.#verdicts!.hasFinished(entry.index, step)) {
-      return this.#rehearse(record, isFinished ? firstTimeoutMs : Number.POSITIVE_INFINITY);
-    }
-    const { stepTimeoutMs } = this.#options;
-    const role = this.#log!.role();
+    const log = this.#log!;
+    const role = log.role();
+    if (isFinished && (isSealed || role === 'deciding'))
+      return this.#rehearse(record, this.#firstTimeoutMs);
+    if (isSealed) return this.#rehearse(record, Number.POSITIVE_INFINITY);
+    const limitMs = this.#options.getStepTimeoutMs();
     const waitedMs = this.#waitedMs(slowStep, role);
-    const isOverdue = role === 'following' && waitedMs > verdictWaitFactor * stepTimeoutMs;
-    // The leader is silent because it runs this step too, and that is no reason to replace it.
-    if (role === 'following' && waitedMs < excusedFactor * stepTimeoutMs) this.#log!.excusePause();
-    // A server that gives no verdict needs only the time in which it could finish without one.
-    const budgetMs = role === 'deciding' || isOverdue ? stepTimeoutMs : stepTimeoutMs / 3;
-    if (isFinished) {
-      const isLeader = role === 'deciding' || role === 'leading';
-      const needsNoVerdict = isOverdue || (!isLeader && usedMs < budgetMs);
-      return needsNoVerdict
-        ? this.#rehearse(record, firstTimeoutMs)
-        : this.#awaitVerdict(entry.index, step, undefined);
-    }
-    const hasTimedOut = usedMs >= budgetMs || timeoutMs >= blockedFactor * budgetMs;
-    if (hasTimedOut && !isOverdue) return this.#awaitVerdict(entry.index, step, stepTimeoutMs);
+    const hasTimedOut = usedMs >= limitMs || timeoutMs >= blockedFactor * limitMs;
     // A step that has had little processor time was not slow, but starved by other processes.
-    if (usedMs < slowMs / 2) return this.#rehearse(record, 2 * timeoutMs);
+    if (!hasTimedOut && usedMs < this.#slowMs / 2) return this.#rehearse(record, 2 * timeoutMs);
+    // The leader is silent because it runs this step too, and that is no reason to replace it.
+    if (role === 'following' && waitedMs < excusedFactor * limitMs) log.excusePause();
+    if (role !== 'deciding') return pollMs;
+    if (hasTimedOut) {
+      log.decide(toStored({ kind: 'verdict', index: entry.index, step, timeoutMs: limitMs }));
+      return pollMs;
+    }
     if (waitedMs < regroupMs) return regroupMs - waitedMs;
     // Allow for the share of the processor that the last attempt got.
-    return this.#rehearse(record, (1.2 * budgetMs * elapsedMs) / usedMs + firstTimeoutMs);
+    return this.#rehearse(record, (1.2 * limitMs * elapsedMs) / usedMs + this.#firstTimeoutMs);
   }
 
   /** Returns how long the server has waited at this step in this role, in ms. */
@@ -251,17 +301,13 @@ export class StepWatchdog {
     return nowMs - this.#wait.sinceMs;
   }
 
-  #awaitVerdict(index: number, step: number, timeoutMs: number | undefined): number {
-    const log = this.#log!;
-    const verdict = { kind: 'verdict', index, step, ...(timeoutMs && { timeoutMs }) } as const;
-    if (log.role() === 'deciding') log.decide(toStored(verdict));
-    return pollMs;
-  }
-
   /** Rehearses `first` and the entries after it. Returns 0 if `first` needs another try. */
   #rehearse(first: EntryRecord, timeoutMs: number): 0 | undefined {
-    const { interrupter, fork } = this.#options;
+    const { fork, needsRealState, getStepTimeoutMs } = this.#options;
     const log = this.#log!;
+    const hasLimit = getStepTimeoutMs() !== Number.POSITIVE_INFINITY;
+    const interrupter =
+      (hasLimit ? this.#options.interrupter : undefined) ?? withoutInterruptions(log.clock);
     const isLong = timeoutMs > 2 * (sliceMs + this.#slowMs);
     const records = [first];
     const next = () => {
@@ -269,16 +315,18 @@ export class StepWatchdog {
       const entry = log.entryAt(index);
       // An entry with a verdict waits for its turn, since the verdict may not be committed.
       const isLast = isLong || records.length === rehearsedEntriesMax;
-      if (entry === undefined || isLast || this.#verdicts!.on(index) !== undefined)
+      if (entry === undefined || isLast || this.#decisions!.verdictsOn(index) !== undefined)
         return undefined;
+      const calls = log.callsAt(index);
+      if (calls.commands.some(needsRealState)) return undefined;
       log.onRunAhead(index);
-      records.push(createRecord(entry, log.callsAt(index)));
+      records.push(createRecord(entry, calls, records.at(-1)!.hashAfter));
       this.#beginEntry(index, undefined);
       return records.at(-1);
     };
     this.#records = records;
     this.#beginEntry(first.entry.index, undefined);
-    this.#rehearsal = new Rehearsal({ interrupter: interrupter!, slowMs: this.#slowMs, fork });
+    this.#rehearsal = new Rehearsal({ interrupter, slowMs: this.#slowMs, fork });
     const isFinished = this.#rehearsal.run(first, next, timeoutMs);
     this.#rehearsal = undefined;
     const isOverrun = !isFinished && !first.isComplete && first.slowStep === undefined;
@@ -296,8 +344,23 @@ export class StepWatchdog {
   }
 }
 
-function createRecord(entry: EntryRecord['entry'], calls: UpcomingCalls<unknown>): EntryRecord {
-  return { entry, calls, steps: [], isComplete: false, slowStep: undefined };
+function createRecord(
+  entry: EntryRecord['entry'],
+  calls: UpcomingCalls<unknown>,
+  hashBefore: number,
+): EntryRecord {
+  return {
+    entry,
+    calls,
+    steps: [],
+    isComplete: false,
+    slowStep: undefined,
+    error: undefined,
+    hashBefore,
+    hashAfter: 0,
+    addresses: [],
+    hashesAfter: [],
+  };
 }
 
 function isSameCalls({ commands }: UpcomingCalls<unknown>, other: UpcomingCalls<unknown>): boolean {

@@ -102,8 +102,8 @@ export class ActorService {
 
   /** Proposes the allowed events of a request as one log entry. */
   async send(caller: Caller, request: SendRequest, signal: AbortSignal): Promise<SendResponse> {
-    const { machine, key } = request;
     const instance = this.open(caller, request);
+    const [machine, key] = [this.#machines.storedNameOf(request.machine), request.key];
     const { access } = instance;
     const start = await authorizeStart(access, request);
     const { events, refusals } = await authorizeEvents(access, request);

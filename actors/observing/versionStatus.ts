@@ -1,0 +1,25 @@
+/** Defines how `status()` reports the versions of a state machine's code. */
+import type { ServerId } from '../../machines/entry.js';
+
+/** The versions of the machines on one server. */
+export interface ServerVersions {
+  /** The version that the log uses, as far as this server has applied it; 0 if it has none yet. */
+  readonly active: number;
+  /** The newest version whose code this server has. */
+  readonly deployed: number;
+  /** The oldest version whose code this server needs to run, or to replay its log. */
+  readonly oldestNeeded: number;
+}
+
+/** The versions of replicated machines, and the progress of an upgrade. */
+export interface VersionStatus extends ServerVersions {
+  /** Whether every member can do without `before`. Only a leader that has `before` reports it. */
+  readonly canRemoveBefore?: boolean;
+  /** Why the automatic upgrade is refused. Only the leader reports it. */
+  readonly blockedBy?: string;
+  /** One sentence for the operator: the active version, and what happens or may be done next. */
+  readonly summary: string;
+}
+
+/** The versions of each member. Undefined for one that is down, or runs an earlier release. */
+export type VersionsByServer = ReadonlyMap<ServerId, ServerVersions | undefined>;
