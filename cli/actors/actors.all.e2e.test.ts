@@ -17,10 +17,12 @@ import { sharded } from '../../services/sharding/shards/sharded.js';
 import { ShardedClient } from '../../services/sharding/shards/shardedClient.js';
 import { runInProcess } from '../testSupport/inProcess.fixture.js';
 
+type Group = Cluster<any, any, any, any>;
+
 const [token, adminToken] = ['a-token-for-reading', 'a-token-for-changing'];
 
-async function serve(liveView: LiveViewOptions, servers: Cluster<any, any, any, any>[] = []) {
-  const handler = createMonitoringHandler(new Map(servers.entries()) as never, { liveView });
+async function serve(liveView: LiveViewOptions, groups: Record<string, Group> = {}) {
+  const handler = createMonitoringHandler(new Map(Object.entries(groups)), { liveView });
   const server = createServer(handler.node).listen(0, '127.0.0.1');
   onTestFinished(() => server.close().closeAllConnections());
   await once(server, 'listening');
@@ -31,7 +33,7 @@ async function serve(liveView: LiveViewOptions, servers: Cluster<any, any, any, 
 
 it('shows and repairs instances in two groups, before and after they move', async () => {
   const machines = orderMachines();
-  const groups: Record<string, Cluster<any, any, any, any>> = {};
+  const groups: Record<string, Group> = {};
   const neighbours = {
     execute: (group: string, command: unknown) => groups[group]!.execute(command),
   };
@@ -42,7 +44,7 @@ it('shows and repairs instances in two groups, before and after they move', asyn
     onTestFinished(() => groups[group]!.stop());
   }
   const client = new ShardedClient<any, any, any, any>({ groups, machine: machines });
-  const { handler, run } = await serve({ actors: actorAdmin(client) }, Object.values(groups));
+  const { handler, run } = await serve({ actors: actorAdmin(client) }, groups);
   const output = async (line: string) => {
     const { stdout, stderr, exitCode } = await run(line);
     expect([stderr, exitCode]).toEqual(['', 0]);
