@@ -69,7 +69,7 @@ export const replicatedMutants: readonly Mutant[] = [
     'claim-moves',
     'An activity keeps the claim of its old group when it moves.',
     [progress],
-    [transferFile, '{ ...unclaimed, number:', '{ ...unclaimed, claim: activity.claim, number:'],
+    [transferFile, 'withoutClaim(activity, instance)', 'activity'],
   ),
   mutant(
     'upgrade-restarts-timer',

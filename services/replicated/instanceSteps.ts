@@ -13,7 +13,6 @@ import {
 } from './activities/activityClaims.js';
 import type { ReportCommand, SettleCommand } from './activities/systemCommand.js';
 import { type HistoryByMachine, HistoryRecorder } from './admin/historyRecorder.js';
-import { statusAndValueOf } from './admin/instanceSummary.js';
 import { holdDelivery } from './admin/pausing.js';
 import type { Change } from './changes/changeRing.js';
 import { markFailed, restoreFailed } from './failure.js';
@@ -27,6 +26,7 @@ import {
   stepDraft,
 } from './instanceDraft.js';
 import { InstanceViews } from './instanceViews.js';
+import { statusAndValueOf } from './listing/instanceSummary.js';
 import type { MachineRelease, Releases } from './machineVersions.js';
 import {
   Backpressure,

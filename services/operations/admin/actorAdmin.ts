@@ -8,7 +8,7 @@
  * `services/replicated/admin` implements the interface on a connection. `httpAdmin.ts` implements
  * it as a client of the HTTP routes, for the command line and the console.
  */
-import type { MachineOverview } from '../monitoring/machineOverview.js';
+import type { ChartOutline } from './chartOutline.js';
 
 /** The states that are active, as in XState: `'open'` or `{ paying: 'card' }`. */
 export type ActiveStates = string | { readonly [name: string]: ActiveStates | undefined };
@@ -43,7 +43,13 @@ export interface AdminPageRequest {
 }
 
 /** A machine's chart, and its instances in all groups. */
-export interface MachineSummary extends Omit<MachineOverview, 'isPartial'> {
+export interface MachineSummary {
+  readonly name: string;
+  readonly chart: ChartOutline;
+  readonly total: number;
+  /** The number of instances in each state, by dotted path, such as `paying.card`. */
+  readonly byState: Readonly<Record<string, number>>;
+  readonly byStatus: Readonly<Record<'active' | 'done' | 'error', number>>;
   readonly byCondition: Readonly<Record<InstanceCondition, number>>;
   /** The number of failed and retrying instances in each state, by dotted path. */
   readonly troubledByState: Readonly<Record<string, number>>;
@@ -194,7 +200,7 @@ export interface RepairResult {
 export interface ActorAdmin {
   /** Returns each machine's chart and counts. The time does not grow with the instances. */
   machines(): Promise<{ readonly machines: readonly MachineSummary[] }>;
-  /** Lists instances by condition, failed ones first, and then by key. `limit`: 100, up to 1,000. */
+  /** Lists instances by condition, failed ones first, then by key. `limit`: 100, up to 1,000. */
   list(
     request?: AdminFilter & AdminPageRequest,
   ): Promise<{ readonly instances: readonly InstanceSummary[]; readonly cursor?: string }>;

@@ -176,7 +176,7 @@ function logLineOf(event: RaftEvent): string | undefined {
     case 'timersLate':
       return `timers of instances fire ${event.ms} ms late; more are due than the group can run`;
     case 'messagesWaiting': {
-      const summary = `${event.count} messages between instances wait, the oldest for ${event.ms} ms`;
+      const summary = `${event.count} messages between instances wait, for up to ${event.ms} ms`;
       return `${summary}; look for a group that is down, or a paused instance`;
     }
     case 'transferStarted':

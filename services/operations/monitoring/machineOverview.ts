@@ -1,23 +1,8 @@
 /** The types that describe replicated machines to monitoring tools. */
+import type { ChartOutline } from '../admin/chartOutline.js';
 import type { HistogramData } from './histogram.js';
 
-export interface OutlineState {
-  /** The state's path, with dots between the levels, such as `paying.card`. */
-  readonly path: string;
-  readonly states: readonly OutlineState[];
-}
-
-export interface OutlineTransition {
-  /** The dotted paths of the source and target states. The root state's path is empty. */
-  readonly from: string;
-  readonly to: string;
-  readonly event: string;
-}
-
-export interface ChartOutline {
-  readonly states: readonly OutlineState[];
-  readonly transitions: readonly OutlineTransition[];
-}
+export type { ChartOutline, OutlineState, OutlineTransition } from '../admin/chartOutline.js';
 
 /** A machine's chart and instance counts. It exposes no instance keys or context data. */
 export interface MachineOverview {

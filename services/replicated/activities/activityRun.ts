@@ -9,7 +9,7 @@ import type { LeaderContext } from '../../../actors/applying/leaderContext.js';
 import type { Cancel, Clock } from '../../../actors/time/clock.js';
 import { scheduleRetry } from '../../../actors/time/retry.js';
 import type { ErrorDescription } from '../../operations/admin/actorAdmin.js';
-import { errorLengthMax } from '../admin/instanceSummary.js';
+import { errorLengthMax } from '../listing/instanceSummary.js';
 import { copyJson, type Extension, type Packed, pack } from '../packing/pack.js';
 import { plainDataExtension, withErrors } from '../packing/packExtensions.js';
 import { packError } from '../packing/packedState.js';

@@ -29,6 +29,7 @@ import {
 } from '../../operations/admin/actorAdmin.js';
 import type { RepairCommand } from '../activities/systemCommand.js';
 import { type ActorConnection, groupsOf } from '../changes/followChanges.js';
+import { obstacleOf } from '../listing/instanceSummary.js';
 import {
   countStates,
   listInstances,
@@ -51,7 +52,6 @@ import {
   pageFields,
 } from './adminRequests.js';
 import { describedMessagesMax, type InspectQuery, type InspectReplies } from './inspectQueries.js';
-import { obstacleOf } from './instanceSummary.js';
 import { missingReason, type RepairReply } from './repairs.js';
 
 /**

@@ -7,10 +7,10 @@ import { instanceConditions } from '../../operations/admin/actorAdmin.js';
 import { Histogram } from '../../operations/monitoring/histogram.js';
 import type { InstanceStatistics } from '../../operations/monitoring/machineOverview.js';
 import type { EndedAttempt } from '../activities/activityRun.js';
+import { clipEvent, errorLengthMax } from '../listing/instanceSummary.js';
 import type { Packed } from '../packing/pack.js';
 import { firesAtMs, parseAddress } from '../state/instance.js';
 import type { InstanceStore } from '../state/instanceStore.js';
-import { clipEvent, errorLengthMax } from './instanceSummary.js';
 
 const stacksMax = 1_000;
 const stackLengthMax = 4_000;

@@ -1,13 +1,13 @@
 /** Records the steps of instances in their histories, as the option `history` prescribes. */
 import { supports } from '../../../actors/capabilities.js';
 import type { AdminEvent, HistoryCause, HistoryEntry } from '../../operations/admin/actorAdmin.js';
+import { clipEvent, errorLengthMax, statusAndValueOf } from '../listing/instanceSummary.js';
 import type { Packed } from '../packing/pack.js';
 import type { PackedState } from '../packing/packedState.js';
 import { historyLimits } from '../state/histories.js';
 import { parseAddress } from '../state/instance.js';
 import type { InstanceStore } from '../state/instanceStore.js';
 import { activityEventTypes } from '../stepResult.js';
-import { clipEvent, errorLengthMax, statusAndValueOf } from './instanceSummary.js';
 
 export interface HistoryOptions {
   /** How many steps each instance keeps, from 1 to 1,000. Default: 20. */

@@ -11,13 +11,13 @@ import type {
 import type { MachineOverview } from '../../operations/monitoring/machineOverview.js';
 import type { InstanceViews } from '../instanceViews.js';
 import { outlineOf } from '../listing/describeMachines.js';
+import { clipEvent, summaryOf } from '../listing/instanceSummary.js';
 import type { Packed } from '../packing/pack.js';
 import { type PackedActor, packError, unpackError } from '../packing/packedState.js';
 import { type Activity, addressOf, type Instance, parseAddress } from '../state/instance.js';
 import { type Message, sentAtMs } from '../state/outbox.js';
 import type { Diagnostics } from './diagnostics.js';
 import { parseHistory } from './historyRecorder.js';
-import { clipEvent, summaryOf } from './instanceSummary.js';
 
 export type InspectQuery =
   | { readonly inspect: 'charts' }

@@ -3,9 +3,9 @@ import type { InstanceSummary } from '../../operations/admin/actorAdmin.js';
 import { withoutBackoff } from '../activities/activityClaims.js';
 import type { RepairCommand } from '../activities/systemCommand.js';
 import type { InstanceSteps } from '../instanceSteps.js';
+import { matchesFilter, obstacleOf, summaryOf } from '../listing/instanceSummary.js';
 import { addressOf, type Instance } from '../state/instance.js';
 import { resolveAddress } from '../state/instanceCommand.js';
-import { matchesFilter, obstacleOf, summaryOf } from './instanceSummary.js';
 import { pauseInstance, resumeInstance } from './pausing.js';
 
 export interface RepairReply {

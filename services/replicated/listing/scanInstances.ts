@@ -1,13 +1,13 @@
 /** Serves one group's list and count queries. Each query does bounded work and returns a cursor. */
 import { matchesState, type StateValue } from 'xstate';
 import type { InstanceCondition, InstanceSummary } from '../../operations/admin/actorAdmin.js';
-import { summaryOf } from '../admin/instanceSummary.js';
 import type { InstanceViews } from '../instanceViews.js';
 import type { PackedState } from '../packing/packedState.js';
 import { conditionOf, type Instance, parseAddress } from '../state/instance.js';
 import { type ReleaseTag, resolveAddress } from '../state/instanceCommand.js';
 import { labelOf } from '../state/instanceIndex.js';
 import { shardCount, shardOfAddress } from '../state/shardMapping.js';
+import { summaryOf } from './instanceSummary.js';
 
 export interface InstanceFilter {
   /** Selects the instances of the machine with this name. Default: all machines. */

@@ -212,7 +212,7 @@ export class Outbox {
     );
   }
 
-  /** Returns the oldest messages to and from an instance, from the shards that `isServed` accepts. */
+  /** Returns the oldest messages to and from an instance, from shards that `isServed` accepts. */
   messagesOf(address: string, isServed: (shard: number) => boolean, countMax: number) {
     const shard = shardOfAddress(address);
     const found: NumberedMessage[] = [];

@@ -10,7 +10,7 @@ import { isHttpUrl, type PeerViews } from './peerViews.js';
 export interface AccessOptions {
   /** The secret that viewers must present. If it is unset, the page is served on loopback only. */
   readonly token?: string | undefined;
-  /** The secret for changing instances, which also allows viewing. With `token`, repairs need it. */
+  /** The secret for changing instances, and for viewing. With `token`, repairs need it. */
   readonly adminToken?: string | undefined;
   /** The host names that viewers use, besides `localhost` and IP addresses. */
   readonly hosts?: readonly string[] | undefined;
