@@ -76,7 +76,11 @@ export class GroupLinks {
     };
     const isCutOff = (to: string) => this.isCutOff(from) || this.isCutOff(to);
     const client = clientNumberBase * incarnation + serverIndex;
-    return new GroupClient({ ...this.#clientOptions, client, groups, clock, timeoutMs, isCutOff });
+    // The caller is on a machine of its own. If it shared the location of a server of the target
+    // group, a lasting fault of that one server would cut it off from a healthy majority.
+    const colocatedWith = groups.get(from)!.servers.length;
+    const options = { client, groups, clock, timeoutMs, isCutOff };
+    return new GroupClient({ colocatedWith, ...this.#clientOptions, ...options });
   }
 }
 
