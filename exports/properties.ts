@@ -1,4 +1,13 @@
 /** `raftchart/properties`: Raft's invariants, and the search for a schedule that violates one. */
+export type { ActivityAttempt, ActivityModel } from '../properties/actors/activitySimulator.js';
+export {
+  type ActorSearch,
+  type ActorSearchResult,
+  assertActorLaws,
+  playActors,
+  searchActors,
+} from '../properties/actors/assertActorLaws.js';
+export type { ActorInvariants, ActorsState } from '../properties/actors/instanceLaws.js';
 export { allLaws, lawsFor } from '../properties/laws/allLaws.js';
 export { clientLaws } from '../properties/laws/clients/clientLaws.js';
 export { definiteOutcomes } from '../properties/laws/clients/definiteOutcomes.js';

@@ -22,6 +22,7 @@ export const purposes = {
   harm: 12,
   group: 13,
   socket: 14,
+  activity: 15,
 } as const;
 
 /** A salt that is mixed into the seed of every draw; 0 leaves the seed unchanged. */

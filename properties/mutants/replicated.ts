@@ -2,16 +2,16 @@
 
 import type { Schedules } from '../search/schedules.js';
 import { actorLawNames } from '../testSupport/actorSearch/actorLaws.js';
-import { actorSchedules, playActors } from '../testSupport/actorSearch/actorSearch.js';
+import { peerSchedules, playPeers } from '../testSupport/actorSearch/actorSearch.js';
 import type { Mutant } from './mutant.js';
 import type { SearchSpace } from './searchSpace.js';
 import { replaceIn } from './sourceReplacement.js';
 
 const actorSpace: SearchSpace = {
-  schedules: actorSchedules() as Schedules<unknown> as Schedules,
+  schedules: peerSchedules() as Schedules<unknown> as Schedules,
   msMin: 30_000,
   shrinkRunsMax: 30,
-  play: (testCase) => playActors(testCase as never),
+  play: (testCase) => playPeers(testCase as never),
 };
 
 const { events, messages, timers, activities, progress } = actorLawNames;

@@ -38,6 +38,7 @@ import type { Law, Violation } from '../../sim/law.js';
 import type { Model } from '../../sim/linearizability/model.js';
 import { spaceTime } from '../../sim/spaceTimeDiagram.js';
 import { failureReport, type ReportOptions, reportName } from '../../ui/runPage/failureReport.js';
+import { rejectingAsyncActivities } from '../actors/asyncActivities.js';
 import { allLaws, lawsFor } from '../laws/allLaws.js';
 import {
   type Campaign,
@@ -252,5 +253,10 @@ function createPlayer<C, R>(options: Search<C, R>, counter: TransitionCounter | 
   return (testCase: Case<C>) =>
     stateMachine === undefined
       ? play(testCase as never, countingOptions)
-      : playOn(stateMachine, testCase, { ...countingOptions, laws: countingOptions.laws! });
+      : rejectingAsyncActivities((guard) =>
+          playOn((...args) => guard(stateMachine(...args)), testCase, {
+            ...countingOptions,
+            laws: countingOptions.laws!,
+          }),
+        );
 }

@@ -46,7 +46,7 @@ export function minimize<C>(
       () => smallestFailing.load,
       (load) => tryCandidate({ ...smallestFailing, load }),
     );
-    for (const name of ['cutOffs', 'losses'] as const) {
+    for (const name of ['cutOffs', 'losses', 'activityFaults'] as const) {
       removeElements<unknown>(
         () => groupFieldsOf(smallestFailing)[name] ?? [],
         (rest) => tryCandidate({ ...smallestFailing, [name]: rest }),

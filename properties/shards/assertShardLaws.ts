@@ -17,6 +17,7 @@ import {
   simulateGroups,
 } from '../../sim/groups/simulatedGroups.js';
 import type { Model } from '../../sim/linearizability/model.js';
+import { rejectingAsyncActivities } from '../actors/asyncActivities.js';
 import { moveLaws, statusView } from '../laws/shards/moveLaws.js';
 import { perGroupLaws } from '../laws/shards/perGroupLaws.js';
 import { brokenLaw, runSearch, type Search, type SearchResult } from '../search/assertLaws.js';
@@ -71,14 +72,17 @@ const busyShardsMax = 64;
 export function searchShards<C, R, Q = never, A = never>(
   search: ShardSearch<C, R, Q, A>,
 ): SearchResult<readonly unknown[]> {
-  const options = search as AnySearch;
-  const play = (testCase: Case<Requests>) => simulateGroups(simulationOf(options, testCase));
-  return runSearch({
-    ...options,
-    runs: options.runs ?? 100,
-    schedules: schedulesOf(options),
-    play,
-  });
+  return runSearch({ ...search, runs: search.runs ?? 100, ...shardCampaign(search as AnySearch) });
+}
+
+/** Returns the generator of a search's schedules, and the function that plays them. */
+export function shardCampaign(search: ShardSearch<any, any, any, any>) {
+  const play = (testCase: Case<Requests>) =>
+    rejectingAsyncActivities((guard) => {
+      const stateMachine = (server?: GroupServer) => guard(search.stateMachine(server));
+      return simulateGroups(simulationOf({ ...search, stateMachine }, testCase));
+    });
+  return { schedules: schedulesOf(search), play };
 }
 
 /**

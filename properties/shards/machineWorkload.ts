@@ -37,6 +37,7 @@ const joinAtMs = 500;
 
 /** Returns the operator's requests: the other groups join the first, and then the plan changes. */
 export function operatorLoad({ schedule, planEvents }: ClusterFaults) {
+  if (schedule.groups.length === 1) return [];
   const changes = [{ at: joinAtMs, event: joinEvent(schedule.groups.slice(1)) }, ...planEvents];
   return changes.map(({ at, event }) => ({ at, client: operatorClientId, command: [event] }));
 }
@@ -79,7 +80,10 @@ export class MachineWorkload implements Workload<readonly unknown[]> {
     this.laws = [this.#serializabilityLaw(), this.#decidabilityLaw()];
   }
 
-  request({ client, command, query }: GroupLoadItem<readonly unknown[]>): void {
+  request({ client, command, query, group }: GroupLoadItem<readonly unknown[]>): void {
+    // A command for one group, such as an upgrade, is not routed and not part of the history.
+    if (group !== undefined)
+      return void this.#connectOperator().send(group, 'command', command![0], () => {});
     if (client === operatorClientId) return this.#changePlan(command![0] as ShardsEvent, false);
     const input = command ? { commands: command } : { queries: query as readonly unknown[] };
     const shards = this.#shardsOf(input);
@@ -200,12 +204,15 @@ export class MachineWorkload implements Workload<readonly unknown[]> {
     });
   }
 
+  #connectOperator(): GroupClient {
+    return (this.#operator ??= this.#connect(operatorClientId));
+  }
+
   /** Sends a plan change to each group in turn, until it reaches the group that stores the plan. */
   #changePlan(event: ShardsEvent, isRepeated: boolean, attempt = 0): void {
     const groups = [...this.#context.groups.keys()];
     if (attempt >= groups.length && !isRepeated) return;
-    this.#operator ??= this.#connect(operatorClientId);
-    this.#operator.send(
+    this.#connectOperator().send(
       groups[attempt % groups.length]!,
       'command',
       planCommand(event),

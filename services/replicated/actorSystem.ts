@@ -59,7 +59,7 @@ import {
   type TimerCommand,
   timerDelayMs,
 } from './stepResult.js';
-import { now } from './validation/stepContext.js';
+import { now, reportTransitions } from './validation/stepContext.js';
 import { effectsRemedy } from './validation/validateMachine.js';
 
 /** Limits on the actors of one instance. A step that exceeds a limit is rejected. */
@@ -345,6 +345,7 @@ export class ActorSystem implements SystemHost {
   }
 
   onMicrostep(actor: AnyActorRef, event: EventObject, taken: readonly unknown[]): void {
+    reportTransitions(taken);
     if (actor !== this.#receiver) return;
     // Only the first microstep tells whether the event was handled, because XState reports the
     // eventless transitions that follow with the same event.

@@ -23,6 +23,7 @@ export class InstanceViews {
   #store = new InstanceStore();
   /** The timestamp of the most recently applied log entry, in ms. */
   logTimeMs = 0;
+  onTransitions: StepContext['onTransitions'];
 
   /** Whether an entry is being applied. Its results must not depend on this server's speed. */
   isInEntry = false;
@@ -80,7 +81,8 @@ export class InstanceViews {
   }
 
   protected stepContext(logTimeMs: number, seed: number): StepContext {
-    return { at: logTimeMs, seed, isSimulated: this.#isSimulated };
+    const { onTransitions } = this;
+    return { at: logTimeMs, seed, isSimulated: this.#isSimulated, onTransitions };
   }
 
   /** Runs the code of `release` for a read or a check of an instance, within its time limit. */

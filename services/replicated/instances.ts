@@ -54,10 +54,12 @@ import { describeFailure, listFailures, UnhandledActivityError } from './failure
 import type { Draft } from './instanceDraft.js';
 import { InstanceSteps, type InstanceStepsOptions } from './instanceSteps.js';
 import { InstancesSnapshotReader, writeInstancesSnapshot } from './instancesSnapshot.js';
+import type { InstanceViews } from './instanceViews.js';
 import { describeMachines } from './listing/describeMachines.js';
 import { type ScanQuery, scanInstances } from './listing/scanInstances.js';
 import { OutboxSender, type RouteCommand } from './messages/outboxSender.js';
 import { limits } from './sandbox/limits.js';
+import { attachSearch, type SearchHooks } from './searchHooks.js';
 import {
   adoptNewestRules,
   decodeRelease,
@@ -152,6 +154,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
   #clock: Clock | undefined;
   /** The copy of this state machine that rehearses entries. */
   #understudy: Instances | undefined;
+  #standIn: SearchHooks['standIn'] | undefined;
 
   /** `runStep` is given for the copy that rehearses. */
   constructor(options: InstancesOptions, runStep?: StepRunner) {
@@ -302,6 +305,12 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
     return describeInstanceCommand(command);
   }
 
+  [attachSearch]({ standIn, onTransitions }: SearchHooks): InstanceViews {
+    this.#standIn = standIn;
+    this.#steps.onTransitions = onTransitions;
+    return this.#steps;
+  }
+
   failures(): Failures {
     return listFailures(this.#steps.store, this.#options.releases.newest);
   }
@@ -358,6 +367,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
       getStore,
       executor: doWork,
       onAttemptEnded: (attempt) => this.#diagnostics.reportAttempt(attempt),
+      standIn: this.#standIn,
       logicOf: (name, source) => this.#steps.release().machines.get(name)?.activityLogic(source),
       getLogTimeMs: () => this.#steps.logTimeMs,
     });

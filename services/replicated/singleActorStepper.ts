@@ -22,6 +22,7 @@ import {
   type TimerCommand,
   timerDelayMs,
 } from './stepResult.js';
+import { reportTransitions } from './validation/stepContext.js';
 import { invocationsOf } from './validation/validateMachine.js';
 
 export class SingleActorStepper {
@@ -41,7 +42,10 @@ export class SingleActorStepper {
     this.#activitySources = new Set(invocations.map(({ source }) => source));
     this.#invocationIds = new Set(invocations.map(({ id }) => id));
     this.#scope = restrictedScope(machine, (action) => this.#recordAction(action));
-    onTransitionsTaken(this.#scope, ({ length }) => (this.#isHandled ??= length > 0));
+    onTransitionsTaken(this.#scope, (transitions) => {
+      reportTransitions(transitions);
+      this.#isHandled ??= transitions.length > 0;
+    });
   }
 
   begin(input: unknown): StepResult {

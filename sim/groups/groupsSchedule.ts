@@ -25,6 +25,14 @@ export interface GroupLoss {
   readonly survivor?: number;
 }
 
+/** Makes the attempts of an activity fail or time out, if they start within `dur` ms from `at`. */
+export interface ActivityFault {
+  readonly at: number;
+  readonly dur: number;
+  readonly activity: string;
+  readonly kind: 'error' | 'timeout';
+}
+
 /** A client request. If `group` is set, it goes only to that group and ignores redirects. */
 export interface GroupLoadItem<C = unknown> extends LoadItem<C> {
   readonly group?: string;
@@ -40,6 +48,8 @@ export interface GroupsSchedule<C = unknown> extends Schedule<C> {
   readonly load: readonly GroupLoadItem<C>[];
   readonly cutOffs?: readonly CutOff[];
   readonly losses?: readonly GroupLoss[];
+  /** Applies only in the search of replicated actors. */
+  readonly activityFaults?: readonly ActivityFault[];
   /** How far each group's wall clocks are ahead, in ms, in the order of `groups`. Default 0. */
   readonly clockSkewsMs?: readonly number[];
   /**

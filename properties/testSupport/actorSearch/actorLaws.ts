@@ -5,6 +5,7 @@ import type {
 } from '../../../services/replicated/state/instanceCommand.js';
 import type { GroupsLaw } from '../../../sim/groups/groupsLaw.js';
 import type { Operation } from '../../../sim/run.js';
+import type { ActivityAttempt } from '../../actors/activitySimulator.js';
 import type { MachineRequest } from '../../shards/machineModel.js';
 import { hazardLaw } from './hazards.js';
 import {
@@ -13,7 +14,7 @@ import {
   type PeerVersion,
   peerVersions,
 } from './messagingMachines.js';
-import type { Attempt, Peer, PeerObserver } from './peerObserver.js';
+import type { Peer, PeerObserver } from './peerObserver.js';
 
 export const actorLawNames = {
   events: 'Events Apply Once',
@@ -27,9 +28,12 @@ export const actorLawNames = {
 const skewedTimerMs = 1_000;
 
 /** Returns the invariants for one run. The first also updates `observer`, which the others read. */
-export function actorLaws(observer: PeerObserver): readonly GroupsLaw[] {
+export function actorLaws(
+  observer: PeerObserver,
+  attempts: readonly ActivityAttempt[],
+): readonly GroupsLaw[] {
   return [eventLaw, messageLaw, timerLaw, activityLaw, progressLaw, hazardLaw].map((law) =>
-    law(observer),
+    law(observer, attempts),
   );
 }
 
@@ -183,7 +187,7 @@ function timerLaw(observer: PeerObserver): GroupsLaw {
   };
 }
 
-function activityLaw(observer: PeerObserver): GroupsLaw {
+function activityLaw(observer: PeerObserver, allAttempts: readonly ActivityAttempt[]): GroupsLaw {
   const sometimes = {
     'an activity ran again': 0,
     'an activity ran again in another group': 0,
@@ -191,8 +195,8 @@ function activityLaw(observer: PeerObserver): GroupsLaw {
     'an interrupted attempt was counted': 0,
   };
   const sortedAttempts = (invocation: string) =>
-    (observer.attempts.get(invocation) ?? []).toSorted((a, b) => a.attempt - b.attempt);
-  const checkPair = (earlier: Attempt, later: Attempt) => {
+    allAttempts.filter(({ input }) => input === invocation).sort((a, b) => a.attempt - b.attempt);
+  const checkPair = (earlier: ActivityAttempt, later: ActivityAttempt) => {
     sometimes['an activity ran again']++;
     if (earlier.group !== later.group) sometimes['an activity ran again in another group']++;
     if (earlier.id === later.id && earlier.attempt < later.attempt && earlier.token < later.token)
@@ -200,7 +204,8 @@ function activityLaw(observer: PeerObserver): GroupsLaw {
     return `attempt ${JSON.stringify(later)} follows ${JSON.stringify(earlier)}`;
   };
   const checkAttempts = () => {
-    const invocations = [...observer.attempts.keys()];
+    const payments = allAttempts.filter(({ activity }) => activity === 'pay');
+    const invocations = [...new Set(payments.map(({ input }) => input as string))];
     const ids = new Set(invocations.map((invocation) => sortedAttempts(invocation)[0]!.id));
     if (ids.size < invocations.length) return 'two invocations have the same id';
     return firstProblem(invocations.map(sortedAttempts), (attempts) =>

@@ -1,28 +1,20 @@
-/** For a longer search, set ACTOR_RUNS and ACTOR_SEED. */
-import { describe, expect, it } from 'vitest';
-import { runSearch } from '../../search/assertLaws.js';
-import { triesAll } from '../sampling.js';
+/** For a longer search, run `npm run search -- --only actors`. */
+import { expect, it } from 'vitest';
+import { drawn } from '../../search/campaign.js';
 import { actorLaws } from './actorLaws.js';
-import { actorSchedules, playActors } from './actorSearch.js';
+import { peerSchedules, playPeers } from './actorSearch.js';
 import { PeerObserver } from './peerObserver.js';
 
-const { ACTOR_RUNS: runs = 20, ACTOR_SEED: seed = 1 } = process.env;
-
-describe('replicated actors', () => {
-  it.runIf(triesAll)('keep their guarantees under faults, moves and upgrades', () => {
-    const { found, sometimes } = runSearch({
-      schedules: actorSchedules(),
-      play: playActors,
-      runs: Number(runs),
-      seed: Number(seed),
-      failuresMax: 1,
-      shrinkRunsMax: 50,
-    });
-    expect(found).toBeUndefined();
-    const situations = actorLaws(new PeerObserver()).flatMap((law) =>
-      Object.keys(law.watch().sometimes),
-    );
-    const required = [...situations, 'a snapshot was installed'];
-    expect(required.filter((situation) => !sometimes[situation])).toEqual([]);
-  });
+it('keeps the guarantees of replicated actors under faults, moves and upgrades', () => {
+  const situations = actorLaws(new PeerObserver(), []).flatMap((law) =>
+    Object.keys(law.watch().sometimes),
+  );
+  const missed = new Set([...situations, 'a snapshot was installed']);
+  const schedules = peerSchedules();
+  for (let run = 0; run < 100 && missed.size > 0; run++) {
+    const { violations, sometimes } = playPeers(drawn(schedules, 1, run));
+    expect(violations, `run ${run}`).toEqual([]);
+    for (const situation of missed) if (sometimes[situation]! > 0) missed.delete(situation);
+  }
+  expect([...missed]).toEqual([]);
 });

@@ -1,11 +1,12 @@
 /**
  * The random search of replicated actors. Sharded instances exchange messages, invoke children, run
  * activities and are upgraded twice, under the faults and moves of `raftchart simulate --groups`.
+ * It runs on `playActors`, as the search of a user's machines does.
  *
  * Parts:
  * - `messagingMachines.ts`: the machines, in three versions.
  * - `hazards.ts`: slow and endless steps, and the small limits of every third run.
- * - `peerObserver.ts`: reads each instance after every entry, and records activity attempts.
+ * - `peerObserver.ts`: reads each instance after every entry.
  * - `actorLaws.ts`: the invariants, each with the situations that must sometimes occur.
  * - `../../mutants/replicated.ts`: bugs that this search must find.
  *
@@ -21,27 +22,17 @@ import { shardOf } from '../../../services/replicated/sharding/shardsOfRequest.j
 import { toStored } from '../../../services/replicated/state/commandCodec.js';
 import type { SendCommand } from '../../../services/replicated/state/instanceCommand.js';
 import { shardCount } from '../../../services/replicated/state/shardMapping.js';
-import { sharded } from '../../../services/sharding/shards/sharded.js';
-import { GroupClient } from '../../../sim/groups/groupClients.js';
 import type { GroupLoadItem, GroupsSchedule } from '../../../sim/groups/groupsSchedule.js';
-import { simulateGroups } from '../../../sim/groups/simulatedGroups.js';
-import type { Workload, WorkloadContext } from '../../../sim/groups/workload.js';
 import type { Run } from '../../../sim/run.js';
-import { exactClock } from '../../../sim/time/exactClock.js';
-import { moveLaws, statusView } from '../../laws/shards/moveLaws.js';
-import { perGroupLaws } from '../../laws/shards/perGroupLaws.js';
+import { activityFaults } from '../../actors/actorSchedules.js';
+import { type PlayedSearch, playActors } from '../../actors/assertActorLaws.js';
 import type { Case } from '../../search/campaign.js';
 import { clusterFaults, draftTime } from '../../shards/clusterFaults.js';
-import { snapshotSituations } from '../../shards/groupSituations.js';
-import {
-  MachineWorkload,
-  type MachineWorkloadOptions,
-  operatorLoad,
-} from '../../shards/machineWorkload.js';
+import { operatorLoad } from '../../shards/machineWorkload.js';
 import { SimulatedInterrupter } from '../simulatedInterrupter.js';
 import { actorLaws } from './actorLaws.js';
 import { hazardCommand, hazardCostsMs, withTightLimits } from './hazards.js';
-import { peerKeys, peerMachines } from './messagingMachines.js';
+import { peerActivities, peerKeys, peerMachines } from './messagingMachines.js';
 import { PeerObserver } from './peerObserver.js';
 
 type Requests = readonly unknown[];
@@ -50,7 +41,7 @@ const groups = ['g1', 'g2', 'g3'];
 const clientCount = 5;
 const upgradeClientId = 8;
 
-export function actorSchedules(): fc.Arbitrary<GroupsSchedule<Requests>> {
+export function peerSchedules(): fc.Arbitrary<GroupsSchedule<Requests>> {
   const busyShards = peerKeys.map((key) => shardOf('peer', key));
   const cluster = clusterFaults({ groups, shardCount, busyShards, mayRecover: false });
   const key = fc.constantFrom(...peerKeys);
@@ -77,8 +68,9 @@ export function actorSchedules(): fc.Arbitrary<GroupsSchedule<Requests>> {
     fc.array(workRequest, { minLength: 20, maxLength: 50, size: 'max' }),
     fc.array(upgrade, { maxLength: 6, size: 'max' }),
     fc.array(hazard, { maxLength: 6, size: 'max' }),
+    activityFaults(['pay'], [30, 100, 400]),
   );
-  return parts.map(([drawnFaults, workRequests, upgrades, hazards]) => {
+  return parts.map(([drawnFaults, workRequests, upgrades, hazards, faultsAt]) => {
     const { schedule, timeOf } = drawnFaults;
     const load: GroupLoadItem<Requests>[] = [
       ...operatorLoad(drawnFaults),
@@ -103,16 +95,18 @@ export function actorSchedules(): fc.Arbitrary<GroupsSchedule<Requests>> {
         return { at: timeOf(time), client, command: [command] };
       }),
     ];
-    return { ...schedule, losses: [], load: load.sort((a, b) => a.at - b.at) };
+    load.sort((a, b) => a.at - b.at);
+    return { ...schedule, losses: [], activityFaults: faultsAt(timeOf), load };
   });
 }
 
 /** Runs one case to its end, or to the first violation. */
-export function playActors(testCase: Case<Requests>): Run {
+export function playPeers(testCase: Case<Requests>): Run {
   return testCase.seed % 3 === 0 ? withTightLimits(() => play(testCase)) : play(testCase);
 }
 
-function play({ schedule, seed }: Case<Requests>): Run {
+function play(testCase: Case<Requests>): Run {
+  const { seed } = testCase;
   const observer = new PeerObserver();
   // Each start of a server has another speed, and stalls at other moments.
   let startCount = Math.abs(seed % 5);
@@ -120,46 +114,18 @@ function play({ schedule, seed }: Case<Requests>): Run {
     const n = startCount++;
     return new SimulatedInterrupter({ slowness: 1 + (n % 3) / 5, stallEvery: 41 + 10 * (n % 5) });
   };
-  const machines = new Map(
-    groups.map((group) => [group, peerMachines(observer.executorIn(group), createInterrupter)]),
-  );
   const chunkBytesMax = seed % 2 === 0 ? Number.POSITIVE_INFINITY : 1;
-  const view = statusView(shardCount);
-  const options = { machine: machines.get('g1')!(), model: undefined, batching: seed % 4 < 2 };
-  return simulateGroups({
-    schedule: schedule as GroupsSchedule<Requests>,
-    seed,
-    stateMachine({ group, id, execute }) {
-      const machine = machines.get(group)!(id, { isSimulated: true });
-      const isFirst = group === groups[0];
+  const search: PlayedSearch<any> = {
+    machines: peerMachines(createInterrupter),
+    activities: peerActivities,
+    mayFail: true,
+    wrap(machine, { group }) {
       // Start the log at version 1, as if the newer versions had been deployed afterwards.
       const entry = { index: 0, term: 0, at: 0, random: () => 0 };
-      if (isFirst) machine.apply(toStored({ kind: 'upgrade', release: 1 }) as never, entry);
-      const inspectable = observer.wrap(machine, chunkBytesMax);
-      return sharded(inspectable, { group, isFirst, neighbours: { execute } });
+      if (group === groups[0]) machine.apply(toStored({ kind: 'upgrade', release: 1 }), entry);
+      return observer.wrap(machine, chunkBytesMax);
     },
-    workload: (context) => createWorkload(options, context),
-    laws: [...perGroupLaws, snapshotSituations],
-    groupsLaws: [...actorLaws(observer), ...moveLaws(view)],
-  });
-}
-
-/** Creates the clients of `MachineWorkload`, plus one that sends upgrades to a given group. */
-function createWorkload(options: MachineWorkloadOptions, context: WorkloadContext): Workload {
-  const workload = new MachineWorkload(options, context);
-  const [clock, timeoutMs] = [exactClock(context.clock), 2_000];
-  const client = new GroupClient({
-    client: upgradeClientId,
-    groups: context.groups,
-    clock,
-    timeoutMs,
-  });
-  return {
-    history: workload.history,
-    laws: workload.laws,
-    request(item: GroupLoadItem<Requests>) {
-      if (item.group === undefined) workload.request(item);
-      else client.send(item.group, 'command', item.command![0], () => {});
-    },
+    laws: ({ attempts }) => actorLaws(observer, attempts),
   };
+  return playActors(search, testCase);
 }

@@ -22,9 +22,6 @@ import { burn } from '../simulatedInterrupter.js';
  */
 export const hazardCostsMs = [0, 40, 150, 300, 450, 550, 1e12] as const;
 
-/** The input of the activity that never ends. */
-export const hangingInput = 'hangs';
-
 const hang = activity(() => Promise.reject(new Error('the search replaces this function')), {
   interruptionsMax: 1,
 });
@@ -32,7 +29,7 @@ const hang = activity(() => Promise.reject(new Error('the search replaces this f
 export const hazardMachine = createMachine(
   {
     context: { spins: 0 },
-    invoke: { src: 'hang', input: hangingInput, onError: { actions: 'count' } },
+    invoke: { src: 'hang', onError: { actions: 'count' } },
     on: { spin: { actions: 'count' } },
   },
   {

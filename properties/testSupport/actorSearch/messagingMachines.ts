@@ -4,18 +4,18 @@
  * then runs an activity. Peers send each other numbered messages, called notes. Each version has
  * different delays, and version 2 renames a state that has a timer.
  */
+import * as fc from 'fast-check';
 import { type AnyStateMachine, assign, createMachine, sendParent } from 'xstate';
 import { activity } from '../../../services/replicated/activities/activity.js';
-import type { ActivityExecutor } from '../../../services/replicated/activities/activityRunner.js';
 import type { Migrate } from '../../../services/replicated/machineVersions.js';
 import { sendToInstance } from '../../../services/replicated/messages/sendToInstance.js';
 import {
-  activityExecutorOption,
   interrupterOption,
   type Replicated,
   replicate,
 } from '../../../services/replicated/replicate.js';
 import type { Interrupter } from '../../../services/replicated/timeouts/interrupter.js';
+import type { ActivityModel } from '../../actors/activitySimulator.js';
 import { burn } from '../simulatedInterrupter.js';
 import { hazardMachine as hazard } from './hazards.js';
 
@@ -191,14 +191,16 @@ const charts = { 1: createPeer(1), 2: createPeer(2), 3: createPeer(3) };
 const migrate: Migrate = (old) =>
   old.value === peerVersions[1].timedState ? { ...old, value: peerVersions[2].timedState } : old;
 
-/** Returns all three versions. `executor` runs the activities. */
-export function peerMachines(
-  executor: ActivityExecutor,
-  createInterrupter: (id: string) => Interrupter,
-): Replicated<any> {
+/** The output of `pay` is the attempt's fencing token. The hazards' activity never ends. */
+export const peerActivities: Readonly<Record<string, ActivityModel>> = {
+  pay: { output: ({ token }) => fc.constant(token), delayMs: fc.nat(120) },
+  hang: { delayMs: fc.constant(Number.POSITIVE_INFINITY) },
+};
+
+/** Returns all three versions. */
+export function peerMachines(createInterrupter: (id: string) => Interrupter): Replicated<any> {
   const options = {
     compareEveryMs: 200,
-    [activityExecutorOption]: executor,
     [interrupterOption]: createInterrupter,
   };
   const first = replicate({ peer: charts[1], hazard }, options);

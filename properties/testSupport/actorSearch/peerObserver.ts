@@ -1,6 +1,4 @@
-/** Records the instances and activity attempts that the invariants of replicated actors check. */
-import type { ActivityCall } from '../../../services/replicated/activities/activity.js';
-import type { ActivityExecutor } from '../../../services/replicated/activities/activityRunner.js';
+/** Records the instances that the invariants of replicated actors check. */
 import { parseInstanceLine } from '../../../services/replicated/instancesSnapshot.js';
 import { type PackedState, parseState } from '../../../services/replicated/packing/packedState.js';
 import { shardOf } from '../../../services/replicated/sharding/shardsOfRequest.js';
@@ -10,7 +8,6 @@ import type { Shardable } from '../../../services/sharding/shardable/shardable.j
 import { rangeContaining } from '../../../services/sharding/shardable/shardRanges.js';
 import type { ShardedStateMachine } from '../../../services/sharding/shards/sharded.js';
 import type { AppliedInGroup } from '../../../sim/groups/groupsLaw.js';
-import { hangingInput } from './hazards.js';
 import { type PeerContext, peerKeys } from './messagingMachines.js';
 
 type AnyShardable = Shardable<any, any, any, any>;
@@ -21,10 +18,6 @@ export interface Peer extends Omit<Instance, 'digest'> {
   readonly group: string;
   readonly state: PackedState;
   readonly context: PeerContext;
-}
-
-export interface Attempt extends Pick<ActivityCall<string>, 'input' | 'id' | 'attempt' | 'token'> {
-  readonly group: string;
 }
 
 /** The accessors that the observer adds to a server's state machine. */
@@ -40,8 +33,6 @@ const decoder = new TextDecoder();
 
 export class PeerObserver {
   readonly peers = new Map<string, Peer>();
-  /** The attempts that have begun, by the input of their activity. */
-  readonly attempts = new Map<string, Attempt[]>();
   /** The log time of each group's latest entry, in ms. */
   readonly logTimesMs = new Map<string, number>();
   /** The version of the machines in each group's log. */
@@ -52,22 +43,6 @@ export class PeerObserver {
   changes: readonly (readonly [peer: Peer, previous: Peer | undefined])[] = [];
   readonly #lastIndexes = new Map<string, number>();
   readonly #lines = new Map<string, string>();
-
-  /** Returns an executor whose attempts take up to 120 ms. Some fail, and some hang. */
-  executorIn(group: string): ActivityExecutor {
-    return (_, call, done, clock) => {
-      const { input, id, attempt, token } = call as ActivityCall<string>;
-      if (input === hangingInput) return;
-      const attempts = this.attempts.get(input) ?? [];
-      this.attempts.set(input, [...attempts, { input, id, attempt, token, group }]);
-      const kind = attempt > 3 ? undefined : (['fails', 'hangs'] as const)[token % 8];
-      if (kind === 'hangs') return;
-      // An aborted attempt still reports its outcome, which must be ignored.
-      clock.schedule(1 + ((token * 37) % 120), () =>
-        done(kind === 'fails' ? { error: new Error('declined') } : { output: token }),
-      );
-    };
-  }
 
   /** Makes a state machine inspectable, and limits the chunks of its moves to `chunkBytesMax`. */
   wrap(machine: AnyShardable, chunkBytesMax: number): AnyShardable & Inspectable {

@@ -53,6 +53,17 @@ export interface RunOptions {
   readonly leaderContext: LeaderContext<SystemCommand>;
   readonly getStore: () => InstanceStore;
   readonly executor: ActivityExecutor | undefined;
+  /** Set by a search. Returns whether it takes over the attempt, which otherwise runs as usual. */
+  readonly standIn?: ((attempt: OfferedAttempt) => boolean) | undefined;
+}
+
+export interface OfferedAttempt {
+  readonly pending: PendingActivity;
+  readonly logic: AnyActorLogic;
+  readonly call: ActivityCall;
+  readonly done: (outcome: ActivityOutcome) => void;
+  /** The server's clock. */
+  readonly clock: Clock;
 }
 
 /** An activity fails once this many of the events that it has sent are waiting to enter the log. */
@@ -152,6 +163,10 @@ export class ActivityRun {
       id: idempotencyKeyOf(activity, instance),
       attempt: (activity.attempt ?? 1) + this.#localFailureCount,
     };
+    const [pending, logic, { clock }] = [this.#pending, this.#logic, leaderContext];
+    const isTakenOver = () =>
+      this.#options.executor === undefined &&
+      this.#options.standIn?.({ pending, logic, call, done, clock }) === true;
     if (this.#definition === undefined) {
       // A callback or an observable may outlive many leaders without harming any.
       if (interruptions > 0) {
@@ -159,6 +174,7 @@ export class ActivityRun {
           leaderContext.propose({ kind: 'stable', number, token: this.token }),
         );
       }
+      if (isTakenOver()) return;
       this.#sendToLogic = runLogic(this.#logic, call, {
         onReport: (kind, value) =>
           this.#abortController === controller && this.#report(kind, value),
@@ -174,7 +190,7 @@ export class ActivityRun {
         this.#failAttempt(Object.assign(error, { name: 'TimeoutError', code: 'ACTIVITY_TIMEOUT' }));
       });
     }
-    executor(work, call, done, leaderContext.clock);
+    if (!isTakenOver()) executor(work, call, done, clock);
   }
 
   /** Fails the current attempt, although the activity's function is still running. */

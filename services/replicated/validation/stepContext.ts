@@ -10,6 +10,8 @@ export interface StepContext {
   readonly seed: number;
   /** True in the simulator, where the checks for nondeterminism are enabled by default. */
   readonly isSimulated?: boolean;
+  /** Called with the transitions of each microstep. The search measures coverage with it. */
+  readonly onTransitions?: ((transitions: readonly unknown[]) => void) | undefined;
 }
 
 const clock = systemClock();
@@ -50,6 +52,10 @@ export function withStepContext<T>(context: StepContext, step: () => T): T {
     currentContext = outerContext;
     drawCount = outerDrawCount;
   }
+}
+
+export function reportTransitions(transitions: readonly unknown[]): void {
+  currentContext?.onTransitions?.(transitions);
 }
 
 /** Ends a step that was interrupted. */

@@ -1,0 +1,76 @@
+/** Generates the schedules of a search of replicated actors. */
+import * as fc from 'fast-check';
+import { pack } from '../../services/replicated/packing/pack.js';
+import type { ActorCommand, Replicated } from '../../services/replicated/replicate.js';
+import type { FaultKind } from '../../sim/faults/fault.js';
+import type { ActivityFault, GroupsSchedule } from '../../sim/groups/groupsSchedule.js';
+import { type ClusterFaults, clusterFaults, draftTime } from '../shards/clusterFaults.js';
+import { operatorLoad } from '../shards/machineWorkload.js';
+
+export interface ActorScheduleOptions {
+  readonly machines: Replicated<any>;
+  readonly command: fc.Arbitrary<ActorCommand<any>>;
+  readonly activityNames: readonly string[];
+  readonly groupCount: number;
+  readonly servers: readonly number[] | undefined;
+  readonly faults: readonly FaultKind[] | undefined;
+  readonly settleMs: number;
+}
+
+const clientCount = 5;
+/** The longest fault of an activity, in ms. It outlasts three attempts at the default backoff. */
+const activityFaultMsMax = 4_000;
+
+/** Generates faults of the named activities. The result still needs the times of its run. */
+export function activityFaults(
+  names: readonly string[],
+  durationsMs: readonly number[],
+): fc.Arbitrary<(timeOf: ClusterFaults['timeOf']) => ActivityFault[]> {
+  if (names.length === 0) return fc.constant(() => []);
+  const fault = fc.record({
+    time: draftTime(),
+    dur: fc.constantFrom(...durationsMs),
+    activity: fc.constantFrom(...names),
+    kind: fc.constantFrom('error' as const, 'timeout' as const),
+  });
+  return fc
+    .array(fault, { maxLength: 4 + 2 * names.length, size: 'max' })
+    .map(
+      (faults) => (timeOf) => faults.map(({ time, ...rest }) => ({ at: timeOf(time), ...rest })),
+    );
+}
+
+export function actorSchedules(
+  options: ActorScheduleOptions,
+): fc.Arbitrary<GroupsSchedule<readonly unknown[]>> {
+  const { machines, command, groupCount, servers, faults, settleMs } = options;
+  const samples = fc.sample(fc.noBias(command), { seed: 1, numRuns: 64 });
+  const cluster = clusterFaults({
+    groups: Array.from({ length: groupCount }, (_, n) => `g${n + 1}`),
+    servers,
+    faults,
+    shardCount: machines.shardCount,
+    busyShards: samples.flatMap((sample) => machines.shardsOf(sample)),
+    mayRecover: false,
+  });
+  const request = fc.record({ time: draftTime(), client: fc.nat(clientCount - 1), command });
+  const requests = fc.array(request, { minLength: 5, maxLength: 50, size: 'max' });
+  const outages = activityFaults(options.activityNames, [30, 100, 400, activityFaultMsMax]);
+  return fc.tuple(cluster, requests, outages).map(([drawnFaults, drawnRequests, faultsAt]) => {
+    const { schedule, timeOf } = drawnFaults;
+    const events = drawnRequests.map(({ time, client, command: { machine, key, event } }) => ({
+      at: timeOf(time),
+      client,
+      command: [{ machine, key, event: pack(event, 'event'), release: machines.version }],
+    }));
+    return {
+      ...schedule,
+      quietMs: activityFaultMsMax + settleMs,
+      // A lost group would take its instances with it, and skew would delay timers by minutes.
+      losses: [],
+      clockSkewsMs: [],
+      activityFaults: faultsAt(timeOf),
+      load: [...operatorLoad(drawnFaults), ...events].sort((a, b) => a.at - b.at),
+    };
+  });
+}

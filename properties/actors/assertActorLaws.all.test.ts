@@ -1,0 +1,134 @@
+import * as fc from 'fast-check';
+import { describe, expect, it } from 'vitest';
+import { assign, createMachine, fromPromise, setup } from 'xstate';
+import { activity } from '../../services/replicated/activities/activity.js';
+import { replicate } from '../../services/replicated/replicate.js';
+import { assertLaws, LawBroken } from '../search/assertLaws.js';
+import { assertShardLaws } from '../shards/assertShardLaws.js';
+import { type ActorSearch, assertActorLaws, playActors, searchActors } from './assertActorLaws.js';
+
+const unreachable = (): Promise<number> => Promise.reject(new Error('the search called it'));
+
+const receipt = createMachine({
+  initial: 'printing',
+  states: {
+    printing: { invoke: { id: 'print', src: fromPromise(unreachable), onDone: 'done' } },
+    done: {},
+  },
+});
+
+const order = setup({
+  actors: { charge: activity(unreachable, { timeoutMs: 600 }), receipt },
+}).createMachine({
+  context: { cents: 0 },
+  initial: 'open',
+  states: {
+    open: { on: { pay: 'charging', refund: 'refunded' } },
+    charging: {
+      invoke: {
+        id: 'charge',
+        src: 'charge',
+        onDone: { target: 'checking', actions: assign({ cents: ({ event }) => event.output }) },
+        onError: [
+          { guard: ({ event }) => Object(event.error).code === 'ACTIVITY_TIMEOUT', target: 'late' },
+          { target: 'declined' },
+        ],
+      },
+    },
+    checking: { always: 'paid' },
+    paid: { invoke: { src: 'receipt' } },
+    late: { after: { 2_000: 'declined' } },
+    declined: {},
+    refunded: {},
+  },
+});
+
+const machines = replicate({ order }, { effects: 'leader' });
+const command = fc.record({
+  machine: fc.constant('order' as const),
+  key: fc.constantFrom('a', 'b', 'c', 'd', 'e', 'f'),
+  event: fc.constant({ type: 'pay' }),
+});
+const search: ActorSearch<{ order: typeof order }> = {
+  machines,
+  command,
+  activities: { charge: { output: fc.integer({ min: 1, max: 9 }) }, print: { error: false } },
+  runs: 12,
+  servers: 1,
+};
+
+describe('the search of replicated actors', () => {
+  it('reaches the states behind outputs, errors and timeouts, and names the others', () => {
+    const { unreached } = assertActorLaws({
+      ...search,
+      invariants: {
+        'the amount was charged': ({ instances, attempts }) =>
+          instances.every(
+            ({ key, snapshot }) =>
+              !snapshot.matches('paid') ||
+              attempts.some(
+                (item) =>
+                  item.key === key && Object(item.outcome).output === snapshot.context.cents,
+              ),
+          ),
+      },
+      eventually: {
+        'no order is pending': ({ instances }) =>
+          instances.every(
+            ({ snapshot }) => snapshot.matches('paid') || snapshot.matches('declined'),
+          ),
+      },
+    });
+    expect(unreached).toEqual({
+      states: ['order.refunded'],
+      transitions: ['order.open: refund line 1'],
+    });
+  });
+
+  it('shrinks a violation to one event and one fault, and replays its message', () => {
+    const invariants: typeof search.invariants = {
+      'never late': ({ instances }) => instances.every(({ snapshot }) => !snapshot.matches('late')),
+    };
+    let error: unknown;
+    try {
+      assertActorLaws({ ...search, invariants, faults: [] });
+    } catch (thrown) {
+      error = thrown;
+    }
+    expect(error).toBeInstanceOf(LawBroken);
+    const { message, found } = error as LawBroken;
+    expect(message).toMatch(/^never late.*is in "late".*attempt 1 of charge.*hangs/su);
+    const minimal = { windows: [], load: [{}], activityFaults: [{ kind: 'timeout' }] };
+    expect(found.case.schedule).toMatchObject(minimal);
+    const printed = JSON.parse(message.slice(message.lastIndexOf('\n{\n')));
+    expect(playActors({ ...search, invariants }, printed).violations).toEqual([found.violation]);
+  });
+
+  it('finds a condition that never becomes true, also while instances move', () => {
+    const eventually = { never: () => false };
+    const options = { groups: 2, settleMs: 1_000, faults: [], runs: 1, shrinkRunsMax: 0 };
+    expect(searchActors({ ...search, ...options, eventually }).found?.violation.law).toBe('never');
+  });
+
+  it('finds an error without a handler', () => {
+    const activities = { ...search.activities, print: {} };
+    const { found } = searchActors({ ...search, activities, shrinkRunsMax: 0 });
+    expect(found?.violation.detail).toMatch(/^order\/. has failed.*a simulated failure/u);
+  });
+
+  it('rejects an async activity without a model, and an async invariant', () => {
+    expect(() => searchActors({ ...search, activities: { charge: {} } })).toThrow(
+      /"print" is async/u,
+    );
+    const invariants = { late: () => Promise.resolve(false) };
+    const { found } = searchActors({ ...search, invariants, shrinkRunsMax: 0 });
+    expect(found?.violation.detail).toBe('the condition must not be async');
+  });
+
+  it('is named by the searches that cannot finish an async activity', () => {
+    const remedy = /activity charge is async.*assertActorLaws/u;
+    expect(() => assertLaws({ stateMachine: machines, command, runs: 5 })).toThrow(remedy);
+    const sharding = { stateMachine: () => machines(), command, model: false as const };
+    expect(() => assertShardLaws({ ...sharding, groups: 2, faults: [] })).toThrow(remedy);
+  });
+});

@@ -1,0 +1,222 @@
+/**
+ * Property-based testing of a user's replicated actors. Clients send generated events to a
+ * simulated cluster under faults, activities run in virtual time, and the user's invariants are
+ * checked after every log entry.
+ *
+ * Parts:
+ * - `actorSchedules.ts`: the events, and the faults of servers and activities.
+ * - `activitySimulator.ts`: the generated delays, outputs and errors of activities.
+ * - `instanceLaws.ts`: the instances as invariants see them.
+ * - `chartCoverage.ts`: the states and transitions that no run reached.
+ *
+ * Limits: an invariant does not see states between the steps of one log entry. Shrinking removes
+ * events and faults, but does not simplify generated values. No group is lost.
+ */
+import type * as fc from 'fast-check';
+import type { InstanceViews } from '../../services/replicated/instanceViews.js';
+import type {
+  ActorCommand,
+  MachinesByName,
+  Replicated,
+} from '../../services/replicated/replicate.js';
+import { attachSearch, type Searchable } from '../../services/replicated/searchHooks.js';
+import type { Shardable } from '../../services/sharding/shardable/shardable.js';
+import { sharded } from '../../services/sharding/shards/sharded.js';
+import { filmGroups } from '../../sim/analysis/runRecording.js';
+import type { FaultKind } from '../../sim/faults/fault.js';
+import type { GroupsLaw, GroupsWatch } from '../../sim/groups/groupsLaw.js';
+import type { GroupsSchedule } from '../../sim/groups/groupsSchedule.js';
+import {
+  type GroupServer,
+  type SimulatedGroupsOptions,
+  simulateGroups,
+} from '../../sim/groups/simulatedGroups.js';
+import type { Run } from '../../sim/run.js';
+import { moveLaws, statusView } from '../laws/shards/moveLaws.js';
+import { perGroupLaws } from '../laws/shards/perGroupLaws.js';
+import { brokenLaw, runSearch, type Search, type SearchResult } from '../search/assertLaws.js';
+import type { Case } from '../search/campaign.js';
+import { snapshotSituations } from '../shards/groupSituations.js';
+import { MachineWorkload } from '../shards/machineWorkload.js';
+import { type ActivityModel, ActivitySimulator } from './activitySimulator.js';
+import { actorSchedules } from './actorSchedules.js';
+import { ChartCoverage, type Unreached } from './chartCoverage.js';
+import {
+  type ActorInvariants,
+  type ActorsState,
+  InstanceObserver,
+  invariantLaws,
+  livenessLaws,
+  noFailureLaw,
+} from './instanceLaws.js';
+
+type AnyShardable = Shardable<any, any, any, any>;
+type Requests = readonly unknown[];
+
+/** The options that determine the run of a case. */
+export interface PlayedSearch<Ms extends MachinesByName> {
+  /** The result of `replicate`. */
+  readonly machines: Replicated<Ms>;
+  /**
+   * A model for each async activity, by its name in `actors`, or else by the `id` of its `invoke`.
+   * A callback or an observable without a model runs as it is, and must not use real time.
+   */
+  readonly activities?: Readonly<Record<string, ActivityModel>>;
+  /** Conditions that must hold after every log entry. */
+  readonly invariants?: ActorInvariants<Ms>;
+  /** Conditions that must hold within `settleMs` once the faults have ended. */
+  readonly eventually?: ActorInvariants<Ms>;
+  /** How long timers and activities may go on after the faults, in virtual ms. Default: 15,000. */
+  readonly settleMs?: number;
+  /** Whether an instance may fail, as it does on an error without `onError`. Default: false. */
+  readonly mayFail?: boolean;
+  /** Returns further invariants for one run. `state` stays up to date. */
+  readonly laws?: (state: ActorsState<Ms>) => readonly GroupsLaw[];
+  /** Wraps the state machine of each server that starts. */
+  readonly wrap?: (machine: AnyShardable, server: GroupServer) => AnyShardable;
+}
+
+export interface ActorSearch<Ms extends MachinesByName>
+  extends PlayedSearch<Ms>,
+    Pick<Search, 'seed' | 'failuresMax' | 'shrinkRunsMax' | 'reportDirectory'> {
+  /** Generates the events that clients send, each with the machine and key of its instance. */
+  readonly command: fc.Arbitrary<ActorCommand<Ms>>;
+  /** The number of groups, 1 to 9 (default 1). With several, instances move between them. */
+  readonly groups?: number;
+  /** The size of each group, or the sizes to choose from. Default: mostly 3. */
+  readonly servers?: number | readonly number[];
+  /** The allowed kinds of fault of servers and networks. Default: all. */
+  readonly faults?: readonly FaultKind[];
+  /** Number of schedules to run (default 100). */
+  readonly runs?: number;
+}
+
+export interface ActorSearchResult extends SearchResult<readonly unknown[]> {
+  readonly unreached: Unreached;
+}
+
+const defaultSettleMs = 15_000;
+/** The time that an activity's outcome gets to enter the log, in virtual ms. */
+const outcomeDelayMs = 100;
+
+/** Searches for a schedule in which replicated actors violate an invariant. */
+export function searchActors<Ms extends MachinesByName>(
+  search: ActorSearch<Ms>,
+): ActorSearchResult {
+  const { machines, command, groups = 1, servers, faults, settleMs = defaultSettleMs } = search;
+  if (!Number.isInteger(groups) || groups < 1 || groups > 9)
+    throw new RangeError(`groups: ${groups} is not a whole number from 1 to 9`);
+  if (!(settleMs >= 1_000 && settleMs <= 100_000))
+    throw new RangeError(`settleMs: ${settleMs} is not a number from 1,000 to 100,000`);
+  if (typeof machines?.shardOf !== 'function')
+    throw new TypeError('machines must be the result of replicate');
+  const coverage = new ChartCoverage(
+    (machines() as never as Searchable)[attachSearch]({}).release(),
+  );
+  const schedules = actorSchedules({
+    machines,
+    command,
+    activityNames: Object.keys(search.activities ?? {}),
+    groupCount: groups,
+    servers: servers === undefined ? undefined : [servers].flat(),
+    faults,
+    settleMs,
+  });
+  const play = (testCase: Case<Requests>) => runCase(search, testCase, simulateGroups, coverage);
+  const result = runSearch({ failuresMax: 1, runs: 100, ...search, schedules, play });
+  return { ...result, unreached: coverage.unreached };
+}
+
+/**
+ * Runs {@link searchActors} and returns its result. Throws {@link LawBroken} on a violation.
+ * @example
+ * const { unreached } = assertActorLaws({ machines, command, activities: { charge: {} } });
+ */
+export function assertActorLaws<Ms extends MachinesByName>(
+  search: ActorSearch<Ms>,
+): ActorSearchResult {
+  const result = searchActors(search);
+  if (result.found === undefined) return result;
+  const recording = runCase(search, result.found.case, filmGroups);
+  throw brokenLaw(result.found, recording, search.reportDirectory, () => ({ isSum: false }));
+}
+
+/**
+ * Replays one case, to its end or to the first violation. It takes the `case` of a failure, or the
+ * parsed JSON from the message of {@link LawBroken}.
+ */
+export function playActors<Ms extends MachinesByName>(
+  search: PlayedSearch<Ms>,
+  testCase: Case<readonly unknown[]> | Readonly<Record<'seed' | 'servers', number>>,
+): Run {
+  if ('schedule' in testCase) return runCase(search, testCase, simulateGroups);
+  const schedule = { deviations: [], ...testCase } as unknown as GroupsSchedule<Requests>;
+  return runCase(search, { schedule, seed: testCase.seed }, simulateGroups);
+}
+
+function runCase<T>(
+  search: PlayedSearch<any>,
+  { schedule: anySchedule, seed }: Case<Requests>,
+  run: (options: SimulatedGroupsOptions<Requests>) => T,
+  coverage?: ChartCoverage,
+): T {
+  const { machines, wrap = (machine) => machine, settleMs = defaultSettleMs } = search;
+  const schedule = anySchedule as GroupsSchedule<Requests>;
+  let clock = { nowMs: 0 };
+  const activities = new ActivitySimulator({
+    models: search.activities ?? {},
+    faults: schedule.activityFaults ?? [],
+    seed,
+    timeoutMsMax: settleMs / 2,
+    nowMs: () => clock.nowMs,
+  });
+  const observer = new InstanceObserver(activities.attempts, (name) => coverage?.onInstance(name));
+  const viewsByMachine = new WeakMap<object, InstanceViews>();
+  const recorder: GroupsWatch = {
+    sometimes: {},
+    appliedIn: (applied) => void observer.record(applied, viewsByMachine.get(applied.machine)!),
+    isWaiting: () =>
+      clock.nowMs < activities.busyUntilMs + outcomeDelayMs || observer.hasWorkWithin(settleMs),
+  };
+  // Log time never goes back, so after a jump of a wall clock a timer may wait for hours.
+  const hasJump = schedule.windows.some(({ fault }) =>
+    ['clockJump', 'strobe'].includes(fault.kind),
+  );
+  const isStalled = () => hasJump && observer.hasWorkWithin(Number.POSITIVE_INFINITY);
+  const result = run({
+    schedule,
+    seed,
+    stateMachine(server) {
+      const { group, id, execute } = server;
+      const machine = machines(id, { isSimulated: true });
+      const views = (machine as never as Searchable)[attachSearch]({
+        standIn: (attempt) => activities.run(attempt, group),
+        onTransitions: coverage && ((transitions) => coverage.onTransitions(transitions)),
+      });
+      const isFirst = group === schedule.groups[0];
+      const wrapped = sharded(wrap(machine, server), { group, isFirst, neighbours: { execute } });
+      viewsByMachine.set(wrapped, views);
+      return wrapped;
+    },
+    workload(context) {
+      clock = context.clock;
+      const machine = machines(undefined, { isSimulated: true }) as AnyShardable;
+      return new MachineWorkload({ machine, model: undefined, batching: seed % 4 < 2 }, context);
+    },
+    laws: [...perGroupLaws, snapshotSituations],
+    groupsLaws: [
+      { name: 'Sightings of Instances', sentence: 'Instances change.', watch: () => recorder },
+      ...(search.mayFail === true ? [] : [noFailureLaw(observer)]),
+      ...invariantLaws(search.invariants ?? {}, observer),
+      ...livenessLaws(search.eventually ?? {}, observer, isStalled),
+      ...(search.laws?.(observer) ?? []),
+      ...(schedule.groups.length > 1 ? moveLaws(statusView(machines.shardCount)) : []),
+    ],
+  });
+  if (activities.unmodelled === undefined) return result;
+  const name = JSON.stringify(activities.unmodelled);
+  throw new TypeError(
+    `the activity ${name} is async and needs a model, such as ` +
+      `activities: { ${name}: { output: fc.nat() } }`,
+  );
+}

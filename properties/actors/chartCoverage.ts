@@ -1,0 +1,109 @@
+/** Records the reached states and transitions of replicated machines and their children. */
+import type { AnyStateMachine, AnyStateNode, AnyTransitionDefinition } from 'xstate';
+import { hostLogic } from '../../services/replicated/hostedLogic.js';
+import type { MachineRelease } from '../../services/replicated/machineVersions.js';
+import { childLogicsOf, isMachine } from '../../services/replicated/packing/childLogic.js';
+
+/** The parts of the charts that no run reached. Nothing behind them has been tested. */
+export interface Unreached {
+  /** Names such as `order.paid`. Those of a child begin with its path, as in `order/refund`. */
+  readonly states: readonly string[];
+  /** Names such as `order.open: pay line 1`: the state, the event, and the position in its list. */
+  readonly transitions: readonly string[];
+}
+
+export class ChartCoverage {
+  readonly #states = new Map<AnyStateNode, string>();
+  readonly #transitions = new Map<unknown, string>();
+  /** For each machine by name, and for the logic of each child, the root of the copy that runs. */
+  readonly #roots = new Map<string | AnyStateMachine, AnyStateNode>();
+  readonly #reached = new Set<unknown>();
+  readonly #originals = new Map<AnyStateNode, AnyStateMachine>();
+
+  constructor({ machines }: MachineRelease) {
+    for (const [name, { chart }] of machines)
+      this.#roots.set(name, this.#add(chart.original, name));
+  }
+
+  get unreached(): Unreached {
+    const namesOf = (parts: ReadonlyMap<unknown, string>) =>
+      [...parts].flatMap(([part, name]) => (this.#reached.has(part) ? [] : name));
+    return { states: namesOf(this.#states), transitions: namesOf(this.#transitions) };
+  }
+
+  /** Records that an instance of a machine exists. */
+  onInstance(machine: string): void {
+    this.#enter([this.#roots.get(machine)!]);
+  }
+
+  onTransitions(transitions: readonly unknown[]): void {
+    for (const transition of transitions) {
+      if (this.#reached.has(transition) || !this.#transitions.has(transition)) continue;
+      this.#reached.add(transition);
+      const { source, target } = transition as AnyTransitionDefinition;
+      // The transition may be the first sign of a spawned child.
+      this.#enter([source.machine.root]);
+      for (const state of lineageOf(source)) this.#reached.add(state);
+      if (target !== undefined) this.#enter(target);
+    }
+  }
+
+  /** Marks the states that are entered with `targets`, even if the same step leaves them again. */
+  #enter(targets: readonly AnyStateNode[]): void {
+    const resolved = targets.flatMap(resolveHistory);
+    const lineage = new Set(resolved.flatMap(lineageOf));
+    const visit = (state: AnyStateNode): void => {
+      const isNew = !this.#reached.has(state);
+      this.#reached.add(state);
+      if (isNew) for (const root of this.#invokedBy(state)) this.#enter([root]);
+      const children = Object.values(state.states).filter(({ type }) => type !== 'history');
+      const chosen = children.find((child) => lineage.has(child));
+      if (state.type === 'parallel') children.forEach(visit);
+      else if (chosen !== undefined) visit(chosen);
+      else if (state.type === 'compound')
+        state.initial.target.flatMap(resolveHistory).forEach(visit);
+    };
+    if (resolved.length > 0) visit(resolved[0]!.machine.root);
+  }
+
+  #invokedBy(state: AnyStateNode): AnyStateNode[] {
+    const logics = childLogicsOf(this.#originals.get(state.machine.root)!);
+    return state.invoke.flatMap(
+      ({ src }) => this.#roots.get(logics.get(src as string) as AnyStateMachine) ?? [],
+    );
+  }
+
+  #add(original: AnyStateMachine, name: string): AnyStateNode {
+    const { root } = (hostLogic(original) as { readonly machine: AnyStateMachine }).machine;
+    if (this.#roots.has(original)) return root;
+    this.#roots.set(original, root);
+    this.#originals.set(root, original);
+    const visit = (state: AnyStateNode): void => {
+      const stateName = [name, ...state.path].join('.');
+      if (state.type !== 'history') this.#states.set(state, stateName);
+      for (const [event, list] of [...state.transitions, ['always', state.always ?? []] as const])
+        list.forEach((item, n) =>
+          this.#transitions.set(item, `${stateName}: ${event} line ${n + 1}`),
+        );
+      Object.values(state.states).forEach(visit);
+    };
+    visit(root);
+    for (const [child, logic] of childLogicsOf(original))
+      if (isMachine(logic)) this.#add(logic, `${name}/${child}`);
+    return root;
+  }
+}
+
+/** Returns a state and its ancestors. */
+function lineageOf(state: AnyStateNode): AnyStateNode[] {
+  return state.parent === undefined ? [state] : [state, ...lineageOf(state.parent)];
+}
+
+/**
+ * A history state leads to states that were reached before, or else to its default. The default is
+ * marked only when it takes a transition.
+ */
+function resolveHistory(state: AnyStateNode): AnyStateNode[] {
+  if (state.type !== 'history') return [state];
+  return state.config.target === undefined ? [state.parent!] : [];
+}

@@ -1,0 +1,14 @@
+/** The interface through which a search observes instances and simulates their activities. */
+import type { RunOptions } from './activities/activityRun.js';
+import type { InstanceViews } from './instanceViews.js';
+import type { StepContext } from './validation/stepContext.js';
+
+export type SearchHooks = Pick<RunOptions, 'standIn'> & Pick<StepContext, 'onTransitions'>;
+
+/** The key of the method that installs the hooks. A wrapper such as `sharded` passes it on. */
+export const attachSearch: unique symbol = Symbol('attaches a search');
+
+export interface Searchable {
+  /** Call it before the server starts. Returns read access to the server's instances. */
+  [attachSearch](hooks: SearchHooks): InstanceViews;
+}
