@@ -143,6 +143,7 @@ export type { ActorConnection } from './services/replicated/changes/followChange
 export type { InstanceCounts } from './services/replicated/listing/listInstances.js';
 export type { Migrate, OldChild, OldInstance } from './services/replicated/machineVersions.js';
 export {
+  type MessageOptions,
   sendToInstance,
   type UndeliveredEvent,
 } from './services/replicated/messages/sendToInstance.js';
@@ -162,6 +163,15 @@ export type {
   ReplicatedLogic,
   StartResult,
 } from './services/replicated/replicatedLogic.js';
+export {
+  type InstanceOf,
+  type LogicWithInput,
+  replicateStrict,
+  type StrictListOptions,
+  type StrictOptions,
+  type StrictReplicated,
+  typedSendToInstance,
+} from './services/replicated/strictTypes.js';
 export { NotReplicable } from './services/replicated/validation/notReplicable.js';
 export { now, random } from './services/replicated/validation/stepContext.js';
 export {

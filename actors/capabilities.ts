@@ -54,6 +54,12 @@ export const capabilities = {
   chainedMigrations: 5,
   /** `finalKeptMs` belongs to a version of the machines, and a version may lack a machine. */
   versionedOptions: 5,
+  /** A rejected message returns to the child that sent it, and waits for a failed sender. */
+  reliableBounces: 5,
+  /** The id of an event does not remember a temporary rejection. */
+  finalOutcomes: 5,
+  /** In a replicated machine, a `Buffer` keeps its class and other subclasses are refused. */
+  exactClasses: 5,
 } as const;
 
 export type Capability = keyof typeof capabilities;

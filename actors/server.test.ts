@@ -1,5 +1,5 @@
 /** Tests the public server API. */
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { ManualClock } from '../properties/testSupport/manualClock.js';
 import { WatchedStore } from '../properties/testSupport/watchedStore.js';
 import { fromReducer } from './applying/fromReducer.js';
@@ -284,5 +284,25 @@ describe('a server', () => {
     const rejection = { code: 'RAFT_STOPPED', outcome: 'notDone' };
     await expect(server.execute(1)).rejects.toMatchObject(rejection);
     expect(clock.timers).toBe(0);
+  });
+
+  it('prints its failure, and sets the exit code unless the program stops it', async () => {
+    const printed = vi.spyOn(console, 'error').mockImplementation(() => {});
+    onTestFinished(() => printed.mockRestore());
+    const exitCodeWhenIdle = () => {
+      process.emit('beforeExit', 0);
+      const { exitCode } = process;
+      process.exitCode = undefined;
+      return exitCode;
+    };
+    const { server, wait, store } = await leading();
+    const pending = server.execute(1);
+    store.fail('the disk failed');
+    await expect(wait(pending)).rejects.toThrow('stopped');
+    const label = 'The raftchart server a of proof has stopped:';
+    expect(printed.mock.calls).toEqual([[label, new Error('the disk failed')]]);
+    expect(exitCodeWhenIdle()).toBe(1);
+    await wait(server.stop());
+    expect(exitCodeWhenIdle()).toBeUndefined();
   });
 });

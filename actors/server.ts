@@ -33,6 +33,7 @@ import { type Stream, toStream } from './observing/stream.js';
 import type { EntryOutcome } from './outcome.js';
 import { RaftError, type RaftErrorCode } from './raftError.js';
 import { type Random, systemRandom } from './random.js';
+import { clearFailure, reportFailure } from './reportFailure.js';
 import { Router } from './routing/router.js';
 import { type Applied, ServerActor } from './serverActor.js';
 import type { LogStore } from './store/logStore.js';
@@ -194,6 +195,7 @@ class AsyncServer<C, R, Q, A> implements Server<C, R, Q, A> {
   readonly #stateMachine: StateMachine<C, R, Q, A>;
   readonly #timeoutMs: number;
   readonly #clock: Clock;
+  readonly #name: string;
   #stopReason: string | undefined;
   #stopPromise: Promise<void> | undefined;
 
@@ -201,6 +203,7 @@ class AsyncServer<C, R, Q, A> implements Server<C, R, Q, A> {
     const { id, transport, timeoutMs = 5_000, codec = jsonCodec } = options;
     const { clock = systemClock(), random = systemRandom() } = options;
     this.id = id;
+    this.#name = `${id} of ${options.cluster}`;
     const commandBytesMax = options.commandBytesMax ?? defaultCommandBytesMax;
     const { uncommittedBytesMax } = { ...defaultSettings, ...options.settings };
     if (commandBytesMax > uncommittedBytesMax) {
@@ -231,9 +234,11 @@ class AsyncServer<C, R, Q, A> implements Server<C, R, Q, A> {
       stateMachine: this.#stateMachine,
     });
     this.#client = new AsyncClient({ port: this.#router, clock, codec, commandBytesMax });
-    actor.events$.subscribe(({ type }) => {
-      if (type === 'failed') this.#stopRequests(stoppedReason);
-      else if (type === 'removed') this.#stopRequests(removedReason);
+    actor.events$.subscribe((event) => {
+      if (event.type === 'removed') this.#stopRequests(removedReason);
+      if (event.type !== 'failed') return;
+      this.#stopRequests(stoppedReason);
+      if (this.#stopPromise === undefined) reportFailure(this.#name, event.error);
     });
     this.events$ = toStream(actor.events$);
     this.applied$ = toStream(actor.applied$);
@@ -241,6 +246,7 @@ class AsyncServer<C, R, Q, A> implements Server<C, R, Q, A> {
   }
 
   start(): Promise<void> {
+    clearFailure(this.#name);
     return new Promise((resolve, reject) => {
       this.#actor.start((error) => (error === undefined ? resolve() : reject(error)));
     });
@@ -310,6 +316,7 @@ class AsyncServer<C, R, Q, A> implements Server<C, R, Q, A> {
   }
 
   stop(): Promise<void> {
+    clearFailure(this.#name);
     this.#stopPromise ??= new Promise((resolve) => {
       this.#stopRequests(stoppedReason);
       this.#actor.stop(resolve);

@@ -273,8 +273,10 @@ describe('time, randomness and I/O', () => {
     'actors/time/clock.ts',
     'actors/time/cpuLoad.ts',
     'actors/random.ts',
+    'actors/reportFailure.ts',
     'properties/testSupport/actorSearch/messagingMachines.ts', // its steps get log time from `Date`
     'services/replicated/activities/reportActionError.ts',
+    'services/replicated/packing/platformBuffer.ts',
     'services/replicated/sandbox/nondeterminismGuards.ts',
     'services/replicated/timeouts/interrupter.ts',
     'services/replicated/web/platform.ts',

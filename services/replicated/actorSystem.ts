@@ -165,17 +165,32 @@ export class ActorSystem implements SystemHost {
     return this.#finish(undefined);
   }
 
-  deliver(base: StepBase, { event, to = 0 }: Delivery): StepResult {
+  deliver(base: StepBase, { event, to = 0, fallbacks }: Delivery): StepResult {
     const restored = this.#restore(base);
     this.#receiver = this.#members.get(to)?.actor;
     this.#deliveredEvent = unpack(event, 'event', this.#references.extension) as EventObject;
     const { type, value } = this.#deliveredEvent as ReportEvent;
-    if (this.#receiver === undefined) return this.#finish(restored);
-    if (type !== activityEventTypes.event) this.relay(this.#receiver, this.#deliveredEvent);
+    if (fallbacks !== undefined) this.#bubble([to, ...fallbacks]);
+    else if (this.#receiver === undefined) return this.#finish(restored);
+    else if (type !== activityEventTypes.event) this.relay(this.#receiver, this.#deliveredEvent);
     else if (hostedActor.isRunning(this.#receiver)) {
       this.relay(hostedActor.parentOf(this.#receiver)!, value as EventObject);
     }
     return this.#finish(restored);
+  }
+
+  /** Offers the delivered event to these actors in turn, until one handles it. */
+  #bubble(actorNumbers: readonly number[]): void {
+    for (const number of actorNumbers) {
+      const { actor, logic } = this.#members.get(number) ?? {};
+      if (actor === undefined || !hostedActor.isRunning(actor)) continue;
+      const { context } = actor.getSnapshot() as AnyMachineSnapshot;
+      this.#receiver = actor;
+      this.relay(actor, this.#deliveredEvent!);
+      // A reducer has no transitions. It ignores an event by returning its context.
+      if (logic?.kind === 'reducer') this.#isHandled = actor.getSnapshot().context !== context;
+      if (this.#isHandled) return;
+    }
   }
 
   /** Starts the child actors that an upgrade has added, and returns the serialized state. */
@@ -432,8 +447,11 @@ export class ActorSystem implements SystemHost {
       this.#rejectStep('an emitted event must be an object with a type');
     }
     // As in XState, the listeners of the root do not receive what its children emit.
-    else if (actorNumber === 0 || event.type === messageType)
-      this.#emitted.push(event as EventObject);
+    else if (actorNumber === 0) this.#emitted.push(event as EventObject);
+    else if (event.type === messageType) {
+      const senders = lineageOf(this.#members.get(actorNumber)!);
+      this.#emitted.push({ ...event, senders } as EventObject);
+    }
   }
 
   /** Returns stub logic whose snapshots mirror an activity that runs on the leader. */
@@ -672,6 +690,11 @@ function nameOfLogic({ logic }: ActorRecord, actor: AnyActorRef): string {
 
 function pathOf(member: ActorRecord): string[] {
   return member.parent === undefined ? [] : [...pathOf(member.parent), member.src];
+}
+
+/** Returns the numbers of a child and of its ancestors below the root, innermost first. */
+function lineageOf({ number, parent }: ActorRecord): number[] {
+  return parent === undefined ? [] : [number, ...lineageOf(parent)];
 }
 
 function entryOrderOf(snapshot: AnyMachineSnapshot): readonly string[] | undefined {

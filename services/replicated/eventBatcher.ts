@@ -11,6 +11,7 @@ import type { CallOptions } from '../../actors/client/asyncClient.js';
 import { RaftError } from '../../actors/raftError.js';
 import { type Clock, systemClock } from '../../actors/time/clock.js';
 import type { ActorConnection } from './changes/followChanges.js';
+import { withBufferPaths } from './packing/bufferPaths.js';
 import { toRejectionError } from './sendQueue.js';
 import { toStored } from './state/commandCodec.js';
 import { addressOf } from './state/instance.js';
@@ -57,7 +58,7 @@ export class EventBatcher {
 
   executeUnbatched<R>(command: object, options?: CallOptions): Promise<R> {
     this.flush();
-    return this.#connection.execute(command as never, options);
+    return this.#connection.execute(withBufferPaths(command) as never, options);
   }
 
   executeEvent(command: InstanceCommand, options?: CallOptions): Promise<InstanceResult> {
@@ -127,7 +128,8 @@ export class EventBatcher {
   async #execute<R extends { readonly at?: number }>(command: object, timeoutMs?: number) {
     this.#inFlightCount++;
     try {
-      const result: R = await this.#connection.execute(command as never, { timeoutMs });
+      const stored = withBufferPaths(command) as never;
+      const result: R = await this.#connection.execute(stored, { timeoutMs });
       this.#supportsBatches ||= result.at !== undefined;
       return result;
     } finally {

@@ -1,8 +1,9 @@
 /** Wraps the XState logic of an instance's root and child actors, so that servers can run it. */
 import type { AnyActorLogic, AnyStateMachine, AnyStateNode } from 'xstate';
 import { withConfigChanges } from '../../machines/xstateInternals.js';
+import { withoutBuffers } from './packing/bufferPaths.js';
 import { childLogicsOf, isMachine } from './packing/childLogic.js';
-import { pack, unpack } from './packing/pack.js';
+import { keepsBuffers, pack, unpack } from './packing/pack.js';
 import { withErrors } from './packing/packExtensions.js';
 import { withPlannedTransitions } from './precomputedTransitions.js';
 import { limits } from './sandbox/limits.js';
@@ -82,6 +83,9 @@ function isolatedCopy(machine: AnyStateMachine): AnyStateMachine {
     return withConfigChanges(machine, { options });
   }
   const text = JSON.stringify(pack(context, 'context', withErrors));
-  const freshContext = () => unpack(JSON.parse(text), 'context', withErrors);
+  const freshContext = () => {
+    const packed: unknown = JSON.parse(text);
+    return unpack(keepsBuffers() ? packed : withoutBuffers(packed), 'context', withErrors);
+  };
   return withConfigChanges(machine, { options, context: freshContext });
 }

@@ -30,10 +30,12 @@ import { statusAndValueOf } from './listing/instanceSummary.js';
 import type { MachineRelease, Releases } from './machineVersions.js';
 import {
   Backpressure,
+  type BounceFailure,
   isMessageEvent,
   MessageDelivery,
   outboxFullReason,
   type ReceiveFailure,
+  type Rejection,
 } from './messages/messageDelivery.js';
 import { copyPacked, type Packed, unpack } from './packing/pack.js';
 import { describeEvent, parseState } from './packing/packedState.js';
@@ -60,7 +62,7 @@ import {
 } from './state/instanceCommand.js';
 import { workOf } from './state/instanceStore.js';
 import { messageLimits } from './state/outbox.js';
-import { truncateErrors } from './state/receipts.js';
+import { finalOutcomesOf, truncateErrors } from './state/receipts.js';
 import { activityDelivery, type Delivery } from './stepResult.js';
 import type { Interrupter } from './timeouts/interrupter.js';
 import { endOfRehearsal } from './timeouts/rehearsal.js';
@@ -81,6 +83,8 @@ export interface StepListener {
   onRejection(address: string, event: Packed, error: Error): void;
   /** Called after a step that triggered plain function actions or sent events to activities. */
   onSideEffects(draft: Draft): void;
+  /** Called if a rejected message cannot return, because its sender has ended. */
+  onDeadLetter(address: string, error: Error): void;
 }
 
 interface EventSource {
@@ -194,21 +198,31 @@ export class InstanceSteps extends InstanceViews {
       const isWithoutEffect =
         receipt !== undefined || (events.length === 0 && store.get(address)?.pause !== undefined);
       if (!isWithoutEffect || !(error instanceof Backpressure)) throw error;
+      if (receipt?.isPartial === true) {
+        const waiting = events.slice(receipt.outcomes.length).map(() => ({ error: error.message }));
+        return {
+          index,
+          outcomes: [...receipt.outcomes, ...waiting],
+          ...this.#currentView(address),
+        };
+      }
     }
-    if (receipt !== undefined) {
+    if (receipt !== undefined && receipt.isPartial !== true) {
       const { address: _, id: _id, ...originalResult } = receipt;
       return { ...originalResult, ...this.#currentView(address), duplicate: true };
     }
     if (id !== undefined) store.receipts.reserve(logTimeMs);
-    const isCreated = start !== undefined && store.get(address) === undefined;
+    const isCreated =
+      start !== undefined && receipt === undefined && store.get(address) === undefined;
     if (isCreated) {
       const input =
         start.input === undefined ? undefined : { value: unpack(copyPacked(start.input), 'input') };
       this.#store(this.#begin(address, input, this.#draftOptions(seedOf(index, address))));
       this.history?.record(address, 'start');
     }
-    const outcomes: EventOutcome[] = [];
+    const outcomes: EventOutcome[] = [...(receipt?.outcomes ?? [])];
     for (const [position, event] of events.entries()) {
+      if (position < outcomes.length) continue;
       if (position > 0 && command.isDivisible === true && store.isOverBudget) break;
       try {
         unpackEvent({ event });
@@ -221,10 +235,13 @@ export class InstanceSteps extends InstanceViews {
         outcomes.push({ error: asError(thrown).message });
       }
     }
-    const created = isCreated ? { created: true as const } : {};
+    const created = isCreated || receipt?.created === true ? { created: true as const } : {};
     if (id !== undefined) {
-      const fields = { address, id, at: logTimeMs, index };
-      store.receipts.add({ ...fields, outcomes: truncateErrors(outcomes), ...created });
+      const kept = supports(store.rules, 'finalOutcomes') ? finalOutcomesOf(outcomes) : outcomes;
+      const partial = kept.length < outcomes.length && { isPartial: true as const };
+      const fields = { address, id, at: logTimeMs, index, outcomes: truncateErrors(kept) };
+      if (!partial || isCreated || kept.length > (receipt?.outcomes.length ?? 0))
+        store.receipts.add({ ...fields, ...created, ...partial });
     }
     return { index, outcomes, ...created, ...this.#currentView(address) };
   }
@@ -297,8 +314,16 @@ export class InstanceSteps extends InstanceViews {
   #receive(address: string, event: Packed): ReceiveFailure | undefined {
     try {
       this.fireInstanceTimers(address, this.logTimeMs);
-      this.#applyEvent(address, event, seedOf(this.logTimeMs, address), 'message');
-      return undefined;
+      const { handled, state } = this.#applyEvent(
+        address,
+        event,
+        seedOf(this.logTimeMs, address),
+        'message',
+      );
+      if (handled) return undefined;
+      // An instance whose initial state is final has not seen the event.
+      const isFinal = state.status !== 'active' && supports(this.store.rules, 'reliableBounces');
+      return isFinal ? 'final' : 'unhandled';
     } catch (thrown) {
       if (thrown instanceof CannotApply) throw thrown;
       if (this.#mustWait(thrown)) return 'backpressure';
@@ -308,6 +333,28 @@ export class InstanceSteps extends InstanceViews {
       if (instance.failure !== undefined) return 'failed';
       return parseState(instance.text).status === 'active' ? 'threw' : 'final';
     }
+  }
+
+  receiveBounce(address: string, delivery: Delivery, { event, error }: Rejection) {
+    return this.#withOutboxLimit(Number.POSITIVE_INFINITY, (): BounceFailure | undefined => {
+      try {
+        this.fireInstanceTimers(address, this.logTimeMs);
+      } catch (thrown) {
+        if (this.#mustWait(thrown)) return 'backpressure';
+        throw thrown;
+      }
+      const instance = this.store.get(address);
+      if (instance === undefined) return 'final';
+      if (instance.failure !== undefined) return 'failed';
+      this.reportRejection(address, event, error);
+      if (parseState(instance.text).status !== 'active') return 'final';
+      const source = { number: this.store.version, cause: 'message' } as const;
+      return this.#applyInternalEvent(instance, delivery, source) ? undefined : 'backpressure';
+    });
+  }
+
+  reportDeadLetter(address: string, error: Error): void {
+    this.#listener.onDeadLetter(address, error);
   }
 
   /** Notifies an instance's watchers that an event was rejected. This is recorded as a change. */
@@ -401,13 +448,19 @@ export class InstanceSteps extends InstanceViews {
    * failed activity. Throws, with no effect, if the instance fails again.
    */
   retry(instance: Instance, index: number): InstanceView {
+    const view = this.#resume(instance, index);
+    this.messages.unpark(instance.address);
+    return view;
+  }
+
+  #resume(instance: Instance, index: number): InstanceView {
     const { address } = instance;
     const { store } = this;
     if (instance.pause !== undefined) throw new Error(`${address} is paused: resume it first`);
     const { instance: restored, event, lastNumber } = restoreFailed(instance, store.lastNumber);
     if (event !== undefined) {
       const options = { ...this.#draftOptions(seedOf(index, address)), lastNumber };
-      const delivery = { event, to: instance.failure?.to };
+      const delivery = { event, to: instance.failure?.to, fallbacks: instance.failure?.fallbacks };
       const draft = this.#step(this.release(), restored, delivery, options);
       this.#store(draft);
       if (draft.isChanged) {
@@ -457,6 +510,7 @@ export class InstanceSteps extends InstanceViews {
     for (const message of instance.pause?.inbox ?? [])
       this.messages.returnToSender(message, 'final');
     const { address } = instance;
+    if (instance.failure !== undefined) this.messages.unpark(address);
     const { version } = this.store;
     this.#notify({ address, version, text: undefined, emitted: [] });
   }

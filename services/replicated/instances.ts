@@ -58,6 +58,8 @@ import type { InstanceViews } from './instanceViews.js';
 import { describeMachines } from './listing/describeMachines.js';
 import { type ScanQuery, scanInstances } from './listing/scanInstances.js';
 import { OutboxSender, type RouteCommand } from './messages/outboxSender.js';
+import { withBufferPaths, withBuffers } from './packing/bufferPaths.js';
+import { setExactClasses } from './packing/pack.js';
 import { limits } from './sandbox/limits.js';
 import { attachSearch, type SearchHooks } from './searchHooks.js';
 import {
@@ -179,16 +181,30 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
         onRejection: (address, event, error) =>
           this.#leaderTasks && this.#diagnostics.reportRejection(address, event, error),
         onSideEffects: (draft) => this.#runSideEffects(draft),
+        onDeadLetter: (address, error) =>
+          this.#leaderTasks?.leaderContext.clock.defer(() =>
+            options.onActionError?.(error, address),
+          ),
       },
       runStep ?? this.#watchdog.runStep,
     );
     this.#changeFeed = new ChangeFeed(this.#steps);
   }
 
-  apply(command: InstanceCommand | Stored<SystemCommand>, entry: AppliedEntry): InstanceResult {
+  apply(stored: InstanceCommand | Stored<SystemCommand>, entry: AppliedEntry): InstanceResult {
+    const hasExactClasses = supports(this.#steps.store.rules, 'exactClasses');
+    this.#watchdog.beginCall(stored);
+    setExactClasses(hasExactClasses);
+    try {
+      return this.#apply(hasExactClasses ? withBuffers(stored) : stored, entry);
+    } finally {
+      setExactClasses(true);
+    }
+  }
+
+  #apply(command: InstanceCommand | Stored<SystemCommand>, entry: AppliedEntry): InstanceResult {
     const { index, at: logTimeMs } = entry;
     this.#lastIndex = index;
-    this.#watchdog.beginCall(command);
     this.#steps.beginEntry();
     try {
       const systemCommand = parseSystemCommand(command);
@@ -258,10 +274,15 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
     this.#workSinceTick = 0;
     this.#watchdog.beginCall(undefined);
     this.#steps.beginEntry();
-    this.#steps.fireDueTimers(logTimeMs, limits.firedPerTickMax);
-    if (this.#leaderTasks) this.#diagnostics.checkTimers(this.#steps.store, logTimeMs);
-    this.#steps.upgrader.sweep();
-    this.#finishEntry();
+    setExactClasses(supports(this.#steps.store.rules, 'exactClasses'));
+    try {
+      this.#steps.fireDueTimers(logTimeMs, limits.firedPerTickMax);
+      if (this.#leaderTasks) this.#diagnostics.checkTimers(this.#steps.store, logTimeMs);
+      this.#steps.upgrader.sweep();
+      this.#finishEntry();
+    } finally {
+      setExactClasses(true);
+    }
   }
 
   dueMs(): number | undefined {
@@ -353,7 +374,9 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
   }
 
   lead(context: LeaderContext<InstanceCommand | Stored<SystemCommand>>): LeaderCleanup {
-    const leaderContext = mapProposals(context, toStored<SystemCommand>);
+    const leaderContext = mapProposals(context, (command: SystemCommand) =>
+      withBufferPaths(toStored(command)),
+    );
     const { releases, compareEveryMs, doWork } = this.#options;
     const { version } = releases.newest;
     const getStore = () => this.#steps.store;

@@ -147,7 +147,10 @@ export interface ReplicateOptions<Ms extends MachinesByName> {
    * never affects a step, so this may change without a new `version`. Default: 20 steps each.
    */
   readonly history?: false | { readonly [K in keyof Ms]?: HistoryOptions | false };
-  /** Called on the leader when a plain function action throws or rejects. Default: print it. */
+  /**
+   * Called on the leader when a plain function action throws or rejects, and when a rejected
+   * message cannot return because its sender has ended. Default: print the error.
+   */
   readonly onActionError?: (error: unknown, instance: ActorQuery<Ms>) => void;
 }
 
@@ -179,6 +182,8 @@ export interface Replicated<Ms extends MachinesByName> {
     id?: ServerId,
     surroundings?: Surroundings,
   ): Shardable<ActorCommand<Ms>, InstanceResult, ActorQuery<Ms>, InstanceView | undefined>;
+  /** The machines, for the compiler only. It is undefined at run time. */
+  readonly types?: { readonly machines: Ms };
   /** The version number of these machines, as given in the options. */
   readonly version: number;
   /** The number of shards over which `sharded` spreads the instances: 256. */

@@ -64,7 +64,7 @@ import {
   reportRejection,
   withoutError,
 } from './proxyLogic.js';
-import { type EventBatch, SendQueue, toRejectionError } from './sendQueue.js';
+import { type EventBatch, rethrowRejection, SendQueue, toRejectionError } from './sendQueue.js';
 import { toStored } from './state/commandCodec.js';
 import { addressOf } from './state/instance.js';
 import {
@@ -83,7 +83,8 @@ import { withinTimeLimit } from './timeouts/timeLimit.js';
 export interface ExecuteOptions extends CallOptions {
   /**
    * An idempotency key of 1 to 256 characters. A call that repeats an id is not applied again, and
-   * gets the outcome of the first call. Each instance remembers its ids for 24 hours.
+   * gets the outcome of the first call, unless that was `notDone`. Each instance remembers its ids
+   * for 24 hours.
    */
   readonly id?: string | undefined;
 }
@@ -343,7 +344,7 @@ class InstanceProxy {
     };
     return this.#batcher
       .executeUnbatched<SendResult>(toStored(command), options)
-      .then(this.#updateClockOffset);
+      .then(this.#updateClockOffset, rethrowRejection);
   }
 
   #executeWhenSupported(batch: EventBatch, options: ExecuteOptions): Promise<SendResult> {
@@ -364,7 +365,7 @@ class InstanceProxy {
       }
     }
     // Explain the error if the cluster lacks the `send` command. Other errors are clear.
-    if (!isRejection(cause, 'noSendCommand')) throw cause;
+    if (!isRejection(cause, 'noSendCommand')) rethrowRejection(cause);
     const reason = `input and ids need feature level 4: ${level4MissingReason}`;
     throw new RaftError('RAFT_VERSION', 'notDone', reason, { cause });
   }

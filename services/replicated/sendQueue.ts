@@ -9,6 +9,7 @@ import {
   commandLimits,
   instanceEndedMessage,
   isUnsupported,
+  outcomeOfRejection,
   type SendCommand,
   type SendResult,
 } from './state/instanceCommand.js';
@@ -125,5 +126,12 @@ export class SendQueue {
 }
 
 export function toRejectionError({ error }: { readonly error: string }): RaftError {
-  return new RaftError('RAFT_APPLY_THREW', 'done', error);
+  return new RaftError('RAFT_APPLY_THREW', outcomeOfRejection(error), error);
+}
+
+/** Rethrows the error of a command, with the outcome `notDone` if the rejection is temporary. */
+export function rethrowRejection(error: unknown): never {
+  const isRejected = error instanceof RaftError && error.code === 'RAFT_APPLY_THREW';
+  if (!isRejected || outcomeOfRejection(error.message) === 'done') throw error;
+  throw toRejectionError({ error: error.message });
 }

@@ -11,6 +11,8 @@ export interface Delivery {
   readonly event: Packed;
   /** The number of the receiving actor within the instance. Absent for the root. */
   readonly to?: number | undefined;
+  /** The actors that get the event in turn, as long as none has handled it. */
+  readonly fallbacks?: readonly number[] | undefined;
 }
 
 export interface StepBase {

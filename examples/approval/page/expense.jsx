@@ -48,6 +48,7 @@ export function Expense({ id }) {
         <span className={`badge ${snapshot.value}`}>{stateNames[snapshot.value]}</span>
         <strong>{euros(cents)}</strong>
       </header>
+      {snapshot.failure && <p role="alert">This expense is on hold because of an error.</p>}
       <ol>
         {history.map((entry) => (
           <li key={`${entry.step} ${entry.by}`} className={entry.step}>

@@ -11,7 +11,10 @@ export const personOf = (id) => people.find((person) => person.id === id);
 export const user = personOf(new URLSearchParams(location.search).get('user')) ?? people[0];
 
 // The build inserts HANDLER_URLS. Behind a load balancer, one path such as '/actors' is enough.
-export const client = createWebClient(HANDLER_URLS, { headers: { 'demo-user': user.id } });
+export const client = createWebClient(HANDLER_URLS, {
+  headers: { 'demo-user': user.id },
+  whenFailed: 'wait',
+});
 
 export const euros = (cents) =>
   (cents / 100).toLocaleString('en-IE', { style: 'currency', currency: 'EUR' });

@@ -1,8 +1,10 @@
 /** Delivers messages to the instances of this group, as part of applying a log entry. */
 import type { EventObject } from 'xstate';
+import { supports } from '../../../actors/capabilities.js';
 import { holdMessage } from '../admin/pausing.js';
 import { type MachineRelease, publicAddressOf, storedNameOf } from '../machineVersions.js';
 import { type Packed, pack } from '../packing/pack.js';
+import { describeEvent } from '../packing/packedState.js';
 import { addressOf } from '../state/instance.js';
 import { resolveAddress, unpackEvent } from '../state/instanceCommand.js';
 import type { InstanceStore } from '../state/instanceStore.js';
@@ -17,6 +19,7 @@ import {
   watermarksOf,
 } from '../state/outbox.js';
 import { shardOfAddress } from '../state/shardMapping.js';
+import type { Delivery } from '../stepResult.js';
 import { type MessageEvent, messageType, type UndeliveredEvent } from './sendToInstance.js';
 
 /** Thrown for a step that cannot be stored until a temporary shortage ends. It has no effect. */
@@ -26,7 +29,7 @@ export const outboxFullReason =
   'too many messages wait for delivery to other instances; try again later';
 
 /** Why a receiver rejected a message, or `backpressure` if the message must be tried again. */
-export type ReceiveFailure = UndeliveredEvent['reason'] | 'backpressure';
+export type ReceiveFailure = UndeliveredEvent<'unhandled'>['reason'] | 'backpressure';
 
 export interface MessageReceivers {
   readonly store: InstanceStore;
@@ -34,7 +37,24 @@ export interface MessageReceivers {
   release(): MachineRelease;
   /** Applies a message's event, with the outbox counting as full at `outboxLengthMax`. */
   receive(address: string, event: Packed, outboxLengthMax: number): ReceiveFailure | undefined;
+  /** Applies a bounce like the event of a timer: the instance fails if its machine throws. */
+  receiveBounce(
+    address: string,
+    delivery: Delivery,
+    rejection: Rejection,
+  ): BounceFailure | undefined;
   reportRejection(address: string, event: Packed, error: Error): void;
+  /** Reports a bounce whose receiver has ended or has been removed. */
+  reportDeadLetter(address: string, error: Error): void;
+}
+
+/** Why an instance has not taken a bounce. `final` includes an instance that does not exist. */
+export type BounceFailure = Extract<ReceiveFailure, 'final' | 'failed' | 'backpressure'>;
+
+/** A rejected message's event, and the error that the watchers of its sender see. */
+export interface Rejection {
+  readonly event: Packed;
+  readonly error: Error;
 }
 
 export function isMessageEvent(event: EventObject): event is MessageEvent {
@@ -79,7 +99,7 @@ export class MessageDelivery {
       unpackEvent({ event });
       const message = createMessage(from, addressOf(machine.name, key), event);
       const { length } = message.event;
-      if (length <= eventLengthMax) return message;
+      if (length <= eventLengthMax) return this.#withReturnFields(message, sent);
       throw new Error(`a message has ${length} characters; the limit is ${eventLengthMax}`);
     });
     for (const message of messages) store.work += lengthOf(message);
@@ -87,6 +107,28 @@ export class MessageDelivery {
       throw new Backpressure(outboxFullReason);
     }
     for (const message of messages) this.#sentMessages.push(message);
+  }
+
+  /** Adds the fields that say when and to which actor a message is returned. */
+  #withReturnFields(message: Message, source: Pick<Message, 'senders' | 'returnUnhandled'>) {
+    const { senders, returnUnhandled } = source;
+    if (!this.#hasReliableBounces) return message;
+    return {
+      ...message,
+      ...(Array.isArray(senders) && { senders }),
+      ...(returnUnhandled === true && { returnUnhandled }),
+    };
+  }
+
+  get #hasReliableBounces(): boolean {
+    return supports(this.#receivers.store.rules, 'reliableBounces');
+  }
+
+  /** Delivers the bounces that waited for an instance. Call it when the instance stops failing. */
+  unpark(address: string): void {
+    for (const bounce of this.#receivers.store.outbox.unpark(address)) {
+      this.#sentMessages.push(bounce);
+    }
   }
 
   beginEntry(): void {
@@ -175,9 +217,10 @@ export class MessageDelivery {
       if (isHeld) this.#deliveredCount++;
       return isHeld;
     }
-    const isDelivered = message.isBounce
-      ? this.#deliverBounce(message)
-      : this.#deliverEvent(message);
+    let isDelivered: boolean;
+    if (message.isBounce !== true) isDelivered = this.#deliverEvent(message);
+    else if (this.#hasReliableBounces) isDelivered = this.#deliverBounce(message);
+    else isDelivered = this.#deliverBounceToRoot(message);
     if (isDelivered) this.#deliveredCount++;
     return isDelivered;
   }
@@ -187,37 +230,56 @@ export class MessageDelivery {
     const event = JSON.parse(message.event) as Packed;
     const reason = this.#receivers.receive(message.to, event, outboxLengthForRepliesMax);
     if (reason === 'backpressure') return false;
-    if (reason !== undefined) this.returnToSender(message, reason);
+    const isWanted = message.returnUnhandled === true && this.#hasReliableBounces;
+    if (reason !== undefined && (reason !== 'unhandled' || isWanted))
+      this.returnToSender(message, reason);
     return true;
   }
 
-  returnToSender({ from, to, event, isBounce }: Message, reason: UndeliveredEvent['reason']): void {
-    if (isBounce) return;
-    const bounce = {
-      type: '@undelivered',
-      ...publicAddressOf(this.#receivers.release(), to),
-      reason,
-    };
-    this.#sentMessages.push({
-      ...createMessage(to, from, { ...bounce, event: JSON.parse(event) as Packed }),
-      isBounce: true,
-    });
+  /** Returns a message. A bounce is not returned, but goes to its receiver once more. */
+  returnToSender(message: Message, reason: UndeliveredEvent<'unhandled'>['reason']): void {
+    const { from, to, event, senders, isBounce } = message;
+    const receiver = publicAddressOf(this.#receivers.release(), to);
+    const fields = { type: '@undelivered', ...receiver, reason };
+    const bounce = isBounce
+      ? { from: to, to, event }
+      : createMessage(to, from, { ...fields, event: JSON.parse(event) as Packed });
+    this.#sentMessages.push({ ...this.#withReturnFields(bounce, { senders }), isBounce: true });
   }
 
   /** A notice of non-delivery never creates an instance, and never causes another notice. */
-  #deliverBounce({ from, to, event: json }: Message): boolean {
+  #deliverBounce(message: Message): boolean {
+    const receivers = this.#receivers;
+    const { outbox } = receivers.store;
+    // Check for capacity first, because watchers must hear of the rejection only once.
+    if (outbox.length >= messageLimits.outboxLengthForRepliesMax) return false;
+    const { to: address, senders = [] } = message;
+    const bounce = JSON.parse(message.event) as Record<keyof UndeliveredEvent, string>;
+    const { machine, key, event, reason } = bounce;
+    const error = new Error(`${addressOf(machine, key)} rejected a message: ${reason}`);
+    const [to, ...ancestors] = senders;
+    const route = to === undefined ? {} : { to, fallbacks: [...ancestors, 0] };
+    const failure = receivers.receiveBounce(address, { event: bounce, ...route }, { event, error });
+    if (failure === 'failed') outbox.park(message, receivers.logTimeMs);
+    if (failure === 'final') {
+      const deadLetter = new Error(`${error.message}, and its sender ${address} has ended`);
+      const fields = { code: 'MESSAGE_UNDELIVERED', undelivered: describeEvent(bounce) };
+      receivers.reportDeadLetter(address, Object.assign(deadLetter, fields));
+    }
+    return failure !== 'backpressure';
+  }
+
+  /** Before version 5 of the step semantics, only an active root actor receives a bounce. */
+  #deliverBounceToRoot({ from, to, event: json }: Message): boolean {
     const receivers = this.#receivers;
     const { store } = receivers;
     if (store.get(to) === undefined) return true;
-    // Check for capacity first, because watchers must hear of the rejection only once.
-    const isFull = store.outbox.length >= messageLimits.outboxLengthForRepliesMax;
-    if (isFull && store.isBounded) return false;
     const { event, reason } = JSON.parse(json) as {
       readonly event: Packed;
       readonly reason: string;
     };
     receivers.reportRejection(to, event, new Error(`${from} rejected a message: ${reason}`));
-    const outcome = receivers.receive(to, JSON.parse(json) as Packed, Number.POSITIVE_INFINITY);
-    return outcome !== 'backpressure';
+    receivers.receive(to, JSON.parse(json) as Packed, Number.POSITIVE_INFINITY);
+    return true;
   }
 }

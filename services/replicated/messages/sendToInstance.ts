@@ -16,23 +16,34 @@ export interface MessageEvent {
   readonly machine: string;
   readonly key: string;
   readonly event: EventObject;
+  readonly returnUnhandled?: true;
+  /** The numbers of the sending child and of its ancestors below the root, innermost first. */
+  readonly senders?: readonly number[];
 }
 
-/** The event that a sender receives if the receiver rejected its message. */
-export interface UndeliveredEvent {
+export interface MessageOptions {
+  /** Also returns the message if no transition takes it. It needs feature level 5. */
+  readonly returnUnhandled?: boolean | undefined;
+}
+
+/**
+ * The event that a sender receives if the receiver rejected its message. A sender that sets
+ * `returnUnhandled` receives an `UndeliveredEvent<'unhandled'>`.
+ */
+export interface UndeliveredEvent<OtherReason extends 'unhandled' = never> {
   readonly type: '@undelivered';
   /** The machine name of the instance that rejected the message. */
   readonly machine: string;
   readonly key: string;
   readonly event: EventObject;
   /**
-   * Why the receiver rejected the message: it is in a `final` state, it has `failed`, or its
-   * machine `threw` on the event.
+   * Why the receiver rejected the message: it is in a `final` state, it has `failed`, its
+   * machine `threw` on the event, or it left the event `unhandled`.
    */
-  readonly reason: 'final' | 'failed' | 'threw';
+  readonly reason: 'final' | 'failed' | 'threw' | OtherReason;
 }
 
-type Computed<T, Args, Params> = T | ((args: Args, params: Params) => T);
+export type Computed<T, Args, Params> = T | ((args: Args, params: Params) => T);
 
 /**
  * Creates an action that sends `event` to the instance of `machine` with this key, and begins that
@@ -54,6 +65,7 @@ export function sendToInstance<
   machine: Computed<string, ActionArgs<C, Trigger, E>, P>,
   key: Computed<string, ActionArgs<C, Trigger, E>, P>,
   event: Computed<AnyEventObject, ActionArgs<C, Trigger, E>, P>,
+  { returnUnhandled }: MessageOptions = {},
 ): ActionFunction<C, Trigger, E, P, never, never, never, never, never> {
   return emit((args: unknown, params: unknown) => {
     const resolve = (value: unknown) => (typeof value === 'function' ? value(args, params) : value);
@@ -62,6 +74,7 @@ export function sendToInstance<
       machine: resolve(machine),
       key: resolve(key),
       event: resolve(event),
+      ...(returnUnhandled === true && { returnUnhandled }),
     };
   }) as never;
 }

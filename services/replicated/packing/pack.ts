@@ -9,17 +9,19 @@
  * | `new Set([v])`      | `{ "$set": [v] }`                   |
  * | `new Date(1)`       | `{ "$date": 1 }`, null if invalid   |
  * | `new Uint8Array(3)` | `{ "$bytes": "AAAA" }`, base64      |
+ * | `Buffer.alloc(3)`   | `{ "$buffer": "AAAA" }`             |
  * | `7n`                | `{ "$bigint": "7" }`                |
  * | `undefined`         | `{ "$undefined": true }`            |
  * | `NaN`, `-0`         | `{ "$number": "NaN" }`, `"-0"`      |
  * | `{ $map: 1 }`       | `{ "$object": { "$map": 1 } }`      |
  *
- * Anything else (functions, symbols, class instances, sparse arrays, cycles) would not survive
+ * Anything else (functions, symbols, other classes, sparse arrays, cycles) would not survive
  * replication, and is rejected with its path, unless an {@link Extension} encodes it.
  */
 import { decodeBase64, encodeBase64 } from '../../../actors/wire/base64.js';
 import { limits } from '../sandbox/limits.js';
 import { createDate, RealDate } from '../sandbox/nondeterminismGuards.js';
+import { asBuffer, isBuffer } from './platformBuffer.js';
 
 /** A JSON value. */
 export type Packed =
@@ -70,6 +72,18 @@ export type PackPart = (part: unknown, path: string) => Packed;
 /** The extension that was passed to the `pack` or `unpack` call in progress. */
 let extension: Extension | undefined;
 
+/** If false, a subclass is encoded as its built-in base class, and `$buffer` is unknown. */
+let hasExactClasses = true;
+
+/** Switches to the encoding of logs below feature level 5 and back. */
+export function setExactClasses(isEnabled: boolean): void {
+  hasExactClasses = isEnabled;
+}
+
+export function keepsBuffers(): boolean {
+  return hasExactClasses;
+}
+
 /** Ends a `pack` or `unpack` call that was interrupted. */
 export function resetPacking(): void {
   extension = undefined;
@@ -116,24 +130,31 @@ function packBigint(value: bigint, path: string): Packed {
 
 function packObject(value: object, path: string, depth: number): Packed {
   assertDepth(path, depth, depthMax);
-  if (Array.isArray(value)) return packArray(value, path, depth);
+  // `Array.prototype` is an array in every realm, and the prototype of a subclass is not.
+  if (Array.isArray(value) && (!hasExactClasses || Array.isArray(Object.getPrototypeOf(value))))
+    return packArray(value, path, depth);
   if (isPlainObject(value)) return packRecord(value as Record<string, unknown>, path, depth);
-  if (value instanceof Map) {
+  if (isOfClass(value, Map)) {
     const pairs = [...value].map((pair, index) => packArray(pair, `${path}.$map[${index}]`, depth));
     return { $map: pairs };
   }
-  if (value instanceof Set) return { $set: packArray([...value], `${path}.$set`, depth) };
-  if (value instanceof RealDate) {
+  if (isOfClass(value, Set)) return { $set: packArray([...value], `${path}.$set`, depth) };
+  if (isOfClass(value, RealDate)) {
     const ms = value.getTime();
     return { $date: Number.isNaN(ms) ? null : ms };
   }
-  if (value instanceof Uint8Array) return { $bytes: encodeBase64(value) };
+  if (isOfClass(value, Uint8Array)) return { $bytes: encodeBase64(value) };
+  if (isBuffer(value)) return { $buffer: encodeBase64(value as Uint8Array) };
   const packedByExtension = extension?.pack(value, path, (part, partPath) =>
     packAt(part, partPath, depth),
   );
   if (packedByExtension !== undefined) return packedByExtension;
   const name = (value.constructor as { name?: string } | undefined)?.name || 'a class';
   throw new NotPackable(path, `an object of ${name} cannot be replicated; keep its plain fields`);
+}
+
+function isOfClass<T>(value: object, type: new () => T): value is T & object {
+  return hasExactClasses ? Object.getPrototypeOf(value) === type.prototype : value instanceof type;
 }
 
 function packArray(values: readonly unknown[], path: string, depth: number): Packed[] {
@@ -199,7 +220,7 @@ function assertDepth(path: string, depth: number, max: number): void {
 }
 
 /** The depth limit for packed values. It exceeds `depthMax` because packing adds nesting levels. */
-const packedDepthMax = 4 * depthMax;
+export const packedDepthMax = 4 * depthMax;
 
 /** The inverse of `pack`. Plain parts are not copied. Throws {@link NotPackable}. */
 export function unpack(packed: unknown, path: string, withExtension?: Extension): unknown {
@@ -251,6 +272,8 @@ function unpackRecord(packed: Readonly<Record<string, unknown>>, path: string, d
 
 function unpackTagged(tag: string, content: unknown, path: string, depth: number): unknown {
   const malformedError = () => new NotPackable(path, `${tag} has malformed content`);
+  if (tag === '$buffer' && hasExactClasses)
+    return asBuffer(unpackTagged('$bytes', content, path, depth) as Uint8Array);
   switch (tag) {
     case '$map': {
       if (!isListOf(content, (pair) => Array.isArray(pair) && pair.length === 2))

@@ -70,6 +70,8 @@ export interface InstanceFailure {
   readonly event?: Packed;
   /** The number of the actor that receives `event`. Absent for the root. */
   readonly to?: number | undefined;
+  /** The actors that get `event` in turn if `to` does not handle it. */
+  readonly fallbacks?: readonly number[] | undefined;
   readonly timers: readonly Timer[];
   /** The activities to restore, including the failed one, which `retry` runs again. */
   readonly activities: readonly Activity[];

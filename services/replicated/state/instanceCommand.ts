@@ -99,6 +99,22 @@ const rejectionPatterns = {
   noSendCommand: new RegExp(`^send: .*${earlierReleaseReason}|^there is no such duty: `, 'su'),
   /** 0.2.0 has mistaken a list query for the query of one instance. */
   noListQuery: /^(?:a key is a text|there is no machine undefined)/u,
+  /**
+   * The event had no effect, and may succeed later: its instance has failed, is paused or has not
+   * begun, a resource is short, or its shard is elsewhere. The servers store no receipt for such an
+   * outcome, so this pattern is part of the step semantics.
+   */
+  temporary: new RegExp(
+    [
+      'retry\\(\\) resumes it, forget\\(\\) removes it$',
+      'call start\\(\\{ input \\}\\) first$',
+      '; try again later$',
+      ' is paused: resume it first$',
+      '^the limit of \\d+ (?:instances|pending timers) is reached$',
+      '^(?:MOVED|TRYAGAIN) \\d+ ',
+    ].join('|'),
+    'u',
+  ),
   /** An upgrade has found instances that the new version cannot run. */
   incompatibleInstances: /version \d+ (?:does not have|cannot take over) .*/su,
 } as const;
@@ -118,6 +134,11 @@ export function isRejection(error: unknown, code: RejectionCode): boolean {
 /** Whether a command failed, without effect, because the cluster's feature level is too low. */
 export function isUnsupported(error: unknown): boolean {
   return isRejection(error, 'unsupported');
+}
+
+/** Returns the `outcome` of a rejected event: `notDone` if sending it again makes sense. */
+export function outcomeOfRejection(message: string): 'notDone' | 'done' {
+  return isRejection({ message }, 'temporary') ? 'notDone' : 'done';
 }
 
 export function instanceEndedMessage(address: string): string {

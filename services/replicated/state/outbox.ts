@@ -10,6 +10,9 @@
  * number that it has applied from each channel, and skips messages up to that number. Waiting
  * messages move with the sender's shard, and the remembered numbers with the receiver's.
  *
+ * A bounce for a failed instance is parked: it waits outside the channels, in that instance's
+ * shard, until the instance is resumed or removed.
+ *
  * Invariant: the receiver applies each channel's messages once and in order.
  */
 import type { Packed } from '../packing/pack.js';
@@ -24,6 +27,12 @@ export interface Message {
   readonly event: string;
   /** Set if the message is a bounce: a notice to a sender that its message was rejected. */
   readonly isBounce?: true;
+  /** Set if the bounce is parked. `from` then equals `to`. */
+  readonly isParked?: true;
+  /** The child that sent the original message, and its ancestors. Absent for the root. */
+  readonly senders?: readonly number[];
+  /** Set if the message must be returned if no transition takes it. */
+  readonly returnUnhandled?: true;
 }
 
 export interface NumberedMessage extends Message {
@@ -83,6 +92,8 @@ export class Outbox {
   readonly #watermarks = new Map<number, number>();
   /** The length of the undelivered messages, by the receiver's shard. */
   readonly #lengths: Map<number, number>;
+  /** The parked bounces by address. They do not count towards the length of the outbox. */
+  readonly #parked = new Map<string, NumberedMessage[]>();
   readonly #base: Outbox | undefined;
   #length: number;
   #hash: number;
@@ -148,7 +159,31 @@ export class Outbox {
     this.restore({ ...message, number: this.lastNumber });
   }
 
+  /** Keeps a bounce until `unpark` is called for its receiver. */
+  park(bounce: Message, logTimeMs: number): void {
+    this.add({ ...bounce, from: bounce.to, isParked: true }, logTimeMs);
+  }
+
+  /** Removes and returns the parked bounces of an instance, oldest first. */
+  unpark(address: string): readonly Message[] {
+    const bounces = this.#parkedFor(address);
+    if (this.#base === undefined) this.#parked.delete(address);
+    else this.#parked.set(address, []);
+    return bounces.map(({ isParked: _, number: _number, ...bounce }) => bounce);
+  }
+
+  #parkedFor(address: string): NumberedMessage[] {
+    const inherited = this.#base && this.#base.#parked.get(address);
+    return this.#parked.get(address) ?? [...(inherited ?? [])];
+  }
+
   restore(message: NumberedMessage): void {
+    if (message.isParked === true) {
+      const bounces = this.#parkedFor(message.to);
+      bounces.push(message);
+      this.#parked.set(message.to, bounces);
+      return;
+    }
     const [from, to] = [shardOfAddress(message.from), shardOfAddress(message.to)];
     this.#unshare(from, to);
     const bySender = this.#channels.get(to) ?? new Map<number, NumberedMessage[]>();
@@ -207,9 +242,11 @@ export class Outbox {
 
   /** Returns a copy of the undelivered messages that were sent by the given shards. */
   messages(isIncluded: (shard: number) => boolean = () => true): NumberedMessage[] {
-    return [...this.#channels.values()].flatMap((bySender) =>
+    const waiting = [...this.#channels.values()].flatMap((bySender) =>
       [...bySender].flatMap(([from, channel]) => (isIncluded(from) ? channel : [])),
     );
+    const parked = [...this.#parked].filter(([address]) => isIncluded(shardOfAddress(address)));
+    return waiting.concat(parked.flatMap(([, bounces]) => bounces));
   }
 
   /** Returns the oldest messages to and from an instance, from shards that `isServed` accepts. */
@@ -249,6 +286,9 @@ export class Outbox {
   }
 
   drop(isDropped: (shard: number) => boolean): void {
+    for (const address of this.#parked.keys()) {
+      if (isDropped(shardOfAddress(address))) this.#parked.delete(address);
+    }
     for (const watermark of watermarksOf(this.messages(isDropped))) this.confirm(watermark);
     for (const [from, to] of this.watermarks(isDropped)) {
       this.#watermarks.delete(to * shardCount + from);

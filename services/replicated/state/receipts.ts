@@ -2,7 +2,7 @@
  * Deduplicates commands by their idempotency keys. A receipt records the outcome of one command.
  * Receipts are replicated state. They outlive their instance and move with its shard.
  */
-import type { EventOutcome } from './instanceCommand.js';
+import { type EventOutcome, isRejection } from './instanceCommand.js';
 
 export interface Receipt {
   readonly address: string;
@@ -12,6 +12,8 @@ export interface Receipt {
   readonly index: number;
   readonly outcomes: readonly EventOutcome[];
   readonly created?: true;
+  /** Set if the last events have no final outcome yet. Repeating the command tries them again. */
+  readonly isPartial?: true;
 }
 
 export const receiptLimits = {
@@ -70,7 +72,12 @@ export class Receipts {
 
   add(receipt: Receipt): void {
     this.#queue.push(receipt);
-    this.#byKey.set(keyOf(receipt.address, receipt.id), receipt);
+    const key = keyOf(receipt.address, receipt.id);
+    // A receipt supersedes a partial one. After a move, the two arrive in the reverse order.
+    const other = this.#byKey.get(key);
+    if (other === undefined || other.outcomes.length <= receipt.outcomes.length) {
+      this.#byKey.set(key, receipt);
+    }
     this.#bytes += estimateBytes(receipt);
   }
 
@@ -99,9 +106,20 @@ export class Receipts {
   }
 
   #unindex(receipt: Receipt): void {
-    this.#byKey.delete(keyOf(receipt.address, receipt.id));
+    const key = keyOf(receipt.address, receipt.id);
+    if (this.#byKey.get(key) === receipt) this.#byKey.delete(key);
     this.#bytes -= estimateBytes(receipt);
   }
+}
+
+/**
+ * Drops the temporary rejections from the end of a command's outcomes. One that a later event has
+ * overtaken is final, because events must keep their order.
+ */
+export function finalOutcomesOf(outcomes: readonly EventOutcome[]): readonly EventOutcome[] {
+  const isFinal = (outcome: EventOutcome) =>
+    !('error' in outcome && isRejection({ message: outcome.error }, 'temporary'));
+  return outcomes.slice(0, outcomes.findLastIndex(isFinal) + 1);
 }
 
 /** Truncates the error messages in event outcomes, so that the stored receipt stays small. */

@@ -99,6 +99,22 @@ describe('a web actor', () => {
     expect(web.requests.filter(({ op }) => op === 'send')).toHaveLength(2);
   });
 
+  it('waits for a failed instance if asked to, and follows it after retry', async () => {
+    const { cluster, web, stored } = await setUp();
+    const { actor, errors } = observe(web.client({ whenFailed: 'wait' }).actor('journal', 'k'));
+    const failures: unknown[] = [];
+    actor.subscribe(({ failure }) => {
+      if (failure?.message !== failures.at(-1)) failures.push(failure?.message);
+    });
+    actor.send({ type: 'break' });
+    await cluster.eventually(() => failures.length === 1);
+    // The activity fails each time, so the instance is active only briefly.
+    await cluster.settled(stored.retry());
+    await cluster.eventually(() => failures.length === 3);
+    expect(failures).toEqual(['journal/k has failed', undefined, 'journal/k has failed']);
+    expect([actor.getSnapshot().status, errors]).toEqual(['active', []]);
+  });
+
   it('fails when its instance is removed, and when its client closes', async () => {
     const { cluster, client, logic, stored } = await setUp();
     const [removed, closed] = [observe(logic, {}), observe(client.actor('journal', 'other'))];

@@ -19,6 +19,11 @@ export interface WebClientOptions extends FetchOption {
     | (() => Readonly<Record<string, string>> | PromiseLike<Readonly<Record<string, string>>>);
   /** The `credentials` mode of `fetch`. Default: `include`, which sends cookies cross-origin. */
   readonly credentials?: 'omit' | 'same-origin' | 'include';
+  /**
+   * What an actor does when its instance fails. `end` (the default): it ends with the error.
+   * `wait`: it stays active, shows the error in `snapshot.failure`, and continues after `retry`.
+   */
+  readonly whenFailed?: 'end' | 'wait';
   readonly clock?: Clock;
   /** The random source for request ids and retry jitter. Default: the platform's generator. */
   readonly random?: Random;
@@ -64,6 +69,9 @@ export function createWebClient<R = unknown, Contexts = object>(
   options: WebClientOptions = {},
 ): WebClient<R, Contexts> {
   const { headers = {}, credentials = 'include', clock = systemClock() } = options;
+  const { whenFailed = 'end' } = options;
+  if (!['end', 'wait'].includes(whenFailed))
+    throw new RangeError(`whenFailed: ${whenFailed} is not 'end' or 'wait'`);
   const channel = new HttpChannel({
     urls: parseUrls(url),
     headers,
@@ -88,7 +96,7 @@ export function createWebClient<R = unknown, Contexts = object>(
   return {
     actor(machine, key, { chart } = {}) {
       const address = parseAddress({ machine, key });
-      return new WebProxy({ channel, subscriptions, queue }, address, chart).logic(
+      return new WebProxy({ channel, subscriptions, queue, whenFailed }, address, chart).logic(
         clientId,
       ) as never;
     },

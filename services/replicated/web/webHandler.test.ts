@@ -19,6 +19,46 @@ const forbidden = { code: 'RAFT_FORBIDDEN', outcome: 'notDone' };
 const identify: JournalOptions['identify'] = (request) => request.header('user');
 const as = (user: string) => ({ headers: { user } });
 
+class ObjectId {
+  readonly #hex: string;
+
+  constructor(hex: string) {
+    this.#hex = hex;
+  }
+
+  toString(): string {
+    return this.#hex;
+  }
+}
+
+describe('the id of a user', () => {
+  it.each<[string, (name: string) => unknown]>([
+    ['a bigint', (name) => ({ id: BigInt(name) })],
+    ['an object with toString', (name) => ({ id: new ObjectId(name) })],
+    ['plain data', (name) => ({ id: { tenant: 'a', name } })],
+    ['bytes that are no text', (name) => ({ id: Buffer.of(0x80 + Number(name)) })],
+    ['a long string', (name) => name + 'x'.repeat(200)],
+    ['the user itself, as a bigint', BigInt],
+    ['the user itself, as an object', (name) => new ObjectId(name)],
+  ])('separates event ids if it is %s', async (_, userOf) => {
+    const options: JournalOptions = { identify: (request) => userOf(request.header('user')!) };
+    const { cluster, web, lines } = await setUp({ ...openRules, ...options });
+    for (const user of ['0', '1', '0']) {
+      const logic = web.client(as(user)).actor('journal', 'k');
+      await cluster.settled(logic.execute(write(user), { id: 'click' }));
+    }
+    expect(await lines()).toEqual(['0', '1']);
+  });
+
+  it('is refused if it cannot be told from others', async () => {
+    const { cluster, web } = await setUp({ ...openRules, identify: () => ({ id: new WeakMap() }) });
+    const { status } = await cluster.settled(
+      web.post({ op: 'read', machine: 'journal', key: 'k' }),
+    );
+    expect([status, String(web.errors[0])]).toEqual([500, expect.stringContaining('unusable id')]);
+  });
+});
+
 describe('access', () => {
   it.each([
     ['is missing', {}],

@@ -1,5 +1,5 @@
 /** Tests the sharded client with a bank whose accounts are spread over two clusters. */
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { type Cluster, createCluster } from '../../../actors/cluster.js';
 import { slow } from '../../../properties/testSupport/sampling.js';
 import { fromShardReducer } from './fromShardReducer.js';
@@ -192,4 +192,24 @@ it('follows a watch to the owner of its shard, with its signal', async () => {
   const west = withWatch('west', (query, options) => Promise.resolve({ query, options }));
   const client = new ShardedClient({ groups: { east, west }, machine: accounts() });
   expect(await client.watch(0, { signal })).toEqual({ query: 0, options: { signal } });
+});
+
+it.each([true, false])('gives up on a stalled move as notDone (batching: %s)', async (batching) => {
+  const neighbours = { execute: () => new Promise<never>(() => {}) };
+  const stateMachine = () => sharded(accounts(), { group: 'east', isFirst: true, neighbours });
+  const east = await createCluster({ servers: 1, stateMachine });
+  onTestFinished(() => east.stop());
+  const options = { groups: { east }, machine: accounts(), batching, timeoutMs: 20 };
+  const client = new ShardedClient<BalanceChange, number | string, number, number>(options);
+  client.move({ first: 0, last: 0, to: 'west' }).catch(() => {});
+  const deposit = () => client.execute({ account: 0, amount: 1 });
+  const message = expect.stringMatching(/^TRYAGAIN 0/u);
+  const depositUntilRejected = async () => {
+    for (;;) await Promise.all([deposit(), deposit()]);
+  };
+  await expect(depositUntilRejected()).rejects.toMatchObject({
+    code: 'RAFT_TIMEOUT',
+    outcome: 'notDone',
+    message,
+  });
 });

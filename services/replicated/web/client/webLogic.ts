@@ -3,7 +3,6 @@ import type {
   ActorLogic,
   AnyActor,
   AnyActorScope,
-  AnyMachineSnapshot,
   AnyStateMachine,
   EmittedFrom,
   EventFromLogic,
@@ -35,6 +34,7 @@ import {
   snapshotOf,
   stateOf,
   type WebSnapshot,
+  withFailure,
 } from './webSnapshot.js';
 
 export interface WebCallOptions {
@@ -85,6 +85,7 @@ export interface ClientServices {
   readonly channel: HttpChannel;
   readonly subscriptions: Subscriptions;
   readonly queue: SendQueue;
+  readonly whenFailed: 'end' | 'wait';
 }
 
 interface PendingEvents {
@@ -233,7 +234,8 @@ export class WebProxy {
   #updateOf(change: VisibleChange, isCompacted: boolean, input: unknown): ProxyUpdate {
     const events = (change.emitted ?? []).map((event) => unpack(event, 'event') as EventObject);
     try {
-      const snapshot: AnyMachineSnapshot = this.#snapshotOrPlaceholder(change.state, false, input);
+      const received = this.#snapshotOrPlaceholder(change.state, false, input);
+      const snapshot = this.#parts.whenFailed === 'wait' ? withFailure(received) : received;
       return { emitted: isCompacted ? [{ type: '@compacted' }] : events, snapshot: () => snapshot };
     } catch (error) {
       return failureUpdate(error);

@@ -23,6 +23,8 @@ export type WebSnapshot<M extends AnyStateMachine, Context = PartialContext<M>> 
 > & {
   /** Whether the instance exists. Undefined until the first response of a server. */
   readonly exists: boolean | undefined;
+  /** The error of a failed instance, while an actor waits for `retry` (see `whenFailed`). */
+  readonly failure?: Error | undefined;
   /** The part of the context that the server's `view` function exposes to this client. */
   readonly context: Context;
   /** Whether the event would trigger a transition. Throws unless the `chart` option was given. */
@@ -57,6 +59,12 @@ export function snapshotOf(
     const message = `the chart of this page has no state ${JSON.stringify(state.value)}`;
     throw new RaftError('RAFT_VERSION', 'done', message, { cause });
   }
+}
+
+/** Shows a failed instance as active, with its error in `failure`, so that the actor lives on. */
+export function withFailure(snapshot: AnyWebSnapshot): AnyWebSnapshot {
+  if (snapshot.status !== 'error') return snapshot;
+  return { ...snapshot, status: 'active', error: undefined, failure: snapshot.error } as never;
 }
 
 /** The inverse of `snapshotOf`. Returns undefined for a placeholder. */

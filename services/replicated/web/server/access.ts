@@ -11,6 +11,7 @@ import type {
   SnapshotFrom,
 } from 'xstate';
 import type { WebRequest } from '../../../operations/http/httpExchange.js';
+import { withoutBuffers } from '../../packing/bufferPaths.js';
 import { type Extension, type Packed, pack } from '../../packing/pack.js';
 import type { MachinesByName } from '../../replicate.js';
 import { RejectedRequest } from '../clientError.js';
@@ -61,8 +62,8 @@ export interface View {
 export interface AccessRules<Ms extends MachinesByName, User> {
   /**
    * Returns the user of a request, for example from a cookie. If it returns undefined or null, the
-   * request is rejected. If the user is a string or has an `id`, idempotency keys and the limit on
-   * open requests apply per user.
+   * request is rejected. If the user is an id or has an `id`, idempotency keys and the limit on
+   * open requests apply per user. An id is a primitive, plain data, or an object with `toString`.
    */
   readonly identify?: (
     request: WebRequest,
@@ -153,7 +154,7 @@ export class InstanceAccess {
     const { context = {}, output } = view ?? {};
     const { status, value, tags, error } = snapshot;
     const message = () => String((error as Partial<Error> | undefined)?.message);
-    return {
+    return withoutBuffers({
       status,
       value: value as VisibleState['value'],
       tags: [...tags],
@@ -162,14 +163,15 @@ export class InstanceAccess {
         ? {}
         : { output: pack(output, 'the output from view()', clientExtension) }),
       ...(status === 'error' ? { error: this.explain(message(), 'has failed') } : {}),
-    };
+    });
   }
 
   visibleEvents(events: readonly EventObject[]): Packed[] {
     return events.flatMap((event) => {
       const visible = this.#rules.emitted?.({ ...this.#subject, event } as never);
       if (visible === undefined) return [];
-      if (typeof visible?.type === 'string') return [pack(visible, 'the event from emitted()')];
+      if (typeof visible?.type === 'string')
+        return [withoutBuffers(pack(visible, 'the event from emitted()'))];
       throw new TypeError('emitted() must return an event or undefined, and must not be async');
     });
   }

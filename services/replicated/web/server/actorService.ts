@@ -5,6 +5,7 @@ import { RaftError } from '../../../../actors/raftError.js';
 import type { Clock } from '../../../../actors/time/clock.js';
 import { type WebRequest } from '../../../operations/http/httpExchange.js';
 import type { ActorConnection } from '../../changes/followChanges.js';
+import { withBufferPaths } from '../../packing/bufferPaths.js';
 import { type Packed, pack } from '../../packing/pack.js';
 import type { PackedState } from '../../packing/packedState.js';
 import type { Replicated } from '../../replicate.js';
@@ -13,6 +14,7 @@ import { toStored } from '../../state/commandCodec.js';
 import {
   isUnsupported,
   level4MissingReason,
+  outcomeOfRejection,
   type ReleaseTag,
   type SendCommand,
   type SendResult,
@@ -21,7 +23,6 @@ import { badRequest, RejectedRequest } from '../clientError.js';
 import { decodeEvent, decodeValue } from '../parseRequest.js';
 import {
   type Address,
-  idLengthMax,
   type ReadRequest,
   type ReadResponse,
   type SendRequest,
@@ -29,6 +30,7 @@ import {
 } from '../protocol.js';
 import { type AccessRules, InstanceAccess } from './access.js';
 import { SharedWatches } from './sharedWatches.js';
+import { scopeOf, userIdOf } from './userId.js';
 
 export interface Caller {
   readonly user: unknown;
@@ -78,11 +80,9 @@ export class ActorService {
   async identify(request: WebRequest): Promise<Caller> {
     if (this.#rules.identify === undefined) return { user: undefined, userId: undefined };
     const user = await this.#rules.identify(request);
-    if (!user && user !== 0)
+    if (!user && user !== 0 && user !== 0n)
       throw new RejectedRequest('RAFT_FORBIDDEN', 'the request has no known user');
-    const id = typeof user === 'object' ? (user as { readonly id?: unknown }).id : user;
-    const hasId = typeof id === 'string' || typeof id === 'number';
-    return { user, userId: hasId ? String(id) : undefined };
+    return { user, userId: userIdOf(user) };
   }
 
   open({ user }: Caller, address: Address): InstanceHandle {
@@ -111,8 +111,7 @@ export class ActorService {
       return { created: false, outcomes: refusals as Outcome[] };
     }
     // The prefix keeps a client's ids from colliding with those of other users or of server code.
-    const scope = encodeURIComponent(caller.userId ?? '').slice(-(250 - idLengthMax));
-    const id = `web/${scope}/${request.id}`;
+    const id = `web/${scopeOf(caller.userId)}/${request.id}`;
     const release = this.#machines.version;
     const command: SendCommand = { kind: 'send', machine, key, events, id, release };
     const result = await this.#execute(start ? { ...command, start } : command, access, signal);
@@ -120,7 +119,8 @@ export class ActorService {
     const outcomes = result.outcomes.map((outcome): Outcome => {
       if (!('error' in outcome)) return { handled: outcome.handled };
       const message = access.explain(outcome.error, 'rejected the event');
-      return { error: { code: 'RAFT_APPLY_THREW', outcome: 'done', message } };
+      const type = outcomeOfRejection(outcome.error);
+      return { error: { code: 'RAFT_APPLY_THREW', outcome: type, message } };
     });
     const snapshot = instance.resolve(result.snapshot, result);
     const mayRead = await access.mayRead([snapshot]).catch(rethrowAsUnknown);
@@ -137,7 +137,7 @@ export class ActorService {
     signal: AbortSignal,
   ): Promise<SendResult> {
     try {
-      const stored = toStored(command) as never;
+      const stored = withBufferPaths(toStored(command)) as never;
       return (await this.connection.execute(stored, { signal })) as unknown as SendResult;
     } catch (error) {
       if (isUnsupported(error))

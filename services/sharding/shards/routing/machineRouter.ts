@@ -104,6 +104,7 @@ export class MachineRouter<C, R, Q = never, A = never> {
       timeoutMs,
       send: (group, { kind, message }, done) => this.#sendCall(group, kind, message, done),
       redirectOf,
+      timedOut: (redirect) => ({ error: timeoutError(new ShardElsewhere(redirect).message) }),
       batching: codec.transactions && options.batching ? this.#batching() : undefined,
     });
     this.#livenessProbe = new LivenessProbe(
