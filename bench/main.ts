@@ -7,6 +7,7 @@ import { run as cluster } from './cluster/cluster.js';
 import { run as ladder } from './concurrencyLevels.js';
 import { run as hostile } from './hostile/hostile.js';
 import { run as instances } from './instances/instances.js';
+import { run as instancesLarge } from './instances/largeState.js';
 import { run as linearizability } from './linearizability.js';
 import { run as mapReduce } from './mapReduce/mapReduce.js';
 import { run as mapReduceMemory } from './mapReduce/mapReduceMemory.js';
@@ -36,6 +37,7 @@ const benchmarks: Readonly<Record<string, Benchmark>> = {
   kvSize,
   collections,
   instances,
+  instancesLarge,
   instancesSize,
   mapReduce,
   mapReduceMemory,
