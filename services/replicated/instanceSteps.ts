@@ -147,6 +147,7 @@ export class InstanceSteps extends InstanceViews {
     this.isInEntry = true;
     this.store.work = 0;
     this.#outboxLengthMax = messageLimits.outboxLengthMax;
+    this.#heldSinceMs = undefined;
     this.messages.beginEntry();
   }
 

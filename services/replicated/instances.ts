@@ -57,6 +57,7 @@ import { InstancesSnapshotReader, writeInstancesSnapshot } from './instancesSnap
 import type { InstanceViews } from './instanceViews.js';
 import { describeMachines } from './listing/describeMachines.js';
 import { type ScanQuery, scanInstances } from './listing/scanInstances.js';
+import { publicNameOf } from './machineVersions.js';
 import { OutboxSender, type RouteCommand } from './messages/outboxSender.js';
 import { withBufferPaths, withBuffers } from './packing/bufferPaths.js';
 import { setExactClasses } from './packing/pack.js';
@@ -360,7 +361,13 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
   }
 
   whenWarned(listener: (warning: InstanceWarning) => void): void {
-    this.#diagnostics.onWarning = listener;
+    const { newest } = this.#options.releases;
+    this.#diagnostics.onWarning = (warning) =>
+      listener(
+        'machine' in warning
+          ? { ...warning, machine: publicNameOf(newest, warning.machine) }
+          : warning,
+      );
   }
 
   instanceStatistics(nowMs: number): InstanceStatistics {

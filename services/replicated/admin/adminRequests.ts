@@ -11,9 +11,7 @@ import {
 } from '../../operations/admin/actorAdmin.js';
 import { validateFilter } from '../listing/scanInstances.js';
 import { commandLimits, resolveAddress, unpackEvent } from '../state/instanceCommand.js';
-
-/** The machines of the cluster, by name. */
-export type KnownMachines = ReadonlyMap<string, unknown>;
+import type { InspectReplies } from './inspectQueries.js';
 
 export const filterFields = ['machine', 'prefix', 'state', 'status', 'condition'];
 export const pageFields = ['limit', 'cursor'];
@@ -26,17 +24,37 @@ export function assertFields(request: unknown, fields: readonly string[]): void 
     throw new RangeError(`${unknown} is not one of the fields ${fields.join(', ')}`);
 }
 
-export function assertName(name: InstanceName, machines: KnownMachines): void {
-  asRangeError(() => resolveAddress(name, machines));
-}
+/** The machines of the cluster. It maps their names in the code to stored names, and back. */
+export class Catalog {
+  readonly release: number;
+  readonly machines: InspectReplies['charts']['machines'];
+  readonly #storedNames: ReadonlyMap<string, string>;
 
-export function assertFilter(filter: AdminFilter, machines: KnownMachines): void {
-  const { prefix, state, condition } = filter;
-  asRangeError(() => validateFilter(filter as never, machines));
-  if (prefix === '' || (state !== undefined && Object.keys(state).length === 0))
-    throw new RangeError('prefix and state must not be empty');
-  if (condition !== undefined && !instanceConditions.includes(condition))
-    throw new RangeError(`condition: ${condition} is not one of ${instanceConditions.join(', ')}`);
+  constructor({ release, machines }: InspectReplies['charts']) {
+    this.release = release;
+    this.machines = machines;
+    this.#storedNames = new Map(machines.map(({ name, storedName }) => [name, storedName]));
+  }
+
+  /** Returns an instance's stored name. It ignores other fields, such as those of a summary. */
+  resolve(instance: InstanceName): InstanceName {
+    return asRangeError(() => resolveAddress(Object(instance), this.#storedNames));
+  }
+
+  resolveFilter(filter: AdminFilter): AdminFilter {
+    const { machine, prefix, state, condition } = filter;
+    asRangeError(() => validateFilter(filter as never, this.#storedNames));
+    if (prefix === '' || (state !== undefined && Object.keys(state).length === 0))
+      throw new RangeError('prefix and state must not be empty');
+    if (condition !== undefined && !instanceConditions.includes(condition))
+      throw new RangeError(`condition: ${condition} is not ${instanceConditions.join(' or ')}`);
+    return { ...filter, machine: machine && this.#storedNames.get(machine) };
+  }
+
+  readonly toPublic = <T extends InstanceName>(item: T): T => {
+    const known = this.machines.find(({ storedName }) => storedName === item.machine);
+    return { ...item, machine: known?.name ?? item.machine };
+  };
 }
 
 export function assertPage({ limit, cursor }: AdminPageRequest, limitMax: number): void {
@@ -56,9 +74,9 @@ export function assertEvent({ event, id }: { readonly event?: unknown; readonly 
     throw new RangeError(`an id must be a string of 1 to ${idLengthMax} characters`);
 }
 
-function asRangeError(validate: () => void): void {
+function asRangeError<T>(validate: () => T): T {
   try {
-    validate();
+    return validate();
   } catch (cause) {
     throw new RangeError(asError(cause).message, { cause });
   }

@@ -180,6 +180,19 @@ describe('a repair', () => {
 });
 
 describe('a request', () => {
+  it('names a renamed machine as its code does', async () => {
+    const orders = new TroubledOrders({ storedAs: { order: 'purchase' } });
+    const instance = { machine, key: 'a' };
+    const sent = await orders.admin.send({ ...instance, event: { type: 'pay' } });
+    orders.failLastAttempt();
+    const paused = await orders.admin.pause({ where: { machine } });
+    const listed = await orders.admin.list({ machine });
+    for (const { instances } of [sent, paused, listed]) expect(instances).toMatchObject([instance]);
+    expect([await orders.describe('a'), ...orders.warnings]).toMatchObject([instance, instance]);
+    expect(await orders.history('a')).toHaveLength(4);
+    expect((await orders.admin.machines()).machines[0]).toMatchObject({ name: machine, total: 1 });
+  });
+
   it.each([
     ['forget', { where: { machine, stat: 'open' } }, 'stat is not one of'],
     ['forget', { where: { machine, prefix: '' } }, 'must not be empty'],

@@ -44,9 +44,8 @@ import { earlierReleaseReason, isUnsupported } from '../state/instanceCommand.js
 import {
   assertEvent,
   assertFields,
-  assertFilter,
-  assertName,
   assertPage,
+  Catalog,
   filterFields,
   invalidCursor,
   pageFields,
@@ -66,7 +65,11 @@ export function actorAdmin(connection: ActorConnection): ActorAdmin {
     machines: () => summarizeMachines(connection),
     list: (request = {}) => list(connection, request),
     describe: (instance) => describe(connection, instance),
-    history: (instance) => inspectInstance(connection, 'history', instance),
+    history: async (instance) =>
+      inspect(connection, {
+        inspect: 'history',
+        ...(await readCatalog(connection)).resolve(instance),
+      }),
     send: (request) => repair(connection, 'send', request),
     retry: (request) => repair(connection, 'retry', request),
     pause: (request) => repair(connection, 'pause', request),
@@ -96,20 +99,20 @@ function earlierReleaseError(): RaftError {
   return new RaftError('RAFT_VERSION', 'notDone', `cannot inspect: ${earlierReleaseReason}`);
 }
 
-/** Reads the charts from the first group that responds. */
-async function readCharts(connection: ActorConnection) {
+/** Reads the machines from the first group that responds. */
+async function readCatalog(connection: ActorConnection): Promise<Catalog> {
   const replies = (await groupsOf(connection)).map((it) => inspect(it, { inspect: 'charts' }));
-  const { release, machines } = await Promise.any(replies).catch((error: AggregateError) => {
+  const reply = await Promise.any(replies).catch((error: AggregateError) => {
     throw error.errors[0];
   });
-  return { release, charts: new Map(machines.map(({ name, chart }) => [name, chart])) };
+  return new Catalog(reply);
 }
 
 async function summarizeMachines(connection: ActorConnection) {
-  const { charts } = await readCharts(connection);
+  const catalog = await readCatalog(connection);
   const allCounts = await countStates(connection, {});
-  const machines = [...charts].map(([name, chart]): MachineSummary => {
-    const counts = allCounts.filter(({ machine }) => machine === name);
+  const machines = catalog.machines.map(({ name, storedName, chart }): MachineSummary => {
+    const counts = allCounts.filter(({ machine }) => machine === storedName);
     const inCondition = (...conditions: readonly unknown[]) =>
       summarize(counts.filter(({ condition = 'normal' }) => conditions.includes(condition)));
     const { total, byState, byStatus } = summarize(counts);
@@ -139,8 +142,9 @@ async function scan(
 async function list(connection: ActorConnection, request: AdminFilter & AdminPageRequest) {
   assertFields(request, [...filterFields, ...pageFields]);
   assertPage(request, listLimitMax);
-  const { limit = 100, cursor, ...filter } = request;
-  assertFilter(filter, (await readCharts(connection)).charts);
+  const { limit = 100, cursor, ...givenFilter } = request;
+  const catalog = await readCatalog(connection);
+  const filter = catalog.resolveFilter(givenFilter);
   const conditions = instanceConditions.filter((it) => (filter.condition ?? it) === it);
   const first = conditions.findIndex((it) => cursor?.startsWith(`${it}:`) ?? true);
   if (first < 0) throw invalidCursor();
@@ -155,34 +159,26 @@ async function list(connection: ActorConnection, request: AdminFilter & AdminPag
     if (instances.length <= limit) continue;
     const last = instances[limit - 1]!;
     const next = `${last.condition}:${addressOf(last.machine, last.key)}`;
-    return { instances: instances.slice(0, limit), cursor: next };
+    return { instances: instances.slice(0, limit).map(catalog.toPublic), cursor: next };
   }
-  return { instances };
+  return { instances: instances.map(catalog.toPublic) };
 }
 
-async function inspectInstance<K extends 'describe' | 'history'>(
-  connection: ActorConnection,
-  kind: K,
-  name: InstanceName,
-): Promise<InspectReplies[K]> {
-  // Other fields are ignored here, so that a caller can pass an item of a list.
-  const { machine, key } = Object(name) as InstanceName;
-  assertName({ machine, key }, (await readCharts(connection)).charts);
-  return inspect(connection, { inspect: kind, machine, key });
-}
-
-async function describe(connection: ActorConnection, name: InstanceName) {
-  const description = await inspectInstance(connection, 'describe', name);
+async function describe(connection: ActorConnection, instance: InstanceName) {
+  const catalog = await readCatalog(connection);
+  const { machine, key } = catalog.resolve(instance);
+  const description = await inspect(connection, { inspect: 'describe', machine, key });
   if (description === null) return null;
-  const query = { inspect: 'messages', address: addressOf(name.machine, name.key) } as const;
+  const query = { inspect: 'messages', address: addressOf(machine, key) } as const;
   const options = { timeoutMs: messagesTimeoutMs };
   const inOutboxes = await Promise.all(
     (await groupsOf(connection)).map((group) => inspect(group, query, options).catch(() => [])),
   );
   const messages = [...description.messages, ...inOutboxes.flat()]
     .sort((a, b) => a.sinceMs - b.sinceMs)
-    .slice(0, describedMessagesMax);
-  return { ...description, messages };
+    .slice(0, describedMessagesMax)
+    .map((it) => ({ ...it, from: catalog.toPublic(it.from), to: catalog.toPublic(it.to) }));
+  return { ...catalog.toPublic(description), messages };
 }
 
 async function repair(
@@ -196,20 +192,20 @@ async function repair(
   const { dryRun = false, event, id } = request;
   if (typeof dryRun !== 'boolean') throw new RangeError('dryRun must be true or false');
   if (isSend) assertEvent(request);
-  const { charts, release } = await readCharts(connection);
+  const catalog = await readCatalog(connection);
+  const { release, toPublic } = catalog;
   const fields = { kind: 'repair', operation, release, event: event as Packed, id } as const;
   const execute = ({ machine, key }: InstanceName, where?: AdminFilter) =>
     executeRepair(connection, copyJson({ ...fields, machine, key, where }) as RepairCommand);
   if (!('where' in request)) {
-    assertName(request, charts);
-    return {
-      instances: [await (dryRun ? plan(connection, operation, request) : execute(request))],
-    };
+    const name = catalog.resolve(request);
+    const outcome = await (dryRun ? plan(connection, operation, name) : execute(name));
+    return { instances: [toPublic(outcome)] };
   }
-  const { where, limit = Number.POSITIVE_INFINITY } = request;
-  assertFields(where, filterFields);
+  const { limit = Number.POSITIVE_INFINITY } = request;
+  assertFields(request.where, filterFields);
+  const where = catalog.resolveFilter(request.where);
   if (where.machine === undefined) throw new RangeError('where must name a machine');
-  assertFilter(where, charts);
   assertPage(request, Number.MAX_SAFE_INTEGER);
   const instances: RepairOutcome[] = [];
   let { cursor } = request;
@@ -222,7 +218,7 @@ async function repair(
       const outcomes = dryRun
         ? batch.map(plannedOutcome)
         : await Promise.all(batch.map((summary) => execute(summary, where)));
-      for (const outcome of outcomes) instances.push(outcome);
+      for (const outcome of outcomes) instances.push(toPublic(outcome));
       if (outcomes.some(({ outcome }) => outcome === 'notDone' || outcome === 'unknown'))
         return { instances, isAborted: true };
     }

@@ -12,6 +12,7 @@ import type { MachineOverview } from '../../operations/monitoring/machineOvervie
 import type { InstanceViews } from '../instanceViews.js';
 import { outlineOf } from '../listing/describeMachines.js';
 import { clipEvent, summaryOf } from '../listing/instanceSummary.js';
+import { publicNameOf } from '../machineVersions.js';
 import type { Packed } from '../packing/pack.js';
 import { type PackedActor, packError, unpackError } from '../packing/packedState.js';
 import { type Activity, addressOf, type Instance, parseAddress } from '../state/instance.js';
@@ -28,7 +29,10 @@ export type InspectQuery =
 export interface InspectReplies {
   readonly charts: {
     readonly release: number;
-    readonly machines: readonly Pick<MachineOverview, 'name' | 'chart'>[];
+    readonly machines: readonly (Pick<MachineOverview, 'name' | 'chart'> & {
+      /** The name that all other queries and commands use. It differs after a rename. */
+      readonly storedName: string;
+    })[];
   };
   readonly describe: InstanceDescription | null;
   readonly history: { readonly entries: readonly HistoryEntry[] } | null;
@@ -47,12 +51,13 @@ export function inspect(
 ): { readonly inspected: InspectReplies[InspectQuery['inspect']] } {
   const { store } = source;
   if (query.inspect === 'charts') {
-    const { version: release, machines } = source.release();
-    const charts = [...machines].map(([name, { chart }]) => ({
-      name,
+    const release = source.release();
+    const machines = [...release.machines].map(([storedName, { chart }]) => ({
+      name: publicNameOf(release, storedName),
+      storedName,
       chart: outlineOf(chart.original.root),
     }));
-    return { inspected: { release, machines: charts } };
+    return { inspected: { release: release.version, machines } };
   }
   if (query.inspect === 'messages') {
     const messages = store.outbox.messagesOf(query.address, store.serves, describedMessagesMax);
