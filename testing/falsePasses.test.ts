@@ -1,6 +1,6 @@
 /** Faults that a test of each single transition misses, and the reports that they cause. */
 import { describe, expect, it } from 'vitest';
-import { createMachine, fromPromise, spawnChild } from 'xstate';
+import { assign, createMachine, fromPromise, spawnChild } from 'xstate';
 import { coverageText } from './coverage.js';
 import type { PathFailed } from './pathFailedError.js';
 import { paths } from './paths.js';
@@ -28,6 +28,46 @@ const request = fromPromise(async () => 1);
 const turnstile = createMachine({
   initial: 'locked',
   states: { locked: { on: { coin: 'open' } }, open: { on: { push: 'locked' } } },
+});
+
+describe('a counter that `check` cannot see', () => {
+  const login = createMachine({
+    context: { failures: 0 },
+    initial: 'out',
+    states: {
+      out: {
+        on: {
+          wrong: [
+            { guard: ({ context }) => context.failures === 5, target: 'blocked' },
+            { actions: assign({ failures: ({ context }) => context.failures + 1 }) },
+          ],
+          reset: { actions: assign({ failures: 0 }) },
+        },
+      },
+      blocked: {},
+    },
+  });
+  const sutThatIgnoresResetAt = (ignoredAt: number) => () => {
+    let failures = 0;
+    return {
+      send({ type }: { type: string }) {
+        if (type === 'wrong') failures++;
+        else if (failures !== ignoredAt && failures <= 5) failures = 0;
+      },
+      check: checking(() => (failures > 5 ? 'blocked' : 'out')),
+    };
+  };
+  const events = listing('wrong', 'reset');
+
+  it.each([1, 2, 3, 4, 5])('is verified after a reset at %i', async (ignoredAt) => {
+    const sut = sutThatIgnoresResetAt(ignoredAt);
+    expect((await failureOf(testPaths(login, { events, sut }))).message).toContain('it is blocked');
+  });
+
+  it('passes if it is right', async () => {
+    const { untaken } = await testPaths(login, { events, sut: sutThatIgnoresResetAt(-1) });
+    expect(untaken).toEqual([]);
+  });
 });
 
 describe('a turnstile that jams after its first push', () => {

@@ -16,6 +16,7 @@ import type { Model, ModelState } from './model.js';
 import { pairPaths } from './pairPaths.js';
 import { boundaryPaths, lateResultPaths } from './probePaths.js';
 import { type LateResultOptions, replayPath } from './replay.js';
+import { separatingPaths } from './separatingPaths.js';
 import {
   type AnySut,
   type RunOptions,
@@ -46,8 +47,9 @@ export interface PathOptions<
    */
   readonly cover?: 'events' | 'transitions' | 'lines';
   /**
-   * The number of steps after which no further path for pairs of steps is added. The default is the
-   * number of steps in the shortest paths, and at least 2,000 (200 with `cover: 'transitions'`).
+   * The number of steps after which no further path is added for pairs of steps, or to verify a
+   * state. The default is the number of steps in the shortest paths, and at least 2,000 (200 with
+   * `cover: 'transitions'`).
    */
   readonly pairStepsMax?: number;
   /** Maximum number of states to visit (default 500). */
@@ -138,9 +140,9 @@ export function planTests(model: Model, options: AnyPathOptions): TestPlan {
   const edges = [...graph.values()]
     .flat()
     .filter(({ path }) => selectedSteps.has(path.steps.at(-1)!));
-  const stepCount = shortest.reduce((sum, { steps }) => sum + steps.length, 0);
-  const stepsMax = pairStepsMax ?? Math.max(stepCount, cover === 'events' ? 2_000 : 200);
+  const stepsMax = pairStepsMax ?? Math.max(stepsIn(shortest), cover === 'events' ? 2_000 : 200);
   const pairs = pairPaths(search, graph, edges, stepsMax);
+  const separating = separatingPaths(search, graph, edges, stepsMax - stepsIn(pairs.paths));
   const quick = (list: readonly ModelPath[]) => list.map((path) => ({ path, isSlow: false }));
   const slow = (list: readonly ModelPath[]) =>
     list
@@ -151,6 +153,7 @@ export function planTests(model: Model, options: AnyPathOptions): TestPlan {
     ...quick(boundaryPaths(search, graph, new Set(edges))),
     ...quick(lateResultPaths(search, edges, options)),
     ...slow(shortest),
+    ...quick(separating),
     ...quick(pairs.paths),
     ...slow(pairs.paths),
   ];
@@ -160,6 +163,9 @@ export function planTests(model: Model, options: AnyPathOptions): TestPlan {
   };
   return { search, states, isTruncated, shortest, pairs, cases, run };
 }
+
+const stepsIn = (list: readonly ModelPath[]): number =>
+  list.reduce((sum, { steps }) => sum + steps.length, 0);
 
 /** Names an event in a warning. The events of `toChild` share one type, so it adds the child. */
 function nameOf({ type, child }: { readonly type: string; readonly child?: unknown }): string {

@@ -14,6 +14,7 @@
  * - timedPaths.ts repeats paths with waits, to find deadlines that are early, late or missing.
  * - explore.ts searches the states breadth first, so that paths are short.
  * - pairPaths.ts continues after each step, to find faults in state that `check` cannot see.
+ * - separatingPaths.ts continues until a wrong context would show in the state value.
  * - probePaths.ts tries the boundaries of guards, and late results of cancelled actors.
  * - replay.ts sends a path to the system, and shrink.ts shortens a path that failed.
  * - coverage.ts counts transitions.
