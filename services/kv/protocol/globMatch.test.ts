@@ -1,8 +1,10 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { finishSteps } from '../../../actors/applying/slicing.js';
-import { filterByGlobs, Glob, globMatch, mayBeSlowGlob } from './globMatch.js';
+import { filterByGlobs, Glob, mayBeSlowGlob } from './globMatch.js';
 import { workMeter } from './workMeter.js';
+
+const globMatch = (pattern: string, text: string) => new Glob(pattern).matches(text);
 
 describe('globMatch', () => {
   const matching: readonly (readonly [string, string])[] = [

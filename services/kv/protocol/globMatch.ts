@@ -11,11 +11,6 @@ import type { Steps } from '../../../actors/applying/slicing.js';
 import { errorReply } from './reply.js';
 import { charge, chargeScan, isPauseDue, workMeter } from './workMeter.js';
 
-/** Whether the whole of `text` matches the glob pattern. Case matters. */
-export function globMatch(pattern: string, text: string): boolean {
-  return new Glob(pattern).matches(text);
-}
-
 /** The limits of `filterByGlobs`: the length of all patterns together, and the metered steps. */
 const patternsLengthMax = 16_384;
 const filterStepsMax = 1_000_000;

@@ -10,6 +10,8 @@
  * servers. Charges decide results, so changing one needs a new feature level.
  */
 
+import type { Steps } from '../../../actors/applying/slicing.js';
+
 export const workMeter = {
   /** A step is the work of one node of a Lua script: about 20 ns. */
   steps: 0,
@@ -18,6 +20,21 @@ export const workMeter = {
   /** A long loop should yield once `steps` reaches this number. */
   pauseAt: Infinity,
 };
+
+/** A long loop yields after about this many metered steps. */
+export const stepsPerPause = 16_384;
+
+/** Runs work that has no budget, such as that of the front end, and makes its pauses fall due. */
+export function* withPauses(steps: Steps<void>): Steps<void> {
+  for (; ; yield) {
+    workMeter.pauseAt = workMeter.steps + stepsPerPause;
+    try {
+      if (steps.next().done === true) return;
+    } finally {
+      workMeter.pauseAt = Infinity;
+    }
+  }
+}
 
 export function charge(steps: number): void {
   workMeter.steps += steps;

@@ -2,6 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { ManualClock } from '../../../../properties/testSupport/manualClock.js';
 import type { Reply } from '../../protocol/reply.js';
+import { workMeter } from '../../protocol/workMeter.js';
 import type { CommandPort, OnOutcome } from '../../redis/commandPort.js';
 import { PubSub } from '../../redis/pubSub/pubSub.js';
 import type { StoreEvent } from '../../store/commands/storeEvent.js';
@@ -104,6 +105,32 @@ describe('a subscriber', () => {
     expect(send(publisher, 'PUBLISH', 'APP:secret', 'x')).toBe(`:${extraCount}`);
     expect(send(publisher, 'PUBLISH', 'APP:known', 'y')).toBe(`:${1 + extraCount}`);
     expect(read(client)).toBe('*3 message APP:known y');
+  });
+
+  it('gets its messages in order while slow patterns are matched in slices', () => {
+    const { clock, server, send, read, far, publisher } = setUp(5);
+    const [client, slow] = [far.connect(), far.connect()];
+    const channel = 'a'.repeat(4_000);
+    send(slow, 'PSUBSCRIBE', ...Array.from({ length: 4 }, (_, i) => `*${'?'.repeat(999)}b${i}*`));
+    send(client, 'PSUBSCRIBE', 'a*');
+    let stepsMax = 0;
+    for (const command of [
+      ['PUBLISH', channel, '1'],
+      ['PUBLISH', 'a', '2'],
+    ]) {
+      publisher.send(...command);
+      for (let tick = 0; tick < 12; tick++) {
+        const [stepsBefore, { lastApplied }] = [workMeter.steps, server];
+        clock.turn();
+        publisher.tick();
+        // This fixture applies an entry without slicing it.
+        if (server.lastApplied === lastApplied)
+          stepsMax = Math.max(stepsMax, workMeter.steps - stepsBefore);
+      }
+    }
+    expect(stepsMax).toBeGreaterThan(100_000);
+    expect(stepsMax).toBeLessThan(1_200_000);
+    expect(read(client)).toBe(`*4 pmessage a* ${channel} 1 *4 pmessage a* a 2`);
   });
 
   it('may send only a few commands in RESP2, and any in RESP3', () => {

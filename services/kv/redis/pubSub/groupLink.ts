@@ -1,5 +1,6 @@
 /** Registers this process's subscriptions in one group, and fetches that group's messages. */
 
+import type { Steps } from '../../../../actors/applying/slicing.js';
 import type { Cancel, Clock } from '../../../../actors/time/clock.js';
 import { backoffMs, scheduleRetry } from '../../../../actors/time/retry.js';
 import { latin1 } from '../../protocol/latin1.js';
@@ -23,7 +24,9 @@ export interface GroupLinkOptions {
   readonly clock: Clock;
   /** The number of subscribers for each topic. Topics without subscribers are omitted. */
   readonly counts: ReadonlyMap<string, number>;
-  readonly onMessage: (topic: string, message: Uint8Array) => void;
+  readonly onMessage: (topic: string, message: Uint8Array) => Steps<void>;
+  /** Runs deliveries in order and in slices, because matching many patterns can take long. */
+  readonly deliver: (steps: Steps<void>) => void;
   /** Called when messages may have been lost. */
   readonly onGap: (reason: string) => void;
 }
@@ -145,7 +148,8 @@ export class GroupLink {
       clock.defer(
         unlessSuperseded(() => {
           const type = outcome.type === 'done' ? outcome.value[0] : undefined;
-          if (outcome.type === 'done' && type === replyType.array) this.#receive(outcome.value);
+          if (outcome.type === 'done' && type === replyType.array)
+            this.#options.deliver(this.#receive(outcome.value, after));
           else if (type === gapReply[0]) this.#restart('no longer has all messages');
           else
             scheduleRetry(
@@ -158,16 +162,17 @@ export class GroupLink {
     );
   }
 
-  #receive(reply: Reply): void {
+  /** Backpressure: the next poll starts when all messages of this one have been delivered. */
+  *#receive(reply: Reply, after: FeedPosition): Steps<void> {
     const { items, end } = decodePollResult(reply);
-    this.#poll(end);
     for (const item of items) {
-      if ('topic' in item) this.#options.onMessage(item.topic, item.message);
+      if ('topic' in item) yield* this.#options.onMessage(item.topic, item.message);
       else
         this.#settleConfirms(
           (awaitedSequence) => awaitedSequence !== undefined && awaitedSequence <= item.sequence,
         );
     }
+    if (this.#position === after) this.#poll(end);
   }
 
   #settleConfirms(

@@ -24,10 +24,13 @@
  * group, but inside a transaction or script it runs in the group of the keys. SUBSCRIBE waits only
  * briefly for those other groups, and a new group learns of the subscriptions within 100 ms.
  */
+import type { Steps } from '../../../../actors/applying/slicing.js';
+import { StepRunner } from '../../../../actors/routing/stepRunner.js';
 import type { Cancel, Clock } from '../../../../actors/time/clock.js';
-import { globMatch } from '../../protocol/globMatch.js';
+import { Glob } from '../../protocol/globMatch.js';
 import { latin1Bytes } from '../../protocol/latin1.js';
 import { bulk, bulkText, errorReply, pushReply, type Reply } from '../../protocol/reply.js';
+import { isPauseDue, withPauses } from '../../protocol/workMeter.js';
 import { type TopicKind, topicKind } from '../../store/groupState/subscriptions.js';
 import type { GroupLogs } from '../commandPort.js';
 import { GroupLink, type OnConfirmed } from './groupLink.js';
@@ -97,10 +100,12 @@ export class PubSub {
   #topicBytes = 0;
   /** The subscribers of each topic: one map each for channels, patterns and shard channels. */
   readonly #receivers = [0, 1, 2].map(() => new Map<string, Set<Subscriber>>());
+  readonly #deliveries: StepRunner;
   #cancelGroupCheck: Cancel | undefined;
 
   constructor(options: PubSubOptions) {
     this.#options = options;
+    this.#deliveries = new StepRunner(options.clock);
   }
 
   /**
@@ -145,6 +150,7 @@ export class PubSub {
   }
 
   stop(): void {
+    this.#deliveries.stop();
     this.#cancelGroupCheck?.();
     for (const link of this.#links.values()) link.stop();
   }
@@ -225,6 +231,10 @@ export class PubSub {
       clock,
       counts: this.#subscriberCounts,
       onMessage: (topic, message) => this.#deliver(topic, message),
+      deliver: (steps) =>
+        this.#deliveries.run(withPauses(steps), (outcome) => {
+          if (outcome.type === 'threw') throw outcome.error;
+        }),
       onGap: (reason) => this.#closeAll(reason),
     });
     this.#links.set(group, link);
@@ -232,7 +242,7 @@ export class PubSub {
     return link;
   }
 
-  #deliver(topic: string, message: Uint8Array): void {
+  *#deliver(topic: string, message: Uint8Array): Steps<void> {
     const kind = kindOf(topic);
     const content = [nameReplyOf(topic), bulk(message)];
     const send = (receivers: Iterable<Subscriber>, header: readonly Reply[]) => {
@@ -243,8 +253,10 @@ export class PubSub {
     if (receivers !== undefined) send(receivers, [messageWords[kind]]);
     if (kind !== topicKind.channel) return;
     for (const [pattern, patternReceivers] of this.#receivers[topicKind.pattern]!) {
-      if (globMatch(pattern.slice(1), topic.slice(1)))
+      const glob = new Glob(pattern.slice(1));
+      if (glob.start(topic.slice(1)) ?? (yield* glob.finish()))
         send(patternReceivers, [messageWords[topicKind.pattern], nameReplyOf(pattern)]);
+      if (isPauseDue()) yield;
     }
   }
 

@@ -8,12 +8,9 @@
 import type { Steps } from '../../../../actors/applying/slicing.js';
 import { limitError, outOfMemoryError } from '../../protocol/errors.js';
 import type { Reply } from '../../protocol/reply.js';
-import { workMeter } from '../../protocol/workMeter.js';
+import { stepsPerPause, workMeter } from '../../protocol/workMeter.js';
 import type { EntryLimits } from '../entryLimits.js';
 import type { Keyspace } from '../keyspace.js';
-
-/** A long loop yields after about this many metered steps. */
-const stepsPerPause = 16_384;
 
 const stepLimitError = limitError(
   'ERR the command exceeded the limit of steps; nothing was done: do less work in one call',
@@ -32,6 +29,9 @@ export class LimitReached extends Error {
     this.reply = reply;
   }
 }
+
+/** Ends a trial (`../preparedKeyspace.ts`) at work that is too long for it and cannot pause. */
+export class TrialTooLong extends Error {}
 
 export class Budget {
   /** The metered steps up to the latest check. */
