@@ -670,9 +670,19 @@ export class ServerActor {
     if (this.#isApplyDeferred) return;
     if (this.#snapshots.isRestoring) return this.requestClock.setPaused(false);
     const { log, commitIndex } = this.#context!;
+    const { clock, timers } = this.#time;
+    const { lastApplied, isInLongEntry: wasInLongEntry } = this.#applier;
+    const startMs = wasInLongEntry ? clock.monotonicMs() : 0;
     this.#isApplying = true;
     const hasMoreEntries = this.#applier.apply(log, commitIndex, this.#progress);
     this.#isApplying = false;
+    // The entry blocks the other servers too, which may be slower, so their silence is expected.
+    const blockedMs = wasInLongEntry ? clock.monotonicMs() - startMs : 0;
+    if (blockedMs > this.#settings.heartbeatMs) timers.restart(blockedMs);
+    const beginsLongEntry =
+      this.#applier.isInLongEntry && (!wasInLongEntry || this.#applier.lastApplied > lastApplied);
+    if (beginsLongEntry && this.isLeader)
+      this.#mailbox.post({ type: 'heartbeatOverdue', atMs: clock.monotonicMs() });
     this.#progress?.onPause(hasMoreEntries);
     this.requestClock.setPaused(this.#applier.isInLongEntry);
     this.#reads.serveReady(this.#applier.lastApplied);
@@ -681,10 +691,13 @@ export class ServerActor {
     this.#snapshots.takeIfDue();
     if (!hasMoreEntries) return;
     this.#isApplyDeferred = true;
-    this.#time.clock.defer(() => {
+    const resume = () => {
       this.#isApplyDeferred = false;
       if (!this.#isStopped) this.#runGuarded(() => this.#applyCommitted());
-    });
+    };
+    // The heartbeat that carries the commit index must leave before the entry can block.
+    if (beginsLongEntry && this.isLeader) clock.defer(() => clock.defer(resume));
+    else clock.defer(resume);
   }
 
   #beforeAppend(proposals: readonly ProposedEntry[], wallMs: number): void {

@@ -19,6 +19,7 @@ import { featureLevelOfKind } from '../capabilities.js';
 import type { EntryOutcome } from '../outcome.js';
 import type { SnapshotContent, SnapshotHead } from '../snapshots/snapshotFormat.js';
 import { tickLimits } from '../tickLimits.js';
+import { decoder, encoder } from '../utf8.js';
 import { entryHeaderBytes } from '../wire/entryFormat.js';
 import type { ApplyProgress } from './applyProgress.js';
 import type { BytesStateMachine } from './bytesStateMachine.js';
@@ -49,9 +50,6 @@ export interface ApplierOptions {
   readonly monotonicMs: () => number;
   readonly gate?: EntryGate | undefined;
 }
-
-const encoder = new TextEncoder();
-const decoder = new TextDecoder();
 
 export class Applier {
   readonly #options: ApplierOptions;
@@ -174,8 +172,10 @@ export class Applier {
       const steps =
         this.#preparationSteps ?? stateMachine.slicing.prepare(command, entry.index, entry.stampMs);
       if (steps === undefined) return true;
+      const isFirstStep = this.#preparationSteps === undefined;
       this.#preparationSteps = steps;
       for (let stepCount = 1; steps.next().done !== true; stepCount++) {
+        if (isFirstStep) return false;
         if (stepCount === entriesPerTurnMax || monotonicMs() > deadlineMs) return false;
       }
     } catch {

@@ -14,6 +14,9 @@ export interface Slicing<C, R> {
    * advances the time to `at`. If applying it would take long, returns steps that compute its
    * effect in advance. The visible state must stay unchanged until the entry is applied, and the
    * steps are abandoned if a snapshot is restored.
+   *
+   * The first step must be short. After it, a leader tells its followers that the entry is
+   * committed. If a later step blocks, it then blocks them too, and they extend their timeouts.
    */
   prepare(command: C | undefined, index: number, at: number): Steps<void> | undefined;
   /**

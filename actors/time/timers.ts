@@ -47,6 +47,7 @@ export class Timers {
     heartbeat: inactiveTimer(),
   };
   #lastOverdueMs = Number.NEGATIVE_INFINITY;
+  #graceEndMs = Number.NEGATIVE_INFINITY;
   #isStopped = false;
   #isSuspended = false;
 
@@ -68,9 +69,11 @@ export class Timers {
 
   /**
    * Lets the running timers start over, with the same periods. A leader sends a heartbeat at once,
-   * so that the followers can respond before it checks its quorum.
+   * so that the followers can respond before it checks its quorum. For `graceMs`, neither
+   * timer fires, and a leader only sends heartbeats.
    */
-  restart(): void {
+  restart(graceMs = 0): void {
+    this.#graceEndMs = Math.max(this.#graceEndMs, this.#clock.monotonicMs() + graceMs);
     for (const name of timerNames) {
       const timer = this.#timers[name];
       if (timer.deadlineMs === Number.POSITIVE_INFINITY) continue;
@@ -146,6 +149,11 @@ export class Timers {
     const remainingMs = timer.deadlineMs - this.#clock.monotonicMs();
     if (remainingMs > 0) {
       if (timer.wakeMs > timer.deadlineMs) this.#scheduleWake(name, timer, remainingMs);
+      return;
+    }
+    if (this.#clock.monotonicMs() < this.#graceEndMs) {
+      this.set({ type: 'setTimer', timer: name, minMs: timer.periodMs, maxMs: timer.periodMs });
+      if (name === 'heartbeat') this.#listener.onHeartbeatOverdue();
       return;
     }
     timer.deadlineMs = Number.POSITIVE_INFINITY;

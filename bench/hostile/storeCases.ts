@@ -1,4 +1,5 @@
 /** The hostile cases of the key-value store. */
+import { once } from 'node:events';
 import { connect } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Redis } from 'ioredis';
@@ -90,6 +91,34 @@ export const storeCases: readonly HostileCase[] = [
   storeCase('scripts', 'SETRANGE 3,000 times on 1 MB', {
     prepare: (redis) => redis.setrange('page', 1_000_000, 'x'),
     attack: script("for i = 1, 3000 do redis.call('SETRANGE', 'page', i, 'y') end"),
+  }),
+  storeCase('scripts', 'compile 1 MiB of source', {
+    attack: script(`local a = 0 ${'a=a+1 '.repeat(170_000)} return a`),
+  }),
+  storeCase('scripts', 'an endless loop in a metamethod', {
+    attack: script('return setmetatable({}, { __index = function() while true do end end }).x'),
+  }),
+  storeCase('scripts', 'slow calls of cjson and of a pattern', {
+    attack: script(`local json = '[' .. string.rep('1.5,', 500000) .. '1]'
+      for i = 1, 5 do cjson.decode(json) end
+      return string.find(string.rep('a', 100000), '^a-a-a-b')`),
+  }),
+  storeCase('commands', 'keys and members of 8 MB', {
+    async attack(redis) {
+      const long = Buffer.alloc(8_000_000, 'a');
+      await redis.sadd('set', long);
+      return outcomeOf(redis.set(long, 1));
+    },
+  }),
+  storeCase('commands', 'PUBLISH to 100 slow patterns', {
+    async attack(redis, [, subscriber]) {
+      const patterns = Array.from({ length: 100 }, (_, i) => `*${'?'.repeat(2_000)}b${i}*`);
+      await subscriber!.psubscribe(...patterns, 'a*');
+      const received = once(subscriber!, 'pmessage');
+      const outcome = await outcomeOf(redis.publish('a'.repeat(4_000), 'text'));
+      await Promise.race([received, sleep(30_000, undefined, { ref: false })]);
+      return outcome;
+    },
   }),
   storeCase('transactions', 'a write and a slow MATCH', {
     prepare: storeLongKeys,

@@ -76,6 +76,37 @@ describe('a transaction that reaches a limit', () => {
   });
 });
 
+it('commits a part that has passed its vote, although its work has grown since', () => {
+  const store = filledStore();
+  store.run('SET flag 1 PX 100');
+  const source = `for i = 1, redis.call('EXISTS', KEYS[1]) == 1 and 1 or 3e5 do end
+    redis.call('SET', KEYS[2], 'new')`;
+  const commands = [store.transaction([['EVAL', source, '2', 'flag', 'k']])];
+  const order = slotCodec.transactions!.order;
+  store.limits = { stepsMax: 500_000 };
+  store.submit(order({ order: 'begin', parts: ['a', 'b'].map((group) => ({ group, commands })) }));
+  store.nowMs += 200;
+  store.submit(order({ order: 'close', transaction: store.index, isDone: true }));
+  expect(store.cost.steps).toBeGreaterThan(500_000);
+  expect(store.run('GET k')).toBe('new');
+});
+
+it.each([
+  ['compiling', `local a = 0 ${'a=a+1 '.repeat(20_000)} return a`, 20_000],
+  [
+    'a metamethod',
+    'return setmetatable({}, { __index = function() for i = 1, 1e6 do end return 7 end }).x',
+    7,
+  ],
+])('pauses before long work that cannot pause: %s', (_, source, result) => {
+  const store = new LimitedStore();
+  let stepsBeforePause: number | undefined;
+  store.onPause = () => void (stepsBeforePause ??= store.cost.steps);
+  expect(store.run(script(source))).toBe(result);
+  expect(store.cost.blockSteps).toBeGreaterThan(1_900_000);
+  expect(stepsBeforePause).toBeLessThan(250_000);
+});
+
 it('keeps the other commands of a transaction after an ordinary error, as Redis does', () => {
   const store = filledStore();
   expect(

@@ -10,7 +10,8 @@
  * The view is expensive, and nobody can tell in advance whether a script will be long. So an entry
  * with limits first gets a trial: it runs for a few milliseconds with an undo log and no view. If
  * it ends within that time, applying it keeps the result. Otherwise it is rolled back, and starts
- * again in slices.
+ * again in slices. A trial never starts long work that cannot pause, because the followers must
+ * learn of the entry first (`Slicing.prepare`).
  */
 import type { Steps } from '../../../actors/applying/slicing.js';
 import type { Shards } from '../../sharding/shardable/shardRanges.js';

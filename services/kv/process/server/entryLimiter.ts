@@ -32,6 +32,11 @@ export interface EntryLimiterOptions {
 }
 
 const cachedBytesMax = 64 * 1024;
+/**
+ * A part of a committed transaction gets this multiple of the limits under which its group voted,
+ * since expired keys and random choices can change its work between the vote and the commit.
+ */
+const committedPartFactor = 2;
 
 export class EntryLimiter {
   readonly #options: EntryLimiterOptions;
@@ -52,6 +57,10 @@ export class EntryLimiter {
     if (!need.isOpenEnded && ceiling === undefined) return undefined;
     if (!store.hasLimits() && !supports(lowestFeatureLevel(), 'boundedEntries')) return undefined;
     const limits = { ...defaultEntryLimits, ...this.#options.limits?.() };
+    if (need.hasPassedVote === true) {
+      limits.stepsMax *= committedPartFactor;
+      limits.allocatedBytesMax *= committedPartFactor;
+    }
     if (!need.mayAddData) limits.contentBytesMax = noContentLimit;
     else if (ceiling !== undefined) limits.contentBytesMax = ceiling;
     return encodeLimited({ limits, command: request });
@@ -92,6 +101,7 @@ interface Need {
   readonly isOpenEnded: boolean;
   /** The limit on the data applies to it. */
   readonly mayAddData: boolean;
+  readonly hasPassedVote?: true;
 }
 
 function needOf(command: Uint8Array): Need {
@@ -103,7 +113,7 @@ function needOf(command: Uint8Array): Need {
   if (step === undefined) return { isOpenEnded: false, mayAddData: false };
   // These entries commit a part on which the group has voted. Other groups have committed theirs.
   if (step.order === 'close' || step.order === 'end')
-    return { isOpenEnded: step.isDone, mayAddData: false };
+    return { isOpenEnded: step.isDone, mayAddData: false, hasPassedVote: true };
   const commands = step.order === 'begin' ? (step.parts[0]?.commands ?? []) : step.commands;
   return { isOpenEnded: commands.some(isOpenEnded), mayAddData: commands.some(mayAddData) };
 }

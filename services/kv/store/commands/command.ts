@@ -77,6 +77,8 @@ export interface CommandContext {
   readonly isBatch: boolean;
   /** The limits on the running command. Undefined in an entry without limits. */
   readonly budget: Budget | undefined;
+  /** In a trial, the most steps of work that cannot pause. Beyond them, throw `TrialTooLong`. */
+  readonly trialStepsMax?: number | undefined;
   readonly longStrings: LongStrings;
   /** Set if a script has called the command. */
   readonly isInScript?: true;

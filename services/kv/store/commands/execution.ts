@@ -14,7 +14,7 @@ import {
   operation as opcodes,
 } from '../kvCommand.js';
 import { UndoLog } from '../undoLog.js';
-import { Budget, LimitReached } from './budget.js';
+import { Budget, LimitReached, TrialTooLong } from './budget.js';
 import {
   type CallerFields,
   type CommandContext,
@@ -54,6 +54,8 @@ const scriptReplyBytesMax = 64 * 1024 * 1024;
 const commandSteps = 20;
 /** A batch pauses after a command of more metered steps than this. */
 const longCommandSteps = 4_096;
+/** A trial allows at least this many steps without a pause, so that a script reaches its pauses. */
+const unpausedTrialStepsMin = 200_000;
 
 /** The execution of one log entry or query. */
 export class Execution implements CommandContext {
@@ -65,6 +67,7 @@ export class Execution implements CommandContext {
   /** The events that the commands have emitted, in order. */
   events: StoreEvent[] | undefined = undefined;
   budget: Budget | undefined = undefined;
+  trialStepsMax: number | undefined = undefined;
   /** Whether a limit has rolled back the latest command, script or transaction. */
   isRolledBack = false;
   readonly #options: ExecutionOptions;
@@ -102,12 +105,18 @@ export class Execution implements CommandContext {
 
   /** Like `run`, but abandons the command and returns undefined after `stepsMax` metered steps. */
   runWithin(command: Uint8Array, stepsMax: number): Reply | undefined {
-    const result = this.start(command);
-    if (result instanceof Uint8Array) return result;
-    for (;;) {
-      const step = result.next();
-      if (step.done === true) return step.value;
-      if (this.steps > stepsMax) return undefined;
+    this.trialStepsMax = Math.max(stepsMax, unpausedTrialStepsMin);
+    try {
+      const result = this.start(command);
+      if (result instanceof Uint8Array) return result;
+      for (;;) {
+        const step = result.next();
+        if (step.done === true) return step.value;
+        if (this.steps > stepsMax) return undefined;
+      }
+    } catch (error) {
+      if (error instanceof TrialTooLong) return undefined;
+      throw error;
     }
   }
 

@@ -27,7 +27,7 @@ import { charge, workMeter } from '../../protocol/workMeter.js';
 import { ScriptSources, type StoredScript, sourceBytesMax } from '../groupState/scriptSources.js';
 import type { Keyspace } from '../keyspace.js';
 import type { Arguments } from './arguments.js';
-import { type Budget, LimitReached } from './budget.js';
+import { type Budget, LimitReached, TrialTooLong } from './budget.js';
 import {
   type CommandContext,
   constantWork,
@@ -96,9 +96,17 @@ export function shaArgument(args: Arguments, index: number): string {
   return args.view(index).length === shaLength ? args.keyword(index) : '';
 }
 
+/** Returns the cost of compiling a source. Throws `TrialTooLong`, since compiling cannot pause. */
+function checkCompileSteps(length: number, { trialStepsMax = Infinity }: CommandContext): number {
+  const steps = loadEngine().compileStepsPerByte * length;
+  if (steps > trialStepsMax) throw new TrialTooLong();
+  return steps;
+}
+
 /** Returns the compiled script, and compiles it on first use. Throws `ReplyError`. */
-function compiledCodeOf(script: StoredScript): CompiledScript {
+function compiledCodeOf(script: StoredScript, context: CommandContext): CompiledScript {
   const { source } = script;
+  if (script.code === undefined) checkCompileSteps(source.length, context);
   const code = script.code ?? loadEngine().compileScript(source.slice(readShebang(source)?.length));
   if (code instanceof Uint8Array) throw new ReplyError(code);
   return (script.code = code);
@@ -122,9 +130,9 @@ function storeSource(source: Uint8Array, isKept: boolean, context: CommandContex
   let script = scripts.get(sha);
   countSteps(context, source.length >> 1);
   if (script === undefined) {
-    countSteps(context, storeSteps + loadEngine().compileStepsPerByte * source.length);
+    countSteps(context, storeSteps + checkCompileSteps(source.length, context));
     script = { sha, source: latin1(source) };
-    compiledCodeOf(script);
+    compiledCodeOf(script, context);
   }
   setScripts(context.keyspace, scripts.with(script, isKept));
   return script;
@@ -214,11 +222,15 @@ function runOrRollBack(
   caller: ScriptCaller,
   context: CommandContext,
 ): Reply {
-  const { reply, steps, isAborted } = loadEngine().runScript(compiledCodeOf(script), input, {
-    call: (command, chargeScript) => callCommand(caller, command, chargeScript),
-    isPermitted: (command) => caller.isPermitted(command),
-    random: () => context.random(),
-  });
+  const { reply, steps, isAborted } = loadEngine().runScript(
+    compiledCodeOf(script, context),
+    input,
+    {
+      call: (command, chargeScript) => callCommand(caller, command, chargeScript),
+      isPermitted: (command) => caller.isPermitted(command),
+      random: () => context.random(),
+    },
+  );
   context.scriptSteps += runSteps + steps;
   const isTooLong = reply.length > context.replyBytesMax;
   if (!isAborted && !isTooLong) return reply;
@@ -304,13 +316,16 @@ function* runWithBudget(
   budget: Budget,
 ): Steps<Reply> {
   const host = new MeteredHost(caller, context, budget);
-  const run = loadEngine().runScriptInSteps(compiledCodeOf(script), input, host);
+  const stepsMax = Math.min(input.stepsMax, context.trialStepsMax ?? Infinity);
+  const code = compiledCodeOf(script, context);
+  const run = loadEngine().runScriptInSteps(code, { ...input, stepsMax }, host);
   let step = run.next();
   for (; step.done !== true; step = run.next()) {
     host.countScriptSteps(step.value);
     yield;
   }
   const { reply, steps, isAborted } = step.value;
+  if (isAborted && stepsMax < input.stepsMax) throw new TrialTooLong();
   host.countScriptSteps(runSteps + steps);
   if (reply.length > context.replyBytesMax) throw new LimitReached(scriptReplyTooLong);
   if (isAborted || (host.hasReachedLimit && reply[0] === replyType.error))

@@ -1,0 +1,24 @@
+/**
+ * The shared UTF-8 encoder and decoder. The jsdom environment of jest hides the global classes, so
+ * they then come from Node.
+ */
+interface TextClasses {
+  readonly TextEncoder: typeof TextEncoder;
+  readonly TextDecoder: typeof TextDecoder;
+}
+
+interface Platform extends Partial<TextClasses> {
+  readonly process?: { getBuiltinModule(id: 'node:util'): TextClasses };
+}
+
+const platform = globalThis as unknown as Platform;
+const classes = (
+  platform.TextEncoder === undefined ? platform.process!.getBuiltinModule('node:util') : platform
+) as TextClasses;
+
+export const encoder: InstanceType<typeof TextEncoder> = new classes.TextEncoder();
+export const decoder: InstanceType<typeof TextDecoder> = new classes.TextDecoder();
+
+const strictOptions = { fatal: true, ignoreBOM: true };
+/** Rejects invalid UTF-8, and keeps a leading U+FEFF instead of dropping it. */
+export const strictDecoder: typeof decoder = new classes.TextDecoder('utf-8', strictOptions);
