@@ -4,12 +4,12 @@
  */
 import { createDefer, type DeferGlobals } from '../actors/time/clock.js';
 
-interface Platform extends Pick<DeferGlobals, 'MessageChannel'> {
+interface Platform extends Pick<DeferGlobals, 'MessageChannel' | 'process'> {
   readonly setImmediate: (run: () => void) => unknown;
 }
 
-const { setImmediate, MessageChannel } = globalThis as unknown as Platform;
-const defer = createDefer({ setImmediate, MessageChannel });
+const { setImmediate, MessageChannel, process } = globalThis as unknown as Platform;
+const defer = createDefer({ setImmediate, MessageChannel, process });
 
 /** Resolves on the next event-loop tick, after all pending promise callbacks have run. */
 export function nextEventLoopTick(): Promise<void> {

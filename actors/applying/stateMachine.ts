@@ -1,8 +1,10 @@
 /** Defines the interfaces of the state machine, which applies commands (§2), and of its codec. */
+
 import type { ServerId } from '../../machines/entry.js';
 import type { FailedInstance, Failures, InstanceWarning } from '../failedActors.js';
 import type { VersionStatus } from '../observing/versionStatus.js';
 import { RaftError, type RaftErrorCode } from '../raftError.js';
+import { decoder, encoder } from '../utf8.js';
 import type { LeaderCleanup, LeaderContext } from './leaderContext.js';
 import type { EntryGate, LogAhead } from './logAhead.js';
 
@@ -157,6 +159,3 @@ export const jsonCodec: Codec = {
   decode: (bytes) =>
     bytes.length === 0 ? undefined : (JSON.parse(decoder.decode(bytes)) as unknown),
 };
-
-const encoder = new TextEncoder();
-const decoder = new TextDecoder();

@@ -2,6 +2,7 @@
  * Handles requests on this server. Commands, queries and membership changes succeed only on the
  * leader. Any server serves watches, membership reports and backups from its local state.
  */
+
 import { type EntryKind, isCommandKind, type ProposedEntry } from '../../machines/entry.js';
 import { errorMessageOf } from '../applying/applier.js';
 import { DeferredResult } from '../applying/slicing.js';
@@ -24,6 +25,7 @@ import type {
   ForwardRequest,
   Transport,
 } from '../transport/transport.js';
+import { decoder } from '../utf8.js';
 import { BackupRequests } from './backupRequests.js';
 import { forwardedResultBytesMax, type QueryEvaluator, type Respond } from './queryEvaluator.js';
 
@@ -221,4 +223,3 @@ export function needsNoLeader({ kind }: ForwardRequest): boolean {
 }
 
 const noBytes = new Uint8Array(0);
-const decoder = new TextDecoder();

@@ -29,6 +29,9 @@ interface Platform extends DeferGlobals {
 /** The globals used to defer a callback: `setImmediate` in Node, `MessageChannel` in browsers. */
 export interface DeferGlobals {
   setImmediate?(run: () => void): unknown;
+  readonly process?:
+    | { getBuiltinModule?(id: 'node:timers'): { setImmediate(run: () => void): unknown } }
+    | undefined;
   readonly MessageChannel: new () => {
     readonly port1: {
       addEventListener(type: 'message', listener: () => void): void;
@@ -57,6 +60,9 @@ export function systemClock(): Clock {
 /** Returns a FIFO `defer` function. Avoids `setTimeout`, which browsers delay by at least 4 ms. */
 export function createDefer(platform: DeferGlobals): Clock['defer'] {
   if (platform.setImmediate !== undefined) return (run) => void platform.setImmediate!(run);
+  // The jsdom environment of jest hides both globals.
+  const timers = platform.process?.getBuiltinModule?.('node:timers');
+  if (timers !== undefined) return (run) => void timers.setImmediate(run);
   const { port1, port2 } = new platform.MessageChannel();
   const queue: (() => void)[] = [];
   port1.addEventListener('message', () => queue.shift()?.());

@@ -2,6 +2,7 @@
  * Sequential binary encoding and decoding, used by the disk and wire formats. Numbers are
  * little-endian. A u53 is a non-negative safe integer, stored as two u32s, low half first.
  */
+import { encoder, strictDecoder } from '../utf8.js';
 
 const twoTo32 = 2 ** 32;
 const twoTo21 = 2 ** 21;
@@ -14,11 +15,6 @@ const bulkCopyBytesMin = 16;
  */
 const retainedBytesMax = 1024 * 1024;
 const smallUsesMax = 64;
-
-const encoder = new TextEncoder();
-/** Makes the decoder reject invalid UTF-8, and keep a leading U+FEFF instead of dropping it. */
-const decoderOptions = { fatal: true, ignoreBOM: true };
-const decoder = new TextDecoder('utf-8', decoderOptions);
 
 export class ByteWriter {
   #bytes: Uint8Array;
@@ -186,7 +182,7 @@ export class ByteReader {
   text(): string {
     const bytes = this.bytes(this.u32());
     try {
-      return decoder.decode(bytes);
+      return strictDecoder.decode(bytes);
     } catch {
       throw new RangeError(`byte ${this.#offset - bytes.length}: text that is not UTF-8`);
     }

@@ -11,7 +11,9 @@
  * - from feature level 5 on, one such line per history, which depends on the option `history`
  * - a trailer: `{"digest":"…"}`, the digest of all instances
  */
+
 import type { IncrementalRestore } from '../../actors/applying/stateMachine.js';
+import { encoder } from '../../actors/utf8.js';
 import type { Releases } from './machineVersions.js';
 import type { Packed } from './packing/pack.js';
 import { decodeRelease, encodeRelease } from './semanticsVersions.js';
@@ -40,8 +42,6 @@ const formatVersion = 1;
 const chunkLength = 64 * 1024;
 /** The maximum length of a line. It is high because timers' events can be as large as commands. */
 const lineBytesMax = 512 * 1024 * 1024;
-
-const encoder = new TextEncoder();
 
 /** Serializes the instances lazily, in chunks. An instance is never split across chunks. */
 export function writeInstancesSnapshot(view: FrozenInstanceStore): Iterable<Uint8Array> {

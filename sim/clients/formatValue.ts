@@ -1,6 +1,6 @@
 /** Formats client values as JSON. Bytes appear as text if readable, otherwise as hexadecimal. */
+import { decoder } from '../../actors/utf8.js';
 
-const decoder = new TextDecoder();
 /** Matches control characters, and the replacement character for invalid UTF-8. */
 const nonTextPattern = /[\p{Cc}\uFFFD]/u;
 

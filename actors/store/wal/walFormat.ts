@@ -20,6 +20,7 @@
  * cluster id and store id, so a batch from another store is never accepted, even if it is embedded
  * in a user's value.
  */
+import { encoder } from '../../utf8.js';
 import { ByteReader, ByteWriter, loadU32, storeU32 } from '../../wire/bytes.js';
 import { crc32 } from '../../wire/crc32.js';
 import { countZeroSectors, sectorBytes } from '../sectors.js';
@@ -31,7 +32,7 @@ export const batchHeaderBytes = 40;
 /** Maximum length of a cluster id or store id in UTF-8 bytes, so that both fit in the header. */
 export const idBytesMax = 200;
 
-const segmentMagic = new TextEncoder().encode('raftwal\n');
+const segmentMagic = encoder.encode('raftwal\n');
 /** Marks a batch's start. Its first byte, 0xC1, never occurs in UTF-8, so it is rare in data. */
 const batchMagic = 0x5e_7a_b7_c1;
 const batchMagicFirstByte = batchMagic & 0xff;

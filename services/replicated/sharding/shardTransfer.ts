@@ -6,7 +6,9 @@
  * Each group has its own counters, and the destination raises them to the source's. So an
  * instance's versions, activity numbers and fencing tokens keep rising when it moves.
  */
+
 import { jsonCodec } from '../../../actors/applying/stateMachine.js';
+import { decoder, encoder } from '../../../actors/utf8.js';
 import { minOf } from '../../../machines/arrays.js';
 import type { ShardPiece } from '../../sharding/shardable/shardable.js';
 import type { Shards } from '../../sharding/shardable/shardRanges.js';
@@ -34,9 +36,6 @@ type Cursor = readonly [section: number, offset: number];
 
 /** Lists one section of an export. Each line is a function, so skipped lines cost nothing. */
 type Section = () => Iterable<() => string>;
-
-const encoder = new TextEncoder();
-const decoder = new TextDecoder();
 
 /**
  * Exports the next chunk of the shards' data. `lastIndex` is the index of the last applied log

@@ -1,4 +1,5 @@
 /** Encodings of the two-phase-commit protocol, for JSON and for binary state machines. */
+import { decoder, encoder } from '../../../actors/utf8.js';
 import type { ParticipantResult, TransactionCommand } from './transactionCommand.js';
 
 /**
@@ -49,8 +50,6 @@ interface BytesReference {
 }
 
 const headerBytes = 1 + 4;
-const encoder = new TextEncoder();
-const decoder = new TextDecoder();
 
 /** The layout is: opcode, JSON length (u32, big-endian), JSON text, then the byte arrays. */
 function encodeWithBytes(opcode: number, value: object): Uint8Array {

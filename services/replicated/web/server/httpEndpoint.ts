@@ -1,5 +1,7 @@
 /** The HTTP side of the handler, for any framework: cross-site checks, limits and status codes. */
+
 import type { Clock } from '../../../../actors/time/clock.js';
+import { encoder } from '../../../../actors/utf8.js';
 import type {
   HttpExchange,
   ResponseHeaders,
@@ -52,8 +54,6 @@ interface Reply {
   readonly json: string;
   readonly headers?: ResponseHeaders;
 }
-
-const encoder = new TextEncoder();
 
 export class HttpEndpoint {
   readonly #options: EndpointOptions;
