@@ -3,6 +3,7 @@
 import type { Schedules } from '../search/schedules.js';
 import { actorLawNames } from '../testSupport/actorSearch/actorLaws.js';
 import { peerSchedules, playPeers } from '../testSupport/actorSearch/actorSearch.js';
+import { repairLawName } from '../testSupport/actorSearch/repairs.js';
 import type { Mutant } from './mutant.js';
 import type { SearchSpace } from './searchSpace.js';
 import { replaceIn } from './sourceReplacement.js';
@@ -40,6 +41,12 @@ export const replicatedMutants: readonly Mutant[] = [
     'A move leaves behind the waiting messages of a shard.',
     [messages],
     [transferFile, '(from) => from === shard', '() => false'],
+  ),
+  mutant(
+    'histories-left-behind',
+    'A move leaves behind the histories of a shard.',
+    [repairLawName],
+    [transferFile, '[...store.histories.ofShard(shard)]', '[]'],
   ),
   mutant(
     'ids-left-behind',

@@ -15,6 +15,7 @@ import {
   peerVersions,
 } from './messagingMachines.js';
 import type { Peer, PeerObserver } from './peerObserver.js';
+import { repairLaw } from './repairs.js';
 
 export const actorLawNames = {
   events: 'Events Apply Once',
@@ -32,8 +33,8 @@ export function actorLaws(
   observer: PeerObserver,
   attempts: readonly ActivityAttempt[],
 ): readonly GroupsLaw[] {
-  return [eventLaw, messageLaw, timerLaw, activityLaw, progressLaw, hazardLaw].map((law) =>
-    law(observer, attempts),
+  return [eventLaw, messageLaw, timerLaw, activityLaw, progressLaw, hazardLaw, repairLaw].map(
+    (law) => law(observer, attempts),
   );
 }
 
@@ -58,7 +59,7 @@ function eventLaw(observer: PeerObserver): GroupsLaw {
   const checkOperation = ({ input, output }: Operation) => {
     const { machine, key, id } = (input as MachineRequest).commands![0] as SendCommand;
     const [result] = (output ?? []) as readonly SendResult[];
-    if (machine !== 'peer') return undefined;
+    if (machine !== 'peer' || id === undefined) return undefined;
     if (result?.duplicate === true) sometimes['an event was resent with its id']++;
     const isApplied = observer.peers.get(key)?.context.jobs.some(({ job }) => job === id);
     return result === undefined || isApplied ? undefined : `${key} lacks the acknowledged ${id}`;

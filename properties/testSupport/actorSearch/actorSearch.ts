@@ -6,6 +6,7 @@
  * Parts:
  * - `messagingMachines.ts`: the machines, in three versions.
  * - `hazards.ts`: slow and endless steps, and the small limits of every third run.
+ * - `repairs.ts`: an operator who pauses, resumes and retries.
  * - `peerObserver.ts`: reads each instance after every entry.
  * - `actorLaws.ts`: the invariants, each with the situations that must sometimes occur.
  * - `../../mutants/replicated.ts`: bugs that this search must find.
@@ -34,6 +35,7 @@ import { actorLaws } from './actorLaws.js';
 import { hazardCommand, hazardCostsMs, withTightLimits } from './hazards.js';
 import { peerActivities, peerKeys, peerMachines } from './messagingMachines.js';
 import { PeerObserver } from './peerObserver.js';
+import { repairCommands, withResumes } from './repairs.js';
 
 type Requests = readonly unknown[];
 
@@ -69,8 +71,9 @@ export function peerSchedules(): fc.Arbitrary<GroupsSchedule<Requests>> {
     fc.array(upgrade, { maxLength: 6, size: 'max' }),
     fc.array(hazard, { maxLength: 6, size: 'max' }),
     activityFaults(['pay'], [30, 100, 400]),
+    fc.array(fc.record({ time: draftTime(), repair: repairCommands() }), { maxLength: 10 }),
   );
-  return parts.map(([drawnFaults, workRequests, upgrades, hazards, faultsAt]) => {
+  return parts.map(([drawnFaults, workRequests, upgrades, hazards, faultsAt, repairs]) => {
     const { schedule, timeOf } = drawnFaults;
     const load: GroupLoadItem<Requests>[] = [
       ...operatorLoad(drawnFaults),
@@ -82,6 +85,7 @@ export function peerSchedules(): fc.Arbitrary<GroupsSchedule<Requests>> {
         const command = [toStored(hazardCommand(n, costMs, busyShards))];
         return { at: timeOf(time), client, command };
       }),
+      ...repairs.map(({ time, repair }) => ({ at: timeOf(time), client: 0, command: [repair] })),
       ...workRequests.map(({ time, client, key: to, route, job }) => {
         const id = `job${job}`;
         const events = [{ type: 'work', job: id, route }];
@@ -123,7 +127,7 @@ function play(testCase: Case<Requests>): Run {
       // Start the log at version 1, as if the newer versions had been deployed afterwards.
       const entry = { index: 0, term: 0, at: 0, random: () => 0 };
       if (group === groups[0]) machine.apply(toStored({ kind: 'upgrade', release: 1 }), entry);
-      return observer.wrap(machine, chunkBytesMax);
+      return observer.wrap(withResumes(machine), chunkBytesMax);
     },
     laws: ({ attempts }) => actorLaws(observer, attempts),
   };

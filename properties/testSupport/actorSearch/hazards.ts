@@ -65,7 +65,7 @@ export function hazardLaw(): GroupsLaw {
   const check = ({ input, output }: Operation) => {
     const { machine, key, events } = (input as MachineRequest).commands![0] as SendCommand;
     const [result] = (output ?? []) as readonly SendResult[];
-    if (machine !== 'hazard' || result === undefined) return undefined;
+    if (machine !== 'hazard' || result?.outcomes === undefined) return undefined;
     const { costMs } = events[0] as { readonly costMs: number };
     const [outcome] = result.outcomes;
     const isEndless = costMs > 1_000;

@@ -1,4 +1,5 @@
 /** Records the instances that the invariants of replicated actors check. */
+import type { HistoryEntry } from '../../../services/operations/admin/actorAdmin.js';
 import { parseInstanceLine } from '../../../services/replicated/instancesSnapshot.js';
 import { type PackedState, parseState } from '../../../services/replicated/packing/packedState.js';
 import { shardOf } from '../../../services/replicated/sharding/shardsOfRequest.js';
@@ -18,6 +19,7 @@ export interface Peer extends Omit<Instance, 'digest'> {
   readonly group: string;
   readonly state: PackedState;
   readonly context: PeerContext;
+  readonly history: readonly HistoryEntry[];
 }
 
 /** The accessors that the observer adds to a server's state machine. */
@@ -25,6 +27,7 @@ interface Inspectable {
   readonly inspect: {
     /** Exports a peer as a shard move would. Returns the header line and the instance's line. */
     linesOf(key: string): readonly [header: string, instance: string | undefined];
+    historyOf(key: string): readonly HistoryEntry[];
     logTimeMs(): number;
   };
 }
@@ -64,6 +67,8 @@ export class PeerObserver {
       },
       inspect: {
         logTimeMs: () => logTimeMs,
+        historyOf: (key) =>
+          machine.query!({ inspect: 'history', machine: 'peer', key }).inspected.entries,
         linesOf(key) {
           const shard = shardOf('peer', key);
           // A chunk always holds at least one record. Here that is the shard's only peer.
@@ -92,7 +97,8 @@ export class PeerObserver {
       const instance = parseInstanceLine(line);
       const state = parseState(instance.text);
       const context = state.context as unknown as PeerContext;
-      const [peer, previous] = [{ ...instance, key, group, state, context }, this.peers.get(key)];
+      const peer = { ...instance, key, group, state, context, history: inspect.historyOf(key) };
+      const previous = this.peers.get(key);
       this.#lines.set(key, line);
       this.peers.set(key, peer);
       return [[peer, previous] as const];
