@@ -218,7 +218,12 @@ export class InstanceSteps extends InstanceViews {
     if (isCreated) {
       const input =
         start.input === undefined ? undefined : { value: unpack(copyPacked(start.input), 'input') };
-      this.#store(this.#begin(address, input, this.#draftOptions(seedOf(index, address))));
+      try {
+        this.#store(this.#begin(address, input, this.#draftOptions(seedOf(index, address))));
+      } catch (thrown) {
+        this.#recordRejection(address, 'start', initEvent, thrown);
+        throw thrown;
+      }
       this.history?.record(address, 'start');
     }
     const outcomes: EventOutcome[] = [...(receipt?.outcomes ?? [])];
@@ -449,15 +454,22 @@ export class InstanceSteps extends InstanceViews {
    * failed activity. Throws, with no effect, if the instance fails again.
    */
   retry(instance: Instance, index: number): InstanceView {
-    const view = this.#resume(instance, index);
-    this.messages.unpark(instance.address);
-    return view;
+    const { address, failure, pause } = instance;
+    if (pause !== undefined) throw new Error(`${address} is paused: resume it first`);
+    try {
+      const view = this.#resume(instance, index);
+      this.messages.unpark(address);
+      return view;
+    } catch (thrown) {
+      if (failure?.event !== undefined)
+        this.#recordRejection(address, 'retry', failure.event, thrown);
+      throw thrown;
+    }
   }
 
   #resume(instance: Instance, index: number): InstanceView {
     const { address } = instance;
     const { store } = this;
-    if (instance.pause !== undefined) throw new Error(`${address} is paused: resume it first`);
     const { instance: restored, event, lastNumber } = restoreFailed(instance, store.lastNumber);
     if (event !== undefined) {
       const options = { ...this.#draftOptions(seedOf(index, address)), lastNumber };

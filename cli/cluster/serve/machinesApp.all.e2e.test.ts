@@ -60,6 +60,9 @@ describe('raftchart serve --machines', () => {
     const metrics = await (await fetch(`http://127.0.0.1:${http}/metrics`)).text();
     expect(metrics).toContain('group="main/2"');
 
+    const httpFlag = `--http=127.0.0.1:${http}`;
+    const sendToAll = ['actors', 'send', 'account', '--all', '--event=other', httpFlag];
+    expect(await outputOf(workspace.run(...sendToAll))).toContain('12 done');
     await command('backup', 'accounts.backup');
     expect(await command('shards', 'move', '0-255', 'main/2', '--dry-run')).toContain('128 slots');
     await command('shards', 'move', '0-255', 'main/2');
@@ -73,8 +76,12 @@ describe('raftchart serve --machines', () => {
     await outputOf(
       workspace.run('restore', 'accounts.backup', ...restored.identity(0), restored.servers),
     );
-    const server = restored.serve(0, '--machines=machines.ts', `--web=127.0.0.1:${web}`);
+    const server = restored.serve(0, '--machines=machines.ts', `--web=127.0.0.1:${web}`, httpFlag);
     expect(await cents()).toEqual(keys.map(() => 1));
+    const history = await outputOf(
+      workspace.run('actors', 'history', 'account', 'user1', httpFlag),
+    );
+    expect(history).toMatch(/message +add/u);
     server.signal('SIGTERM');
     await outputOf(server);
   });

@@ -88,6 +88,24 @@ describe('describe', () => {
     });
     expect(await orders.describe('missing')).toBeNull();
   });
+
+  it('has the stack again after a restore, once a retry has failed', async () => {
+    const orders = (await createOrders()).restarted();
+    expect((await orders.describe('d')).failure!.stack).toBeUndefined();
+    await orders.admin.retry({ machine, key: 'd' });
+    expect((await orders.describe('d')).failure!.stack).toContain('computeLateFee');
+  });
+
+  it('shows a returned message that waits for a failed instance', async () => {
+    const orders = await createOrders();
+    orders.send('a', 'tell', { to: 'b', event: { type: 'crash' } });
+    orders.send('a', 'delay');
+    orders.tick(10);
+    await orders.admin.resume({ machine, key: 'b' });
+    expect((await orders.describe('a')).messages).toMatchObject([
+      { event: { type: '@undelivered', key: 'b', reason: 'threw' } },
+    ]);
+  });
 });
 
 describe('a repair', () => {

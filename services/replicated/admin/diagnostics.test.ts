@@ -1,7 +1,9 @@
 import { describe, expect, it } from 'vitest';
+import { createMachine } from 'xstate';
 import type { RaftEvent } from '../../../actors/observing/raftEvents.js';
 import { EventLogger } from '../../operations/monitoring/eventLogging.js';
 import { shardOf } from '../sharding/shardsOfRequest.js';
+import { InstancesLog } from '../testSupport/instancesLog.fixture.js';
 import { TroubledOrders } from '../testSupport/troubledOrders.fixture.js';
 
 function linesOf(events: readonly RaftEvent[]): string[] {
@@ -36,6 +38,17 @@ describe('a leader', () => {
       activities: { running: 1, waiting: 1 },
       attempts: { succeeded: 0, retried: 1, failed: 0 },
     });
+  });
+
+  it('reports where a machine threw as its instance began', () => {
+    const readPlan = ({ input }: any) => ({ cents: input.plan.cents });
+    const log = new InstancesLog(createMachine({ context: readPlan })).adoptNewestRules();
+    const warnings: RaftEvent[] = [];
+    log.becomeLeader().instances.whenWarned((warning) => warnings.push(warning));
+    const start = { duty: 'send', machine: 'm', key: 'k', events: [], start: { input: {} } };
+    expect(() => log.apply(start)).toThrow('cents');
+    expect(() => log.send({ type: 'pay' })).toThrow('cannot begin');
+    expect(warnings).toMatchObject(Array(2).fill({ stack: expect.stringContaining('readPlan') }));
   });
 
   it('reports timers that fall behind', () => {

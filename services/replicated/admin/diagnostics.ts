@@ -43,13 +43,15 @@ export class Diagnostics {
   }
 
   reportRejection(address: string, event: Packed, error: Error): void {
-    const stack = stackOf(error);
+    // An instance that cannot begin wraps the machine's error in advice.
+    const isWrapper = error.cause instanceof TypeError && error.message.includes('cannot begin');
+    this.keepStack(address, error.message, isWrapper ? error.cause : error);
     this.onWarning({
       type: 'eventRejected',
       ...parseAddress(address),
       eventType: clipEvent(event, 0).type,
       error: String(error.message).slice(0, errorLengthMax),
-      ...(stack !== undefined && { stack }),
+      ...this.stackField(address, error.message),
     });
   }
 

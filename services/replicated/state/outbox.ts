@@ -252,7 +252,7 @@ export class Outbox {
   /** Returns the oldest messages to and from an instance, from shards that `isServed` accepts. */
   messagesOf(address: string, isServed: (shard: number) => boolean, countMax: number) {
     const shard = shardOfAddress(address);
-    const found: NumberedMessage[] = [];
+    const found = isServed(shard) ? this.#parkedFor(address).slice(0, countMax) : [];
     for (const [to, bySender] of this.#channels) {
       for (const [from, channel] of bySender) {
         if ((to !== shard && from !== shard) || !isServed(from)) continue;
