@@ -46,6 +46,8 @@ export const capabilities = {
 
   /** The time and memory of one log entry are bounded. */
   boundedEntries: 5,
+  /** Requests of kind `level5Command`: consumer groups, bit commands, and options of Redis 7.4. */
+  level5Commands: 5,
   /** Replicated actors: steps time out, entries have budgets and seals, a full outbox delays. */
   boundedSteps: 5,
   /** Replicated actors: histories, pauses, bulk repairs, and the last error of an activity. */
@@ -79,7 +81,7 @@ export function supports(featureLevel: number | undefined, capability: Capabilit
 const capabilityByKind: ReadonlyMap<string, Capability> = new Map([
   ['newerCommand', 'newerCommands'],
   ['level4Command', 'level4Commands'],
-  ['level5Command', 'boundedEntries'],
+  ['level5Command', 'level5Commands'],
   ['members', 'membershipChanges'],
   ['changeMembers', 'membershipChanges'],
   ['backup', 'backups'],

@@ -39,6 +39,9 @@ export function toBytesStateMachine<C, R, Q, A>(
     ...(machine.needsLevel4 && {
       needsLevel4: (bytes) => machine.needsLevel4!(codec.decode(bytes) as C),
     }),
+    ...(machine.needsLevel5 && {
+      needsLevel5: (bytes) => machine.needsLevel5!(codec.decode(bytes) as C),
+    }),
     tick: (at, index) => machine.tick?.(at, index),
     dueMs: () => machine.dueMs?.(),
     snapshot: () => machine.snapshot(),

@@ -48,6 +48,8 @@ export interface StateMachine<C, R, Q = never, A = never> {
    * command is logged as a `level4Command` entry, which those releases refuse to read.
    */
   needsLevel4?(command: C): boolean;
+  /** @internal Like `needsLevel4`, for feature level 5 and entries of kind `level5Command`. */
+  needsLevel5?(command: C): boolean;
   /**
    * Advances log time to `at` (ms). Called instead of `apply` for an entry that has no command to
    * apply; `index` is that entry's index.
@@ -114,9 +116,10 @@ export interface StateMachine<C, R, Q = never, A = never> {
 
 /** Returns the entry kind for a command. Releases that would misapply it reject that kind. */
 export function commandKindOf<C>(
-  machine: Pick<StateMachine<C, unknown>, 'isNewer' | 'needsLevel4'>,
+  machine: Pick<StateMachine<C, unknown>, 'isNewer' | 'needsLevel4' | 'needsLevel5'>,
   command: C,
-): 'command' | 'newerCommand' | 'level4Command' {
+): 'command' | 'newerCommand' | 'level4Command' | 'level5Command' {
+  if (machine.needsLevel5?.(command) === true) return 'level5Command';
   if (machine.needsLevel4?.(command) === true) return 'level4Command';
   return machine.isNewer?.(command) === true ? 'newerCommand' : 'command';
 }

@@ -21,6 +21,7 @@ const request: fc.Arbitrary<ForwardRequest> = fc.oneof(
       'command',
       'newerCommand',
       'level4Command',
+      'level5Command',
       'openSession',
       'closeSession',
       'watch',

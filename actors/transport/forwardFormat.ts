@@ -30,6 +30,7 @@ const requestCodes: Readonly<Record<ForwardRequest['kind'], number>> = {
   members: 18,
   changeMembers: 19,
   level4Command: 20,
+  level5Command: 21,
   backup: 24,
   pause: 25,
 };

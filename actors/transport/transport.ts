@@ -114,6 +114,7 @@ export interface ForwardRequest {
     | 'command'
     | 'newerCommand'
     | 'level4Command'
+    | 'level5Command'
     | 'query'
     | 'openSession'
     | 'closeSession'

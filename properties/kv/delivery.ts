@@ -89,12 +89,14 @@ export class Deliveries {
   findMissedWakeUp(finalReads: readonly KvOperation[]): string | undefined {
     for (const operation of this.#history) {
       const { commands, kind, returned } = operation;
-      const sources = blockingOf(commands)?.sources;
-      if (sources === undefined || kind === 'query' || returned !== undefined) continue;
+      const blocking = blockingOf(commands);
+      if (blocking === undefined || kind === 'query' || returned !== undefined) continue;
       if (isBehindEndlessWait(operation, this.#history)) continue;
       const { type } = kvCommands[commands[0]![0]!]!;
       const read = finalReads.find(({ commands: [words], output }) => {
-        const readsSource = kvCommands[words![0]!]?.type === type && sources.includes(words![1]!);
+        if (blocking.isEndedBy !== undefined) return blocking.isEndedBy(words!, output);
+        const readsSource =
+          kvCommands[words![0]!]?.type === type && blocking.sources.includes(words![1]!);
         return readsSource && Array.isArray(output) && output.length > 0;
       });
       if (read !== undefined)

@@ -3,10 +3,12 @@
  * specification shares no code with the real store. To add a command to the workload and the
  * checks, add an entry to one of the tables in `model/`.
  */
+import { bitCommands } from './model/bitCommands.js';
 import { blockingCommands } from './model/blockingCommands.js';
 import { collectionCommands } from './model/collectionCommands.js';
 import type { Blocking, KvCommands, Words } from './model/command.js';
 import { scriptCommands } from './model/scriptCommands.js';
+import { streamCommands } from './model/streamCommands.js';
 import { stringCommands } from './model/stringCommands.js';
 import { type ModelStore, WrongType } from './model/values.js';
 import type { RespValue } from './respClient.js';
@@ -16,6 +18,8 @@ export const kvCommands: KvCommands = {
   ...stringCommands,
   ...collectionCommands,
   ...blockingCommands,
+  ...streamCommands,
+  ...bitCommands,
   ...scriptCommands,
 };
 

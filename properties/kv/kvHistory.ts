@@ -101,9 +101,9 @@ class Store implements ModelStore {
     return this.state.get(key);
   }
 
-  update(key: string, value: string): void {
+  update(key: string, value: string, isWatched = true): void {
     this.state.set(key, value);
-    this.#invalidateWatches(key);
+    if (isWatched) this.#invalidateWatches(key);
   }
 
   delete(key: string): boolean {

@@ -98,6 +98,12 @@ const detectors: Readonly<Record<string, SituationDetector>> = {
     isError(output) && output.error.includes('discarded because of a limit'),
   'a push woke a blocked pop': detectsWakeUp('command'),
   'an entry woke a blocked XREAD': detectsWakeUp('query'),
+  'an entry woke a consumer of a stream': (item, history) =>
+    isNamed(item, 'XREADGROUP') && detectsWakeUp('command')(item, history),
+  'a pending entry of a stream was claimed': (item) =>
+    /^X(AUTO)?CLAIM/u.test(item.input!) &&
+    tokenNamesIn(JSON.stringify(item.output ?? null)).length > 0,
+  'a bit was counted': (item) => isNamed(item, 'BITCOUNT') && Number(item.output) > 0,
   'a blocking command timed out': ({ commands, output }) =>
     output === null && blockingOf(commands) !== undefined,
   'the connection of a blocking pop closed': ({ commands, kind, outcome, returned }) =>

@@ -20,6 +20,7 @@ import { appendOnlyKeysOf, appendsAcrossSlots, findListAnomaly } from './listApp
 import type { Pipeline } from './loadWriter.js';
 import { readAllCommands } from './model/collectionCommands.js';
 import type { Words } from './model/command.js';
+import { groupReadsOf } from './model/streamCommands.js';
 import { tokenNamesIn } from './observedValues.js';
 import { launchKvProcess } from './simulatedProcess.js';
 
@@ -161,6 +162,7 @@ export class KvWorkload implements Workload<Pipeline> {
       const readsOf = (key: string) => [
         `GET ${key}`,
         ...[...types].map((type) => readAllCommands[type](key)),
+        ...(types.has('stream') ? groupReadsOf(key) : []),
       ];
       return [...[...liveKeys].flatMap(readsOf), 'KEYS *', 'RAFTCHART CHECK'];
     };

@@ -3,7 +3,7 @@
  * placeholders in the command templates ("forms") of `kvCommands.ts`:
  *
  * - `key`, `volatile`, `counter`: a key with a string, one that may expire, and one with a number.
- * - The names in `families`: a key with a collection. `collection` stands for each type in use.
+ * - The names in `families`: a key with a collection or bitmap. `collection` stands for each type in use.
  * - `value`, `element`: a unique string or element, which may be large.
  * - `name`, `score`: one of a few fields or members, and a small number.
  * - `ttl`, `seconds`, `ms`: a time to live in ms, and the timeout of a blocking command.
@@ -32,7 +32,7 @@ const types = ['list', 'hash', 'set', 'zset', 'stream'] as const;
  * The placeholders for keys of collections. Any command may change a key such as `list` or `hash`.
  * Only pushes, moves and pops change a `queue` or `priorityQueue`, and only RPUSH a `journal`.
  */
-const families = [...types, 'volatileList', 'queue', 'priorityQueue', 'journal'] as const;
+const families = [...types, 'volatileList', 'queue', 'priorityQueue', 'journal', 'bitmap'] as const;
 type Family = (typeof families)[number];
 
 /** The kind of commands on which a simulated run focuses. */
@@ -45,7 +45,7 @@ const familySets: Readonly<Record<Theme, readonly (readonly Family[])[]>> = {
   collections: [
     ...types.map((type) => [type]),
     ['list', 'volatileList'],
-    ['hash', 'zset'],
+    ['hash', 'zset', 'bitmap'],
     ['set', 'stream'],
   ],
   listAppend: [['journal']],
@@ -84,12 +84,17 @@ function formsUsingOnly(chosen: readonly Family[]): string[] {
 
 export const stringForms: readonly string[] = formsUsingOnly([]).filter((form) => !isScript(form));
 
+const groupForms = allForms.filter((form) => /^X(ACK|CLAIM|AUTOCLAIM|PENDING|TRIM) /u.test(form));
+const firstDeliveryForms = ['XGROUP', 'XADD', 'XREADGROUP'].map(
+  (name) => allForms.find((form) => form.startsWith(name))!,
+);
+
 /** The kinds of request. `watch` is a pair of requests: WATCH, and later a transaction. */
 export const shapes = [
   ...(['pipeline', 'pipeline', 'pipeline', 'pipeline', 'reads', 'transaction', 'watch'] as const),
   ...(['KEYS *', 'SCAN', 'FLUSHALL', 'READONLY'] as const),
 ];
-type Shape = (typeof shapes)[number] | 'consumer';
+type Shape = (typeof shapes)[number] | 'consumer' | 'consumerGroup';
 
 /** The command templates and request kinds of a run. Listing an item twice doubles its odds. */
 interface RequestMix {
@@ -170,6 +175,7 @@ export class LoadWriter {
     const mayWatch = chosen.length === 0 || this.#draft.elementBytes === 0;
     const drawnShapes = this.#draft.shapes.filter((shape) => mayWatch || shape !== 'watch');
     const shapes: Shape[] = [...drawnShapes, 'pipeline', 'pipeline', 'reads'];
+    if (chosen.includes('stream')) shapes.push('consumerGroup', 'consumerGroup');
     // The checks of list-append transactions and of deliveries do not apply after FLUSHALL.
     const harmless = shapes.filter((shape) => shape !== 'FLUSHALL');
     const addingForms = familyForms.filter(addsElements);
@@ -234,6 +240,13 @@ export class LoadWriter {
       case 'consumer': {
         const waits = commands(Math.min(length, 2), forms.filter(isBlocking), [0, 0, 0, 50, 500]);
         return [{ ...item(waits, 6), client: firstConsumerId + this.#consumerCount++ }];
+      }
+      case 'consumerGroup': {
+        // Commands on one stream, which first give its group a pending entry.
+        const key = this.#fill('stream', []);
+        const drawn = Array.from({ length }, () => this.#pick(groupForms));
+        const onKey = (form: string) => this.#fill(form.replace('stream', key), [5]);
+        return [item([...firstDeliveryForms, ...drawn].map(onKey))];
       }
       case 'READONLY':
         // A cluster-aware connection lists only some keys, so a dedicated client sends READONLY.

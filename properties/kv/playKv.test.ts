@@ -18,6 +18,7 @@ const neededRequests: readonly (readonly [situation: RegExp, request: RegExp])[]
   [/a set /u, /SMEMBERS/u],
   [/a zset /u, /ZRANGE/u],
   [/stream|XREAD/u, /XREAD/u],
+  [/bit was/u, /BITCOUNT/u],
   [/script/u, /EVAL/u],
   [/block/u, /queue/iu],
   [/expired/u, / PX /u],

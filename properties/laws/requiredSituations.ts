@@ -152,6 +152,9 @@ export const requiredOfGroups: readonly string[] = [
   'a limit discarded a transaction',
   'a push woke a blocked pop',
   'an entry woke a blocked XREAD',
+  'an entry woke a consumer of a stream',
+  'a pending entry of a stream was claimed',
+  'a bit was counted',
   'a blocking command timed out',
   'the connection of a blocking pop closed',
 

@@ -2,8 +2,7 @@
  * The specification of the blocking commands. Here, `run` makes a single attempt without waiting,
  * as the command does inside MULTI. `../blockingSteps.ts` specifies the wait.
  */
-import type { RespValue } from '../respClient.js';
-import { entriesAt, move, pop, popLowest } from './collectionCommands.js';
+import { move, pop, popLowest } from './collectionCommands.js';
 import {
   type Arguments,
   type Blocking,
@@ -11,7 +10,6 @@ import {
   type KvCommand,
   type KvCommands,
   ofType,
-  read,
   write,
 } from './command.js';
 import type { ModelStore } from './values.js';
@@ -97,36 +95,6 @@ const blockingMove: KvCommand = write(['queue queue LEFT RIGHT seconds'], firstT
   }),
 });
 
-const sequenceOf = (id: string) => Number(id.slice('1-'.length));
-
-/** Returns the stream id that precedes the first entry of an XREAD reply. */
-function idBefore(reply: RespValue | undefined): string {
-  const firstId = Array.isArray(reply) ? (reply.flat(3)[1] as string) : undefined;
-  return firstId === undefined ? '$' : `1-${sequenceOf(firstId) - 1}`;
-}
-
-/** Specifies `XREAD BLOCK ms STREAMS key id`. */
-const streamRead: KvCommand = read(
-  ['BLOCK ms STREAMS stream 1-1', 'BLOCK ms STREAMS stream $'],
-  (position) => position === 3,
-  (store, [, , , key, id]) => {
-    const isNewer = ([other]: [string, unknown]) => sequenceOf(other) > sequenceOf(id!);
-    const entries = entriesAt(store, key!).filter((entry) => id !== '$' && isNewer(entry));
-    return entries.length === 0 ? null : [[key!, entries]];
-  },
-  {
-    blocking: (args) => ({
-      hasTimeout: Number(args[1]) > 0,
-      sources: [args[3]!],
-      // `$` stands for the last id at the start of the wait, which only the reply reveals.
-      attemptOn: (_, reply) => [
-        'XREAD',
-        ...(args[4] === '$' ? args.with(4, idBefore(reply)) : args),
-      ],
-    }),
-  },
-);
-
 export const blockingCommands: KvCommands = {
   ...ofType('list', {
     BLPOP: listPop('BLPOP', 'LEFT'),
@@ -142,5 +110,4 @@ export const blockingCommands: KvCommands = {
       ([key, member, score]) => ['ZADD', key!, 'NX', score!, member!],
     ),
   }),
-  ...ofType('stream', { XREAD: streamRead }),
 };

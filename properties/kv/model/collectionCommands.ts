@@ -1,4 +1,4 @@
-/** The specification of the commands on lists, hashes, sets, sorted sets and streams. */
+/** The specification of the commands on lists, hashes, sets and sorted sets. */
 import type { RespValue } from '../respClient.js';
 import {
   type Arguments,
@@ -233,36 +233,9 @@ const sortedSets: KvCommands = {
   ),
 };
 
-/**
- * Returns the entries of a stream. Ids are `1-0`, `1-1` and so on, because the model cannot predict
- * time-based ids. The model stores the number of trimmed entries as the stream's first item.
- */
-export function entriesAt(store: ModelStore, key: string): [id: string, entry: Pair][] {
-  const [trimmedCount, ...items] = itemsAt(store, key, 'stream');
-  return pairsOf(items).map((entry, index) => [`1-${Number(trimmedCount) + index}`, entry]);
-}
-
-const streams: KvCommands = {
-  XADD: write(['stream 1-* name element'], first, (store, [key, , field, value]) => {
-    const [trimmedCount = '0', ...items] = itemsAt(store, key!, 'stream');
-    putItems(store, key!, 'stream', [trimmedCount, ...items, field!, value!]);
-    return entriesAt(store, key!).at(-1)![0];
-  }),
-  XTRIM: write(['stream MAXLEN 3'], first, (store, [key, , lengthMax]) => {
-    const [trimmedCount, ...items] = itemsAt(store, key!, 'stream');
-    const count = Math.max(0, items.length / 2 - Number(lengthMax));
-    const kept = [String(Number(trimmedCount) + count), ...items.slice(2 * count)];
-    if (count > 0) putItems(store, key!, 'stream', kept);
-    return count;
-  }),
-  XRANGE: read(['stream - +'], first, (store, [key]) => entriesAt(store, key!)),
-  XLEN: read(['stream'], first, (store, [key]) => entriesAt(store, key!).length),
-};
-
 export const collectionCommands: KvCommands = {
   ...ofType('list', lists),
   ...ofType('hash', hashes),
   ...ofType('set', sets),
   ...ofType('zset', sortedSets),
-  ...ofType('stream', streams),
 };

@@ -37,6 +37,8 @@ export interface Blocking {
   readonly sources: readonly string[];
   /** Returns the command that tries one key. `reply` is the reply that the client got, if any. */
   attemptOn(source: string, reply: RespValue | undefined): Words;
+  /** Whether a final read shows that the wait must end. Default: it finds elements in a source. */
+  isEndedBy?(read: Words, reply: RespValue | undefined): boolean;
   /** Returns the command that restores the popped elements if the client has disconnected. */
   putBack?(reply: readonly RespValue[]): Words;
 }

@@ -7,8 +7,8 @@
 /** The sequential store on which the commands are specified. */
 export interface ModelStore {
   get(key: string): string | undefined;
-  /** Writes a value, and keeps the key's expiry. */
-  update(key: string, value: string): void;
+  /** Writes a value, and keeps the key's expiry. WATCH notices it, unless `isWatched` is false. */
+  update(key: string, value: string, isWatched?: boolean): void;
   /** Deletes a key with its expiry. Returns whether the key existed. */
   delete(key: string): boolean;
   /** Makes the key expire after the time to live that the current command specifies. */

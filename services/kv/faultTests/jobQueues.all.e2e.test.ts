@@ -55,6 +55,35 @@ describe('while the leader is killed', () => {
     expect(received.toSorted((a, b) => a - b)).toEqual(elements);
   });
 
+  it('a consumer group gives each entry to one consumer, and keeps it pending', async () => {
+    const ports = cluster.others((await cluster.leader()).id).map((id) => cluster.redisPort(id));
+    const clients = Array.from({ length: 5 }, (_, index) => redisClient(ports[index % 2]!));
+    await Promise.all(clients.map((client) => client.connect()));
+    const [producer, ...consumers] = clients;
+    await producer!.xgroup('CREATE', 'events', 'g', '$', 'MKSTREAM');
+    const received: string[] = [];
+    const consuming = consumers.map(async (client, index) => {
+      for (;;) {
+        const options = ['GROUP', 'g', `c${index}`, 'COUNT', 1, 'BLOCK', 0] as const;
+        const reply = await client.xreadgroup(...options, 'STREAMS', 'events', '>');
+        const [, id, , value] = (reply as unknown[]).flat(4) as string[];
+        if (value === 'stop') return;
+        received.push(id!);
+        expect(await client.xack('events', 'g', id!)).toBe(1);
+      }
+    });
+    const add = (value: string) => producer!.xadd('events', '*', 'f', value);
+    const added = await Promise.all(Array.from({ length: 500 }, () => add('work')));
+    await eventually(() => expect(received.length).toBeGreaterThan(20));
+    await killLeader();
+    const stops = await Promise.all(consumers.map(() => add('stop')));
+    await Promise.all(consuming);
+    const [, claimed] = await producer!.xautoclaim('events', 'g', 'heir', 0, 0, 'JUSTID');
+    for (const client of clients) client.disconnect();
+    expect(received.toSorted()).toEqual(added.toSorted());
+    expect(claimed).toEqual(stops);
+  });
+
   it('BullMQ loses no job', () =>
     runBullmq(
       cluster.ids.map((id) => cluster.redisPort(id)),

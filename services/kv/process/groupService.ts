@@ -3,6 +3,7 @@
  * and backups in the same way for every service. `kvService.ts` is the key-value store, and
  * `../../machineServer/` hosts replicated machines.
  */
+import type { commandKindOf } from '../../../actors/applying/stateMachine.js';
 import type { ServerActor } from '../../../actors/serverActor.js';
 import type { ProposedEntry, ServerId } from '../../../machines/entry.js';
 import type { BackupHeader } from '../../operations/backup/backupFormat.js';
@@ -23,7 +24,7 @@ export interface GroupService {
   /** The error for the data commands of Redis clients. Absent if the service runs them. */
   readonly redisRejection?: string;
   /** Returns the kind of request that a command needs. */
-  readonly kindOf: (command: Uint8Array) => 'command' | 'newerCommand' | 'level4Command';
+  readonly kindOf: (command: Uint8Array) => ReturnType<typeof commandKindOf>;
   /** Encodes a result of the state machine. */
   readonly encodeValue: (value: unknown) => Uint8Array;
   createStore(host: GroupStoreHost): GroupStore;

@@ -67,10 +67,15 @@ function shardedStore(
       if (outcome.type !== 'done') return done(undefined);
       const health = decodeHealth(outcome.value);
       // Refuse a move that the destination cannot finish: it would leave the slots unavailable.
-      const obstacleFor = (slots: Shards) =>
-        health.storesCollections !== true && store.holdsCollections(slots)
-          ? `${destination} has a server that is too old to store collections; upgrade it`
-          : undefined;
+      const tooOldFor = (data: string) =>
+        `${destination} has a server that is too old to store ${data}; upgrade it`;
+      const obstacleFor = (slots: Shards) => {
+        if (health.storesCollections !== true && store.holdsCollections(slots))
+          return tooOldFor('collections');
+        if (health.storesConsumerGroups !== true && store.holdsConsumerGroups(slots))
+          return tooOldFor('consumer groups');
+        return undefined;
+      };
       done({ ...health, obstacleFor });
     });
   return sharded(store, { group, isFirst, neighbours, probe, codec: slotCodec });

@@ -3,6 +3,7 @@
  * be split by group, it fails with CROSSSLOT. Redis Cluster gives the same error for any command
  * that spans slots.
  */
+import { capabilities, supports } from '../../../actors/capabilities.js';
 import type { SendCommand } from '../../sharding/transactions/coordinator.js';
 import { LivenessProbe } from '../../sharding/transactions/livenessProbe.js';
 import { type TransactionOutcome, transact } from '../../sharding/transactions/transact.js';
@@ -15,7 +16,12 @@ import { latin1 } from '../protocol/latin1.js';
 import { errorReply, ok, type Reply, replyType } from '../protocol/reply.js';
 import type { OnOutcome, PortOutcome } from '../redis/commandPort.js';
 import { defaultRedisLimits } from '../redis/limits.js';
-import { isOpenEnded, mayHaveLongReply, needsLevel4 } from '../store/commands/commandTraits.js';
+import {
+  isOpenEnded,
+  mayHaveLongReply,
+  needsLevel4,
+  needsLevel5,
+} from '../store/commands/commandTraits.js';
 import {
   CommandReader,
   encodeCommand,
@@ -52,8 +58,8 @@ const { transactions } = slotCodec;
 export class CrossGroupWrites {
   readonly #options: CrossGroupWritesOptions;
   readonly #livenessProbe: LivenessProbe<Uint8Array, Reply>;
-  /** The groups whose logs are known to require feature level 4, which older servers lack. */
-  readonly #level4Groups = new Set<string>();
+  /** For each group, the feature level that its log is known to require of its servers. */
+  readonly #requiredLevels = new Map<string, number>();
   readonly #batcher = new TransactionBatcher<Uint8Array, Reply>();
 
   constructor(options: CrossGroupWritesOptions) {
@@ -76,7 +82,12 @@ export class CrossGroupWrites {
     if (command.length > commandBytesMax) return done(outcomeWithReply(commandTooLong));
     const uncheckedGroup = this.#uncheckedGroupOf(command, initialSplit);
     if (uncheckedGroup !== undefined)
-      return this.#requireLevel4(uncheckedGroup, () => this.run(command, done, attempt), done);
+      return this.#requireLevel(
+        uncheckedGroup,
+        levelOf(command),
+        () => this.run(command, done, attempt),
+        done,
+      );
     let split: SplitCommand | undefined = initialSplit;
     let isSplitFresh = true;
     const options: BatchableOptions<Uint8Array, Reply> = {
@@ -110,20 +121,22 @@ export class CrossGroupWrites {
   }
 
   #uncheckedGroupOf(command: Uint8Array, { parts }: SplitCommand): string | undefined {
-    const uncheckedGroup = [...parts.keys()].find((group) => !this.#level4Groups.has(group));
-    return uncheckedGroup !== undefined && needsLevel4(command) ? uncheckedGroup : undefined;
+    const level = levelOf(command);
+    return [...parts.keys()].find((group) => (this.#requiredLevels.get(group) ?? 0) < level);
   }
 
   /**
-   * Writes an entry that requires feature level 4 to a group's log, before any group takes locks.
+   * Writes an entry that requires a feature level to a group's log, before any group takes locks.
    * Older servers then reject that log and its snapshots. The transaction's own entries would not
    * have this effect, since they are the same at every feature level.
    */
-  #requireLevel4(group: string, proceed: () => void, done: OnOutcome): void {
-    this.#options.access(group).execute(encodeCommand(operation.trackCreations, 0), (outcome) => {
+  #requireLevel(group: string, level: number, proceed: () => void, done: OnOutcome): void {
+    const isLevel5 = supports(level, 'level5Commands');
+    const entry = encodeCommand(isLevel5 ? operation.requireLevel5 : operation.trackCreations, 0);
+    this.#options.access(group).execute(entry, (outcome) => {
       if (outcome.type !== 'done') return done({ type: 'notDone', reason: outcome.reason });
       if (outcome.value[0] === replyType.error) return done(outcome);
-      this.#level4Groups.add(group);
+      this.#requiredLevels.set(group, Math.max(level, this.#requiredLevels.get(group) ?? 0));
       proceed();
     });
   }
@@ -146,6 +159,12 @@ export class CrossGroupWrites {
       });
     }
   }
+}
+
+/** Returns the feature level that a command's groups must be checked for, or 0 if there is none. */
+function levelOf(command: Uint8Array): number {
+  if (needsLevel5(command)) return capabilities.level5Commands;
+  return needsLevel4(command) ? capabilities.level4Commands : 0;
 }
 
 /**

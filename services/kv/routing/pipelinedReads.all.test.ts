@@ -12,7 +12,7 @@ const roundTripsMax = 12;
 function runPairs(groupCount: number, read: string) {
   const groups = new MovingGroups(['main', 'main/2'].slice(0, groupCount), () => 1);
   const client = testFrontEnd(groups.process()).connect();
-  const setup = read.startsWith('xinfo') ? 'XADD {k}s * field value\r\n' : '';
+  const setup = read.includes('{k}s') ? 'XGROUP CREATE {k}s g 0 MKSTREAM\r\n' : '';
   const pairs = Array.from({ length: pairCount }, (_, n) => `SET k v${n}\r\n${read}\r\n`);
   let replies = client.sendRaw(`${setup}${pairs.join('')}PING\r\n`);
   let roundTrips = 0;
@@ -43,6 +43,10 @@ const sampleArguments: Readonly<Record<string, string>> = {
   ),
   'xinfo|stream': '{k}s',
   'xinfo|groups': '{k}s',
+  'xinfo|consumers': '{k}s g',
+  xpending: '{k}s g',
+  getbit: 'k 1',
+  bitpos: 'k 1',
   xread: 'streams {k}c 0',
   eval_ro: '"return 1" 1 k',
   lcs: 'k {k}c',

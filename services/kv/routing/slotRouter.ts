@@ -1,5 +1,5 @@
 /** Adapts the generic shard router to the redirects, errors and batches of the key-value store. */
-import { capabilities } from '../../../actors/capabilities.js';
+import { supports } from '../../../actors/capabilities.js';
 import { olderReleaseMessage } from '../../../actors/transport/requestFeatureLevels.js';
 import type { ShardObjection } from '../../sharding/shardable/shardable.js';
 import { ShardRouter, type ShardRouterOptions } from '../../sharding/shards/routing/shardRouter.js';
@@ -88,7 +88,7 @@ export const storeBatching: Batching<Uint8Array, PortOutcome> = {
   mayBatch: (command) =>
     (command[0]! >= firstQueryOpcode && command[0] !== operation.versions) ||
     (command[0]! < firstQueryOpcode && !mayHaveLongReply(command)) ||
-    operationsByOpcode[command[0]!]?.level === capabilities.level4Commands,
+    supports(operationsByOpcode[command[0]!]?.level, 'level4Commands'),
   // The reply to a read can be megabytes long, and a batch would copy it on every server.
   mayMixShards: (command) => command[0]! < firstQueryOpcode && !mayHaveLongReply(command),
   join: (commands) => commandFromFields(operation.batch, 0, commands),

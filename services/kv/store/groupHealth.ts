@@ -12,6 +12,8 @@ export interface GroupHealth extends DestinationReport {
   readonly silentServers?: readonly ServerId[];
   /** Whether the group supports collections. False if a server is known to be too old for them. */
   readonly storesCollections?: boolean;
+  /** The same for the consumer groups of streams. */
+  readonly storesConsumerGroups?: boolean;
 }
 
 const encoder = new TextEncoder();

@@ -47,11 +47,16 @@ import type { Shardable } from '../../sharding/shardable/shardable.js';
 import type { Shards } from '../../sharding/shardable/shardRanges.js';
 import type { Reply } from '../protocol/reply.js';
 import { versionsPerGroup } from './commands/command.js';
-import { featureLevelTests, mayExceedLimits, onlyReads } from './commands/commandTraits.js';
+import {
+  featureLevelTests,
+  hasLevel5Opcode,
+  mayExceedLimits,
+  onlyReads,
+} from './commands/commandTraits.js';
 import { startQuery } from './commands/execution.js';
 import type { StoreEvent } from './commands/storeEvent.js';
 import { failedPrecondition, needsCreationTracking } from './commands/transaction.js';
-import type { EntryLimits } from './entryLimits.js';
+import { defaultEntryLimits, type EntryLimits } from './entryLimits.js';
 import { slotCount } from './keySlot.js';
 import type { Keyspace } from './keyspace.js';
 import { KvSnapshotReader, writeKvSnapshot } from './kvSnapshot.js';
@@ -60,7 +65,7 @@ import { PreparedKeyspace } from './preparedKeyspace.js';
 import { slotOfHash } from './slotRanges.js';
 import { measureSlots } from './slotSizes.js';
 import { encodeRedirect, slotsOf } from './slots.js';
-import { exportSlots, fitSlots, holdsCollections } from './slotTransfer.js';
+import { exportSlots, fitSlots, holdsCollections, holdsConsumerGroups } from './slotTransfer.js';
 import { longWorkMinDefault, storeSlicing } from './storeSlicing.js';
 
 /**
@@ -84,6 +89,8 @@ export interface KvStateMachine
   recordsCreations(): boolean;
   /** @internal Whether these slots hold collections, which release 0.2.0 cannot store. */
   holdsCollections(slots: Shards): boolean;
+  /** @internal Whether these slots hold consumer groups, which release 0.3.0 cannot store. */
+  holdsConsumerGroups(slots: Shards): boolean;
   /** @internal The index of the log entry that last wrote a key, or 0 if the key is missing. */
   lastWriteIndexOf(key: Uint8Array): number;
   /** @internal Sets the listener for the events of applied commands, such as PUBLISH. */
@@ -169,7 +176,7 @@ function createStateMachine(
   return {
     apply(command, entry: Pick<AppliedEntry, 'index' | 'at' | 'featureLevel'>) {
       keyspace.advance(Math.floor(entry.at));
-      const limits = limitsOfEntry();
+      const limits = limitsOfEntry() ?? impliedLimitsOf(command, entry.featureLevel);
       return keyspace.run(command, {
         version: versionBase + entry.index,
         servesAllSlots: servesAllSlots(),
@@ -197,6 +204,7 @@ function createStateMachine(
     counts: () => ({ keys: keyspace.visible.size, expires: keyspace.visible.expiringCount }),
     heldBytes: () => keyspace.latest.heldBytes,
     holdsCollections: (slots) => holdsCollections(keyspace.visible, slots),
+    holdsConsumerGroups: (slots) => holdsConsumerGroups(keyspace.visible, slots),
     lastWriteIndexOf(bytes) {
       const item = keyspace.visible.get({ bytes, start: 0, end: bytes.length });
       return item === undefined ? 0 : item.version - versionBase;
@@ -204,6 +212,12 @@ function createStateMachine(
     recordsCreations: () => keyspace.visible.creations !== undefined,
     needsCreationTracking: (query) => needsCreationTracking(keyspace.visible, query),
   };
+}
+
+/** A command of feature level 5 has limits even if its host puts none into log entries. */
+function impliedLimitsOf(command: Uint8Array, level: number | undefined): EntryLimits | undefined {
+  const mayHaveLimits = level === undefined || supports(level, 'level5Commands');
+  return mayHaveLimits && hasLevel5Opcode(command) ? defaultEntryLimits : undefined;
 }
 
 /**

@@ -13,6 +13,7 @@ import {
   varintEnd,
   varintSize,
 } from '../protocol/fields.js';
+import { isGroupRecord } from './collections/stream.js';
 import { blockBytesMax } from './collections/treeNodes.js';
 import { keyHash } from './keySlot.js';
 import { type ByteSpan, isRecordType, RecordReader, readValue, valueType } from './record.js';
@@ -157,6 +158,20 @@ export function hasCollections(chunk: Uint8Array): boolean {
     const keyEnd = fieldEnd(chunk, varintEnd(chunk, offset));
     const valueOffset = varintEnd(chunk, varintEnd(chunk, keyEnd));
     if (chunk[varintEnd(chunk, valueOffset)] !== valueType.string) return true;
+  }
+  return false;
+}
+
+/** Whether a chunk has the end of a stream with consumer groups, which need feature level 5. */
+export function hasConsumerGroups(chunk: Uint8Array): boolean {
+  for (let offset = 0; offset < chunk.length; offset = fieldEnd(chunk, offset)) {
+    const keyEnd = fieldEnd(chunk, varintEnd(chunk, offset));
+    const typeOffset = varintEnd(chunk, varintEnd(chunk, varintEnd(chunk, keyEnd)));
+    if (chunk[typeOffset] !== valueType.stream) continue;
+    const end = Math.min(fieldEnd(chunk, offset), chunk.length);
+    let last = typeOffset + 1;
+    while (fieldEnd(chunk, last) < end) last = fieldEnd(chunk, last);
+    if (isGroupRecord({ bytes: chunk, start: varintEnd(chunk, last), end })) return true;
   }
   return false;
 }

@@ -3,11 +3,13 @@ import type { ShardPiece } from '../../sharding/shardable/shardable.js';
 import type { Shards } from '../../sharding/shardable/shardRanges.js';
 import { FieldReader, fieldSize, putField, putVarint, varintSize } from '../protocol/fields.js';
 import { compareBytes } from './byteSpan.js';
+import { sequenceOf } from './collections/collection.js';
 import { Fragment } from './collections/fragments.js';
+import { Stream } from './collections/stream.js';
 import type { Keyspace } from './keyspace.js';
 import type { Leaf } from './leaf.js';
-import { MigratedRecords } from './migratedRecords.js';
-import { type ByteSpan, valueType } from './record.js';
+import { hasConsumerGroups, MigratedRecords } from './migratedRecords.js';
+import { type ByteSpan, type StoredValue, valueType } from './record.js';
 import { hashRangeOf, slotOfHash } from './slotRanges.js';
 
 /** Where the next chunk starts: a key hash, plus a position inside a partly exported collection. */
@@ -121,10 +123,26 @@ export function fitSlots(keyspace: Keyspace, slots: Shards, bytesMax: number): n
 
 /** Whether any key in these slots holds a value other than a string. */
 export function holdsCollections(keyspace: Keyspace, slots: Shards): boolean {
+  return holdsValue(keyspace, slots, (item) => !item.isString);
+}
+
+export function holdsConsumerGroups(keyspace: Keyspace, slots: Shards): boolean {
+  return holdsValue(
+    keyspace,
+    slots,
+    (item) => item.type === valueType.stream && new Stream(sequenceOf(item)).groupCount > 0,
+  );
+}
+
+function holdsValue(
+  keyspace: Keyspace,
+  slots: Shards,
+  test: (item: StoredValue) => boolean,
+): boolean {
   const { begin, end } = hashRangeOf(slots);
   const stopHash = keyspace.visitRecords(
     begin,
-    (leaf, index, hash) => hash < end && leaf.item(index).type === valueType.string,
+    (leaf, index, hash) => hash < end && !test(leaf.item(index)),
   );
   return stopHash !== undefined && stopHash < end;
 }
@@ -134,6 +152,9 @@ export function holdsCollections(keyspace: Keyspace, slots: Shards): boolean {
  */
 export function importSlots(keyspace: Keyspace, chunk: Uint8Array, version: number): void {
   keyspace.putRecords(new MigratedRecords(chunk, version));
+  // Release 0.3.0 would misread consumer groups. It refuses a snapshot that has this flag.
+  if (!keyspace.groupState.hasLimits && hasConsumerGroups(chunk))
+    keyspace.groupState = { ...keyspace.groupState, hasLimits: true };
 }
 
 export function dropSlots(keyspace: Keyspace, slots: Shards): void {

@@ -26,6 +26,8 @@ export function fillWithHostileData(store: TestStore): void {
     store.run(['ZADD', `z${key}`, ...elements.flatMap((element, i) => [String(i % 7), element])]);
     for (const element of elements.slice(0, 300))
       store.run(['XADD', `x${key}`, '1-*', 'f', element]);
+    store.run(`XGROUP CREATE x${key} g 0`);
+    store.run(`XREADGROUP GROUP g b COUNT ${key === 0 ? 150 : 1} STREAMS x${key} >`);
   }
   store.run(['ZADD', 'lexical', '0', long, '0', `${long}b`, '0', 'b']);
   store.run(['MSET', 't0', '9'.repeat(2_000), 't1', long, long, '1']);

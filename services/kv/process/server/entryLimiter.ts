@@ -3,12 +3,19 @@
  * (`../../store/entryLimits.ts`).
  *
  * Limits start once all servers of the group have feature level 5. From the first entry with limits
- * on, the group keeps using them, also while the level of a stopped server is unknown.
+ * on, the group keeps using them, also while the level of a stopped server is unknown. A command
+ * that level 5 added always gets limits: its kind of request is rejected while a server is known to
+ * be older.
  */
 import type { SlicedEntry } from '../../../../actors/applying/slicing.js';
 import { supports } from '../../../../actors/capabilities.js';
 import { withoutStamp } from '../../../sharding/admin/identityStamp.js';
-import { isOpenEnded, mayAddData } from '../../store/commands/commandTraits.js';
+import {
+  changesAtLevel5,
+  hasLevel5Opcode,
+  isOpenEnded,
+  mayAddData,
+} from '../../store/commands/commandTraits.js';
 import {
   decodeLimited,
   defaultEntryLimits,
@@ -50,12 +57,16 @@ export class EntryLimiter {
   /** Implements `BytesStateMachine.withLimits`. */
   withLimits(request: Uint8Array): Uint8Array | undefined {
     const { store, lowestFeatureLevel, dataCeiling } = this.#options;
-    const need = needOf(withoutStamp(request));
+    const command = withoutStamp(request);
+    const need = needOf(command);
     const ceiling = need.mayAddData
       ? dataCeiling?.ceilingFor(request.length, need.isOpenEnded)
       : undefined;
-    if (!need.isOpenEnded && ceiling === undefined) return undefined;
-    if (!store.hasLimits() && !supports(lowestFeatureLevel(), 'boundedEntries')) return undefined;
+    if (!hasLevel5Opcode(command)) {
+      const startsLevel5 = changesAtLevel5(command) && !store.hasLimits();
+      if (!need.isOpenEnded && ceiling === undefined && !startsLevel5) return undefined;
+      if (!store.hasLimits() && !supports(lowestFeatureLevel(), 'boundedEntries')) return undefined;
+    }
     const limits = { ...defaultEntryLimits, ...this.#options.limits?.() };
     if (need.hasPassedVote === true) {
       limits.stepsMax *= committedPartFactor;

@@ -32,7 +32,9 @@ export function healthHooks({ server, memory }: HealthQueryOptions): GroupHooks 
     // The feature level is 0 until all servers have connected. That must not block slot moves.
     const level = server().lowestFeatureLevel();
     const storesCollections = level === 0 || supports(level, 'collections');
-    return encodeHealth({ wallMs: server().wallMs(), room, silentServers, storesCollections });
+    const storesConsumerGroups = level === 0 || supports(level, 'level5Commands');
+    const wallMs = server().wallMs();
+    return encodeHealth({ wallMs, room, silentServers, storesCollections, storesConsumerGroups });
   };
   return {
     answerQuery: (query) => (query[0] === reservedOpcodes.health ? answer(query) : undefined),

@@ -65,8 +65,8 @@ class KeyWatches {
     this.#options = options;
   }
 
-  add({ key, seen, index }: KeyWatch, answer: () => void): Cancel {
-    const watched = { key, stateQuery: encodeKeyStateQuery(key), seen: latin1(seen) };
+  add({ key, seen, index, group }: KeyWatch, answer: () => void): Cancel {
+    const watched = { key, stateQuery: encodeKeyStateQuery(key, group), seen: latin1(seen) };
     const cancel = (): void => {
       cancelWait();
       cancelTimeout();

@@ -21,6 +21,8 @@ export interface BlockingRequest {
   readonly timeoutMs: number;
   /** The keys that the command waits on, as Latin-1 strings. */
   readonly keys: readonly string[];
+  /** The consumer group for which the command waits on each of its keys. */
+  readonly group?: string;
   /** Whether the command may be tried on each key separately, if its keys are in several groups. */
   readonly isDivisible: boolean;
   /** The keys whose state must be passed to `onStart` before the first attempt. */
@@ -34,8 +36,8 @@ export interface BlockingRequest {
 }
 
 /**
- * Describes an encoded blocking command. Returns undefined if it does not wait: for XREAD without
- * BLOCK, and for invalid arguments, which the store reports.
+ * Describes an encoded blocking command. Returns undefined if it does not wait: for a read of
+ * streams without BLOCK, and for invalid arguments, which the store reports.
  */
 export function blockingRequestOf(
   record: StoreCommand,
@@ -44,6 +46,7 @@ export function blockingRequestOf(
   const args = rawArguments(command);
   try {
     if (record.name === 'xread') return streamReadRequest(command, args);
+    if (record.name === 'xreadgroup') return groupReadRequest(command, args);
     const isMove = record.name === 'blmove' || record.name === 'brpoplpush';
     return isMove ? moveRequest(command, args) : pop(record, command, args);
   } catch (error) {
@@ -104,10 +107,9 @@ function streamReadRequest(command: Uint8Array, args: Arguments): BlockingReques
   const { blockMs, firstKey, keyCount } = parseReadOptions(args);
   if (blockMs === undefined) return undefined;
   const keys = textsOf(args, firstKey, firstKey + keyCount);
+  const idTexts = textsOf(args, firstKey + keyCount);
   /** The id after which to read each stream. An id given as `$` is undefined until `onStart`. */
-  const ids = textsOf(args, firstKey + keyCount).map((id) =>
-    id === '$' ? undefined : parseId(id),
-  );
+  const ids = idTexts.map((id) => (id === '$' ? undefined : parseId(id === '+' ? '0' : id)));
   return {
     command,
     timeoutMs: blockMs,
@@ -120,12 +122,33 @@ function streamReadRequest(command: Uint8Array, args: Arguments): BlockingReques
     isReady: (key, { newestId }) =>
       keys.some((other, index) => other === key && newestId > ids[index]!),
     commandFor(key) {
-      const indexes = [...keys.keys()].filter((index) => key === undefined || keys[index] === key);
-      return withWords(command, [
-        ...textsOf(args, 1, firstKey),
-        ...indexes.map((index) => keys[index]!),
-        ...indexes.map((index) => formatId(ids[index]!)),
-      ]);
+      const texts = idTexts.map((text, index) => (text === '$' ? formatId(ids[index]!) : text));
+      return withWords(command, [...textsOf(args, 1, firstKey), ...streamsOf(keys, texts, key)]);
     },
   };
+}
+
+/** The entries of a departed client are not put back: they are pending, as in Redis. */
+function groupReadRequest(command: Uint8Array, args: Arguments): BlockingRequest | undefined {
+  const { blockMs, firstKey, keyCount, groupIndex } = parseReadOptions(args, true);
+  if (blockMs === undefined) return undefined;
+  const keys = textsOf(args, firstKey, firstKey + keyCount);
+  const ids = textsOf(args, firstKey + keyCount);
+  return {
+    command,
+    timeoutMs: blockMs,
+    keys,
+    group: args.text(groupIndex),
+    isDivisible: false,
+    // If the stream or the group is gone, the attempt ends the wait with an error.
+    isReady: (_key, { type, size }) => type !== valueType.stream || size > 0,
+    commandFor: (key) =>
+      withWords(command, [...textsOf(args, 1, firstKey), ...streamsOf(keys, ids, key)]),
+  };
+}
+
+/** Returns the arguments after STREAMS, restricted to `key` if it is given. */
+function streamsOf(keys: readonly string[], ids: readonly string[], key?: string): string[] {
+  const isKept = (_: string, index: number) => key === undefined || keys[index] === key;
+  return [...keys.filter(isKept), ...ids.filter(isKept)];
 }

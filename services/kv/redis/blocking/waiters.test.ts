@@ -51,6 +51,7 @@ describe('a blocking command', () => {
     ['BZPOPMAX d a 0', 'ZADD a 1 x 2 y', 'a y 2'],
     ['BZMPOP 0 2 d a MIN COUNT 2', 'ZADD a 1 x 2 y', 'a x 1 y 2'],
     ['XREAD BLOCK 0 STREAMS d a 0 0', 'XADD a 1-1 f v', 'a 1-1 f v'],
+    ['XREAD BLOCK 0 STREAMS d a + +', 'XADD a 1-1 f v', 'a 1-1 f v'],
   ])('%s is served before and after %s', (command, write, reply) => {
     const { read, blocked, run } = setUp();
     const client = blocked(command);
@@ -127,6 +128,49 @@ describe('a blocking command', () => {
     expect(read(client, 6_500)).toBe('');
     run('RPUSH a x');
     expect(read(client)).toBe('a x');
+  });
+});
+
+describe('a blocked XREADGROUP', () => {
+  const readNew = (group: string, consumer: string, streams = 'a >') =>
+    `XREADGROUP GROUP ${group} ${consumer} COUNT 1 BLOCK 0 STREAMS ${streams}`;
+
+  it('gives each entry to one consumer of each group, in order of arrival', () => {
+    const { read, blocked, run } = setUp();
+    run('XGROUP CREATE a g $ MKSTREAM', 'XGROUP CREATE a h $');
+    const clients = ['g x', 'g y', 'h x'].map((names) => blocked(readNew(names[0]!, names[2]!)));
+    const seenTimeOfY = () => /y seen-time (\S+)/u.exec(run('XINFO STREAM a FULL'))![1];
+    const seenTime = seenTimeOfY();
+    run('XADD a 1-1 f v');
+    expect(clients.map((client) => read(client))).toEqual(['a 1-1 f v', '', 'a 1-1 f v']);
+    // The other consumer has not written an attempt to the log.
+    expect(seenTimeOfY()).toBe(seenTime);
+    run('XGROUP SETID a g 0');
+    expect(read(clients[1]!)).toBe('a 1-1 f v');
+  });
+
+  it.each([
+    ['XGROUP DESTROY a g', /^-NOGROUP/u],
+    ['DEL a', /^-NOGROUP/u],
+    ['SET a 1', /^-WRONGTYPE/u],
+  ])('ends with an error after %s', (command, error) => {
+    const { read, blocked, run } = setUp();
+    run('XGROUP CREATE a g $ MKSTREAM');
+    const clients = [blocked(readNew('g', 'x')), blocked(readNew('g', 'y'))];
+    run(command);
+    for (const client of clients) expect(read(client)).toMatch(error);
+  });
+
+  it('keeps waiting while its slot moves, and needs its keys in one group', () => {
+    const { groups, read, blocked, run } = setUp();
+    run(...['a', 'b', 'd'].map((key) => `XGROUP CREATE ${key} g $ MKSTREAM`));
+    expect(run(readNew('g', 'x', 'a b > >'))).toContain('CROSSSLOT');
+    const client = blocked(readNew('g', 'x', 'd a > >'));
+    groups.move('main/2', 'main', upperHalf, 6_000);
+    expect(read(client, 6_500)).toBe('');
+    run('XADD a 1-1 f v');
+    expect(read(client)).toBe('a 1-1 f v');
+    expect(run('XPENDING a g')).toBe(':1 1-1 1-1 x 1');
   });
 });
 

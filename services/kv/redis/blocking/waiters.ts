@@ -1,5 +1,5 @@
 /**
- * Blocking commands: BLPOP and its relatives, and XREAD BLOCK.
+ * Blocking commands: BLPOP and its relatives, and XREAD and XREADGROUP with BLOCK.
  *
  * Waiters are not replicated. The process of a blocked client tries the command, and tries again
  * when one of its keys has elements. So a waiter writes nothing to the log, needs no cleanup when
@@ -8,7 +8,8 @@
  * 1. `waiter.ts` makes an attempt, which is the command without its wait
  *    (`../../store/commands/collections/blockingPops.ts`). If it finds nothing, the client waits.
  * 2. For each key with waiters, a `KeyQueue` reads the key's state from the leader, and wakes as
- *    many waiters as the key has elements, in order of arrival.
+ *    many waiters as the key has elements, in order of arrival. Each consumer group of a stream has
+ *    its own queue.
  * 3. The queue then watches that state at a server of the group that answered
  *    (`../../process/server/keyWatches.ts`), and returns to step 2 when the watch ends. A watch is
  *    only a hint: it also ends when the slot moves, and after a short time.
@@ -47,28 +48,36 @@ export class Waiters implements WaiterHost {
   }
 
   add(waiter: Waiter): void {
-    for (const key of waiter.request.keys) {
+    const { keys, group } = waiter.request;
+    for (const key of keys) {
+      const name = queueNameOf(key, waiter);
       const queue =
-        this.#queues.get(key) ?? new KeyQueue(key, this, () => this.#queues.delete(key));
-      this.#queues.set(key, queue);
+        this.#queues.get(name) ?? new KeyQueue(key, group, this, () => this.#queues.delete(name));
+      this.#queues.set(name, queue);
       queue.waiters.add(waiter);
     }
   }
 
   remove(waiter: Waiter): void {
-    for (const key of waiter.request.keys) this.#queues.get(key)?.waiters.delete(waiter);
+    for (const key of waiter.request.keys)
+      this.#queues.get(queueNameOf(key, waiter))?.waiters.delete(waiter);
     this.refresh(waiter);
   }
 
   refresh(waiter: Waiter): void {
-    for (const key of waiter.request.keys) this.#queues.get(key)?.refresh();
+    for (const key of waiter.request.keys) this.#queues.get(queueNameOf(key, waiter))?.refresh();
   }
 }
+
+/** Keys and names are Latin-1, so none contains the separator. */
+const queueNameOf = (key: string, { request: { group } }: Waiter): string =>
+  group === undefined ? key : `${key}\u0100${group}`;
 
 class KeyQueue {
   /** The clients blocked on this key, in order of arrival. Some may have an attempt in flight. */
   readonly waiters = new Set<Waiter>();
   readonly #key: string;
+  readonly #consumerGroup: Uint8Array | undefined;
   readonly #host: WaiterHost;
   readonly #onUnused: () => void;
   #isReading = false;
@@ -77,8 +86,9 @@ class KeyQueue {
   /** Whether a watch or a retry timer is pending. Either one calls `refresh` when it ends. */
   #isWatching = false;
 
-  constructor(key: string, host: WaiterHost, onUnused: () => void) {
+  constructor(key: string, group: string | undefined, host: WaiterHost, onUnused: () => void) {
     this.#key = key;
+    this.#consumerGroup = group === undefined ? undefined : latin1Bytes(group);
     this.#host = host;
     this.#onUnused = onUnused;
   }
@@ -90,7 +100,8 @@ class KeyQueue {
     if (this.waiters.size === 0 && !this.#isWatching) return this.#onUnused();
     if (!this.#hasIdleWaiter()) return;
     this.#isReading = true;
-    this.#host.port.query(encodeKeyStateQuery(latin1Bytes(this.#key)), (outcome) => {
+    const query = encodeKeyStateQuery(latin1Bytes(this.#key), this.#consumerGroup);
+    this.#host.port.query(query, (outcome) => {
       const isKnown = outcome.type === 'done' && outcome.value[0] === replyType.status;
       if (isKnown) this.#wake(decodeKeyState(outcome.value));
       this.#isReading = false;
@@ -105,8 +116,9 @@ class KeyQueue {
   }
 
   #wake(state: KeyState): void {
-    // A stream can serve every waiter, because reading it does not remove entries.
-    let available = state.newestId > 0n ? Infinity : state.size;
+    // XREAD does not remove entries, and all consumers must learn that their group is gone.
+    const isGroupGone = this.#consumerGroup !== undefined && state.type === 0;
+    let available = state.newestId > 0n || isGroupGone ? Infinity : state.size;
     for (const waiter of this.waiters) {
       if (available === 0) return;
       if (!waiter.hasBlocked || !waiter.request.isReady(this.#key, state)) continue;
@@ -126,7 +138,8 @@ class KeyQueue {
     this.#isWatching = true;
     if (seen === undefined || port.groupLogs === undefined)
       return void scheduleRetry(clock, 'proposal', onEnd);
-    const watch = { key: latin1Bytes(this.#key), seen: seen.value, index: seen.index };
+    const key = latin1Bytes(this.#key);
+    const watch = { key, group: this.#consumerGroup, seen: seen.value, index: seen.index };
     const group = seen.logName ?? port.groupLogs.names()[0]!;
     port.groupLogs.watch(group, encodeKeyWatch(watch), (outcome) => {
       if (outcome.type === 'done' && outcome.value[0] === replyType.nil) clock.defer(onEnd);

@@ -21,6 +21,7 @@ export function weighted<T>(...choices: [number, fc.Arbitrary<T>][]): fc.Arbitra
 /** The first letter of the keys that usually have a type. */
 const prefixByGroup: Readonly<Record<string, string>> = {
   string: 't',
+  bitmap: 't',
   hash: 'h',
   list: 'l',
   set: 's',
@@ -78,6 +79,15 @@ const wordByPlaceholder: Readonly<Record<string, Word>> = {
   'unix-time-seconds': expiry(8e9, 1),
   'unix-time-milliseconds': expiry(8e9, 1000),
   'destination-db': oneOf('0 0 1'),
+  group: fc.constantFrom('g', 'g', 'g', 'g', 'g\0', ''),
+  consumer: fc.constantFrom('a', 'b', 'b', '\0\xff', ''),
+  'min-idle-time': oneOf('0 0 0 -1 100000000'),
+  bit: oneOf('0 1'),
+  encoding: joined(oneOf('i u'), oneOf('1 2 5 8 16 33 63 64')),
+  integer: weighted(
+    [6, between(-130, 260)],
+    [1, oneOf('9223372036854775807 -9223372036854775808')],
+  ),
   type: oneOf('string hash list set zset stream'),
 };
 
@@ -96,6 +106,15 @@ function wordFor(placeholder: string, command: CommandInfo): Word {
   if (placeholder === 'pattern') return oneOf('* a* 1* [ab] ?0 [^h-s]* m1?? \\a');
   if (placeholder === 'increment' && name === 'zincrby') return score;
   if (placeholder === 'increment' && name === 'hincrbyfloat') return wordByPlaceholder.amount!;
+  if (placeholder === 'increment' && name === 'bitfield') return wordByPlaceholder.integer!;
+  if (placeholder === 'offset' && group === 'bitmap')
+    return weighted(
+      [8, between(0, 70)],
+      [2, joined(oneOf('#'), between(0, 4))],
+      [1, oneOf('40000')],
+    );
+  if (placeholder === 'id' && name === 'xreadgroup')
+    return weighted([3, oneOf('> > 0')], [1, streamId]);
   if (placeholder === 'min' || placeholder === 'max')
     return name.includes('lex') ? lexicalBound : joined(maybeExclusive, score);
   if (placeholder === 'count' && name.endsWith('scan')) return oneOf('1 10000 10000');

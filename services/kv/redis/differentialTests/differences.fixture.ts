@@ -92,12 +92,46 @@ const withOurScores = (reply: Resp): Resp =>
       .replace(/^\$-?\d{4,5}0{14}$/u, (whole) => `$${formatDouble(Number(whole.slice(1)))}`),
   );
 
-function withoutNodeCounts(reply: Resp): unknown {
+/** The fields of XINFO that depend on nodes or on the clock, or that Redis 7.2 added. */
+const unstableField = /^\$(radix-tree-\w+|idle|inactive|seen-time|active-time)$/u;
+
+/** Keeps the parts of a reply of XINFO or XPENDING that are the same in Redis 7.0. */
+function stablePartsOf(reply: Resp): unknown {
   if (typeof reply === 'string') return reply;
-  const isCount = (index: number) => String(reply[index - 1]).startsWith('$radix-tree-');
-  return sorted(
-    reply.map((element, index) => (isCount(index) ? '' : element)),
-    2,
+  const [, first, ...rest] = reply;
+  // A pending entry has an id, perhaps a consumer, a time and a count.
+  if (/^\$\d+-\d+$/u.test(String(first)) && rest.length > 1) return [first, rest.toSpliced(-2, 1)];
+  if (!reply.includes('$name') && !reply.includes('$length')) return reply.map(stablePartsOf);
+  const fields = reply.flatMap((name, index) =>
+    index % 2 === 0 || unstableField.test(String(name))
+      ? []
+      : [JSON.stringify([name, stablePartsOf(reply[index + 1]!)])],
+  );
+  return [reply[0], fields.sort()];
+}
+
+const trimProbes = new WeakSet<Words>();
+
+/** Returns a read that follows an XADD with `~`, whose reply does not show what it has trimmed. */
+export function trimProbeOf(key: string): Words {
+  const words = ['xlen', key];
+  trimProbes.add(words);
+  return words;
+}
+
+/** Whether Redis 7.0 differs from 7.4 for a command. */
+function differsByVersion(words: Words, ours: Resp, redis: Resp): boolean {
+  if (isOneOf('hscan', words)) return hasOption('novalues', words) && isError(redis, 'syntax');
+  if (isOneOf('xread xreadgroup', words))
+    return isError(redis, 'Unbalanced')
+      ? isError(ours, 'Unbalanced')
+      : words.includes('+') && isError(redis, 'Invalid stream ID');
+  // Redis 7.0 looks at the key before it validates the range.
+  const isMissingOrWrong = redis === ':0' || redis === ':-1' || isError(redis, 'WRONGTYPE');
+  return (
+    isOneOf('bitcount bitpos', words) &&
+    isError(ours, 'ERR') &&
+    (isMissingOrWrong || isError(redis, 'ERR'))
   );
 }
 
@@ -190,7 +224,27 @@ export const differences: readonly Difference[] = [
   {
     name: 'stream nodes',
     explains: (words, ours, redis) =>
-      isOneOf('xinfo', words) && agreeIn(withoutNodeCounts, ours, redis),
+      (trimProbes.has(words) || (isOneOf('xtrim', words) && words.includes('~'))) &&
+      !isError(ours) &&
+      !isError(redis),
+    changesData: true,
+  },
+  {
+    name: 'stream details',
+    explains: (words, ours, redis) =>
+      isOneOf('xinfo xpending', words) && agreeIn(stablePartsOf, ours, redis),
+  },
+  {
+    name: 'a stream read twice',
+    excludes: (words) =>
+      isOneOf('xreadgroup', words) &&
+      words.slice(words.indexOf('>')).some((word) => /^\d/u.test(word)) &&
+      new Set(words).size < words.length,
+  },
+  {
+    name: 'Redis 7.4',
+    excludes: (words) => isOneOf('zrank zrevrank', words) && words.length > 3,
+    explains: differsByVersion,
   },
   {
     name: 'databases',
@@ -201,7 +255,9 @@ export const differences: readonly Difference[] = [
     name: 'sizes',
     // Redis would run out of memory while it builds the reply.
     excludes: (words) =>
-      /^.rand(member|field)$/u.test(words[0]!) && /^-\d{9}/u.test(words[2] ?? ''),
+      (/^.rand(member|field)$/u.test(words[0]!) && /^-\d{9}/u.test(words[2] ?? '')) ||
+      // XAUTOCLAIM allocates memory for its COUNT in advance.
+      (isOneOf('xautoclaim', words) && words.includes('4294967296')),
     explains: (_words, ours) => isError(ours, 'too long for LCS'),
   },
   // The generator applies `mayAffectWatchDifferently`.

@@ -10,6 +10,7 @@ import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { needs } from '../../../../properties/testSupport/programs.js';
 import { storeCommands } from '../../store/commands/commandTable.js';
+import { encodeCommand, operation } from '../../store/kvCommand.js';
 import { localPort } from '../../testSupport/commandPort.contract.js';
 import { testFrontEnd } from '../../testSupport/testClient.fixture.js';
 import { transactionCommands } from '../commands/transactionCommands.js';
@@ -39,6 +40,7 @@ const restoreIndex = 100;
 
 function runOnFrontEnd(commands: readonly Words[]): Resp[] {
   const port = localPort(Date.now());
+  port.execute(encodeCommand(operation.requireLevel5, 0), () => {});
   const client = testFrontEnd(port).connect();
   return commands.map((words, index) => {
     if (index === restoreIndex) port.store.restore([...port.store.snapshot()]);
@@ -88,7 +90,7 @@ describe('the Redis front end and redis-server 7.0', needs(redis70), () => {
   let server: RealRedis;
   beforeAll(async () => {
     server = await startRealRedis();
-    // Redis then trims a stream with `~` by the number of entries alone, as we do.
+    // Redis then trims a stream with `~` by the number of entries alone, as we do if they are short.
     await server.send([['config', 'set', 'stream-node-max-bytes', '0']]);
   });
   afterAll(() => server.stop());

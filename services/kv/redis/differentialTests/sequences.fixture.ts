@@ -12,7 +12,7 @@ import {
   member,
   weighted,
 } from './commands.fixture.js';
-import { isComparable, mayAffectWatchDifferently } from './differences.fixture.js';
+import { isComparable, mayAffectWatchDifferently, trimProbeOf } from './differences.fixture.js';
 import type { Words } from './realRedis.fixture.js';
 
 /** Commands that stay together when a sequence is shrunk. */
@@ -46,7 +46,9 @@ export const readEverything: Words = [
      list = function(key) return redis.call('lrange', key, 0, -1) end,
      set = function(key) return sorted(redis.call('smembers', key)) end,
      zset = function(key) return redis.call('zrange', key, 0, -1, 'withscores') end,
-     stream = function(key) return redis.call('xrange', key, '-', '+') end,
+     stream = function(key)
+       return {redis.call('xrange', key, '-', '+'), #redis.call('xinfo', 'groups', key)}
+     end,
      hash = function(key)
        local fields = sorted(redis.call('hkeys', key))
        return {fields, redis.call('hmget', key, unpack(fields))}
@@ -61,17 +63,34 @@ export const readEverything: Words = [
   '0',
 ];
 
-/** Removes a key that a command has changed by chance or by the clock, and so differently. */
+/** Returns the commands that create a consumer, if `words` creates it here but not in Redis 7.0. */
+function consumerCreations(words: Words): Step {
+  const [name, key = '', group = '', consumer = ''] = words;
+  if (name === 'xclaim' || name === 'xautoclaim')
+    return [['xgroup', 'createconsumer', key, group, consumer]];
+  const index = words.findIndex((word) => word.toLowerCase() === 'group');
+  if (name !== 'xreadgroup' || index < 0) return [];
+  const names = words.slice(index + 1, index + 3);
+  const keys = words.filter((word) => /^[thlszx]\d$|^$|\r/u.test(word));
+  return keys.map((each) => ['xgroup', 'createconsumer', each, ...names]);
+}
+
+/**
+ * Removes a key that a command has changed by chance or by the clock, and so differently. Reveals
+ * an approximate trim that has differed.
+ */
 function withCleanup(words: Words, sent: Words = words): Step {
   const [name, key = ''] = words;
   const isUnpredictable = name === 'spop' || (name === 'xadd' && words.includes('*'));
-  return isUnpredictable ? [sent, [name === 'spop' ? 'scard' : 'xlen', key], ['del', key]] : [sent];
+  const probes = name === 'xadd' && words.includes('~') ? [trimProbeOf(key)] : [];
+  if (!isUnpredictable) return [...consumerCreations(words), sent, ...probes];
+  return [sent, ...probes, [name === 'spop' ? 'scard' : 'xlen', key], ['del', key]];
 }
 
 /** Commands that add data run more often, and those that remove all of it less often. */
 function weightOf({ name }: CommandInfo): number {
   if (name.startsWith('flush')) return 1;
-  return /^(set|hset|rpush|sadd|zadd|xadd)$/u.test(name) ? 100 : 10;
+  return /^(set|hset|rpush|sadd|zadd|xadd|xgroup\|create)$/u.test(name) ? 100 : 10;
 }
 
 const callsAmong = (commands: readonly CommandInfo[]): fc.Arbitrary<Words> =>
@@ -113,7 +132,7 @@ const simpleStep: fc.Arbitrary<Step> = weighted<Step>(
 /** A blocking command does not wait inside MULTI, so there it may have any arguments. */
 const queuedStep = weighted<Step>(
   [12, simpleStep],
-  [6, callsAmong(generated.filter(mayBlock)).map((words) => [words])],
+  [6, callsAmong(generated.filter(mayBlock)).map((words) => withCleanup(words))],
   [1, fc.constantFrom<Step>([['multi']], [['watch', 't0']], [['unwatch']], [['nothing']])],
 );
 
@@ -158,6 +177,28 @@ const fill = fc.constantFrom<Step>(
   largeMembers.slice(0, 40).map((word, index) => ['xadd', 'x0', `${index >> 1}-*`, word, word]),
 );
 
+const groupCommands = generated.filter(({ name }) =>
+  /^x(group.(set|delc)|readgroup|ack|claim|autoclaim|pending|info|del|trim|setid)/u.test(name),
+);
+const onOneStream = fc.oneof(
+  ...groupCommands.map((each) => ({
+    weight: each.name === 'xreadgroup' ? 6 : 1,
+    arbitrary: callsOf(each, [1, 2, 3], { key: fc.constant('x0'), group: fc.constant('g') }),
+  })),
+);
+
+/** Commands on one consumer group, so that they meet pending entries. MULTI keeps them from waiting. */
+const groupSession: fc.Arbitrary<Step> = fc
+  .array(onOneStream.filter(isComparable), { minLength: 20, maxLength: 40 })
+  .map((calls) => [
+    ['multi'],
+    ...largeMembers.slice(0, 20).map((word, index) => ['xadd', 'x0', `${index}-*`, word, word]),
+    ['xgroup', 'create', 'x0', 'g', '0'],
+    ...withCleanup('xreadgroup group g a count 12 streams x0 >'.split(' ')),
+    ['exec'],
+    ...calls.flatMap((words) => [['multi'], ...withCleanup(words), ['exec']]),
+  ]);
+
 /** EXISTS makes Redis remove the key, which DBSIZE would otherwise still count. */
 const expiryPasses = anyKey.map(
   (key): Step => [['pexpire', key, '1'], sleep.words, ['exists', key]],
@@ -168,6 +209,7 @@ const step = weighted<Step>(
   [70, transaction],
   [10, servedPop],
   [5, fill],
+  [3, groupSession],
   [3, expiryPasses],
   [2, fc.constantFrom<Step>([['exec']], [['discard']], [['unwatch']])],
 );

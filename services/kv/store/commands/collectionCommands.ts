@@ -5,6 +5,9 @@ import { listCommands } from './collections/lists.js';
 import { setCommands } from './collections/sets.js';
 import { sortCommands } from './collections/sort.js';
 import { sortedSetCommands } from './collections/sortedSets.js';
+import { streamDeliveryCommands } from './collections/streamDelivery.js';
+import { streamGroupCommands } from './collections/streamGroups.js';
+import { streamInfoCommands } from './collections/streamInfo.js';
 import { streamCommands } from './collections/streams.js';
 import type { StoreCommand } from './command.js';
 
@@ -14,6 +17,9 @@ export const collectionCommands: readonly StoreCommand[] = [
   ...setCommands,
   ...sortedSetCommands,
   ...streamCommands,
+  ...streamGroupCommands,
+  ...streamDeliveryCommands,
+  ...streamInfoCommands,
   ...sortCommands,
   ...blockingPopCommands,
 ];

@@ -79,11 +79,21 @@ export interface CommandContext {
   readonly budget: Budget | undefined;
   /** In a trial, the most steps of work that cannot pause. Beyond them, throw `TrialTooLong`. */
   readonly trialStepsMax?: number | undefined;
+  /**
+   * Whether the commands, options and results of feature level 5 apply. They do in a query, and from
+   * the group's first entry with limits on. Earlier entries keep the results of release 0.3.0.
+   */
+  readonly hasLevel5: boolean;
   readonly longStrings: LongStrings;
   /** Set if a script has called the command. */
   readonly isInScript?: true;
   /** Returns a number in [0, 1). Every server gets the same sequence for a log entry. */
   random(): number;
+  /**
+   * Returns the log time, in ms. Log time stands still in an idle group, so a query that sets
+   * `readsClock` gets the caller's wall clock if that is later.
+   */
+  clockMs(): number;
   /** Reports an event to this server's listener, once the entry has been applied. */
   emit(event: StoreEvent): void;
   /** Returns the interface by which a script runs commands. Requires `runsCommands` to be set. */
@@ -150,6 +160,11 @@ export interface Operation {
   readonly acrossGroups?: 'sum' | 'list' | Reply;
   /** Set if the arguments are logged unparsed. Extra fields may follow them; see `callerFlag`. */
   readonly hasRawArguments?: true;
+  /**
+   * Whether feature level 5 changes the result for these arguments. Such a command gets limits if
+   * the group has that level, and so turns `CommandContext.hasLevel5` on.
+   */
+  readonly changesAtLevel5?: ((args: Arguments) => boolean) | undefined;
   readonly run: Run;
 }
 
@@ -189,12 +204,21 @@ export interface StoreCommand extends CommandInfo {
   /** The command's own operation. This field and `run` are set only by `defineCommand`. */
   readonly operation?: Operation;
   readonly run?: CommandDefinition['run'];
+  readonly level4Arity?: number | undefined;
 }
 
-export interface CommandDefinition extends CommandDescription, Pick<Operation, 'opcode' | 'work'> {
+export interface CommandDefinition
+  extends CommandDescription,
+    Pick<Operation, 'opcode' | 'work' | 'changesAtLevel5'> {
+  /** The feature level that added the command. Default: 4. */
+  readonly level?: number;
+  /** The arity below feature level 5, if it differs. */
+  readonly level4Arity?: number;
   readonly reply: 'short' | 'long';
   /** Set for a read that calls `context.random`. The front end then sends a seed. */
   readonly isRandom?: boolean;
+  /** Set for a read that calls `context.clockMs`. The front end then sends its clock as the seed. */
+  readonly readsClock?: boolean;
   /** Set for a command that calls `context.beginScript`. */
   readonly runsCommands?: boolean;
   /** Executes the command. It must be deterministic, and parse all arguments before any write. */
@@ -207,30 +231,49 @@ export interface CommandDefinition extends CommandDescription, Pick<Operation, '
  */
 export const callerFlag = { seed: 1, aclRules: 2, memoryFull: 4 } as const;
 
-/** Defines a command whose arguments are logged raw and parsed by the store (feature level 4). */
+/** Defines a command whose arguments are logged raw and parsed by the store. */
 export function defineCommand(definition: CommandDefinition): StoreCommand {
-  const { name, opcode, keys, reply, work, run, isRandom, runsCommands } = definition;
+  const { name, opcode, keys, reply, work, run, changesAtLevel5, level4Arity } = definition;
+  const { isRandom, readsClock, runsCommands } = definition;
   const info = describeCommand(definition);
   if (!runsInStore(info) || info.flags.includes('readonly') !== opcode >= firstQueryOpcode)
     throw new Error(`The flags of '${name}' do not match its opcode ${opcode}.`);
   const operation: Operation = {
     opcode,
-    level: capabilities.level4Commands,
+    level: definition.level ?? capabilities.level4Commands,
     keys,
     reply,
     work,
     hasRawArguments: true,
+    changesAtLevel5,
     run({ bytes }, context) {
       const args = rawArguments(bytes);
-      return hasArity(info, args.count) ? run(args, context) : wrongArity(name);
+      return hasArityIn(context, definition, args.count) ? run(args, context) : wrongArity(name);
     },
   };
   const encode: Encoder =
-    isRandom || runsCommands
+    isRandom || readsClock || runsCommands
       ? (request, caller) => encodeWithCaller(definition, request, caller)
       : (request) => commandFromRequest(opcode, 0, request);
-  return { ...info, encode, operation, run };
+  return { ...info, encode, operation, run, level4Arity };
 }
+
+/** Like `hasArity`, by the rules of the running entry's feature level. */
+export function hasArityIn(
+  context: CommandContext,
+  command: Pick<StoreCommand, 'arity' | 'level4Arity'>,
+  count: number,
+): boolean {
+  const { level4Arity } = command;
+  return hasArity(
+    level4Arity === undefined || context.hasLevel5 ? command : { arity: level4Arity },
+    count,
+  );
+}
+
+/** Whether an operation exists by the rules of the running entry's feature level. */
+export const existsIn = (context: CommandContext, { level }: Operation): boolean =>
+  level < capabilities.level5Commands || context.hasLevel5;
 
 /** Defines a command that the Redis front end parses with `encode`, and may answer by itself. */
 export function encodedCommand(
@@ -245,18 +288,21 @@ export function passThroughEncoder(opcode: number, flags = 0): Encoder {
 }
 
 function encodeWithCaller(
-  { opcode, isRandom, runsCommands }: CommandDefinition,
+  { opcode, isRandom, readsClock, runsCommands }: CommandDefinition,
   request: Request,
   caller: Caller,
 ): Uint8Array {
   let flags = runsCommands && caller.isMemoryFull() ? callerFlag.memoryFull : 0;
   const rules = runsCommands ? caller.aclRules() : undefined;
-  if (!isRandom && rules === undefined) return commandFromRequest(opcode, flags, request);
+  const hasSeed = isRandom || readsClock;
+  if (!hasSeed && rules === undefined) return commandFromRequest(opcode, flags, request);
   const fields: Uint8Array[] = [];
   for (let index = 1; index < request.count; index++) fields.push(argument(request, index));
-  if (isRandom) {
+  if (hasSeed) {
     flags |= callerFlag.seed;
-    fields.push(latin1Bytes(String(Math.floor(caller.random() * 2 ** 32))));
+    fields.push(
+      latin1Bytes(String(Math.floor(isRandom ? caller.random() * 2 ** 32 : caller.nowMs()))),
+    );
   }
   if (rules !== undefined) {
     flags |= callerFlag.aclRules;

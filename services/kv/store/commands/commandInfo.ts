@@ -4,6 +4,7 @@ import type { Keys } from './keyPositions.js';
 /** Maps each group of commands in Redis's documentation to its ACL category, if it has one. */
 const categoryByGroup = {
   string: 'string',
+  bitmap: 'bitmap',
   generic: 'keyspace',
   hash: 'hash',
   list: 'list',

@@ -94,13 +94,20 @@ describe('the kind of entry', () => {
       expect(requestKindOf(command)).toBe('level4Command');
   });
 
+  it('is of level 5 for the commands of that level', () => {
+    const xack = encode('XACK k g 1');
+    const batch = commandFromFields(operation.batch, 0, [set, encode('GETBIT k 1')]);
+    for (const command of [xack, transactionOf(hset, xack), batch])
+      expect(requestKindOf(command)).toBe('level5Command');
+  });
+
   it('does not let an unknown opcode of a client stop the servers', () => {
     const unknown = Uint8Array.of(31, 0);
     for (const command of [unknown, transactionOf(hset, unknown)])
       expect(requestKindOf(command)).toBe('newerCommand');
   });
 
-  it('keeps a moving collection from a server of 0.2.0', () => {
+  it('keeps a moving collection or consumer group from a server that lacks it', () => {
     const store = new TestStore();
     const kindOfMove = () => {
       const { piece } = store.machine.give({ first: 0, last: 16_383 }, undefined, 1_000);
@@ -109,7 +116,10 @@ describe('the kind of entry', () => {
     store.run('SET a 1');
     expect(kindOfMove()).toBe('newerCommand');
     store.run('SADD b 1');
+    store.run('XADD c 1 f v');
     expect(kindOfMove()).toBe('level4Command');
+    store.run('XGROUP CREATE c g 0');
+    expect(kindOfMove()).toBe('level5Command');
   });
 });
 

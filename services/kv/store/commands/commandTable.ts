@@ -29,6 +29,8 @@
  * - A command that fails has changed nothing. Scripts are the exception, as in Redis.
  */
 import { isContainer, reservedOpcodes } from '../kvCommand.js';
+import { bitCommands } from './bitCommands.js';
+import { bitFieldCommands } from './bitFields.js';
 import { collectionCommands } from './collectionCommands.js';
 import type { Operation, StoreCommand } from './command.js';
 import { keyCommands } from './keyCommands.js';
@@ -47,6 +49,8 @@ import { utilityCommands } from './utilityCommands.js';
 export const storeCommands: readonly StoreCommand[] = [
   ...stringCommands,
   lcsCommand,
+  ...bitCommands,
+  ...bitFieldCommands,
   ...keyCommands,
   ...objectCommands,
   ...keyspaceCommands,

@@ -13,7 +13,7 @@ import {
   operation,
   reservedOpcodes,
 } from '../kvCommand.js';
-import { hasCollections } from '../migratedRecords.js';
+import { hasCollections, hasConsumerGroups } from '../migratedRecords.js';
 import { Arguments } from './arguments.js';
 import {
   constantWork,
@@ -99,7 +99,7 @@ const isUnknownOpcode = (opcode: number): boolean => operationsByOpcode[opcode] 
  */
 export function needsLevel4(command: Uint8Array): boolean {
   const opcode = command[0] ?? 0;
-  if (opcode === reservedOpcodes.shardControl) return movesCollections(command);
+  if (opcode === reservedOpcodes.shardControl) return movesChunk(command, hasCollections);
   if (!isContainer(opcode)) return isLevel4Opcode(opcode);
   return unlessMalformed(
     false,
@@ -107,10 +107,55 @@ export function needsLevel4(command: Uint8Array): boolean {
   );
 }
 
-function movesCollections(control: Uint8Array): boolean {
+const isLevel5Opcode = (opcode: number): boolean =>
+  operationsByOpcode[opcode]?.level === capabilities.level5Commands;
+
+/** Whether a command is, or contains, one that feature level 5 added. */
+export function hasLevel5Opcode(command: Uint8Array): boolean {
+  const opcode = command[0] ?? 0;
+  return isContainer(opcode) ? hasLevel5Part(command) : isLevel5Opcode(opcode);
+}
+
+/** A function of its own, so that a single command allocates no closure. */
+const hasLevel5Part = (container: Uint8Array): boolean =>
+  unlessMalformed(false, () => hasNestedOpcode(container, isLevel5Opcode));
+
+/** Whether a command needs feature level 5, because release 0.3.0 lacks it or would misread it. */
+export function needsLevel5(command: Uint8Array): boolean {
+  return command[0] === reservedOpcodes.shardControl
+    ? movesChunk(command, hasConsumerGroups)
+    : hasLevel5Opcode(command);
+}
+
+/** Whether feature level 5 changes a command's result; see `Operation.changesAtLevel5`. */
+export function changesAtLevel5(command: Uint8Array): boolean {
+  const opcode = command[0] ?? 0;
+  const mayChange = isContainer(opcode) ? hasChangingPart(command) : mayChangeAtLevel5(opcode);
+  return mayChange && hasChangingArguments(command);
+}
+
+const mayChangeAtLevel5 = (opcode: number): boolean =>
+  operationsByOpcode[opcode]?.changesAtLevel5 !== undefined;
+
+const hasChangingPart = (container: Uint8Array): boolean =>
+  unlessMalformed(false, () => hasNestedOpcode(container, mayChangeAtLevel5));
+
+function hasChangingArguments(command: Uint8Array): boolean {
+  const changes = (part: Uint8Array): boolean =>
+    operationsByOpcode[part[0] ?? 0]?.changesAtLevel5?.(rawArguments(part)) === true;
+  return unlessMalformed(false, () => {
+    if (!isContainer(command[0])) return changes(command);
+    for (const reader = nestedCommandReader(command); reader.hasMore; )
+      if (changes(reader.field())) return true;
+    return false;
+  });
+}
+
+/** Whether a shard control command carries a chunk of keys for which `test` holds. */
+function movesChunk(control: Uint8Array, test: (chunk: Uint8Array) => boolean): boolean {
   try {
     const { bytes } = decodeShardOrder(control) as { readonly bytes?: Uint8Array };
-    return bytes !== undefined && hasCollections(bytes);
+    return bytes !== undefined && test(bytes);
   } catch {
     return false;
   }
@@ -154,6 +199,7 @@ const opcodesAllowedWhenFull = new Set<number>([
   operation.clear,
   operation.clearSlots,
   operation.trackCreations,
+  operation.requireLevel5,
   ...storeCommands.flatMap(({ operation: own, flags, group }) =>
     own === undefined || flags.includes('denyoom') || group === 'scripting' ? [] : [own.opcode],
   ),
@@ -191,11 +237,11 @@ export function isNewerCommand(command: Uint8Array): boolean {
 }
 
 /** Returns the kind of request and log entry for a command. Older releases reject newer kinds. */
-export function requestKindOf(command: Uint8Array): 'command' | 'newerCommand' | 'level4Command' {
+export function requestKindOf(command: Uint8Array): ReturnType<typeof commandKindOf> {
   return commandKindOf(featureLevelTests, command);
 }
 
-export const featureLevelTests = { isNewer: isNewerCommand, needsLevel4 };
+export const featureLevelTests = { isNewer: isNewerCommand, needsLevel4, needsLevel5 };
 
 /** The size limit for a query that goes through the log, and is thus written to every disk. */
 export const loggedQueryBytesMax = 4 * 1024;

@@ -18,6 +18,7 @@ import { Budget, LimitReached, TrialTooLong } from './budget.js';
 import {
   type CallerFields,
   type CommandContext,
+  existsIn,
   type Result,
   readCallerFields,
   replyBytesMax,
@@ -91,6 +92,11 @@ export class Execution implements CommandContext {
   /** The metered steps so far, in an entry with limits. */
   get steps(): number {
     return this.#earlierSteps + (this.budget?.steps ?? 0);
+  }
+
+  get hasLevel5(): boolean {
+    const { limits, version } = this.#options;
+    return limits !== undefined || version === 0 || this.keyspace.groupState.hasLimits;
   }
 
   get longStrings(): LongStrings {
@@ -191,6 +197,12 @@ export class Execution implements CommandContext {
     return mix(seed + Math.imul(++this.#randomCallCount, 0x9e3779b1)) / 2 ** 32;
   }
 
+  clockMs(): number {
+    const { seed = 0 } = this.#caller;
+    const { now } = this.keyspace;
+    return this.version === 0 && Number.isSafeInteger(seed) ? Math.max(now, seed) : now;
+  }
+
   emit(event: StoreEvent): void {
     (this.events ??= []).push(event);
   }
@@ -209,11 +221,13 @@ export class Execution implements CommandContext {
         version: this.version,
         replyBytesMax: budget === undefined ? replyBytesMax : scriptReplyBytesMax,
         budget,
+        hasLevel5: this.hasLevel5,
         longStrings: new LongStrings(),
         scriptSteps: 0,
         isBatch: false,
         isInScript: true,
         random: () => this.random(),
+        clockMs: () => this.keyspace.now,
         emit: (event) => this.emit(event),
         beginScript: (nested) => this.beginScript(nested),
       },
@@ -225,7 +239,7 @@ export class Execution implements CommandContext {
   #dispatch(command: Uint8Array): Result {
     const opcode = command[0] ?? 0;
     const operation = operationsByOpcode[opcode];
-    if (operation !== undefined) {
+    if (operation !== undefined && existsIn(this, operation)) {
       const reader = new CommandReader(command);
       const hasCallerFields = operation.hasRawArguments && reader.flags !== 0;
       this.#opcode = opcode;

@@ -243,6 +243,14 @@ export const keyspaceOperations: readonly Operation[] = [
     run: trackCreations,
   },
   {
+    opcode: operation.requireLevel5,
+    level: capabilities.level5Commands,
+    keys: anyGroupScope,
+    reply: 'short',
+    work: constantWork,
+    run: () => ok,
+  },
+  {
     opcode: operation.count,
     level: capabilities.basics,
     keys: ownedSlotsScope,

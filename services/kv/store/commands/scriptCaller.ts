@@ -13,13 +13,14 @@ import {
   type Caller,
   type CallerFields,
   type CommandContext,
+  existsIn,
+  hasArityIn,
   keyIndexes,
   noKeys,
   type Result,
   type ScriptCaller,
   type StoreCommand,
 } from './command.js';
-import { hasArity } from './commandInfo.js';
 import { operationsByOpcode, storeCommandsByName } from './commandTable.js';
 import { type Denial, type Permissions, permissionsOf } from './permissions.js';
 
@@ -85,7 +86,7 @@ export class StoreScriptCaller implements ScriptCaller {
   }
 
   isPermitted(words: readonly string[]): boolean | undefined {
-    const command = findCommand(words);
+    const command = findCommand(words, this.#options.context);
     return (
       command && this.#permissions?.denialOf(command, Arguments.fromWords(words)) === undefined
     );
@@ -107,7 +108,7 @@ export class StoreScriptCaller implements ScriptCaller {
 
   call(words: readonly string[]): Result {
     charge(callSteps);
-    const command = findCommand(words);
+    const command = findCommand(words, this.#options.context);
     if (command === undefined) return unknownCommand;
     const args = Arguments.fromWords(words);
     const rejection = this.#rejectionOf(command, args);
@@ -129,8 +130,8 @@ export class StoreScriptCaller implements ScriptCaller {
 
   #rejectionOf(command: StoreCommand, args: Arguments): Reply | undefined {
     const { flags } = command;
-    const { isReadOnly, isMemoryFull } = this.#options;
-    if (!hasArity(command, args.count)) return wrongArgumentCount;
+    const { context, isReadOnly, isMemoryFull } = this.#options;
+    if (!hasArityIn(context, command, args.count)) return wrongArgumentCount;
     if (flags.includes('noscript')) return notAllowed;
     const denial = this.#permissions?.denialOf(command, args);
     if (denial !== undefined) return denials[denial];
@@ -170,13 +171,18 @@ export class StoreScriptCaller implements ScriptCaller {
   }
 }
 
-function findCommand([name = '', subcommand = '']: readonly string[]): StoreCommand | undefined {
+function findCommand(
+  [name = '', subcommand = '']: readonly string[],
+  context: CommandContext,
+): StoreCommand | undefined {
   if (name.length > nameLengthMax || name.includes('|')) return undefined;
   const lowerCaseName = name.toLowerCase();
-  return (
+  const command =
     storeCommandsByName.get(lowerCaseName) ??
-    storeCommandsByName.get(`${lowerCaseName}|${subcommand.slice(0, nameLengthMax).toLowerCase()}`)
-  );
+    storeCommandsByName.get(`${lowerCaseName}|${subcommand.slice(0, nameLengthMax).toLowerCase()}`);
+  return command?.operation === undefined || existsIn(context, command.operation)
+    ? command
+    : undefined;
 }
 
 function* transformSteps(steps: Steps<Reply>, transform: (reply: Reply) => Reply): Steps<Reply> {

@@ -54,7 +54,7 @@ import { countArguments, readArgument, readExpiry } from './encodedFields.js';
 const spareBytesMax = 1024 * 1024;
 
 /** Returns a key's value. Throws WRONGTYPE if the value is not a string. */
-function stringAt(keyspace: Keyspace, key: ByteSpan): StoredValue | undefined {
+export function stringAt(keyspace: Keyspace, key: ByteSpan): StoredValue | undefined {
   const item = keyspace.get(key);
   if (item?.isString === false) throw new ReplyError(wrongType);
   return item;
@@ -213,7 +213,7 @@ const setRange: Run = (command, context) => {
  * Returns a string, padded with zero bytes to `length`, in a buffer that may be changed. A script
  * or transaction copies a long string only once.
  */
-function writableString(
+export function writableString(
   context: CommandContext,
   item: StoredValue | undefined,
   length: number,

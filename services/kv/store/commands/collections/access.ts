@@ -67,6 +67,7 @@ export class OpenKey {
   readonly #key: ByteSpan;
   readonly #type: number;
   readonly #expiresAt: number;
+  readonly #version: number;
 
   /** Opens a key for writing. Throws WRONGTYPE if it holds a value of another type. */
   constructor(context: CommandContext, key: ByteSpan, type: number) {
@@ -78,10 +79,17 @@ export class OpenKey {
     this.#key = key;
     this.#type = type;
     this.#expiresAt = item?.expiresAt ?? noExpiry;
+    this.#version = item?.version ?? context.version;
   }
 
   save(): void {
     storeSequence(this.#context, this.#key, this.#type, this.sequence, this.#expiresAt);
+  }
+
+  /** Like `save`, but the key keeps its version, so that WATCH does not count the change. */
+  saveUnwatched(): void {
+    const value = collectionValue(this.#type, this.sequence);
+    this.#context.keyspace.put(this.#key, value, this.#version, this.#expiresAt);
   }
 }
 

@@ -321,8 +321,9 @@ export const hashCommands: readonly StoreCommand[] = defineCommands('hash', [
     arity: -3,
     ...listingTraits,
     work: scanWork,
-    syntax: scanSyntax,
+    syntax: `${scanSyntax} [NOVALUES]`,
     summary: 'Iterates over the fields and values of a hash.',
-    run: (args, context) => scanMembers(args, context, () => scanSource(readHash(args, context))),
+    run: (args, context) =>
+      scanMembers(args, context, () => scanSource(readHash(args, context)), context.hasLevel5),
   },
 ]);

@@ -27,8 +27,7 @@ const scanBytesMax = 1024 * 1024;
 export const scanSyntax = 'key cursor [MATCH pattern] [COUNT count]';
 
 export const scanWork: Work = (args, keyspace) => {
-  for (let index = 4; index < args.count; index += 2)
-    if (isSlowPattern(args, index)) return Infinity;
+  for (let index = 4; index < args.count; index++) if (isSlowPattern(args, index)) return Infinity;
   return args.count > 3 ? workOnKey(keyspace, args.span(1), scanCountMax) : 0;
 };
 
@@ -69,16 +68,17 @@ export function* scanMembers(
   args: Arguments,
   context: CommandContext,
   open: () => SmallScan | LargeScan,
+  mayOmitValues = false,
 ): Steps<Reply> {
   const from = parseCursor(args.text(2));
   const source = open();
   if ('length' in source && source.length === 0) return scanReply(0, emptyArray);
-  const { pattern, count } = parseOptions(args);
+  const { pattern, count, hasValues } = parseOptions(args, mayOmitValues);
   const glob = new Glob(pattern);
   const reply = new BoundedReply(context);
   const add = (member: ByteSpan, value: Reply | undefined): void => {
     reply.push(bulkOf(member));
-    if (value !== undefined) reply.push(value);
+    if (value !== undefined && hasValues) reply.push(value);
   };
   if ('length' in source) {
     for (const [member, value] of source) {
@@ -115,14 +115,16 @@ function parseCursor(text: string): number {
   return Number(BigInt.asUintN(64, cursor));
 }
 
-function parseOptions(args: Arguments): { pattern: string; count: number } {
-  let [pattern, count] = ['*', 10];
-  for (let index = 3; index < args.count; index += 2) {
-    const option = index + 1 < args.count ? args.keyword(index) : '';
-    if (option === 'match') pattern = args.text(index + 1);
-    else if (option === 'count') count = integerAt(args, index + 1);
+function parseOptions(args: Arguments, mayOmitValues: boolean) {
+  let [pattern, count, hasValues] = ['*', 10, true];
+  for (let index = 3; index < args.count; index++) {
+    const option = args.keyword(index);
+    const hasArgument = index + 1 < args.count;
+    if (option === 'match' && hasArgument) pattern = args.text(++index);
+    else if (option === 'count' && hasArgument) count = integerAt(args, ++index);
+    else if (option === 'novalues' && mayOmitValues) hasValues = false;
     else fail(syntaxError);
     if (count < 1) fail(syntaxError);
   }
-  return { pattern, count: Math.min(count, scanCountMax) };
+  return { pattern, count: Math.min(count, scanCountMax), hasValues };
 }

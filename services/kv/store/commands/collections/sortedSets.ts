@@ -1,6 +1,6 @@
 /** The commands on sorted sets. */
 import type { Steps } from '../../../../../actors/applying/slicing.js';
-import { syntaxError } from '../../../protocol/errors.js';
+import { syntaxError, wrongArity } from '../../../protocol/errors.js';
 import { formatDouble } from '../../../protocol/formatDouble.js';
 import {
   array,
@@ -303,13 +303,24 @@ function count(kind: RangeKind): CollectionDefinition['run'] {
 
 function rank(isReversed: boolean): CollectionDefinition['run'] {
   return (args, context) => {
+    if (args.count > 4) return wrongArity(isReversed ? 'zrevrank' : 'zrank');
+    const hasScore = args.count === 4;
+    if (hasScore && args.keyword(3) !== 'withscore') return syntaxError;
     const set = readSet(context, args.span(1));
     const score = set.score(args.span(2));
-    if (score === undefined) return nil;
+    if (score === undefined) return hasScore ? nilArray : nil;
     const ascendingRank = set.rank(args.span(2), score);
-    return integer(isReversed ? set.size - 1 - ascendingRank : ascendingRank);
+    const reply = integer(isReversed ? set.size - 1 - ascendingRank : ascendingRank);
+    return hasScore ? array([reply, double(score)]) : reply;
   };
 }
+
+const rankTraits = {
+  arity: -3,
+  level4Arity: 3,
+  changesAtLevel5: (args: Arguments) => args.count > 3,
+  syntax: 'key member [WITHSCORE]',
+} as const;
 
 function scanSource(set: SortedSet): SmallScan | LargeScan {
   const { sequence, size } = set;
@@ -510,18 +521,16 @@ export const sortedSetCommands: readonly StoreCommand[] = defineCommands('sorted
   {
     name: 'zrank',
     opcode: 195,
-    arity: 3,
     ...lookupDefaults,
-    syntax: 'key member',
+    ...rankTraits,
     summary: 'Returns the rank of a member, counted from the lowest score.',
     run: rank(false),
   },
   {
     name: 'zrevrank',
     opcode: 196,
-    arity: 3,
     ...lookupDefaults,
-    syntax: 'key member',
+    ...rankTraits,
     summary: 'Returns the rank of a member, counted from the highest score.',
     run: rank(true),
   },

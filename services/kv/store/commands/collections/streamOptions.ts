@@ -1,4 +1,4 @@
-/** Parses stream ids, and the options of XADD, XTRIM and XREAD. */
+/** Parses stream ids, and the options of XADD, XTRIM, XREAD and XREADGROUP. */
 import { syntaxError } from '../../../protocol/errors.js';
 import { latin1 } from '../../../protocol/latin1.js';
 import { errorReply } from '../../../protocol/reply.js';
@@ -10,18 +10,23 @@ import { fail, integerAt } from './parsing.js';
 const invalidId = errorReply('ERR Invalid stream ID specified as stream command argument');
 const idLengthMax = 127;
 
-function parseIdPart(text: string): bigint {
-  if (text.length > idLengthMax || !/^[\t-\r ]*\+?\d+$/u.test(text)) fail(invalidId);
+function tryParseIdPart(text: string): bigint | undefined {
+  if (text.length > idLengthMax || !/^[\t-\r ]*\+?\d+$/u.test(text)) return undefined;
   const part = BigInt(text);
-  return part > idPartMax ? fail(invalidId) : part;
+  return part > idPartMax ? undefined : part;
 }
 
 /** Parses a stream id, `<ms>-<number>`. If the number is omitted, it is `defaultNumber`. */
-export function parseId(text: string, defaultNumber = 0n): StreamId {
+export function tryParseId(text: string, defaultNumber = 0n): StreamId | undefined {
   const dashIndex = text.indexOf('-');
-  if (dashIndex < 0) return streamId(parseIdPart(text), defaultNumber);
-  return streamId(parseIdPart(text.slice(0, dashIndex)), parseIdPart(text.slice(dashIndex + 1)));
+  const timeMs = tryParseIdPart(dashIndex < 0 ? text : text.slice(0, dashIndex));
+  const number = dashIndex < 0 ? defaultNumber : tryParseIdPart(text.slice(dashIndex + 1));
+  return timeMs === undefined || number === undefined ? undefined : streamId(timeMs, number);
 }
+
+/** Like `tryParseId`, but throws if the id is invalid. */
+export const parseId = (text: string, defaultNumber = 0n): StreamId =>
+  tryParseId(text, defaultNumber) ?? fail(invalidId);
 
 const invalidStart = errorReply('ERR invalid start ID for the interval');
 const invalidEnd = errorReply('ERR invalid end ID for the interval');
@@ -91,7 +96,7 @@ function parseStrategy(args: Arguments, from: number, trimming: Trimming): numbe
 function parseRequestedId(text: string): RequestedId {
   if (text === '*') return {};
   return text.endsWith('-*')
-    ? { timeMs: parseIdPart(text.slice(0, -2)) }
+    ? { timeMs: tryParseIdPart(text.slice(0, -2)) ?? fail(invalidId) }
     : { exact: parseId(text) };
 }
 
@@ -127,28 +132,42 @@ export interface ReadOptions {
   /** The argument index of the first key. The stream ids follow the keys. */
   readonly firstKey: number;
   readonly keyCount: number;
+  /** For XREADGROUP: the argument index of the group's name, which the consumer's name follows. */
+  readonly groupIndex: number;
+  readonly isNoAck: boolean;
 }
 
 const unbalancedStreams = errorReply(
   "ERR Unbalanced XREAD list of streams: for each stream key an ID or '$' must be specified.",
 );
+const unbalancedGroupStreams = errorReply(
+  "ERR Unbalanced 'xreadgroup' list of streams: for each stream key an ID or '>' must be specified.",
+);
+const missingGroup = errorReply('ERR Missing GROUP option for XREADGROUP');
 const invalidTimeout = errorReply('ERR timeout is not an integer or out of range');
 const negativeTimeout = errorReply('ERR timeout is negative');
 const groupsOnlyOption = (name: string) =>
   errorReply(`ERR The ${name} option is only supported by XREADGROUP. You called XREAD instead.`);
 
-export function parseReadOptions(args: Arguments): ReadOptions {
+/** Parses the options of XREAD, or those of XREADGROUP if `hasGroup` is set. */
+export function parseReadOptions(args: Arguments, hasGroup = false): ReadOptions {
   let count = Infinity;
   let blockMs: number | undefined;
-  for (let index = 1; index < args.count; index += 2) {
-    const option = args.keyword(index);
+  let [groupIndex, isNoAck] = [0, false];
+  for (let index = 1, option = ''; index < args.count; index += lengthOfReadOption(option)) {
+    option = args.keyword(index);
     const valueCount = args.count - index - 1;
-    if (option === 'noack' || (option === 'group' && valueCount >= 2))
-      fail(groupsOnlyOption(option.toUpperCase()));
+    if (option === 'noack' || (option === 'group' && valueCount >= 2)) {
+      if (!hasGroup) fail(groupsOnlyOption(option.toUpperCase()));
+      if (option === 'noack') isNoAck = true;
+      else groupIndex = index + 1;
+      continue;
+    }
     if (valueCount === 0) break;
     if (option === 'streams') {
-      if (valueCount % 2 !== 0) fail(unbalancedStreams);
-      return { count, blockMs, firstKey: index + 1, keyCount: valueCount / 2 };
+      if (valueCount % 2 !== 0) fail(hasGroup ? unbalancedGroupStreams : unbalancedStreams);
+      if (hasGroup && groupIndex === 0) fail(missingGroup);
+      return { count, blockMs, firstKey: index + 1, keyCount: valueCount / 2, groupIndex, isNoAck };
     }
     if (option === 'count') count = Math.max(0, integerAt(args, index + 1)) || Infinity;
     else if (option === 'block') {
@@ -159,11 +178,23 @@ export function parseReadOptions(args: Arguments): ReadOptions {
   return fail(syntaxError);
 }
 
-/** Returns the argument indexes of XREAD's keys. Assumes that each option takes one value. */
-export function xreadKeyIndexes({ bytes, starts, ends, count }: Request): readonly number[] {
-  for (let index = 1; index < count; index += 2) {
-    if (latin1(bytes, starts[index], ends[index]).toLowerCase() !== 'streams') continue;
-    return Array.from({ length: (count - index - 1) >>> 1 }, (_, key) => index + 1 + key);
-  }
-  return [];
+/** Returns the number of arguments of an option of XREADGROUP, with its keyword. */
+function lengthOfReadOption(option: string): number {
+  if (option === 'noack') return 1;
+  return option === 'group' ? 3 : 2;
 }
+
+function keysAfterOptions(lengthOf: (option: string) => number) {
+  return ({ bytes, starts, ends, count }: Request): readonly number[] => {
+    for (let index = 1, option = ''; index < count; index += lengthOf(option)) {
+      option = latin1(bytes, starts[index], ends[index]).toLowerCase();
+      if (option !== 'streams') continue;
+      return Array.from({ length: (count - index - 1) >>> 1 }, (_, key) => index + 1 + key);
+    }
+    return [];
+  };
+}
+
+/** Returns the argument indexes of XREAD's keys. Each of its options takes one value. */
+export const xreadKeyIndexes: (request: Request) => readonly number[] = keysAfterOptions(() => 2);
+export const xreadGroupKeyIndexes: typeof xreadKeyIndexes = keysAfterOptions(lengthOfReadOption);

@@ -1,16 +1,9 @@
-/** The commands on streams, without consumer groups. */
+/** The commands on the entries of streams. */
 import type { Steps } from '../../../../../actors/applying/slicing.js';
-import { ArrayBuilder } from '../../../protocol/arrayBuilder.js';
 import { noSuchKey, notAnInteger, syntaxError, wrongArity } from '../../../protocol/errors.js';
-import { FieldReader } from '../../../protocol/fields.js';
-import { latin1Bytes } from '../../../protocol/latin1.js';
 import {
-  array,
-  bulk,
-  emptyArray,
   errorReply,
   integer,
-  mapReply,
   nil,
   nilArray,
   ok,
@@ -19,16 +12,7 @@ import {
 } from '../../../protocol/reply.js';
 import { type ByteSpan, spanOf } from '../../byteSpan.js';
 import type { Sequence } from '../../collections/sequence.js';
-import {
-  entryWithId,
-  formatId,
-  idBytes,
-  idMax,
-  idOf,
-  Stream,
-  type StreamId,
-  streamId,
-} from '../../collections/stream.js';
+import { entryWithId, idMax, Stream, type StreamId, streamId } from '../../collections/stream.js';
 import { valueType } from '../../record.js';
 import type { Arguments } from '../arguments.js';
 import {
@@ -41,17 +25,17 @@ import {
   type Work,
   zeroReply,
 } from '../command.js';
-import {
-  type CollectionDefinition,
-  defineCommands,
-  OpenKey,
-  Pacer,
-  readSequence,
-  workOnKey,
-  workOnRange,
-} from './access.js';
+import { type CollectionDefinition, defineCommands, Pacer, workOnRange } from './access.js';
 import { fail, integerAt, type RankRange } from './parsing.js';
-import { BoundedReply, bulkOf, checkLength, type EntryFormat, listEntries } from './replies.js';
+import { BoundedReply, bulkOf } from './replies.js';
+import {
+  entriesPerNode,
+  entryWork,
+  idReply,
+  listRange,
+  openStream,
+  readStream,
+} from './streamAccess.js';
 import {
   parseAddOptions,
   parseBound,
@@ -62,51 +46,35 @@ import {
   xreadKeyIndexes,
 } from './streamOptions.js';
 
-const readStream = (context: CommandContext, key: ByteSpan): Stream =>
-  new Stream(readSequence(context, key, valueType.stream));
-
-const openStream = (context: CommandContext, key: ByteSpan): OpenKey =>
-  new OpenKey(context, key, valueType.stream);
-
-const idReply = (id: StreamId): Reply => bulk(latin1Bytes(formatId(id)));
-
-function entryReply(entry: ByteSpan): Reply {
-  const values = new ArrayBuilder();
-  for (
-    const reader = new FieldReader(entry.bytes, entry.start + idBytes);
-    reader.offset < entry.end;
-  ) {
-    reader.next();
-    values.push(bulkOf(reader));
-  }
-  return array([idReply(idOf(entry)), values.finish()]);
-}
-
-const entryFormat: EntryFormat = (reply, entry) => reply.push(entryReply(entry));
-
-function listRange(
-  context: CommandContext,
-  stream: Stream,
-  { from, to }: RankRange,
-  isReversed = false,
-): Steps<Reply> {
-  const cursor = isReversed ? stream.from(to - 1, -1) : stream.from(from);
-  return listEntries(new BoundedReply(context), cursor, to - from, entryFormat);
-}
-
-/** The usual number of entries per Redis stream node. Approximate trims remove whole nodes. */
-const entriesPerNode = 100;
 const approximateLimitDefault = 100 * entriesPerNode;
+/** Redis also ends a node at this size, in bytes, so that large entries do not pile up. */
+const nodeBytesMax = 4_096;
+
+/** Returns how many entries of average size fill a node. */
+function nodeSizeOf({ size, sequence }: Stream, { hasLevel5 }: CommandContext): number {
+  const fittingCount = Math.floor((nodeBytesMax * (size + 1)) / sequence.contentBytes);
+  return hasLevel5 ? Math.max(1, Math.min(fittingCount, entriesPerNode)) : entriesPerNode;
+}
+
+/** Whether XADD or XTRIM may trim with `~`, which can only be among its first arguments. */
+function mayTrimApproximately({ bytes, starts, ends, count }: Arguments): boolean {
+  for (let index = 3; index < Math.min(count, 7); index++)
+    if (ends[index] === starts[index]! + 1 && bytes[starts[index]!] === 0x7e) return true;
+  return false;
+}
 
 /** Removes the oldest entries, and returns their number. */
-function trim(stream: Stream, { lengthMax, idMin, isApproximate, limit }: Trimming): number {
+function trim(stream: Stream, trimming: Trimming, context: CommandContext): number {
+  const { lengthMax, idMin, isApproximate, limit } = trimming;
   let count =
     idMin === undefined
       ? Math.max(0, stream.size - (lengthMax ?? Infinity))
       : stream.countBefore(idMin);
   const countMax = (limit ?? approximateLimitDefault) || Infinity;
-  if (isApproximate && (count < stream.size || count > countMax))
-    count = Math.floor(Math.min(count, countMax) / entriesPerNode) * entriesPerNode;
+  if (isApproximate && (count < stream.size || count > countMax)) {
+    const nodeSize = nodeSizeOf(stream, context);
+    count = Math.floor(Math.min(count, countMax) / nodeSize) * nodeSize;
+  }
   stream.remove(0, count);
   return count;
 }
@@ -138,7 +106,7 @@ function add(args: Arguments, context: CommandContext): Reply {
   const entry = entryWithId(id);
   for (let index = fieldsIndex; index < args.count; index++) entry.field(args.span(index));
   stream.append(entry);
-  trim(stream, trimming);
+  trim(stream, trimming, context);
   key.save();
   return idReply(id);
 }
@@ -146,7 +114,7 @@ function add(args: Arguments, context: CommandContext): Reply {
 function trimCommand(args: Arguments, context: CommandContext): Reply {
   const { trimming } = parseAddOptions(args, false);
   const key = openStream(context, args.span(1));
-  const count = trim(new Stream(key.sequence), trimming);
+  const count = trim(new Stream(key.sequence), trimming, context);
   if (count > 0) key.save();
   return integer(count);
 }
@@ -237,9 +205,6 @@ function parseRange(args: Arguments, isReversed: boolean): StreamRange {
   return { count, ranksIn };
 }
 
-/** The estimated cost of adding one stream entry to a reply, in the units of `Work`. */
-const entryWork = 8;
-
 function range(isReversed: boolean): Pick<CollectionDefinition, 'run' | 'work'> {
   return {
     work: (args, keyspace) =>
@@ -261,9 +226,10 @@ const groupsOnlyIdError = errorReply(
     '<consumer> option.',
 );
 
-/** Returns the ranks of the first `count` entries whose ids are greater than `idText`. */
-function ranksAfter(stream: Stream, idText: string, count: number): RankRange {
+/** Returns the ranks of the first `count` entries after `idText`, or of the last one for `+`. */
+function ranksAfter(stream: Stream, idText: string, count: number, hasLevel5 = true): RankRange {
   if (idText === '>') fail(groupsOnlyIdError);
+  if (idText === '+' && hasLevel5) return { from: Math.max(0, stream.size - 1), to: stream.size };
   const from = idText === '$' ? stream.size : stream.countBefore(parseId(idText) + 1n);
   return { from, to: Math.min(stream.size, from + count) };
 }
@@ -276,7 +242,7 @@ function* read(args: Arguments, context: CommandContext): Steps<Reply> {
   for (let index = firstKey; index < firstKey + keyCount; index++) {
     const key = args.span(index);
     const stream = readStream(context, key);
-    const ranks = ranksAfter(stream, args.text(index + keyCount), count);
+    const ranks = ranksAfter(stream, args.text(index + keyCount), count, context.hasLevel5);
     if (ranks.from < ranks.to) matches.push([key, stream, ranks]);
     if (pacer.isDueAfter(key)) yield;
   }
@@ -307,51 +273,6 @@ const readWork: Work = (args, keyspace) => {
   return keys.length > keysPerStep ? Infinity : work;
 };
 
-function readExisting(args: Arguments, context: CommandContext): Stream {
-  const stream = readStream(context, args.span(2));
-  return stream.sequence.size === 0 ? fail(noSuchKey) : stream;
-}
-
-const invalidInfoOptions = (subcommand: string): Reply =>
-  errorReply(
-    `ERR unknown subcommand or wrong number of arguments for '${subcommand}'. Try XINFO HELP.`,
-  );
-const fullInfoCountDefault = 10;
-
-function* streamInfo(args: Arguments, context: CommandContext): Steps<Reply> {
-  const stream = readExisting(args, context);
-  const isFull = args.count > 3;
-  const isValid = args.count === 4 || (args.count === 6 && args.keyword(4) === 'count');
-  if (isFull && (!isValid || args.keyword(3) !== 'full')) return invalidInfoOptions(args.text(1));
-  const { size, header } = stream;
-  const nodeCount = Math.ceil(size / entriesPerNode);
-  const summary: [string, Reply][] = [
-    ['length', integer(size)],
-    ['radix-tree-keys', integer(nodeCount)],
-    ['radix-tree-nodes', integer(nodeCount + 1)],
-    ['last-generated-id', idReply(header.lastId)],
-    ['max-deleted-entry-id', idReply(header.deletedIdMax)],
-    ['entries-added', integer(header.addedCount)],
-    ['recorded-first-entry-id', idReply(size === 0 ? 0n : stream.idAt(0))],
-  ];
-  if (isFull) {
-    const count = args.count === 6 ? integerAt(args, 5) : -1;
-    const to = Math.min(size, count < 0 ? fullInfoCountDefault : count || size);
-    const entries = yield* listRange(context, stream, { from: 0, to });
-    return checkLength(
-      context,
-      mapReply([...summary, ['entries', entries], ['groups', emptyArray]]),
-    );
-  }
-  const entryAt = (rank: number): Reply => (size === 0 ? nil : entryReply(stream.at(rank)));
-  summary.push(
-    ['groups', zeroReply],
-    ['first-entry', entryAt(0)],
-    ['last-entry', entryAt(size - 1)],
-  );
-  return checkLength(context, mapReply(summary));
-}
-
 const trimSyntax = '{MAXLEN|MINID} [=|~] threshold [LIMIT count]';
 const updateDefaults = { keys: oneKey, reply: 'short' } as const;
 const listingDefaults = { flags: 'readonly', reply: 'long' } as const;
@@ -364,6 +285,7 @@ export const streamCommands: readonly StoreCommand[] = defineCommands('stream', 
     flags: 'write denyoom fast',
     ...updateDefaults,
     work: searchPerArgument,
+    changesAtLevel5: mayTrimApproximately,
     syntax: `key [NOMKSTREAM] [${trimSyntax}] {*|id} {field value}...`,
     summary: 'Appends an entry to a stream.',
     run: add,
@@ -375,6 +297,7 @@ export const streamCommands: readonly StoreCommand[] = defineCommands('stream', 
     flags: 'write',
     ...updateDefaults,
     work: constantWork,
+    changesAtLevel5: mayTrimApproximately,
     syntax: `key ${trimSyntax}`,
     summary: 'Removes the oldest entries of a stream.',
     run: trimCommand,
@@ -444,33 +367,5 @@ export const streamCommands: readonly StoreCommand[] = defineCommands('stream', 
     syntax: '[COUNT count] [BLOCK milliseconds] STREAMS key... id...',
     summary: 'Returns the entries of several streams that follow the given ids.',
     run: read,
-  },
-  {
-    name: 'xinfo|stream',
-    opcode: 218,
-    arity: -3,
-    ...listingDefaults,
-    keys: [2, 2, 1],
-    work: (args, keyspace) =>
-      entryWork *
-      workOnKey(keyspace, args.span(2), args.count > 4 ? Infinity : fullInfoCountDefault),
-    syntax: 'key [FULL [COUNT count]]',
-    summary: 'Describes a stream.',
-    run: streamInfo,
-  },
-  {
-    name: 'xinfo|groups',
-    opcode: 219,
-    arity: 3,
-    flags: 'readonly',
-    reply: 'short',
-    keys: [2, 2, 1],
-    work: constantWork,
-    syntax: 'key',
-    summary: 'Lists the consumer groups of a stream, which are always none.',
-    run(args, context) {
-      readExisting(args, context);
-      return emptyArray;
-    },
   },
 ]);
