@@ -62,6 +62,8 @@ export const capabilities = {
   finalOutcomes: 5,
   /** In a replicated machine, a `Buffer` keeps its class and other subclasses are refused. */
   exactClasses: 5,
+  /** The steps on a large state of a replicated actor share its parts, and hash it by words. */
+  largeStates: 5,
 } as const;
 
 export type Capability = keyof typeof capabilities;

@@ -467,6 +467,8 @@ interface ActorInternals {
   _snapshot: unknown;
   _parent: AnyActorRef | undefined;
   _processingStatus: number;
+  readonly observers: ReadonlySet<unknown>;
+  readonly eventListeners: ReadonlyMap<string, unknown>;
   readonly _syncSnapshot: boolean | undefined;
   readonly systemId: string | undefined;
   readonly _actorScope: {
@@ -492,6 +494,9 @@ export const hostedActor = {
     internalsOf(actor)._processingStatus === processingStatus.running,
   isStopped: (actor: AnyActorRef): boolean =>
     internalsOf(actor)._processingStatus === processingStatus.stopped,
+  /** Whether code has subscribed to the actor's snapshots or to its emitted events. */
+  hasListeners: (actor: AnyActorRef): boolean =>
+    internalsOf(actor).observers.size + internalsOf(actor).eventListeners.size > 0,
   setId(actor: AnyActorRef, id: string): void {
     internalsOf(actor).id = id;
   },

@@ -5,6 +5,7 @@ import type { FailedInstance, Failures, InstanceWarning } from '../failedActors.
 import type { VersionStatus } from '../observing/versionStatus.js';
 import { RaftError, type RaftErrorCode } from '../raftError.js';
 import { decoder, encoder } from '../utf8.js';
+import { stringifyWithRawJson } from '../wire/rawJson.js';
 import type { LeaderCleanup, LeaderContext } from './leaderContext.js';
 import type { EntryGate, LogAhead } from './logAhead.js';
 
@@ -158,7 +159,7 @@ export interface Codec {
 /** Encodes values as JSON in UTF-8, and `undefined` as zero bytes. */
 export const jsonCodec: Codec = {
   encode: (value) =>
-    value === undefined ? new Uint8Array(0) : encoder.encode(JSON.stringify(value)),
+    value === undefined ? new Uint8Array(0) : encoder.encode(stringifyWithRawJson(value)),
   decode: (bytes) =>
     bytes.length === 0 ? undefined : (JSON.parse(decoder.decode(bytes)) as unknown),
 };

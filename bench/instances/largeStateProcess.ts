@@ -115,8 +115,8 @@ const tasks = {
     const logic = machines.actor(cluster, 'ledger', 'k');
     await logic.execute({ type: 'fill' }, { timeoutMs: 60_000 });
     return {
-      'step, 1 MB: count a visit': await cpuMsOf(60, send('ledger', 'visit')),
-      'step, 1 MB: edit one line': await cpuMsOf(60, send('ledger', 'edit')),
+      'step, 1 MB: count a visit': await cpuMsOf(200, send('ledger', 'visit')),
+      'step, 1 MB: edit one line': await cpuMsOf(200, send('ledger', 'edit')),
       'execute, 1 MB: edit one line': await cpuMsOf(40, (n) => logic.execute({ type: 'edit', n })),
       [`step, ${childCount} activities`]: await cpuMsOf(400, send('fanOut', 'visit')),
     };

@@ -97,6 +97,8 @@ interface ActorRecord {
   previousSnapshot?: unknown;
   /** An ended actor that this machine version cannot restore. It is stored again unchanged. */
   unresolvedActor?: PackedActor;
+  /** The stored form from which the actor was restored. */
+  restoredFrom?: PackedActor;
 }
 
 type PendingTimer = ScheduledEvent | Exclude<TimerCommand, { readonly type: 'arm' }>;
@@ -105,7 +107,9 @@ export class ActorSystem implements SystemHost {
   readonly #options: SystemOptions;
   #key: string;
   readonly #system = new HostedSystem(this);
-  readonly #members = new Map<number, ActorRecord>();
+  #members = new Map<number, ActorRecord>();
+  /** The actors of the previous step. Reusing one is far cheaper than creating it. */
+  #spareMembers: ReadonlyMap<number, ActorRecord> | undefined;
   readonly #references: References;
   #emitted: EventObject[] = [];
   #timers: PendingTimer[] = [];
@@ -137,15 +141,16 @@ export class ActorSystem implements SystemHost {
 
   /**
    * Resets the system so that it can `deliver` to another instance of the same machine. This saves
-   * creating the root actor, which costs about as much as a step. Returns false if the previous
-   * step may still use the system.
+   * creating its actors, each of which costs about as much as a step. Returns false if the
+   * previous step may still use the system.
    */
   recycle(key: string): boolean {
     const root = this.#members.get(0)!;
     if (this.#effects.length > 0 || !hostedActor.isRunning(root.actor)) return false;
+    this.#spareMembers = undefined;
     if (this.#members.size > 1) {
-      this.#members.clear();
-      this.#members.set(0, root);
+      this.#spareMembers = this.#members;
+      this.#members = new Map([[0, root]]);
       this.#system.clearSystemIds();
     }
     this.#key = key;
@@ -225,7 +230,9 @@ export class ActorSystem implements SystemHost {
     this.#lastActorNumber = lastActor;
     const { root: logic } = this.#options;
     const root = this.#members.get(0) ?? this.#createIdleRoot();
-    for (const packed of actors) this.#restoreChild(packed);
+    for (const packed of actors) {
+      (this.#reuseChild(packed) ?? this.#restoreChild(packed)).restoredFrom = packed;
+    }
     // Contexts may refer to any actor, so the snapshots are resolved once all actors exist.
     this.#setSnapshot(root, resolveMachineState(logic.machine, state, this.#references));
     const inputs =
@@ -242,6 +249,22 @@ export class ActorSystem implements SystemHost {
     actor.subscribe(errorObserver);
     actor.start();
     return this.#add({ number: 0, actor, parent: undefined, src: '', logic: this.#options.root });
+  }
+
+  /** Takes over an actor of the previous step that `#restoreChild` would create in the same way. */
+  #reuseChild(packed: PackedActor): ActorRecord | undefined {
+    const spare = this.#spareMembers?.get(packed.number);
+    const old = spare?.restoredFrom;
+    if (spare === undefined || old === undefined || !isOrdinary(old) || !isOrdinary(packed))
+      return undefined;
+    const isSame =
+      old.id === packed.id &&
+      old.src === packed.src &&
+      spare.parent === this.#members.get(packed.parent);
+    if (!isSame || !hostedActor.isRunning(spare.actor) || hostedActor.hasListeners(spare.actor))
+      return undefined;
+    this.#members.set(packed.number, spare);
+    return spare;
   }
 
   #restoreChild({ number, parent: parentNumber, id, src, ...flags }: PackedActor): ActorRecord {
@@ -588,7 +611,25 @@ export class ActorSystem implements SystemHost {
   }
 
   #packChild(member: ActorRecord): PackedActor {
-    const { number, actor, src, logic, unresolvedActor } = member;
+    const { number, actor, src, logic, unresolvedActor, restoredFrom } = member;
+    // The stored form of a running `activity()` never changes.
+    const isUnchanged =
+      logic?.kind === 'activity' && actor.getSnapshot() === member.previousSnapshot;
+    if (
+      isUnchanged &&
+      restoredFrom !== undefined &&
+      isOrdinary(restoredFrom) &&
+      hostedActor.isRunning(actor)
+    ) {
+      this.#reached.add(member.parent!);
+      return {
+        number,
+        parent: member.parent!.number,
+        id: actor.id,
+        src,
+        snapshot: { status: 'active' },
+      };
+    }
     const systemId = this.#system.systemIdOf(actor);
     const header = {
       number,
@@ -695,6 +736,11 @@ function pathOf(member: ActorRecord): string[] {
 /** Returns the numbers of a child and of its ancestors below the root, innermost first. */
 function lineageOf({ number, parent }: ActorRecord): number[] {
   return parent === undefined ? [] : [number, ...lineageOf(parent)];
+}
+
+/** Whether a stored actor is running, and has no options beyond its id and its logic. */
+function isOrdinary({ systemId, isSynced, hasEnded }: PackedActor): boolean {
+  return systemId === undefined && isSynced === undefined && hasEnded === undefined;
 }
 
 function entryOrderOf(snapshot: AnyMachineSnapshot): readonly string[] | undefined {

@@ -6,6 +6,7 @@
 import type { EventObject } from 'xstate';
 import { supports } from '../../actors/capabilities.js';
 import { inactiveInstanceError, UnhandledActivityError } from './failure.js';
+import { type EncodedResult, type LargeStates } from './largeStates.js';
 import { type MachineRelease, migratedStateOf } from './machineVersions.js';
 import { copyPacked } from './packing/pack.js';
 import { type PackedState, stringifyState, unpackError } from './packing/packedState.js';
@@ -14,9 +15,11 @@ import {
   type Activity,
   emptyList,
   type Instance,
+  largeStateLengthMin,
   parseAddress,
   payloadDigestOf,
   type Timer,
+  withLargeMark,
 } from './state/instance.js';
 import type {
   ActivityEvent,
@@ -35,6 +38,7 @@ export interface DraftOptions {
   readonly finalKeptMs: number;
   /** The highest timer or activity number assigned so far, across all instances. */
   readonly lastNumber: number;
+  readonly largeStates?: LargeStates | undefined;
 }
 
 /** The fields of an instance that a step reads. A draft has them too, so steps can be chained. */
@@ -53,6 +57,8 @@ export interface Draft extends DraftBase {
   readonly emitted: readonly EventObject[];
   readonly effects: readonly LeaderAction[];
   readonly activityEvents: readonly ActivityEvent[];
+  /** The instance that a rehearsal has made of this draft. Storing it again saves its digest. */
+  rehearsed?: Instance | undefined;
 }
 
 /** Computes the initial state. Without `input`, the `input` option of `replicate` supplies it. */
@@ -80,8 +86,26 @@ export function stepDraft(
   delivery: Delivery,
   options: DraftOptions,
 ): Draft {
-  const { stepContext, rules } = options;
-  const state = migratedStateOf(release, base, stepContext, rules);
+  const { stepContext, rules, largeStates } = options;
+  const { address, text } = base;
+  const step = (state: PackedState) => stepState(release, base, state, delivery, options);
+  const isCached =
+    text.length >= largeStateLengthMin &&
+    base.release === release.version &&
+    supports(rules, 'largeStates');
+  const result =
+    (isCached ? largeStates?.step(address, text, step) : undefined) ??
+    step(migratedStateOf(release, base, stepContext, rules));
+  return applyStep(base, result, release, options);
+}
+
+function stepState(
+  release: MachineRelease,
+  base: DraftBase,
+  state: PackedState,
+  delivery: Delivery,
+  { stepContext, rules }: DraftOptions,
+): StepResult {
   if (state.status !== 'active') throw inactiveInstanceError(base);
   const { machine: name, key } = parseAddress(base.address);
   const machine = release.machines.get(name)!;
@@ -93,7 +117,7 @@ export function stepDraft(
     const cause = unpackError(result.state.error);
     throw new UnhandledActivityError(cause.message, { cause });
   }
-  return applyStep(base, result, release, options);
+  return result;
 }
 
 /** Joins two consecutive drafts, so that they are stored as one change. */
@@ -111,7 +135,7 @@ export function joinDrafts(first: Draft, second: Draft): Draft {
 /** Builds a draft from an instance and a step's result. Throws if it would exceed a limit. */
 export function applyStep(
   base: DraftBase,
-  result: StepResult,
+  result: EncodedResult,
   release: MachineRelease,
   options: DraftOptions,
 ): Draft {
@@ -119,7 +143,7 @@ export function applyStep(
   const { timers, activities, lastNumber } = nextWork(base, result, options);
   return {
     address: base.address,
-    text: isChanged ? stringifyState(state) : base.text,
+    text: isChanged ? textOf(result, options) : base.text,
     timers,
     activities,
     release: isChanged ? release.version : base.release,
@@ -130,7 +154,13 @@ export function applyStep(
     emitted,
     effects,
     activityEvents,
+    rehearsed: undefined,
   };
+}
+
+function textOf({ state, text }: EncodedResult, { rules }: DraftOptions): string {
+  if (!supports(rules, 'largeStates')) return stringifyState(state);
+  return stringifyState(state, text ?? withLargeMark(JSON.stringify(state)));
 }
 
 type PendingWork = Pick<Draft, 'timers' | 'activities' | 'lastNumber'>;

@@ -26,6 +26,7 @@ import {
   stepDraft,
 } from './instanceDraft.js';
 import { InstanceViews } from './instanceViews.js';
+import { LargeStates } from './largeStates.js';
 import { statusAndValueOf } from './listing/instanceSummary.js';
 import type { MachineRelease, Releases } from './machineVersions.js';
 import {
@@ -104,6 +105,7 @@ export class InstanceSteps extends InstanceViews {
   readonly history: HistoryRecorder | undefined;
   readonly #releases: Releases;
   readonly #listener: StepListener;
+  readonly #largeStates = new LargeStates();
   readonly #runStep: StepRunner;
   /** The length at which the outbox is full for the current step. Messages have a higher one. */
   #outboxLengthMax: number = messageLimits.outboxLengthMax;
@@ -227,13 +229,15 @@ export class InstanceSteps extends InstanceViews {
       this.history?.record(address, 'start');
     }
     const outcomes: EventOutcome[] = [...(receipt?.outcomes ?? [])];
+    let draft: Draft | undefined;
     for (const [position, event] of events.entries()) {
       if (position < outcomes.length) continue;
       if (position > 0 && command.isDivisible === true && store.isOverBudget) break;
       try {
         unpackEvent({ event });
         const seed = seedOf(index, `${position} ${address}`);
-        outcomes.push({ handled: this.#applyEvent(address, event, seed).handled });
+        draft = this.#applyEvent(address, event, seed);
+        outcomes.push({ handled: draft.handled });
       } catch (thrown) {
         if (thrown === endOfRehearsal) throw thrown;
         // Store no receipt for a lone event that must wait, so that its sender can resend the id.
@@ -249,7 +253,7 @@ export class InstanceSteps extends InstanceViews {
       if (!partial || isCreated || kept.length > (receipt?.outcomes.length ?? 0))
         store.receipts.add({ ...fields, ...created, ...partial });
     }
-    return { index, outcomes, ...created, ...this.#currentView(address) };
+    return { index, outcomes, ...created, ...this.#currentView(address, draft) };
   }
 
   /** Sets the machine version, fires due timers, and returns the address of the target instance. */
@@ -261,8 +265,16 @@ export class InstanceSteps extends InstanceViews {
     return addressOf(machine.name, key);
   }
 
-  #currentView(address: string): Pick<SendResult, 'at' | 'version' | 'snapshot' | 'release'> {
-    const { version, state } = this.updateOf(address);
+  /** `draft` is that of a recent step. If it is still current, the state need not be parsed. */
+  #currentView(
+    address: string,
+    draft?: Draft,
+  ): Pick<SendResult, 'at' | 'version' | 'snapshot' | 'release'> {
+    const instance = this.store.get(address);
+    const isCurrent = draft?.isChanged === true && draft.text === instance?.text;
+    const { version, state } = isCurrent
+      ? { version: instance.version, state: draft.state }
+      : this.updateOf(address);
     return { at: this.logTimeMs, version, ...(state && { snapshot: state }), ...this.releaseTag };
   }
 
@@ -719,7 +731,7 @@ export class InstanceSteps extends InstanceViews {
     const { finalKeptMs } = supports(rules, 'versionedOptions')
       ? this.release()
       : this.#releases.newest;
-    return { stepContext, rules, finalKeptMs, lastNumber };
+    return { stepContext, rules, finalKeptMs, lastNumber, largeStates: this.#largeStates };
   }
 
   /** Stores a draft if it changes anything, and passes on the effects that the step requested. */
@@ -747,7 +759,10 @@ export class InstanceSteps extends InstanceViews {
     const { failure, reason } = draft;
     const { version: previous, pause } = this.store.get(address) ?? {};
     const next = { address, text, timers, activities, failure, reason, pause, lastNumber, release };
-    const { version } = this.store.change(next);
+    const { store } = this;
+    const instance = store.change(next, store.reserveVersion(), draft.rehearsed);
+    if (store.isRehearsal) draft.rehearsed = instance;
+    const { version } = instance;
     this.#notify({ address, version, previous, text, emitted });
   }
 }

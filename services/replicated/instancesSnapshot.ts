@@ -83,7 +83,7 @@ export function instanceLine(instance: Instance): string {
 
 export function parseInstanceLine(line: string): Omit<Instance, 'digest'> {
   const tab = line.indexOf('\t');
-  return { ...parseInstanceHeader(line.slice(0, tab)), text: line.slice(tab + 1) };
+  return parseInstance(line.slice(0, tab), line.slice(tab + 1));
 }
 
 /** Restores a receipt, message, watermark or history. Returns false for any other line. */
@@ -171,19 +171,23 @@ export class InstancesSnapshotReader implements IncrementalRestore {
   #readLine(line: string): void {
     if (this.#isComplete) throw new UnreadableSnapshot('data follows its end');
     if (this.#header === undefined) return this.#readHeader(line);
-    if (!line.includes('\t')) {
+    const tab = line.indexOf('\t');
+    if (tab < 0) {
       const record = parseObject(line);
       if (!restoreRecord(this.#store, record)) this.#readTrailer(record);
       return;
     }
-    const fields = parseInstanceLine(line);
+    const header = line.slice(0, tab);
+    const fields = parseInstance(header, line.slice(tab + 1));
     const { machine: name } = parseAddress(fields.address);
     // An instance that an upgrade could not take over may belong to a removed machine.
     if (this.#releases?.hasMachine(name) === false && fields.failure?.refusedBy === undefined) {
       const remedy = 'which this server does not replicate; add the machine';
       throw new UnreadableSnapshot(`it has instances of ${name}, ${remedy}`);
     }
-    this.#store.put(createInstance(fields));
+    // Without a reason or a long payload, the stored header is the one that the digest covers.
+    const isHashed = fields.failure === undefined && !header.includes('"payloadDigest"');
+    this.#store.put(createInstance(fields, isHashed ? header : undefined));
   }
 
   #readHeader(line: string): void {
@@ -218,7 +222,8 @@ export class InstancesSnapshotReader implements IncrementalRestore {
   }
 }
 
-function parseInstanceHeader(json: string): Omit<Instance, 'text' | 'digest'> {
+/** `json` is the header of the instance. */
+function parseInstance(json: string, text: string): Omit<Instance, 'digest'> {
   const header = parseObject(json);
   const [address, version, metadata = {}, reason] = Array.isArray(header)
     ? (header as unknown[])
@@ -240,8 +245,8 @@ function parseInstanceHeader(json: string): Omit<Instance, 'text' | 'digest'> {
   ) {
     throw new UnreadableSnapshot(`${json.slice(0, 60)} is not a valid instance`);
   }
-  const failureFields = hasFailed ? { failure, reason: reason as Packed } : {};
-  return { address, version, release, timers, activities, ...failureFields, pause };
+  const fields = { address, version, text, release, timers, activities, pause };
+  return hasFailed ? { ...fields, failure, reason: reason as Packed } : fields;
 }
 
 function hasTimersAndActivities(value: unknown): boolean {

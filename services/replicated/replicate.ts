@@ -37,8 +37,8 @@
  * - The log records each entry's result. A server whose machines give another one stops first.
  * - The log determines the version of the machines. A server that lacks it stops.
  *
- * Limits: all instances are in memory, and each step copies the state of its instance, which may be
- * up to 1 MiB of JSON. `sandbox/limits.ts` has the other bounds.
+ * Limits: all instances are in memory, and a state may be up to 1 MiB of JSON. Steps share the
+ * parts of a large one (`largeStates.ts`). `sandbox/limits.ts` has the other bounds.
  */
 
 import type { AnyStateMachine, EventFromLogic, InputFrom, SnapshotFrom } from 'xstate';
@@ -245,7 +245,7 @@ export function definitionOf(replicated: Replicated<any>): Definition {
 /**
  * Turns statecharts into a replicated state machine. Validates each machine and creates a throwaway
  * instance of it; throws {@link NotReplicable} with all problems found. The state of an instance is
- * copied at each step and limited to 1 MiB of JSON, so put unbounded data into separate instances.
+ * limited to 1 MiB of JSON, so put unbounded data into separate instances.
  */
 export function replicate<Ms extends MachinesByName>(
   machines: Ms,

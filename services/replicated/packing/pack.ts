@@ -69,6 +69,59 @@ export interface Extension {
 
 export type PackPart = (part: unknown, path: string) => Packed;
 
+/** Read-only plain data with its nesting depth (see `sharedState.ts`). It needs no inspection. */
+export const sharedValues = new WeakMap<object, { readonly height: number }>();
+
+/** Primitives and shared values, and the greatest nesting depth among them. */
+export interface SharedArray {
+  readonly items: readonly unknown[];
+  readonly height: number;
+}
+
+/** The arrays that the current step has copies of. Comparing with one is faster than a lookup. */
+let sharedArrays: readonly SharedArray[] = [];
+
+export function setSharedArrays(arrays: readonly SharedArray[]): void {
+  sharedArrays = arrays;
+}
+
+/** Returns the first position from `from` on at which two arrays differ, or else `end`. */
+export function firstDifference(
+  a: readonly unknown[],
+  b: readonly unknown[],
+  from: number,
+  end: number,
+): number {
+  let index = from;
+  while (index < end && Object.is(a[index], b[index])) index++;
+  return index;
+}
+
+/** Returns plain items with which `values` probably agrees in most positions. */
+function similarItems(values: readonly unknown[], depth: number): readonly unknown[] | undefined {
+  if (sharedArrays.length === 0 || values.length < 64) return undefined;
+  const isSimilar = ({ items, height }: SharedArray) =>
+    depth + height <= depthMax && (items[0] === values[0] || items[63] === values[63]);
+  return sharedArrays.find(isSimilar)?.items;
+}
+
+/** Returns the first position from `from` on whose value is not the one in `plain`. */
+function nextUnknown(
+  values: readonly unknown[],
+  plain: readonly unknown[] | undefined,
+  from: number,
+): number {
+  if (plain === undefined) return from;
+  return firstDifference(values, plain, from, Math.min(values.length, plain.length));
+}
+
+/** Whether packing and unpacking at this depth return `value` as it is. */
+function isKnownPlain(value: unknown, depth: number): value is Packed {
+  if (typeof value !== 'object' || value === null) return isPlainLeaf(value);
+  const shared = sharedValues.get(value);
+  return shared !== undefined && depth + shared.height <= depthMax;
+}
+
 /** The extension that was passed to the `pack` or `unpack` call in progress. */
 let extension: Extension | undefined;
 
@@ -86,6 +139,7 @@ export function keepsBuffers(): boolean {
 
 /** Ends a `pack` or `unpack` call that was interrupted. */
 export function resetPacking(): void {
+  sharedArrays = [];
   extension = undefined;
 }
 
@@ -158,19 +212,20 @@ function isOfClass<T>(value: object, type: new () => T): value is T & object {
 }
 
 function packArray(values: readonly unknown[], path: string, depth: number): Packed[] {
-  const keys = Object.keys(values);
-  if (keys.length !== values.length) {
+  // `Object.values` counts what `Object.keys` does, but creates no string for each index.
+  if (Object.values(values).length !== values.length) {
     throw new NotPackable(
       path,
       'an array with holes or named properties cannot be replicated; use a dense array',
     );
   }
   let copy: Packed[] | undefined;
-  for (let index = 0; index < values.length; index++) {
+  const plain = similarItems(values, depth);
+  for (let index = 0; (index = nextUnknown(values, plain, index)) < values.length; index++) {
     const value = values[index];
-    const packed = isPlainLeaf(value) ? value : packAt(value, `${path}[${index}]`, depth);
-    if (packed !== value) copy ??= values.slice(0, index) as Packed[];
-    if (copy !== undefined) copy.push(packed);
+    if (isKnownPlain(value, depth)) continue;
+    const packed = packAt(value, `${path}[${index}]`, depth);
+    if (packed !== value) (copy ??= values.slice() as Packed[])[index] = packed;
   }
   return copy ?? (values as Packed[]);
 }
@@ -188,7 +243,7 @@ function packRecord(
   for (const key of keys) {
     if (key === '__proto__') throw new NotPackable(path, 'rename the field named __proto__');
     const value = record[key];
-    if (isPlainLeaf(value)) continue;
+    if (isKnownPlain(value, depth)) continue;
     const packed = packAt(value, `${path}.${key}`, depth);
     if (packed === value) continue;
     copy ??= { ...record } as Record<string, Packed>;
@@ -247,11 +302,12 @@ function unpackAt(packed: unknown, path: string, depth: number): unknown {
 
 function unpackArray(packed: readonly unknown[], path: string, depth: number): unknown[] {
   let copy: unknown[] | undefined;
-  for (let index = 0; index < packed.length; index++) {
+  const plain = similarItems(packed, depth);
+  for (let index = 0; (index = nextUnknown(packed, plain, index)) < packed.length; index++) {
     const item = packed[index];
-    const value = isPlainLeaf(item) ? item : unpackAt(item, `${path}[${index}]`, depth);
-    if (value !== item) copy ??= packed.slice(0, index);
-    if (copy !== undefined) copy.push(value);
+    if (isKnownPlain(item, depth)) continue;
+    const value = unpackAt(item, `${path}[${index}]`, depth);
+    if (value !== item) (copy ??= packed.slice())[index] = value;
   }
   return copy ?? (packed as unknown[]);
 }
@@ -261,7 +317,7 @@ function unpackRecord(packed: Readonly<Record<string, unknown>>, path: string, d
   for (const name of Object.keys(packed)) {
     if (name === '__proto__') throw new NotPackable(path, 'rename the field named __proto__');
     const item = packed[name];
-    if (isPlainLeaf(item)) continue;
+    if (isKnownPlain(item, depth)) continue;
     const value = unpackAt(item, `${path}.${name}`, depth);
     if (value === item) continue;
     copy ??= { ...packed };

@@ -218,9 +218,8 @@ export function packSnapshot(
   return state;
 }
 
-/** Serializes a state. Throws if the result exceeds `stateLengthMax`. */
-export function stringifyState(state: PackedState): string {
-  const text = JSON.stringify(state);
+/** Serializes a state, unless `text` is given. Throws if the result exceeds `stateLengthMax`. */
+export function stringifyState(state: PackedState, text = JSON.stringify(state)): string {
   const { stateLengthMax } = limits;
   if (text.length <= stateLengthMax) return text;
   throw new Error(`a state of ${text.length} characters: stateLengthMax is ${stateLengthMax}`);

@@ -287,6 +287,16 @@ export function saveGlobals(): () => void {
   };
 }
 
+/** Runs `step` with `substitute` in place of the platform's `structuredClone`. */
+export function withStructuredClone<T>(substitute: () => never, step: () => T): T {
+  const undo = replace(replacementsFor(platform, { structuredClone: substitute }));
+  try {
+    return step();
+  } finally {
+    undo();
+  }
+}
+
 /** Returns a global object, or a dummy if the platform lacks it or has frozen it. */
 function optionalGlobal(name: string): GlobalObject {
   const value = platform[name];
@@ -414,6 +424,7 @@ const utcDateMethods = replacementsFor(
 const replacedGlobals = [
   ...traps,
   ...utcDateMethods,
+  ...replacementsFor(platform, { structuredClone: undefined }),
   ...replacementsFor(Intl, { DateTimeFormat: undefined }),
 ];
 

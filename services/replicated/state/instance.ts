@@ -184,9 +184,13 @@ function hasLongPayload({ payloadDigest }: Timer | Activity): boolean {
 }
 
 /** Creates an instance. Its digest covers its line in a snapshot, except for `reason`. */
-export function createInstance(fields: Omit<Instance, 'digest'>): Instance {
+export function createInstance(
+  fields: Omit<Instance, 'digest'>,
+  header = serializeHeader(withoutLongPayloads(fields)),
+): Instance {
   const { address, version, text, timers, activities, failure, reason, pause, release } = fields;
-  const digest = digestOf(serializeHeader(withoutLongPayloads(fields)), text);
+  const hashedText = text.endsWith(largeMark) ? wordHashOf(text) : text;
+  const digest = digestOf(header, hashedText);
   const instance = { address, version, text, timers, activities, release, digest };
   if (pause !== undefined) return { ...instance, pause, ...(failure && { failure, reason }) };
   return failure === undefined ? instance : { ...instance, failure, reason };
@@ -219,9 +223,10 @@ export function parseAddress(address: string): { readonly machine: string; reado
 }
 
 export function digestOf(header: string, text: string): StateDigest {
-  let low = 0x811c9dc5;
+  let low = 0x811c9dc5 | 0;
   let high = 0x41c6ce57;
-  for (const part of [header, text]) {
+  for (let round = 0; round < 2; round++) {
+    const part = round === 0 ? header : text;
     for (let index = 0; index < part.length; index++) {
       const code = part.charCodeAt(index);
       low = Math.imul(low ^ code, 0x01000193);
@@ -229,6 +234,37 @@ export function digestOf(header: string, text: string): StateDigest {
     }
   }
   return { low: mixBits(low), high: mixBits(high ^ low) };
+}
+
+/** The length of JSON from which a state is large. */
+export const largeStateLengthMin = 16 * 1024;
+
+/** Ends a text whose digest uses {@link wordHashOf}. Earlier releases hash every character. */
+const largeMark = ' ';
+
+export function withLargeMark(json: string): string {
+  return json.length < largeStateLengthMin ? json : json + largeMark;
+}
+
+const encoder = new TextEncoder();
+const hashedBytes = new Uint8Array(largeStateLengthMin);
+const hashedWords = new DataView(hashedBytes.buffer);
+
+/** Hashes a text's UTF-8 four bytes at a time, which is several times faster than `digestOf`. */
+function wordHashOf(text: string): string {
+  let low = 0x811c9dc5 | 0;
+  let high = text.length;
+  for (let from = 0; from < text.length; ) {
+    const { read, written } = encoder.encodeInto(text.slice(from), hashedBytes);
+    hashedBytes.fill(0, written, written + 3);
+    for (let offset = 0; offset < written; offset += 4) {
+      const word = hashedWords.getInt32(offset, true);
+      low = Math.imul(low ^ (low >>> 15) ^ word, 0x21f0aaad);
+      high = Math.imul((high ^ (high >>> 13)) + word, 0x5bd1e995);
+    }
+    from += read;
+  }
+  return formatDigest({ low, high });
 }
 
 export function mixBits(half: number): number {

@@ -7,40 +7,61 @@ import { conditionOf, type Instance } from './instance.js';
 
 const leafLengthMax = 512;
 
-/** A sorted set of strings, stored as a list of sorted arrays (leaves), like a two-level B-tree. */
+interface Leaf {
+  addresses: string[];
+  isSorted: boolean;
+}
+
+/**
+ * A sorted set of strings, stored as a list of arrays (leaves), like a two-level B-tree. A leaf is
+ * sorted when it is first read, so that restoring a snapshot takes few comparisons.
+ */
 export class SortedAddresses {
-  readonly #leaves: string[][] = [];
+  readonly #leaves: Leaf[] = [{ addresses: [], isSorted: false }];
+  /** For each leaf but the last, a bound that is at least its addresses and below all later ones. */
+  readonly #bounds: string[] = [];
 
   /** Adds an address that is not in the set. */
   add(address: string): void {
-    const leafIndex = Math.min(this.#leafIndexOf(address), this.#leaves.length - 1);
-    const leaf = this.#leaves[leafIndex];
-    if (leaf === undefined) return void this.#leaves.push([address]);
-    leaf.splice(positionIn(leaf, address), 0, address);
-    if (leaf.length <= leafLengthMax) return;
-    this.#leaves.splice(leafIndex + 1, 0, leaf.splice(leafLengthMax / 2));
+    const leafIndex = positionIn(this.#bounds, address);
+    const leaf = this.#leaves[leafIndex]!;
+    const { addresses, isSorted } = leaf;
+    if (isSorted) addresses.splice(positionIn(addresses, address), 0, address);
+    else addresses.push(address);
+    if (addresses.length <= leafLengthMax) return;
+    const sample = addresses.filter((_, position) => position % 64 === 0).sort();
+    const median = sample[sample.length >> 1]!;
+    const [lower, upper]: [string[], string[]] = [[], []];
+    for (const other of addresses) (other <= median ? lower : upper).push(other);
+    leaf.addresses = lower;
+    this.#leaves.splice(leafIndex + 1, 0, { addresses: upper, isSorted });
+    this.#bounds.splice(leafIndex, 0, median);
   }
 
   /** Removes an address that is in the set. */
   remove(address: string): void {
-    const leafIndex = this.#leafIndexOf(address);
-    const leaf = this.#leaves[leafIndex]!;
+    const leafIndex = positionIn(this.#bounds, address);
+    const leaf = this.#sortedLeaf(leafIndex);
     leaf.splice(positionIn(leaf, address), 1);
-    if (leaf.length === 0) this.#leaves.splice(leafIndex, 1);
+    if (leaf.length > 0 || leafIndex === this.#bounds.length) return;
+    this.#leaves.splice(leafIndex, 1);
+    this.#bounds.splice(leafIndex, 1);
   }
 
   /** Iterates over the addresses from `first` on. The set must not change meanwhile. */
   *from(first: string): Generator<string> {
-    const firstLeaf = this.#leafIndexOf(first);
+    const firstLeaf = positionIn(this.#bounds, first);
     for (let leafIndex = firstLeaf; leafIndex < this.#leaves.length; leafIndex++) {
-      const leaf = this.#leaves[leafIndex]!;
+      const leaf = this.#sortedLeaf(leafIndex);
       yield* leafIndex === firstLeaf ? leaf.slice(positionIn(leaf, first)) : leaf;
     }
   }
 
-  /** Returns the index of the first leaf whose last address is not below `address`. */
-  #leafIndexOf(address: string): number {
-    return partitionPoint(this.#leaves, (leaf) => leaf[leaf.length - 1]! < address);
+  #sortedLeaf(leafIndex: number): string[] {
+    const leaf = this.#leaves[leafIndex]!;
+    if (!leaf.isSorted) leaf.addresses.sort();
+    leaf.isSorted = true;
+    return leaf.addresses;
   }
 }
 
@@ -50,7 +71,8 @@ function positionIn(leaf: readonly string[], address: string): number {
 
 /** Binary search for the end of the prefix of `items` that satisfies `isBefore`. */
 export function partitionPoint<T>(items: readonly T[], isBefore: (item: T) => boolean, from = 0) {
-  let [low, high] = [from, items.length];
+  let low = from;
+  let high = items.length;
   while (low < high) {
     const middle = (low + high) >>> 1;
     if (isBefore(items[middle]!)) low = middle + 1;

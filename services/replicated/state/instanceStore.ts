@@ -420,13 +420,18 @@ export class InstanceStore {
     return { instance: this.#table.get(pending.address)!, timer: pending.timer };
   }
 
-  /** Stores a new state of an instance. `version` is given if it was reserved earlier. */
-  change(next: NextInstance, version = this.reserveVersion()): Instance {
+  /**
+   * Stores a new state of an instance. `version` is given if it was reserved earlier. `known` is an
+   * instance that was made of the same draft before.
+   */
+  change(next: NextInstance, version = this.reserveVersion(), known?: Instance): Instance {
     const { address, text, timers, activities, failure, reason, pause, release } = next;
     this.work += workOf(next);
     this.#lastNumber = next.lastNumber;
     const fields = { address, version, text, timers, activities, failure, reason, pause, release };
-    const instance = createInstance(fields);
+    const isKnown =
+      known?.version === version && known.release === release && known.pause === pause;
+    const instance = isKnown ? known : createInstance(fields);
     this.put(instance);
     return instance;
   }

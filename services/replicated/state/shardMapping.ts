@@ -11,7 +11,15 @@ export const shardCount = 256;
 
 export const pagesPerShard = pageCount / shardCount;
 
+/** The latest result of `pageIndexOf`, because a step looks up its address several times. */
+let latest = { address: '', pageIndex: hashToPage('') };
+
 export function pageIndexOf(address: string): number {
+  if (latest.address !== address) latest = { address, pageIndex: hashToPage(address) };
+  return latest.pageIndex;
+}
+
+function hashToPage(address: string): number {
   let hash = 0x811c9dc5;
   for (let index = 0; index < address.length; index++) {
     hash = Math.imul(hash ^ address.charCodeAt(index), 0x01000193);
