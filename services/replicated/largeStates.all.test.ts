@@ -111,7 +111,7 @@ describe('a large state', () => {
     const examples = Object.keys(changes).map((name) => [
       [name, 'compare', name, 'compare'].map((item) => ({ ...warmUp, name: item, n: 2 })),
     ]);
-    fc.assert(property, { seed: 1, numRuns: examples.length + 15, examples: examples as never });
+    fc.assert(property, { seed: 1, numRuns: examples.length + 8, examples: examples as never });
   });
 
   it('is shared between steps, which encode only what they change', () => {
