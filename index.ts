@@ -110,6 +110,7 @@ export type {
   AdminFilter,
   HistoryEntry,
   InstanceDescription,
+  InstanceDump,
   InstanceSummary,
   MachineSummary,
   RepairRequest,

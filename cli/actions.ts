@@ -26,6 +26,7 @@ export const actions = {
   listActors: lazy(async () => (await import('./actors/showActors.js')).listActors),
   showActor: lazy(async () => (await import('./actors/showActors.js')).showActor),
   showActorHistory: lazy(async () => (await import('./actors/showActors.js')).showActorHistory),
+  checkActors: lazy(async () => (await import('./actors/checkActors.js')).checkActors),
   repairActors: lazy(async () => (await import('./actors/repairActors.js')).repairActors),
   playground: lazy(async () => (await import('./simulator/playground.js')).playground),
   simulate: lazy(async () => (await import('./simulator/simulate.js')).simulate),

@@ -3,6 +3,7 @@ import type { ServerId } from '../../machines/entry.js';
 import { decodeReport } from '../membersFormat.js';
 import type { ServerVersions, VersionsByServer } from '../observing/versionStatus.js';
 import type { Clock } from '../time/clock.js';
+import { checkFeatureLevels } from '../transport/requestFeatureLevels.js';
 import type { ForwardAnswer, Transport } from '../transport/transport.js';
 
 export interface VersionPoll {
@@ -19,8 +20,13 @@ const timeoutMs = 1_000;
 /** Calls `done` once, asynchronously, when all peers have responded or the timeout has passed. */
 export function pollVersions(poll: VersionPoll, done: (versions: VersionsByServer) => void): void {
   const { transport, clock, term, peerIds, own } = poll;
+  // A server of the first release would close the connection on this request.
+  const askedIds = peerIds.filter(
+    (id) =>
+      checkFeatureLevels(transport.featureLevels, 'members', (other) => other === id) === undefined,
+  );
   const responses = new Map<ServerId, ServerVersions | undefined>();
-  const streams = peerIds.map((id) => transport.forward(id, term));
+  const streams = askedIds.map((id) => transport.forward(id, term));
   let isFinished = false;
   const finish = () => {
     if (isFinished) return;
@@ -30,12 +36,12 @@ export function pollVersions(poll: VersionPoll, done: (versions: VersionsByServe
     for (const stream of streams) stream.close();
     done(versions);
   };
-  const cancelTimer = clock.schedule(peerIds.length === 0 ? 0 : timeoutMs, finish);
+  const cancelTimer = clock.schedule(askedIds.length === 0 ? 0 : timeoutMs, finish);
   const header = { sessionId: 0, sequence: 0, firstUnacknowledged: 0 };
   for (const [position, stream] of streams.entries()) {
     stream.request({ kind: 'members', ...header, bytes: new Uint8Array(0) }, (response) => {
-      responses.set(peerIds[position]!, versionsIn(response));
-      if (responses.size === peerIds.length) finish();
+      responses.set(askedIds[position]!, versionsIn(response));
+      if (responses.size === askedIds.length) finish();
     });
   }
 }

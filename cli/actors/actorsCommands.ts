@@ -8,6 +8,7 @@ import {
 import type { Actions } from '../actions.js';
 import { addressText, addressValue, countValue } from '../optionValues.js';
 import type { AdminOptions } from './adminClient.js';
+import type { CheckActorsOptions } from './checkActors.js';
 import type { RepairActorsOptions } from './repairActors.js';
 import type { ListActorsOptions } from './showActors.js';
 
@@ -53,6 +54,9 @@ export function addActorsCommands(raftchart: Command, actions: Actions): void {
     (machine: string, key: string, options: AdminOptions) =>
       actions.showActorHistory({ machine, key }, options),
   );
+  addSubcommand('check <module>', 'list the instances that could not follow new machines')
+    .option('--backup <file>', 'read this backup instead of a running cluster; - is stdin')
+    .action((file: string, options: CheckActorsOptions) => actions.checkActors(file, options));
   for (const [operation, description] of Object.entries(repairDescriptions)) {
     const command = addSubcommand(`${operation} <machine> [key...]`, description);
     if (operation === 'send') {

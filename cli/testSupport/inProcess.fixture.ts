@@ -4,6 +4,7 @@
  */
 import { expect, vi } from 'vitest';
 import type { Actions } from '../actions.js';
+import { checkActors } from '../actors/checkActors.js';
 import { repairActors } from '../actors/repairActors.js';
 import { listActors, showActor, showActorHistory } from '../actors/showActors.js';
 import { CliError } from '../cliError.js';
@@ -29,6 +30,7 @@ const inProcessActions = {
   changeShards,
   get: getKey,
   init,
+  checkActors,
   listActors,
   listMembers,
   repairActors,

@@ -30,6 +30,16 @@ describe('state digests', () => {
     expect(leader.proposed).toMatchObject([{ duty: 'check', index: 3 }]);
   });
 
+  it('are proposed at once when the log switches to seals, and not after that', () => {
+    const leader = new InstancesLog(counter).becomeLeader();
+    leader.send(add);
+    leader.adoptNewestRules().clock.advance(1);
+    expect(leader.proposed).toMatchObject([{ duty: 'check', digest: leader.instances.digest() }]);
+    leader.commit().send(add);
+    leader.clock.advance(60_000);
+    expect(leader.proposed).toEqual([]);
+  });
+
   it('are not proposed again while the state is unchanged', () => {
     const leader = new InstancesLog(counter, { compareEveryMs: 500 }).becomeLeader();
     leader.send(add);

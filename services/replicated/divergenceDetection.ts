@@ -29,8 +29,8 @@ export class DigestProposer {
   }
 
   /** Schedules a proposal of the state digest, unless one is pending. Called after each command. */
-  schedule(): void {
-    this.#cancelTimer ??= this.#leaderContext.clock.schedule(this.#intervalMs, () => {
+  schedule(delayMs = this.#intervalMs): void {
+    this.#cancelTimer ??= this.#leaderContext.clock.schedule(delayMs, () => {
       this.#cancelTimer = undefined;
       const { lastIndex: index } = this.#digests;
       const latest = this.#digests.get(index);
@@ -41,8 +41,14 @@ export class DigestProposer {
     });
   }
 
+  scheduleNow(): void {
+    this.stop();
+    this.schedule(0);
+  }
+
   stop(): void {
     this.#cancelTimer?.();
+    this.#cancelTimer = undefined;
   }
 }
 

@@ -146,6 +146,8 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
   #isReplaying = false;
   /** The entry after which the replayed state differs from the log's latest digest, or 0. */
   #differsAfter = 0;
+  /** Whether the log has switched to seals, and no digest covers the entries before that yet. */
+  #lacksDigest = false;
   #leaderTasks: LeaderTasks | undefined;
   #lastIndex = 0;
   /** Whether this group serves a shard. Undefined unless the machines are sharded. */
@@ -408,6 +410,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
       () => this.#steps.messages.flushPauseMs,
     );
     const checks = new DigestProposer(leaderContext, this.#digests, compareEveryMs);
+    if (this.#lacksDigest) checks.scheduleNow();
     const check = (query: UpgradeQuery) => this.#steps.upgrader.check(query);
     const rollout = new Rollout({ leaderContext, releases, getStore, check });
     this.#leaderTasks = { leaderContext, runner, outboxSender, checks, rollout };
@@ -616,6 +619,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
         this.#steps.settle(command, logTimeMs);
         return undefined;
       case 'check':
+        this.#lacksDigest = false;
         if (logTimeMs >= this.#options.rewriteHistoryBeforeMs) this.#compareDigest(command, entry);
         return undefined;
       case 'upgrade':
@@ -662,7 +666,10 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
       throw new CannotApply('RAFT_VERSION', `${reason}: ${remedy}`);
     }
     if (rules > 1) {
+      const wasSealed = store.isBounded;
       store.rules = Math.max(rules, store.rules);
+      this.#lacksDigest ||= !wasSealed && store.isBounded && store.version > 0;
+      if (this.#lacksDigest) this.#leaderTasks?.checks.scheduleNow();
       return;
     }
     if (version < store.release) {

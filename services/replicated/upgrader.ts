@@ -209,7 +209,10 @@ export class Upgrader {
 }
 
 /** Whether an instance has finished and its machine is removed. An upgrade then drops it. */
-export function isLeftBehind({ address, text }: Instance, release: MachineRelease): boolean {
+export function isLeftBehind(
+  { address, text }: Pick<Instance, 'address' | 'text'>,
+  release: MachineRelease,
+): boolean {
   return !release.machines.has(parseAddress(address).machine) && parseState(text).status === 'done';
 }
 

@@ -11,8 +11,8 @@
  * - `actorLaws.ts`: the invariants, each with the situations that must sometimes occur.
  * - `../../mutants/replicated.ts`: bugs that this search must find.
  *
- * Each group is upgraded at its own time, so that shards move between versions. In half of the
- * runs, every record of a move gets a chunk of its own.
+ * Each group is upgraded at its own time, so that shards move between versions. In some runs
+ * the leaders upgrade by themselves, and skip a version. In half of the runs, every record of a move gets a chunk of its own.
  *
  * Limits: no group is lost, because its instances would be lost with it. The clients use the router
  * of `ShardedClient` and raw commands, because the simulator cannot run the promises of `actor`.
@@ -112,15 +112,17 @@ export function playPeers(testCase: Case<Requests>): Run {
 function play(testCase: Case<Requests>): Run {
   const { seed } = testCase;
   const observer = new PeerObserver();
-  // Each start of a server has another speed, and stalls at other moments.
+  // Each start of a server has another speed, and stalls at other moments. Some are so fast that
+  // they do not even notice a step that times out on the others.
   let startCount = Math.abs(seed % 5);
   const createInterrupter = () => {
     const n = startCount++;
-    return new SimulatedInterrupter({ slowness: 1 + (n % 3) / 5, stallEvery: 41 + 10 * (n % 5) });
+    const slowness = n % 7 === 6 ? 0.05 : 1 + (n % 3) / 5;
+    return new SimulatedInterrupter({ slowness, stallEvery: 41 + 10 * (n % 5) });
   };
   const chunkBytesMax = seed % 2 === 0 ? Number.POSITIVE_INFINITY : 1;
   const search: PlayedSearch<any> = {
-    machines: peerMachines(createInterrupter),
+    machines: peerMachines(createInterrupter, seed % 7 === 0),
     activities: peerActivities,
     mayFail: true,
     wrap(machine, { group }) {

@@ -198,7 +198,10 @@ export const peerActivities: Readonly<Record<string, ActivityModel>> = {
 };
 
 /** Returns all three versions. */
-export function peerMachines(createInterrupter: (id: string) => Interrupter): Replicated<any> {
+export function peerMachines(
+  createInterrupter: (id: string) => Interrupter,
+  autoUpgrade = false,
+): Replicated<any> {
   const options = {
     compareEveryMs: 200,
     [interrupterOption]: createInterrupter,
@@ -210,6 +213,6 @@ export function peerMachines(createInterrupter: (id: string) => Interrupter): Re
   );
   return replicate(
     { peer: charts[3], hazard },
-    { ...options, version: 3, before: second, migrate },
+    { ...options, version: 3, before: second, migrate, autoUpgrade },
   );
 }

@@ -196,6 +196,17 @@ export interface RepairResult {
   readonly isAborted?: true;
 }
 
+/** Some instances of one group in their stored form, with that group's counters and log time. */
+export interface InstanceDump {
+  readonly lines: readonly string[];
+  readonly release: number;
+  readonly upgradedFrom?: number | undefined;
+  readonly rules: number;
+  readonly lastNumber: number;
+  readonly atMs: number;
+  readonly cursor?: string;
+}
+
 /** An invalid request rejects with a `RangeError`. Repairs need feature level 5. */
 export interface ActorAdmin {
   /** Returns each machine's chart and counts. The time does not grow with the instances. */
@@ -208,6 +219,8 @@ export interface ActorAdmin {
   describe(instance: InstanceName): Promise<InstanceDescription | null>;
   /** Returns the recent steps, oldest first. Resolves with null if the instance does not exist. */
   history(instance: InstanceName): Promise<{ readonly entries: readonly HistoryEntry[] } | null>;
+  /** Returns a page of the stored instances, for `findUnfitInstances`. The format may change. */
+  dump(request?: { readonly cursor?: string }): Promise<InstanceDump>;
   /**
    * Sends an event. A single instance is created if it does not exist. With an `id`, each instance
    * applies the event once, however often the call is repeated.
@@ -228,7 +241,7 @@ export interface ActorAdmin {
   forget(request: RepairRequest): Promise<RepairResult>;
 }
 
-export const readOperations = ['machines', 'list', 'describe', 'history'] as const;
+export const readOperations = ['machines', 'list', 'describe', 'history', 'dump'] as const;
 export const repairOperations = ['send', 'retry', 'pause', 'resume', 'forget'] as const;
 
 export type RepairOperation = (typeof repairOperations)[number];

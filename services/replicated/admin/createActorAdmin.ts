@@ -70,6 +70,7 @@ export function actorAdmin(connection: ActorConnection): ActorAdmin {
         inspect: 'history',
         ...(await readCatalog(connection)).resolve(instance),
       }),
+    dump: (request = {}) => dump(connection, request),
     send: (request) => repair(connection, 'send', request),
     retry: (request) => repair(connection, 'retry', request),
     pause: (request) => repair(connection, 'pause', request),
@@ -122,6 +123,18 @@ async function summarizeMachines(connection: ActorConnection) {
     return { name, chart, total, byState, byStatus, byCondition, troubledByState };
   });
   return { machines };
+}
+
+/** Reads one group after the other. The cursor is `<position of the group>:<page>`. */
+async function dump(connection: ActorConnection, request: { readonly cursor?: string }) {
+  assertFields(request, ['cursor']);
+  const groups = await groupsOf(connection);
+  const match = /^(\d+):(\d+)$/u.exec(request.cursor ?? '0:0');
+  const [position, page] = [Number(match?.[1]), Number(match?.[2])];
+  if (groups[position] === undefined) throw invalidCursor();
+  const { cursor, ...result } = await inspect(groups[position], { inspect: 'dump', page });
+  if (cursor !== undefined) return { ...result, cursor: `${position}:${cursor}` };
+  return position + 1 < groups.length ? { ...result, cursor: `${position + 1}:0` } : result;
 }
 
 /** Returns a page of summaries in the order of their addresses. */

@@ -5,10 +5,12 @@ import type {
   ErrorDescription,
   HistoryEntry,
   InstanceDescription,
+  InstanceDump,
   InstanceName,
   WaitingMessage,
 } from '../../operations/admin/actorAdmin.js';
 import type { MachineOverview } from '../../operations/monitoring/machineOverview.js';
+import { instanceLine } from '../instancesSnapshot.js';
 import type { InstanceViews } from '../instanceViews.js';
 import { outlineOf } from '../listing/describeMachines.js';
 import { clipEvent, summaryOf } from '../listing/instanceSummary.js';
@@ -22,6 +24,7 @@ import { parseHistory } from './historyRecorder.js';
 
 export type InspectQuery =
   | { readonly inspect: 'charts' }
+  | { readonly inspect: 'dump'; readonly page: number }
   | ({ readonly inspect: 'describe' | 'history' } & InstanceName)
   /** This query has no `key`, so that every group serves it. */
   | { readonly inspect: 'messages'; readonly address: string };
@@ -34,6 +37,8 @@ export interface InspectReplies {
       readonly storedName: string;
     })[];
   };
+  /** The cursor is the next page of the instance table. */
+  readonly dump: InstanceDump;
   readonly describe: InstanceDescription | null;
   readonly history: { readonly entries: readonly HistoryEntry[] } | null;
   readonly messages: readonly WaitingMessage[];
@@ -42,6 +47,8 @@ export interface InspectReplies {
 export const describedMessagesMax = 100;
 /** A description omits a longer input, and the payload of a longer event. In characters of JSON. */
 const payloadLengthMax = 10_000;
+/** A dump takes no further page of the table once it has this many characters. */
+const dumpLengthMax = 512 * 1024;
 
 /** The result is wrapped, because an earlier release responds with the state of the instance. */
 export function inspect(
@@ -59,6 +66,7 @@ export function inspect(
     }));
     return { inspected: { release: release.version, machines } };
   }
+  if (query.inspect === 'dump') return { inspected: dump(source, query.page) };
   if (query.inspect === 'messages') {
     const messages = store.outbox.messagesOf(query.address, store.serves, describedMessagesMax);
     return { inspected: messages.map((message) => describeMessage(message, sentAtMs(message))) };
@@ -67,6 +75,20 @@ export function inspect(
   if (instance === undefined) return { inspected: null };
   if (query.inspect === 'describe') return { inspected: describe(source, diagnostics, instance) };
   return { inspected: { entries: parseHistory(store.histories.get(instance.address)) } };
+}
+
+function dump({ store, logTimeMs: atMs }: InstanceViews, firstPage: number): InstanceDump {
+  const lines: string[] = [];
+  let page: number | undefined = firstPage;
+  for (let length = 0; page !== undefined && length < dumpLengthMax; ) {
+    const { instances, next } = store.table.pagesFrom(page, 1);
+    for (const instance of instances)
+      length += lines[lines.push(instanceLine(instance)) - 1]!.length;
+    page = next;
+  }
+  const { release, upgradedFrom, rules, lastNumber } = store;
+  const cursor = page === undefined ? {} : { cursor: String(page) };
+  return { lines, release, upgradedFrom, rules, lastNumber, atMs, ...cursor };
 }
 
 function describe(

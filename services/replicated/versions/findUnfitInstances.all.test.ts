@@ -2,6 +2,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { createMachine } from 'xstate';
 import { createCluster } from '../../../actors/cluster.js';
 import { backup } from '../../operations/backup/backup.js';
+import { actorAdmin } from '../admin/createActorAdmin.js';
 import type { Migrate } from '../machineVersions.js';
 import { replicate } from '../replicate.js';
 import { findUnfitInstances } from './findUnfitInstances.js';
@@ -45,6 +46,22 @@ it('lists each instance that could not follow, with the reason', async () => {
   });
 });
 
+it('reads a running cluster in pages', async () => {
+  const large = createMachine({ context: { text: 'x'.repeat(200_000) } });
+  const first = replicate({ large });
+  const other = await createCluster({ servers: 1, stateMachine: first });
+  try {
+    const keys = ['a', 'b', 'c', 'd', 'e', 'f', 'g'];
+    for (const key of keys) await first.actor(other, 'large', key).start();
+    expect((await actorAdmin(other).dump()).cursor).toBeDefined();
+    const machines = replicate({ order }, { version: 2, before: first });
+    const { unfit } = await findUnfitInstances(machines, actorAdmin(other));
+    expect(unfit.map(({ key }) => key)).toEqual(keys);
+  } finally {
+    await other.stop();
+  }
+});
+
 it('finds none if the instances are migrated', async () => {
   const migrate: Migrate = (old) => ({ ...old, value: 'open' });
   const machines = replicate({ order: simpler, quote: simpler }, { version: 2, before, migrate });
@@ -53,7 +70,9 @@ it('finds none if the instances are migrated', async () => {
 
 it('rejects machines that lack the version of the data', async () => {
   const machines = replicate({ order, quote: order }, { version: 2 });
-  await expect(findUnfitInstances(machines, backup(cluster))).rejects.toThrow('needs `before`');
+  await expect(findUnfitInstances(machines, backup(cluster))).rejects.toThrow(
+    'need it as `before`',
+  );
 });
 
 it('ends an endless `migrate`, as does a read', async () => {

@@ -1,16 +1,18 @@
-/** Tries new machines on the instances in a backup, without a server. It changes nothing. */
+/** Tries new machines on copies of instances, from a backup or a cluster. It changes nothing. */
 import type { StateValue } from 'xstate';
+import { RaftError } from '../../../actors/raftError.js';
+import type { ActorAdmin, InstanceDump } from '../../operations/admin/actorAdmin.js';
 import { BackupDecoder } from '../../operations/backup/backupFormat.js';
 import { ShardedRestore } from '../../sharding/shards/shardedSnapshot.js';
-import { InstancesSnapshotReader } from '../instancesSnapshot.js';
+import { InstancesSnapshotReader, parseInstanceLine } from '../instancesSnapshot.js';
 import { upgradeDraft } from '../instanceUpgrade.js';
-import { type MachineRelease, publicNameOf, type Releases } from '../machineVersions.js';
+import { type MachineRelease, publicAddressOf, type Releases } from '../machineVersions.js';
 import { parseState } from '../packing/packedState.js';
 import { definitionOf, type Replicated } from '../replicate.js';
-import { type Instance, parseAddress } from '../state/instance.js';
+import type { Instance } from '../state/instance.js';
 import type { InstanceStore } from '../state/instanceStore.js';
 import { systemInterrupter } from '../timeouts/interrupter.js';
-import { withinTimeLimit } from '../timeouts/timeLimit.js';
+import { MigrationTimeout, withinTimeLimit } from '../timeouts/timeLimit.js';
 import { isLeftBehind, reasonOf } from '../upgrader.js';
 
 /** An instance that new machines could not take over. */
@@ -25,23 +27,41 @@ export interface UnfitInstance {
 export interface FitReport {
   /** The version of the machines that the data uses. If groups differ, the lowest. */
   readonly version: number;
+  /** The number of instances that were tried. The check ends after three migrations time out. */
   readonly instanceCount: number;
   /** The instances that could not follow, ordered by machine and key. */
   readonly unfit: readonly UnfitInstance[];
 }
 
 /**
- * Adapts each instance in a backup to `machines`, as an upgrade would, and reports those that could
- * not follow. Rejects if the backup is damaged, or if `machines` cannot succeed its version.
+ * Adapts each instance to `machines`, as an upgrade would, and reports those that could not follow.
+ * `source` is the bytes of a backup, or the result of `actorAdmin`. Rejects with RAFT_VERSION if
+ * `machines` lack the version of the data.
  *
  * @example
- * const { unfit } = await findUnfitInstances(machines, backup(server));
+ * const { unfit } = await findUnfitInstances(machines, actorAdmin(server));
  */
 export async function findUnfitInstances(
   machines: Replicated<any>,
-  backup: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
+  source: AsyncIterable<Uint8Array> | Iterable<Uint8Array> | ActorAdmin,
 ): Promise<FitReport> {
-  const { releases } = definitionOf(machines);
+  const check = new FitCheck(definitionOf(machines).releases);
+  if (!('dump' in source)) {
+    const { stores, createdMs } = await readBackup(source);
+    for (const store of stores)
+      check.add({ ...store.counters, atMs: createdMs }, store.table.instances());
+    return check.report();
+  }
+  let cursor: string | undefined;
+  do {
+    const dump = await source.dump(cursor === undefined ? {} : { cursor });
+    check.add(dump, dump.lines.map(parseInstanceLine));
+    cursor = dump.cursor;
+  } while (cursor !== undefined);
+  return check.report();
+}
+
+async function readBackup(chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>) {
   const stores: InstanceStore[] = [];
   const restores = new Map<number, ShardedRestore>();
   const beginRestore = () =>
@@ -51,55 +71,73 @@ export async function findUnfitInstances(
       restores.set(group, new ShardedRestore({ restore: () => {}, beginRestore }, () => {}));
     restores.get(group)!.push(chunk);
   });
-  for await (const chunk of backup) decoder.push(chunk);
+  for await (const chunk of chunks) decoder.push(chunk);
   const { createdMs } = decoder.finish();
   for (const restore of restores.values()) restore.finish();
-  // An instance in a moving shard can be in two groups.
-  const addresses = new Set<string>();
-  const unfit = new Map<string, UnfitInstance>();
-  let { version } = releases.newest;
-  for (const store of stores.filter(({ release }) => release > 0)) {
-    assertCanSucceed(releases, store);
-    version = Math.min(version, store.release);
-    for (const instance of store.table.instances()) {
-      addresses.add(instance.address);
-      const reason = tryAdapting(releases, store, instance, createdMs);
-      if (reason !== undefined)
-        unfit.set(instance.address, describe(releases.newest, instance, reason));
+  return { stores, createdMs };
+}
+
+type GroupState = Omit<InstanceDump, 'lines' | 'cursor'>;
+type StoredInstance = Omit<Instance, 'digest'>;
+
+const timeoutsMax = 3;
+
+class FitCheck {
+  readonly #releases: Releases;
+  /** An instance in a moving shard can be in two groups. */
+  readonly #addresses = new Set<string>();
+  readonly #unfit = new Map<string, UnfitInstance>();
+  #version: number;
+  #timeoutCount = 0;
+
+  constructor(releases: Releases) {
+    this.#releases = releases;
+    this.#version = releases.newest.version;
+  }
+
+  add(group: GroupState, instances: Iterable<StoredInstance>): void {
+    if (group.release === 0) return;
+    const oldest = this.#releaseOf(group.upgradedFrom || group.release);
+    this.#releaseOf(group.release);
+    this.#version = Math.min(this.#version, group.release);
+    for (const instance of instances) {
+      if (this.#timeoutCount >= timeoutsMax) return;
+      this.#addresses.add(instance.address);
+      const previous = this.#releaseOf(Math.max(instance.release, oldest.version));
+      this.#tryAdapting(instance, previous, group);
     }
   }
-  const sorted = [...unfit.keys()].sort().map((address) => unfit.get(address)!);
-  return { version, instanceCount: addresses.size, unfit: sorted };
-}
 
-function assertCanSucceed(releases: Releases, { release, upgradedFrom }: InstanceStore): void {
-  releases.get(release);
-  if (upgradedFrom > 0) releases.get(upgradedFrom);
-}
-
-/** Returns why an instance cannot be adapted to the newest version, or undefined if it can. */
-function tryAdapting(
-  releases: Releases,
-  { upgradedFrom, release: active, rules, lastNumber }: InstanceStore,
-  instance: Instance,
-  atMs: number,
-): string | undefined {
-  const release = releases.newest;
-  if (isLeftBehind(instance, release)) return undefined;
-  const previous = releases.get(Math.max(instance.release, upgradedFrom || active));
-  const options = { stepContext: { at: atMs, seed: 0 }, rules, lastNumber, finalKeptMs: 0 };
-  try {
-    withinTimeLimit(systemInterrupter(), release.stepTimeoutMs, () =>
-      upgradeDraft({ previous, release }, instance, options),
-    );
-    return undefined;
-  } catch (error) {
-    return reasonOf(error) ?? 'the new chart lacks this state';
+  report(): FitReport {
+    const unfit = [...this.#unfit.keys()].sort().map((address) => this.#unfit.get(address)!);
+    return { version: this.#version, instanceCount: this.#addresses.size, unfit };
   }
-}
 
-function describe(release: MachineRelease, instance: Instance, reason: string): UnfitInstance {
-  const { machine, key } = parseAddress(instance.address);
-  const state = parseState(instance.text).value as StateValue;
-  return { machine: publicNameOf(release, machine), key, state, reason };
+  #releaseOf(version: number): MachineRelease {
+    if (this.#releases.has(version)) return this.#releases.get(version);
+    const { version: newest } = this.#releases.newest;
+    const remedy = version > newest ? 'they need a higher `version`' : 'they need it as `before`';
+    const problem = `the data is at version ${version}, and the machines are version ${newest}`;
+    throw new RaftError('RAFT_VERSION', 'notDone', `${problem}: ${remedy}`);
+  }
+
+  #tryAdapting(instance: StoredInstance, previous: MachineRelease, group: GroupState): void {
+    const release = this.#releases.newest;
+    if (isLeftBehind(instance, release)) return;
+    const { atMs: at, rules, lastNumber } = group;
+    const { finalKeptMs, stepTimeoutMs } = release;
+    const options = { stepContext: { at, seed: 0 }, rules, lastNumber, finalKeptMs };
+    try {
+      withinTimeLimit(systemInterrupter(), stepTimeoutMs, () =>
+        upgradeDraft({ previous, release }, instance, options),
+      );
+    } catch (error) {
+      if (error instanceof MigrationTimeout) this.#timeoutCount++;
+      this.#unfit.set(instance.address, {
+        ...publicAddressOf(release, instance.address),
+        state: parseState(instance.text).value as StateValue,
+        reason: reasonOf(error) ?? 'the new chart lacks this state',
+      });
+    }
+  }
 }

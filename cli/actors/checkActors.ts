@@ -1,0 +1,51 @@
+/** `raftchart actors check`: tries a module's machines on a backup or a running cluster. */
+import { RaftError } from '../../actors/raftError.js';
+import type { ActiveStates } from '../../services/operations/admin/actorAdmin.js';
+import { findUnfitInstances } from '../../services/replicated/versions/findUnfitInstances.js';
+import { badInput, CliError } from '../cliError.js';
+import { openInput } from '../cluster/backup/streams.js';
+import { loadMachinesModule } from '../machines/machinesModule.js';
+import { countText } from '../terminal/formatCount.js';
+import { type AdminOptions, printInstances, stateText, withAdmin } from './adminClient.js';
+
+export interface CheckActorsOptions extends AdminOptions {
+  readonly backup?: string;
+}
+
+/** How many instances the text lists. The JSON document has all. */
+const listedMax = 100;
+
+/** Lists the instances that could not follow, and then rejects if there are any. */
+export async function checkActors(file: string, options: CheckActorsOptions): Promise<void> {
+  const { machines } = await loadMachinesModule(file);
+  const { backup } = options;
+  const checking =
+    backup === undefined
+      ? withAdmin(options, (admin) => findUnfitInstances(machines, admin))
+      : findUnfitInstances(machines, openInput(backup));
+  const report = await checking.catch((error: Error) => {
+    if (error instanceof RaftError) throw new CliError(`${file}: ${error.message}`);
+    throw backup === undefined ? error : badInput(`${backup}: ${error.message}`, error);
+  });
+  const { version, instanceCount, unfit } = report;
+  const lines = unfit
+    .slice(0, listedMax)
+    .map(
+      ({ machine, key, state, reason }) =>
+        `${machine}/${key} in ${stateText(state as ActiveStates) || 'its only state'}: ${reason}`,
+    );
+  if (unfit.length > listedMax)
+    lines.push(`and ${unfit.length - listedMax} more; --json lists all`);
+  const isSameVersion = version === machines.version;
+  const target = isSameVersion
+    ? `version ${version}`
+    : `from version ${version} to ${machines.version}`;
+  const total = countText(instanceCount, 'instance');
+  if (unfit.length === 0) lines.push(`${total} can follow ${target}`);
+  if (isSameVersion)
+    lines.push(
+      'the data has the same version: an edit that changes a past result needs a higher one',
+    );
+  printInstances(options, report, lines);
+  if (unfit.length > 0) throw new CliError(`${unfit.length} of ${total} cannot follow ${target}`);
+}
