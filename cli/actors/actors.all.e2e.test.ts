@@ -64,7 +64,7 @@ it('shows and repairs instances in two groups, before and after they move', asyn
   expect(metrics).toMatch(/^raftchart_instances\{.*condition="retrying"\} 1$/mu);
   expect(metrics).toMatch(/^raftchart_activity_attempts_total\{.*outcome="retried"\} 1$/mu);
 
-  const keys = [...'abcdef'];
+  const keys = 'abcdef'.split('');
   const histories = async () => {
     const texts: string[] = [];
     for (const key of keys) texts.push(await output(`history order ${key}`));
@@ -80,7 +80,7 @@ it('shows and repairs instances in two groups, before and after they move', asyn
       'order    f    late         failed     the order has no plan',
       'order    e    paying.card  retrying   the card was declined',
       'order    d    open         paused',
-      ...[...'abc'].map((key) => `order    ${key}    open         active`),
+      ...['a', 'b', 'c'].map((key) => `order    ${key}    open         active`),
       '',
     ].join('\n'),
   );

@@ -69,7 +69,7 @@ async function showCounts(machine: string | undefined, options: AdminOptions): P
     ...['instances', 'failed or retrying'].map(rightColumn),
   ];
   const rows = machines.flatMap(rowsOf).map((row) => row.map(String));
-  const counts = machines.map(({ chart: _, ...rest }) => rest);
+  const counts = machines.map((summary) => ({ ...summary, chart: undefined }));
   printInstances(options, { machines: counts }, textTable(columns, rows));
 }
 

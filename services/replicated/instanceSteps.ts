@@ -610,7 +610,9 @@ export class InstanceSteps extends InstanceViews {
   #recordRejection(address: string, cause: HistoryCause, event: Packed, thrown: unknown): void {
     if (thrown instanceof CannotApply || thrown instanceof Backpressure) return;
     if (this.store.isRehearsal) return;
-    const error = asError(thrown);
+    // A report must not throw, as converting an arbitrary object to text could.
+    const isOpaque = Object(thrown) === thrown && !(thrown instanceof Error);
+    const error = isOpaque ? new Error('the machine threw an object') : asError(thrown);
     this.#listener.onRejection(address, event, error);
     if (this.store.get(address) !== undefined)
       this.history?.record(address, cause, { event, error });

@@ -136,7 +136,7 @@ describe('a repair', () => {
       const { index } = log;
       const plan = await run({ where: { machine }, dryRun: true });
       const singles = await Promise.all(
-        [...'abcdef'].map((key) => run({ machine, key, dryRun: true })),
+        'abcdef'.split('').map((key) => run({ machine, key, dryRun: true })),
       );
       expect(log.index).toBe(index);
       const planned = singles

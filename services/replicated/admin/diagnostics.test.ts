@@ -48,7 +48,8 @@ describe('a leader', () => {
     const start = { duty: 'send', machine: 'm', key: 'k', events: [], start: { input: {} } };
     expect(() => log.apply(start)).toThrow('cents');
     expect(() => log.send({ type: 'pay' })).toThrow('cannot begin');
-    expect(warnings).toMatchObject(Array(2).fill({ stack: expect.stringContaining('readPlan') }));
+    const warning = { stack: expect.stringContaining('readPlan') };
+    expect(warnings).toMatchObject([warning, warning]);
   });
 
   it('reports timers that fall behind', () => {

@@ -7,7 +7,7 @@ import { instanceConditions } from '../../operations/admin/actorAdmin.js';
 import { Histogram } from '../../operations/monitoring/histogram.js';
 import type { InstanceStatistics } from '../../operations/monitoring/machineOverview.js';
 import type { EndedAttempt } from '../activities/activityRun.js';
-import { clipEvent, errorLengthMax } from '../listing/instanceSummary.js';
+import { clipEvent, errorLengthMax, shortMessageOf } from '../listing/instanceSummary.js';
 import type { Packed } from '../packing/pack.js';
 import { firesAtMs, parseAddress } from '../state/instance.js';
 import type { InstanceStore } from '../state/instanceStore.js';
@@ -43,15 +43,16 @@ export class Diagnostics {
   }
 
   reportRejection(address: string, event: Packed, error: Error): void {
+    const message = shortMessageOf(error);
     // An instance that cannot begin wraps the machine's error in advice.
-    const isWrapper = error.cause instanceof TypeError && error.message.includes('cannot begin');
-    this.keepStack(address, error.message, isWrapper ? error.cause : error);
+    const isWrapper = error.cause instanceof TypeError && message.includes('cannot begin');
+    this.keepStack(address, message, isWrapper ? error.cause : error);
     this.onWarning({
       type: 'eventRejected',
       ...parseAddress(address),
       eventType: clipEvent(event, 0).type,
-      error: String(error.message).slice(0, errorLengthMax),
-      ...this.stackField(address, error.message),
+      error: message,
+      ...this.stackField(address, message),
     });
   }
 
@@ -110,7 +111,7 @@ function timerLagMs({ timerQueue: { earliest } }: InstanceStore, nowMs: number):
 }
 
 function stackKeyOf(address: string, message: string): string {
-  return JSON.stringify([address, String(message).slice(0, errorLengthMax)]);
+  return JSON.stringify([address, shortMessageOf({ message })]);
 }
 
 /** Returns an error's stack if it has frames. A long message is cut, so that the frames remain. */

@@ -1,7 +1,7 @@
 /** Records the steps of instances in their histories, as the option `history` prescribes. */
 import { supports } from '../../../actors/capabilities.js';
 import type { AdminEvent, HistoryCause, HistoryEntry } from '../../operations/admin/actorAdmin.js';
-import { clipEvent, errorLengthMax, statusAndValueOf } from '../listing/instanceSummary.js';
+import { clipEvent, shortMessageOf, statusAndValueOf } from '../listing/instanceSummary.js';
 import type { Packed } from '../packing/pack.js';
 import type { PackedState } from '../packing/packedState.js';
 import { historyLimits } from '../state/histories.js';
@@ -68,7 +68,7 @@ export class HistoryRecorder {
     const { activity, attempt } = step;
     const event = step.event && recordedEvent(step.event, payloads);
     const isIgnored = step.isIgnored || undefined;
-    const error = step.error && String(step.error.message).slice(0, errorLengthMax);
+    const error = step.error && shortMessageOf(step.error);
     const entry = { cause, activity, atMs, event, value, status, isIgnored, error, attempt };
     let lines = store.histories.get(address) ?? '';
     if (cause === 'attempt') lines = withoutLastAttempt(lines, activity!);

@@ -14,6 +14,11 @@ import { labelOf } from '../state/instanceIndex.js';
 /** Error messages in summaries, histories and activities are cut to this many characters. */
 export const errorLengthMax = 500;
 
+/** Returns the start of an error's message. A machine may have set that to any value. */
+export function shortMessageOf({ message }: { readonly message: unknown }): string {
+  return typeof message === 'string' ? message.slice(0, errorLengthMax) : 'unknown';
+}
+
 type StatusAndValue = Pick<PackedState, 'status' | 'value'>;
 
 export function statusAndValueOf({ text }: Instance): StatusAndValue {
@@ -32,7 +37,7 @@ export function summaryOf(instance: Instance, state = statusAndValueOf(instance)
     status: state.status,
     value: state.value as InstanceSummary['value'],
     condition: conditionOf(instance),
-    ...(error && { error: String(error.message).slice(0, errorLengthMax) }),
+    ...(error && { error: shortMessageOf(error) }),
     ...(pause && { pausedAtMs: pause.atMs }),
   };
 }

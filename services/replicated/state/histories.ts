@@ -2,7 +2,7 @@
  * Stores the recent steps of each instance. Histories are part of snapshots and move with their
  * shard, but no step reads them and no digest covers them. So servers may keep different lengths.
  */
-import { pageCount, pageIndexOf, pagesPerShard } from './shardMapping.js';
+import { pageIndexOf, pagesPerShard } from './shardMapping.js';
 
 /** An instance's address, and its entries as lines of JSON, oldest first. */
 export type StoredHistory = readonly [address: string, lines: string];
@@ -21,7 +21,7 @@ const overheadLength = 100;
 
 export class Histories {
   /** The histories by page of the instance table. Each map is in the order of the last change. */
-  readonly #pages = Array.from<Map<string, string> | undefined>({ length: pageCount });
+  readonly #pages: (Map<string, string> | undefined)[] = [];
   /** The pages that no snapshot can be reading. Any other page is copied before a write. */
   readonly #ownPages = new Set<number>();
   #length = 0;
