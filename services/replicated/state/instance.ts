@@ -4,7 +4,6 @@
  */
 import type { ErrorDescription, InstanceCondition } from '../../operations/admin/actorAdmin.js';
 import type { Packed } from '../packing/pack.js';
-import type { Message } from './outbox.js';
 
 /** A timer that sends a delayed event, or removes a finished instance. */
 export interface Timer {
@@ -75,6 +74,23 @@ export interface InstanceFailure {
   readonly timers: readonly Timer[];
   /** The activities to restore, including the failed one, which `retry` runs again. */
   readonly activities: readonly Activity[];
+}
+
+/** A message between instances; see `outbox.ts`. */
+export interface Message {
+  /** The addresses of the sender and the receiver. */
+  readonly from: string;
+  readonly to: string;
+  /** The packed event, as JSON. */
+  readonly event: string;
+  /** Set if the message is a bounce: a notice to a sender that its message was rejected. */
+  readonly isBounce?: true;
+  /** Set if the bounce is parked. `from` then equals `to`. */
+  readonly isParked?: true;
+  /** The child that sent the original message, and its ancestors. Absent for the root. */
+  readonly senders?: readonly number[];
+  /** Set if the message must be returned if no transition takes it. */
+  readonly returnUnhandled?: true;
 }
 
 /** A message that has reached a paused instance at the log time `atMs`. */

@@ -16,24 +16,10 @@
  * Invariant: the receiver applies each channel's messages once and in order.
  */
 import type { Packed } from '../packing/pack.js';
-import { digestOf } from './instance.js';
+import { digestOf, type Message } from './instance.js';
 import { shardCount, shardOfAddress } from './shardMapping.js';
 
-export interface Message {
-  /** The addresses of the sender and the receiver. */
-  readonly from: string;
-  readonly to: string;
-  /** The packed event, as JSON. */
-  readonly event: string;
-  /** Set if the message is a bounce: a notice to a sender that its message was rejected. */
-  readonly isBounce?: true;
-  /** Set if the bounce is parked. `from` then equals `to`. */
-  readonly isParked?: true;
-  /** The child that sent the original message, and its ancestors. Absent for the root. */
-  readonly senders?: readonly number[];
-  /** Set if the message must be returned if no transition takes it. */
-  readonly returnUnhandled?: true;
-}
+export type { Message };
 
 export interface NumberedMessage extends Message {
   readonly number: number;
