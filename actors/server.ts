@@ -233,7 +233,8 @@ class AsyncServer<C, R, Q, A> implements Server<C, R, Q, A> {
       timer: this.#router.timer,
       stateMachine: this.#stateMachine,
     });
-    this.#client = new AsyncClient({ port: this.#router, clock, codec, commandBytesMax });
+    const obstacle = () => this.#router.obstacle();
+    this.#client = new AsyncClient({ port: this.#router, clock, codec, commandBytesMax, obstacle });
     actor.events$.subscribe((event) => {
       if (event.type === 'removed') this.#stopRequests(removedReason);
       if (event.type !== 'failed') return;

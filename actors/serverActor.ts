@@ -472,6 +472,11 @@ export class ServerActor {
     return this.#admission.uncommittedBytes;
   }
 
+  /** Whether this server leads, but has entries of which none was committed for 5 s. */
+  get isCommitStalled(): boolean {
+    return this.#admission.isCommitStalled;
+  }
+
   get isLeader(): boolean {
     return !this.#isStopped && this.#context?.leadership !== undefined;
   }
@@ -577,6 +582,7 @@ export class ServerActor {
 
   readonly #onStep: MailboxOptions['onStep'] = (event, before, after, effects) => {
     if (this.#steps.observed) this.#steps.next({ event, before, after, effects });
+    this.#admission.onStep(before.context, after.context, event.atMs);
     this.#roleTracker.onStep(event, before, after);
     const lostEntriesEvent = detectLostEntries(event, before, after);
     if (lostEntriesEvent !== undefined) this.#emit(lostEntriesEvent);
@@ -835,15 +841,21 @@ function isSuperseded(effect: Effect, effects: readonly Effect[]): boolean {
   );
 }
 
+/** A leader has stalled if it commits none of its entries for this many ms. */
+const commitStallMs = 5_000;
+
 /**
  * Admission control for proposals. A leader rejects them during a leadership transfer, while its
- * disk is full, and while too many bytes are uncommitted (backpressure).
+ * disk is full, while it cannot commit, and while too many bytes are uncommitted (backpressure).
  */
 class AdmissionControl {
   readonly #id: ServerId;
   readonly #uncommittedBytesMax: number;
   /** Total payload size of the unapplied log entries. Meaningful only on a leader. */
   #uncommittedBytes = 0;
+  /** When the leader last committed an entry, or had none to commit, in monotonic ms. */
+  #lastProgressMs = 0;
+  isCommitStalled = false;
 
   constructor(id: ServerId, uncommittedBytesMax: number) {
     this.#id = id;
@@ -861,10 +873,15 @@ class AdmissionControl {
     }
     if (leadership.transfer !== undefined) {
       const reason = `server ${this.#id} is handing leadership over to ${leadership.transfer.to}`;
-      return { refusal: 'RAFT_NOT_LEADER', reason };
+      const cause = disk === 'full' ? ', because its disk is full' : '';
+      return { refusal: 'RAFT_NOT_LEADER', reason: reason + cause };
     }
     if (disk === 'full') {
       return { refusal: 'RAFT_OVERLOADED', reason: `the disk of server ${this.#id} is full` };
+    }
+    if (this.isCommitStalled) {
+      const reason = `server ${this.#id} cannot commit: the disks of a majority are full or hang`;
+      return { refusal: 'RAFT_OVERLOADED', reason };
     }
     if (this.#uncommittedBytes < this.#uncommittedBytesMax) return undefined;
     const backlogText = `${this.#uncommittedBytes} bytes wait to be committed`;
@@ -875,6 +892,13 @@ class AdmissionControl {
   /** Sets the count of uncommitted bytes. A new leader passes the size of its unapplied entries. */
   reset(uncommittedBytes: number): void {
     this.#uncommittedBytes = uncommittedBytes;
+  }
+
+  onStep(before: ServerContext, after: ServerContext, nowMs: number): void {
+    const wasWaiting = before.leadership !== undefined && before.log.lastIndex > before.commitIndex;
+    const isWaiting = after.leadership !== undefined && after.commitIndex === before.commitIndex;
+    if (!wasWaiting || !isWaiting) this.#lastProgressMs = nowMs;
+    this.isCommitStalled = nowMs - this.#lastProgressMs >= commitStallMs;
   }
 
   onProposed(bytes: number): void {

@@ -178,6 +178,18 @@ const commitNotices: Cases = {
     expect(s1.timers).toEqual([earlyHeartbeat]);
   },
 
+  'heartbeats slow down only while nothing is left to replicate, on a calm host': (start) => {
+    const s1 = start({ settings: { slowIdleHeartbeats: true } }).asServing();
+    const intervalMs = () => (s1.firesHeartbeat().timers[0] as { minMs: number }).minMs;
+    expect(intervalMs()).toBe(90);
+    s1.receivesCommands(1).isReplicated(['S2']);
+    expect(intervalMs()).toBe(50);
+    s1.isReplicated();
+    expect(intervalMs()).toBe(90);
+    s1.isSlow(0, 20);
+    expect(intervalMs()).toBe(50);
+  },
+
   'requests with entries carry the commit index': (start) => {
     const s1 = start().asServing().receivesCommands(1);
     expect(s1.sends).toMatchObject([

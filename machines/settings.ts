@@ -5,6 +5,11 @@ export interface Settings {
   /** The leader's heartbeat interval. */
   readonly heartbeatMs: number;
   /**
+   * Whether a leader with nothing to replicate sends fewer heartbeats, to save processor time: one
+   * per 45 % of the minimum election timeout, and at least half as many as usual.
+   */
+  readonly slowIdleHeartbeats?: boolean;
+  /**
    * After a commit, the leader waits this long for new entries that can carry the commit index to
    * the followers. If none arrive, it sends a heartbeat.
    */
@@ -58,6 +63,7 @@ export interface Settings {
 
 export const defaultSettings: Settings = {
   heartbeatMs: 50,
+  slowIdleHeartbeats: false,
   commitNoticeMs: 10,
   electionTimeoutMinMs: 200,
   electionTimeoutMaxMs: 400,

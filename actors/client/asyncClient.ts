@@ -23,6 +23,8 @@ export interface AsyncClientOptions extends SessionClientOptions {
   readonly codec?: Codec | undefined;
   /** Maximum size of an encoded command or query, in bytes (default 8 MiB). */
   readonly commandBytesMax?: number | undefined;
+  /** Returns why the port's requests wait, if it knows. The error of a timeout includes it. */
+  readonly obstacle?: (() => string | undefined) | undefined;
 }
 
 interface PendingCall {
@@ -47,11 +49,13 @@ export class AsyncClient<C, R, Q = never, A = never> implements AsyncDisposable 
   readonly #watches: WatchRequests;
   readonly #codec: Codec;
   readonly #commandBytesMax: number;
+  readonly #obstacle: AsyncClientOptions['obstacle'];
   #stopReason = 'the client was stopped';
 
   constructor(options: AsyncClientOptions) {
     this.#client = new SessionClient(options);
     this.#watches = new WatchRequests(options);
+    this.#obstacle = options.obstacle;
     this.#codec = options.codec ?? jsonCodec;
     this.#commandBytesMax = options.commandBytesMax ?? defaultCommandBytesMax;
   }
@@ -136,7 +140,9 @@ export class AsyncClient<C, R, Q = never, A = never> implements AsyncDisposable 
     if (isAborted && type === 'notDone') throw signal?.reason;
     const reason = cause === 'stopped' ? this.#stopReason : outcome.reason;
     const errorOptions = isAborted ? { cause: signal?.reason } : {};
-    throw new RaftError(errorCodeByCause[cause], type, reason, errorOptions);
+    const obstacle = cause === 'timeout' ? this.#obstacle?.() : undefined;
+    const detail = obstacle === undefined || reason.includes(obstacle) ? '' : `; ${obstacle}`;
+    throw new RaftError(errorCodeByCause[cause], type, reason + detail, errorOptions);
   }
 
   /** Encodes the payload of a request. Throws RAFT_TOO_LARGE if it exceeds `commandBytesMax`. */

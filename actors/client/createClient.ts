@@ -4,7 +4,7 @@ import { type Clock, systemClock } from '../time/clock.js';
 import { AsyncClient, type AsyncClientOptions } from './asyncClient.js';
 import type { RequestPort } from './sessionClient.js';
 
-export interface ClientOptions extends Omit<AsyncClientOptions, 'clock' | 'port'> {
+export interface ClientOptions extends Omit<AsyncClientOptions, 'clock' | 'port' | 'obstacle'> {
   /** The connection to the cluster, for example from `tcpClientPort`. The client closes it. */
   readonly port: RequestPort & { close(done: () => void): void };
   /** The clock for timeouts and retries. Defaults to the system clock. */

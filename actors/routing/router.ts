@@ -77,6 +77,8 @@ export class Router {
   /** Whether a request is being sent. Requests that its callback makes are queued meanwhile. */
   #isSending = false;
   #isStopped = false;
+  /** The leader's reason for the latest rejection, unless a request has succeeded since. */
+  #lastRejection: string | undefined;
   #cancelExpiryCheck: Cancel | undefined;
   #cancelRetry: Cancel | undefined;
 
@@ -128,6 +130,11 @@ export class Router {
       this.#isSending = false;
     }
     if (this.#queue.length > 0) this.#drainQueue();
+  }
+
+  /** Returns why requests wait, if that is known, for a caller whose own timeout comes first. */
+  obstacle(): string | undefined {
+    return this.#fullDiskReason() ?? this.#lastRejection;
   }
 
   /** Fails unsent requests as `notDone`. Sent requests end when their stream or server stops. */
@@ -250,6 +257,7 @@ export class Router {
 
   #settle(route: Route, request: RoutedRequest, response: ForwardAnswer): void {
     if (route.inFlight.take(request.id) === undefined) return;
+    if (response.type === 'done') this.#lastRejection = undefined;
     const isRetryable =
       response.type === 'notDone' ||
       (response.type === 'unknown' && request.payload.kind === 'query');
@@ -271,6 +279,7 @@ export class Router {
   /** Handles a rejected request: pauses its route, and retries it ahead of later requests. */
   #onRejected(route: Route, request: RoutedRequest, reason: string): void {
     request.lastRejection = reason;
+    this.#lastRejection = reason;
     route.rejectedRequests.push(request);
     if (route.isDraining) return;
     route.isDraining = true;
@@ -296,13 +305,20 @@ export class Router {
     }
     this.#scheduleExpiryCheck();
     for (const { done, lastRejection } of expiredUnsent) {
-      done({ type: 'notDone', reason: lastRejection ?? 'no leader was found in time' });
+      const reason = lastRejection ?? this.#fullDiskReason() ?? 'no leader was found in time';
+      done({ type: 'notDone', reason });
     }
     const reason = `no answer within ${this.#timeoutMs} ms`;
     for (const { payload, done } of expiredInFlight) {
       done({ type: payload.kind === 'query' ? 'notDone' : 'unknown', reason });
     }
     this.#drainQueue();
+  }
+
+  /** A server with a full disk does not campaign, so full disks can leave a group leaderless. */
+  #fullDiskReason(): string | undefined {
+    const { id, snapshot } = this.#options.actor;
+    return snapshot?.context.disk === 'full' ? `the disk of server ${id} is full` : undefined;
   }
 
   /** Returns the expired requests. They come first, since `requests` is ordered by deadline. */

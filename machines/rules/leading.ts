@@ -89,7 +89,7 @@ export function sendHeartbeats(
   }
   leadership = flushDeferredFollowers(context, leadership, effects, atMs);
   if (leadership.transfer?.isTold) effects.push(timeoutNowEffect(context, leadership.transfer.to));
-  effects.push(heartbeatTimer(context));
+  effects.push(heartbeatTimer(context, heartbeatIntervalMs(context, leadership)));
   leadership = patchLeadership(leadership, { beatMs: atMs, isNoticeDue: false });
   return { patch: { leadership }, effects };
 }
@@ -314,6 +314,23 @@ function progressForMembers(
 
 function heartbeatTimer({ settings }: ServerContext, ms = settings.heartbeatMs): SetTimer {
   return { type: 'setTimer', timer: 'heartbeat', minMs: ms, maxMs: ms };
+}
+
+/**
+ * Returns the time until the next regular heartbeat. Even for an idle leader, two intervals are
+ * shorter than any election timeout. A leader on a busy host keeps the usual interval.
+ */
+function heartbeatIntervalMs(context: ServerContext, leadership: Leadership): number {
+  const { settings, pace, log, commitIndex } = context;
+  const { heartbeatMs, electionTimeoutMinMs } = settings;
+  const isIdle =
+    settings.slowIdleHeartbeats === true &&
+    pace.pauseMs + pace.crowdMs === 0 &&
+    commitIndex === log.lastIndex &&
+    leadership.transfer === undefined &&
+    Object.values(leadership.progress).every(({ matchIndex }) => matchIndex === log.lastIndex);
+  if (!isIdle) return heartbeatMs;
+  return Math.max(heartbeatMs, Math.min(2 * heartbeatMs, Math.floor(0.45 * electionTimeoutMinMs)));
 }
 
 /** Schedules an early heartbeat to announce a new commit index, unless one is scheduled. */

@@ -1,4 +1,5 @@
 /** Translates listen errors and TLS errors into messages that say how to fix the problem. */
+import type { Socket } from 'node:net';
 import type { Address } from '../address.js';
 
 /** Wraps a listen error in an error that says how to fix the problem. The `code` is kept. */
@@ -39,4 +40,14 @@ function explainListenError(error: NodeJS.ErrnoException, host: string, port: nu
     default:
       return `cannot listen on ${location}: ${error.message}`;
   }
+}
+
+/**
+ * Whether the peer has disconnected without sending a byte, like a load balancer's port check.
+ * A TLS socket counts only decrypted bytes, so this reads the count of the TCP socket below it.
+ */
+export function isPortCheck(socket: Socket, error = socket.errored): boolean {
+  const { _parent: tcpSocket } = socket as Socket & { readonly _parent?: Socket | null };
+  const isReset = (error as NodeJS.ErrnoException | null)?.code === 'ECONNRESET';
+  return (tcpSocket ?? socket).bytesRead === 0 && (socket.readableEnded || isReset);
 }

@@ -12,7 +12,12 @@ import { type PeerIdentity, plainTextIdentity } from '../peerIdentity.js';
 import { hostResolver } from './nodeHostResolver.js';
 import { TcpConnection } from './nodeTcpConnection.js';
 import type { TcpContext } from './nodeTcpContext.js';
-import { describeSocketError, listenError, loopbackNameMessage } from './nodeTcpError.js';
+import {
+  describeSocketError,
+  isPortCheck,
+  listenError,
+  loopbackNameMessage,
+} from './nodeTcpError.js';
 import { runListenerHandshake } from './nodeTcpHandshake.js';
 
 /** The handlers of accepted connections, by connection kind. */
@@ -116,6 +121,7 @@ export class TcpListener {
       this.#unauthenticatedSockets.add(socket);
     });
     server.on('tlsClientError', (error, socket: TLSSocket) => {
+      if (isPortCheck(socket, error)) return void socket.destroy();
       this.rejectedCount++;
       const from = socket.remoteAddress ?? 'an unknown address';
       this.#context.errorReporter.add(from, describeSocketError(error));
@@ -134,6 +140,7 @@ export class TcpListener {
       const { errorReporter, handshake } = context;
       if (hello !== undefined && rejection === undefined)
         return this.#admit(socket, connection, hello);
+      if (isPortCheck(socket)) return;
       this.rejectedCount++;
       // Do not attribute the error to a claimed server id if the certificate is invalid.
       const claimedId = peerIdentity.certificateError === undefined ? hello?.serverId : undefined;

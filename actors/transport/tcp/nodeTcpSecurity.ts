@@ -40,9 +40,11 @@ export function createTokenCheck({
   // Compare digests in constant time, so that timing reveals nothing about the secret.
   const isSecret = (token: string): boolean => timingSafeEqual(digest(token), expectedDigest);
   // Also try the normalized token: clients of release 0.2.0 send their token file unchanged,
-  // including any white space that an editor has added.
+  // including any white space that an editor has added. A password from a variable may end with a
+  // newline, which clients leave out.
+  const formsOf = (token: string) => [token, normalizeSecret(token), `${token}\n`, `${token}\r\n`];
   return (token, isLocal = false) =>
-    (isLocal && clientToken === undefined) || isSecret(token) || isSecret(normalizeSecret(token));
+    (isLocal && clientToken === undefined) || formsOf(token).some(isSecret);
 }
 
 /** Returns an error message if `token` has an invalid length. */

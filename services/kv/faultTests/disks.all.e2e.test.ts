@@ -109,7 +109,7 @@ describe('a full disk', () => {
     await ledger.stop();
     for (const id of cluster.ids) await cluster.server(id).setDisk({ type: 'full' });
     const refused = await fillUntilRefused(leader);
-    expect(refused.reason).toMatch(/^CLUSTERDOWN .*nothing was done/u);
+    expect(refused.reason).toMatch(/^CLUSTERDOWN .*nothing was done.*disk.* full/u);
     for (const id of cluster.ids) await expectLogged(id, /the disk has no room/u);
     expect(cluster.ids.filter((id) => cluster.server(id).isRunning)).toEqual(cluster.ids);
     for (const id of cluster.ids) await cluster.server(id).setDisk({ type: 'healthy' });

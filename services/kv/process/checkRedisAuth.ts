@@ -1,15 +1,18 @@
 /** Loads the Redis users, and checks that other machines cannot connect without a password. */
 import { isLoopback } from '../../../actors/transport/address.js';
+import { latin1Bytes } from '../protocol/latin1.js';
 import {
   type AclUsers,
   defaultUserName,
   fromBytewise,
   parseAclFile,
-  toBytewise,
   usersWithPassword,
 } from '../redis/access/aclFile.js';
 import { withSubcommands } from '../redis/commands/command.js';
 import { redisCommands } from '../redis/commands/commandTable.js';
+import type { RedisPlatform } from '../redis/platform.js';
+
+type Sha256 = RedisPlatform['sha256'];
 
 interface RedisAuthOptions {
   readonly redisHost?: string | undefined;
@@ -22,9 +25,9 @@ interface RedisAuthOptions {
  * Returns an error message if the users cannot be loaded, or if clients on other machines could
  * connect without a password.
  */
-export function checkRedisAuth(options: RedisAuthOptions): string | undefined {
+export function checkRedisAuth(options: RedisAuthOptions, sha256?: Sha256): string | undefined {
   try {
-    loadRedisUsers(options);
+    loadRedisUsers(options, sha256);
     return undefined;
   } catch (error) {
     return (error as Error).message;
@@ -32,10 +35,10 @@ export function checkRedisAuth(options: RedisAuthOptions): string | undefined {
 }
 
 /** Loads the Redis users. Throws if that fails, or if remote clients would need no password. */
-export function loadRedisUsers(options: RedisAuthOptions): AclUsers {
+export function loadRedisUsers(options: RedisAuthOptions, sha256?: Sha256): AclUsers {
   const { redisHost: host = '127.0.0.1', password, acl, noPasswordBeyondLoopback } = options;
   const users =
-    acl === undefined ? usersWithPassword(password) : loadAcl(acl, password || undefined);
+    acl === undefined ? usersWithPassword(password) : loadAcl(acl, password || undefined, sha256);
   const openUser = [...users.values()].find(
     ({ isEnabled, isOpen, passwords }) => isEnabled && (isOpen || passwords.includes('')),
   );
@@ -49,7 +52,11 @@ export function loadRedisUsers(options: RedisAuthOptions): AclUsers {
 }
 
 /** Parses an ACL file. Unlike in Redis, clients must log in if the file has no `default` user. */
-function loadAcl(acl: string | (() => string), password: string | undefined): AclUsers {
+function loadAcl(
+  acl: string | (() => string),
+  password: string | undefined,
+  sha256: Sha256,
+): AclUsers {
   const commandNames = new Set(withSubcommands(redisCommands).map(({ name }) => name));
   let users: AclUsers;
   try {
@@ -59,8 +66,13 @@ function loadAcl(acl: string | (() => string), password: string | undefined): Ac
   }
   if (password === undefined) return users;
   const defaultUser = users.get(defaultUserName);
-  if (defaultUser === undefined) return new Map([...users, ...usersWithPassword(password)]);
-  if (defaultUser.passwords.includes(toBytewise(password))) return users;
+  const passwordUsers = usersWithPassword(password);
+  if (defaultUser === undefined) return new Map([...users, ...passwordUsers]);
+  // Redis saves passwords as hashes.
+  const isListed = (text: string): boolean =>
+    defaultUser.passwords.includes(text) ||
+    defaultUser.passwordHashes.includes(sha256?.(latin1Bytes(text)) ?? '');
+  if (passwordUsers.get(defaultUserName)!.passwords.some(isListed)) return users;
   throw new Error(
     'the ACL file defines the user default, and the password option sets another password for ' +
       'that user; remove one of them',

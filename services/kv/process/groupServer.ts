@@ -117,7 +117,7 @@ export class KvGroupServer implements HostedGroup, ReconciledGroup, IdentifiedGr
       servers,
       stateMachine: this.#createStateMachine(),
       encodeValue,
-      settings: { thrifty: host.hasSeveralGroups, ...settings },
+      settings: { thrifty: host.hasSeveralGroups, slowIdleHeartbeats: true, ...settings },
     };
     const warn = (line: string) => log(id, line);
     const { actor, transport } = platform.createServer(actorOptions, options, warn);

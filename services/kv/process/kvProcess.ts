@@ -31,7 +31,8 @@
 import { randomStoreId } from '../../../actors/bootstrap.js';
 import type { RequestTimer } from '../../../actors/observing/requestTimer.js';
 import type { Status } from '../../../actors/observing/status.js';
-import type { Clock } from '../../../actors/time/clock.js';
+import type { Cancel, Clock } from '../../../actors/time/clock.js';
+import { scheduleRetry } from '../../../actors/time/retry.js';
 import type { ServerId } from '../../../machines/entry.js';
 import type { LogLevel, LogRecord } from '../../operations/monitoring/logger.js';
 import type { KvObservation } from '../../operations/monitoring/observation.js';
@@ -47,7 +48,11 @@ import { relocate } from '../../sharding/admin/relocation.js';
 import { ShardsAdmin, type ShardsAdminOptions } from '../../sharding/admin/shardsAdmin.js';
 import type { ShardsCheckOptions } from '../../sharding/admin/shardsCheck.js';
 import { groupPeers } from '../../sharding/admin/storeAccess.js';
-import { type ShardConfiguration, supersedes } from '../../sharding/shards/shardConfiguration.js';
+import {
+  isMember,
+  type ShardConfiguration,
+  supersedes,
+} from '../../sharding/shards/shardConfiguration.js';
 import type { CommandPort } from '../redis/commandPort.js';
 import { clientBytesMaxFor, defaultRedisLimits } from '../redis/limits.js';
 import { RedisServer } from '../redis/redisServer.js';
@@ -148,6 +153,7 @@ export class KvProcess implements KvServer, HasMonitoredSource {
   readonly #randomId = (): string =>
     randomStoreId({ integer: (below) => Math.floor(this.#platform.random() * below) });
   #state: 'new' | 'serving' | 'stopping' | 'stopped' = 'new';
+  #cancelPlanCheck: Cancel | undefined;
   #commandTimer: RequestTimer | undefined;
 
   constructor(options: KvServerOptions, platform: KvPlatform, service = kvService) {
@@ -239,7 +245,7 @@ export class KvProcess implements KvServer, HasMonitoredSource {
   }
 
   start(done: OnDone): void {
-    const authError = checkRedisAuth(this.#options);
+    const authError = checkRedisAuth(this.#options, this.#platform.sha256);
     if (authError !== undefined) return this.#clock.defer(() => done(new Error(authError)));
     const start = (group: KvGroupServer, onStarted: OnDone) => group.start(onStarted);
     forEachConcurrently(this.#groups, start, (error) => {
@@ -250,10 +256,7 @@ export class KvProcess implements KvServer, HasMonitoredSource {
         if (this.#state === 'new') this.#state = 'serving';
         this.#warnAboutFileLimit();
         for (const { memory } of this.#groups) memory.start();
-        this.#remoteMemory.start();
-        this.#identities.start();
-        this.#reconciler.start();
-        this.#groupRemoval.start();
+        this.#startShardTasks();
         done(undefined);
       });
     });
@@ -265,6 +268,7 @@ export class KvProcess implements KvServer, HasMonitoredSource {
     if (this.#state === 'stopping') return;
     this.#state = 'stopping';
     for (const { memory } of this.#groups) memory.stop();
+    this.#cancelPlanCheck?.();
     this.#remoteMemory.stop();
     this.#identities.stop();
     this.#reconciler.stop();
@@ -359,9 +363,38 @@ export class KvProcess implements KvServer, HasMonitoredSource {
         return this.#commandTimer;
       },
       phase: () => phases[this.#state],
+      isAwaitingShards: (name) => this.#isAwaitingShards(name),
       ...(this.#service === kvService && { keyValue: () => this.#observe() }),
       onLog: (listener) => void this.#logListeners.push(listener),
     };
+  }
+
+  /**
+   * Starts the periodic tasks of a cluster with several groups. A single group runs none of their
+   * timers, and looks for a plan only after its log has advanced.
+   */
+  #startShardTasks(): void {
+    if (this.#state !== 'serving') return;
+    const { actor } = this.#groups[0]!;
+    if (!this.#hasSeveralGroups && newestPlan(this.#groups).number === 0) {
+      actor.whenApplied(actor.lastApplied + 1, (rejection) => {
+        if (rejection !== undefined || this.#state !== 'serving') return;
+        this.#cancelPlanCheck = scheduleRetry(this.#clock, 'proposal', () =>
+          this.#startShardTasks(),
+        );
+      });
+      return;
+    }
+    this.#remoteMemory.start();
+    this.#identities.start();
+    this.#reconciler.start();
+    this.#groupRemoval.start();
+  }
+
+  /** The first group always counts, because its log says which other groups have joined. */
+  #isAwaitingShards(name: string): boolean {
+    const groups = this.#activeGroups;
+    return name !== groups[0]!.name && !isMember(newestPlan(groups), name);
   }
 
   #observe(): KvObservation {
@@ -449,7 +482,10 @@ export class KvProcess implements KvServer, HasMonitoredSource {
       tcpPort: redisPort,
       announce: this.#options.announce,
       password,
-      loadUsers: this.#options.acl === undefined ? undefined : () => loadRedisUsers(this.#options),
+      loadUsers:
+        this.#options.acl === undefined
+          ? undefined
+          : () => loadRedisUsers(this.#options, this.#platform.sha256),
       tls: this.#options.redisTls,
       lingerMs: drainMs,
       limits: { clientBytesMax, ...this.#platform.redisLimits, clientsMax },

@@ -73,5 +73,5 @@ export const crossSlot = errorReply("CROSSSLOT Keys in request don't hash to the
 /** The reply to a command that the `CommandPort` reported as not executed. */
 export const clusterDown = (reason: string) =>
   errorReply(
-    `CLUSTERDOWN The cluster has no leader just now; nothing was done, try again (${reason})`,
+    `CLUSTERDOWN The cluster is unavailable just now; nothing was done, try again (${reason})`,
   );

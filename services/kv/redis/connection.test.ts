@@ -158,7 +158,7 @@ describe('a connection', () => {
     pendingCall(calls, 0).finish();
     pendingCall(calls, 0).finish();
     expect(client.tick()).toBe(
-      '-CLUSTERDOWN The cluster has no leader just now; nothing was done, try again (a test)\r\n' +
+      '-CLUSTERDOWN The cluster is unavailable just now; nothing was done, try again (a test)\r\n' +
         '+OK\r\n$1\r\n2\r\n',
     );
     expect(client.isClosed).toBe(false);

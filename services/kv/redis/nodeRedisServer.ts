@@ -15,6 +15,10 @@ import { RedisServer, type RedisServerOptions } from './redisServer.js';
 
 export type { RedisServer, RedisServerOptions };
 
+/** Returns the SHA-256 digest in hexadecimal. */
+export const sha256 = (bytes: Uint8Array): string =>
+  createHash('sha256').update(bytes).digest('hex');
+
 const listenerOptions = {
   // A client that has sent its last request can still receive replies.
   allowHalfOpen: true,
@@ -41,7 +45,7 @@ export function nodeRedisPlatform(): RedisPlatform {
       return { usedBytes: heapUsed + external, residentBytes: rss };
     },
     random: () => Math.random(),
-    sha256: (bytes) => createHash('sha256').update(bytes).digest('hex'),
+    sha256,
   };
 }
 

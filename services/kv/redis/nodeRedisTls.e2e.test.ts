@@ -1,5 +1,7 @@
 /** TLS on the Redis port, with real clients. */
+import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { createConnection } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type ConnectionOptions, connect } from 'node:tls';
@@ -80,6 +82,14 @@ it('serves ioredis and node-redis over rediss://, with users from a UTF-16 file'
   await expect(nodeRedis.get('other')).rejects.toThrow(/NOPERM/u);
   ioredis.disconnect();
   nodeRedis.destroy();
+});
+
+it('counts a client that rejects the certificate, but no port check', async () => {
+  const { port, notices, server } = await start({ tls: issue() });
+  await once(createConnection(port, '127.0.0.1').end().resume(), 'close');
+  await ping(port, { ca: createAuthority('other').cert });
+  await eventually(() => expect(notices.join()).toContain("this server's certificate"));
+  expect(server.statistics().failedHandshakes).toBe(1);
 });
 
 it('serves redis-cli, and logs one that forgets --tls', needs('redis-cli'), async () => {

@@ -2,6 +2,7 @@
 import { constants } from 'node:crypto';
 import type { ServerOpts, Socket } from 'node:net';
 import { createServer, type Server, type TLSSocket } from 'node:tls';
+import { isPortCheck } from '../../../actors/transport/tcp/nodeTcpError.js';
 import {
   ReloadingTls,
   type TlsRules,
@@ -61,12 +62,15 @@ export function createRedisTlsServer(
     ...socketOptions,
     ...contextOptions(),
     handshakeTimeout: handshakeTimeoutMs,
+    // A client that closes its side during the handshake is gone.
+    allowHalfOpen: false,
     requestCert,
     // Reject unauthorized clients in the listener below instead, so that the reason is logged.
     rejectUnauthorized: false,
   });
   server.on('secureConnection', (socket) => {
     handshakes.delete(endpointsOf(socket));
+    socket.allowHalfOpen = socketOptions.allowHalfOpen === true;
     if (!requestCert || socket.authorized) return onSocket(socket);
     const reason =
       socket.getPeerX509Certificate() === undefined
@@ -87,15 +91,14 @@ export function createRedisTlsServer(
     handshakes.delete(oldestEndpoints);
     oldest.destroy();
   });
-  server.on(
-    'tlsClientError',
-    ({ code = '', message }: NodeJS.ErrnoException, socket: TLSSocket) => {
-      // Ignore resets: a load balancer's port check connects and closes at once.
-      if (code !== 'ECONNRESET')
-        onFailedHandshake(socket.remoteAddress, describeFailure(code, message));
-      socket.destroy();
-    },
-  );
+  server.on('tlsClientError', (error: NodeJS.ErrnoException, socket: TLSSocket) => {
+    const { code = '', message } = error;
+    // Ignore resets too: a load balancer's check may begin a handshake before it disconnects.
+    const isReset = code === 'ECONNRESET' && !socket.readableEnded;
+    if (!isReset && !isPortCheck(socket, error))
+      onFailedHandshake(socket.remoteAddress, describeFailure(code, message));
+    socket.destroy();
+  });
   return { server, closeHandshakes: () => handshakes.forEach((socket) => socket.destroy()) };
 }
 
@@ -107,5 +110,6 @@ function describeFailure(code: string, message: string): string {
     return 'it does not use TLS; connect with rediss:// or --tls';
   if (/ALERT_UNKNOWN_CA|ALERT_BAD_CERT|ALERT_CERT/u.test(code))
     return `it does not accept this server's certificate (${code})`;
+  if (code === 'ECONNRESET') return "it disconnects, and may not trust this server's certificate";
   return code || message;
 }

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import type { DiskSpace } from '../../../actors/store/disk.js';
 import { setUp } from '../testSupport/monitoredServers.fixture.js';
+import { applyDelayMsMax } from './catchUpTracker.js';
 import { diskTimeoutMs } from './monitor.js';
-import { applyDelayMsMax } from './serverMonitor.js';
 
 describe('a server', () => {
   it('is live from its creation to its stop, and ready in between', async () => {
@@ -45,21 +45,74 @@ describe('a server', () => {
   });
 
   it('stays ready under load, but not once it has been behind for a while', async () => {
-    const { clock, servers, transports, start, write, observed, reasons, reasonsOver } =
+    const { clock, servers, dropEntriesTo, start, write, observed, reasons, reasonsOver } =
       await setUp(3);
     start();
     servers[0]!.propose(1);
     expect(reasonsOver(100)).toEqual(['ready']);
-    const send = transports[0]!.send.bind(transports[0]);
-    transports[0]!.send = (to, group, message) => {
-      const losesEntries = to === 's2' && message.type === 'AppendEntriesRequest';
-      send(to, group, losesEntries ? { ...message, entries: [] } : message);
-    };
+    dropEntriesTo('s2');
     write(7);
     expect(reasons()[2]).toBe('ready');
     clock.advance(applyDelayMsMax + 100);
     expect(reasons()).toEqual(['ready', 'ready', 'is catching up, 7 entries behind']);
     expect(observed()[2]!.knownCommitIndex).toBe(observed()[0]!.status.commitIndex);
+  });
+
+  it('is not ready after a restart from a snapshot until it has the later entries', async () => {
+    const { clock, servers, dropEntriesTo, start, restart, write, reasons, reasonsOver } =
+      await setUp(3);
+    start();
+    write(2);
+    void servers[2]!.takeSnapshot();
+    clock.advance(100);
+    dropEntriesTo('s2');
+    write(7);
+    restart(2);
+    expect(reasonsOver(500)).not.toContain('ready');
+    expect(reasons()[2]).toBe('is catching up, 7 entries behind');
+    dropEntriesTo();
+    clock.advance(2_000);
+    expect(reasons()[2]).toBe('ready');
+  });
+
+  it('is not ready after a long partition until it has caught up', async () => {
+    const { clock, dropEntriesTo, start, setLinks, write, reasonsOver } = await setUp(3);
+    start();
+    setLinks('cut', ['s2']);
+    write(7);
+    clock.advance(applyDelayMsMax);
+    dropEntriesTo('s2');
+    setLinks('heal', ['s2']);
+    expect(reasonsOver(500)).toEqual(['knows no leader', 'is catching up']);
+  });
+
+  it('is not ready as a leader that cannot commit, and tells writers why', async () => {
+    const { clock, servers, setDiskFull, start, write, reasons } = await setUp(3);
+    start();
+    setDiskFull(true, 1, 2);
+    write(1);
+    clock.advance(6_000);
+    expect(reasons()).toEqual(['cannot commit its entries', 'has a full disk', 'has a full disk']);
+    const outcomes = servers.map((server) => server.execute(1).catch(String));
+    clock.advance(6_000);
+    expect(await outcomes[0]).toMatch(/disks of a majority are full/u);
+    expect(await outcomes[1]).toMatch(/disk.* full/u);
+    setDiskFull(false, 1, 2);
+    clock.advance(2_000);
+    expect(reasons()).toEqual(['ready', 'ready', 'ready']);
+  });
+
+  it.each([
+    ['a leader', 1_000],
+    ['no leader', 10],
+  ])('is not ready with a full disk and %s, and tells writers why', async (_, leadingMs) => {
+    const { clock, servers, setDiskFull, start, reasons } = await setUp(3);
+    start(leadingMs);
+    setDiskFull(true, 0, 1, 2);
+    const outcomes = servers.map((server) => server.execute(1).catch(String));
+    clock.advance(6_000);
+    for (const outcome of outcomes) expect(await outcome).toMatch(/disk.* is full/u);
+    expect(new Set(reasons())).toEqual(new Set(['has a full disk']));
   });
 
   it('is live but not ready while it drains', async () => {

@@ -9,6 +9,7 @@
  * Parts:
  * - `source.ts`: what a monitor reads from an embedded server or a key-value server.
  * - `serverMonitor.ts`: the counters of one Raft server, and the rules of readiness.
+ *   `catchUpTracker.ts` decides whether the server has caught up.
  * - `metrics.ts`: the table of metrics. `prometheusText.ts` writes the text format.
  * - `routes.ts`: the HTTP routes. `nodeMonitoringHandler.ts` serves them in any framework.
  * - `live/`: the live view.
@@ -138,7 +139,9 @@ class SourceMonitor {
       const observation = monitor.observe();
       if (phase === 'draining')
         return { ...observation, notLive: undefined, notReady: 'is draining' };
-      return { ...observation, notReady: observation.notReady ?? (phase && 'is starting') };
+      const notReady = observation.notReady ?? (phase && 'is starting');
+      const isAwaitingShards = this.source.isAwaitingShards?.(observation.group);
+      return { ...observation, notReady, isAwaitingShards };
     });
   }
 

@@ -23,6 +23,8 @@ export interface ServerObservation {
   readonly notLive: string | undefined;
   /** Why the readiness probe fails for this server. Undefined if the probe passes. */
   readonly notReady: string | undefined;
+  /** Whether the server's group serves no client yet, so that the process is ready without it. */
+  readonly isAwaitingShards?: boolean | undefined;
   /** The cluster's time according to this server, in ms since 1970. */
   readonly clusterTimeMs: number;
   /** The highest commit index that this server knows of. Its own log may not reach that index. */

@@ -1,7 +1,7 @@
 /** Defines a monitor's HTTP routes, independently of any HTTP framework. */
 import type { HttpExchange, ResponseHeaders } from '../http/httpExchange.js';
 import type { Monitor } from './monitor.js';
-import type { Observation } from './observation.js';
+import type { Observation, ServerObservation } from './observation.js';
 import { prometheusContentType } from './prometheusText.js';
 
 export interface RouteRequest {
@@ -38,7 +38,11 @@ export function monitoringRoutes(monitor: Monitor, metrics: () => Promise<string
   ]);
 }
 
-/** Responds with one line per server. The status is 503 if `problem` is set for any of them. */
+/**
+ * Responds with one line per server. The status is 503 if `problem` is set for any of them. The
+ * readiness of a process ignores a new group, which has no majority until a rolling restart has
+ * gone past this process.
+ */
 function probe(
   { servers }: Observation,
   problem: 'notLive' | 'notReady',
@@ -51,10 +55,14 @@ function probe(
     return { status: 404, body: `this process has no such group; it has ${groups}\n` };
   }
   const healthyText = problem === 'notLive' ? 'is live' : 'is ready';
-  const lines = selected.map(
-    (server) => `server ${server.status.id} of ${server.group} ${server[problem] ?? healthyText}\n`,
-  );
-  const isHealthy = selected.every((server) => server[problem] === undefined);
+  const isIgnored = ({ isAwaitingShards, notReady }: ServerObservation): boolean =>
+    problem === 'notReady' && onlyGroup === null && !!isAwaitingShards && notReady !== undefined;
+  const lines = selected.map((server) => {
+    const note = isIgnored(server) ? ' (ignored: the group has no slots yet)' : '';
+    const state = server[problem] ?? healthyText;
+    return `server ${server.status.id} of ${server.group} ${state}${note}\n`;
+  });
+  const isHealthy = selected.every((server) => server[problem] === undefined || isIgnored(server));
   return { status: isHealthy ? 200 : 503, body: lines.join('') };
 }
 

@@ -5,13 +5,11 @@ import type { ServerActor, ServerStep } from '../../../actors/serverActor.js';
 import type { DiskSpace } from '../../../actors/store/disk.js';
 import { hasLostQuorum } from '../../../machines/rules/election.js';
 import { followerTimer } from '../../../machines/rules/timeouts.js';
+import { CatchUpTracker } from './catchUpTracker.js';
 import { Histogram } from './histogram.js';
 import type { HasMachineOverviews } from './machineOverview.js';
 import { type EventCounts, noEvents, type ServerObservation } from './observation.js';
 import type { MonitoredServer } from './source.js';
-
-/** A server is not ready if it takes this long to apply an entry that it knows to be committed. */
-export const applyDelayMsMax = 5_000;
 
 const counterByEvent: Partial<Record<RaftEvent['type'], keyof EventCounts>> = {
   electionStarted: 'elections',
@@ -26,16 +24,12 @@ export class ServerMonitor {
   readonly #server: MonitoredServer;
   readonly #actor: ServerActor;
   readonly #subscriptions: readonly { unsubscribe(): void }[];
+  readonly #catchUp: CatchUpTracker;
   readonly #syncs = new Histogram();
   readonly #counts = { ...noEvents };
   /** The term in which the most recently counted leader change happened. */
   #leaderTerm: number;
   #knownCommitIndex: number;
-  /** The commit index that the server must catch up to. It became known at `#targetSinceMs`. */
-  #targetIndex: number;
-  #targetSinceMs: number;
-  /** Whether the server has reached `#targetIndex` since it started or installed a snapshot. */
-  #hasCaughtUp = false;
   #stopReason = 'has stopped';
   #diskSpace: DiskSpace | undefined;
   /** The callbacks that wait for the current measurement of free disk space, if one is running. */
@@ -47,8 +41,12 @@ export class ServerMonitor {
     this.#actor = actor;
     this.#leaderTerm = actor.leaderId === undefined ? 0 : actor.term;
     this.#knownCommitIndex = actor.commitIndex;
-    this.#targetIndex = actor.commitIndex;
-    this.#targetSinceMs = actor.dependencies.clock.monotonicMs();
+    this.#catchUp = new CatchUpTracker({
+      lastApplied: () => actor.lastApplied,
+      termAt: (index) => actor.snapshot?.context.log.termAt(index),
+    });
+    // A monitor of a server that already runs has missed the leader's last report.
+    if (actor.leaderId !== undefined) this.#onLeaderCommit(actor.commitIndex);
     this.#subscriptions = [
       actor.events$.subscribe((event) => this.#onEvent(event)),
       actor.steps$.subscribe((step) => this.#onStep(step)),
@@ -102,7 +100,7 @@ export class ServerMonitor {
     for (const subscription of this.#subscriptions) subscription.unsubscribe();
   }
 
-  #whyNotReady({ id, role, leaderId, members, lastApplied }: Status): string | undefined {
+  #whyNotReady({ id, role, leaderId, members, lastApplied, disk }: Status): string | undefined {
     const actor = this.#actor;
     if (actor.isStopped) return this.#stopReason;
     const context = actor.snapshot?.context;
@@ -110,21 +108,23 @@ export class ServerMonitor {
     if (actor.isInstallingSnapshot) return 'is installing a snapshot';
     if (role !== 'leader' && !members.some((member) => member.id === id))
       return 'is not a member yet';
+    if (disk === 'full') return 'has a full disk';
     const atMs = actor.dependencies.clock.monotonicMs();
     if (role === 'leader') {
       if (hasLostQuorum(context, { atMs })) return 'does not reach a majority';
+      if (actor.isCommitStalled) return 'cannot commit its entries';
     } else if (leaderId === undefined) {
       return 'knows no leader';
     } else if (atMs - context.leaderContactMs > followerTimer(context).maxMs) {
       return `does not hear from the leader, ${leaderId}`;
     }
-    const mayLag = this.#hasCaughtUp && atMs - this.#targetSinceMs < applyDelayMsMax;
-    if (lastApplied < this.#targetIndex && !mayLag)
+    const hasCaughtUp = this.#catchUp.hasCaughtUp(atMs);
+    if (hasCaughtUp && role !== 'leader') return undefined;
+    if (lastApplied < this.#knownCommitIndex && !hasCaughtUp)
       return `is catching up, ${this.#knownCommitIndex - lastApplied} entries behind`;
-    // A new leader learns what is committed only by committing an entry of its own term (§8).
-    return this.#hasCaughtUp || actor.committedTerm === context.currentTerm
-      ? undefined
-      : 'waits for the first commit of this term';
+    if (actor.committedTerm !== context.currentTerm)
+      return 'waits for the first commit of this term';
+    return hasCaughtUp ? undefined : 'is catching up';
   }
 
   #onEvent(event: RaftEvent): void {
@@ -132,7 +132,7 @@ export class ServerMonitor {
     if (counter !== undefined) this.#counts[counter]++;
     if (event.type === 'failed') this.#stopReason = `has failed: ${event.error.message}`;
     else if (event.type === 'removed') this.#stopReason = 'was removed from its cluster';
-    else if (event.type === 'snapshotInstalled') this.#restartCatchUp();
+    else if (event.type === 'snapshotInstalled') this.#catchUp.restart();
   }
 
   #onStep({ event, before, after: { context } }: ServerStep): void {
@@ -145,16 +145,13 @@ export class ServerMonitor {
     }
     const leaderCommit = event?.type === 'AppendEntriesRequest' ? event.leaderCommit : 0;
     this.#knownCommitIndex = Math.max(this.#knownCommitIndex, commitIndex, leaderCommit);
-    if (this.#actor.lastApplied < this.#targetIndex) return;
-    this.#hasCaughtUp ||=
-      context.log.termAt(this.#targetIndex) === currentTerm && leaderId !== undefined;
-    if (this.#targetIndex === this.#knownCommitIndex) return;
-    this.#targetIndex = this.#knownCommitIndex;
-    this.#targetSinceMs = this.#actor.dependencies.clock.monotonicMs();
+    const isFromLeader = event?.type === 'AppendEntriesRequest' && event.term === currentTerm;
+    if (isFromLeader || context.leadership !== undefined)
+      this.#onLeaderCommit(this.#knownCommitIndex);
   }
 
-  #restartCatchUp(): void {
-    this.#hasCaughtUp = false;
-    this.#targetIndex = this.#knownCommitIndex;
+  #onLeaderCommit(index: number): void {
+    const { term, dependencies } = this.#actor;
+    this.#catchUp.onLeaderCommit(index, term, dependencies.clock.monotonicMs());
   }
 }

@@ -14,6 +14,8 @@ export interface MonitoredSource {
   commandTimer(): RequestTimer;
   /** Returns why the service accepts no clients, or undefined if it does accept them. */
   phase?(): 'starting' | 'draining' | undefined;
+  /** Whether a group is new, and has not joined the groups that divide the shards. */
+  isAwaitingShards?(group: string): boolean;
   keyValue?(): KvObservation;
   /** Registers a listener for log records, if the service writes its own log messages. */
   onLog?(listener: (record: LogRecord) => void): void;

@@ -1,6 +1,7 @@
 /** Monitored servers in virtual time. */
 import { fromReducer } from '../../../actors/applying/fromReducer.js';
 import { bootstrapServer, createServer } from '../../../actors/server.js';
+import type { StoreListener } from '../../../actors/store/logStore.js';
 import { memoryStore } from '../../../actors/store/memoryStore.js';
 import { memoryNetwork } from '../../../actors/transport/memoryTransport.js';
 import type { Settings } from '../../../machines/settings.js';
@@ -24,11 +25,17 @@ export async function setUp(count: number, settings: Partial<Settings> = {}) {
   clock.settle();
   await Promise.all(bootstraps);
   const transports = ids.map((id) => network.transport(id));
-  const servers = ids.map((id, i) => {
+  const storeListeners: StoreListener[] = [];
+  for (const [i, store] of stores.entries()) {
+    const listen = store.listen.bind(store);
+    store.listen = (listener) => listen((storeListeners[i] = listener));
+  }
+  const create = (i: number) => {
     const random = { integer: (below: number) => Math.floor((below * i) / count) };
     const parts = { store: stores[i]!, transport: transports[i]!, random };
-    return createServer({ ...common, ...parts, id, stateMachine, clock, settings });
-  });
+    return createServer({ ...common, ...parts, id: ids[i]!, stateMachine, clock, settings });
+  };
+  const servers = ids.map((_, i) => create(i));
   const monitor = new Monitor(servers, clock);
   const setLinks = (change: 'cut' | 'heal', side: readonly string[]) => {
     for (const a of side)
@@ -37,9 +44,31 @@ export async function setUp(count: number, settings: Partial<Settings> = {}) {
         network[change](b, a);
       }
   };
-  const start = () => {
+  const start = (runMs = 1_000) => {
     for (const server of servers) void server.start();
-    clock.advance(1_000);
+    clock.advance(runMs);
+  };
+  const restart = (i: number) => {
+    void servers[i]!.stop();
+    clock.settle();
+    transports[i] = network.transport(ids[i]!);
+    servers[i] = create(i);
+    monitor.observe();
+    void servers[i].start();
+  };
+  const send = transports[0]!.send.bind(transports[0]);
+  /** Makes server 0 send only heartbeats to `follower`, and everything to the others. */
+  const dropEntriesTo = (follower?: string) => {
+    transports[0]!.send = (to, group, message) => {
+      const losesEntries = to === follower && message.type === 'AppendEntriesRequest';
+      send(to, group, losesEntries ? { ...message, entries: [] } : message);
+    };
+  };
+  const setDiskFull = (isFull: boolean, ...numbers: readonly number[]) => {
+    for (const i of numbers) {
+      stores[i]!.findRoom = () => storeListeners[i]!.room(!isFull);
+      stores[i]!.findRoom();
+    }
   };
   const write = (times: number) => {
     for (let i = 0; i < times; i++) servers[0]!.propose(1);
@@ -65,6 +94,9 @@ export async function setUp(count: number, settings: Partial<Settings> = {}) {
     monitor,
     setLinks,
     start,
+    restart,
+    dropEntriesTo,
+    setDiskFull,
     write,
     observed,
     reasons,

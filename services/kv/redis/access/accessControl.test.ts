@@ -1,7 +1,7 @@
 /** Users of an ACL file, as a client sees them. */
 import { createHash } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
-import { checkRedisAuth } from '../../process/checkRedisAuth.js';
+import { checkRedisAuth, loadRedisUsers } from '../../process/checkRedisAuth.js';
 import { localPort } from '../../testSupport/commandPort.contract.js';
 import {
   type FrontEndOptions,
@@ -10,6 +10,7 @@ import {
 } from '../../testSupport/testClient.fixture.js';
 import { withSubcommands } from '../commands/command.js';
 import { redisCommands } from '../commands/commandTable.js';
+import { sha256 } from '../nodeRedisServer.js';
 
 const acl = [
   'user admin on >root ~* &* +@all',
@@ -183,7 +184,7 @@ describe('an ACL file', () => {
   it.each([
     ['user a on >secret (+get ~a*)', /line 1: rule "\(\+get" of user a is not supported/u],
     ['user a %W~a*', /is not supported/u],
-    ['user a +select|0', /does not have/u],
+    ['user a +get|a', /does not have/u],
     ['\n\nuser a -flushal', /line 3: rule "-flushal"/u],
     ['user a +@reed', /unknown category/u],
     ['user a on >two secret', /rule number 3 of user a is unknown/u],
@@ -206,6 +207,22 @@ describe('an ACL file', () => {
     expect(send('APPEND k x')).toBe(':1');
     expect(send('APPEND other x')).toMatch(noKey);
     expect(send('SET k x')).toMatch(noCommand);
+  });
+
+  it('may name commands and categories that only Redis has', () => {
+    const acl = 'user a on >p ~* +@all -shutdown -acl|setuser +geoadd -json.set -@search -get';
+    const send = start({ acl: `${acl} -select +select|0` }).logIn('a', 'p');
+    expect([send('SET k x'), send('SELECT 0')]).toEqual(['+OK', '+OK']);
+    expect(send('GET k')).toMatch(noCommand);
+  });
+
+  it('may have the hash of the password option, whose final newline is optional', () => {
+    const acl = `user default on #${sha256(Buffer.from('secret'))}`;
+    for (const password of ['secret', 'secret\n'])
+      expect(checkRedisAuth({ acl, password }, sha256)).toBeUndefined();
+    expect(checkRedisAuth({ acl, password: 'other' }, sha256)).toContain('another password');
+    const { passwords } = loadRedisUsers({ password: 'secret\n' }).get('default')!;
+    expect(passwords).toEqual(['secret', 'secret\n']);
   });
 
   it('must not leave the port open to other machines, or contradict the password', () => {

@@ -2,6 +2,7 @@
 import { latin1, latin1Bytes } from '../../protocol/latin1.js';
 import { aclCategories } from '../../store/commands/commandInfo.js';
 import { Permissions } from '../../store/commands/permissions.js';
+import { isAbsentCategory, isAbsentCommand } from './absentCommands.js';
 
 /** A user. Names, passwords and patterns are strings with one character per UTF-8 byte. */
 export interface AclUser {
@@ -25,13 +26,17 @@ const rulesBytesMax = 16 * 1024;
 export const toBytewise = (text: string): string => latin1(new TextEncoder().encode(text));
 export const fromBytewise = (text: string): string => new TextDecoder().decode(latin1Bytes(text));
 
-/** Returns the users of a server without an ACL file: only `default`, who has all permissions. */
+/**
+ * Returns the users of a server without an ACL file: only `default`, who has all permissions. A
+ * final newline of the password is optional, since it usually stems from the file of a secret.
+ */
 export function usersWithPassword(password: string | undefined): AclUsers {
+  const forms = password === undefined ? [] : [password.replace(/\r?\n$/u, ''), password];
   const user: AclUser = {
     name: defaultUserName,
     isEnabled: true,
     isOpen: password === undefined,
-    passwords: password === undefined ? [] : [toBytewise(password)],
+    passwords: [...new Set(forms)].map(toBytewise),
     passwordHashes: [],
     permissions: new Permissions('~* &* +@all'),
   };
@@ -165,11 +170,16 @@ class UserBuilder {
   }
 
   #applyCommandRule(rule: string): string | undefined {
+    // There is only database 0.
+    if (rule === '+select|0') return this.#applyCommandRule('+select');
     const target = rule.slice(1);
     if (target === '@all') this.#commandRules = [];
     else if (target.startsWith('@')) {
+      if (isAbsentCategory(target.slice(1))) return undefined;
       if (!aclCategories.includes(target.slice(1))) return 'names an unknown category';
     } else if (!this.#commandNames.has(target)) {
+      // A command that only Redis has needs no rule. A misspelled rule would forbid nothing.
+      if (isAbsentCommand(target)) return undefined;
       return 'names a command or subcommand that this server does not have';
     }
     this.#commandRules.push(rule);
