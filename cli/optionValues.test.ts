@@ -8,9 +8,11 @@ import {
   basePortValue,
   clusterSizesValue,
   drainMsValue,
+  durationValue,
   electionTimeoutMsValue,
   faultKindsValue,
   folderValue,
+  listenAddressValue,
   memorySizeValue,
   seedFromClock,
   seedValue,
@@ -34,6 +36,11 @@ describe('option parsers', () => {
 
   it.each([
     ['0', 0],
+    ['2Gi', 2 * 1024 ** 3],
+    ['1.5gb', 1.5 * 1024 ** 3],
+    ['512 MiB', 512 * 1024 ** 2],
+    ['1.1k', 1_100],
+    ['500M', 5e8],
     ['1000', 1_000],
     ['100mb', 104_857_600],
     ['1GB', 1_073_741_824],
@@ -43,12 +50,25 @@ describe('option parsers', () => {
     expect(memorySizeValue(text)).toBe(bytes);
   });
 
-  it.each(['', 'mb', '-1', '1.5gb', '1 gb', '1tb', '1bb', '999999999999999gb'])(
+  it.each(['', 'mb', '-1', '1.5', '1,5gb', '0.0001k', '1i', '1pb', '1bb', '999999999999999gb'])(
     'reject %j as a memory size',
     (text) => {
       expect(() => memorySizeValue(text)).toThrow(InvalidArgumentError);
     },
   );
+
+  it('accept a port alone: on all interfaces to listen, and on this machine to connect', () => {
+    expect(listenAddressValue(':7201')).toEqual({ host: '0.0.0.0', port: 7201 });
+    expect(addressesValue(':7001,:7002').map(addressText)[1]).toBe('127.0.0.1:7002');
+    expect(serversValue('s1=:7101')).toEqual({ s1: '127.0.0.1:7101' });
+    expect(() => listenAddressValue(':0')).toThrow('":0" is invalid: a port is a number');
+  });
+
+  it('accept durations with units', () => {
+    const texts = ['5s', '250ms', '1.1s', '1m30s', '2 min'];
+    expect(texts.map(drainMsValue)).toEqual([5_000, 250, 1_100, 90_000, 120_000]);
+    expect(['1.5', '30s', '1h'].map(durationValue('min'))).toEqual([1.5, 0.5, 60]);
+  });
 
   it('accept comma-separated addresses', () => {
     const addresses = addressesValue('127.0.0.1:7001,[::1]:7002');
@@ -127,7 +147,7 @@ describe('option parsers', () => {
   it('accept timeouts within their ranges', () => {
     expect([drainMsValue('0'), drainMsValue('600000')]).toEqual([0, 600_000]);
     expect([electionTimeoutMsValue('40'), electionTimeoutMsValue('60000')]).toEqual([40, 60_000]);
-    for (const text of ['39', '60001', '1s']) {
+    for (const text of ['39', '60001', '2m', '50.5', '1s5', 's', '-1s', '5x']) {
       expect(() => electionTimeoutMsValue(text), text).toThrow('from 40 to 60000');
     }
   });

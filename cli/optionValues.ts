@@ -25,13 +25,23 @@ function listItems(text: string): readonly string[] {
   return items.length > 0 ? items : [''];
 }
 
-/** Parses `host:port`. */
+/** Parses `host:port` to connect to. Without a host, as in `:7001`, it is on this machine. */
 export function addressValue(text: string): Address {
-  const [item = '', ...others] = listItems(text);
+  return addressWithDefaultHost(text, '127.0.0.1');
+}
+
+/** Parses `host:port` to listen on. Without a host, as in `:7201`, it is on all interfaces. */
+export function listenAddressValue(text: string): Address {
+  return addressWithDefaultHost(text, '0.0.0.0');
+}
+
+function addressWithDefaultHost(text: string, defaultHost: string): Address {
+  const [given = '', ...others] = listItems(text);
   if (others.length > 0) throw new InvalidArgumentError('Give one address, as host:port.');
+  const item = /^:\d+$/u.test(given) ? `${defaultHost}${given}` : given;
   const problem = validateAddress(item);
   if (problem === undefined) return parseAddress(item)!;
-  throw new InvalidArgumentError(`The address "${item}" is invalid: ${problem}.`);
+  throw new InvalidArgumentError(`The address "${given}" is invalid: ${problem}.`);
 }
 
 export function addressesValue(text: string): readonly Address[] {
@@ -85,13 +95,48 @@ function integerValue(min: number, max: number): (text: string) => number {
   };
 }
 
+const unitsMs = { ms: 1, s: 1_000, m: 60_000, min: 60_000, h: 3_600_000, d: 86_400_000 } as const;
+
+/** Parses a duration with units, such as `5s`, `1.5h` or `1m30s`, into ms. Otherwise gives NaN. */
+function parseDurationMs(text: string): number {
+  const part = /(\d{1,9}(?:\.\d{1,6})?) ?(ms|min|[smhd]) ?/gu;
+  const lowerCase = text.toLowerCase();
+  if (lowerCase === '' || lowerCase.replaceAll(part, '') !== '') return Number.NaN;
+  return [...lowerCase.matchAll(part)].reduce(
+    (sum, [, count, unit]) => sum + Number(count) * unitsMs[unit as keyof typeof unitsMs],
+    0,
+  );
+}
+
+/** Returns a parser for the durations from `min` to `max` ms. A plain number is in ms. */
+function millisecondsValue(min: number, max: number): (text: string) => number {
+  return (text) => {
+    const ms = /^\d{1,16}$/u.test(text) ? Number(text) : Math.round(parseDurationMs(text));
+    if (ms >= min && ms <= max) return ms;
+    throw new InvalidArgumentError(
+      `Give a duration from ${min} to ${max} ms, as a whole number of ms or with a unit: 5s.`,
+    );
+  };
+}
+
+/** Returns a parser for positive durations. Its result and a plain number are in `unit`. */
+export function durationValue(unit: keyof typeof unitsMs): (text: string) => number {
+  return (text) => {
+    const isPlain = /^\d{1,9}(\.\d{1,6})?$/u.test(text);
+    const amount = isPlain ? Number(text) : parseDurationMs(text) / unitsMs[unit];
+    if (amount > 0) return amount;
+    throw new InvalidArgumentError('Give a number above 0, or a duration such as 5s.');
+  };
+}
+
 /** Parses the base port of `raftchart start`. All ports derived from it must stay below 65,536. */
 export const basePortValue = integerValue(1, 65_535 - raftPortOffset - serversMax + 1);
 export const serverCountValue = integerValue(1, serversMax);
 export const groupCountValue = integerValue(1, hostedGroupsMax);
 export const exploredServersValue = integerValue(1, exploredServersMax);
-export const drainMsValue = integerValue(0, 600_000);
-export const electionTimeoutMsValue = integerValue(40, 60_000);
+export const drainMsValue = millisecondsValue(0, 600_000);
+export const electionTimeoutMsValue = millisecondsValue(40, 60_000);
+export const timeoutMsValue = millisecondsValue(1, 999_999_999);
 export const workersValue = integerValue(1, workersMax);
 export const countValue = integerValue(1, 999_999_999);
 export const indexValue = integerValue(1, Number.MAX_SAFE_INTEGER);
@@ -107,30 +152,32 @@ export function seedFromClock(nowMs = Date.now()): number {
   return nowMs % seedCount;
 }
 
-/** Bytes in each of Redis's size units: `k` is 1,000 and `kb` is 1,024. */
-const sizeUnits: Readonly<Record<string, number>> = {
-  '': 1,
-  b: 1,
-  k: 1e3,
-  kb: 1024,
-  m: 1e6,
-  mb: 1024 ** 2,
-  g: 1e9,
-  gb: 1024 ** 3,
-};
-
-/** Parses a memory size in Redis's notation: `100mb`, `1gb`, or plain bytes. */
-export function memorySizeValue(text: string): number {
-  const [, count = '', unit = ''] = /^(\d{1,15})([bkmg]?b?)$/iu.exec(text) ?? [];
-  const bytes = Number(count) * (sizeUnits[unit.toLowerCase()] ?? Number.NaN);
-  if (count !== '' && Number.isSafeInteger(bytes)) return bytes;
-  throw new InvalidArgumentError('Write a size as 100mb or 1gb; 0 is no limit.');
+/**
+ * Parses a size in the notation of Redis or Kubernetes into bytes, or gives NaN. `k` is 1,000, and
+ * `kb`, `Ki` and `KiB` are 1,024.
+ */
+function parseSize(text: string): number {
+  const [, count, letter, binary] =
+    /^(\d{1,15}(?:\.\d{1,6})?) ?(?:([kmgt])(b|ib?)?|b)?$/iu.exec(text) ?? [];
+  if (letter === undefined) return Number(count);
+  const exponent = 'kmgt'.indexOf(letter.toLowerCase()) + 1;
+  const bytes = Number(count) * (binary === undefined ? 1_000 : 1_024) ** exponent;
+  // Less than a byte must not become 0, which means no limit.
+  return bytes < 1 ? bytes : Math.round(bytes);
 }
 
-export function positiveDecimalValue(text: string): number {
-  const amount = /^\d{1,9}(\.\d{1,6})?$/u.test(text) ? Number(text) : Number.NaN;
-  if (amount > 0) return amount;
-  throw new InvalidArgumentError('Give a number above 0.');
+/** Parses a memory size: `100mb`, `1.5gb`, `2Gi`, or plain bytes. */
+export function memorySizeValue(text: string): number {
+  const bytes = parseSize(text);
+  if (Number.isSafeInteger(bytes)) return bytes;
+  throw new InvalidArgumentError('Write a size as 100mb, 1.5gb or 2Gi; 0 is no limit.');
+}
+
+/** Parses the size of a buffer or of a part of a file. */
+export function bufferSizeValue(text: string): number {
+  const bytes = parseSize(text);
+  if (Number.isInteger(bytes) && bytes >= 1 && bytes <= 999_999_999) return bytes;
+  throw new InvalidArgumentError('Give a size from 1 to 999999999 bytes, such as 16mb.');
 }
 
 /** Parses the sizes of simulated clusters: `3` or `1..7`. */
@@ -183,7 +230,7 @@ export type AnnouncedAddress = Pick<Address, 'host'> & Partial<Address>;
 
 /** Parses `host` or `host:port`, for an address that clients must be able to connect to. */
 export function announcedAddressValue(text: string): AnnouncedAddress {
-  const hasPort = /^(?:\[.*\]|[^:[]*):/su.test(text);
+  const hasPort = text === '' || /^(?:\[.*\]|[^:[]*):/su.test(text);
   const { host, port } = addressValue(hasPort ? text : `${text}:1`);
   if (/^[0:.]+$/u.test(host))
     throw new InvalidArgumentError('Give an address that clients can connect to, not a wildcard.');

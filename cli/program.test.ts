@@ -1,5 +1,8 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
 import { CommanderError } from 'commander';
-import { afterEach, describe, expect, it, vi } from 'vitest';
+import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { Actions } from './actions.js';
 import { envVariableName } from './environment.js';
 import { program } from './program.js';
@@ -270,8 +273,12 @@ describe('the environment', () => {
   it.each(options.filter(({ hidden }) => !hidden).map((option) => [option.long!, option] as const))(
     'can set %s of serve',
     async (flag, option) => {
-      const others =
-        flag === '--id' ? serve.toSpliced(1, 2) : flag === '--data' ? serve.slice(0, 3) : serve;
+      const othersByFlag: Record<string, string[]> = {
+        '--id': serve.toSpliced(1, 2),
+        '--data': serve.slice(0, 3),
+        '--groups': [...serve, '--bootstrap', '--servers=s1=h:1'],
+      };
+      const others = othersByFlag[flag] ?? serve;
       const unset = await run(...others);
       const text = option.argChoices?.[0] ?? (option.required ? '100' : 'true');
       const given = await run(...others, flag, ...(option.required ? [text] : []));
@@ -304,6 +311,60 @@ describe('the environment', () => {
       });
     },
   );
+
+  it('yields to an option on the command line that excludes it', async () => {
+    vi.stubEnv('RAFTCHART_SERVERS', 's1=h:1').stubEnv('RAFTCHART_GROUPS', '2');
+    const joining = await run('init', ...serve.slice(1), '--join=h:1', '--address=h:2');
+    expect(joining.actionArgs![0]).not.toHaveProperty('servers');
+    expect((await run(...serve, '--wait-for-init')).action).toBe('serve');
+  });
+
+  it.each([
+    ['PASSWORD', 'password', serve],
+    ['USER', 'user', ['status']],
+    ['CLIENT_TLS_CA', 'tls', ['member', 'list']],
+  ])('counts an empty RAFTCHART_%s as unset', async (name, key, args) => {
+    vi.stubEnv(`RAFTCHART_${name}`, '');
+    expect(((await run(...args)).actionArgs![0] as any)[key]).toBeUndefined();
+  });
+
+  it('has secrets without their final newline, also in files', async () => {
+    const file = join(mkdtempSync(join(tmpdir(), 'raftchart-')), 'secret');
+    onTestFinished(() => rmSync(dirname(file), { recursive: true }));
+    writeFileSync(file, 'from-a-file-of-secrets\r\n');
+    const secret = 'from-a-file-of-secrets';
+    const optionsOf = async (...args: string[]) => (await run(...args)).actionArgs?.[0];
+    vi.stubEnv('RAFTCHART_PASSWORD', 'variable\n');
+    expect(await optionsOf('status')).toMatchObject({ password: 'variable' });
+    expect(await optionsOf('status', '--password-file', file)).toMatchObject({ password: secret });
+    vi.stubEnv('RAFTCHART_PASSWORD_FILE', file).stubEnv('RAFTCHART_HTTP_TOKEN_FILE', file);
+    expect((await run('status')).printed).toContain('either RAFTCHART_PASSWORD or');
+    expect(await optionsOf('status', '--password=p')).toMatchObject({ password: 'p' });
+    vi.stubEnv('RAFTCHART_PASSWORD', '');
+    expect(await optionsOf(...serve)).toMatchObject({ password: secret, httpToken: secret });
+    writeFileSync(file, '\n');
+    expect((await run(...serve)).printed).toContain('names an empty file');
+  });
+
+  it('gets a warning for an unknown variable, except those of Kubernetes services', async () => {
+    const variables = {
+      PASWORD: 'secret',
+      DRAIN: '5s',
+      USER: 'app',
+      SERVICE_HOST: '10.0.0.1',
+      PORT: 'tcp://10.0.0.1:7101',
+      REDIS_SERVICE_PORT_REDIS: '6379',
+      REDIS_PORT_6379_TCP_ADDR: '10.0.0.1',
+    };
+    for (const [name, text] of Object.entries(variables)) vi.stubEnv(`RAFTCHART_${name}`, text);
+    const { warnings } = (await run(...serve)).actionArgs![0] as { warnings: string[] };
+    expect(warnings).toEqual([
+      expect.stringMatching(/RAFTCHART_PASWORD is unknown.*mean RAFTCHART_PASSWORD\?$/u),
+      expect.stringMatching(/RAFTCHART_DRAIN is unknown.*mean RAFTCHART_DRAIN_MS\?$/u),
+    ]);
+    vi.stubEnv('RAFTCHART_DAT', 'd');
+    expect((await run('serve', '--id=s1')).printed).toContain('did you mean RAFTCHART_DATA?');
+  });
 
   it('does not reach the servers of start', async () => {
     vi.stubEnv('RAFTCHART_HTTP', 'h:1');

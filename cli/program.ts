@@ -30,7 +30,7 @@ import type { ServeOptions } from './cluster/serve/serve.js';
 import { addShardsCommands } from './cluster/shards/shardsCommands.js';
 import type { StartOptions } from './cluster/start/startCluster.js';
 import { addDiagram } from './diagram/diagramCommand.js';
-import { bindEnvironment, environmentHelp } from './environment.js';
+import { environmentHelp, unknownVariableWarnings, useEnvironment } from './environment.js';
 import { addMapReduce } from './mapReduce/mapReduceCommands.js';
 import {
   addressesValue,
@@ -44,6 +44,7 @@ import {
   groupCountValue,
   groupValue,
   indexValue,
+  listenAddressValue,
   memorySizeValue,
   serverCountValue,
   serverIdValue,
@@ -62,7 +63,7 @@ const defaultAddresses = '127.0.0.1:7001,127.0.0.1:7002,127.0.0.1:7003';
 
 /** Builds the command-line parser, which throws a CommanderError instead of exiting. */
 export function program(version: string, actions: Actions): Command {
-  const raftchart = new Command('raftchart')
+  const raftchart: Command = new Command('raftchart')
     .description(
       'A replicated key-value store for Redis clients, and a simulator for its Raft protocol.',
     )
@@ -74,7 +75,11 @@ export function program(version: string, actions: Actions): Command {
     // Subcommands inherit these output settings, so they must be set before any subcommand is
     // added.
     .configureOutput({
-      outputError: (text, write) => write(text.replace(/^error: /u, 'raftchart: ')),
+      outputError(text, write) {
+        // A misspelled variable may be the cause of the error.
+        for (const warning of unknownVariableWarnings(raftchart)) write(`raftchart: ${warning}\n`);
+        write(text.replace(/^error: /u, 'raftchart: '));
+      },
     });
   addStart(raftchart, actions);
   addInit(raftchart, actions);
@@ -90,11 +95,7 @@ export function program(version: string, actions: Actions): Command {
   addSimulatorCommands(raftchart, actions);
   addMapReduce(raftchart, actions);
   addDiagram(raftchart, actions);
-  return raftchart.hook('preSubcommand', ({ args }, command) => {
-    // A server that `start` spawned ignores environment variables, since it only inherited them.
-    if (['serve', 'init'].includes(command.name()) && !args.includes('--supervised'))
-      bindEnvironment(command);
-  });
+  return useEnvironment(raftchart);
 }
 
 function addStart(raftchart: Command, actions: Actions): void {
@@ -131,7 +132,7 @@ const httpOption = (details: string) =>
   new Option(
     '--http <address>',
     `address for the live view, /metrics, /live and /ready; ${details}`,
-  ).argParser(addressValue);
+  ).argParser(listenAddressValue);
 
 const logFormatOption = (description: string) =>
   new Option('--log-format <format>', description).choices(logFormats);
@@ -185,7 +186,7 @@ function addServe(raftchart: Command, actions: Actions): void {
       optionWithDefault(
         '--redis <address>',
         'address for Redis clients',
-        addressValue,
+        listenAddressValue,
         defaultAddress,
       ),
     )
@@ -197,7 +198,7 @@ function addServe(raftchart: Command, actions: Actions): void {
     .option(
       '--listen <address>',
       'address to listen on for other servers; default: its address in --servers',
-      addressValue,
+      listenAddressValue,
     )
     .addOption(redisClusterOption())
     .addOption(passwordOption('password for Redis clients (AUTH)'))
@@ -225,7 +226,7 @@ function addServe(raftchart: Command, actions: Actions): void {
         'host the machines of this module instead of keys; --redis then serves only administration',
       ).conflicts(['maxmemory', 'redisCluster']),
     )
-    .option('--web <address>', 'with --machines: address for the web handler', addressValue)
+    .option('--web <address>', 'with --machines: address for the web handler', listenAddressValue)
     .addOption(logFormatOption('format of the log; plain omits time and level; default: text'))
     .addOption(logLevelOption())
     .addOption(new Option('--supervised').hideHelp())
@@ -264,8 +265,10 @@ function addFirstStartOptions(serve: Command): Command {
 
 /** Fails with a usage error if the bootstrap or join options are incomplete. */
 function assertFirstStartOptions(options: ServeOptions, command: Command): void {
-  const { bootstrap, servers, join, address, listen, groups } = options;
-  if (!bootstrap && groups !== undefined) command.error('error: --groups needs --bootstrap');
+  const { bootstrap, servers, join, address, listen } = options;
+  // The variable may be meant for `init`, which shares the environment of a container.
+  if (!bootstrap && command.getOptionValueSource('groups') === 'cli')
+    command.error('error: --groups needs --bootstrap');
   if (bootstrap && servers === undefined) command.error('error: --bootstrap needs --servers');
   if (join === undefined || address !== undefined) return;
   if (listen === undefined)

@@ -8,7 +8,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import { Command, CommanderError } from 'commander';
-import { positiveDecimalValue, seedFromClock, seedValue, shardValue } from '../cli/optionValues.js';
+import { durationValue, seedFromClock, seedValue, shardValue } from '../cli/optionValues.js';
 import type { CampaignShard } from '../cli/simulator/runBatchOptions.js';
 import {
   campaignLines,
@@ -118,7 +118,7 @@ function saveCounterexample({ run, violation, case: testCase }: Failure, seed: n
 
 const command = new Command('npm run search --')
   .description('search for a schedule that violates an invariant, with fresh seeds')
-  .option('--minutes <number>', 'how long to search', positiveDecimalValue, 10)
+  .option('--minutes <number>', 'how long to search', durationValue('min'), 10)
   .option('--seed <number>', 'the first seed; default: from the clock', seedValue)
   .option('--scenarios', 'run the scenario tables instead, with one seed after another')
   .option('--shard <i/n>', 'run only part i of n, counted from 0', shardValue)

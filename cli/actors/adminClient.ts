@@ -1,5 +1,4 @@
 /** Connects the commands of `raftchart actors` to a server, and prints their results. */
-import process from 'node:process';
 import { oneLine } from '../../actors/sanitizeText.js';
 import type {
   ActiveStates,
@@ -12,6 +11,7 @@ import {
   type PostJson,
 } from '../../services/operations/admin/httpAdmin.js';
 import { badInput, CliError } from '../cliError.js';
+import { secretOfVariable } from '../environment.js';
 import { type JsonOption, printResult } from '../terminal/printResult.js';
 
 export interface AdminOptions extends JsonOption {
@@ -26,13 +26,21 @@ export type FilterOptions = Omit<AdminFilter, 'machine'>;
 export const pageLength = 1_000;
 const requestTimeoutMs = 120_000;
 
+function tokenFromEnvironment(): string | undefined {
+  try {
+    const token = secretOfVariable('RAFTCHART_HTTP_ADMIN_TOKEN');
+    return token || secretOfVariable('RAFTCHART_HTTP_TOKEN') || undefined;
+  } catch (error) {
+    throw badInput(`the token cannot be read: ${(error as Error).message}`, error);
+  }
+}
+
 /** Calls `use` with a client, and turns the failure of a request into a {@link CliError}. */
 export async function withAdmin<T>(
   { http, token }: AdminOptions,
   use: (admin: ActorAdmin) => Promise<T>,
 ): Promise<T> {
-  const { RAFTCHART_HTTP_ADMIN_TOKEN: adminToken, RAFTCHART_HTTP_TOKEN: viewToken } = process.env;
-  const secret = token || adminToken || viewToken;
+  const secret = token || tokenFromEnvironment();
   // Check it here, because the error of `fetch` would print the token.
   if (secret && !/^[\w.~-]+$/u.test(secret))
     throw badInput('a token has only letters, digits and any of . _ ~ -');

@@ -16,11 +16,13 @@ import {
 } from '../cluster/config/serverOptions.js';
 import {
   addressesValue,
-  addressValue,
+  bufferSizeValue,
   countValue,
   encodingValue,
+  listenAddressValue,
   separatorValue,
   serverIdValue,
+  timeoutMsValue,
   workersValue,
 } from '../optionValues.js';
 import type {
@@ -74,13 +76,17 @@ function addRun(mapReduce: Command, actions: Actions): void {
     .option(
       '--split-bytes <number>',
       'split larger files into map tasks of this size; default: 16 MiB',
-      countValue,
+      bufferSizeValue,
     )
-    .option('--task-timeout-ms <ms>', 'reassign a task after this long; default: 10000', countValue)
+    .option(
+      '--task-timeout-ms <ms>',
+      'reassign a task after this long; default: 10000',
+      timeoutMsValue,
+    )
     .option(
       '--task-limit-ms <ms>',
       'kill a worker after this long on one task; default: 1 h',
-      countValue,
+      timeoutMsValue,
     )
     .option(
       '--attempts <number>',
@@ -106,7 +112,7 @@ function addServe(mapReduce: Command, actions: Actions): void {
   const serve = requireServersOption(addServerCommand(mapReduce, 'serve', description)).option(
     '--listen <address>',
     'address to listen on, if different from the one in --servers',
-    addressValue,
+    listenAddressValue,
   );
   addServerProtection(addBootstrapOption(serve)).action(
     (options: MapReduceServeOptions, command: Command) => {
@@ -132,7 +138,7 @@ function addConnectionOptions(command: Command): Command {
 
 function addMemoryOption(command: Command): Command {
   const helpText = 'buffer size for pairs in each worker; the excess is spilled to disk';
-  return command.option('--memory-bytes <number>', helpText, countValue, defaultMemoryBytes);
+  return command.option('--memory-bytes <number>', helpText, bufferSizeValue, defaultMemoryBytes);
 }
 
 function addSeparatorOption(command: Command): Command {

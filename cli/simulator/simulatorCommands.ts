@@ -6,10 +6,10 @@ import type { Actions } from '../actions.js';
 import {
   clusterSizesValue,
   countValue,
+  durationValue,
   exploredServersValue,
   faultKindsValue,
   nonNegativeValue,
-  positiveDecimalValue,
   seedValue,
   shardValue,
 } from '../optionValues.js';
@@ -67,7 +67,7 @@ function addReplay(raftchart: Command, actions: Actions): void {
   raftchart
     .command('replay <schedule>')
     .description('run one schedule, from a file or a link of the playground, and show its trace')
-    .option('--until <ms>', 'stop at this virtual time', positiveDecimalValue)
+    .option('--until <ms>', 'stop at this virtual time', durationValue('ms'))
     .option('--lines <number>', 'show only the last this many lines of the diagram', countValue, 60)
     .option('--html <file>', 'write an HTML page for stepping through the run')
     .option(
@@ -109,7 +109,7 @@ function addSimulate(raftchart: Command, actions: Actions): void {
     )
     .option('--servers <range>', 'cluster sizes, such as 3 or 1..7', clusterSizesValue)
     .option('--faults <kinds>', 'kinds of faults to use, such as crash,partition', faultKindsValue)
-    .option('--minutes <number>', 'stop after this many virtual minutes', positiveDecimalValue)
+    .option('--minutes <number>', 'stop after this many virtual minutes', durationValue('min'))
     .addOption(
       new Option(
         '--schedule <file>',
@@ -149,7 +149,7 @@ function addExplore(raftchart: Command, actions: Actions): void {
     )
     .option('--depth <number>', 'limit: actions after the start', nonNegativeValue)
     .option('--states <number>', 'limit: states of the cluster', countValue)
-    .option('--seconds <number>', 'limit: running time', positiveDecimalValue, 60)
+    .option('--seconds <number>', 'limit: running time', durationValue('s'), 60)
     .option('--json', 'print the result as one JSON document')
     .action((options: ExploreOptions) => actions.explore(options));
 }

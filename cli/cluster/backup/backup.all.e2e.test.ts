@@ -5,6 +5,7 @@ import { connect, createServer } from 'node:net';
 import { join } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
+import { gzipSync } from 'node:zlib';
 import type { Redis } from 'ioredis';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { eventually, shortSleep } from '../../../properties/testSupport/eventually.js';
@@ -188,11 +189,17 @@ describe.runIf(triesAll)('a backup', () => {
     const bytes = readFileSync(fixture);
     writeFileSync(join(workspace.folder, 'short'), bytes.subarray(0, -1));
     writeFileSync(join(workspace.folder, 'changed'), bytes.with(500, bytes[500]! ^ 1));
+    writeFileSync(join(workspace.folder, 'short.gz'), gzipSync(bytes).subarray(0, -1));
     const restore = (file: string) =>
       outputOf(workspace.run('restore', file, ...copy.identity(0), copy.servers), 1);
     expect(await restore('short')).toContain('short: the backup is truncated');
     expect(await restore('changed')).toContain('the checksum is wrong; nothing was written');
-    expect(readdirSync(workspace.folder).sort()).toEqual(['changed', 'short']);
+    expect(await restore('short.gz')).toContain('its gzip data is damaged or truncated');
+    expect(readdirSync(workspace.folder).sort()).toEqual(['changed', 'short', 'short.gz']);
+
+    writeFileSync(join(workspace.folder, 'whole'), gzipSync(bytes));
+    const hash = createHash('sha256').update(bytes).digest('hex');
+    expect(await outputOf(workspace.run('backup', 'whole', '--verify'))).toContain(hash);
 
     const restored = await copy.restore(fixture);
     const keys = Array.from({ length: 100 }, (_, number) => `key:${number}`);

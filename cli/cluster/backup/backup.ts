@@ -15,6 +15,7 @@ import { ConnectionError, RedisConnection, replyError } from '../client/redisCli
 import { textOf } from '../client/resp.js';
 import type { ServersOptions } from '../client/serverReports.js';
 import { sizeText } from '../shards/shardsTable.js';
+import { decompress } from './decompress.js';
 import { isPipe, openInput, Progress, runInterruptible, writeOutput } from './streams.js';
 
 export interface BackupCommandOptions extends ServersOptions {
@@ -147,7 +148,7 @@ function errorOf(address: Address, text: string): CliError {
 async function verify(file: string): Promise<void> {
   const hash = createHash('sha256');
   const header = await verifyBackup(async function* () {
-    for await (const chunk of openInput(file)) {
+    for await (const chunk of decompress(openInput(file))) {
       hash.update(chunk);
       yield chunk;
     }

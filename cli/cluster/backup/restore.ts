@@ -5,9 +5,8 @@
  * file is moved last, so a server cannot start from the partial data of an interrupted restore.
  */
 import { createWriteStream } from 'node:fs';
-import { mkdir, mkdtemp, readdir, rename, rm, rmdir, stat } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
+import { mkdir, readdir, rename, rm, rmdir, stat } from 'node:fs/promises';
+import { dirname, join, resolve } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { systemRandom } from '../../../actors/random.js';
 import { directoryStore } from '../../../actors/store/nodeDirectoryStore.js';
@@ -22,6 +21,7 @@ import { CliError, throwAsCliError } from '../../cliError.js';
 import { groupAddresses } from '../client/groupPorts.js';
 import type { InitOptions } from '../serve/init.js';
 import { describeBackup } from './backup.js';
+import { decompress } from './decompress.js';
 import { isPipe, openInput, Progress, runInterruptible } from './streams.js';
 
 type Servers = InitOptions['servers'];
@@ -38,23 +38,30 @@ interface RestoredGroup {
   readonly servers: Servers;
 }
 
+interface BackupFile {
+  readonly path: string;
+  /** The name of the backup in messages. */
+  readonly label: string;
+  readonly signal: AbortSignal;
+}
+
 const stagingName = 'restore.part';
 
 /** Restores a backup. On failure, rejects with a {@link CliError} and changes nothing. */
 export async function restore(file: string, options: RestoreOptions): Promise<void> {
   await assertEmpty(options.data);
-  await runInterruptible(async (signal) => {
-    if (!(await isPipe(file))) return restoreFile(file, file, options, signal);
-    // Copy the pipe to a file, since the backup is read twice: to verify it, and to restore it.
-    const folder = await mkdtemp(join(tmpdir(), 'raftchart-restore-'));
-    try {
-      const copy = join(folder, 'backup');
+  const lines = await runInterruptible((signal) =>
+    createAtomically(options.data, async (staging) => {
+      const source = { path: file, label: file, signal };
+      if (!(await isPipe(file))) return restoreFile(source, staging, options);
+      // Copy the pipe to a file, since the backup is read twice: to verify it, and to restore it.
+      // In a container, the data folder may be the only one that is writable.
+      const copy = join(staging, 'backup');
       await pipeline(openInput(file), createWriteStream(copy), { signal });
-      await restoreFile(copy, file, options, signal);
-    } finally {
-      await rm(folder, { recursive: true });
-    }
-  }).catch(throwAsCliError);
+      return restoreFile({ ...source, path: copy }, staging, options).finally(() => rm(copy));
+    }),
+  ).catch(throwAsCliError);
+  for (const line of lines) console.log(line);
 }
 
 async function assertEmpty(folder: string): Promise<void> {
@@ -69,14 +76,14 @@ async function assertEmpty(folder: string): Promise<void> {
     throw new CliError(`${folder} is not empty; choose a new folder with --data`);
 }
 
+/** Writes the server into `staging`. Returns the lines to print once it is in place. */
 async function restoreFile(
-  path: string,
-  label: string,
+  { path, label, signal }: BackupFile,
+  staging: string,
   options: RestoreOptions,
-  signal: AbortSignal,
-): Promise<void> {
+): Promise<readonly string[]> {
   const { id, cluster, data } = options;
-  const backupReader = (verb: string) => () => readWithProgress(path, verb, signal);
+  const backupReader = (verb: string) => () => decompress(readWithProgress(path, verb, signal));
   const backup = await inspectBackup(backupReader('verified')).catch((error: Error) => {
     throw new CliError(`${label}: ${error.message}; nothing was written`);
   });
@@ -84,26 +91,26 @@ async function restoreFile(
   const groups = assignGroupServers(backup.header, options);
   const hostedGroups = groups.filter(({ servers }) => Object.hasOwn(servers, id));
   if (hostedGroups.length === 0) throw new CliError(`no group is placed on server ${id}`);
-  await createAtomically(data, async (staging) => {
-    if (hasMachines) await writeMachinesMarker(staging);
-    await writeRestored(backupReader('restored'), {
-      backup,
-      targets: hostedGroups.map(({ oldName, name, servers }, position) => {
-        const store = directoryStore(groupFolder(staging, position === 0 ? 1 : groupNumber(name)));
-        return { group: oldName, id, cluster: name, servers, store };
-      }),
-      random: systemRandom(),
-      nameOf: (oldName) => groupName(cluster, groupNumber(oldName)),
-      addressesOf: (name) =>
-        Object.values(groups.find(({ oldName }) => oldName === name)?.servers ?? {}).sort(),
-    });
+  if (hasMachines) await writeMachinesMarker(staging);
+  await writeRestored(backupReader('restored'), {
+    backup,
+    targets: hostedGroups.map(({ oldName, name, servers }, position) => {
+      const store = directoryStore(groupFolder(staging, position === 0 ? 1 : groupNumber(name)));
+      return { group: oldName, id, cluster: name, servers, store };
+    }),
+    random: systemRandom(),
+    nameOf: (oldName) => groupName(cluster, groupNumber(oldName)),
+    addressesOf: (name) =>
+      Object.values(groups.find(({ oldName }) => oldName === name)?.servers ?? {}).sort(),
   });
   const names = hostedGroups.map(({ name }) => name);
   const clusterOption = names[0] === 'main' ? '' : ` --cluster ${names[0]}`;
-  console.log(`${label} holds ${describeBackup(backup.header)}`);
-  console.log(`restored server ${id} of cluster ${names.join(', ')} in ${data}`);
   const flags = `${clusterOption}${hasMachines ? ' --machines MODULE' : ''}`;
-  console.log(`start it with: raftchart serve --id ${id} --data ${data}${flags}`);
+  return [
+    `${label} holds ${describeBackup(backup.header)}`,
+    `restored server ${id} of cluster ${names.join(', ')} in ${data}`,
+    `start it with: raftchart serve --id ${id} --data ${data}${flags}`,
+  ];
 }
 
 async function* readWithProgress(
@@ -166,20 +173,18 @@ function assertDistinctAddresses(groups: readonly RestoredGroup[]): void {
 }
 
 /** Lets `write` fill a subfolder of `data`, and then moves that content into `data` itself. */
-async function createAtomically(
+async function createAtomically<T>(
   data: string,
-  write: (staging: string) => Promise<void>,
-): Promise<void> {
+  write: (staging: string) => Promise<T>,
+): Promise<T> {
   const staging = join(data, stagingName);
   const firstCreated = await mkdir(data, { recursive: true, mode: 0o700 });
   await mkdir(staging, { mode: 0o700 });
-  try {
-    await write(staging);
-  } catch (error) {
+  const result = await write(staging).catch(async (error: unknown) => {
     await rm(staging, { recursive: true, force: true });
-    if (firstCreated !== undefined) await rmdir(data).catch(() => {});
+    if (firstCreated !== undefined) await removeEmptyFolders(resolve(data), resolve(firstCreated));
     throw error;
-  }
+  });
   const moveIntoPlace = (name: string) => rename(join(staging, name), join(data, name));
   for (const name of await readdir(staging)) if (name !== identityName) await moveIntoPlace(name);
   await syncFolder(data);
@@ -187,4 +192,11 @@ async function createAtomically(
   await rmdir(staging);
   await syncFolder(data);
   if (firstCreated !== undefined) await syncFolder(dirname(data));
+  return result;
+}
+
+/** Removes `folder` and its parents up to `outermost`, as far as they are empty. */
+async function removeEmptyFolders(folder: string, outermost: string): Promise<void> {
+  await rmdir(folder).catch(() => {});
+  if (folder.length > outermost.length) await removeEmptyFolders(dirname(folder), outermost);
 }

@@ -3,6 +3,7 @@ import { tlsFiles } from '../../../actors/transport/tcp/nodeTls.js';
 import { loadRedisUsers } from '../../../services/kv/process/checkRedisAuth.js';
 import { aclFile } from '../../../services/kv/process/nodeAclFile.js';
 import type { KvServerOptions } from '../../../services/kv/process/server/kvServerOptions.js';
+import { sha256 } from '../../../services/kv/redis/nodeRedisServer.js';
 import { loadRedisTls } from '../../../services/kv/redis/nodeRedisTls.js';
 import { throwAsCliError } from '../../cliError.js';
 import type { RedisProtectionOptions } from '../client/redisOptions.js';
@@ -25,7 +26,7 @@ export function loadRedisProtection(
     noPasswordBeyondLoopback: options.redisWithoutPassword,
   };
   try {
-    loadRedisUsers({ ...protection, redisHost: options.redis?.host });
+    loadRedisUsers({ ...protection, redisHost: options.redis?.host }, sha256);
     if (protection.redisTls !== undefined) loadRedisTls(protection.redisTls, () => {});
   } catch (error) {
     throwAsCliError(error);

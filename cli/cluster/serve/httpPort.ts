@@ -14,7 +14,7 @@ export class HttpPort {
   /** Serves the requests once the server exists. */
   handler: MonitoringHandler | undefined;
   /** Describes what the process is doing, for responses that are sent before `handler` is set. */
-  activity = 'is starting';
+  #activity = 'is starting';
   readonly #server: Server;
   readonly #sockets = new Set<Socket>();
 
@@ -30,6 +30,13 @@ export class HttpPort {
     return listenForHttp(this.#server, address, '--http');
   }
 
+  /** Answers as a process without a server, which is live but not ready. */
+  setWaiting(activity: string): void {
+    this.handler?.close();
+    this.handler = undefined;
+    this.#activity = activity;
+  }
+
   close(): void {
     this.#server.close().closeAllConnections();
     this.handler?.close();
@@ -39,7 +46,7 @@ export class HttpPort {
     if (this.handler !== undefined) return this.handler.node(request, response);
     const status = request.url?.split('?', 1)[0] === '/live' ? 200 : 503;
     response.writeHead(status, { 'content-type': 'text/plain; charset=utf-8' });
-    response.end(`the server ${this.activity}\n`);
+    response.end(`the server ${this.#activity}\n`);
   }
 
   /** Tracks a socket. At the limit, closes the oldest, so that health probes can connect. */

@@ -32,9 +32,12 @@ describe('--http', () => {
       /^\d{4}-\S+Z info server s1 of cluster main \(Redis clients on \S+\): leader in/mu,
     );
 
+    await once(connect(raft, '127.0.0.1').end().resume(), 'close');
     const stranger = connect(raft, '127.0.0.1').on('error', () => {});
     stranger.end('GET / HTTP/1.1\r\n\r\n').resume();
     await responds(http, '/metrics', /reason="raft_handshake"\} 1\n/u);
+    await eventually(() => expect(run.stderr).toContain('its data cannot be read'));
+    expect(run.stderr).not.toContain('closed by the other side');
 
     const idleSockets = Array.from({ length: connectionsMax + 1 }, () =>
       connect(http, '127.0.0.1'),

@@ -1,9 +1,13 @@
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import path from 'node:path';
+import process from 'node:process';
+import { pathToFileURL } from 'node:url';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { eventually } from '../../../properties/testSupport/eventually.js';
 import { freePorts } from '../../freePorts.js';
-import { type CommandRun, TempWorkspace } from '../../testSupport/commandRun.fixture.js';
+import { ManagedProcess } from '../../managedProcess.js';
+import { type CommandRun, mainPath, TempWorkspace } from '../../testSupport/commandRun.fixture.js';
 import { runInProcess } from '../../testSupport/inProcess.fixture.js';
 
 let workspace: TempWorkspace;
@@ -173,5 +177,42 @@ describe('bad usage', () => {
     expect(stderr).toContain('Did you mean --data?');
     expect(await workspace.run().ended).toBe(2);
     expect(await workspace.run('--help').ended).toBe(0);
+  });
+});
+
+describe('every exit of serve logs its reason', () => {
+  /** Starts a server whose process runs `code` on SIGUSR2, and returns how it ends. */
+  async function endingAfter(code: string, signal: NodeJS.Signals = 'SIGUSR2') {
+    const script = path.join(workspace.folder, 'main.mjs');
+    const main = JSON.stringify(pathToFileURL(mainPath));
+    writeFileSync(script, `process.on('SIGUSR2', () => { ${code} }); await import(${main});`);
+    const flags = ['--data=folder', '--wait-for-init', '--log-format=json', '--log-level=warn'];
+    const run = workspace.runScript(script, 'serve', ...flags);
+    await eventually(() => expect(run.stderr).toContain('waits for'));
+    await run.kill(signal);
+    const records = `${run.stderr}${run.stdout}`.match(/^\{.*/gmu)!;
+    return `${run.exitStatus} ${JSON.parse(records.at(-1)!).message}`;
+  }
+
+  it('at any log level', async () => {
+    expect(await endingAfter('', 'SIGHUP')).toBe('0 stopped, because it received SIGHUP');
+  });
+
+  it.each([
+    ['process.exit(0)', /^1 exiting unexpectedly, because code in the process called/u],
+    ['throw new RangeError("bug")', /^1 exiting unexpectedly, .* RangeError: bug/u],
+    [
+      'globalThis.setTimeout = () => ({ unref() {} })',
+      /^1 exiting unexpectedly, .* event loop ran empty/u,
+    ],
+  ])('and fails after %s', async (code, ending) => {
+    expect(await endingAfter(code)).toMatch(ending);
+  });
+
+  it('and fails under start if it cannot begin', async () => {
+    const args = ['serve', '--id=s1', '--data=folder', '--supervised'];
+    const options = { cwd: workspace.folder, ipc: true };
+    const child = new ManagedProcess([process.execPath, mainPath, ...args], options);
+    expect([await child.ended, child.stderr]).toEqual([1, expect.stringContaining('never boot')]);
   });
 });

@@ -30,6 +30,7 @@ import { loadRedisProtection } from '../config/redisProtection.js';
 import { type ProtectionOptions, readTokenFile, tlsPathsOf } from '../config/securityOptions.js';
 import { fetchMembership, prepareJoin } from '../members/join.js';
 import { joinInstructions } from '../members/joinAdvice.js';
+import { ExitReporter } from './exitReporter.js';
 import { HttpPort } from './httpPort.js';
 import { bootstrapFolder, type InitOptions } from './init.js';
 import type { MachinesApp } from './machinesApp.js';
@@ -42,7 +43,7 @@ import {
   terminalSupervisor,
 } from './supervisor.js';
 import { statusIntervalMs } from './supervisorMessages.js';
-import { waitForInit } from './waitForInit.js';
+import { waitForDeletion, waitForInit } from './waitForInit.js';
 
 /** Extra time after `drainMs` in which a shutdown may transfer leadership and sync the log. */
 const shutdownGraceMs = 5_000;
@@ -86,6 +87,8 @@ export interface ResolvedServeOptions
   readonly machines?: string;
   /** The address for the web handler of those machines. Default: none. */
   readonly web?: Address;
+  /** Messages about the environment, to be logged at the start. */
+  readonly warnings?: readonly string[];
 }
 
 /** The options as given. With `--wait-for-init`, `id` may be absent and comes from the folder. */
@@ -97,44 +100,79 @@ interface ProcessContext {
   app?: MachinesApp;
   /** Logs a message about the whole process. */
   readonly log: (level: LogLevel, message: string, details?: Partial<LogRecord>) => void;
-  onStopRequest: (mode: StopMode) => void;
+  readonly exit: ExitReporter;
+  onStopRequest: (mode: StopMode, reason?: string) => void;
+}
+
+/** Why a server has stopped, unless it has failed. */
+interface Ending {
+  /** Absent if `start` has asked for the stop. */
+  readonly reason: string | undefined;
+  /** Whether the server had been removed before it started, so that a restart ends the same way. */
+  readonly isFolderObsolete?: boolean;
 }
 
 /** Resolves when the server has stopped. Rejects with a {@link CliError} if it fails. */
 export async function serve(options: ServeOptions): Promise<void> {
   const { cluster: group } = options;
   let id = options.id ?? unknownId;
-  const supervisor =
-    options.supervised === true ? ipcSupervisor(id, group) : terminalSupervisor(options, () => id);
+  const recordOf = (level: LogLevel, message: string): LogRecord => ({
+    level,
+    server: id,
+    group,
+    isProcessWide: true,
+    message,
+  });
+  const exit = new ExitReporter((level, message) =>
+    supervisor.reportExit({ ...recordOf(level, message), isState: level === 'info' }),
+  );
+  const supervisor: Supervisor =
+    options.supervised === true
+      ? ipcSupervisor(id, group)
+      : terminalSupervisor(
+          options,
+          () => id,
+          (message) => exit.abort(message),
+        );
+  // Nothing needs shutting down. Exit explicitly, as PID 1 ignores unhandled signals.
+  const exitAtOnce: ProcessContext['onStopRequest'] = (_, reason) => {
+    exit.succeed(reason);
+    process.exit();
+  };
   const processContext: ProcessContext = {
     supervisor,
     http: options.http && new HttpPort(),
-    log(level, message, details) {
-      const record = { level, server: id, group, isProcessWide: true, message, ...details };
-      supervisor.report({ type: 'log', record });
-    },
-    // Nothing needs shutting down yet. Exit explicitly, as PID 1 ignores unhandled signals.
-    onStopRequest: () => process.exit(0),
+    log: (level, message, details) =>
+      supervisor.report({ type: 'log', record: { ...recordOf(level, message), ...details } }),
+    exit,
+    onStopRequest: exitAtOnce,
   };
-  supervisor.onStopRequest((mode) => processContext.onStopRequest(mode));
+  supervisor.onStopRequest((mode, reason) => processContext.onStopRequest(mode, reason));
+  for (const warning of options.warnings ?? []) processContext.log('warn', warning);
   try {
-    if (options.machines !== undefined) {
-      const { MachinesApp } = await import('./machinesApp.js');
-      processContext.app = await MachinesApp.load(options.machines, options.web);
-    }
-    const createServer = serverFactory(options, processContext.app?.createServer);
+    let createServer = await loadServerFactory(options, processContext);
     await processContext.http?.listen(options.http!);
-    if (options.waitForInit === true) {
-      const storedId = await waitForInit(options.data, () =>
-        logWaitingForInit(options, processContext),
-      );
-      id = options.id ?? storedId;
+    for (;;) {
+      if (options.waitForInit === true) {
+        const storedId = await waitForInit(options.data, () =>
+          logWaiting(emptyFolderActivity(options.data), processContext),
+        );
+        id = options.id ?? storedId;
+      }
+      const create = (groups: readonly KvGroupOptions[]) => createServer(id, groups);
+      const ending = await serveFolder({ ...options, id }, create, processContext);
+      if (options.waitForInit !== true || ending.isFolderObsolete !== true)
+        return exit.succeed(ending.reason);
+      // A container that exits is restarted, and no operator could run a command in it.
+      processContext.onStopRequest = exitAtOnce;
+      logWaiting(obsoleteFolderActivity(options.data), processContext);
+      await waitForDeletion(options.data, id);
+      createServer = await loadServerFactory(options, processContext);
     }
-    await serveFolder({ ...options, id }, (groups) => createServer(id, groups), processContext);
   } catch (error) {
+    exit.fail();
     if (!(error instanceof CliError) || options.logFormat !== 'json') throw error;
-    processContext.log('error', error.message);
-    process.exitCode = error.exitCode;
+    exit.fail(error.message, error.exitCode);
   } finally {
     processContext.app?.close();
     processContext.http?.close();
@@ -142,11 +180,25 @@ export async function serve(options: ServeOptions): Promise<void> {
   }
 }
 
-function logWaitingForInit({ data }: ServeOptions, { http, log }: ProcessContext): void {
-  const activity =
-    `waits for "raftchart init", because ${data} is empty: use --servers for a new cluster, ` +
-    'or --join and a new --id if this server has lost its data';
-  if (http !== undefined) http.activity = activity;
+/** Returns a server factory. With `--machines`, first loads them and opens their web port. */
+async function loadServerFactory(options: ServeOptions, processContext: ProcessContext) {
+  if (options.machines !== undefined) {
+    const { MachinesApp } = await import('./machinesApp.js');
+    processContext.app = await MachinesApp.load(options.machines, options.web);
+  }
+  return serverFactory(options, processContext.app?.createServer);
+}
+
+const emptyFolderActivity = (data: string): string =>
+  `waits for "raftchart init", because ${data} is empty: use --servers for a new cluster, ` +
+  'or --join and a new --id if this server has lost its data';
+
+const obsoleteFolderActivity = (data: string): string =>
+  `was removed from its cluster, and waits: to join again, empty ${data}, and then run ` +
+  '"raftchart init" with --join and a new --id';
+
+function logWaiting(activity: string, { http, log }: ProcessContext): void {
+  http?.setWaiting(activity);
   log('warn', activity);
 }
 
@@ -154,7 +206,7 @@ async function serveFolder(
   options: ResolvedServeOptions,
   createServer: (groups: readonly KvGroupOptions[]) => KvServer,
   processContext: ProcessContext,
-): Promise<void> {
+): Promise<Ending> {
   const { supervisor, http, app, log } = processContext;
   const instructions = await prepareFolder(options);
   if (app !== undefined) await app.claimFolder(options.data);
@@ -162,7 +214,7 @@ async function serveFolder(
     throw new CliError(`${options.data} holds machines, not keys; pass --machines`);
   if (isGroupRemoved(options.data)) {
     supervisor.report({ type: 'removed' });
-    return log('info', removedGroupText(options.cluster, options.data), { isState: true });
+    return { reason: removedGroupText(options.cluster, options.data), isFolderObsolete: true };
   }
   const groups = (await hostedGroups(options)).filter(({ folder }) => !isGroupRemoved(folder));
   const server = createServer(groups);
@@ -178,7 +230,7 @@ async function serveFolder(
     const line = markGroupRemoved(name, folder);
     if (line !== undefined) log('warn', line);
   });
-  await runUntilStopped(server, processContext, options, instructions);
+  return runUntilStopped(server, processContext, options, instructions);
 }
 
 /** Bootstraps, prepares or checks the folder. Returns the instructions for a joining server. */
@@ -246,15 +298,19 @@ async function runUntilStopped(
   processContext: ProcessContext,
   options: ResolvedServeOptions,
   instructions: readonly string[],
-): Promise<void> {
-  const { supervisor, http, log } = processContext;
+): Promise<Ending> {
+  const { supervisor, http, log, exit } = processContext;
   let isStopping = false;
+  let ending: Ending | undefined;
+  let hasHadLeader = false;
+  let cancelForcedExit = (): void => {};
+  server.onChange(({ leaderId }) => (hasHadLeader ||= leaderId !== undefined));
   let failure: Error | undefined;
   const stopped = new Promise<void>((resolve) => {
     const stop = (mode: StopMode): void => {
       // A repeated signal must not interrupt a leadership transfer in progress.
       if (isStopping && mode === 'handOver') return;
-      if (!isStopping) forceExitAfter(options.drainMs + shutdownGraceMs, log);
+      if (!isStopping) cancelForcedExit = forceExitAfter(options.drainMs + shutdownGraceMs, exit);
       isStopping = true;
       if (failure === undefined) http?.handler?.drain();
       processContext.app?.close();
@@ -264,13 +320,17 @@ async function runUntilStopped(
       if (mode === 'handOver' && isLeader) server.transfer(undefined, () => server.stop(resolve));
       else server.stop(resolve);
     };
-    processContext.onStopRequest = stop;
+    processContext.onStopRequest = (mode, reason) => {
+      if (ending === undefined || ending.isFolderObsolete === true) ending = { reason };
+      stop(mode);
+    };
     server.onFailure((error) => {
       failure = error;
       stop('now');
     });
     server.onRemoval(() => {
       supervisor.report({ type: 'removed' });
+      ending ??= { reason: 'it was removed from its cluster', isFolderObsolete: !hasHadLeader };
       stop('now');
     });
   });
@@ -278,7 +338,7 @@ async function runUntilStopped(
   const start = promisify((done: (error: Error | undefined) => void) => server.start(done));
   // A stop request during startup makes `start()` fail. That failure is expected, so it is ignored.
   await start().catch((error) => isStopping || throwAsCliError(error));
-  const stopReporting = reportStatusChanges(server, supervisor);
+  const stopReporting = reportStatusChanges(server, supervisor, options.supervised === true);
   if (server.status().members.length === 0) {
     // Print the instructions without a log prefix, so that the commands in them can be copied.
     if (options.logFormat !== 'json') for (const line of instructions) console.log(line);
@@ -287,23 +347,29 @@ async function runUntilStopped(
   await stopped;
   stopReporting();
   if (failure !== undefined) throwAsCliError(failure);
-}
-
-/** Forces an exit if a hung disk blocks shutdown. Committed data is safe on the other servers. */
-function forceExitAfter(timeoutMs: number, log: ProcessContext['log']): void {
-  const exit = (): never => {
-    const line = `did not stop within ${timeoutMs} ms because its disk hangs: exiting immediately`;
-    log('error', line, { about: 'stopping' });
-    process.exit(1);
-  };
-  setTimeout(exit, timeoutMs).unref();
+  if (options.waitForInit === true && ending!.isFolderObsolete === true) cancelForcedExit();
+  return ending!;
 }
 
 /**
- * Reports changes of role, term and leader immediately, and log indexes periodically. Returns a
- * function that stops the reports.
+ * Forces an exit if a hung disk blocks shutdown. Committed data is safe on the other servers.
+ * Returns a function that cancels the exit.
  */
-function reportStatusChanges(server: KvServer, supervisor: Supervisor): () => void {
+function forceExitAfter(timeoutMs: number, exit: ExitReporter): () => void {
+  const line = `did not stop within ${timeoutMs} ms because its disk hangs: exiting immediately`;
+  const timer = setTimeout(() => exit.abort(line), timeoutMs).unref();
+  return () => clearTimeout(timer);
+}
+
+/**
+ * Reports changes of role, term and leader immediately. For the table of `start`, also reports log
+ * indexes periodically. Returns a function that stops the reports.
+ */
+function reportStatusChanges(
+  server: KvServer,
+  supervisor: Supervisor,
+  includesIndexes: boolean,
+): () => void {
   let lastReported = '';
   const reportStatus = (): void => {
     const groups = server.statuses();
@@ -315,7 +381,7 @@ function reportStatusChanges(server: KvServer, supervisor: Supervisor): () => vo
   supervisor.report({ type: 'listening' });
   reportStatus();
   server.onChange(reportStatus);
-  const timer = setInterval(reportStatus, statusIntervalMs);
+  const timer = includesIndexes ? setInterval(reportStatus, statusIntervalMs) : undefined;
   return () => clearInterval(timer);
 }
 

@@ -20,8 +20,13 @@ export type StopMode = 'handOver' | 'now';
 
 export interface Supervisor {
   report(report: ServerMessage): void;
-  /** Calls `stop` when the server should stop, possibly more than once. */
-  onStopRequest(stop: (mode: StopMode) => void): void;
+  /**
+   * Calls `stop` when the server should stop, possibly more than once. `reason` is absent if the
+   * supervisor itself has asked, and needs no report.
+   */
+  onStopRequest(stop: (mode: StopMode, reason?: string) => void): void;
+  /** Logs why the process exits, whatever the log level. */
+  reportExit(record: LogRecord): void;
   close(): void;
 }
 
@@ -43,13 +48,16 @@ type ServeLogOptions = LogFlags & { readonly cluster: string; readonly redis: Ad
  * Returns a supervisor that logs the server's reports. State changes go to stdout, and everything
  * else to stderr. The first signal stops the server gracefully, and a second one exits immediately.
  */
-export function terminalSupervisor(options: ServeLogOptions, id: () => ServerId): Supervisor {
+export function terminalSupervisor(
+  options: ServeLogOptions,
+  id: () => ServerId,
+  abort: (message: string) => void,
+): Supervisor {
   const { cluster, redis, logFormat: format, logLevel: level } = options;
   const clientsText = `Redis clients on ${addressText(redis)}`;
   const states = new StateChangeTracker();
-  const logger = nodeLogger({
+  const loggerOptions: Parameters<typeof nodeLogger>[0] = {
     format,
-    level,
     sourceOf({ server, group, isProcessWide }) {
       const name = `server ${server} of cluster ${cluster} (${clientsText})`;
       return (states.hasSeveralGroups || group !== cluster) && !isProcessWide
@@ -57,7 +65,8 @@ export function terminalSupervisor(options: ServeLogOptions, id: () => ServerId)
         : name;
     },
     write: (line, { isState }) => (isState === true ? console.log(line) : console.error(line)),
-  });
+  };
+  const logger = nodeLogger({ ...loggerOptions, level });
   const logForProcess = (record: Pick<LogRecord, 'level' | 'message' | 'isState'>) =>
     logger.log({ server: id(), group: cluster, isProcessWide: true, ...record });
   return {
@@ -68,14 +77,17 @@ export function terminalSupervisor(options: ServeLogOptions, id: () => ServerId)
       else if (report.type === 'listening')
         logForProcess({ level: 'info', message: 'up; Ctrl-C stops it', isState: true });
     },
+    reportExit(record) {
+      logger.flush();
+      nodeLogger(loggerOptions).log(record);
+    },
     onStopRequest(stop) {
       let firstSignalMs: number | undefined;
-      const onSignal = (): void => {
+      const onSignal = (signal: NodeJS.Signals): void => {
         firstSignalMs ??= performance.now();
-        if (performance.now() - firstSignalMs < duplicateSignalWindowMs) return stop('handOver');
-        const message = 'exiting immediately; requests in flight may still take effect';
-        logForProcess({ level: 'error', message });
-        process.exit(1);
+        if (performance.now() - firstSignalMs < duplicateSignalWindowMs)
+          return stop('handOver', `it received ${signal}`);
+        abort('exiting immediately on a second signal; requests in flight may still take effect');
       };
       for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, onSignal);
     },
@@ -94,11 +106,12 @@ export function ipcSupervisor(server: ServerId, group: string): Supervisor {
   });
   return {
     report,
+    reportExit: (record) => report({ type: 'log', record }),
     onStopRequest(stop) {
       // Ignore these signals: the terminal sends them to the whole process group, but the parent
       // process decides the order in which the servers stop.
       for (const signal of ['SIGINT', 'SIGHUP'] as const) process.on(signal, () => {});
-      process.on('SIGTERM', () => stop('handOver'));
+      process.on('SIGTERM', () => stop('handOver', 'it received SIGTERM'));
       process.on('message', (command: SupervisorCommand) => {
         if (command.type === 'stop') stop('now');
       });

@@ -28,6 +28,15 @@ export async function waitForInit(folder: string, onWaiting: () => void): Promis
   return id!;
 }
 
+/** Resolves once `folder` does not hold the server `id` any more. */
+export async function waitForDeletion(folder: string, id: ServerId): Promise<void> {
+  await poll(Number.POSITIVE_INFINITY, 'progress', async () => {
+    // Reading fails if the identity file is deleted at the same moment.
+    const content = await readFolderContent(folder).catch(() => undefined);
+    return content?.type === 'empty' || (content !== undefined && content.id !== id) || undefined;
+  });
+}
+
 async function isLocked(folder: string): Promise<boolean> {
   const disk = nodeDisk(folder);
   try {
