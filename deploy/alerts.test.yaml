@@ -47,6 +47,60 @@ tests:
       - expr: count(ALERTS{alertname="RaftchartAllServersDown",alertstate="firing"})
         eval_time: 30m
         exp_samples: []
+  - name: RaftchartNoTargets fires
+    interval: 1m
+    input_series:
+      - series: up{job="raftchart",instance="a"}
+        values: 1x9 stale
+      - series: up{job="other",instance="b"}
+        values: 1x30
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="RaftchartNoTargets",alertstate="firing"})
+        eval_time: 30m
+        exp_samples: [{ labels: "{}", value: 1 }]
+  - name: RaftchartNoTargets is quiet
+    interval: 1m
+    input_series:
+      - series: up{job="raftchart",instance="a"}
+        values: 1x9 stale
+      - series: up{job="raftchart",instance="b"}
+        values: 1x30
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="RaftchartNoTargets",alertstate="firing"})
+        eval_time: 30m
+        exp_samples: []
+  - name: RaftchartGroupDown fires
+    interval: 1m
+    input_series:
+      - series: raftchart_has_leader{server="s1",group="main"}
+        values: 1x30
+      - series: raftchart_shards{server="s1",group="main"}
+        values: 8192x30
+      - series: raftchart_has_leader{server="s1",group="main/2"}
+        values: 1x9 stale
+      - series: raftchart_shards{server="s1",group="main/2"}
+        values: 8192x9 stale
+      - series: raftchart_shards{server="s1",group="south"}
+        values: 16384x30
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="RaftchartGroupDown",alertstate="firing"})
+        eval_time: 30m
+        exp_samples: [{ labels: "{}", value: 1 }]
+  - name: RaftchartGroupDown is quiet
+    interval: 1m
+    input_series:
+      - series: raftchart_has_leader{server="s1",group="main"}
+        values: 1x30
+      - series: raftchart_shards{server="s1",group="main"}
+        values: 8192x9 16384x20
+      - series: raftchart_has_leader{server="s1",group="main/2"}
+        values: 1x9 stale
+      - series: raftchart_shards{server="s1",group="main/2"}
+        values: 8192x9 stale
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="RaftchartGroupDown",alertstate="firing"})
+        eval_time: 30m
+        exp_samples: []
   - name: RaftchartNoLeader fires
     interval: 1m
     input_series:

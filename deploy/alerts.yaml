@@ -17,6 +17,30 @@ groups:
         annotations:
           summary: "No server of {{ $labels.job }} answers"
           runbook: docs/operations.md#no-leader
+      - alert: RaftchartNoTargets
+        expr: absent(up{job=~".*raftchart.*"})
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "Prometheus has no raftchart server to scrape"
+          runbook: docs/operations.md#no-leader
+      # A group that reported within a day is silent. It was removed on purpose if the other groups
+      # of its cluster have all 16,384 slots.
+      - alert: RaftchartGroupDown
+        expr: >-
+          label_replace(
+            max by (job, namespace, group) (max_over_time(raftchart_has_leader[1d]))
+            unless max by (job, namespace, group) (raftchart_has_leader),
+            "first_group", "$1", "group", "([^/]*).*")
+          unless on (job, namespace, first_group)
+          sum by (job, namespace, first_group) (label_replace(
+            max by (job, namespace, group) (raftchart_shards),
+            "first_group", "$1", "group", "([^/]*).*")) >= 16384
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "No server of {{ $labels.group }} answers"
+          runbook: docs/operations.md#no-leader
       - alert: RaftchartNoLeader
         expr: max by (job, namespace, group) (raftchart_has_leader) == 0
         for: 30s

@@ -1,4 +1,4 @@
-# Three servers. docs/deployment.md explains the secret, the first start and a lost volume.
+# Three servers. docs/deployment.md explains the secret, the first start and the repairs.
 apiVersion: v1
 kind: Service
 metadata:
@@ -75,7 +75,6 @@ spec:
         prometheus.io/port: "7201"
     spec:
       automountServiceAccountToken: false
-      # The variables of service links would begin with RAFTCHART_, as those of options do.
       enableServiceLinks: false
       terminationGracePeriodSeconds: 30
       securityContext:

@@ -11,6 +11,7 @@ import {
   deployText,
   imageInstructions,
   kubernetesObjects,
+  maintenancePod,
   statefulSet,
 } from './deployFiles.fixture.js';
 
@@ -99,7 +100,7 @@ describe('the files', () => {
 
   it('match the schemas of Kubernetes', needs(schemas), () => {
     const require = createRequire(`${folder}/`);
-    for (const object of kubernetesObjects()) {
+    for (const object of [...kubernetesObjects(), maintenancePod()]) {
       const models = require(`kubernetes-models/${object.apiVersion}/${object.kind}`);
       expect(() => new models[object.kind](object).validate(), object.kind).not.toThrow();
     }
@@ -108,7 +109,8 @@ describe('the files', () => {
   it('agree on ports, user and version', () => {
     const { ENV, EXPOSE, USER } = imageInstructions();
     const { containers, securityContext } = statefulSet().spec.template.spec;
-    const [{ ports, image, startupProbe, livenessProbe, readinessProbe }] = containers;
+    const [{ ports, image, startupProbe, livenessProbe, readinessProbe, volumeMounts }] =
+      containers;
     const portOf = (name: string) => ports.find((port: any) => port.name === name).containerPort;
     expect(ports.map((port: any) => port.containerPort).join(' ')).toBe(EXPOSE);
     expect(ENV).toContain(`RAFTCHART_REDIS=0.0.0.0:${portOf('redis')}`);
@@ -116,6 +118,8 @@ describe('the files', () => {
       expect(ENV).toContain(`RAFTCHART_HTTP=0.0.0.0:${portOf(httpGet.port)}`);
     expect(USER).toBe(`${securityContext.runAsUser}:${securityContext.runAsGroup}`);
     expect(image).toBe(`raftchart:${JSON.parse(deployText('../package.json')).version}`);
+    const { spec } = maintenancePod();
+    expect(spec).toMatchObject({ securityContext, containers: [{ image, volumeMounts }] });
   });
 
   it('let pods find each other before they are ready', () => {

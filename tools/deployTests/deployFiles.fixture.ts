@@ -1,8 +1,7 @@
-/** Reads what the files in `deploy` would run, and the commands that the manual gives for them. */
+/** Reads what the files in `deploy` would run. */
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { parse, parseAllDocuments } from 'yaml';
-import { commandsOf } from '../docTests/documentBlocks.fixture.js';
 
 export const password = 'a-password';
 
@@ -34,10 +33,13 @@ export function imageInstructions(): Readonly<Record<string, string>> {
   return Object.fromEntries([...lines].map(([, name, args]) => [name, args]));
 }
 
+export const imageEnvironment = (): Environment =>
+  assignments(imageInstructions()['ENV']!.split(' '));
+
 function container(names: readonly string[], volume: string, env: Environment, args?: string[]) {
-  const { ENTRYPOINT = '', CMD = '', ENV = '' } = imageInstructions();
+  const { ENTRYPOINT = '', CMD = '' } = imageInstructions();
   const command: string[] = [...JSON.parse(ENTRYPOINT), ...(args ?? JSON.parse(CMD))];
-  return { names, volume, command, env: { ...assignments(ENV.split(' ')), ...env } };
+  return { names, volume, command, env: { ...imageEnvironment(), ...env } };
 }
 
 export function composeHosts(): readonly HostSpec[] {
@@ -50,6 +52,8 @@ export function composeHosts(): readonly HostSpec[] {
 
 export const kubernetesObjects = (): any[] =>
   parseAllDocuments(deployText('kubernetes.yaml')).map((document) => document.toJS());
+
+export const maintenancePod = (): any => parse(deployText('maintenance.yaml'));
 
 export const statefulSet = (): any =>
   kubernetesObjects().find(({ kind }) => kind === 'StatefulSet');
@@ -76,7 +80,7 @@ export function systemdHosts(): readonly HostSpec[] {
   const unit = deployText('raftchart.service');
   const values = (key: string) =>
     [...unit.matchAll(new RegExp(`^${key}=(.*)$`, 'gmu'))].flatMap(([, text]) => text!.split(' '));
-  const file = deployText('raftchart.env').replace('PASSWORD=', `$&${password}`);
+  const file = deployText('raftchart.env');
   return [1, 2, 3].map((number) => {
     const lines = file.replaceAll('10.0.0.1', `10.0.0.${number}`).match(/^\w+=.*$/gmu)!;
     return {
@@ -85,19 +89,5 @@ export function systemdHosts(): readonly HostSpec[] {
       env: assignments([...values('Environment'), ...lines]),
       volume: `/var/lib/${values('StateDirectory')[0]}`,
     };
-  });
-}
-
-/** Returns the `raftchart` commands under a heading of the manual, each with its container. */
-export function manualCommands(heading: string): readonly (readonly [string, string])[] {
-  const section = deployText('../docs/deployment.md').split(`# ${heading}\n`)[1]!;
-  const lines = commandsOf(/```shell\n([^]*?)```/u.exec(section)![1]!);
-  const servers = lines.find((line) => line.startsWith('servers='))?.slice('servers='.length);
-  const pattern =
-    /^(?:docker compose exec (\S+)|kubectl exec (\S+) --|sudo -u \S+) (raftchart .*)/u;
-  return lines.flatMap((line) => {
-    const [, service, pod, command] = pattern.exec(line) ?? [];
-    if (command === undefined) return [];
-    return [[service ?? pod ?? '', command.replace('$servers', servers!)] as const];
   });
 }

@@ -69,7 +69,7 @@ export class Host {
 
   /** Returns where a path of the host is on this machine. */
   pathOf(hostPath: string): string {
-    return path.join(this.#network.folder, this.spec.names[0]!, hostPath);
+    return path.join(this.#network.folder, this.spec.names[0]!.replaceAll('.', '-'), hostPath);
   }
 
   replaceVolume(): void {
@@ -81,23 +81,31 @@ export class Host {
     this.main = this.spawn(this.spec.command);
   }
 
-  /** Runs a command to its end, and returns its output. Rejects unless it exits with 0. */
-  async run(line: string): Promise<string> {
-    const child = this.spawn(line.split(' '));
+  /**
+   * Runs a shell command to its end, and returns its output. Rejects unless it exits with 0.
+   * Backups are in the operator's folder, which all hosts share.
+   */
+  async run(line: string, variables = this.spec.env): Promise<string> {
+    const words = line
+      .split(' ')
+      .map((word) =>
+        word.endsWith('.gz') ? path.join(this.#network.folder, word) : this.#local(word),
+      );
+    const child = this.spawn(['sh', '-c', words.join(' ')], variables);
     if ((await child.ended) !== 0) throw new Error(`${line}: ${child.output()}`);
     return child.stdout;
   }
 
-  spawn(command: readonly string[]): ManagedProcess {
+  spawn(command: readonly string[], variables = this.spec.env): ManagedProcess {
     const { folder, hostsFile, processes } = this.#network;
-    const variables = Object.entries(this.spec.env).map(([name, text]) => [
-      name,
-      this.#local(text),
-    ]);
+    const entries = Object.entries(variables).map(([name, text]) => [name, this.#local(text)]);
     const env = {
-      ...Object.fromEntries(variables),
-      PATH: folder,
-      NODE_OPTIONS: `${this.spec.env['NODE_OPTIONS']} --import=${preloadUrl}`,
+      ...Object.fromEntries(entries),
+      PATH: `${folder}:/usr/bin:/bin`,
+      // Only the volume is writable. Not even root can create anything below a file.
+      TMPDIR: hostsFile,
+      HOME: hostsFile,
+      NODE_OPTIONS: `${variables['NODE_OPTIONS'] ?? ''} --import=${preloadUrl}`,
       TEST_HOST_IP: this.ip,
       TEST_HOSTS_FILE: hostsFile,
     };
