@@ -160,7 +160,7 @@ describe('imports', () => {
       snapshots: ['wire', 'store', 'applying', 'observing', 'time', ''],
       transport: ['pending', 'wire', 'applying', 'observing', 'time', ''],
       client: ['pending', 'transport', 'applying', 'time', ''],
-      routing: ['pending', 'transport', 'applying', 'observing', 'time', ''],
+      routing: ['wire', 'pending', 'transport', 'applying', 'observing', 'time', ''],
       membership: [
         'pending',
         'client',
@@ -274,6 +274,7 @@ describe('time, randomness and I/O', () => {
     'actors/time/cpuLoad.ts',
     'actors/random.ts',
     'actors/reportFailure.ts',
+    'actors/wire/utf8.ts',
     'properties/testSupport/actorSearch/messagingMachines.ts', // its steps get log time from `Date`
     'services/replicated/activities/reportActionError.ts',
     'services/replicated/packing/platformBuffer.ts',

@@ -1,4 +1,4 @@
-/** Loads the package in a process that lacks the globals that the jsdom environment of jest hides. */
+/** Loads the package without the globals that the jsdom environment of jest hides. */
 import { execFileSync } from 'node:child_process';
 import process from 'node:process';
 import { expect, it } from 'vitest';

@@ -25,7 +25,7 @@ import type {
   ForwardRequest,
   Transport,
 } from '../transport/transport.js';
-import { decoder } from '../utf8.js';
+import { decoder } from '../wire/utf8.js';
 import { BackupRequests } from './backupRequests.js';
 import { forwardedResultBytesMax, type QueryEvaluator, type Respond } from './queryEvaluator.js';
 

@@ -2,7 +2,7 @@
  * Sequential binary encoding and decoding, used by the disk and wire formats. Numbers are
  * little-endian. A u53 is a non-negative safe integer, stored as two u32s, low half first.
  */
-import { encoder, strictDecoder } from '../utf8.js';
+import { encoder, strictDecoder } from './utf8.js';
 
 const twoTo32 = 2 ** 32;
 const twoTo21 = 2 ** 21;

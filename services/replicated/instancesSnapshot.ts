@@ -13,7 +13,7 @@
  */
 
 import type { IncrementalRestore } from '../../actors/applying/stateMachine.js';
-import { encoder } from '../../actors/utf8.js';
+import { encoder } from '../../actors/wire/utf8.js';
 import type { Releases } from './machineVersions.js';
 import type { Packed } from './packing/pack.js';
 import { decodeRelease, encodeRelease } from './semanticsVersions.js';

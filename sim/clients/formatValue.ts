@@ -1,5 +1,5 @@
 /** Formats client values as JSON. Bytes appear as text if readable, otherwise as hexadecimal. */
-import { decoder } from '../../actors/utf8.js';
+import { decoder } from '../../actors/wire/utf8.js';
 
 /** Matches control characters, and the replacement character for invalid UTF-8. */
 const nonTextPattern = /[\p{Cc}\uFFFD]/u;

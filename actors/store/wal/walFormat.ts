@@ -20,9 +20,10 @@
  * cluster id and store id, so a batch from another store is never accepted, even if it is embedded
  * in a user's value.
  */
-import { encoder } from '../../utf8.js';
+
 import { ByteReader, ByteWriter, loadU32, storeU32 } from '../../wire/bytes.js';
 import { crc32 } from '../../wire/crc32.js';
+import { encoder } from '../../wire/utf8.js';
 import { countZeroSectors, sectorBytes } from '../sectors.js';
 
 /** The segment format that this release writes, and the newest that it reads. */

@@ -8,7 +8,7 @@
  */
 
 import { jsonCodec } from '../../../actors/applying/stateMachine.js';
-import { decoder, encoder } from '../../../actors/utf8.js';
+import { decoder, encoder } from '../../../actors/wire/utf8.js';
 import { minOf } from '../../../machines/arrays.js';
 import type { ShardPiece } from '../../sharding/shardable/shardable.js';
 import type { Shards } from '../../sharding/shardable/shardRanges.js';

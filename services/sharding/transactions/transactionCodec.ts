@@ -1,5 +1,5 @@
 /** Encodings of the two-phase-commit protocol, for JSON and for binary state machines. */
-import { decoder, encoder } from '../../../actors/utf8.js';
+import { decoder, encoder } from '../../../actors/wire/utf8.js';
 import type { ParticipantResult, TransactionCommand } from './transactionCommand.js';
 
 /**

@@ -1,7 +1,7 @@
 /** The HTTP side of the handler, for any framework: cross-site checks, limits and status codes. */
 
 import type { Clock } from '../../../../actors/time/clock.js';
-import { encoder } from '../../../../actors/utf8.js';
+import { encoder } from '../../../../actors/wire/utf8.js';
 import type {
   HttpExchange,
   ResponseHeaders,
