@@ -139,6 +139,8 @@ describe('a blocked XREADGROUP', () => {
     const { read, blocked, run } = setUp();
     run('XGROUP CREATE a g $ MKSTREAM', 'XGROUP CREATE a h $');
     const clients = ['g x', 'g y', 'h x'].map((names) => blocked(readNew(names[0]!, names[2]!)));
+    blocked('BLPOP b 0');
+    expect(run('INFO clients')).toContain('total_blocking_keys:2 total_blocking_keys_on_nokey:1');
     const seenTimeOfY = () => /y seen-time (\S+)/u.exec(run('XINFO STREAM a FULL'))![1];
     const seenTime = seenTimeOfY();
     run('XADD a 1-1 f v');

@@ -27,6 +27,9 @@ const exceptions = new Set([
   'cluster|replicas',
   'cluster|count-failure-reports',
   'command|getkeys',
+  // Redis 7.2 added an option, and so changed their arity.
+  'zrank',
+  'zrevrank',
 ]);
 
 it("has Redis's arity, flags, keys and ACL categories", needs('redis-server'), async () => {

@@ -53,6 +53,13 @@ function infoText(frontEnd: FrontEnd, requested: readonly string[]): string {
 
 const isBlocked = ({ waiter }: ClientState): boolean => waiter?.hasBlocked === true;
 
+/** Counts the keys for which clients wait. With `needsKey`, only waits that end with their key. */
+function countBlockingKeys({ clients }: FrontEnd, needsKey: boolean): number {
+  const requests = [...clients.values()].filter(isBlocked).map(({ waiter }) => waiter!.request);
+  const counted = requests.filter(({ group }) => !needsKey || group !== undefined);
+  return new Set(counted.flatMap(({ keys }) => keys)).size;
+}
+
 function infoSections(frontEnd: FrontEnd): readonly (readonly [string, readonly InfoLine[]])[] {
   const status = frontEnd.port.status();
   const statusFields = Object.entries(status);
@@ -64,6 +71,8 @@ function infoSections(frontEnd: FrontEnd): readonly (readonly [string, readonly 
         ['connected_clients', frontEnd.clients.size],
         ['maxclients', frontEnd.limits.clientsMax],
         ['blocked_clients', [...frontEnd.clients.values()].filter(isBlocked).length],
+        ['total_blocking_keys', countBlockingKeys(frontEnd, false)],
+        ['total_blocking_keys_on_nokey', countBlockingKeys(frontEnd, true)],
       ],
     ],
     ['Memory', memoryLines(frontEnd)],
@@ -200,6 +209,13 @@ function argumentTexts(request: Request, from: number): string[] {
 const infoCommand = commandFactory('loading stale @dangerous');
 const adminCommand = commandFactory('admin noscript loading stale');
 
+/** Defines a command that only says what to do instead. */
+function refusedCommand(usage: string, arity: number, advice: string): RedisCommand {
+  const error = errorReply(`ERR this command is not supported: ${advice}`);
+  const run: CommandHandler = (_request, session) => session.reply(error);
+  return command(usage, arity, 'admin noscript no_multi', noKeys, `Is refused: ${advice}.`, run);
+}
+
 export const serverCommands: readonly RedisCommand[] = [
   command(
     'role',
@@ -225,6 +241,8 @@ export const serverCommands: readonly RedisCommand[] = [
       flushFunctions,
     ),
   ]),
+  refusedCommand('save', 1, 'every write is already on disk; for a copy, run raftchart backup'),
+  refusedCommand('shutdown [word...]', -1, 'send SIGTERM to the process instead'),
   adminCommand('debug word...', -2, 'Does nothing.', debug),
   ...operatorCommands,
 ];

@@ -59,6 +59,7 @@ describe('a transaction', () => {
 
   it.each([
     ['SET a', "-ERR wrong number of arguments for 'set' command"],
+    ['SAVE', '-ERR Command not allowed inside a transaction'],
     ['NOSUCH', "-ERR unknown command 'NOSUCH', with args beginning with: "],
     ['CLIENT NOSUCH', "-ERR unknown subcommand 'NOSUCH'. Try CLIENT HELP."],
   ])('with a rejected command (%s) has no effect', (rejectedCommand, error) => {

@@ -105,8 +105,8 @@ interface Bounds {
 function parseBounds(args: Arguments, index: number): Bounds {
   if (args.count > index + 3) fail(syntaxError);
   const first = index < args.count ? integerAt(args, index) : 0;
-  const last = index + 1 < args.count ? integerAt(args, index + 1) : -1;
   const countsBits = index + 2 < args.count && isSecondKeyword(['byte', 'bit'], args, index + 2);
+  const last = index + 1 < args.count ? integerAt(args, index + 1) : -1;
   return { first, last, unitBits: countsBits ? 1 : 8 };
 }
 

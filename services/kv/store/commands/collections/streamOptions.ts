@@ -137,12 +137,10 @@ export interface ReadOptions {
   readonly isNoAck: boolean;
 }
 
-const unbalancedStreams = errorReply(
-  "ERR Unbalanced XREAD list of streams: for each stream key an ID or '$' must be specified.",
-);
-const unbalancedGroupStreams = errorReply(
-  "ERR Unbalanced 'xreadgroup' list of streams: for each stream key an ID or '>' must be specified.",
-);
+const unbalancedStreams = (name: string, symbol: string) =>
+  errorReply(
+    `ERR Unbalanced ${name} list of streams: for each stream key an ID or '${symbol}' must be specified.`,
+  );
 const missingGroup = errorReply('ERR Missing GROUP option for XREADGROUP');
 const invalidTimeout = errorReply('ERR timeout is not an integer or out of range');
 const negativeTimeout = errorReply('ERR timeout is negative');
@@ -150,7 +148,7 @@ const groupsOnlyOption = (name: string) =>
   errorReply(`ERR The ${name} option is only supported by XREADGROUP. You called XREAD instead.`);
 
 /** Parses the options of XREAD, or those of XREADGROUP if `hasGroup` is set. */
-export function parseReadOptions(args: Arguments, hasGroup = false): ReadOptions {
+export function parseReadOptions(args: Arguments, hasGroup = false, hasLevel5 = true): ReadOptions {
   let count = Infinity;
   let blockMs: number | undefined;
   let [groupIndex, isNoAck] = [0, false];
@@ -165,7 +163,8 @@ export function parseReadOptions(args: Arguments, hasGroup = false): ReadOptions
     }
     if (valueCount === 0) break;
     if (option === 'streams') {
-      if (valueCount % 2 !== 0) fail(hasGroup ? unbalancedGroupStreams : unbalancedStreams);
+      if (valueCount % 2 !== 0 && hasGroup) fail(unbalancedStreams("'xreadgroup'", '>'));
+      if (valueCount % 2 !== 0) fail(unbalancedStreams(hasLevel5 ? "'xread'" : 'XREAD', '$'));
       if (hasGroup && groupIndex === 0) fail(missingGroup);
       return { count, blockMs, firstKey: index + 1, keyCount: valueCount / 2, groupIndex, isNoAck };
     }

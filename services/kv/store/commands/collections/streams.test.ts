@@ -51,7 +51,7 @@ it('reads ranges and what follows an id', () => {
     ['XREAD STREAMS x $', null],
     [
       'XREAD STREAMS x y 0',
-      "-ERR Unbalanced XREAD list of streams: for each stream key an ID or '$" +
+      "-ERR Unbalanced 'xread' list of streams: for each stream key an ID or '$" +
         "' must be specified.",
     ],
     ['XREAD BLOCK -1 STREAMS x 0', '-ERR timeout is negative'],

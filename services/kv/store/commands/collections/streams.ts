@@ -236,7 +236,7 @@ function ranksAfter(stream: Stream, idText: string, count: number, hasLevel5 = t
 
 /** Implements XREAD. The store never blocks, so the timeout of BLOCK is only validated here. */
 function* read(args: Arguments, context: CommandContext): Steps<Reply> {
-  const { count, firstKey, keyCount } = parseReadOptions(args);
+  const { count, firstKey, keyCount } = parseReadOptions(args, false, context.hasLevel5);
   const matches: (readonly [ByteSpan, Stream, RankRange])[] = [];
   const pacer = new Pacer();
   for (let index = firstKey; index < firstKey + keyCount; index++) {
