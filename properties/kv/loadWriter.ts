@@ -3,7 +3,8 @@
  * placeholders in the command templates ("forms") of `kvCommands.ts`:
  *
  * - `key`, `volatile`, `counter`: a key with a string, one that may expire, and one with a number.
- * - The names in `families`: a key with a collection or bitmap. `collection` stands for each type in use.
+ * - The names in `families`: a key with a collection or bitmap. `collection` stands for each type
+ *   in use.
  * - `value`, `element`: a unique string or element, which may be large.
  * - `name`, `score`: one of a few fields or members, and a small number.
  * - `ttl`, `seconds`, `ms`: a time to live in ms, and the timeout of a blocking command.

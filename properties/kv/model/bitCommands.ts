@@ -8,6 +8,9 @@ import { type ModelStore, stringAt } from './values.js';
 const bytesAt = (store: ModelStore, key: string): number[] =>
   Array.from(stringAt(store, key) ?? '', (character) => character.charCodeAt(0));
 
+const textOf = (bytes: readonly number[]): string =>
+  bytes.map((byte) => String.fromCharCode(byte)).join('');
+
 /** Returns a bitmap as a text of binary digits. */
 const digitsAt = (store: ModelStore, key: string): string =>
   bytesAt(store, key)
@@ -23,7 +26,7 @@ function changeByte(
 ): number {
   const old = bytesAt(store, key);
   const bytes = Array.from({ length: Math.max(old.length, index + 1) }, (_, n) => old[n] ?? 0);
-  const value = String.fromCharCode(...bytes.with(index, change(bytes[index]!)));
+  const value = textOf(bytes.with(index, change(bytes[index]!)));
   if (value !== store.get(key)) store.update(key, value);
   return bytes[index]!;
 }
@@ -45,7 +48,7 @@ export const bitCommands: KvCommands = {
       const [a, b] = sources.map((key) => bytesAt(store, key)) as [number[], number[]];
       const bytes = (a.length > b.length ? a : b).map((_, n) => (a[n] ?? 0) ^ (b[n] ?? 0));
       if (bytes.length === 0) store.delete(destination!);
-      else store.update(destination!, String.fromCharCode(...bytes));
+      else store.update(destination!, textOf(bytes));
       return bytes.length;
     },
   ),

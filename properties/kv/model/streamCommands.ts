@@ -2,7 +2,7 @@
  * The specification of the commands on streams, and on their consumer group `g`.
  *
  * Ids are `1-0`, `1-1` and so on, because the model cannot predict time-based ids. It leaves out
- * idle times, and consumers without pending entries, which a blocked client creates without a reply.
+ * idle times, and consumers without pending entries, which a client creates while it waits.
  */
 import type { RespValue } from '../respClient.js';
 import {
@@ -123,7 +123,7 @@ function readGroup(store: ModelStore, args: Arguments): RespValue {
     const numbers = [from, from + 1].filter((number) => number < endOf(stream));
     if (numbers.length === 0) return null;
     takePending(group, ([number]) => numbers.includes(number));
-    group.pending.push(...numbers.map((number): Pending => [number, consumer, 1]));
+    for (const number of numbers) group.pending.push([number, consumer, 1]);
     group.next = numbers.at(-1)! + 1;
     return [[key, numbers.map((number) => entryOf(stream, number))]];
   });
@@ -133,7 +133,7 @@ function readGroup(store: ModelStore, args: Arguments): RespValue {
 function claim(group: Group, stream: Stream, consumer: string, numbers: readonly number[]) {
   const taken = takePending(group, ([number]) => numbers.includes(number));
   const kept = taken.filter(([number]) => number >= stream.trimmedCount);
-  group.pending.push(...kept.map(([number, , count]): Pending => [number, consumer, count + 1]));
+  for (const [number, , count] of kept) group.pending.push([number, consumer, count + 1]);
   return {
     entries: kept.map(([number]) => entryOf(stream, number)),
     trimmedIds: taken.filter((pending) => !kept.includes(pending)).map(([number]) => idOf(number)),

@@ -90,7 +90,7 @@ describe('the Redis front end and redis-server 7.0', needs(redis70), () => {
   let server: RealRedis;
   beforeAll(async () => {
     server = await startRealRedis();
-    // Redis then trims a stream with `~` by the number of entries alone, as we do if they are short.
+    // Redis then trims a stream with `~` by the number of entries alone, as we do for short ones.
     await server.send([['config', 'set', 'stream-node-max-bytes', '0']]);
   });
   afterAll(() => server.stop());

@@ -187,7 +187,7 @@ const onOneStream = fc.oneof(
   })),
 );
 
-/** Commands on one consumer group, so that they meet pending entries. MULTI keeps them from waiting. */
+/** Commands on one consumer group, which meet pending entries. MULTI keeps them from waiting. */
 const groupSession: fc.Arbitrary<Step> = fc
   .array(onOneStream.filter(isComparable), { minLength: 20, maxLength: 40 })
   .map((calls) => [

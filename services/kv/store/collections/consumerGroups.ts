@@ -12,8 +12,8 @@
  * | `owned`    | name, id        | none: an index of the pending entries by consumer |
  *
  * Numbers are signed and have 64 bits; -1 means unknown or never. In a name, a zero byte is written
- * as `00 ff`, and `00 00` ends it. So names sort as in Redis, and the records of a group or consumer
- * are one range, which is counted or removed in O(log n) time.
+ * as `00 ff`, and `00 00` ends it. So names sort as in Redis, and the records of a group or
+ * consumer are one range, which is counted or removed in O(log n) time.
  *
  * Invariant: each `pending` record has one `owned` record, and its consumer exists.
  */
@@ -101,8 +101,10 @@ export class ConsumerGroup {
 
   /** Removes the group with its consumers and pending entries. */
   destroy(): void {
-    for (const recordTag of Object.values(tag))
-      this.#sequence.remove(...this.#ranksOf(this.#key(recordTag)));
+    for (const recordTag of Object.values(tag)) {
+      const [from, to] = this.#ranksOf(this.#key(recordTag));
+      this.#sequence.remove(from, to);
+    }
     this.stream.groupCount--;
   }
 

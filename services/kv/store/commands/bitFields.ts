@@ -37,7 +37,8 @@ const argumentCounts = new Map(Object.entries({ get: 2, set: 3, incrby: 3, overf
 
 const invalidOverflow = errorReply('ERR Invalid OVERFLOW type specified');
 const invalidType = errorReply(
-  'ERR Invalid bitfield type. Use something like i16 u8. Note that u64 is not supported but i64 is.',
+  'ERR Invalid bitfield type. Use something like i16 u8. ' +
+    'Note that u64 is not supported but i64 is.',
 );
 const readOnlyError = errorReply('ERR BITFIELD_RO only supports the GET subcommand');
 

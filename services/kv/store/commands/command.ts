@@ -80,8 +80,8 @@ export interface CommandContext {
   /** In a trial, the most steps of work that cannot pause. Beyond them, throw `TrialTooLong`. */
   readonly trialStepsMax?: number | undefined;
   /**
-   * Whether the commands, options and results of feature level 5 apply. They do in a query, and from
-   * the group's first entry with limits on. Earlier entries keep the results of release 0.3.0.
+   * Whether the commands, options and results of feature level 5 apply. They do in a query, and
+   * from the group's first entry with limits on. Earlier entries keep the results of 0.3.0.
    */
   readonly hasLevel5: boolean;
   readonly longStrings: LongStrings;
@@ -217,7 +217,7 @@ export interface CommandDefinition
   readonly reply: 'short' | 'long';
   /** Set for a read that calls `context.random`. The front end then sends a seed. */
   readonly isRandom?: boolean;
-  /** Set for a read that calls `context.clockMs`. The front end then sends its clock as the seed. */
+  /** Set for a read that calls `context.clockMs`. The front end sends its clock as the seed. */
   readonly readsClock?: boolean;
   /** Set for a command that calls `context.beginScript`. */
   readonly runsCommands?: boolean;

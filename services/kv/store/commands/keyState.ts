@@ -18,7 +18,7 @@ export const keyWatchOpcode = 248;
 export interface KeyState {
   /** A `valueType`, or 0 if the key is missing or of a type on which no command blocks. */
   readonly type: number;
-  /** The number of elements of a list or sorted set, or of entries that a group has not delivered. */
+  /** The size of a list or sorted set, or the number of entries that a group has not delivered. */
   readonly size: number;
   /** The id of a stream's newest entry. `lastId` is the last id that the stream has assigned. */
   readonly newestId: StreamId;

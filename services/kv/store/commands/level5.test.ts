@@ -1,4 +1,4 @@
-/** Checks that the commands and results of feature level 5 stay off until a group has that level. */
+/** Checks that the commands and results of feature level 5 stay off until a group has it. */
 import { describe, expect, it } from 'vitest';
 import { capabilities } from '../../../../actors/capabilities.js';
 import { LimitedStore } from '../../testSupport/limitedStore.fixture.js';

@@ -19,7 +19,7 @@ import {
 export interface GroupState {
   readonly scripts: ScriptSources;
   readonly registrations: Registrations;
-  /** Whether the log has had an entry with limits or consumer groups, which need feature level 5. */
+  /** Whether the log has had an entry with limits or consumer groups, which need level 5. */
   readonly hasLimits: boolean;
 }
 

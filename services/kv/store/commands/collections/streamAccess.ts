@@ -123,5 +123,6 @@ export const newNameAt = (args: Arguments, index: number): string =>
 
 export const invalidSubcommand = (args: Arguments, command: string): Reply =>
   quotingError(
-    `ERR unknown subcommand or wrong number of arguments for ${quoted(args, 1)}. Try ${command} HELP.`,
+    `ERR unknown subcommand or wrong number of arguments for ${quoted(args, 1)}. ` +
+      `Try ${command} HELP.`,
   );

@@ -82,7 +82,7 @@ function parseHistoryId(text: string): StreamId | undefined {
 /** What XREADGROUP does to one stream: deliver new entries, or deliver pending ones again. */
 type PlannedRead = { readonly newCount: number } | { readonly redelivered: readonly StreamId[] };
 
-/** Implements XREADGROUP. The store never blocks, so the timeout of BLOCK is only validated here. */
+/** Implements XREADGROUP. The store never blocks, so it only validates the timeout of BLOCK. */
 function* readGroup(args: Arguments, context: CommandContext): Steps<Reply> {
   const { count, firstKey, keyCount, groupIndex, isNoAck } = parseReadOptions(args, true);
   const consumer = newNameAt(args, groupIndex + 1);

@@ -139,7 +139,8 @@ export interface ReadOptions {
 
 const unbalancedStreams = (name: string, symbol: string) =>
   errorReply(
-    `ERR Unbalanced ${name} list of streams: for each stream key an ID or '${symbol}' must be specified.`,
+    `ERR Unbalanced ${name} list of streams: ` +
+      `for each stream key an ID or '${symbol}' must be specified.`,
   );
 const missingGroup = errorReply('ERR Missing GROUP option for XREADGROUP');
 const invalidTimeout = errorReply('ERR timeout is not an integer or out of range');
