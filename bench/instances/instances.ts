@@ -3,8 +3,8 @@
  * the leader's process, as in an app that embeds its server, and from a client in a fourth process.
  *
  * The same run measures a plain `createActor` that commits each snapshot to SQLite with full sync,
- * on the same disk. If the environment variable BASELINE names a built checkout of release 0.2.0,
- * it measures that release too.
+ * on the same disk. History is off, except in the rows that show its cost. If the environment
+ * variable BASELINE names a built checkout of release 0.3.0, it measures that release too.
  */
 import { once } from 'node:events';
 import { resolve } from 'node:path';
@@ -26,7 +26,7 @@ const processPath = fileURLToPath(new URL('instancesProcess.js', import.meta.url
 const warmUpMs = 2_000;
 const measureMs = 4_000;
 const defaultIdleInstances = 50_000;
-const targets = { overBaseline: 2, overSqlite: 5, burstShare: 0.5, idleBytes: 2_000 } as const;
+const targets = { overBaseline: 0.95, overSqlite: 5, burstShare: 0.5, idleBytes: 2_000 } as const;
 
 const sources = ['leader', 'client'] as const;
 const loadNames: Readonly<Record<LoadKind, string>> = {
@@ -79,6 +79,11 @@ export async function run(print: Print, idleInstances = defaultIdleInstances): P
     idleBytes: await measureIdleBytes(cluster, idleInstances),
     rates: await measureRates(cluster, ['concurrent', 'bursts', 'sequential']),
   }));
+  const withHistory = await withCluster(
+    thisCheckout,
+    (item) => measureRates(item, ['concurrent']),
+    true,
+  );
   const baseline = baselineCheckout
     ? await withCluster(resolve(baselineCheckout), (item) => measureRates(item, ['concurrent']))
     : undefined;
@@ -97,7 +102,8 @@ export async function run(print: Print, idleInstances = defaultIdleInstances): P
   const header = ['load', 'from', 'events/s', 'µs of CPU per event, all processes'];
   const rows = [
     ...rowsOf('', rates),
-    ...rowsOf('0.2.0: ', baseline),
+    ...rowsOf('with history: ', withHistory),
+    ...rowsOf('0.3.0: ', baseline),
     rowOf('createActor and SQLite', 'one process', sqlite),
   ];
   for (const line of tableLines(header, rows)) print(`  ${line}`);
@@ -110,7 +116,7 @@ export async function run(print: Print, idleInstances = defaultIdleInstances): P
       checkMinimum(`${from}, times SQLite`, perSecond / sqlite.perSecond, targets.overSqlite),
       checkMinimum(`${from}, send over execute`, burstShare, targets.burstShare),
       ...(baselineRate
-        ? [checkMinimum(`${from}, times 0.2.0`, perSecond / baselineRate, targets.overBaseline)]
+        ? [checkMinimum(`${from}, times 0.3.0`, perSecond / baselineRate, targets.overBaseline)]
         : []),
     ];
   });
@@ -118,11 +124,15 @@ export async function run(print: Print, idleInstances = defaultIdleInstances): P
     row: ['bytes per idle instance and server', formatNumber(idleBytes), `<${targets.idleBytes}`],
     isMet: idleBytes <= targets.idleBytes,
   });
+  for (const from of sources) {
+    const [off, on] = [rates, withHistory].map((item) => item.get(`${from} concurrent`)!.cpuMicros);
+    print(`  History adds ${formatNumber(100 * (on! / off! - 1))} % of CPU time from the ${from}.`);
+  }
   print('');
   const verdicts = checks.map(({ row, isMet }) => [...row, isMet ? 'met' : 'MISSED']);
   for (const line of tableLines(['target', 'measured', 'limit', ''], verdicts)) print(`  ${line}`);
   if (baseline === undefined)
-    print('  To compare with 0.2.0, set BASELINE to a built checkout of commit 94c68ab.');
+    print('  To compare with 0.3.0, set BASELINE to a built checkout of commit a9ad82e.');
   return checks.every(({ isMet }) => isMet);
 }
 
@@ -148,11 +158,15 @@ interface BenchCluster {
   readonly processes: readonly BenchProcess[];
 }
 
-async function withCluster<T>(checkout: string, use: (cluster: BenchCluster) => Promise<T>) {
+async function withCluster<T>(
+  checkout: string,
+  use: (cluster: BenchCluster) => Promise<T>,
+  hasHistory = false,
+) {
   const folder = makeBenchFolder();
   const ports = await freePorts(3);
   const servers = Object.fromEntries(ports.map((port, n) => [`s${n + 1}`, `127.0.0.1:${port}`]));
-  const start = (role: string) => new BenchProcess({ role, checkout, folder, servers });
+  const start = (role: string) => new BenchProcess({ role, checkout, folder, servers, hasHistory });
   const [members, client] = [Object.keys(servers).map(start), start('client')];
   const processes = [...members, client];
   try {

@@ -24,6 +24,8 @@ export interface ProcessOptions {
   readonly role: string;
   readonly checkout: string;
   readonly folder: string;
+  /** Whether instances keep their default history. */
+  readonly hasHistory?: boolean;
   readonly servers: Readonly<Record<string, string>>;
 }
 
@@ -59,10 +61,10 @@ function startSqlite({ folder }: ProcessOptions): ProcessMethods {
 }
 
 async function startRaftchart(settings: ProcessOptions): Promise<ProcessMethods> {
-  const { role: id, checkout, folder, servers } = settings;
+  const { role: id, checkout, folder, servers, hasHistory = false } = settings;
   const load = (file: string) => import(pathToFileURL(join(checkout, 'dist', file)).href);
   const [raftchart, node] = await Promise.all([load('index.js'), load('exports/node.js')]);
-  const machines = raftchart.replicate({ turnstile });
+  const machines = raftchart.replicate({ turnstile }, hasHistory ? {} : { history: false });
   const cluster = 'bench';
   const startServer = async () => {
     const member = { id, cluster, servers, store: node.directoryStore(join(folder, id)) };

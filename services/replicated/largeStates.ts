@@ -2,8 +2,8 @@
  * A cache of the large states that were stepped recently, as trees (`packing/sharedState.ts`).
  *
  * A step on a cached state is speculative. If it throws, writes to a shared value or passes one to
- * the leader, its result is discarded and the step runs again on a private copy. The cache therefore
- * changes no result, and servers need not agree on its content.
+ * the leader, its result is discarded and the step runs again on a private copy. The cache
+ * therefore changes no result, and servers need not agree on its content.
  */
 import type { EventObject } from 'xstate';
 import { rawJson } from '../../actors/wire/rawJson.js';

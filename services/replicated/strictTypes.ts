@@ -1,6 +1,4 @@
-/**
- * Strictly typed forms of `replicate` and `sendToInstance`. At run time they are the same functions.
- */
+/** Strictly typed forms of `replicate` and `sendToInstance`, with the same behaviour. */
 import type {
   ActionArgs,
   ActionFunction,

@@ -18,7 +18,7 @@ interface Leaf {
  */
 export class SortedAddresses {
   readonly #leaves: Leaf[] = [{ addresses: [], isSorted: false }];
-  /** For each leaf but the last, a bound that is at least its addresses and below all later ones. */
+  /** For each leaf but the last, an upper bound of its addresses, below all later ones. */
   readonly #bounds: string[] = [];
 
   /** Adds an address that is not in the set. */

@@ -155,7 +155,7 @@ export class Outbox {
     const bounces = this.#parkedFor(address);
     if (this.#base === undefined) this.#parked.delete(address);
     else this.#parked.set(address, []);
-    return bounces.map(({ isParked: _, number: _number, ...bounce }) => bounce);
+    return bounces.map(({ isParked: _isParked, number: _number, ...bounce }) => bounce);
   }
 
   #parkedFor(address: string): NumberedMessage[] {

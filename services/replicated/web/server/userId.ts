@@ -28,6 +28,7 @@ function hasOwnText(value: unknown): boolean {
   if (typeof value !== 'object') return ['string', 'number', 'bigint'].includes(typeof value);
   // Built-in objects, such as arrays and dates, lose information in their text.
   const isCustom = typeof value?.toString === 'function' && !Array.isArray(value);
+  // oxlint-disable-next-line typescript/no-base-to-string -- this detects the default text
   return isCustom && !('getTime' in value) && !String(value).startsWith('[object ');
 }
 
