@@ -34,3 +34,16 @@ describe('Receipts', () => {
     expect(receipts.get('m/k', `${count - 1}`)).toBeDefined();
   });
 });
+
+it('a view drops the expired receipts that its base would drop, and leaves the base alone', () => {
+  const base = new Receipts();
+  for (const [id, at] of [
+    ['old', 0],
+    ['new', 1],
+  ] as const)
+    base.add({ address: 'm/k', id, at, index: 1, outcomes: [] });
+  const view = new Receipts(base);
+  view.reserve(receiptLimits.keptMsMax);
+  const idsIn = (receipts: Receipts) => ['old', 'new'].filter((id) => receipts.get('m/k', id));
+  expect([idsIn(view), idsIn(base)]).toEqual([['new'], ['old', 'new']]);
+});
