@@ -39,7 +39,6 @@ export type { ElectionReason, LossReason, RaftEvent } from './actors/observing/r
 export type { OutboundRpc, Rpc } from './actors/observing/rpcs.js';
 export type { FollowerStatus, MemberStatus, Status } from './actors/observing/status.js';
 export type { Stream } from './actors/observing/stream.js';
-export type { ServerVersions, VersionStatus } from './actors/observing/versionStatus.js';
 export { RaftError, type RaftErrorCode } from './actors/raftError.js';
 export type { Random } from './actors/random.js';
 export {
@@ -97,6 +96,7 @@ export type {
   TransportNotice,
   TransportOptions,
 } from './actors/transport/transport.js';
+export type { ServerVersions, VersionStatus } from './actors/versionStatus.js';
 export type { SkippedEntry } from './actors/wire/skippedEntries.js';
 export type { ClientSettings } from './machines/client/clientContext.js';
 export type { DiskCondition } from './machines/context.js';

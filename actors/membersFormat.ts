@@ -1,7 +1,7 @@
 /** Encodes membership requests and reports. They are rare and small, so they use readable JSON. */
 import type { ServerId } from '../machines/entry.js';
 import type { MemberStatus, Status } from './observing/status.js';
-import type { VersionStatus } from './observing/versionStatus.js';
+import type { VersionStatus } from './versionStatus.js';
 
 /** Additions, removals and address changes that are applied together to the current members. */
 export interface MembersChange {

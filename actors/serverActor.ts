@@ -59,7 +59,6 @@ import { RoleTracker } from './observing/roleTracker.js';
 import { type Rpc, RpcStreams } from './observing/rpcs.js';
 import { type Observable, Subject } from './observing/rxjsImports.js';
 import { membersStatusOf, type Status, statusOf } from './observing/status.js';
-import type { VersionStatus } from './observing/versionStatus.js';
 import type { EntryOutcome, SettleCallback } from './outcome.js';
 import { IndexWaiters } from './pending/indexWaiters.js';
 import { LeaderReads } from './pending/leaderReads.js';
@@ -75,6 +74,7 @@ import { Startup } from './startup.js';
 import type { Recovered } from './store/logStore.js';
 import { RequestClock } from './time/requestClock.js';
 import { jumpMinMs } from './time/steadyClock.js';
+import type { VersionStatus } from './versionStatus.js';
 
 /** One step of the statechart, for observers such as recorders, checkers and diagrams. */
 export interface ServerStep {

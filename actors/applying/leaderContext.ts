@@ -1,6 +1,7 @@
 /** Defines the leader context, which a state machine uses to do work only on the leader. */
-import type { VersionsByServer } from '../observing/versionStatus.js';
+
 import type { Clock } from '../time/clock.js';
+import type { VersionsByServer } from '../versionStatus.js';
 
 /** Leader context: passed to `StateMachine.lead`, and valid while the server is the leader. */
 export interface LeaderContext<C> {

@@ -2,8 +2,8 @@
 
 import type { ServerId } from '../../machines/entry.js';
 import type { FailedInstance, Failures, InstanceWarning } from '../failedActors.js';
-import type { VersionStatus } from '../observing/versionStatus.js';
 import { RaftError, type RaftErrorCode } from '../raftError.js';
+import type { VersionStatus } from '../versionStatus.js';
 import { stringifyWithRawJson } from '../wire/rawJson.js';
 import { decoder, encoder } from '../wire/utf8.js';
 import type { LeaderCleanup, LeaderContext } from './leaderContext.js';

@@ -1,10 +1,10 @@
 /** Asks the members of a group which versions of the state machine's code they have and need. */
 import type { ServerId } from '../../machines/entry.js';
 import { decodeReport } from '../membersFormat.js';
-import type { ServerVersions, VersionsByServer } from '../observing/versionStatus.js';
 import type { Clock } from '../time/clock.js';
 import { checkFeatureLevels } from '../transport/requestFeatureLevels.js';
 import type { ForwardAnswer, Transport } from '../transport/transport.js';
+import type { ServerVersions, VersionsByServer } from '../versionStatus.js';
 
 export interface VersionPoll {
   readonly transport: Transport;

@@ -6,7 +6,7 @@ import type { Log } from '../../machines/log.js';
 import type { Progress } from '../../machines/progress.js';
 import type { Role } from '../../machines/server.js';
 import type { Failures } from '../failedActors.js';
-import type { VersionStatus } from './versionStatus.js';
+import type { VersionStatus } from '../versionStatus.js';
 
 export interface Status {
   readonly id: ServerId;

@@ -65,7 +65,8 @@ export function assertSameDigest(
     `after entry ${index} the state digest is ${formatDigest(localDigest)} here, but ` +
       `${leaderDigest} on the leader of term ${term}: the machines are nondeterministic or ` +
       'differ between servers. Restart all servers with the same code. If that code cannot give ' +
-      'the same results, set rewriteHistoryBeforeMs to the present time. Do not delete any data folder',
+      'the same results, set rewriteHistoryBeforeMs to the present time. ' +
+      'Do not delete any data folder',
   );
 }
 

@@ -18,8 +18,8 @@ import {
 } from '../../actors/applying/stateMachine.js';
 import { supports } from '../../actors/capabilities.js';
 import type { FailedInstance, Failures, InstanceWarning } from '../../actors/failedActors.js';
-import type { VersionStatus } from '../../actors/observing/versionStatus.js';
 import type { Clock } from '../../actors/time/clock.js';
+import type { VersionStatus } from '../../actors/versionStatus.js';
 import type {
   HasMachineOverviews,
   InstanceStatistics,
@@ -451,7 +451,8 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
 
   #assertReplayMatches(): void {
     if (this.#differsAfter === 0) return;
-    const problem = `have reached another state after entry ${this.#differsAfter} than the log records`;
+    const index = this.#differsAfter;
+    const problem = `have reached another state after entry ${index} than the log records`;
     throw historyError(problem, this.#clock?.wallMs() ?? this.#steps.logTimeMs);
   }
 

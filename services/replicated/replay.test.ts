@@ -102,7 +102,7 @@ describe('a restarted server', () => {
     }
   });
 
-  it('recovers from a divergence once the machines are fixed and the change is accepted', async () => {
+  it('recovers from a divergence once the fixed machines may rewrite history', async () => {
     let counter = 0;
     const marked = (mark: () => number, rewriteHistoryBeforeMs = 0) =>
       replicate(

@@ -18,7 +18,7 @@
  * - `messages/`: messages between instances, through an outbox. `listing/`: lists and counts.
  * - `admin/`: what an operator sees and repairs: descriptions, histories, pauses, diagnostics.
  * - `sharding/`: the data of a shard, which moves between groups with `sharded`.
- * - `machineVersions.ts`, `upgrade.ts`, `upgrader.ts`, `versions/`: versions of the user's machines.
+ * - `machineVersions.ts`, `upgrade.ts`, `upgrader.ts`, `versions/`: versions of the machines.
  *   `semanticsVersions.ts`: versions of this package's own step semantics.
  * - `timeouts/`: rehearses entries before they are applied. The leader records their results and
  *   their timeouts in the log.
@@ -113,8 +113,8 @@ export interface ReplicateOptions<Ms extends MachinesByName> {
   readonly version?: number;
   /**
    * The previous version of the machines. Keep it while a log may hold entries written for it. With
-   * both versions, servers can be redeployed one by one before the upgrade. `status().versions` says
-   * when it can be removed.
+   * both versions, servers can be redeployed one by one before the upgrade. `status().versions`
+   * says when it can be removed.
    */
   readonly before?: Replicated<any>;
   /**

@@ -12,7 +12,8 @@
  * - `../../mutants/replicated.ts`: bugs that this search must find.
  *
  * Each group is upgraded at its own time, so that shards move between versions. In some runs
- * the leaders upgrade by themselves, and skip a version. In half of the runs, every record of a move gets a chunk of its own.
+ * the leaders upgrade by themselves, and skip a version. In half of the runs, every record of a
+ * move gets a chunk of its own.
  *
  * Limits: no group is lost, because its instances would be lost with it. The clients use the router
  * of `ShardedClient` and raw commands, because the simulator cannot run the promises of `actor`.

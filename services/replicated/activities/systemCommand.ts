@@ -61,7 +61,7 @@ export type SystemCommand =
   | OperatorCommand;
 
 /**
- * The leader's decision that a step has timed out; see `timeouts/stepWatchdog.ts`. It needs feature level 5.
+ * The leader's decision that a step has timed out (`timeouts/stepWatchdog.ts`). It needs level 5.
  */
 export interface VerdictCommand {
   readonly kind: 'verdict';

@@ -58,7 +58,10 @@ export class RehearsalStore extends InstanceStore {
     return changed !== undefined || this.#changed.has(address) ? changed : this.#base.get(address);
   }
 
-  /** Omits the instances that the rehearsal has created. Only an upgrade reads the table, and its command begins a batch. */
+  /**
+   * Omits the instances that the rehearsal has created. Only an upgrade reads the table, and its
+   * command begins a batch.
+   */
   override get table(): InstanceTableView {
     const { table } = this.#base;
     const current = (instances: Iterable<Instance>) =>

@@ -32,7 +32,8 @@ function shop(charges: string[], edit: Edit = {}, options: ReplicateOptions<any>
     charges.push(id);
     clock.defer(() => done({ output: null }));
   };
-  return replicate({ order }, { ...options, ...{ [activityExecutorOption]: executor } });
+  const allOptions = { ...options, [activityExecutorOption]: executor };
+  return replicate({ order }, allOptions);
 }
 
 /** Starts a cluster with the paid orders a, b and c. */
@@ -77,7 +78,7 @@ describe.each([1, 3])('%i servers that restart with edited machines', (servers) 
   });
 });
 
-it('a follower with edited machines stops before it applies an entry that it has missed', async () => {
+it('a follower with edited machines stops before it applies a missed entry', async () => {
   const { charges, deployment, order } = await openShop(3);
   const server = deployment.statuses().findIndex((status) => status!.role === 'follower');
   const heal = deployment.begin({ kind: 'crash', server });

@@ -6,13 +6,13 @@
  * The rollout keeps no replicated state, so a new leader simply starts over.
  */
 import type { LeaderContext } from '../../../actors/applying/leaderContext.js';
+import type { Cancel } from '../../../actors/time/clock.js';
+import { backoffMs, type RetryPolicy } from '../../../actors/time/retry.js';
 import type {
   ServerVersions,
   VersionStatus,
   VersionsByServer,
-} from '../../../actors/observing/versionStatus.js';
-import type { Cancel } from '../../../actors/time/clock.js';
-import { backoffMs, type RetryPolicy } from '../../../actors/time/retry.js';
+} from '../../../actors/versionStatus.js';
 import type { SystemCommand } from '../activities/systemCommand.js';
 import type { Releases } from '../machineVersions.js';
 import type { InstanceStore } from '../state/instanceStore.js';
@@ -55,7 +55,8 @@ export class Rollout {
     const canRemoveBefore = isUpgraded && awaited.length === 0 && own.oldestNeeded === deployed;
     const blockedBy = isUpgraded || awaited.length > 0 ? undefined : this.#blockedBy;
     const names = awaited.join(', ') || 'the leader';
-    let next = `version ${deployed} is ${this.#isAutomatic ? 'being checked' : 'ready for upgrade()'}`;
+    const stage = this.#isAutomatic ? 'being checked' : 'ready for upgrade()';
+    let next = `version ${deployed} is ${stage}`;
     if (canRemoveBefore) next = '`before` can be removed';
     else if (isUpgraded) next = `keep \`before\` for ${names}`;
     else if (awaited.length > 0) next = `version ${deployed} waits for its code on ${names}`;
@@ -68,7 +69,7 @@ export class Rollout {
     return this.#options.releases.newest.autoUpgrade === true;
   }
 
-  /** Returns the members for which `field` is not known to have reached the leader's newest code. */
+  /** Returns the members whose `field` is not known to have reached the leader's newest code. */
   #serversWithout(field: 'deployed' | 'oldestNeeded'): readonly string[] {
     const { version } = this.#options.releases.newest;
     const isBehind = (versions: ServerVersions | undefined) =>
