@@ -80,7 +80,8 @@ describe('while the leader is killed', () => {
     await Promise.all(consuming);
     const [, claimed] = await producer!.xautoclaim('events', 'g', 'heir', 0, 0, 'JUSTID');
     for (const client of clients) client.disconnect();
-    expect(received.toSorted()).toEqual(added.toSorted());
+    expect(received).toHaveLength(added.length);
+    expect(new Set(received)).toEqual(new Set(added));
     expect(claimed).toEqual(stops);
   });
 

@@ -14,7 +14,9 @@ function storeOfLevel(level: number): LimitedStore {
 }
 
 const inScript = (command: string): string[] => [
-  ...['EVAL', 'return redis.pcall(unpack(ARGV))', '0'],
+  'EVAL',
+  'return redis.pcall(unpack(ARGV))',
+  '0',
   ...command.split(' '),
 ];
 
