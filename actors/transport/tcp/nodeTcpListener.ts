@@ -121,10 +121,11 @@ export class TcpListener {
       this.#unauthenticatedSockets.add(socket);
     });
     server.on('tlsClientError', (error, socket: TLSSocket) => {
-      if (isPortCheck(socket, error)) return void socket.destroy();
-      this.rejectedCount++;
-      const from = socket.remoteAddress ?? 'an unknown address';
-      this.#context.errorReporter.add(from, describeSocketError(error));
+      if (!isPortCheck(socket, error)) {
+        this.rejectedCount++;
+        const from = socket.remoteAddress ?? 'an unknown address';
+        this.#context.errorReporter.add(from, describeSocketError(error));
+      }
       socket.destroy();
     });
     return server;

@@ -58,7 +58,9 @@ export async function restore(file: string, options: RestoreOptions): Promise<vo
       // In a container, the data folder may be the only one that is writable.
       const copy = join(staging, 'backup');
       await pipeline(openInput(file), createWriteStream(copy), { signal });
-      return restoreFile({ ...source, path: copy }, staging, options).finally(() => rm(copy));
+      const report = await restoreFile({ ...source, path: copy }, staging, options);
+      await rm(copy);
+      return report;
     }),
   ).catch(throwAsCliError);
   for (const line of lines) console.log(line);
