@@ -4,7 +4,11 @@ import { bundle } from './bundle.js';
 import { htmlPage, readStyles } from './htmlPage.js';
 
 export async function livePage(project: string): Promise<string> {
-  const style = readStyles(project, ['ui/components/theme.css', 'ui/liveView/browser/live.css']);
+  const style = readStyles(project, [
+    'ui/components/theme.css',
+    'ui/liveView/browser/live.css',
+    'ui/liveView/browser/console/console.css',
+  ]);
   return htmlPage({
     title: 'raftchart live view',
     style,

@@ -79,3 +79,16 @@ export const serverChartLayout: ChartLayout = {
 export function isWithin(path: string, ancestor: string): boolean {
   return path === ancestor || path.startsWith(`${ancestor}.`);
 }
+
+/** Whether a step between two sets of innermost active states has followed an arrow. */
+export function isTaken(
+  { from, to }: Pick<StateArrow, 'from' | 'to'>,
+  before: readonly string[],
+  after: readonly string[],
+): boolean {
+  const has = (states: readonly string[], path: string) =>
+    path === '' || states.some((state) => isWithin(state, path));
+  // A transition to a descendant does not leave its source.
+  const isInward = from === '' || isWithin(to, from);
+  return has(before, from) && has(after, to) && !(isInward ? has(before, to) : has(after, from));
+}

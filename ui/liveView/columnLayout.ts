@@ -14,7 +14,6 @@ const portSpacing = 15;
 const trackSpacing = 9;
 /** Estimated character widths in px, for state names and for arrow labels. */
 const [nameCharWidth, labelCharWidth] = [7.6, 6.2];
-const countLabelWidth = 86;
 const labelLengthMax = 22;
 
 interface Port {
@@ -22,11 +21,12 @@ interface Port {
   readonly y: number;
 }
 
-export function columnLayout(chart: ChartOutline): ChartLayout {
+/** `countWidth` is the room that a state needs beside its name, in px. */
+export function columnLayout(chart: ChartOutline, countWidth = 86): ChartLayout {
   const transitions = mergeTransitions(chart.transitions);
   const straightSet = straightTransitions(chart.states, transitions);
   const routedTransitions = transitions.filter((transition) => !straightSet.has(transition));
-  const columnWidth = Math.max(190, widthOf(chart.states));
+  const columnWidth = Math.max(104 + countWidth, widthOf(chart.states) + countWidth);
   const states: StateBox[] = [];
   const arrows: StateArrow[] = [];
   const [exits, entries] = [new Map<OutlineTransition, Port>(), new Map<OutlineTransition, Port>()];
@@ -122,11 +122,7 @@ function straightTransitions(
 function widthOf(siblings: readonly OutlineState[]): number {
   return siblings.reduce((max, { path, states }) => {
     const nameLength = path.length - path.lastIndexOf('.') - 1;
-    return Math.max(
-      max,
-      nameLength * nameCharWidth + countLabelWidth,
-      widthOf(states) + 2 * indent,
-    );
+    return Math.max(max, nameLength * nameCharWidth, widthOf(states) + 2 * indent);
   }, 0);
 }
 

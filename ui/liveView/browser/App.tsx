@@ -10,6 +10,7 @@ import { clockText, countText, durationText } from './formats.js';
 import { Graph } from './Graph.js';
 import { GroupsPanels, ServerPanels } from './GroupPanels.js';
 import { MachinePanels } from './MachinePanels.js';
+import { PageTabs } from './PageTabs.js';
 
 const icons = {
   ok: 'M4 13l5 5L20 6',
@@ -40,6 +41,9 @@ export function App({ connection }: { readonly connection: Connection }): JSX.El
           {frame && isSilent && `, as of ${clockText(receivedMs)}`}
           {Boolean(frame?.otherGroups.length) && ', for the groups in its process'}
         </p>
+        {frame?.groups.some(({ machines }) => machines.length > 0) && (
+          <PageTabs current="Cluster" />
+        )}
         <strong>raftchart</strong>
         <ThemeButton />
       </header>

@@ -1,4 +1,4 @@
-/** The number formats of the live view. */
+/** The formats of numbers, times and values in the live view. */
 
 const wholeNumber = new Intl.NumberFormat('en', { maximumFractionDigits: 0 });
 
@@ -14,4 +14,21 @@ export function durationText(ms: number | undefined): string {
 
 export function clockText(ms: number): string {
   return new Date(ms).toTimeString().slice(0, 8);
+}
+
+/** Returns the local time, with the date unless it is today. */
+export function timeText(ms: number): string {
+  const date = new Date(ms);
+  const isToday = date.toDateString() === new Date().toDateString();
+  return isToday ? clockText(ms) : `${date.toLocaleDateString('sv')} ${clockText(ms)}`;
+}
+
+const jsonLengthMax = 20_000;
+
+export function jsonText(value: unknown): string {
+  const text = JSON.stringify(value, undefined, 2) ?? '';
+  const omitted = text.length - jsonLengthMax;
+  return omitted > 0
+    ? `${text.slice(0, jsonLengthMax)}\n… ${countText(omitted)} more characters`
+    : text;
 }

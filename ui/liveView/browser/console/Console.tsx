@@ -1,0 +1,119 @@
+/**
+ * The console: the live view's page for replicated actors. From left to right it shows the machines
+ * with their counts, the instances of a machine or state, and one instance with its history.
+ *
+ * It polls the administration interface (`services/operations/admin/actorAdmin.ts`), and holds only
+ * one page of instances. Keys, contexts and errors are user data, and are rendered only as text.
+ */
+import type { JSX } from 'preact';
+import { useEffect, useMemo } from 'preact/hooks';
+import type { MachineSummary } from '../../../../services/operations/admin/actorAdmin.js';
+import { AdminHttpError } from '../../../../services/operations/admin/httpAdmin.js';
+import { Scroller } from '../../../components/panels.js';
+import { ThemeButton } from '../../../components/parts.js';
+import { StateChart } from '../../../components/StateChart.js';
+import { columnLayout } from '../../columnLayout.js';
+import { countText } from '../formats.js';
+import { PageTabs } from '../PageTabs.js';
+import { InstanceList } from './InstanceList.js';
+import { InstancePanel } from './InstancePanel.js';
+import { useRepairs } from './repairs.js';
+import { hashOf, type Selection, select } from './selection.js';
+import { usePoll } from './usePoll.js';
+
+/** The room beside a state's name for its two counts, in px. */
+const countsWidth = 140;
+
+export function Console({ selection }: { readonly selection: Selection }): JSX.Element {
+  const repairs = useRepairs();
+  const { value, error } = usePoll('machines', repairs.revision, (admin) => admin.machines());
+  const machines = value?.machines ?? [];
+  const machine =
+    machines.find(({ name }) => name === selection.machine) ??
+    machines.find(({ byCondition }) => byCondition.failed + byCondition.retrying > 0) ??
+    machines[0];
+  const current = machine?.name === selection.machine ? selection : { machine: machine?.name };
+  // Pin the default, so that the list does not jump to another machine when one of those fails.
+  useEffect(() => {
+    document.title = 'Actors – raftchart';
+    if (machine && current !== selection) location.replace(hashOf(current));
+  });
+  return (
+    <div class="console">
+      <header>
+        <h1>raftchart</h1>
+        <PageTabs current="Actors" />
+        <p role="status" class="bad">
+          {error && problemText(error)}
+        </p>
+        {(['failed', 'retrying'] as const).map((condition) => {
+          const affected = machines.filter(({ byCondition }) => byCondition[condition] > 0);
+          const count = affected.reduce((sum, { byCondition }) => sum + byCondition[condition], 0);
+          const href = hashOf({ machine: affected[0]?.name, condition });
+          return (
+            count > 0 && (
+              <a key={condition} class={`tag ${condition}`} href={href}>
+                {countText(count)} {condition}
+              </a>
+            )
+          );
+        })}
+        <ThemeButton />
+      </header>
+      {machine && (
+        <main class={error ? 'stale' : ''}>
+          <div class="machines">
+            {machines.map((item) => (
+              <MachineCard key={item.name} machine={item} selection={current} />
+            ))}
+          </div>
+          <InstanceList machine={machine} selection={current} repairs={repairs} />
+          <InstancePanel
+            key={hashOf({ machine: machine.name, key: current.key })}
+            machine={machine}
+            instanceKey={current.key}
+            repairs={repairs}
+          />
+        </main>
+      )}
+      {repairs.dialog}
+    </div>
+  );
+}
+
+function problemText(error: Error): string {
+  if (!(error instanceof AdminHttpError)) return 'The server does not respond.';
+  if (error.status !== 404) return error.message;
+  return 'This server has no console: it needs --machines, or the live view’s option actors.';
+}
+
+function MachineCard(props: { machine: MachineSummary; selection: Selection }): JSX.Element {
+  const { name, chart, total, byState, troubledByState } = props.machine;
+  const layout = useMemo(() => columnLayout(chart, countsWidth), [JSON.stringify(chart)]);
+  const isSelected = props.selection.machine === name;
+  const selected = isSelected ? props.selection.state : undefined;
+  return (
+    <section class={`card ${isSelected ? 'selected' : ''}`}>
+      <h2>
+        <a class="title" href={hashOf({ machine: name })}>
+          {name}
+        </a>
+        <span>
+          {countText(total)} {total === 1 ? 'instance' : 'instances'}
+        </span>
+      </h2>
+      <Scroller label={`Chart of ${name}`}>
+        <div style={{ minWidth: `${layout.width * 0.75}px` }}>
+          <StateChart
+            layout={layout}
+            label={`States of ${name}`}
+            counts={byState}
+            alerts={troubledByState}
+            selected={selected}
+            onSelect={(state) => select({ machine: name, state: state === selected ? '' : state })}
+          />
+        </div>
+      </Scroller>
+    </section>
+  );
+}

@@ -1,0 +1,159 @@
+/** One instance: its repairs, its chart and history, its context, and what it waits for. */
+import type { ComponentChildren, JSX } from 'preact';
+import type {
+  InstanceDescription,
+  MachineSummary,
+} from '../../../../services/operations/admin/actorAdmin.js';
+import { eventText, stateText } from '../../statePaths.js';
+import { jsonText, timeText } from '../formats.js';
+import { ConditionTag } from './InstanceList.js';
+import { Replay } from './Replay.js';
+import type { Repairs } from './repairs.js';
+import { hashOf } from './selection.js';
+import { usePoll } from './usePoll.js';
+
+export function InstancePanel(props: {
+  readonly machine: MachineSummary;
+  readonly instanceKey: string | undefined;
+  readonly repairs: Repairs;
+}): JSX.Element {
+  const { machine, instanceKey: key, repairs } = props;
+  const name = { machine: machine.name, key: key! };
+  const { value, error } = usePoll('instance', repairs.revision, async (admin) =>
+    key === undefined ? undefined : Promise.all([admin.describe(name), admin.history(name)]),
+  );
+  const [instance, history] = value ?? [];
+  if (!instance) {
+    let hint = error?.message ?? (value ? `There is no instance ${key}.` : 'Loading…');
+    if (key === undefined)
+      hint = 'Click a state to list its instances, and an instance to see its history.';
+    return (
+      <section class="card instance" aria-label="Instance">
+        <p class="hint">{hint}</p>
+      </section>
+    );
+  }
+  const { condition, pausedAtMs, status } = instance;
+  const button = (label: string, act: () => void, style = '') => (
+    <button type="button" class={style} onClick={act}>
+      {label}
+    </button>
+  );
+  return (
+    <section class="card instance" aria-label="Instance">
+      <div class="bar">
+        <h2>
+          <b class="title" title={key}>
+            {key}
+          </b>
+          <ConditionTag {...instance} />
+        </h2>
+        {(condition === 'failed' || condition === 'retrying') &&
+          button('Retry', () => repairs.run('retry', name), 'primary')}
+        {pausedAtMs !== undefined
+          ? button('Resume', () => repairs.run('resume', name))
+          : status !== 'done' && button('Pause', () => repairs.run('pause', name))}
+        {status === 'active' && button('Send…', () => repairs.compose(machine, key))}
+        {button('Forget…', () => repairs.confirmForget(name))}
+      </div>
+      <div class="details" {...{ role: 'group', tabindex: 0, 'aria-label': 'Details' }}>
+        <Problem {...instance} />
+        <Replay chart={machine.chart} value={instance.value} entries={history?.entries ?? []} />
+        <Section title="Context" note="at present">
+          <pre>{jsonText(instance.context)}</pre>
+        </Section>
+        {instance.output !== undefined && (
+          <Section title="Output">
+            <pre>{jsonText(instance.output)}</pre>
+          </Section>
+        )}
+        <PendingWork {...instance} />
+      </div>
+    </section>
+  );
+}
+
+function Problem({ error, failure, activities, condition }: InstanceDescription) {
+  if (error === undefined) return null;
+  const { stack } = failure ?? activities.find(({ lastError }) => lastError)?.lastError ?? {};
+  const text = failure?.event ? `Failed on ${eventText(failure.event.type)}: ${error}` : error;
+  return (
+    <div class={`problem ${condition}`}>
+      {stack === undefined ? (
+        text
+      ) : (
+        <details>
+          <summary>{text}</summary>
+          <pre>{stack}</pre>
+        </details>
+      )}
+    </div>
+  );
+}
+
+function Section(props: { title: string; note?: string; children: ComponentChildren }) {
+  return (
+    <div class="section">
+      <h3>
+        {props.title} <span>{props.note}</span>
+      </h3>
+      {props.children}
+    </div>
+  );
+}
+
+type Row = readonly [name: string, text: ComponentChildren];
+
+function PendingWork(instance: InstanceDescription): JSX.Element {
+  const { activities, timers, children, messages } = instance;
+  const lists: Readonly<Record<string, readonly Row[]>> = {
+    Activities: activities.map(({ source, phase, attempt, nextRetryAtMs, lastError }) => [
+      source,
+      `${phase}, attempt ${attempt}` +
+        (nextRetryAtMs === undefined ? '' : `, next at ${timeText(nextRetryAtMs)}`) +
+        (lastError === undefined ? '' : `: ${lastError.message}`),
+    ]),
+    Timers: timers.map(({ dueAtMs, event, to }) => [
+      event === undefined ? 'removal' : eventText(event.type),
+      `due at ${timeText(dueAtMs)}${to === undefined ? '' : `, for ${to}`}`,
+    ]),
+    Children: children.map(({ path, status, value, context }) => [
+      path,
+      <>
+        {value === undefined ? status : `${stateText(value)} (${status})`}
+        {context !== undefined && <pre>{jsonText(context)}</pre>}
+      </>,
+    ]),
+    'Waiting messages': messages.map(({ from, to, event, sinceMs }) => {
+      const isOutgoing = from.machine === instance.machine && from.key === instance.key;
+      const other = isOutgoing ? to : from;
+      return [
+        event.type,
+        <>
+          {isOutgoing ? 'to' : 'from'}{' '}
+          <a href={hashOf(other)}>
+            {other.machine} {other.key}
+          </a>
+          , since {timeText(sinceMs)}
+        </>,
+      ];
+    }),
+  };
+  const sections = Object.entries(lists).filter(([, rows]) => rows.length > 0);
+  return (
+    <>
+      {sections.map(([title, rows]) => (
+        <Section key={title} title={title}>
+          <dl class="rows">
+            {rows.map(([name, text]) => (
+              <>
+                <dt>{name}</dt>
+                <dd>{text}</dd>
+              </>
+            ))}
+          </dl>
+        </Section>
+      ))}
+    </>
+  );
+}

@@ -1,0 +1,32 @@
+/** What the console shows. It lives in the address, so that links and the back button work. */
+import {
+  type InstanceCondition,
+  instanceConditions,
+} from '../../../../services/operations/admin/actorAdmin.js';
+
+export interface Selection {
+  readonly machine?: string | undefined;
+  readonly state?: string | undefined;
+  readonly condition?: InstanceCondition | undefined;
+  readonly prefix?: string | undefined;
+  readonly key?: string | undefined;
+}
+
+/** Returns undefined unless the address is that of the console. */
+export function selectionOf(hash: string): Selection | undefined {
+  if (!/^#actors(?:\?|$)/u.test(hash)) return undefined;
+  const { machine, state, prefix, key, condition } = Object.fromEntries(
+    new URLSearchParams(hash.slice('#actors'.length)),
+  );
+  const known = instanceConditions.find((name) => name === condition);
+  return { machine, state, prefix, key, condition: known };
+}
+
+export function hashOf(selection: Selection): string {
+  const query = new URLSearchParams(Object.entries(selection).filter(([, value]) => value));
+  return query.size === 0 ? '#actors' : `#actors?${query.toString()}`;
+}
+
+export function select(selection: Selection): void {
+  location.hash = hashOf(selection);
+}
