@@ -131,6 +131,7 @@ export function durationValue(unit: keyof typeof unitsMs): (text: string) => num
 
 /** Parses the base port of `raftchart start`. All ports derived from it must stay below 65,536. */
 export const basePortValue = integerValue(1, 65_535 - raftPortOffset - serversMax + 1);
+export const portValue = integerValue(1, 65_535);
 export const serverCountValue = integerValue(1, serversMax);
 export const groupCountValue = integerValue(1, hostedGroupsMax);
 export const exploredServersValue = integerValue(1, exploredServersMax);

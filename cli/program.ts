@@ -31,6 +31,7 @@ import { addShardsCommands } from './cluster/shards/shardsCommands.js';
 import type { StartOptions } from './cluster/start/startCluster.js';
 import { addDiagram } from './diagram/diagramCommand.js';
 import { environmentHelp, unknownVariableWarnings, useEnvironment } from './environment.js';
+import { addDev } from './machines/devCommand.js';
 import { addMapReduce } from './mapReduce/mapReduceCommands.js';
 import {
   addressesValue,
@@ -82,6 +83,7 @@ export function program(version: string, actions: Actions): Command {
       },
     });
   addStart(raftchart, actions);
+  addDev(raftchart, actions);
   addInit(raftchart, actions);
   addServe(raftchart, actions);
   addAdminCommands(raftchart, actions);

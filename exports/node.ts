@@ -16,6 +16,11 @@ export { tcpTransport } from '../actors/transport/tcp/nodeTcpTransport.js';
 export { type TlsOptions, type TlsSource, tlsFiles } from '../actors/transport/tcp/nodeTls.js';
 export type { ListenerTlsOptions } from '../actors/transport/tcp/nodeTlsFiles.js';
 export {
+  type DevServer,
+  type DevServerOptions,
+  devServer,
+} from '../services/machineServer/dev/nodeDevServer.js';
+export {
   type MachineServer,
   type ServeMachinesOptions,
   serveMachines,

@@ -2,6 +2,7 @@
 import type { Slicing, Steps } from '../../actors/applying/slicing.js';
 import { KvProcess } from '../../services/kv/process/kvProcess.js';
 import type { KvPlatform } from '../../services/kv/process/platform.js';
+import type { KvServerOptions } from '../../services/kv/process/server/kvServerOptions.js';
 import type { ClientListener, ListenerHandlers } from '../../services/kv/redis/platform.js';
 import type { SiteProcess } from '../../sim/groups/groupPlacement.js';
 import type { GroupsSchedule } from '../../sim/groups/groupsSchedule.js';
@@ -20,13 +21,14 @@ const exceptionPattern = /unexpected error/iu;
 export const redisPortOf = (index: number): number => 7_001 + index;
 
 /**
- * Starts a key-value process, as `raftchart serve` does.
+ * Starts a key-value process, as `raftchart serve` does. `create` may build another service's.
  */
 export function launchKvProcess(
   siteProcess: SiteProcess,
   { settings, bufferBytes, sliceKeys }: GroupsSchedule,
   { onStateMachine, clock }: WorkloadContext,
   onSliced: (work: SlicedWork) => void,
+  create = (options: KvServerOptions, platform: KvPlatform) => new KvProcess(options, platform),
 ): void {
   const { id, members } = siteProcess;
   const [first, ...groups] = members.map(({ clusterId, addresses }) => ({
@@ -40,7 +42,8 @@ export function launchKvProcess(
     random: () => siteProcess.random.integer(2 ** 30, 'process') / 2 ** 30,
     createServer(options) {
       onStateMachine(options.clusterId, id, options.stateMachine);
-      observeSlicing(options.stateMachine.slicing!, onSliced);
+      const { slicing } = options.stateMachine;
+      if (slicing !== undefined) observeSlicing(slicing, onSliced);
       return memberOf(options.clusterId).createServer(options);
     },
     connect: ({ servers }) => siteProcess.connect(servers),
@@ -57,7 +60,7 @@ export function launchKvProcess(
         : { unansweredBytesMax: bufferBytes, unsentBytesMax: bufferBytes },
   };
   const redisPort = redisPortOf(siteProcess.number);
-  const server = new KvProcess({ ...first!, groups, id, redisPort, settings }, platform);
+  const server = create({ ...first!, groups, id, redisPort, settings }, platform);
   server.onNotice(({ line }) => {
     if (!exceptionPattern.test(line)) return;
     clock.schedule(0, () => {

@@ -9,6 +9,7 @@
  * - `machineService.ts`: the state machine of a group, and the encoding of its requests.
  * - `nodeServeMachines.ts`: the library form of `raftchart serve --machines`.
  * - `nodeMachinesFolder.ts`: keeps machines and keys out of each other's data folders.
+ * - `dev/`: the development server, which is a single server that reloads its machines.
  *
  * Limits: `maxmemory` does not apply to instances, and a shard move does not check the memory of
  * its destination.
@@ -69,7 +70,10 @@ export class MachineProcess extends KvProcess {
     return { ...super.monitoredSource(), commandTimer: () => this.#timer };
   }
 
-  #clientOf(group: string): GroupClient {
+  #clientOf(name: string): GroupClient {
+    // The router may remember a group that has left. Any other group redirects to the new owner.
+    const names = this.groupNames();
+    const group = names.includes(name) ? name : names[0]!;
     const identity = this.connections.identityOf(group);
     const existing = this.#clients.get(identity);
     if (existing !== undefined) return existing;

@@ -97,6 +97,7 @@ import { RehearsalStore } from './timeouts/rehearsalStore.js';
 import { historyError, stateHashOf } from './timeouts/seals.js';
 import { type StepRunner, StepWatchdog } from './timeouts/stepWatchdog.js';
 import type { UpgradeQuery } from './upgrade.js';
+import type { Upgrader } from './upgrader.js';
 import { Rollout, serverStatus } from './versions/rollout.js';
 import { VersionUse } from './versions/versionUse.js';
 
@@ -323,6 +324,11 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
       this.#isReplaying = false;
       this.#assertReplayMatches();
     };
+  }
+
+  /** See {@link Upgrader.convert}. */
+  convert(change: Parameters<Upgrader['convert']>[0]): ReturnType<Upgrader['convert']> {
+    return this.#steps.upgrader.convert(change);
   }
 
   describeCommand(command: unknown): string {

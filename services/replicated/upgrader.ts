@@ -10,7 +10,12 @@
 import { CannotApply } from '../../actors/applying/stateMachine.js';
 import { supports } from '../../actors/capabilities.js';
 import type { Draft, DraftOptions } from './instanceDraft.js';
-import { hostedMachineOf, MissingState, upgradeDraft } from './instanceUpgrade.js';
+import {
+  hostedMachineOf,
+  MissingState,
+  type ReleaseChange,
+  upgradeDraft,
+} from './instanceUpgrade.js';
 import { type MachineRelease, migratedStateOf, type Releases } from './machineVersions.js';
 import { parseState } from './packing/packedState.js';
 import { olderServerReason } from './runInSandbox.js';
@@ -167,6 +172,32 @@ export class Upgrader {
       this.#host.fail(instance, new Error(reason, { cause }));
     }
     return true;
+  }
+
+  /**
+   * Adapts all instances at once and outside the log, and forgets those that cannot follow. Only
+   * the development server may do so, since it has no peers. Returns them, each with its error.
+   */
+  convert(change: ReleaseChange): readonly (readonly [Instance, unknown])[] {
+    const store = this.#host.getStore();
+    if (store.release === 0) return [];
+    const options = this.#host.draftOptions();
+    store.release = change.release.version;
+    const unfit: [Instance, unknown][] = [];
+    for (const instance of Array.from(store.table.instances())) {
+      try {
+        const draft = upgradeDraft(change, instance, { ...options, lastNumber: store.lastNumber });
+        const isSame =
+          instance.release === store.release &&
+          instance.text === draft.text &&
+          describePendingWork(instance) === describePendingWork(draft);
+        if (!isSame) this.#host.store(draft);
+      } catch (error) {
+        if (!isLeftBehind(instance, change.release)) unfit.push([instance, error]);
+        this.#host.forget(instance);
+      }
+    }
+    return unfit;
   }
 
   #isOutdated({ release, failure }: Instance): boolean {

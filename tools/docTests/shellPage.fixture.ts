@@ -32,6 +32,7 @@ const longRunning: readonly (readonly [RegExp, RegExp])[] = [
   ],
   [/^node server\.js /u, / is up/u],
   [/^raftchart (?:mapreduce )?serve /u, /: up; /u],
+  [/^npx raftchart dev /u, /web handler: /u],
   [/^raftchart mapreduce worker /u, /Ctrl-C stops/u],
   [/^raftchart status --watch/u, /\bs3\b/u],
 ];

@@ -65,8 +65,19 @@ describe('raftchart serve --machines', () => {
     expect(await outputOf(workspace.run(...sendToAll))).toContain('12 done');
     await command('backup', 'accounts.backup');
     expect(await command('shards', 'move', '0-255', 'main/2', '--dry-run')).toContain('128 slots');
-    await command('shards', 'move', '0-255', 'main/2');
-    expect((await shards()).groups).toMatchObject([{ keys: 0 }, { keys: keys.length }]);
+    await command('shards', 'remove', 'main/2');
+    await eventually(() => expect(processes.runs[0]!.output()).toContain('main/2 was removed'));
+    expect((await shards()).groups).toMatchObject([{ keys: keys.length }]);
+    // Unlike the web client, these requests are not retried.
+    for (const key of keys) {
+      const request = {
+        method: 'POST',
+        body: JSON.stringify({ machine: 'account', key }),
+        headers: { 'content-type': 'application/json' },
+      };
+      const response = await fetch(`http://127.0.0.1:${http}/actors/describe`, request);
+      expect(await response.text()).toContain('"cents":1');
+    }
     await actor(keys[0]!).execute({ type: 'add' });
     expect(await cents()).toEqual(keys.map((_, n) => (n === 0 ? 2 : 1)));
     await processes.kill();

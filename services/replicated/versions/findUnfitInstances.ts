@@ -133,11 +133,20 @@ class FitCheck {
       );
     } catch (error) {
       if (error instanceof MigrationTimeout) this.#timeoutCount++;
-      this.#unfit.set(instance.address, {
-        ...publicAddressOf(release, instance.address),
-        state: parseState(instance.text).value as StateValue,
-        reason: reasonOf(error) ?? 'the new chart lacks this state',
-      });
+      this.#unfit.set(instance.address, describeUnfit(release, instance, error));
     }
   }
+}
+
+/** Describes an instance whose adaptation to `release` has thrown `error`. */
+export function describeUnfit(
+  release: MachineRelease,
+  { address, text }: StoredInstance,
+  error: unknown,
+): UnfitInstance {
+  return {
+    ...publicAddressOf(release, address),
+    state: parseState(text).value as StateValue,
+    reason: reasonOf(error) ?? 'the new chart lacks this state',
+  };
 }

@@ -1,0 +1,26 @@
+/** Defines `raftchart dev`. */
+import { type Command, Option } from 'commander';
+import type { Actions } from '../actions.js';
+import { folderValue, portValue } from '../optionValues.js';
+
+export interface DevOptions {
+  readonly data: string;
+  readonly port: number;
+  readonly reset?: boolean;
+  /** Whether this is the process that runs the module, and takes its orders over IPC. */
+  readonly supervised?: boolean;
+}
+
+export function addDev(raftchart: Command, actions: Actions): void {
+  raftchart
+    .command('dev')
+    .argument('<module>', 'a module that exports machines, such as ./machines.ts')
+    .description('run the machines of a module with the console, and reload them on save')
+    .option('--data <folder>', 'folder for the instances', folderValue, '.raftchart')
+    .option('--port <number>', 'loopback port for the console and the web handler', portValue, 7300)
+    .option('--reset', 'delete all instances first')
+    .addOption(new Option('--supervised').hideHelp())
+    .action((module: string, options: DevOptions) =>
+      (options.supervised ? actions.runDevModule : actions.dev)(module, options),
+    );
+}
