@@ -16,22 +16,23 @@
 import type { Shards } from '../../sharding/shardable/shardRanges.js';
 import { keySlot, slotCount } from './keySlot.js';
 import type { ByteSpan } from './record.js';
+import { structureLimits } from './structureLimits.js';
 
-const keyCellCount = 2 ** 18;
 const cellsPerKey = 3;
-
-/** The filter's cells: first those for keys, then one for each slot. */
-export const creationCellCount = keyCellCount + slotCount;
 
 export class KeyCreations {
   /** The version of missing keys at logical time 0. All stored keys have lower versions. */
   readonly firstVersion: number;
   /** The current time of the logical clock, which counts key creations. */
   time: number;
-  /** The logical time of the latest write to each cell of the Bloom filter, or 0. */
+  /** The logical time of the latest write to each cell, or 0: first for keys, then for slots. */
   readonly cells: Float64Array;
 
-  constructor(firstVersion: number, time = 0, cells = new Float64Array(creationCellCount)) {
+  constructor(
+    firstVersion: number,
+    time = 0,
+    cells = new Float64Array(structureLimits.creationKeyCells + slotCount),
+  ) {
     this.firstVersion = firstVersion;
     this.time = time;
     this.cells = cells;
@@ -61,14 +62,18 @@ export class KeyCreations {
 
   /** Marks all keys of these slots as just created, since their next owner may create any key. */
   recordSlots({ first, last }: Shards): void {
-    this.cells.fill(++this.time, keyCellCount + first, keyCellCount + last + 1);
+    const { creationKeyCells } = structureLimits;
+    this.cells.fill(++this.time, creationKeyCells + first, creationKeyCells + last + 1);
   }
 
   /** Whether this group issued `version`, and the key has certainly not been created since then. */
   isUnchangedSince(key: ByteSpan, version: number): boolean {
     const time = version - this.firstVersion;
     if (time < 0 || time > this.time) return false;
-    if (this.cells[keyCellCount + keySlot(key.bytes, key.start, key.end)]! > time) return false;
+    if (
+      this.cells[structureLimits.creationKeyCells + keySlot(key.bytes, key.start, key.end)]! > time
+    )
+      return false;
     const hash = hashOf(key);
     for (let probe = 0; probe < cellsPerKey; probe++) {
       if (this.cells[cellOf(hash, probe)]! <= time) return true;
@@ -94,5 +99,5 @@ function cellOf(hash: number, probe: number): number {
   let mixed = hash ^ Math.imul(probe, 0x9e3779b9);
   mixed = Math.imul(mixed ^ (mixed >>> 16), 0x85ebca6b);
   mixed = Math.imul(mixed ^ (mixed >>> 13), 0xc2b2ae35);
-  return (mixed ^ (mixed >>> 16)) & (keyCellCount - 1);
+  return (mixed ^ (mixed >>> 16)) & (structureLimits.creationKeyCells - 1);
 }

@@ -18,13 +18,13 @@ import { FieldReader, MalformedDataError, putVarint } from '../protocol/fields.j
 import { IncomingBytes } from '../protocol/incomingBytes.js';
 import { Fragment } from './collections/fragments.js';
 import { GroupStateReader, groupStateFrames, isEmptyGroupState } from './groupState/groupState.js';
-import { creationCellCount, KeyCreations } from './keyCreations.js';
+import { KeyCreations } from './keyCreations.js';
 import type { FrozenKeyspace } from './keyspace.js';
 import { Keyspace } from './keyspace.js';
 import type { Leaf } from './leaf.js';
 import { RecordReader, readValue } from './record.js';
+import { structureLimits } from './structureLimits.js';
 
-const sliceBytes = 64 * 1024;
 const frameHeaderBytes = 4;
 const magic = [0x4b, 0x56] as const; // "KV" in ASCII
 const plainFormat = 1;
@@ -47,6 +47,7 @@ export function writeKvSnapshot(view: FrozenKeyspace): Iterable<Uint8Array> {
 }
 
 function* encodeSlices(view: FrozenKeyspace): Generator<Uint8Array> {
+  const sliceBytes = structureLimits.snapshotSliceBytes;
   let slice = new Uint8Array(sliceBytes);
   let offset = putHeader(slice, view);
   const hasCapacity = (frameBytes: number): boolean =>
@@ -58,10 +59,10 @@ function* encodeSlices(view: FrozenKeyspace): Generator<Uint8Array> {
     offset = 0;
     return finishedSlice;
   };
-  const cells = view.creations?.cells ?? [];
+  const cells = view.creations?.cells ?? new Float64Array(0);
   for (let first = 0; first < cells.length; first += cellsPerFrame) {
-    if (!hasCapacity(8 * cellsPerFrame)) yield replaceSlice(0);
-    offset = putFrame(slice, offset, cells.slice(first, first + cellsPerFrame));
+    if (!hasCapacity(8 * cellsPerFrame)) yield replaceSlice(8 * cellsPerFrame);
+    offset = putFrame(slice, offset, cells.subarray(first, first + cellsPerFrame));
   }
   for (const frame of isEmptyGroupState(view.groupState) ? [] : groupStateFrames(view.groupState)) {
     if (!hasCapacity(frame.length)) yield replaceSlice(frame.length);
@@ -113,10 +114,10 @@ function putHeader(target: Uint8Array, view: FrozenKeyspace): number {
 }
 
 /** Writes a frame of varints, and returns its end offset. */
-function putFrame(target: Uint8Array, offset: number, numbers: Iterable<number>): number {
+function putFrame(target: Uint8Array, offset: number, numbers: ArrayLike<number>): number {
   const start = offset + frameHeaderBytes;
   let end = start;
-  for (const number of numbers) end = putVarint(target, end, number);
+  for (let i = 0; i < numbers.length; i++) end = putVarint(target, end, numbers[i]!);
   putLength(target, offset, end - start);
   return end;
 }
@@ -242,7 +243,7 @@ export class KvSnapshotReader implements IncrementalRestore {
     if (hasGroupState) this.#groupStateReader = new GroupStateReader();
     if (format === plainFormat) return;
     this.#creations = new KeyCreations(reader.varint(), reader.varint());
-    this.#missingCellCount = creationCellCount;
+    this.#missingCellCount = this.#creations.cells.length;
   }
 
   #readCells(frame: Uint8Array): void {

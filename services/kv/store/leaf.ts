@@ -10,13 +10,7 @@ import { LeafKeys } from './leafKeys.js';
 import type { MigratedRecords } from './migratedRecords.js';
 import { type ByteSpan, noExpiry, type StoredValue, type Value } from './record.js';
 import { RecordLog } from './recordLog.js';
-
-/**
- * A leaf is split when it has more than `keysMax` keys or `bytesMax` bytes. Large leaves mean fewer
- * cache misses: setting a million keys takes 25% less time than with 128 keys per leaf.
- */
-const keysMax = 512;
-const bytesMax = 64 * 1024;
+import { structureLimits } from './structureLimits.js';
 
 /** The empty key, which sorts before every other key with the same hash. */
 const emptyKey: ByteSpan = { bytes: new Uint8Array(0), start: 0, end: 0 };
@@ -50,7 +44,8 @@ export class Leaf implements Expiring {
   }
 
   get isFull(): boolean {
-    return this.size > keysMax || (this.#recordLog.liveBytes > bytesMax && this.size > 1);
+    const { leafKeysMax, leafBytesMax } = structureLimits;
+    return this.size > leafKeysMax || (this.#recordLog.liveBytes > leafBytesMax && this.size > 1);
   }
 
   /** Approximate size of the records in a snapshot, in bytes. */
@@ -138,8 +133,8 @@ export class Leaf implements Expiring {
     const keys = this.#keys;
     const capacity = {
       end,
-      keys: keysMax - keys.size,
-      bytes: bytesMax - this.#recordLog.liveBytes,
+      keys: structureLimits.leafKeysMax - keys.size,
+      bytes: structureLimits.leafBytesMax - this.#recordLog.liveBytes,
     };
     const to = keys.isAfterLast(records.hashAt(from)) ? records.endOfRun(from, capacity) : from;
     if (to === from) return from;

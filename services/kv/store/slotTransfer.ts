@@ -11,6 +11,7 @@ import type { Leaf } from './leaf.js';
 import { hasConsumerGroups, MigratedRecords } from './migratedRecords.js';
 import { type ByteSpan, type StoredValue, valueType } from './record.js';
 import { hashRangeOf, slotOfHash } from './slotRanges.js';
+import { structureLimits } from './structureLimits.js';
 
 /** Where the next chunk starts: a key hash, plus a position inside a partly exported collection. */
 interface ExportCursor {
@@ -19,7 +20,7 @@ interface ExportCursor {
 }
 
 /**
- * Exports about `bytesMax` bytes of these slots, starting at the cursor `from`. Returns a chunk
+ * Exports about `requestedBytes` of these slots, starting at the cursor `from`. Returns a chunk
  * with one field per record, in snapshot format, and the next cursor. A chunk ends between two
  * hashes, or between two fragments of a collection.
  */
@@ -27,8 +28,9 @@ export function exportSlots(
   keyspace: Keyspace,
   slots: Shards,
   from: Uint8Array | undefined,
-  bytesMax: number,
+  requestedBytes: number,
 ): ShardPiece {
+  const bytesMax = Math.min(requestedBytes, structureLimits.chunkBytesMax);
   const { begin, end } = hashRangeOf(slots);
   const start = from === undefined ? { hash: begin } : decodeCursor(from);
   const records: ([leaf: Leaf, index: number, size: number] | Fragment)[] = [];

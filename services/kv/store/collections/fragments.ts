@@ -17,10 +17,9 @@ import {
   type Value,
   valueType,
 } from '../record.js';
+import { structureLimits } from '../structureLimits.js';
 import { collectionValue } from './collection.js';
 import { Sequence } from './sequence.js';
-
-const fragmentBytesMin = 32 * 1024;
 
 /** A record that holds part of a large collection. It is valid until the collection changes. */
 export class Fragment {
@@ -36,7 +35,7 @@ export class Fragment {
   /** Creates the fragment that starts with the collection's entry at index `rank`. */
   constructor(key: ByteSpan, item: StoredValue, rank: number) {
     const { sequence } = item.tree!;
-    const bytesMin = Math.max(fragmentBytesMin, key.end - key.start);
+    const bytesMin = Math.max(structureLimits.fragmentBytesMin, key.end - key.start);
     const { runs, nextRank } = sequence.packedRuns(rank, bytesMin);
     this.#key = key;
     this.#item = item;

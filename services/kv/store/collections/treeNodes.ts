@@ -12,10 +12,10 @@
 import { fieldEnd, fieldSize, putBytes, putField, varintEnd } from '../../protocol/fields.js';
 import { type ByteSpan, compareBytes } from '../byteSpan.js';
 import { temporaryBytes } from '../slab.js';
+import { structureLimits } from '../structureLimits.js';
 
 /** The size limit for a block, in bytes. Only a block with a single entry may exceed it. */
 export const blockBytesMax = 2048;
-const childrenMax = 32;
 /** The most entries that the search in a block skips between two comparisons. */
 const searchDistance = 8;
 const mergedFractionMax = 3 / 4;
@@ -326,7 +326,8 @@ export class Branch {
   merge(editor: Editor, node: TreeNode): Branch | undefined {
     const right = node as Branch;
     const { length } = this.children;
-    if (length + right.children.length > childrenMax * mergedFractionMax) return undefined;
+    if (length + right.children.length > structureLimits.childrenMax * mergedFractionMax)
+      return undefined;
     const branch = new Branch(editor, this.children.concat(right.children));
     branch.#mergeChildren(length, length);
     return branch;
@@ -348,7 +349,7 @@ export class Branch {
       .concat(replacement, this.children.slice(index + 1));
     this.#recount();
     this.#mergeChildren(index, index + replacement.length);
-    if (this.children.length <= childrenMax) return this;
+    if (this.children.length <= structureLimits.childrenMax) return this;
     const right = new Branch(this.editor, this.children.splice(this.children.length >>> 1));
     this.#recount();
     return [this, right];
