@@ -12,7 +12,15 @@ export class Digest {
   }
 
   addBytes(bytes: Uint8Array): void {
-    for (const byte of bytes) this.add(byte);
+    // This is `add` for each byte. Local variables make it several times as fast.
+    let [high, low] = [this.#highHash | 0, this.#lowHash | 0];
+    for (let i = 0; i < bytes.length; i++) {
+      const x = bytes[i]! << 4;
+      high = Math.imul(high ^ x, 0x21f0aaad) ^ (high >>> 15);
+      low = Math.imul(low ^ high, 0x735a2d97) ^ (low >>> 13) ^ x;
+    }
+    this.#highHash = high;
+    this.#lowHash = low;
   }
 
   addText(text: string): void {

@@ -353,11 +353,15 @@ export class LinearizationSearch<S, I, O> {
       if (!this.#visited.hasUnknown(i)) candidates.push(this.#completedOperations.length + i);
     }
     const relevant = new Set([timeline.operationAt(firstReturn)]);
-    // Iterating over a Set also visits the operations that are added meanwhile.
-    for (const operation of relevant) {
-      const parts = footprints[operation]!;
-      for (const candidate of candidates)
-        if (footprints[candidate]!.some((part) => parts.includes(part))) relevant.add(candidate);
+    // Iterating over a Set also visits the parts that are added meanwhile.
+    const parts = new Set(footprints[timeline.operationAt(firstReturn)]);
+    for (const part of parts) {
+      for (const candidate of candidates) {
+        const footprint = footprints[candidate]!;
+        if (!footprint.includes(part)) continue;
+        relevant.add(candidate);
+        for (const other of footprint) parts.add(other);
+      }
     }
     return relevant;
   }

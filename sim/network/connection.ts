@@ -34,6 +34,9 @@ const retransmitIntervalMs = 20;
 /** The connection breaks once its link has been cut for this long, in ms. */
 const cutTimeoutMs = 200;
 
+/** Encodes the messages of all connections. Each message is copied out at once. */
+const writer = new ByteWriter();
+
 export interface ConnectionEnd {
   readonly isOpen: boolean;
   /** Calls `run` as soon as the process at this end of the connection can handle input. */
@@ -112,7 +115,7 @@ export class SimulatedConnection implements ForwardStream {
       );
       return;
     }
-    const writer = new ByteWriter();
+    writer.reset();
     encodeForwardRequest(writer, this.#pendingRequests.add(answer), this.#options.term, request);
     this.#send(this.#requests, writer.finish().slice());
   }
@@ -194,7 +197,7 @@ export class SimulatedConnection implements ForwardStream {
   #sendResponse(id: number, answer: ForwardAnswer): void {
     this.#disconnectCallbacks.delete(id);
     if (this.#isBroken || !this.#options.to.isOpen) return;
-    const writer = new ByteWriter();
+    writer.reset();
     encodeForwardResponse(writer, id, answer);
     this.#send(this.#responses, writer.finish().slice());
   }
