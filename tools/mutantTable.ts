@@ -59,7 +59,8 @@ function introduction(verdicts: Verdicts, { seeds, runs, seconds }: SearchBudget
     summary(verdicts),
     `\`npm run test:mutants -- --write\` writes this page. Each mutant is searched for with
     ${countText(seeds, 'seed')}: up to ${runs} runs for each, started within ${seconds} seconds.
-    Runs and seconds are medians over the seeds that found it, and the last column is the size of
+    The search plays every schedule that it draws, whether or not it suits the bug. Runs and
+    processor seconds are medians over the seeds that found it, and the last column is the size of
     the smallest schedule after shrinking. A mutant that random search misses is *pinned* by a fixed
     schedule, or left to a unit test: either no cluster-wide invariant covers it, or no fault
     exposes it. A case counts only if the same run without the mutant violates no invariant.`,

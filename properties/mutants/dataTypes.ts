@@ -24,7 +24,6 @@ export const dataTypeMutants: readonly Mutant[] = [
     id: 'view-shares-tree',
     bug: "A write changes a collection's tree in place, although a view of the keyspace shares it.",
     breaks: [...replyLaws, deliveryLaw, 'Snapshots Agree'],
-    needsRequest: /<\d+>/u,
     text: replaceIn(
       'services/kv/store/collections/sequence.ts',
       'if (generation === this.generation) return this;',
@@ -35,7 +34,6 @@ export const dataTypeMutants: readonly Mutant[] = [
     id: 'rollback-skips-tree',
     bug: "A rollback restores a script's keys, but keeps the changes inside a large collection.",
     breaks: [...replyLaws, deliveryLaw, 'Snapshots Agree', 'Equal State'],
-    needsRequest: /EVAL_ROLLED_BACK [^"]*<\d+>/u,
     text: replaceIn(
       'services/kv/store/commands/collections/access.ts',
       'this.sequence.undoLog = context.keyspace.undoLog;',
@@ -46,7 +44,6 @@ export const dataTypeMutants: readonly Mutant[] = [
     id: 'move-skips-element',
     bug: 'A move that continues a collection in the next chunk skips one element.',
     breaks: [...replyLaws, deliveryLaw],
-    needsRequest: /<90000>/u,
     text: replaceIn(
       'services/kv/store/slotTransfer.ts',
       'order === 0 ? within.rank : 0',
@@ -57,7 +54,6 @@ export const dataTypeMutants: readonly Mutant[] = [
     id: 'script-not-rolled-back',
     bug: 'A script that exceeds a limit keeps its writes.',
     breaks: [...replyLaws, deliveryLaw],
-    needsRequest: /EVAL_ROLLED_BACK/u,
     text: replaceIn(
       'services/kv/store/commands/execution.ts',
       'keyspace.rollBack(undoLog, mark);',
@@ -68,7 +64,6 @@ export const dataTypeMutants: readonly Mutant[] = [
     id: 'timeout-during-pop',
     bug: 'A timeout ends a blocking pop while an attempt is in flight, so its element is lost.',
     breaks: [...replyLaws, deliveryLaw],
-    needsRequest: /queue/iu,
     text: replaceIn(
       'services/kv/redis/blocking/waiter.ts',
       "if (this.#state === 'idle') this.#end(reply);",
@@ -80,7 +75,6 @@ export const dataTypeMutants: readonly Mutant[] = [
     bug: 'A process stops watching a key for its blocked clients after the first change.',
     breaks: [deliveryLaw],
     pinned: twoWaiters as never,
-    needsRequest: /queue/iu,
     text: replaceIn('services/kv/redis/blocking/waiters.ts', 'this.#isWatching = false;', ''),
   },
 ].map((mutant) => ({ ...mutant, searchSpace: keyValueSpace }));

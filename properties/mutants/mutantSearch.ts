@@ -72,7 +72,6 @@ function searchWithSeed(
   const startMs = nowMs();
   for (let runNumber = 0; runNumber < runsMax && nowMs() - startMs < msMax; runNumber++) {
     const testCase = drawn(schedules, seed, runNumber);
-    if (mutant.needsRequest?.test(JSON.stringify(testCase.schedule.load)) === false) continue;
     const violation = violationWith(mutant, testCase);
     if (violation === undefined) continue;
     const elapsedMs = nowMs() - startMs;
