@@ -27,6 +27,7 @@ import { watchLog } from './disks/logFileWatcher.js';
 import { addOneShotFault, type Heal, noopHeal, type OnFaultEffect } from './faults/heal.js';
 import type { HostEnvironment } from './hostEnvironment.js';
 import {
+  announceOldPeers,
   type HostProcess,
   type HostResources,
   hostStore,
@@ -381,6 +382,9 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources, Process
       this.#environment.network.transport(this.number),
       this.scheduler,
     );
+    const { schedule, addresses, clock } = this.#environment;
+    if (schedule.oldPeers !== undefined)
+      announceOldPeers(transport, Object.keys(addresses), schedule.oldPeers, clock);
     return { number, isAlive: () => this.#incarnation === number, transport };
   }
 

@@ -54,6 +54,11 @@ export interface Watch {
    */
   leftAlone?(tookMs: number | undefined): string | undefined;
   /**
+   * Checks liveness under faults. For `ms`, the leader `server` has had uncommitted entries and a
+   * healthy, connected majority, but has made no progress in replicating them.
+   */
+  stalled?(server: ServerId, ms: number): string | undefined;
+  /**
    * Checks that membership changes finish. `areOver` is true if the leader left joint consensus
    * within the time limit (`quietMs`) after the last fault and the first new commit.
    */

@@ -5,6 +5,7 @@ import {
   toBytesStateMachine,
 } from '../actors/applying/bytesStateMachine.js';
 import type { AppliedEntry, Codec } from '../actors/applying/stateMachine.js';
+import { ownFeatureLevel } from '../actors/capabilities.js';
 import type { Random } from '../actors/random.js';
 import type { ServerActorOptions } from '../actors/serverActorOptions.js';
 import type { LogStore, SnapshotWriter } from '../actors/store/logStore.js';
@@ -16,9 +17,11 @@ import type { SectorDisk } from './disks/disk.js';
 import { type OnFaultEffect, reportFaultEffect } from './faults/heal.js';
 import type { HostEnvironment } from './hostEnvironment.js';
 import { serverRandom } from './random.js';
+import type { Schedule } from './schedule.js';
 import type { ProgramServerOptions } from './sharedProcess.js';
 import { type LocalTime, processClock } from './time/localTime.js';
 import type { ProcessScheduler } from './time/processScheduler.js';
+import type { VirtualClock } from './time/virtualClock.js';
 
 /** The default size of a log segment. It is small, so that even a short run fills several. */
 const defaultSegmentBytes = 256 * 1024;
@@ -114,6 +117,19 @@ export function pausableTransport(transport: Transport, scheduler: ProcessSchedu
     else scheduler.dispatch('outputs', () => transport.send(to, group, message));
   };
   return { ...transport, send };
+}
+
+/** Makes a transport report the feature levels of its peers, which rise at `untilMs`. */
+export function announceOldPeers(
+  transport: Transport,
+  ids: readonly ServerId[],
+  { featureLevel, untilMs }: NonNullable<Schedule['oldPeers']>,
+  clock: VirtualClock,
+): void {
+  const levelsOf = (level: number) => new Map(ids.map((id) => [id, level]));
+  const [before, after] = [levelsOf(featureLevel), levelsOf(ownFeatureLevel)];
+  const get = () => (clock.nowMs < untilMs ? before : after);
+  Object.defineProperty(transport, 'featureLevels', { get, enumerable: true });
 }
 
 /**

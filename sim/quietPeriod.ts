@@ -115,7 +115,7 @@ function hasJointConfiguration(hosts: readonly Host<any, any>[]): boolean {
 }
 
 /** Whether some quorum of healthy servers is fully connected in both directions. */
-function hasConnectedQuorum(
+export function hasConnectedQuorum(
   servers: readonly Host<any, any>[],
   activeFaults: ActiveFaults,
   voterSets: Halves,

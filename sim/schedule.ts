@@ -75,6 +75,8 @@ export interface Schedule<C = unknown> {
   readonly sessionsMax?: number;
   /** Limits a server's work per event-loop tick more tightly than the default does. */
   readonly turns?: Turns;
+  /** Until `untilMs`, each server sees its peers at this feature level, as in a rolling upgrade. */
+  readonly oldPeers?: { readonly featureLevel: number; readonly untilMs: number };
   /** Overrides of the default server settings. */
   readonly settings?: Partial<Settings>;
   /** Overrides of the simulator's settings for session clients. */

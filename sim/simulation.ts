@@ -16,7 +16,7 @@
  * - `faults/`: the fault kinds (`fault.ts`) and their scheduling (`faultScheduler.ts`).
  * - `clients/`: issues the requests of the schedule and records the history.
  * - `observer.ts`: checks the invariants (`law.ts`) at every step, and computes the digest.
- * - `quietPeriod.ts`: the liveness checks after the last fault.
+ * - `quietPeriod.ts`: the liveness checks after the last fault; `stallDetector.ts`: before it.
  * - `tracer.ts`, `spaceTimeDiagram.ts`, `page/`: the causal trace, as data, as text and as HTML.
  * - `format/`: the JSON formats of schedules, results, traces and histories.
  * - `scenarios/`: scripted tests.
@@ -59,6 +59,7 @@ import type { Operation, Refusal, Run, ServerView } from './run.js';
 import type { LoadItem, Schedule } from './schedule.js';
 import type { SharedProcess } from './sharedProcess.js';
 import type { SimulatedServer } from './simulatedServer.js';
+import { StallDetector } from './stallDetector.js';
 import { VirtualClock } from './time/virtualClock.js';
 import type { TraceEvent } from './trace.js';
 import { Tracer } from './tracer.js';
@@ -136,6 +137,7 @@ export class Simulation<C = unknown, R = unknown> {
   readonly #tracer: Tracer;
   readonly #clients: Clients<C, R>;
   readonly #faultScheduler: FaultScheduler<C, R>;
+  readonly #stalls: StallDetector | undefined;
   readonly #startRefusals: Refusal[] = [];
   #stepCount = 0;
   readonly #interventions: Intervention<Simulation<C, R>>[] = [];
@@ -195,12 +197,16 @@ export class Simulation<C = unknown, R = unknown> {
     this.#clients = new Clients({ ...shared, servers: hosts, observer, settings, machine });
     const members = this.#members;
     this.#faultScheduler = new FaultScheduler({ ...shared, hosts, activeFaults, members });
+    const checksLiveness = (schedule.quietMs ?? 0) > 0;
+    const parts = { clock, schedule, hosts, activeFaults, observer };
+    this.#stalls = checksLiveness ? new StallDetector(parts) : undefined;
     this.#start();
   }
 
   #onStep(host: Host<C, R>, step: ServerStep): void {
     this.#members.onStep(step.after.context);
     this.#observer.stepped(host, step);
+    this.#stalls?.onStep(host, step);
     this.#faultScheduler.onStep(host, step);
   }
 

@@ -15,7 +15,8 @@ import {
 import { type Shards, subtractRange } from '../../services/sharding/shardable/shardRanges.js';
 import { sharded } from '../../services/sharding/shards/sharded.js';
 import type { ShardStatus } from '../../services/sharding/shards/shardStatus.js';
-import type { GroupsLaw, GroupsWatch } from '../../sim/groups/groupsLaw.js';
+import { Digest } from '../../sim/digest.js';
+import type { AppliedInGroup, GroupsLaw, GroupsWatch } from '../../sim/groups/groupsLaw.js';
 import type { WorkloadContext } from '../../sim/groups/workload.js';
 import { encodeRequests } from './respClient.js';
 
@@ -27,6 +28,10 @@ export class KvBackups {
   readonly #context: WorkloadContext;
   /** For each group and log index, the entry's position in the cluster-wide order of applying. */
   readonly #applyOrder = new Map<string, Map<number, number>>();
+  /** The state machine that has applied each group's latest entry. */
+  readonly #newest = new Map<string, AppliedInGroup>();
+  /** For each backup in progress, a frozen view of each group after each entry since its start. */
+  readonly #histories = new Set<Map<string, Iterable<Uint8Array>>>();
   #lastMoment = 0;
   #lossCount = 0;
   #violation: string | undefined;
@@ -35,27 +40,34 @@ export class KvBackups {
     'a backup held an open move': 0,
     'a backup held an open transaction': 0,
     'a backup was abandoned': 0,
+    'a restored backup had the data of its original': 0,
   };
 
   constructor(context: WorkloadContext) {
     this.#context = context;
     const watch: GroupsWatch = {
       sometimes: this.#sometimes,
-      appliedIn: ({ group, index }) => {
+      appliedIn: (applied) => {
+        const { group, index } = applied;
         const moments = this.#applyOrder.get(group) ?? new Map<number, number>();
         this.#applyOrder.set(group, moments);
-        if (!moments.has(index)) moments.set(index, ++this.#lastMoment);
+        if (moments.has(index)) return this.#violation;
+        moments.set(index, ++this.#lastMoment);
+        this.#newest.set(group, applied);
+        for (const views of this.#histories) freeze(applied, views);
         return this.#violation;
       },
       groupLost: ({ group }) => {
         this.#applyOrder.delete(group);
+        this.#newest.delete(group);
         this.#lossCount++;
       },
       ended: () => this.#violation,
     };
     this.law = {
       name: 'Consistent Backup',
-      sentence: 'A backup holds all groups as of one instant after its start, and can be restored.',
+      sentence:
+        'A backup holds all groups at one instant after its start, and restores their data.',
       watch: () => watch,
     };
   }
@@ -64,6 +76,8 @@ export class KvBackups {
   start(client: number, abortAfterMs: number | undefined): void {
     const { clock, processes } = this.#context;
     const [startMoment, lossCount] = [this.#lastMoment, this.#lossCount];
+    const views = new Map<string, Iterable<Uint8Array>>();
+    for (const applied of this.#newest.values()) freeze(applied, views);
     const bytes = new ByteWriter();
     const requestNextChunk = () =>
       socket?.send(encodeRequests([['RAFTCHART', 'BACKUP', String(bytes.length)]]));
@@ -77,11 +91,13 @@ export class KvBackups {
       socket?.destroy();
       // Skip the check if a group was lost during the backup, as its log indexes are then reused.
       if (chunk !== undefined && lossCount === this.#lossCount)
-        this.#violation ??= this.#check(bytes.finish(), startMoment);
+        this.#violation ??= this.#check(bytes.finish(), startMoment, views);
     };
     const feed = new ByteFeed(parseReplies(onReply));
     const onData = (chunk: Uint8Array) => feed.push(chunk);
-    const socket = processes()[client % processes().length]!.connect({ onData, onClose() {} });
+    const onClose = () => this.#histories.delete(views);
+    const socket = processes()[client % processes().length]!.connect({ onData, onClose });
+    if (socket !== undefined) this.#histories.add(views);
     requestNextChunk();
     if (abortAfterMs === undefined || socket === undefined) return;
     clock.schedule(abortAfterMs, () => {
@@ -90,13 +106,29 @@ export class KvBackups {
     });
   }
 
-  #check(bytes: Uint8Array, startMoment: number): string | undefined {
+  #check(
+    bytes: Uint8Array,
+    startMoment: number,
+    views: ReadonlyMap<string, Iterable<Uint8Array>>,
+  ): string | undefined {
     try {
       const inspector = new BackupInspector();
       inspector.push(bytes);
       const backup = inspector.finish();
       const { groups } = backup.header;
-      const statuses = restoreAll(backup, bytes);
+      const restored = restoreAll(backup, bytes);
+      const statuses = restored.map(
+        (machine) => slotCodec.readAnswer(machine.query!(slotCodec.statusQuery)) as ShardStatus,
+      );
+      for (const [position, { name, index }] of groups.entries()) {
+        const view = views.get(`${name} ${index}`);
+        if (view === undefined) continue;
+        const original = createStore(name, 'main');
+        original.restore(view);
+        if (contentOf(original) !== contentOf(restored[position]!))
+          return `a restored backup differs from the data of ${name} at entry ${index}`;
+        this.#sometimes['a restored backup had the data of its original']++;
+      }
       if (groups.length > 1) this.#sometimes['a backup of several groups was restored']++;
       if (statuses.some(({ open }) => open.length > 0))
         this.#sometimes['a backup held an open move']++;
@@ -142,8 +174,29 @@ function* parseReplies(onReply: (chunk: Uint8Array | undefined) => void): BytePa
 const newAddress = 'restored:1';
 const nameOf = (group: string) => group.replace('main', 'copy');
 
-/** Restores one server of each group under a new name, and returns their shard statuses. */
-function restoreAll(backup: VerifiedBackup, bytes: Uint8Array): readonly ShardStatus[] {
+function freeze(
+  { group, index, machine }: AppliedInGroup,
+  views: Map<string, Iterable<Uint8Array>>,
+) {
+  views.set(`${group} ${index}`, machine.snapshot());
+}
+
+function createStore(group: string, firstGroup: string) {
+  const neighbours = { execute: () => new Promise<never>(() => {}) };
+  const options = { group, isFirst: group === firstGroup, neighbours, codec: slotCodec };
+  const store = shardableKvStateMachine();
+  return { ...sharded(store, options), store };
+}
+
+/** Returns the store's snapshot: every key with its value and expiry, and the scripts. */
+function contentOf({ store }: ReturnType<typeof createStore>): string {
+  const digest = new Digest();
+  for (const bytes of store.snapshot()) digest.addBytes(bytes);
+  return digest.toString();
+}
+
+/** Restores one server of each group under a new name, and returns their state machines. */
+function restoreAll(backup: VerifiedBackup, bytes: Uint8Array) {
   const tasks: (() => void)[] = [];
   const defer = (run: () => void) => void tasks.push(run);
   const run = (step: (done: (error: Error | undefined) => void) => void): void => {
@@ -162,15 +215,13 @@ function restoreAll(backup: VerifiedBackup, bytes: Uint8Array): readonly ShardSt
   run((done) => writer.write(bytes, done));
   run((done) => writer.commit(done));
   return targets.map(({ cluster: group, store }, position) => {
-    const neighbours = { execute: () => new Promise<never>(() => {}) };
-    const options = { group, isFirst: group === 'copy', neighbours, codec: slotCodec };
-    const stateMachine = sharded(shardableKvStateMachine(), options);
+    const stateMachine = createStore(group, 'copy');
     const { index, term, stampMs } = backup.header.groups[position]!;
     const base = { index, term, stampMs };
     run((done) =>
       restoreSnapshot({ store, stateMachine, base, defer, isCancelled: () => false }, done),
     );
-    return slotCodec.readAnswer(stateMachine.query!(slotCodec.statusQuery)) as ShardStatus;
+    return stateMachine;
   });
 }
 

@@ -36,9 +36,10 @@ export function runCommand(store: ModelStore, [name, ...args]: Words): RespValue
 /**
  * The requests that a schedule may contain besides `kvCommands`. `KEYS *` and `FLUSHALL` are atomic
  * for each key only. `SCAN` stands for a whole iteration. `READONLY` makes a connection
- * cluster-aware, and `RAFTCHART` is the admin command.
+ * cluster-aware, and `RAFTCHART` is the admin command. `BACKUP` fetches a whole backup, and
+ * `PUBSUB` starts publishers and subscribers.
  */
-const otherRequests = ['WATCH', 'KEYS', 'SCAN', 'FLUSHALL', 'READONLY', 'RAFTCHART'];
+const otherRequests = 'WATCH KEYS SCAN FLUSHALL READONLY RAFTCHART BACKUP PUBSUB'.split(' ');
 
 /** Splits a request, such as `GET a` or `MULTI; GET a; INCR n; EXEC`, into its commands. */
 export function parseRequest(request: string): readonly Words[] {

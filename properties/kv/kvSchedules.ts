@@ -10,8 +10,14 @@ import type { ShardsEvent } from '../../services/sharding/shards/planning/nextCo
 import type { FaultKind } from '../../sim/faults/fault.js';
 import { serverAddresses } from '../../sim/groups/groupPlacement.js';
 import type { GroupsSchedule } from '../../sim/groups/groupsSchedule.js';
-import { clusterFaults, draftTime } from '../shards/clusterFaults.js';
+import {
+  type ClusterFaults,
+  clusterFaults,
+  draftTime,
+  pickGroup,
+} from '../shards/clusterFaults.js';
 import { slotOfKey } from './kvHistory.js';
+import { pubSubRequest } from './kvPubSub.js';
 import {
   clientCount,
   keyPools,
@@ -43,8 +49,22 @@ const themes: readonly Theme[] = [
   ...(['collections', 'collections', 'queues', 'queues'] as const),
 ];
 
+const features = [
+  ...([undefined, undefined, undefined, 'chores', 'chores', 'pubSub'] as const),
+  ...(['dataLimit', 'clientLimit', 'oldPeers'] as const),
+];
+const choreTypes = ['cancel', 'cancel', 'rebalance', 'limit', 'locate', 'repair'] as const;
+
+type Workload = ReturnType<typeof arbitraryWorkload> extends fc.Arbitrary<infer T> ? T : never;
+
 /** Generates a seed for the random choices that `LoadWriter` makes. */
 const arbitraryChoices = () => fc.noBias(fc.integer({ min: 1, max: 2 ** 31 - 2 }));
+
+/** Generates one of `usual`, or one of `costly` in every tenth run. */
+function mostly(usual: readonly number[], costly: readonly number[]): fc.Arbitrary<number> {
+  const often = { arbitrary: fc.constantFrom(...usual), weight: 9 };
+  return fc.noBias(fc.oneof(often, fc.constantFrom(...costly)));
+}
 
 function arbitraryRequest() {
   return fc.record({
@@ -61,9 +81,17 @@ function arbitraryWorkload() {
     shapes: fc.subarray(shapes, { minLength: 1, maxLength: shapes.length - 2 }),
     keyCount: fc.constantFrom(2, 3, 4, 6),
     /** The size of the run's large values, in bytes. 0 means that the run has no large values. */
-    fillerBytes: fc.constantFrom(0, 0, 0, 0, 0, 5_000, 5_000, 70_000, 300_000),
+    fillerBytes: mostly([0, 0, 5_000], [70_000, 300_000]),
     buffers: fc.constantFrom({}, { bufferBytes: 16 }, { bufferBytes: 1_024 }),
     slices: fc.constantFrom({}, { sliceKeys: 2 }),
+    structures: fc.noBias(fc.nat(9).map((n) => (n === 0 ? {} : { tinyStructures: true }))),
+    /** Rare features. A run has at most one of them. */
+    feature: fc.noBias(fc.constantFrom(...features)),
+    /** Further requests of the operator. */
+    chores: fc.array(
+      fc.record({ time: draftTime(), type: fc.constantFrom(...choreTypes), group: fc.nat(99) }),
+      { minLength: 1, maxLength: 3 },
+    ),
     /** How many groups run in the first group's processes. The others get separate processes. */
     together: fc.constantFrom(99, 99, 1, 2),
     requests: fc.array(arbitraryRequest(), { minLength: 20, maxLength: 70, size: 'max' }),
@@ -72,8 +100,9 @@ function arbitraryWorkload() {
     /**
      * The size of most elements, in bytes. The store turns a collection into a tree at 2 KiB,
      * splits it into records at 32 KiB, and migrates it in several chunks from 256 KiB on.
+     * With tiny structures, all that happens from 2 KiB on.
      */
-    elementBytes: fc.noBias(fc.constantFrom(0, 0, 700, 700, 1_500, 20_000, 90_000)),
+    elementBytes: mostly([0, 0, 700, 700, 1_500], [20_000, 90_000]),
   });
 }
 
@@ -84,21 +113,67 @@ export function kvSchedules(options: KvScheduleOptions = {}): fc.Arbitrary<KvSch
   const shards = { shardCount: slotCount, busyShards };
   return fc
     .tuple(
-      clusterFaults({ groups, servers, faults, ...shards, mayRecover: true }),
+      clusterFaults({ groups, servers, faults, ...shards, mayRecover: true, briefFaultsMax: 16 }),
       arbitraryWorkload(),
     )
     .map(([{ schedule, planEvents, timeOf }, workload]) => {
-      const { together, buffers, slices } = workload;
+      const { together, buffers, slices, structures } = workload;
       const sites = [groups.slice(0, together), ...groups.slice(together).map((name) => [name])];
-      const scheduleWithSites = { ...schedule, sites, ...buffers, ...slices };
+      const scheduleWithSites = { ...schedule, sites, ...buffers, ...slices, ...structures };
       const changes = planEvents.map(({ at, event }) => ({
         at,
         client: operatorClient,
         command: [planRequest(scheduleWithSites, event)],
       }));
-      const load = [...changes, ...new LoadWriter(workload, timeOf).write()];
-      return { ...scheduleWithSites, load: load.sort((a, b) => a.at - b.at) };
+      const feature = featureOf(workload, scheduleWithSites, timeOf);
+      const requests = new LoadWriter(workload, timeOf).write();
+      const load = [...changes, ...requests, ...(feature.load ?? [])];
+      return { ...scheduleWithSites, ...feature, load: load.sort((a, b) => a.at - b.at) };
     });
+}
+
+/** Returns the fields and the requests that a run's rare feature adds to its schedule. */
+function featureOf(
+  { feature, chores, theme }: Workload,
+  schedule: Omit<KvSchedule, 'load'>,
+  timeOf: ClusterFaults['timeOf'],
+): Partial<KvSchedule> {
+  const { groups, losses = [] } = schedule;
+  const { time, group: choice } = chores[0]!;
+  switch (feature) {
+    case 'pubSub':
+      // The messages of a lost group's log are lost with it.
+      return losses.length > 0 ? {} : { load: [{ at: 700, client: 0, command: [pubSubRequest] }] };
+    case 'dataLimit':
+      // A full destination would pause moves for ever.
+      return groups.length > 1 || theme === 'queues' ? {} : { dataBytes: 1_000 * (1 + choice) };
+    case 'clientLimit':
+      // A lower limit would evict the operator, whose reports have a few kB.
+      return { clientBytes: 6_000 + 100 * choice };
+    case 'oldPeers':
+      // The model of scripts assumes the limits of feature level 5.
+      return theme === 'strings' || theme === 'listAppend'
+        ? { oldPeers: { featureLevel: 4, untilMs: timeOf(time) } }
+        : {};
+    case 'chores': {
+      const load = chores.map(({ time: choreTime, type, group }, n) => {
+        const fields = {
+          limit: { bytesPerSecond: 1_000_000 },
+          locate: { groups: joinEventFor(schedule, groups).groups },
+          repair: { groups: [pickGroup(groups, group)] },
+        }[type as string];
+        const command = [`RAFTCHART PLAN ${JSON.stringify({ type, ...fields })}`];
+        return {
+          at: timeOf(choreTime),
+          client: n % 2 ? operatorClient : operatorClient - 1,
+          command,
+        };
+      });
+      return groups.length === 1 || losses.length > 0 ? {} : { load };
+    }
+    default:
+      return {};
+  }
 }
 
 /** Returns the operator's request for a change of the plan, with the addresses of new groups. */

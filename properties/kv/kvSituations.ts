@@ -57,6 +57,11 @@ const completesCommand =
   (item) =>
     isDone(item) && item.sentNames!.includes(name);
 
+const completesPlanChange =
+  (type: string): SituationDetector =>
+  ({ input, output }) =>
+    input!.startsWith(`RAFTCHART PLAN {"type":"${type}"`) && typeof output === 'string';
+
 const detectors: Readonly<Record<string, SituationDetector>> = {
   'a command on several slots was done': (item) =>
     isDone(item) && item.commands.length === 1 && spansSlots(item),
@@ -81,6 +86,12 @@ const detectors: Readonly<Record<string, SituationDetector>> = {
   'a large value was read': ({ output }) => typeof output === 'string' && /<\d{5,}>/u.test(output),
   'a cluster-aware client was redirected': ({ output }) =>
     isError(output) && output.error.startsWith('MOVED'),
+  'a write was rejected for lack of memory': ({ output }) =>
+    isError(output) && output.error.startsWith('OOM '),
+  'a running process closed a connection': ({ wasDropped }) => wasDropped === true,
+  'the operator cancelled a plan': completesPlanChange('cancel'),
+  'the operator relocated groups': completesPlanChange('locate'),
+  'the operator repaired a group': completesPlanChange('repair'),
   'a write had an unknown outcome': ({ kind, outcome }) =>
     kind === 'command' && outcome === 'unknown',
   ...Object.fromEntries(

@@ -9,11 +9,13 @@ import { NewestShardStatuses, statusView } from '../laws/shards/moveLaws.js';
 import { hasPermanentFault } from '../shards/groupSituations.js';
 import { withCoWrittenParts } from '../shards/lostData.js';
 import { Deliveries, isBehindEndlessWait, isEndlessWait } from './delivery.js';
+import { DepartingClients } from './departingClients.js';
 import { backupRequest, KvBackups } from './kvBackups.js';
 import { KvClients, type KvOperation } from './kvClients.js';
-import { isKeyAt, isWrite, keysOf, kvCommands, parseRequest } from './kvCommands.js';
+import { blockingOf, isKeyAt, isWrite, keysOf, kvCommands, parseRequest } from './kvCommands.js';
 import { checkKvHistory, slotOfKey } from './kvHistory.js';
 import { KvOperator } from './kvOperator.js';
+import { KvPubSub, pubSubRequest } from './kvPubSub.js';
 import { joinEventFor, type KvSchedule } from './kvSchedules.js';
 import { countKvSituations, kvSituations } from './kvSituations.js';
 import { appendOnlyKeysOf, appendsAcrossSlots, findListAnomaly } from './listAppends.js';
@@ -23,6 +25,7 @@ import type { Words } from './model/command.js';
 import { groupReadsOf } from './model/streamCommands.js';
 import { tokenNamesIn } from './observedValues.js';
 import { launchKvProcess } from './simulatedProcess.js';
+import { withTinyStructures } from './tinyStructures.js';
 
 export const slotView = statusView(slotCount);
 
@@ -37,8 +40,8 @@ const retryDelayMs = 100;
 const deliveryPollMs = 1_000;
 /** When the operator adds the groups that run in separate processes, in ms. */
 const joinAtMs = 600;
-/** The delay from the end of the faults to the final reads, in ms. It lets pending TTLs run out. */
-const finalReadDelayMs = 1_500;
+/** The delay from the end of the faults to the final reads if keys expire, in ms. */
+const expiryDelayMs = 1_500;
 
 const decoder = new TextDecoder();
 
@@ -48,6 +51,8 @@ export class KvWorkload implements Workload<Pipeline> {
   readonly #context: WorkloadContext;
   readonly #clients: KvClients;
   readonly #backups: KvBackups;
+  readonly #pubSub: KvPubSub;
+  readonly #departures: DepartingClients;
   readonly #operator: KvOperator;
   readonly #states = new NewestShardStatuses(slotView);
   /**
@@ -72,12 +77,16 @@ export class KvWorkload implements Workload<Pipeline> {
     this.#clients = new KvClients(context);
     this.#operator = new KvOperator(context);
     this.#backups = new KvBackups(context);
+    this.#pubSub = new KvPubSub(context);
+    this.#departures = new DepartingClients(context);
     this.laws = [
       this.#deliveryLaw(),
       this.#serializabilityLaw(),
       this.#orderLaw(),
       this.#availabilityLaw(),
       this.#backups.law,
+      this.#pubSub.law,
+      this.#departures.law,
     ];
     // The groups in the first group's processes join automatically. The operator adds the others.
     const remoteGroups = sitesOf(schedule).slice(1).flat();
@@ -97,8 +106,13 @@ export class KvWorkload implements Workload<Pipeline> {
     });
   }
 
+  within(run: () => void): void {
+    withTinyStructures(this.#schedule.tinyStructures, run);
+  }
+
   request({ client, command = [], abortAfterMs, stallMs }: GroupLoadItem<Pipeline>): void {
     if (command[0] === backupRequest) return this.#backups.start(client, abortAfterMs);
+    if (command[0] === pubSubRequest) return this.#pubSub.start();
     const requests = command.map((request) => this.#withLiveKeys(parseRequest(request)));
     if (requests.length > 0) this.#clients.send(client, requests, { abortAfterMs, stallMs });
   }
@@ -164,7 +178,8 @@ export class KvWorkload implements Workload<Pipeline> {
         ...[...types].map((type) => readAllCommands[type](key)),
         ...(types.has('stream') ? groupReadsOf(key) : []),
       ];
-      return [...[...liveKeys].flatMap(readsOf), 'KEYS *', 'RAFTCHART CHECK'];
+      const protection = this.#schedule.clientBytes === undefined ? [] : ['CLIENT NO-EVICT ON'];
+      return [...protection, ...[...liveKeys].flatMap(readsOf), 'KEYS *', 'RAFTCHART CHECK'];
     };
     const isGood = ({ input, output }: KvOperation) =>
       input !== 'RAFTCHART CHECK' ||
@@ -181,6 +196,15 @@ export class KvWorkload implements Workload<Pipeline> {
       (mayPopsHang ? undefined : deliveries.findMissedWakeUp(finalReads));
     if (this.#deliveryProblem !== undefined)
       this.#context.clock.schedule(deliveryPollMs, () => this.#readAllKeys());
+    else if (!mayPopsHang && this.#mayTestDepartures()) this.#departures.start();
+  }
+
+  /** Whether the run has blocking commands, and no pending request that would see further keys. */
+  #mayTestDepartures(): boolean {
+    const seesAllKeys = ({ commands, returned }: KvOperation) =>
+      returned === undefined && ['KEYS', 'SCAN', 'FLUSHALL'].includes(commands[0]![0]!);
+    const { history } = this;
+    return history.some(({ commands }) => blockingOf(commands)) && !history.some(seesAllKeys);
   }
 
   /** Sends a pipeline to one process after another, until every reply passes `isGood`. */
@@ -214,10 +238,10 @@ export class KvWorkload implements Workload<Pipeline> {
       ended: () => {
         const deliveries = new Deliveries(this.history, this.#lostKeys);
         // If a group is lost, so are the results of its pops, and their clients may be dropped.
-        const hasLosses = (this.#schedule.losses?.length ?? 0) > 0;
-        return (
-          deliveries.findDuplicate() ?? (hasLosses ? undefined : deliveries.findDroppedClient())
-        );
+        // So may a client whose buffers exceed the limit.
+        const { losses = [], clientBytes } = this.#schedule;
+        const mayDrop = losses.length > 0 || clientBytes !== undefined;
+        return deliveries.findDuplicate() ?? (mayDrop ? undefined : deliveries.findDroppedClient());
       },
     };
     return {
@@ -297,6 +321,9 @@ export class KvWorkload implements Workload<Pipeline> {
       sometimes,
       faultsEnded: () => {
         const { clock } = this.#context;
+        const hasTtl = ([name, ...args]: Words) => kvCommands[name!]?.ttlMs?.(args) !== undefined;
+        const mayExpire = this.history.some(({ commands }) => commands.some(hasTtl));
+        const finalReadDelayMs = mayExpire ? expiryDelayMs : 0;
         this.#settledMs = clock.nowMs + finalReadDelayMs;
         this.#finalReadProblem = 'the final reads get no reply';
         clock.schedule(finalReadDelayMs, () => this.#readAllKeys());

@@ -12,6 +12,9 @@ const caseOf = (run: number) => drawn(kvSchedules(), 1, run) as KvCase;
 /** The requests that some situations need. The test saves time by skipping other schedules. */
 const neededRequests: readonly (readonly [situation: RegExp, request: RegExp])[] = [
   [/larger than a chunk/u, /<90000>/u],
+  [/larger than a message/u, /<300000>/u],
+  [/subscriber/u, /PUBSUB/u],
+  [/backup/u, /BACKUP/u],
   [/list-append/u, /journal/u],
   [/a list /u, /LRANGE/u],
   [/a hash /u, /HGET/u],
@@ -20,7 +23,7 @@ const neededRequests: readonly (readonly [situation: RegExp, request: RegExp])[]
   [/stream|XREAD/u, /XREAD/u],
   [/bit was/u, /BITCOUNT/u],
   [/script/u, /EVAL/u],
-  [/block/u, /queue/iu],
+  [/block|client had left/u, /queue/iu],
   [/expired/u, / PX /u],
   [/large value/u, /(?:SET|APPEND) [^"]*<\d{5,}>/u],
   [/WATCH|watched/u, /WATCH/u],
@@ -68,7 +71,7 @@ describe('the search of the key-value process', () => {
 
   it.runIf(triesAll)('reaches every required situation, and finds no violation', () => {
     const missed = new Set(requiredOfGroups);
-    for (let run = 0; run < 400 && missed.size > 0; run++) {
+    for (let run = 0; run < 1_000 && missed.size > 0; run++) {
       const testCase = caseOf(run);
       if (![...missed].some((situation) => mayReach(situation, testCase))) continue;
       const { violations, sometimes } = playKv(testCase);

@@ -25,7 +25,7 @@ export const redisPortOf = (index: number): number => 7_001 + index;
  */
 export function launchKvProcess(
   siteProcess: SiteProcess,
-  { settings, bufferBytes, sliceKeys }: GroupsSchedule,
+  { settings, bufferBytes, sliceKeys, dataBytes = 2 ** 30, clientBytes }: GroupsSchedule,
   { onStateMachine, clock }: WorkloadContext,
   onSliced: (work: SlicedWork) => void,
   create = (options: KvServerOptions, platform: KvPlatform) => new KvProcess(options, platform),
@@ -50,14 +50,14 @@ export function launchKvProcess(
     createListener: (handlers) => createListener(siteProcess, handlers),
     createPromise: (executor) => new SyncPromise(executor),
     memory: () => ({ usedBytes: 0, residentBytes: 0 }),
-    dataBytesMax: () => 2 ** 30,
+    dataBytesMax: () => dataBytes,
     capClients: (clientsMax) => ({ clientsMax }),
     longWorkMin: sliceKeys,
     entryLimits: { stepsMax: entryStepsMax },
-    redisLimits:
-      bufferBytes === undefined
-        ? undefined
-        : { unansweredBytesMax: bufferBytes, unsentBytesMax: bufferBytes },
+    redisLimits: {
+      ...(bufferBytes && { unansweredBytesMax: bufferBytes, unsentBytesMax: bufferBytes }),
+      ...(clientBytes && { clientBytesMax: clientBytes }),
+    },
   };
   const redisPort = redisPortOf(siteProcess.number);
   const server = create({ ...first!, groups, id, redisPort, settings }, platform);

@@ -1,9 +1,12 @@
 /**
  * Checks that the cluster makes progress in bounded time. Once no new faults occur and a majority
  * is connected, a leader must be elected and commit an entry within several election timeouts
- * (§5.6).
+ * (§5.6). Before that, a leader must not stall while it has a healthy majority.
  */
 import type { Law } from '../../sim/law.js';
+
+/** A leader repeats a request several times within this time, in ms. */
+const stallMsMax = 500;
 
 export const progress: Law = {
   name: 'Progress',
@@ -12,6 +15,10 @@ export const progress: Law = {
     const sometimes = { 'the cluster was left alone, and went on': 0 };
     return {
       sometimes,
+      stalled: (_, ms) =>
+        ms > stallMsMax
+          ? `nothing was replicated for ${Math.floor(ms)} ms, although a majority was healthy`
+          : undefined,
       leftAlone(tookMs) {
         if (tookMs === undefined) return 'nothing was committed';
         sometimes['the cluster was left alone, and went on']++;

@@ -156,11 +156,14 @@ export const requiredOfGroups: readonly string[] = [
   'a pending entry of a stream was claimed',
   'a bit was counted',
   'a blocking command timed out',
+  'an element returned after its client had left',
+  'a subscriber received a message',
   'the connection of a blocking pop closed',
 
   // backups
   'a backup held an open move',
   'a backup held an open transaction',
+  'a restored backup had the data of its original',
 ];
 
 /** Returns the required situations that never occurred in a series of `runs` simulated runs. */

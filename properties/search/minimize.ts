@@ -52,7 +52,7 @@ export function minimize<C>(
         (rest) => tryCandidate({ ...smallestFailing, [name]: rest }),
       );
     }
-    for (const name of ['clockSkewsMs', 'bufferBytes', 'sliceKeys'] as const) {
+    for (const name of groupOptions) {
       if (groupFieldsOf(smallestFailing)[name] === undefined) continue;
       tryCandidate({ ...smallestFailing, [name]: undefined });
     }
@@ -67,6 +67,12 @@ export function minimize<C>(
   removeElements(windows, tryWindows);
   return smallestFailing;
 }
+
+/** The options of a schedule of several groups that can be left out. */
+const groupOptions = [
+  ...(['clockSkewsMs', 'bufferBytes', 'sliceKeys', 'tinyStructures'] as const),
+  ...(['dataBytes', 'clientBytes', 'oldPeers'] as const),
+];
 
 /** Returns the fields that only a schedule of several groups has. */
 function groupFieldsOf(schedule: Schedule<any>): Partial<GroupsSchedule> {

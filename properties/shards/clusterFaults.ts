@@ -57,6 +57,8 @@ export interface ClusterFaultOptions {
   readonly busyShards: readonly number[];
   /** Whether a group that lost its majority may be rebuilt from one surviving server. */
   readonly mayRecover: boolean;
+  /** The most faults of up to 40 ms that a run has in addition to the others. Default: 0. */
+  readonly briefFaultsMax?: number;
 }
 
 /** A random time: either near one of the run's plan changes, or anywhere in the run. */
@@ -90,8 +92,9 @@ export function clusterFaults(options: ClusterFaultOptions): fc.Arbitrary<Cluste
     const hasGroupFaults = faults === undefined && groups.length > 1;
     const losses = hasGroupFaults ? lossesOf(draft, groups, timeOf, mayRecover) : [];
     const kinds = draft.kinds.flat();
-    const windows = (kinds.length === 0 ? [] : draft.windows).map(({ sketch, group, time }) =>
-      windowOf({ ...sketch, at: timeOf(time) }, pickGroup(groups, group), kinds),
+    const windows = (kinds.length === 0 ? [] : [...draft.windows, ...draft.briefWindows]).map(
+      ({ sketch, group, time }) =>
+        windowOf({ ...sketch, at: timeOf(time) }, pickGroup(groups, group), kinds),
     );
     const cutOffs = (hasGroupFaults ? draft.cutOffs : []).map(({ time, dur, group }) => ({
       at: timeOf(time),
@@ -120,13 +123,18 @@ export function clusterFaults(options: ClusterFaultOptions): fc.Arbitrary<Cluste
 
 type Draft = ReturnType<typeof draftOf> extends fc.Arbitrary<infer T> ? T : never;
 
-function draftOf({ servers = [3, 3, 3, 3, 3, 3, 1, 5], faults }: ClusterFaultOptions) {
+function draftOf(options: ClusterFaultOptions) {
+  const { servers = [3, 3, 3, 3, 3, 3, 1, 5], faults, briefFaultsMax = 0 } = options;
   const allowedKinds = groupFaultKinds.filter((kind) => faults?.includes(kind) ?? true);
   const subsetOf = (kinds: readonly SketchedKind[], maxLength: number) =>
     fc.subarray([...kinds], { maxLength: Math.min(maxLength, kinds.length) });
   const group = fc.nat(99);
   const time = draftTime();
   const window = fc.record({ sketch: arbitrarySketch(faultPhaseMs), group, time });
+  const briefWindow = window.map((item) => ({
+    ...item,
+    sketch: { ...item.sketch, dur: 1 + (item.sketch.dur % 40) },
+  }));
   const change = fc.record({ type: fc.nat(9), group, shard: fc.nat(999), count: fc.nat(3) });
   const perMoment = { minLength: momentCount, maxLength: momentCount };
   const skewMs = fc.constantFrom(0, 5_000, -5_000, 600_000);
@@ -155,6 +163,10 @@ function draftOf({ servers = [3, 3, 3, 3, 3, 3, 1, 5], faults }: ClusterFaultOpt
     skewsMs: fc.option(fc.tuple(skewMs, skewMs, skewMs), { freq: 2 }),
     turns: fc.constantFrom(null, null, { turnMs: 0.25 }, { entriesPerTurnMax: 1, turnMs: 0.25 }),
     settings: arbitrarySettings(),
+    briefWindows:
+      briefFaultsMax === 0
+        ? fc.constant([])
+        : fc.array(briefWindow, { maxLength: briefFaultsMax, size: 'max' }),
   });
 }
 

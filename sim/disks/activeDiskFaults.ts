@@ -38,6 +38,10 @@ export class ActiveDiskFaults {
     return this.#failures.size === 0 && this.#stalls.size === 0 && this.#fullDiskFaults.size === 0;
   }
 
+  get isSlow(): boolean {
+    return this.#slowdowns.size > 0;
+  }
+
   get isFailing(): boolean {
     return this.#failures.size > 0;
   }

@@ -62,6 +62,16 @@ export function withGroupFields(base: Schema): Schema {
       items: { type: 'integer', minimum: -1e11, maximum: 1e11 },
     },
     sliceKeys: { type: 'integer', minimum: 1, description: 'Work on this many keys is sliced.' },
+    tinyStructures: { type: 'boolean', description: 'The store splits data at tiny sizes.' },
+    dataBytes: { type: 'integer', minimum: 1, description: 'Limits the data of a process.' },
+    clientBytes: { type: 'integer', minimum: 1, description: 'Limits all buffers of a process.' },
+    oldPeers: {
+      type: 'object',
+      description: 'Until this time, each server sees its peers at this feature level.',
+      additionalProperties: false,
+      required: ['featureLevel', 'untilMs'],
+      properties: { featureLevel: { type: 'integer', minimum: 1 }, untilMs: at },
+    },
     bufferBytes: {
       type: 'integer',
       minimum: 1,

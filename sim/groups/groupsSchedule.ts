@@ -61,6 +61,11 @@ export interface GroupsSchedule<C = unknown> extends Schedule<C> {
   readonly bufferBytes?: number;
   /** Operations on at least this many keys run in time slices. Needs whole-process simulation. */
   readonly sliceKeys?: number;
+  /** Whether the store splits its structures at tiny sizes. Needs whole-process simulation. */
+  readonly tinyStructures?: boolean;
+  /** The limits on a process's data and on all its clients' buffers, in bytes. */
+  readonly dataBytes?: number;
+  readonly clientBytes?: number;
 }
 
 export function isGroupsSchedule<C>(schedule: Schedule<C>): schedule is GroupsSchedule<C> {

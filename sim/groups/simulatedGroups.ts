@@ -254,7 +254,8 @@ export class SimulatedGroups<C = any, R = any> {
 
   #runCatching(run: () => void): void {
     try {
-      run();
+      if (this.#workload?.within === undefined) run();
+      else this.#workload.within(run);
     } catch (error) {
       const location = { at: this.nowMs, server: 'a process' };
       if (error instanceof LivelockError) {

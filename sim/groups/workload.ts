@@ -16,6 +16,8 @@ export interface Workload<C = any> {
   request(item: GroupLoadItem<C>): void;
   /** Starts the program of a process, which creates the servers. Used instead of `stateMachine`. */
   launch?(process: SiteProcess): void;
+  /** Calls `run`, which advances the simulation, with the global settings that the run needs. */
+  within?(run: () => void): void;
 }
 
 /** What a run provides to its workload. The groups and processes exist once the run has started. */

@@ -41,6 +41,10 @@ export class ProcessScheduler {
     return this.#pauses.size > 0;
   }
 
+  get isSlow(): boolean {
+    return this.#slowdowns.size > 0 || this.#clock.nowMs < this.#delayedUntilMs;
+  }
+
   /** Pauses the process until the returned function is called. */
   pause(onEffect: OnFaultEffect): Heal {
     return addFaultCallback(this.#pauses, onEffect, () => this.#resume());
@@ -54,8 +58,7 @@ export class ProcessScheduler {
   /** Calls `run` as soon as the active pauses and slowdowns allow. */
   dispatch(kind: TaskKind, run: () => void): void {
     if (this.#pauses.size > 0) return this.#enqueue(kind, run);
-    const isDelayed = this.#slowdowns.size > 0 || this.#clock.nowMs < this.#delayedUntilMs;
-    if (isDelayed && kind !== 'outputs') this.#runDelayed(kind, run);
+    if (this.isSlow && kind !== 'outputs') this.#runDelayed(kind, run);
     else run();
   }
 

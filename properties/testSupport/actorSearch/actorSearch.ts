@@ -34,7 +34,7 @@ import { operatorLoad } from '../../shards/machineWorkload.js';
 import { SimulatedInterrupter } from '../simulatedInterrupter.js';
 import { actorLaws } from './actorLaws.js';
 import { hazardCommand, hazardCostsMs, withTightLimits } from './hazards.js';
-import { peerActivities, peerKeys, peerMachines } from './messagingMachines.js';
+import { idleKeys, peerActivities, peerKeys, peerMachines } from './messagingMachines.js';
 import { PeerObserver } from './peerObserver.js';
 import { repairCommands, withResumes } from './repairs.js';
 
@@ -45,7 +45,7 @@ const clientCount = 5;
 const upgradeClientId = 8;
 
 export function peerSchedules(): fc.Arbitrary<GroupsSchedule<Requests>> {
-  const busyShards = peerKeys.map((key) => shardOf('peer', key));
+  const busyShards = [...peerKeys, ...idleKeys].map((key) => shardOf('peer', key));
   const cluster = clusterFaults({ groups, shardCount, busyShards, mayRecover: false });
   const key = fc.constantFrom(...peerKeys);
   const workRequest = fc.record({
@@ -78,6 +78,10 @@ export function peerSchedules(): fc.Arbitrary<GroupsSchedule<Requests>> {
     const { schedule, timeOf } = drawnFaults;
     const load: GroupLoadItem<Requests>[] = [
       ...operatorLoad(drawnFaults),
+      ...idleKeys.map((idleKey, client) => {
+        const start = { machine: 'peer', key: idleKey, start: {}, events: [] };
+        return { at: 900, client, command: [toStored<SendCommand>({ kind: 'send', ...start })] };
+      }),
       ...upgrades.map(({ time, group, release }) => {
         const command = [toStored({ kind: 'upgrade', release, since: 0 })];
         return { at: timeOf(time), client: upgradeClientId, group, command };

@@ -21,6 +21,9 @@ import { hazardMachine as hazard } from './hazards.js';
 
 export const peerKeys = ['a', 'b', 'c', 'd', 'e', 'f'] as const;
 
+/** Peers that are started and get no event, so that only an upgrade itself can adapt them. */
+export const idleKeys = ['i', 'j', 'k'] as const;
+
 /** For each machine version: the name of the state with a timer, and the timer delays. */
 export const peerVersions = {
   1: { timedState: 'waiting', peerDelayMs: 150, childDelayMs: 40 },

@@ -9,7 +9,7 @@ import type { Shardable } from '../../../services/sharding/shardable/shardable.j
 import { rangeContaining } from '../../../services/sharding/shardable/shardRanges.js';
 import type { ShardedStateMachine } from '../../../services/sharding/shards/sharded.js';
 import type { AppliedInGroup } from '../../../sim/groups/groupsLaw.js';
-import { type PeerContext, peerKeys } from './messagingMachines.js';
+import { idleKeys, type PeerContext, peerKeys } from './messagingMachines.js';
 
 type AnyShardable = Shardable<any, any, any, any>;
 
@@ -88,18 +88,18 @@ export class PeerObserver {
     const { inspect } = machine as unknown as Inspectable;
     const { owned, open } = (machine as ShardedStateMachine<any, any, any, any>).shardStatus();
     this.logTimesMs.set(group, inspect.logTimeMs());
-    this.changes = peerKeys.flatMap((key) => {
+    this.changes = [...peerKeys, ...idleKeys].flatMap((key) => {
       const shard = shardOf('peer', key);
       if (!rangeContaining(owned, shard) || rangeContaining(open, shard)) return [];
       const [header, line] = inspect.linesOf(key);
       this.releases.set(group, (JSON.parse(header) as Pick<Instance, 'release'>).release);
-      if (line === undefined || line === this.#lines.get(key)) return [];
+      if (line === undefined || `${group} ${line}` === this.#lines.get(key)) return [];
       const instance = parseInstanceLine(line);
       const state = parseState(instance.text);
       const context = state.context as unknown as PeerContext;
       const peer = { ...instance, key, group, state, context, history: inspect.historyOf(key) };
       const previous = this.peers.get(key);
-      this.#lines.set(key, line);
+      this.#lines.set(key, `${group} ${line}`);
       this.peers.set(key, peer);
       return [[peer, previous] as const];
     });

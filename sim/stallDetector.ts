@@ -1,0 +1,82 @@
+/**
+ * Measures how long a leader fails to replicate its entries although a majority is healthy. The
+ * quiet period cannot see such a stall, because its own proposals may end it.
+ */
+import type { ServerStep } from '../actors/serverActor.js';
+import type { ServerContext } from '../machines/context.js';
+import type { Host } from './host.js';
+import type { ActiveFaults } from './network/activeFaults.js';
+import type { Observer } from './observer.js';
+import { hasConnectedQuorum } from './quietPeriod.js';
+import type { Schedule } from './schedule.js';
+import type { VirtualClock } from './time/virtualClock.js';
+
+export interface StallDetectorOptions {
+  readonly clock: VirtualClock;
+  readonly schedule: Schedule;
+  readonly hosts: readonly Host<any, any>[];
+  readonly activeFaults: ActiveFaults;
+  readonly observer: Observer;
+}
+
+/** The interval at which a leader with uncommitted entries is examined, in ms. */
+const sampleIntervalMs = 20;
+/** A disk or a network that is slower than this does not count as healthy, in ms. */
+const healthyDelayMsMax = 20;
+
+interface Sample {
+  readonly atMs: number;
+  readonly progress: string;
+  readonly stalledSinceMs: number;
+}
+
+export class StallDetector {
+  readonly #options: StallDetectorOptions;
+  readonly #samples: (Sample | undefined)[] = [];
+
+  constructor(options: StallDetectorOptions) {
+    this.#options = options;
+  }
+
+  onStep(host: Host<any, any>, { after: { context } }: ServerStep): void {
+    const { clock, observer } = this.#options;
+    const [previous, atMs] = [this.#samples[host.number], clock.nowMs];
+    if (context.leadership === undefined || context.commitIndex === context.log.lastIndex) {
+      this.#samples[host.number] = undefined;
+      return;
+    }
+    if (previous !== undefined && atMs < previous.atMs + sampleIntervalMs) return;
+    // Most entries commit before a second sample, so the first one is cheap.
+    const progress = previous === undefined ? '' : progressOf(context);
+    const isStalled = progress === previous?.progress && this.#hasHealthyMajority(host, context);
+    const stalledSinceMs = isStalled ? previous.stalledSinceMs : atMs;
+    this.#samples[host.number] = { atMs, progress, stalledSinceMs };
+    if (isStalled) observer.ask(host, (watch) => watch.stalled?.(host.id, atMs - stalledSinceMs));
+  }
+
+  #hasHealthyMajority(leader: Host<any, any>, { configuration }: ServerContext): boolean {
+    const { hosts, activeFaults, schedule } = this.#options;
+    const { slowDisksMs = [], latencyMs = 0 } = schedule;
+    const healthy = hosts.filter(
+      ({ number, isHealthy, diskFaults, scheduler }) =>
+        isHealthy &&
+        !diskFaults.isSlow &&
+        !scheduler.isSlow &&
+        Math.max(slowDisksMs[number] ?? 0, latencyMs) <= healthyDelayMsMax &&
+        (number === leader.number ||
+          (activeFaults.reaches(leader.number, number) &&
+            activeFaults.reaches(number, leader.number))),
+    );
+    return (
+      healthy.includes(leader) && hasConnectedQuorum(healthy, activeFaults, configuration.voters)
+    );
+  }
+}
+
+/** Returns a text that changes whenever the leader gets closer to a commit. */
+function progressOf({ currentTerm, commitIndex, leadership }: ServerContext): string {
+  const followers = Object.values(leadership!.progress).map(
+    ({ matchIndex, installing }) => `${matchIndex} ${installing?.offset}`,
+  );
+  return `${currentTerm} ${commitIndex} ${followers.join()}`;
+}
