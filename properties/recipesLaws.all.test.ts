@@ -2,29 +2,11 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { assign } from 'xstate';
-import { counter } from '../services/replicated/recipes/counter.js';
 import { type CronContext, cron } from '../services/replicated/recipes/cron.js';
 import { type MapContext, map } from '../services/replicated/recipes/map.js';
 import { type QueueContext, queue } from '../services/replicated/recipes/queue.js';
-import {
-  lock,
-  type SemaphoreContext,
-  semaphore,
-} from '../services/replicated/recipes/semaphore.js';
+import { lock, type SemaphoreContext } from '../services/replicated/recipes/semaphore.js';
 import { replicate } from '../services/replicated/replicate.js';
-import { cronLaw } from '../services/replicated/testSupport/cronLaw.fixture.js';
-import {
-  counterEvent,
-  cronEvent,
-  mapEvent,
-  queueEvent,
-  semaphoreEvent,
-  shardsEvent,
-} from '../services/replicated/testSupport/events.fixture.js';
-import { counterLaw, mapLaw } from '../services/replicated/testSupport/mapLaw.fixture.js';
-import { queueLaw } from '../services/replicated/testSupport/queueLaw.fixture.js';
-import { semaphoreLaw } from '../services/replicated/testSupport/semaphoreLaw.fixture.js';
-import { shardsLaw } from '../services/replicated/testSupport/shardsLaw.fixture.js';
 import { now } from '../services/replicated/validation/stepContext.js';
 import {
   type ShardsContext,
@@ -32,35 +14,7 @@ import {
 } from '../services/sharding/shards/planning/shardController.js';
 import { equalState } from './laws/raft/replicasAgree.js';
 import { assertLaws } from './search/assertLaws.js';
-
-const laws = [
-  semaphoreLaw('lock', 1),
-  semaphoreLaw('pool', 2),
-  cronLaw('cron'),
-  queueLaw('queue'),
-  mapLaw('map'),
-  counterLaw('counter'),
-  shardsLaw('shards', 10),
-];
-const lawNames = ['lock', 'pool', 'cron', 'queue', 'map', 'counter', 'shards'] as const;
-const recipes = { lock, pool: semaphore(2), cron, queue, map, counter, shards: shards(10) };
-
-const events: Record<keyof typeof recipes, fc.Arbitrary<any>> = {
-  lock: semaphoreEvent,
-  pool: semaphoreEvent,
-  cron: cronEvent,
-  queue: queueEvent,
-  map: mapEvent,
-  counter: counterEvent,
-  shards: shardsEvent,
-};
-
-function commandFor(names: readonly (keyof typeof recipes)[]): fc.Arbitrary<any> {
-  const commands = names.map((name) =>
-    fc.record({ machine: fc.constant(name), key: fc.constant('k'), event: events[name] }),
-  );
-  return fc.oneof(...commands);
-}
+import { commandFor, lawNames, laws, recipes } from './testSupport/recipeSearch.js';
 
 /**
  * Situations that are too rare under faults. The recipes' own tests cover them with more events.

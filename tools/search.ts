@@ -1,130 +1,154 @@
 /**
- * `npm run search`: searches with fresh seeds for schedules that violate an invariant, until it has
- * found three or its time is up. It shrinks each of them, and saves the simplest under
- * `properties/counterexamples`, where `npm test` replays it. With `--scenarios` it runs the
- * scenario tables instead.
+ * `npm run search`: runs all random searches in turn, with fresh seeds, until its time is up or
+ * three runs have failed. It shrinks and saves each failure. At the end it lists the functions of
+ * state-changing code that no search executed. With `--scenarios` it runs the scenario tables
+ * instead.
+ *
+ * This file must import no code whose coverage it measures before the measurement has begun.
  */
-import { mkdirSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { readFileSync } from 'node:fs';
 import process from 'node:process';
 import { Command, CommanderError } from 'commander';
-import { durationValue, seedFromClock, seedValue, shardValue } from '../cli/optionValues.js';
-import type { CampaignShard } from '../cli/simulator/runBatchOptions.js';
-import {
-  campaignLines,
-  progressLine,
-  verdictExitCodes,
-  violationLines,
-} from '../cli/simulator/simulationReport.js';
-import { type Campaign, campaign, clearest, type Failure } from '../properties/search/campaign.js';
-import { assertCampaignCovered } from '../properties/search/coverage.js';
-import { play, withTransitionCounter } from '../properties/search/play.js';
-import { schedules } from '../properties/search/schedules.js';
-import { TransitionCounter } from '../properties/search/transitionCounter.js';
-import { NotCovered } from '../properties/search/unreachableTransitions.js';
-import { scheduleText } from '../sim/format/scheduleFormat.js';
-import { searchScenarios } from './searchScenarios.js';
+
+import { FunctionCoverage, type FunctionTotals } from './functionCoverage.js';
+import type { RunningSearch } from './runningSearch.js';
+
+const coverage = new FunctionCoverage();
+await coverage.start();
+const { positiveDecimalValue, seedFromClock, seedValue, shardValue } = await import(
+  '../cli/optionValues.js'
+);
+const { leftColumn, rightColumn, textTable } = await import('../cli/terminal/textTable.js');
+const { verdictExitCodes } = await import('../cli/simulator/simulationReport.js');
+const { allSearches, raftTransitions } = await import('../properties/mutants/allSearches.js');
 
 interface SearchOptions {
   readonly minutes: number;
+  readonly only?: string;
+  readonly replay?: string;
   readonly scenarios?: true;
   readonly seed?: number;
-  readonly shard?: CampaignShard;
+  readonly shard?: { readonly index: number; readonly of: number };
+  readonly shrink: string;
 }
 
-const counterexamplesFolder = join('properties', 'counterexamples');
-
-/** A search of at least this many runs fails if it never covered one of the required events. */
+/** With this many runs, the search of Raft fails if it never covered a required situation. */
 const coverageRunsMin = 3_000;
-
 const failuresMax = 3;
+const progressIntervalMs = 10_000;
+/** The distance between the seeds of the parts of a divided search. */
+const shardSeedDistance = 10_000_019;
 
-const progressIntervalMs = 5_000;
-/** Interval at which the search yields to the event loop, so that signals are handled. */
-const yieldIntervalMs = 250;
+/** Returns this process's processor time in ms. Unlike wall time, it ignores other load. */
+function processorMs(): number {
+  const { user, system } = process.cpuUsage();
+  return (user + system) / 1_000;
+}
 
-async function search({ minutes, scenarios, seed = seedFromClock(), shard }: SearchOptions) {
-  const startedMs = performance.now();
-  let deadlineMs = startedMs + minutes * 60_000;
-  // On Ctrl-C, finish normally, so that the findings are saved.
+async function search(options: SearchOptions): Promise<boolean> {
+  const { minutes, scenarios, seed = seedFromClock(), shard, replay } = options;
+  let deadlineMs = processorMs() + minutes * 60_000;
+  const isOver = () => processorMs() >= deadlineMs;
+  // On Ctrl-C, finish normally, so that the findings are reported.
   process.once('SIGINT', () => {
     deadlineMs = 0;
   });
   if (scenarios === true) {
-    const isOver = () => performance.now() >= deadlineMs;
-    const isOk = await searchScenarios({ seed, shard, isOver });
-    process.exitCode = isOk ? verdictExitCodes.held : verdictExitCodes.broken;
-    return;
+    const { searchScenarios } = await import('./searchScenarios.js');
+    return searchScenarios({ seed, shard, isOver });
   }
-  const counter = new TransitionCounter();
-  const countingOptions = withTransitionCounter(counter);
-  const steps = campaign({
-    schedules: schedules(),
-    play: (testCase) => play(testCase, countingOptions),
-    transitions: () => counter.result,
-    runs: Number.POSITIVE_INFINITY,
-    seed,
-    failuresMax,
-    ...(shard && { shard }),
-  });
-  let [yieldedMs, progressShownMs] = [startedMs, startedMs];
-  for (const progress of steps) {
-    const nowMs = performance.now();
-    const isOver = nowMs >= deadlineMs || progress.failures.length === failuresMax;
-    if (nowMs - progressShownMs >= progressIntervalMs) {
-      progressShownMs = nowMs;
-      process.stderr.write(
-        `${progressLine(progress, undefined, nowMs - startedMs)}; seed ${seed}\n`,
-      );
-    }
-    if (isOver) return reportCampaign(progress, nowMs - startedMs);
-    if (nowMs - yieldedMs < yieldIntervalMs) continue;
-    yieldedMs = nowMs;
+  const searches = await createSearches(options, seed + (shard?.index ?? 0) * shardSeedDistance);
+  if (replay !== undefined) return searches[0]!.replay(readFileSync(replay, 'utf8'));
+  const sum = (name: 'runs' | 'failures') =>
+    searches.reduce((n, { counts }) => n + counts[name], 0);
+  let [progressShownMs, nextUpdateMs] = [processorMs(), 0];
+  do {
+    const next = searches.reduce((a, b) => (b.usedMs / b.share < a.usedMs / a.share ? b : a));
+    const startMs = processorMs();
+    await next.playNext();
+    next.usedMs += processorMs() - startMs;
+    // Yield to the event loop, so that signals are handled.
     await new Promise(setImmediate);
-  }
+    // V8 optimizes a function only after an update, so update more often at first.
+    if (processorMs() >= nextUpdateMs) {
+      await coverage.update();
+      nextUpdateMs = processorMs() + Math.min(progressIntervalMs, processorMs() / 8);
+    }
+    if (startMs - progressShownMs < progressIntervalMs) continue;
+    progressShownMs = startMs;
+    process.stderr.write(`${sum('runs')} runs, ${sum('failures')} failed; seed ${seed}\n`);
+  } while (!isOver() && sum('failures') < failuresMax);
+  await coverage.update();
+  if (options.only === undefined) printUnexecuted(coverage.totals);
+  printSummary(searches, seed, coverage.totals);
+  const raft = searches.find(({ name }) => name === 'raft');
+  return (raft === undefined || (await isRaftCovered(raft))) && sum('failures') === 0;
 }
 
-function reportCampaign(campaign: Campaign, wallMs: number): void {
-  const failure = clearest(campaign);
-  for (const line of campaignLines(campaign, wallMs)) console.log(line);
-  if (failure !== undefined) saveCounterexample(failure, campaign.seed);
-  const isCovered = checkCoverage(campaign);
-  process.exitCode = campaign.ok && isCovered ? verdictExitCodes.held : verdictExitCodes.broken;
+async function createSearches({ only, shrink, replay }: SearchOptions, seed: number) {
+  const { RunningSearch: Search } = await import('./runningSearch.js');
+  const names = only?.split(',') ?? Object.keys(allSearches);
+  const unknown = names.find((name) => !Object.hasOwn(allSearches, name));
+  if (unknown !== undefined) command.error(`--only: there is no search ${unknown}`);
+  if (replay !== undefined && names.length > 1)
+    command.error('--replay: name its search with --only');
+  if (!/^\d+$/u.test(shrink)) command.error(`--shrink: ${shrink} is not a number of runs`);
+  const shared = {
+    seed,
+    shrinkRunsMax: Number(shrink),
+  };
+  return names.map((name) => new Search({ name, listed: allSearches[name]!, ...shared }));
 }
 
-/** Whether the search covered every required event and every transition. */
-function checkCoverage(campaign: Campaign): boolean {
+function printUnexecuted({ unexecuted }: FunctionTotals): void {
+  console.log('Functions of state-changing code that no search executed:');
+  for (const [file, names] of unexecuted) console.log(`  ${file}: ${names.join(', ')}`);
+}
+
+function printSummary(searches: readonly RunningSearch[], seed: number, totals: FunctionTotals) {
+  const rows = searches.map(({ name, usedMs, counts: { runs, faults, operations, failures } }) =>
+    [name, (usedMs / 1_000).toFixed(1), runs, faults, operations, failures].map(String),
+  );
+  const numbers = ['seconds', 'runs', 'faults', 'operations', 'failures'].map(rightColumn);
+  for (const line of textTable([leftColumn('search'), ...numbers], rows)) console.log(line);
+  const { executed, total } = totals;
+  const percent = ((100 * executed) / total).toFixed(1);
+  console.log(
+    `Seed ${seed}. Executed ${executed} of ${total} state-changing functions (${percent} %).`,
+  );
+}
+
+/** Whether the search of Raft covered every required situation and every transition. */
+async function isRaftCovered({ counts: { runs }, sometimes }: RunningSearch): Promise<boolean> {
+  const { missedSituations } = await import('../properties/laws/requiredSituations.js');
+  const { assertCampaignCovered } = await import('../properties/search/coverage.js');
+  const { NotCovered } = await import('../properties/search/unreachableTransitions.js');
   try {
-    assertCampaignCovered(campaign);
+    assertCampaignCovered({ runs, transitions: raftTransitions.result });
   } catch (error) {
     if (!(error instanceof NotCovered)) throw error;
     console.log(error.message);
     return false;
   }
-  if (campaign.missed.length === 0 || campaign.runs < coverageRunsMin) return true;
-  console.log('This search did not cover all required events: see "Never seen".');
-  return false;
+  const missed = runs < coverageRunsMin ? [] : missedSituations(sometimes, runs);
+  for (const situation of missed) console.log(`Never seen: ${situation}`);
+  return missed.length === 0;
 }
 
-function saveCounterexample({ run, violation, case: testCase }: Failure, seed: number): void {
-  const name = violation.law.toLowerCase().replaceAll(/[^a-z]+/gu, '-');
-  const file = join(counterexamplesFolder, `${name}-${seed}-${run}.json`);
-  mkdirSync(counterexamplesFolder, { recursive: true });
-  writeFileSync(file, scheduleText(testCase));
-  for (const line of violationLines(violation)) console.log(line);
-  console.log(`Saved the shrunk schedule as ${file}; npm test replays it from now on. To view it:`);
-  console.log(`  npx raftchart replay ${file}`);
-}
-
-const command = new Command('npm run search --')
-  .description('search for a schedule that violates an invariant, with fresh seeds')
-  .option('--minutes <number>', 'how long to search', durationValue('min'), 10)
+const command: Command = new Command('npm run search --')
+  .description('search for schedules that violate an invariant, with fresh seeds')
+  .option('--minutes <number>', 'the processor time for all searches', positiveDecimalValue, 10)
+  .option('--only <names>', `only some of: ${Object.keys(allSearches).join(',')}`)
   .option('--seed <number>', 'the first seed; default: from the clock', seedValue)
+  .option('--shrink <runs>', 'the most runs for shrinking a failure', '300')
+  .option('--replay <file>', 'play one saved case of the search that --only names')
   .option('--scenarios', 'run the scenario tables instead, with one seed after another')
   .option('--shard <i/n>', 'run only part i of n, counted from 0', shardValue)
   .allowExcessArguments(false)
   .exitOverride()
-  .action(search);
+  .action(async (options: SearchOptions) => {
+    process.exitCode = (await search(options)) ? verdictExitCodes.held : verdictExitCodes.broken;
+  });
 
 command.parseAsync().catch((error: unknown) => {
   if (!(error instanceof CommanderError)) throw error;

@@ -1,0 +1,107 @@
+/** The searches that `npm run search` runs. */
+import * as fc from 'fast-check';
+import {
+  checkJob,
+  simulateJob,
+} from '../../services/mapReduce/testSupport/simulatedJob.fixture.js';
+import { replicate } from '../../services/replicated/replicate.js';
+import { fromShardReducer } from '../../services/sharding/shards/fromShardReducer.js';
+import type { Run } from '../../sim/run.js';
+import type { Schedule } from '../../sim/schedule.js';
+import { kvSchedules } from '../kv/kvSchedules.js';
+import { playKv } from '../kv/playKv.js';
+import { equalState } from '../laws/raft/replicasAgree.js';
+import type { Case } from '../search/campaign.js';
+import { play, playOn, withTransitionCounter } from '../search/play.js';
+import { schedules } from '../search/schedules.js';
+import { TransitionCounter } from '../search/transitionCounter.js';
+import { shardCampaign } from '../shards/assertShardLaws.js';
+import { peerSchedules, playPeers } from '../testSupport/actorSearch/actorSearch.js';
+import { playClients } from '../testSupport/actorSearch/clientSearch.js';
+import { jobSchedules, withBadRecords } from '../testSupport/jobSchedules.js';
+import { commandFor, lawNames, laws, recipes } from '../testSupport/recipeSearch.js';
+import { storeSchedules } from '../testSupport/storeSearch/storeSchedules.js';
+import { playStore } from '../testSupport/storeSearch/storeSearch.js';
+import { shardMoveSpace, transactionSpace } from './searchSpace.js';
+
+/** A search whose cases are schedules, which can be mutated and shrunk. */
+export interface ScheduleSearch {
+  readonly schedules: fc.Arbitrary<Schedule<any>>;
+  play(testCase: any): Run;
+  /** Names what the runs so far have reached, besides the situations that each run counts. */
+  features?(): readonly string[];
+}
+
+/** A search that awaits promises. A seed determines a run. Returns a description of a failure. */
+export type SeedSearch = (seed: number) => Promise<string | undefined>;
+
+export interface ListedSearch {
+  /** The search's share of the processor time, relative to the others. */
+  readonly share: number;
+  create(): ScheduleSearch | SeedSearch;
+}
+
+/** Counts the transitions of the Raft statecharts that the search `raft` takes. */
+export const raftTransitions = new TransitionCounter();
+
+function raftSearch(): ScheduleSearch {
+  const options = withTransitionCounter(raftTransitions);
+  const sometimesThrifty = fc
+    .tuple(schedules(), fc.constantFrom(false, false, true))
+    .map(([schedule, thrifty]) => ({ ...schedule, settings: { ...schedule.settings, thrifty } }));
+  return {
+    schedules: sometimesThrifty,
+    play: (testCase: Case) => play(testCase, options),
+    features: () => [`${raftTransitions.result.taken} transitions`],
+  };
+}
+
+function shardSearch(): ScheduleSearch {
+  const stateMachine = fromShardReducer({
+    shardCount: 16,
+    initial: 0,
+    shardOf: ({ shard }: { readonly shard: number; readonly amount: number }) => shard,
+    apply: (sum, { amount }) => ({ state: sum + amount, result: sum + amount }),
+  });
+  const command = fc.record({ shard: fc.nat(15), amount: fc.nat(100) });
+  return shardCampaign({ stateMachine, command, query: fc.nat(15) });
+}
+
+function recipeSearch(): ScheduleSearch {
+  const stateMachine = replicate(recipes, { traps: true });
+  const query = fc.constant({ machine: 'lock', key: 'k' });
+  const swarms = lawNames.map((name) =>
+    schedules({ command: commandFor([name]), query, loadMax: 150 }),
+  );
+  return {
+    schedules: fc
+      .tuple(fc.oneof(...swarms), fc.constantFrom(1, 2, 4), fc.nat(4_000))
+      // Servers of an earlier release cannot change their members.
+      .map(([schedule, featureLevel, untilMs]) =>
+        schedule.founders === undefined
+          ? { ...schedule, oldPeers: { featureLevel, untilMs } }
+          : schedule,
+      ),
+    play: (testCase) => playOn(stateMachine, testCase, { laws: [equalState, ...laws] }),
+  };
+}
+
+async function playJob(seed: number): Promise<string | undefined> {
+  const arbitrary = fc.noBias(fc.oneof(jobSchedules, withBadRecords));
+  const schedule = { ...fc.sample(arbitrary, { seed, numRuns: 1 })[0]!, seed };
+  return checkJob(await simulateJob(schedule, { untilMs: 120_000 }), schedule);
+}
+
+export const allSearches: Readonly<Record<string, ListedSearch>> = {
+  raft: { share: 4, create: raftSearch },
+  store: { share: 3, create: () => ({ schedules: storeSchedules(), play: playStore }) },
+  kv1: { share: 2, create: () => ({ schedules: kvSchedules({ groups: 1 }), play: playKv }) },
+  kv3: { share: 7, create: () => ({ schedules: kvSchedules(), play: playKv }) },
+  shards: { share: 1, create: shardSearch },
+  moves: { share: 1, create: () => shardMoveSpace },
+  transactions: { share: 1, create: () => transactionSpace },
+  actors: { share: 4, create: () => ({ schedules: peerSchedules(), play: playPeers }) },
+  clients: { share: 1, create: () => playClients },
+  recipes: { share: 0.5, create: recipeSearch },
+  mapreduce: { share: 0.5, create: () => playJob },
+};
