@@ -77,7 +77,13 @@ export async function judgeMutant(mutant: Mutant, limits: SearchLimits): Promise
 }
 
 /** The limits of a quick search, which is bounded by its run count. `msMax` only catches hangs. */
-const quickLimits: SearchLimits = { seeds: [1], runsMax: 300, msMax: 600_000, shrinkRunsMax: 0 };
+const quickLimits: SearchLimits = {
+  seeds: [1],
+  runsMax: 300,
+  msMax: 600_000,
+  shrinkRunsMax: 0,
+  isQuick: true,
+};
 
 /** A fast `judgeMutant`: uses the pinned schedule or unit test, or else a short search. */
 export function judgeQuickly(mutant: Mutant): Promise<MutantVerdict> {

@@ -9,13 +9,12 @@
 import { readFileSync } from 'node:fs';
 import process from 'node:process';
 import { Command, CommanderError } from 'commander';
-
 import { FunctionCoverage, type FunctionTotals } from './functionCoverage.js';
 import type { RunningSearch } from './runningSearch.js';
 
 const coverage = new FunctionCoverage();
 await coverage.start();
-const { positiveDecimalValue, seedFromClock, seedValue, shardValue } = await import(
+const { durationValue, seedFromClock, seedValue, shardValue } = await import(
   '../cli/optionValues.js'
 );
 const { leftColumn, rightColumn, textTable } = await import('../cli/terminal/textTable.js');
@@ -137,7 +136,7 @@ async function isRaftCovered({ counts: { runs }, sometimes }: RunningSearch): Pr
 
 const command: Command = new Command('npm run search --')
   .description('search for schedules that violate an invariant, with fresh seeds')
-  .option('--minutes <number>', 'the processor time for all searches', positiveDecimalValue, 10)
+  .option('--minutes <number>', 'the processor time for all searches', durationValue('min'), 10)
   .option('--only <names>', `only some of: ${Object.keys(allSearches).join(',')}`)
   .option('--seed <number>', 'the first seed; default: from the clock', seedValue)
   .option('--shrink <runs>', 'the most runs for shrinking a failure', '300')

@@ -20,9 +20,7 @@ import { peerSchedules, playPeers } from '../testSupport/actorSearch/actorSearch
 import { playClients } from '../testSupport/actorSearch/clientSearch.js';
 import { jobSchedules, withBadRecords } from '../testSupport/jobSchedules.js';
 import { commandFor, lawNames, laws, recipes } from '../testSupport/recipeSearch.js';
-import { storeSchedules } from '../testSupport/storeSearch/storeSchedules.js';
-import { playStore } from '../testSupport/storeSearch/storeSearch.js';
-import { shardMoveSpace, transactionSpace } from './searchSpace.js';
+import { shardMoveSpace, storeSpace, transactionSpace } from './searchSpace.js';
 
 /** A search whose cases are schedules, which can be mutated and shrunk. */
 export interface ScheduleSearch {
@@ -94,7 +92,7 @@ async function playJob(seed: number): Promise<string | undefined> {
 
 export const allSearches: Readonly<Record<string, ListedSearch>> = {
   raft: { share: 4, create: raftSearch },
-  store: { share: 3, create: () => ({ schedules: storeSchedules(), play: playStore }) },
+  store: { share: 3, create: () => storeSpace },
   kv1: { share: 2, create: () => ({ schedules: kvSchedules({ groups: 1 }), play: playKv }) },
   kv3: { share: 7, create: () => ({ schedules: kvSchedules(), play: playKv }) },
   shards: { share: 1, create: shardSearch },

@@ -2,10 +2,11 @@
 import { benignGroups } from '../../sim/groups/groupsSchedule.js';
 import type { KvSchedule } from '../kv/kvSchedules.js';
 import type { Mutant } from './mutant.js';
-import { keyValueSpace } from './searchSpace.js';
+import { keyValueSpace, storeSpace } from './searchSpace.js';
 import { replaceIn } from './sourceReplacement.js';
 
 const replyLaws = ['Strict Serializability', 'Connection Order'];
+const storeLaws = ['Same Replies', 'Same Data'];
 const deliveryLaw = 'Delivery';
 
 const twoWaiters: KvSchedule = {
@@ -23,7 +24,8 @@ export const dataTypeMutants: readonly Mutant[] = [
   {
     id: 'view-shares-tree',
     bug: "A write changes a collection's tree in place, although a view of the keyspace shares it.",
-    breaks: [...replyLaws, deliveryLaw, 'Snapshots Agree'],
+    breaks: [...storeLaws, 'Frozen Snapshots'],
+    searchSpace: storeSpace,
     text: replaceIn(
       'services/kv/store/collections/sequence.ts',
       'if (generation === this.generation) return this;',
@@ -33,7 +35,8 @@ export const dataTypeMutants: readonly Mutant[] = [
   {
     id: 'rollback-skips-tree',
     bug: "A rollback restores a script's keys, but keeps the changes inside a large collection.",
-    breaks: [...replyLaws, deliveryLaw, 'Snapshots Agree', 'Equal State'],
+    breaks: storeLaws,
+    searchSpace: storeSpace,
     text: replaceIn(
       'services/kv/store/commands/collections/access.ts',
       'this.sequence.undoLog = context.keyspace.undoLog;',
@@ -43,7 +46,8 @@ export const dataTypeMutants: readonly Mutant[] = [
   {
     id: 'move-skips-element',
     bug: 'A move that continues a collection in the next chunk skips one element.',
-    breaks: [...replyLaws, deliveryLaw],
+    breaks: storeLaws,
+    searchSpace: storeSpace,
     text: replaceIn(
       'services/kv/store/slotTransfer.ts',
       'order === 0 ? within.rank : 0',
@@ -53,7 +57,8 @@ export const dataTypeMutants: readonly Mutant[] = [
   {
     id: 'script-not-rolled-back',
     bug: 'A script that exceeds a limit keeps its writes.',
-    breaks: [...replyLaws, deliveryLaw],
+    breaks: storeLaws,
+    searchSpace: storeSpace,
     text: replaceIn(
       'services/kv/store/commands/execution.ts',
       'keyspace.rollBack(undoLog, mark);',
@@ -63,6 +68,7 @@ export const dataTypeMutants: readonly Mutant[] = [
   {
     id: 'timeout-during-pop',
     bug: 'A timeout ends a blocking pop while an attempt is in flight, so its element is lost.',
+    needsRequest: /queue/iu,
     breaks: [...replyLaws, deliveryLaw],
     text: replaceIn(
       'services/kv/redis/blocking/waiter.ts',
@@ -77,4 +83,4 @@ export const dataTypeMutants: readonly Mutant[] = [
     pinned: twoWaiters as never,
     text: replaceIn('services/kv/redis/blocking/waiters.ts', 'this.#isWatching = false;', ''),
   },
-].map((mutant) => ({ ...mutant, searchSpace: keyValueSpace }));
+].map((mutant) => ({ searchSpace: keyValueSpace, ...mutant }));

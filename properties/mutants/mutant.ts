@@ -21,6 +21,8 @@ export interface Mutant {
   readonly part?: MethodReplacement;
   /** The kind of simulation in which to search for the bug (default: a single cluster). */
   readonly searchSpace?: SearchSpace;
+  /** To save time, a quick search plays only schedules whose requests (as JSON) match this. */
+  readonly needsRequest?: RegExp;
   /** A hand-written schedule, for a bug that random search hits too rarely. */
   readonly pinned?: Schedule<number>;
   /** A test file that fails with this bug. Required if `breaks` is empty. */

@@ -16,6 +16,8 @@ export interface MutantSearchOptions {
   readonly msMax: number;
   /** Maximum number of runs for shrinking each violation. */
   readonly shrinkRunsMax: number;
+  /** Whether to skip schedules that lack the mutant's `needsRequest`, which distorts the times. */
+  readonly isQuick?: boolean;
   readonly nowMs: () => number;
 }
 
@@ -69,9 +71,11 @@ function searchWithSeed(
 ): Detection | undefined {
   const { runsMax, msMax, shrinkRunsMax, nowMs } = options;
   const { schedules } = mutant.searchSpace ?? singleClusterSpace;
+  const needed = options.isQuick === true ? mutant.needsRequest : undefined;
   const startMs = nowMs();
   for (let runNumber = 0; runNumber < runsMax && nowMs() - startMs < msMax; runNumber++) {
     const testCase = drawn(schedules, seed, runNumber);
+    if (needed?.test(JSON.stringify(testCase.schedule.load)) === false) continue;
     const violation = violationWith(mutant, testCase);
     if (violation === undefined) continue;
     const elapsedMs = nowMs() - startMs;

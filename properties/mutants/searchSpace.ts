@@ -6,6 +6,8 @@ import { type KvCase, playKv } from '../kv/playKv.js';
 import type { Case } from '../search/campaign.js';
 import { play } from '../search/play.js';
 import { type Schedules, schedules } from '../search/schedules.js';
+import { storeSchedules } from '../testSupport/storeSearch/storeSchedules.js';
+import { playStore } from '../testSupport/storeSearch/storeSearch.js';
 import { playShards, type ShardsCase } from './shardSearch/runShardSchedule.js';
 import { shardSchedules } from './shardSearch/shardSchedules.js';
 import { playTransactions } from './transactionSearch/runTransactionSchedule.js';
@@ -46,4 +48,10 @@ export const keyValueSpace: SearchSpace = {
   msMin: 60_000,
   shrinkRunsMax: 60,
   play: (testCase) => playKv(testCase as unknown as KvCase),
+};
+
+/** The search space of the key-value store alone. */
+export const storeSpace: SearchSpace = {
+  schedules: storeSchedules() as Schedules<unknown> as Schedules,
+  play: (testCase) => playStore(testCase as never),
 };
