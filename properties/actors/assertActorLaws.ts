@@ -174,7 +174,7 @@ function runCase<T>(
   const viewsByMachine = new WeakMap<object, InstanceViews>();
   const recorder: GroupsWatch = {
     sometimes: {},
-    appliedIn: (applied) => void observer.record(applied, viewsByMachine.get(applied.machine)!),
+    appliedIn: (applied) => observer.record(applied, viewsByMachine.get(applied.machine)!),
     isWaiting: () =>
       clock.nowMs < activities.busyUntilMs + outcomeDelayMs || observer.hasWorkWithin(settleMs),
   };

@@ -50,7 +50,7 @@ export class InstanceObserver implements ActorsState {
   }
 
   /** Reads a group's instances. Does nothing if another server applied the entry first. */
-  record({ group, index }: AppliedInGroup, views: InstanceViews): void {
+  record({ group, index }: AppliedInGroup, views: InstanceViews): undefined {
     if (index <= (this.#lastIndexes.get(group) ?? 0)) return;
     this.#lastIndexes.set(group, index);
     const { store } = views;

@@ -3,7 +3,7 @@
  * such an element may be lost, so the check runs at the end, on keys of its own. Each client closes
  * its connection a few ms after the push that wakes it, while its pop may be on its way to the log.
  */
-import type { GroupsLaw } from '../../sim/groups/groupsLaw.js';
+import type { AppliedInGroup, GroupsLaw } from '../../sim/groups/groupsLaw.js';
 import type { WorkloadContext } from '../../sim/groups/workload.js';
 import { sendOnNewConnection } from './plainConnection.js';
 import type { RespValue } from './respClient.js';
@@ -48,12 +48,7 @@ export class DepartingClients {
       sentence: 'An element that is popped for a client that has left returns to its key.',
       watch: () => ({
         sometimes: this.#sometimes,
-        appliedIn: ({ group, index, bytes }) => {
-          if (this.#pending.size === 0 || index <= (this.#lastIndexes.get(group) ?? 0)) return;
-          this.#lastIndexes.set(group, index);
-          this.#onEntry(decoder.decode(bytes));
-          return undefined;
-        },
+        appliedIn: (applied) => this.#onEntry(applied),
         isWaiting: () => this.#pending.size > 0,
         ended: () => this.#violation,
       }),
@@ -66,7 +61,10 @@ export class DepartingClients {
     for (const [n, kind] of kinds.entries()) this.#depart(n, kind, ((salt + 3 * n) % 12) / 2);
   }
 
-  #onEntry(text: string): void {
+  #onEntry({ group, index, bytes }: AppliedInGroup): undefined {
+    if (this.#pending.size === 0 || index <= (this.#lastIndexes.get(group) ?? 0)) return;
+    this.#lastIndexes.set(group, index);
+    const text = decoder.decode(bytes);
     for (const departure of this.#pending) {
       if (!text.includes(departure.key)) continue;
       if (departure.isPushed) departure.entriesMs.push(this.#context.clock.nowMs);
@@ -95,10 +93,13 @@ export class DepartingClients {
             this.#sometimes['an element returned after its client had left']++;
           return end();
         }
-        if (readCount < readsMax) return void clock.schedule(settleMs, () => verify(readCount + 1));
+        if (readCount < readsMax) return verifyLater(readCount + 1);
         this.#violation = `after the client of ${wait} left, ${read} gives [${reply.join()}]`;
-        end();
+        return end();
       });
+    const verifyLater = (readCount: number): void => {
+      clock.schedule(settleMs, () => verify(readCount));
+    };
     const departure: Departure = {
       key,
       entriesMs: [],
@@ -109,7 +110,7 @@ export class DepartingClients {
         clock.schedule(delayMs, () => {
           departure.closedMs = clock.nowMs;
           socket.destroy();
-          clock.schedule(settleMs, () => verify(1));
+          verifyLater(1);
         });
       },
     };

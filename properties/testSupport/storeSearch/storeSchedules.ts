@@ -74,7 +74,7 @@ function stepsOn(groups: readonly string[]): fc.Arbitrary<StoreStep> {
     [1, fc.constantFrom(...scripts, ...chunks).map((script) => ['eval', script, '0'])],
   );
   const commands = fc.array(plain, { minLength: 1, maxLength: 6, size: 'max' });
-  const step = <K extends StoreStep['kind']>(kind: K, fields: object = {}) =>
+  const step = (kind: StoreStep['kind'], fields: object = {}) =>
     fc.record({ kind: fc.constant(kind), ...fields }) as fc.Arbitrary<StoreStep>;
   const [count, bytes] = [fc.constantFrom(3, 12, 40, 150, 600), fc.constantFrom(0, 0, 60, 1_100)];
   const skewMs = fc.constantFrom(0, 0, 5_000, -5_000);
