@@ -139,7 +139,8 @@ class ReloadingServer implements DevServer {
     if (cause.code !== 'RAFT_DIVERGED') throw cause;
     const problem = 'the server did not stop cleanly, and the edit changes its last steps';
     const remedy = `undo the edit for one start, or delete ${this.#folder}`;
-    const message = `${problem}: ${remedy} (${cause.message})`;
+    // The rest of the cause is advice for production.
+    const message = `${problem}: ${remedy} (${cause.message.split('. ', 1)[0]})`;
     throw new RaftError('RAFT_DIVERGED', 'notDone', message, { cause });
   };
 
@@ -171,7 +172,6 @@ function logProblems(server: DevStore['server']): void {
     (line, level) => (level === 'warn' || level === 'error') && console.error(line),
   );
   server.events$.subscribe((event) => {
-    if (event.type === 'failed') console.error(`the server has failed: ${event.error.message}`);
-    else if (event.type !== 'stalled') logger.onEvent(event);
+    if (event.type !== 'stalled') logger.onEvent(event);
   });
 }

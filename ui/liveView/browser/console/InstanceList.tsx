@@ -42,7 +42,7 @@ export function InstanceList(props: {
         <input
           type="search"
           aria-label="Key starts with"
-          placeholder="Key starts with…"
+          placeholder="Key…"
           value={prefix}
           onInput={({ currentTarget: { value } }) => {
             history.replaceState(null, '', hashOf({ ...selection, prefix: value }));

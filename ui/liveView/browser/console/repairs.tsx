@@ -49,7 +49,7 @@ export function useRepairs(): Repairs {
   ): Promise<void> => {
     try {
       const { instances } = await adminWith(token.current)[operation](request as never);
-      const { outcome = 'skipped', reason } = instances[0] ?? {};
+      const { outcome, reason } = instances[0]!;
       if (outcome !== 'done') throw new Error(reason ? `${outcome}: ${reason}` : outcome);
       close();
       if (operation === 'send' && !location.hash.includes('key='))
