@@ -474,6 +474,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
     const copy = (this.#understudy ??= new Instances(this.#options, this.#watchdog.runStep));
     // As in a replay, the copy reports no failure.
     copy.#isReplaying = true;
+    copy.#steps.onTransitions = this.#steps.onTransitions;
     copy.#steps.install(new RehearsalStore(this.#steps.store));
     copy.#steps.upgrader.continueFrom(this.#steps.upgrader);
     const apply = ({ entry: { index, term, stampMs }, calls }: EntryRecord) => {
