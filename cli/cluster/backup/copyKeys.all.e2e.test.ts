@@ -41,19 +41,36 @@ async function fill(redis: Redis): Promise<void> {
     for (const number of numbers) pipeline.xadd(`stream:${size}`, `5-${number}`, binary, number);
   }
   pipeline.xdel('stream:1', '5-0').xdel('stream:64', '5-63');
+  // Groups with an idle consumer, and with pending entries that were trimmed or deleted.
+  for (const group of ['all', 'none', binary]) pipeline.xgroup('CREATE', 'stream:3000', group, '0');
+  pipeline.xgroup('CREATECONSUMER', 'stream:3000', 'none', 'idle');
+  pipeline.xreadgroup('GROUP', 'all', 'c', 'STREAMS', 'stream:3000', '>');
+  pipeline.xreadgroup('GROUP', binary, binary, 'COUNT', 9, 'STREAMS', 'stream:3000', '>');
+  pipeline.xclaim('stream:3000', 'all', 'd', 0, '5-7', 'IDLE', 1e8, 'RETRYCOUNT', 4);
+  pipeline.xtrim('stream:3000', 'MAXLEN', 2_998).xdel('stream:3000', '5-5', '5-2999');
+  pipeline.xgroup('CREATE', 'stream:empty', 'g', '$', 'MKSTREAM');
+  pipeline.xadd('stream:trimmed', '1-1', 'f', 'v').xgroup('CREATE', 'stream:trimmed', 'g', '0');
+  pipeline.xreadgroup('GROUP', 'g', 'c', 'STREAMS', 'stream:trimmed', '>');
+  pipeline.xtrim('stream:trimmed', 'MAXLEN', 0);
   for (const key of ['string:7', 'list:3000', 'hash:1']) pipeline.pexpire(key, 1e9);
   expect((await pipeline.exec())!.filter(([error]) => error !== null)).toEqual([]);
 }
 
-/** Returns a digest of all keys and values, the expiries, and the last ids of the streams. */
+/** Returns a digest of all keys and values, the expiries, and the streams with their groups. */
 async function contentOf(redis: Redis): Promise<unknown> {
   const expiries = ['string:7', 'list:3000', 'hash:1'].map((key) => redis.pexpiretime(key));
-  const lastIds = ['stream:1', 'stream:64'].map(async (key) => {
-    const info = (await redis.xinfo('STREAM', key)) as string[];
-    return info[info.indexOf('last-generated-id') + 1];
+  const streams = ['1', '64', '3000', 'empty', 'trimmed'].map(async (name) => {
+    const info = (await redis.xinfo('STREAM', `stream:${name}`, 'FULL', 'COUNT', 0)) as unknown[];
+    // Delivery times are copied approximately, and the layout of the nodes is not copied.
+    return JSON.stringify(info.toSpliced(2, 4)).replaceAll(/\b\d{13}\b/gu, 'time');
   });
-  return Promise.all([redis.call('DEBUG', 'DIGEST'), ...expiries, ...lastIds]);
+  const longIdle = redis
+    .xpending('stream:3000', 'all', 'IDLE', 1e8 / 2, '-', '+', 9)
+    .then((entries) => entries.map((entry) => (entry as unknown[])[0]));
+  return Promise.all([redis.call('DEBUG', 'DIGEST'), ...expiries, ...streams, longIdle]);
 }
+
+const reader = "--user reader on '>secret' '~*' +@read +@connection";
 
 describe('import and export', needs('redis-server', 'redis-cli'), () => {
   it('bring every type from Redis to two groups and back, with TLS and a password', async () => {
@@ -75,13 +92,13 @@ describe('import and export', needs('redis-server', 'redis-cli'), () => {
 
     expect(await outputOf(importFrom(':p%40ss@'), 1)).toMatch(/cannot reach .* certificate/u);
     expect(await outputOf(importFrom('', '--source-ca=ca'), 1)).toContain('NOAUTH');
-    expect(await outputOf(importFrom(':p%40ss@', '--source-ca=ca'))).toContain('2,518 keys');
+    expect(await outputOf(importFrom(':p%40ss@', '--source-ca=ca'))).toContain('2,520 keys');
 
     const target = await startRedis(workspace);
     const exporting = `"${process.execPath}" "${mainPath}" export ${cluster.connect}`;
     const line = `${exporting} | redis-cli -p ${target.port} --pipe`;
     const output = await outputOf(workspace.runLine(line, {}));
-    expect(output).toContain('exported 2,518 keys');
+    expect(output).toContain('exported 2,520 keys');
     expect(output).toContain('errors: 0');
     expect(await contentOf(target.client)).toEqual(await contentOf(source.client));
   });
@@ -93,7 +110,6 @@ describe('import and export', needs('redis-server', 'redis-cli'), () => {
     await redis.mset({ good: 'yes', large: tooLarge });
     await redis.rpush('list', ...range(100), tooLarge);
     await redis.xadd('stream', '1-1', 'field', 'value');
-    await redis.xgroup('CREATE', 'stream', 'readers', '0');
     const library = "#!lua name=lib\nredis.register_function('f', function() end)";
     await redis.function('LOAD', library);
     await redis.pipeline().select(3).set('elsewhere', 1).exec();
@@ -102,13 +118,63 @@ describe('import and export', needs('redis-server', 'redis-cli'), () => {
 
     const output = await outputOf(workspace.run('import', `127.0.0.1:${port}`, cluster.connect), 1);
     expect(output.match(/(?<=not copied: ).*/gu)?.sort()).toEqual([
-      'consumer groups of a stream: 1 key ("stream")',
       'database 3, which has 1 key',
       'keys or elements of more than 8388608 bytes: 1 key ("list")',
       'libraries of functions',
       'strings of more than 8388608 bytes: 1 key ("large")',
     ]);
     expect((await client.keys('*')).sort()).toEqual(['good', 'stream']);
+  });
+
+  it('copy the largest values of a cluster, also for a read-only user', async () => {
+    const workspace = testWorkspace();
+    const acl = 'user default on nopass ~* &* +@all\nuser reader on >secret ~* +@read +@connection';
+    writeFileSync(join(workspace.folder, 'users.acl'), acl);
+    const source = await Processes.reserve(workspace, 1);
+    const client = await source.bootstrap(2, '--acl-file=users.acl');
+    const bytesMax = 8 * 1024 * 1024;
+    const element = 'x'.repeat(bytesMax - 24);
+    await client.setrange('string', bytesMax - 1, 'x');
+    for (const id of ['1-1', '1-2']) {
+      await client.rpush('l', element);
+      await client.xadd('s', id, 'f', element);
+    }
+    const destination = await Processes.reserve(workspace, 1);
+    const copy = await destination.bootstrap(1);
+
+    const url = `redis://reader:secret@127.0.0.1:${source.port}`;
+    expect(await outputOf(workspace.run('import', url, destination.connect))).toContain('3 keys');
+    expect((await copy.keys('*')).sort()).toEqual(['l', 's', 'string']);
+    const [[, fields]] = (await copy.xrange('s', '1-2', '+')) as [[string, string[]]];
+    const isEqual = [await copy.lindex('l', 1), fields[1]].map((value) => value === element);
+    expect(isEqual).toEqual([true, true]);
+    expect(await copy.getrange('string', bytesMax - 2, -1)).toBe('\0x');
+
+    await copy.flushall();
+    const login = ['--user=reader', '--password=secret'];
+    await outputOf(workspace.run('export', 'keys.resp', source.connect, ...login));
+    await outputOf(workspace.runLine(`redis-cli -p ${destination.port} --pipe < keys.resp`, {}));
+    const sizes = [copy.strlen('string'), copy.llen('l'), copy.xlen('s'), copy.dbsize()];
+    expect(await Promise.all(sizes)).toEqual([bytesMax, 2, 2, 3]);
+  });
+
+  it('refuse the destination itself, a file, and a replica that has not synced', async () => {
+    const workspace = testWorkspace();
+    const cluster = await Processes.reserve(workspace, 2);
+    const client = await cluster.bootstrap(1);
+    await client.rpush('jobs', ...range(100));
+    const importFrom = (source: string, exitCode: number) =>
+      outputOf(workspace.run('import', source, `--connect=127.0.0.1:${cluster.port}`), exitCode);
+
+    expect(await importFrom(`localhost:${cluster.port + 1}`, 2)).toContain('destination itself');
+    expect([await client.llen('jobs'), await client.dbsize()]).toEqual([100, 1]);
+    expect(await importFrom('old/dump.rdb', 2)).toContain('--dir old --dbfilename dump.rdb');
+
+    // This primary rejects the replica, which has no password.
+    const primary = await startRedis(workspace, '--requirepass secret', 'secret');
+    const { port } = await startRedis(workspace, `--replicaof 127.0.0.1 ${primary.port} ${reader}`);
+    expect(await importFrom(`127.0.0.1:${port}`, 1)).toContain('replica that has not synced');
+    expect(await importFrom(`reader:secret@127.0.0.1:${port}`, 1)).toContain('may not have synced');
   });
 
   it('copy every node of a Redis Cluster to processes that redirect', async () => {
@@ -118,7 +184,7 @@ describe('import and export', needs('redis-server', 'redis-cli'), () => {
       busPorts.map((bus) =>
         startRedis(
           workspace,
-          `--cluster-enabled yes --cluster-port ${bus} --cluster-config-file ${bus}`,
+          `--cluster-enabled yes --cluster-port ${bus} --cluster-config-file ${bus} ${reader}`,
         ),
       ),
     );
@@ -139,6 +205,10 @@ describe('import and export', needs('redis-server', 'redis-cli'), () => {
       cluster.connect,
     );
     expect(await outputOf(importing)).toContain('imported 200 keys');
+    const url = `redis://reader:secret@127.0.0.1:${nodes[0]!.port}`;
+    const asReader = await outputOf(workspace.run('import', url, cluster.connect));
+    expect(asReader).toMatch(/imported 200 keys/u);
+    expect(asReader).toContain('warning: without INFO');
     // The export fails if leadership moves meanwhile, as it does just after the start.
     const output = await eventually(() => outputOf(workspace.run('export', cluster.connect)));
     expect(output.match(/key:\d+/gu)?.sort()).toEqual(

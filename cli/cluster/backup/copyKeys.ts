@@ -8,8 +8,8 @@
  */
 
 import { Buffer } from 'node:buffer';
-import { type Address, parseAddress } from '../../../actors/transport/address.js';
-import { CliError } from '../../cliError.js';
+import { stringBytesMax } from '../../../services/kv/store/commands/command.js';
+import { badInput, CliError } from '../../cliError.js';
 import { countText } from '../../terminal/formatCount.js';
 import { errorCodeOf } from '../client/errorCodes.js';
 import { assertNoError, type RedisAccess, RedisConnection } from '../client/redisClient.js';
@@ -17,12 +17,23 @@ import { itemsOf, type RedisCommand, type RedisReply, textOf } from '../client/r
 import {
   batchesOf,
   collectionReaders,
+  KeyRemoved,
   KeySkipped,
   pageTimeoutMs,
   toSkipError,
   wordsOf,
 } from './readCollection.js';
+import { readStream } from './readStream.js';
+import { clusterNodes, replicationLinkOf } from './sourceNodes.js';
+import { stagingKeyOf } from './stagingKey.js';
 import { Progress } from './streams.js';
+import {
+  type ExpiringKey,
+  type KeySink,
+  stagingLifetimeMs,
+  WriteUncertain,
+  writeKey,
+} from './writeKey.js';
 
 export interface KeySource {
   /** An open connection to any node. */
@@ -33,27 +44,14 @@ export interface KeySource {
   readonly signal?: AbortSignal | undefined;
 }
 
-export interface KeySink {
-  /** Maximum size of a string value. A longer one is not read, and is reported as not copied. */
-  readonly stringBytesMax: number;
-  /**
-   * Runs the commands, each of which has its key as the first argument. Resolves with the error of
-   * each rejected command, by position. Rejects with {@link WriteUncertain} if only some may have
-   * run.
-   */
-  write(commands: readonly RedisCommand[]): Promise<ReadonlyMap<number, string>>;
-}
-
-/** The error for a write with an unknown outcome. Its keys are then copied again from scratch. */
-export class WriteUncertain extends CliError {}
-
-interface ScannedKey {
-  readonly key: Uint8Array;
+interface ScannedKey extends ExpiringKey {
   readonly type: string;
-  /** The key's expiry time, in ms since 1970; undefined if the key does not expire. */
-  readonly expiresAt: string | undefined;
 }
 
+/** A string that is longer, together with its key, is written in chunks. */
+const shortStringBytesMax = stringBytesMax / 2;
+/** How many keys of a page are tried, until one shows whether the source is the destination. */
+const probesMax = 16;
 const scanCount = 1_000;
 const concurrency = 16;
 const attemptsMax = 5;
@@ -66,10 +64,14 @@ export class KeyCopier {
   readonly #sink: KeySink;
   /** For each reason why keys were not copied, the number of such keys and a few of their names. */
   readonly #omissions = new Map<string, { count: number; readonly examples: string[] }>();
+  /** Doubts about the copy, which do not make it fail. */
+  readonly warnings = new Set<string>();
+  #mayBeSameServer: boolean;
 
   constructor(source: KeySource, sink: KeySink) {
     this.#source = source;
     this.#sink = sink;
+    this.#mayBeSameServer = sink.isServer;
   }
 
   /** Copies the keys of every node. Rejects with a {@link CliError} if a server fails. */
@@ -106,7 +108,8 @@ export class KeyCopier {
     if (database !== 0) await requestOrFail(node, ['SELECT', String(database)]);
     const supportsExpireTime = await this.#inspectNode(node);
     const filter = match === undefined ? [] : ['MATCH', match];
-    let cursor = '0';
+    const link = await replicationLinkOf(node);
+    let [cursor, isEmpty] = ['0', true];
     do {
       const command = ['SCAN', cursor, ...filter, 'COUNT', String(scanCount)];
       const [nextCursor, page] = itemsOf(await requestOrFail(node, command));
@@ -114,12 +117,36 @@ export class KeyCopier {
         throw new CliError('the source replied to SCAN without a cursor');
       const names = uniqueKeys(wordsOf(page));
       const keys = await this.#fetchKeyMetadata(node, names, supportsExpireTime);
+      for (const { key } of keys.slice(0, probesMax)) await this.#refuseSameServer(node, key);
       const strings = keys.filter(({ type }) => type === 'string');
       const collections = keys.filter(({ type }) => type !== 'string');
-      await this.#copyStrings(node, strings);
-      await this.#copyCollections(node, collections);
+      const longStrings = await this.#copyShortStrings(node, strings);
+      await this.#copyCollections(node, [...longStrings, ...collections]);
       cursor = textOf(nextCursor);
+      isEmpty &&= names.length === 0;
     } while (cursor !== '0');
+    if (isEmpty) await this.#refuseSameServer(node, new Uint8Array());
+    if (link === 'neverUp' || (link !== 'up' && isEmpty)) {
+      const verb = link === 'neverUp' ? 'has not' : 'may not have';
+      this.#recordOmission(`the primary's keys: the source is a replica that ${verb} synced`);
+    } else if (link === 'down') this.warnings.add('the source is a replica without its primary');
+  }
+
+  /**
+   * Writes a marker to the sink, and throws if the source then has it. This works through any
+   * address, proxy or server of the cluster. The marker is named after `key`, so that both users
+   * probably have access to it. If one has not, the question stays open.
+   */
+  async #refuseSameServer(node: RedisConnection, key: Uint8Array): Promise<void> {
+    if (!this.#mayBeSameServer) return;
+    const marker = stagingKeyOf(key);
+    const write = (command: RedisCommand) => withRetries(() => this.#sink.write([command]));
+    if ((await write(['SET', marker, '', 'PX', String(stagingLifetimeMs)])).size > 0) return;
+    const [type] = await node.send([['TYPE', marker]], pageTimeoutMs);
+    await write(['DEL', marker]);
+    if (textOf(type) === 'string')
+      throw badInput('the source is the destination itself; name the destination with --connect');
+    this.#mayBeSameServer = textOf(type) !== 'none';
   }
 
   /**
@@ -133,7 +160,7 @@ export class KeyCopier {
       ['PEXPIRETIME', 'key'],
     ]);
     if (keyspace!.type === 'error')
-      this.#recordOmission(`other databases, if there are any: INFO replied ${textOf(keyspace)}`);
+      this.warnings.add('without INFO, other databases and expiries of hash fields go unnoticed');
     for (const [line, number, keys] of textOf(keyspace).matchAll(/^db(\d+):keys=(\d+).*/gmu)) {
       if (Number(number) !== this.#source.database)
         this.#recordOmission(`database ${number}, which has ${countText(Number(keys), 'key')}`);
@@ -169,8 +196,12 @@ export class KeyCopier {
     });
   }
 
-  async #copyStrings(node: RedisConnection, keys: readonly ScannedKey[]): Promise<void> {
-    const { stringBytesMax } = this.#sink;
+  /** Copies the strings that fit into one command. Returns the others that can be copied. */
+  async #copyShortStrings(
+    node: RedisConnection,
+    keys: readonly ScannedKey[],
+  ): Promise<readonly ScannedKey[]> {
+    const longStrings: ScannedKey[] = [];
     const lengths = await node.send(
       keys.map(({ key }) => ['STRLEN', key]),
       pageTimeoutMs,
@@ -178,8 +209,9 @@ export class KeyCopier {
     const sizedKeys = keys.flatMap((scannedKey, position) => {
       if (this.#recordIfError(lengths[position]!, scannedKey.key)) return [];
       const bytes = Number(textOf(lengths[position]));
-      if (bytes <= stringBytesMax) return { ...scannedKey, bytes };
-      this.#recordOmission(`strings of more than ${stringBytesMax} bytes`, scannedKey.key);
+      if (scannedKey.key.length + bytes <= shortStringBytesMax) return { ...scannedKey, bytes };
+      if (bytes <= stringBytesMax || !this.#sink.isServer) longStrings.push(scannedKey);
+      else this.#recordOmission(`strings of more than ${stringBytesMax} bytes`, scannedKey.key);
       return [];
     });
     for (const batch of batchesOf(sizedKeys, ({ bytes }) => bytes)) {
@@ -197,6 +229,7 @@ export class KeyCopier {
         this.#recordOmission(reason, commands[position]![1] as Uint8Array);
       this.#count(commands.length - rejections.size);
     }
+    return longStrings;
   }
 
   async #copyCollections(node: RedisConnection, keys: readonly ScannedKey[]): Promise<void> {
@@ -209,39 +242,17 @@ export class KeyCopier {
   }
 
   async #copyCollection(connection: RedisConnection, scannedKey: ScannedKey): Promise<void> {
-    const { key, type, expiresAt } = scannedKey;
-    const read = collectionReaders.get(type);
+    const { key, type } = scannedKey;
+    const read = type === 'stream' ? readStream : collectionReaders.get(type);
     if (read === undefined)
       return this.#recordOmission(`the type ${type}, which raftchart lacks`, key);
-    const omittedParts: string[] = [];
-    let hasPartialCopy = false;
-    const write = async (commands: readonly RedisCommand[]): Promise<void> => {
-      const [reason] = (await this.#sink.write(commands)).values();
-      if (reason !== undefined) throw new KeySkipped(reason);
-    };
     try {
-      // Hold each page back until the next is read, so that a small key needs only one write.
-      let page: readonly RedisCommand[] | undefined;
-      for await (const next of read({
-        connection,
-        key,
-        onOmitted: (omittedPart) => omittedParts.push(omittedPart),
-      })) {
-        hasPartialCopy = page !== undefined;
-        if (page !== undefined) await write(page);
-        page = page === undefined ? [['DEL', key], ...next] : next;
-      }
-      if (page === undefined) return;
-      hasPartialCopy = true;
-      await write(expiresAt === undefined ? page : [...page, ['PEXPIREAT', key, expiresAt]]);
+      if (await writeKey(this.#sink, scannedKey, (target) => read({ connection, key, target })))
+        this.#count(1);
     } catch (error) {
       if (!(error instanceof KeySkipped)) throw error;
-      // Delete a partly copied collection, which would otherwise look complete.
-      if (hasPartialCopy) await this.#sink.write([['DEL', key]]);
-      return this.#recordOmission(error.message, key);
+      if (!(error instanceof KeyRemoved)) this.#recordOmission(error.message, key);
     }
-    for (const omittedPart of omittedParts) this.#recordOmission(omittedPart, key);
-    this.#count(1);
   }
 
   #count(keyCount: number): void {
@@ -277,35 +288,6 @@ async function requestOrFail(node: RedisConnection, command: RedisCommand): Prom
   const [reply] = await node.send([command], pageTimeoutMs);
   assertNoError(node.address, reply!);
   return reply!;
-}
-
-/**
- * Returns the primaries of a Redis cluster, and its slot assignment as a comparable string. Returns
- * undefined if `node` alone serves all keys.
- */
-async function clusterNodes(
-  node: RedisConnection,
-): Promise<{ readonly primaries: readonly Address[]; readonly layout: string } | undefined> {
-  const info = textOf(await requestOrFail(node, ['INFO', 'cluster']));
-  if (!info.includes('cluster_enabled:1') || info.includes('cluster_serves_all_keys:1'))
-    return undefined;
-  const ranges = itemsOf(await requestOrFail(node, ['CLUSTER', 'SLOTS'])).map((range) => {
-    const [first, last, primary] = itemsOf(range);
-    const [host, port] = itemsOf(primary).map(textOf);
-    return {
-      slots: `${textOf(first)}-${textOf(last)}`,
-      ...nodeAddress(host!, port!, node.address),
-    };
-  });
-  const primaries = new Map(ranges.map(({ host, port }) => [`${host} ${port}`, { host, port }]));
-  const layout = ranges.map(({ slots, host, port }) => `${slots} ${host} ${port}`).sort();
-  return { primaries: [...primaries.values()], layout: layout.join() };
-}
-
-/** Parses a node address reported by the node at `via`. A missing host means the host of `via`. */
-export function nodeAddress(host: string, port: string, via: Address): Address {
-  if (host === '' || host === '?') return { host: via.host, port: Number(port) };
-  return parseAddress(`${host}:${port}`) ?? { host, port: Number(port) };
 }
 
 /** Removes duplicate keys. SCAN may repeat a key, and concurrent copies would corrupt a list. */

@@ -4,8 +4,9 @@ import { countText } from '../../terminal/formatCount.js';
 import { connectToAny } from '../client/redisClient.js';
 import { encodeCommands } from '../client/resp.js';
 import type { ServersOptions } from '../client/serverReports.js';
-import { KeyCopier, type KeySink } from './copyKeys.js';
+import { KeyCopier } from './copyKeys.js';
 import { runInterruptible, writeOutput } from './streams.js';
+import type { KeySink } from './writeKey.js';
 
 export interface ExportOptions extends ServersOptions {
   readonly match?: string;
@@ -19,7 +20,7 @@ export function exportKeys(file: string, options: ExportOptions): Promise<void> 
     const connection = await connectToAny(options.connect, options, signal);
     const output = new PassThrough();
     const sink: KeySink = {
-      stringBytesMax: Number.POSITIVE_INFINITY,
+      isServer: false,
       write: (commands) =>
         new Promise((resolve, reject) =>
           output.write(encodeCommands(commands), (error) =>

@@ -1,6 +1,7 @@
 /** `raftchart import`: copies the keys of a running Redis into a cluster. */
 
 import { readFile } from 'node:fs/promises';
+import { basename, dirname } from 'node:path';
 import { unescape as percentDecoded } from 'node:querystring';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { backoffMs } from '../../../actors/time/retry.js';
@@ -20,9 +21,11 @@ import {
 } from '../client/redisClient.js';
 import { type RedisCommand, textOf } from '../client/resp.js';
 import type { ServersOptions } from '../client/serverReports.js';
-import { KeyCopier, type KeySink, nodeAddress, WriteUncertain } from './copyKeys.js';
-import { pageTimeoutMs } from './readCollection.js';
+import { KeyCopier } from './copyKeys.js';
+import { pageTimeoutMs, sizeOf } from './readCollection.js';
+import { redirectOf } from './sourceNodes.js';
 import { runInterruptible } from './streams.js';
+import { type KeySink, keyIndexOf, WriteUncertain } from './writeKey.js';
 
 export interface ImportOptions extends ServersOptions {
   readonly match?: string;
@@ -54,11 +57,28 @@ export async function importKeys(url: string, options: ImportOptions): Promise<v
       if (!(error instanceof CliError)) throw error;
       const cause =
         error instanceof ConnectionError ? `the source failed: ${error.reason}` : error.message;
-      throw new CliError(`the import stopped after ${countText(copier.keyCount, 'key')}: ${cause}`);
+      const message = `the import stopped after ${countText(copier.keyCount, 'key')}: ${cause}`;
+      throw new CliError(message, { exitCode: error.exitCode });
     });
     console.log(`imported ${countText(copier.keyCount, 'key')} in ${copier.progress.seconds} s`);
+    for (const warning of copier.warnings) console.error(`warning: ${warning}`);
     copier.reportOmissions();
   });
+}
+
+/** Throws an error that says how to import a file, if `source` names one. */
+function refuseFile(source: string): void {
+  // A source with `@` may contain a password, which the message must not repeat.
+  if (/:\/\/|@/u.test(source) || !/^\.{0,2}\/|\.(?:rdb|aof|resp)(?:\.gz)?$/iu.test(source)) return;
+  const [folder, name] = /\.rdb$/iu.test(source)
+    ? [dirname(source), basename(source)]
+    : ['FOLDER', 'dump.rdb'];
+  const options = `--bind 127.0.0.1 --port 6390 --save '' --dir ${folder} --dbfilename ${name}`;
+  throw badInput(
+    'import reads a running server, not a file. For an RDB file, start ' +
+      `"redis-server ${options}", and import redis://127.0.0.1:6390. ` +
+      'Load a file of "raftchart export" with "redis-cli --pipe"',
+  );
 }
 
 /** Parses the source URL. Error messages omit the URL, because it may contain a password. */
@@ -66,6 +86,7 @@ async function parseSource(
   text: string,
   options: ImportOptions,
 ): Promise<{ readonly address: Address; readonly access: RedisAccess; readonly database: number }> {
+  refuseFile(text);
   const withScheme = text.includes('://') ? text : `redis://${text}`;
   const url = URL.canParse(withScheme) ? new URL(withScheme) : undefined;
   const isValid =
@@ -103,7 +124,7 @@ const fatalCodes = new Set(['OOM', 'NOAUTH', 'READONLY']);
 
 /** Writes to a cluster. It reconnects after a failure, and follows redirects. */
 class ClusterSink implements KeySink {
-  readonly stringBytesMax = stringBytesMax;
+  readonly isServer = true;
   readonly #options: ServersOptions;
   readonly #signal: AbortSignal;
   #defaultConnectionPromise: Promise<RedisConnection>;
@@ -122,14 +143,14 @@ class ClusterSink implements KeySink {
     const positionsByConnection = new Map<RedisConnection, number[]>();
     const fallback = await this.#defaultConnection();
     for (const [position, command] of commands.entries()) {
-      if (command.some(({ length }) => length > stringBytesMax)) {
+      if (sizeOf(command.slice(1)) > stringBytesMax) {
         rejections.set(position, `keys or elements of more than ${stringBytesMax} bytes`);
         continue;
       }
       const owner =
         this.#connectionsBySlot.size === 0
           ? undefined
-          : this.#connectionsBySlot.get(keySlot(command[1] as Uint8Array));
+          : this.#connectionsBySlot.get(keySlot(command[keyIndexOf(command)] as Uint8Array));
       const connection = owner?.isClosed === false ? owner : fallback;
       const positions = positionsByConnection.get(connection) ?? [];
       positionsByConnection.set(connection, positions);
@@ -174,16 +195,16 @@ class ClusterSink implements KeySink {
   }
 
   #learnRedirect(text: string, via: Address): void {
-    const [, slot, host, port] = /^MOVED (\d+) (.*):(\d+)$/u.exec(text) ?? [];
-    if (slot === undefined) return;
-    const address = nodeAddress(host!, port!, via);
+    const redirect = redirectOf(text, via);
+    if (redirect === undefined) return;
+    const { slot, address } = redirect;
     const knownConnection = this.#connectionsByAddress.get(addressText(address));
     const connection =
       knownConnection?.isClosed === false
         ? knownConnection
         : new RedisConnection(address, this.#options, this.#signal);
     this.#connectionsByAddress.set(addressText(address), connection);
-    this.#connectionsBySlot.set(Number(slot), connection);
+    this.#connectionsBySlot.set(slot, connection);
   }
 
   #defaultConnection(): Promise<RedisConnection> {

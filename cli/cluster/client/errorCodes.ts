@@ -6,6 +6,7 @@ const codesByPattern = [
   [/^\S+ unknown subcommand/u, 'UNKNOWN_SUBCOMMAND'],
   [/^NOPERM.*command/u, 'COMMAND_DENIED'],
   [/^ERR .*no such key/u, 'NO_SUCH_KEY'],
+  [/^ERR the reply is longer/u, 'REPLY_TOO_LONG'],
 ] as const;
 
 /** Returns one of the codes above, or else the reply's own: its first word, such as `MOVED`. */
