@@ -4,16 +4,17 @@ import { latin1Bytes } from '../../protocol/latin1.js';
 import type { Reply } from '../../protocol/reply.js';
 import { formatId } from '../../store/collections/stream.js';
 import type { Arguments } from '../../store/commands/arguments.js';
-import { flatten, timeoutAt } from '../../store/commands/collections/blockingPops.js';
+import { flatten, splitExpiry, timeoutAt } from '../../store/commands/collections/blockingPops.js';
 import { listSides } from '../../store/commands/collections/lists.js';
 import { parseMultiPop } from '../../store/commands/collections/parsing.js';
 import { sortedSetSides } from '../../store/commands/collections/sortedSets.js';
 import { parseId, parseReadOptions } from '../../store/commands/collections/streamOptions.js';
-import { rawArguments, type StoreCommand } from '../../store/commands/command.js';
+import { callerFlag, rawArguments, type StoreCommand } from '../../store/commands/command.js';
 import { storeCommandsByName } from '../../store/commands/commandTable.js';
 import type { KeyState } from '../../store/commands/keyState.js';
-import { commandFromFields } from '../../store/kvCommand.js';
+import { commandFromFields, operation } from '../../store/kvCommand.js';
 import { valueType } from '../../store/record.js';
+import { TransactionEncoder } from '../../store/transactionEncoder.js';
 
 export interface BlockingRequest {
   readonly command: Uint8Array;
@@ -31,8 +32,13 @@ export interface BlockingRequest {
   isReady(key: string, state: KeyState): boolean;
   /** Returns the command restricted to `key`, or the whole command if `key` is omitted. */
   commandFor(key?: string): Uint8Array;
-  /** Returns a command that puts the popped elements in `reply` back into their key. */
-  undo?(reply: Reply): Uint8Array;
+  /** Returns the client's reply for the result of an attempt. By default, that is the result. */
+  replyOf?(result: Reply): Reply;
+  /**
+   * Returns commands that put the popped elements in `result` back into their key. Each is needed
+   * only if the one before has returned null.
+   */
+  undo?(result: Reply): readonly Uint8Array[];
 }
 
 /**
@@ -58,9 +64,9 @@ export function blockingRequestOf(
 const textsOf = (args: Arguments, from: number, to = args.count): string[] =>
   Array.from({ length: to - from }, (_, offset) => args.text(from + offset));
 
-function withWords(command: Uint8Array, words: readonly string[]): Uint8Array {
+function withWords(command: Uint8Array, words: readonly string[], flags = 0): Uint8Array {
   const fields = words.map((word) => latin1Bytes(word));
-  return commandFromFields(command[0]!, 0, fields);
+  return commandFromFields(command[0]!, flags, fields);
 }
 
 const encode = (name: string, fields: readonly Uint8Array[]): Uint8Array =>
@@ -89,18 +95,31 @@ function pop({ name, group }: StoreCommand, command: Uint8Array, args: Arguments
     keys: textsOf(args, firstKey, keysEnd),
     isDivisible: true,
     isReady: (_key, { type }) => type === (isList ? valueType.list : valueType.sortedSet),
-    commandFor: (key) =>
-      key === undefined
-        ? command
-        : withWords(command, [...(isMultiPop ? ['0', '1'] : []), key, ...textsOf(args, keysEnd)]),
-    undo(reply) {
+    commandFor(key) {
+      if (key === undefined) return command.with(1, callerFlag.wantsExpiry);
+      const words = [...(isMultiPop ? ['0', '1'] : []), key, ...textsOf(args, keysEnd)];
+      return withWords(command, words, callerFlag.wantsExpiry);
+    },
+    replyOf: (result) => splitExpiry(result).reply,
+    undo(result) {
+      const { reply, expiresAt } = splitExpiry(result);
       const [key, ...popped] = flatten(reply).map((leaf) => leaf.subarray(1));
       // Reverse, so that list elements return in their old order, and scores precede members.
       popped.reverse();
-      if (isList) return encode(isFromEnd ? 'rpush' : 'lpush', [key!, ...popped]);
-      return encode('zadd', [key!, latin1Bytes('nx'), ...popped]);
+      const add = isList
+        ? encode(isFromEnd ? 'rpush' : 'lpush', [key!, ...popped])
+        : encode('zadd', [key!, latin1Bytes('nx'), ...popped]);
+      return expiresAt === undefined ? [add] : [recreate(key!, add, expiresAt), add];
     },
   };
+}
+
+/** Returns a transaction that runs `add` and sets the expiry, unless the key exists. */
+function recreate(key: Uint8Array, add: Uint8Array, expiresAt: Uint8Array): Uint8Array {
+  const encoder = new TransactionEncoder();
+  encoder.add(add);
+  encoder.add(commandFromFields(operation.expire, 0, [key, expiresAt]));
+  return encoder.encode([{ key, version: 0 }]).command;
 }
 
 function streamReadRequest(command: Uint8Array, args: Arguments): BlockingRequest | undefined {

@@ -156,7 +156,7 @@ export class Waiter {
     if (this.#isClientGone) return this.#putBack(reply);
     const mustWait =
       isEmpty(reply) || (this.hasBlocked && hasCode(reply, /^(TRYAGAIN|CLUSTERDOWN)/u));
-    if (!mustWait) return this.#end(reply);
+    if (!mustWait) return this.#end(this.request.replyOf?.(reply) ?? reply);
     if (this.#interruption !== undefined) return this.#end(this.#interruption.reply);
     this.#state = 'idle';
     this.hasBlocked = true;
@@ -165,7 +165,14 @@ export class Waiter {
 
   #putBack(reply: Reply): void {
     const undo = reply[0] === replyType.array ? this.request.undo?.(reply) : undefined;
-    if (undo !== undefined) this.#submit(undo, () => {});
+    if (undo !== undefined) this.#submitUntilApplied(undo);
+  }
+
+  #submitUntilApplied([command, ...fallbacks]: readonly Uint8Array[]): void {
+    if (command === undefined) return;
+    this.#submit(command, (outcome) => {
+      if (outcome.type === 'done' && isEmpty(outcome.value)) this.#submitUntilApplied(fallbacks);
+    });
   }
 
   #end(reply: Reply | undefined): void {

@@ -200,6 +200,39 @@ describe('a client that has closed', () => {
     expect(run(query)).toBe(elements);
   });
 
+  describe.each([
+    ['RPUSH a x', 'BLPOP d a 0', 'a x'],
+    ['RPUSH a x', 'BRPOP a 0', 'a x'],
+    ['RPUSH a x y', 'BLMPOP 0 1 a LEFT COUNT 2', 'a x y'],
+    ['RPUSH a x y', 'BLPOP a 0', 'a x'],
+    ['ZADD a 1 x', 'BZPOPMIN a 0', 'a x 1'],
+    ['ZADD a 1 x', 'BZPOPMAX a 0', 'a x 1'],
+    ['ZADD a 1 x 2 y', 'BZMPOP 0 1 a MAX COUNT 2', 'a y 2 x 1'],
+  ])('after %s with an expiry, and during %s', (write, pop, popped) => {
+    const expiresAt = 2 ** 50;
+    function popAndClose() {
+      const { connect, ...tools } = setUp();
+      // SETBIT turns feature level 5 on.
+      tools.run('SETBIT {a}bit 0 1', write, `PEXPIREAT a ${expiresAt}`);
+      const client = connect();
+      client.send(...pop.split(' '));
+      client.connection.onClose();
+      return { ...tools, client };
+    }
+
+    it('leaves the key with its elements and its expiry', () => {
+      const { read, run, client } = popAndClose();
+      read(client);
+      expect(run('PEXPIRETIME a', pop)).toBe(`:${expiresAt} ${popped}`);
+    });
+
+    it('gives no expiry to a key that was created meanwhile', () => {
+      const { run } = popAndClose();
+      run('MULTI', 'DEL a', write.replaceAll(/[xy]/gu, 'new$&'), 'EXEC');
+      expect(run('PEXPIRETIME a')).toBe(':-1');
+    });
+  });
+
   it('gets the reply if it has only ended its input after the request', () => {
     const { connect, read, run } = setUp();
     run('RPUSH a x');

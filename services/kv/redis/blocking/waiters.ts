@@ -17,7 +17,7 @@
  * Invariants:
  * - A pop runs in a session (`CommandPort.executeOnce`), so its result survives a change of leader.
  * - A wait never ends during an attempt. A timeout takes effect when the attempt has found nothing.
- * - If the client has left during an attempt, the popped elements are put back.
+ * - If the client has left during an attempt, the popped elements are put back, with their expiry.
  *
  * Limits: the order of arrival holds within one process. A push and the pop that it causes are
  * separate log entries, so another command may take the element in between.

@@ -227,9 +227,9 @@ export interface CommandDefinition
 
 /**
  * The flags of a command with raw arguments. `seed` and `aclRules` each mean that an extra field
- * follows the arguments.
+ * follows the arguments. `wantsExpiry` is for blocking pops; see `collections/blockingPops.ts`.
  */
-export const callerFlag = { seed: 1, aclRules: 2, memoryFull: 4 } as const;
+export const callerFlag = { seed: 1, aclRules: 2, memoryFull: 4, wantsExpiry: 8 } as const;
 
 /** Defines a command whose arguments are logged raw and parsed by the store. */
 export function defineCommand(definition: CommandDefinition): StoreCommand {

@@ -5,16 +5,28 @@
  */
 import type { Steps } from '../../../../../actors/applying/slicing.js';
 import { FieldReader } from '../../../protocol/fields.js';
-import { array, errorReply, type Reply, replyType } from '../../../protocol/reply.js';
+import { array, errorReply, integer, type Reply, replyType } from '../../../protocol/reply.js';
+import { noExpiry } from '../../record.js';
 import type { Arguments } from '../arguments.js';
 import {
+  type CommandContext,
+  callerFlag,
   constantWork,
   countedKeys,
+  keyIndexes,
   perArgumentWork,
+  rawArguments,
   type StoreCommand,
   twoKeys,
 } from '../command.js';
-import { type CollectionDefinition, defineCommands, multiPopWork, searchWork } from './access.js';
+import { hasArity } from '../commandInfo.js';
+import {
+  type CollectionDefinition,
+  defineCommands,
+  multiPopWork,
+  Pacer,
+  searchWork,
+} from './access.js';
 import { listSides, moveElement, popFirstList } from './lists.js';
 import { doubleAt, fail, isSecondKeyword, parseMultiPop } from './parsing.js';
 import { popFirstSortedSet, sortedSetSides } from './sortedSets.js';
@@ -80,6 +92,53 @@ const moveTraits = {
   reply: 'long',
   work: constantWork,
 } as const;
+
+/**
+ * Makes a pop obey `callerFlag.wantsExpiry`, from feature level 5 on. If the popped key has an
+ * expiry, the reply is then the pair of that time and the usual reply. A pop may remove its key, so
+ * the front end needs the time to put the elements back.
+ */
+function reportingExpiry(command: StoreCommand): StoreCommand {
+  if (command.keys === twoKeys) return command;
+  const operation = command.operation!;
+  function* popWithExpiry(args: Arguments, context: CommandContext): Steps<Reply> {
+    const pacer = new Pacer();
+    let expiresAt: number | undefined;
+    for (const index of keyIndexes(command.keys, args)) {
+      expiresAt = context.keyspace.get(args.span(index))?.expiresAt;
+      if (expiresAt !== undefined) break;
+      if (pacer.isDueAfter(args.span(index))) yield;
+    }
+    const result = command.run!(args, context);
+    const reply = result instanceof Uint8Array ? result : yield* result;
+    if (reply[0] !== replyType.array || expiresAt === noExpiry) return reply;
+    return array([integer(expiresAt!), reply]);
+  }
+  return {
+    ...command,
+    operation: {
+      ...operation,
+      changesAtLevel5: () => true,
+      run(reader, context) {
+        if (!reader.hasFlag(callerFlag.wantsExpiry) || !context.hasLevel5)
+          return operation.run(reader, context);
+        const args = rawArguments(reader.bytes);
+        return hasArity(command, args.count)
+          ? popWithExpiry(args, context)
+          : operation.run(reader, context);
+      },
+    },
+  };
+}
+
+/** Splits the result of a pop with `callerFlag.wantsExpiry`. `expiresAt` is in decimal digits. */
+export function splitExpiry(result: Reply): { reply: Reply; expiresAt?: Uint8Array } {
+  if (result[0] !== replyType.array) return { reply: result };
+  const items = new FieldReader(result, 1);
+  const first = items.field();
+  if (first[0] !== replyType.integer) return { reply: result };
+  return { reply: items.field(), expiresAt: first.subarray(1) };
+}
 
 export const blockingPopCommands: readonly StoreCommand[] = [
   ...defineCommands('list', [
@@ -150,4 +209,4 @@ export const blockingPopCommands: readonly StoreCommand[] = [
       summary: 'Waits until one of several sorted sets has members, and pops some.',
     },
   ]),
-];
+].map(reportingExpiry);
