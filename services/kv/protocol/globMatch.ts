@@ -43,9 +43,9 @@ export function filterByGlobs<T>(
 }
 
 /** Compiles a pattern into a case-sensitive predicate. */
-export function globFilter(pattern: string): (text: string) => boolean {
+export function globFilter(pattern: string, hasLevel5 = true): (text: string) => boolean {
   if (pattern === '*') return () => true;
-  const glob = new Glob(pattern);
+  const glob = new Glob(pattern, hasLevel5);
   return (text) => glob.matches(text);
 }
 
@@ -82,7 +82,8 @@ export class Glob {
   #position = 0;
   #end = 0;
 
-  constructor(pattern: string) {
+  /** Without `hasLevel5`, classes are parsed as in release 0.3.0, for the replay of its entries. */
+  constructor(pattern: string, hasLevel5 = true) {
     charge(compileSteps + pattern.length);
     // Allocate both lists once. Growing them takes most of the time for a long pattern.
     const tokens = new Int32Array(pattern.length);
@@ -95,10 +96,8 @@ export class Glob {
       } else if (character === '?') {
         tokens[count++] = anyCharacter;
       } else if (character === '[') {
-        const closingIndex = findClosingBracket(pattern, index);
         tokens[count++] = firstClass - this.#classesEnd;
-        this.#addClass(pattern, index + 1, closingIndex);
-        index = closingIndex;
+        index = this.#addClass(pattern, index, hasLevel5);
       } else {
         if (character === '\\' && index + 1 < pattern.length) index++;
         tokens[count++] = pattern.charCodeAt(index);
@@ -207,16 +206,22 @@ export class Glob {
     return range < end !== (classes[offset] === 1);
   }
 
-  /** Adds the class whose content is `pattern[start, end)`. */
-  #addClass(pattern: string, start: number, end: number): void {
+  /**
+   * Adds the class that opens at `openIndex`, and returns the index of its end. As in Redis, an
+   * escaped character starts no range, and any character ends one, even `]`.
+   */
+  #addClass(pattern: string, openIndex: number, hasLevel5: boolean): number {
     const classes = this.#classes;
-    const isNegated = start < end && pattern[start] === '^';
+    const end = hasLevel5 ? pattern.length : findClosingBracket(pattern, openIndex);
+    const isNegated = pattern[openIndex + 1] === '^';
     const offset = this.#classesEnd;
     let range = offset + 2;
-    for (let index = isNegated ? start + 1 : start; index < end; index++) {
-      if (pattern[index] === '\\' && index + 1 < end) index++;
+    let index = openIndex + (isNegated ? 2 : 1);
+    for (; index < end && !(hasLevel5 && pattern[index] === ']'); index++) {
+      const isEscaped = pattern[index] === '\\' && index + 1 < end;
+      if (isEscaped) index++;
       const low = pattern.charCodeAt(index);
-      const isRange = index + 2 < end && pattern[index + 1] === '-';
+      const isRange = index + 2 < end && pattern[index + 1] === '-' && !(hasLevel5 && isEscaped);
       const high = isRange ? pattern.charCodeAt(index + 2) : low;
       classes[range++] = Math.min(low, high);
       classes[range++] = Math.max(low, high);
@@ -224,6 +229,7 @@ export class Glob {
     }
     classes[offset] = Number(isNegated);
     classes[offset + 1] = this.#classesEnd = range;
+    return index;
   }
 }
 

@@ -76,10 +76,10 @@ const countSlots: Run = (command, { keyspace }) =>
  * So a key that exists throughout a scan is returned, even if different servers answer the calls.
  * Keys with equal hashes are returned together.
  */
-const scan: Run = function* (command, { keyspace }) {
+const scan: Run = function* (command, { keyspace, hasLevel5 }) {
   const from = Number(command.integer());
   const countMax = Math.min(Number(command.integer()), scanKeysMax);
-  const glob = new Glob(spanText(readArgument(command)));
+  const glob = new Glob(spanText(readArgument(command)), hasLevel5);
   const type = scannedTypeOf(command.flags);
   const lastSlot = command.hasMore ? Number(command.integer()) : slotCount - 1;
   const { end } = hashRangeOf({ first: lastSlot, last: lastSlot });
@@ -105,8 +105,8 @@ const scan: Run = function* (command, { keyspace }) {
   return array([bulkText(isFinished ? '0' : String(nextCursor)), matches.finish()]);
 };
 
-const keys: Run = function* (command, { keyspace }) {
-  const glob = new Glob(spanText(readArgument(command)));
+const keys: Run = function* (command, { keyspace, hasLevel5 }) {
+  const glob = new Glob(spanText(readArgument(command)), hasLevel5);
   const ranges = readRanges(command) ?? [allSlots];
   const matches = new ArrayBuilder();
   let replyByteCount = 0;

@@ -4,6 +4,7 @@ import { capabilities } from '../../../../actors/capabilities.js';
 import { LimitedStore } from '../../testSupport/limitedStore.fixture.js';
 import { plainReply } from '../../testSupport/testStore.fixture.js';
 import { numbers } from '../../testSupport/transcript.fixture.js';
+import { callerFlag } from './command.js';
 
 function storeOfLevel(level: number): LimitedStore {
   const store = new LimitedStore();
@@ -51,6 +52,25 @@ it.each([
     return store.run('XLEN x') as number;
   });
   expect(Math.max(...lengths)).toBe(lengthMax);
+});
+
+it.each([
+  [capabilities.level4Commands, ['f', 'v']],
+  [capabilities.level5Commands, []],
+])('at level %i, a logged scan for a range from an escaped character finds %j', (level, found) => {
+  const store = storeOfLevel(level);
+  expect(store.run(inScript('HSCAN h 0 MATCH [\\a-z]'))).toEqual(['0', found]);
+  expect(store.run(inScript('KEYS [\\g-i]'))).toEqual(found.length > 0 ? ['h'] : []);
+});
+
+it.each([
+  [capabilities.level4Commands, ['z', 'a', '1.5']],
+  [capabilities.level5Commands, [9e12, ['z', 'a', '1.5']]],
+])('at level %i, a blocking pop that asks for the expiry returns %j', (level, reply) => {
+  const store = storeOfLevel(level);
+  store.run('PEXPIREAT z 9000000000000');
+  const pop = (store.encode('BZPOPMIN z 0') as Uint8Array).with(1, callerFlag.wantsExpiry);
+  expect(plainReply(store.submit(pop))).toEqual(reply);
 });
 
 describe('a command of level 5', () => {

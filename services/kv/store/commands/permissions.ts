@@ -27,16 +27,17 @@ export class Permissions {
   readonly #isChannelAllowed: Filter;
   readonly #mayRunCache = new Map<string, boolean>();
 
-  constructor(rules: string) {
+  /** For `hasLevel5`, see `Glob`. */
+  constructor(rules: string, hasLevel5 = true) {
     const words = rules.split(' ');
     const patternsAfter = (prefix: string): string[] =>
       words.filter((word) => word.startsWith(prefix)).map((word) => word.slice(prefix.length));
     this.rules = rules;
     this.#commandRules = words.filter((word) => word.startsWith('+') || word.startsWith('-'));
     this.#channelPatterns = patternsAfter('&');
-    this.#isWritable = matchesAny(patternsAfter('~'));
-    this.#isReadable = matchesAny([...patternsAfter('~'), ...patternsAfter('%R~')]);
-    this.#isChannelAllowed = matchesAny(this.#channelPatterns);
+    this.#isWritable = matchesAny(patternsAfter('~'), hasLevel5);
+    this.#isReadable = matchesAny([...patternsAfter('~'), ...patternsAfter('%R~')], hasLevel5);
+    this.#isChannelAllowed = matchesAny(this.#channelPatterns, hasLevel5);
     this.isUnrestricted =
       words.includes('~*') && words.includes('&*') && this.#commandRules.at(-1) === '+@all';
   }
@@ -80,8 +81,8 @@ export class Permissions {
   }
 }
 
-function matchesAny(patterns: readonly string[]): Filter {
-  const filters = patterns.map(globFilter);
+function matchesAny(patterns: readonly string[], hasLevel5: boolean): Filter {
+  const filters = patterns.map((pattern) => globFilter(pattern, hasLevel5));
   return (text) => filters.some((matches) => matches(text));
 }
 
@@ -96,9 +97,10 @@ const cachedPermissionsMax = 64;
 const permissionsByRules = new Map<string, Permissions>();
 
 /** Returns the `Permissions` for these rules. Recently used instances are cached. */
-export function permissionsOf(rules: string): Permissions {
+export function permissionsOf(rules: string, hasLevel5: boolean): Permissions {
   if (permissionsByRules.size > cachedPermissionsMax) permissionsByRules.clear();
-  const permissions = permissionsByRules.get(rules) ?? new Permissions(rules);
-  permissionsByRules.set(rules, permissions);
+  const cacheKey = hasLevel5 ? rules : `\n${rules}`;
+  const permissions = permissionsByRules.get(cacheKey) ?? new Permissions(rules, hasLevel5);
+  permissionsByRules.set(cacheKey, permissions);
   return permissions;
 }

@@ -141,7 +141,7 @@ function* publish(kind: TopicKind, args: Arguments, context: CommandContext): St
     chargeTopic(topic);
     let count = counts.get(topic);
     for (const [pattern, subscribers] of kind === topicKind.channel ? counts.patterns : []) {
-      const glob = new Glob(fold(pattern.slice(1)));
+      const glob = new Glob(fold(pattern.slice(1)), context.hasLevel5);
       if (glob.start(matchedChannel) ?? (yield* glob.finish())) count += subscribers;
       if (isPauseDue()) yield;
       work += 1 + ((pattern.length * channel.length) >> 10);
@@ -159,8 +159,12 @@ function* publish(kind: TopicKind, args: Arguments, context: CommandContext): St
 }
 
 /** Yields the distinct channels or patterns that have subscribers and match `pattern`. */
-function* activeNames(kind: TopicKind, keyspace: Keyspace, pattern = '*'): Steps<Set<string>> {
-  const [prefix, glob] = [topicOf(kind, ''), new Glob(pattern)];
+function* activeNames(
+  kind: TopicKind,
+  { keyspace, hasLevel5 }: CommandContext,
+  pattern = '*',
+): Steps<Set<string>> {
+  const [prefix, glob] = [topicOf(kind, ''), new Glob(pattern, hasLevel5)];
   const names = new Set<string>();
   let visitedCount = 0;
   for (const counts of freshTopicCounts(keyspace)) {
@@ -222,7 +226,7 @@ const channelsDefinition = (kind: TopicKind) =>
       if (args.count > 3) return tooManyPatterns(args.text(1));
       if (args.count === 3 && isTooLong(args, 2)) return topicTooLong;
       const pattern = args.count === 3 ? args.text(2) : undefined;
-      const names = yield* activeNames(kind, context.keyspace, pattern);
+      const names = yield* activeNames(kind, context, pattern);
       return limitReplySize(array(Array.from(names, (name) => bulk(latin1Bytes(name)))), context);
     },
   }) satisfies Partial<CommandDefinition>;
@@ -294,8 +298,8 @@ export const pubSubCommands: readonly StoreCommand[] = [
     work: patternWork,
     syntax: '',
     summary: 'Counts the distinct patterns that have subscribers.',
-    *run(_args, { keyspace }) {
-      return integer((yield* activeNames(topicKind.pattern, keyspace)).size);
+    *run(_args, context) {
+      return integer((yield* activeNames(topicKind.pattern, context)).size);
     },
   }),
 ];

@@ -71,7 +71,8 @@ export class StoreScriptCaller implements ScriptCaller {
     this.#slots =
       declaredKeys &&
       new Set(declaredKeys.map(({ bytes, start, end }) => keySlot(bytes, start, end)));
-    this.#permissions = aclRules === undefined ? undefined : permissionsOf(aclRules);
+    this.#permissions =
+      aclRules === undefined ? undefined : permissionsOf(aclRules, context.hasLevel5);
     this.#caller = {
       nowMs: () => context.keyspace.now,
       random: () => context.random(),

@@ -74,7 +74,7 @@ export function* scanMembers(
   const source = open();
   if ('length' in source && source.length === 0) return scanReply(0, emptyArray);
   const { pattern, count, hasValues } = parseOptions(args, mayOmitValues);
-  const glob = new Glob(pattern);
+  const glob = new Glob(pattern, context.hasLevel5);
   const reply = new BoundedReply(context);
   const add = (member: ByteSpan, value: Reply | undefined): void => {
     reply.push(bulkOf(member));
