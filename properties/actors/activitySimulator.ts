@@ -10,7 +10,7 @@ import {
   activityDefinitionOf,
 } from '../../services/replicated/activities/activity.js';
 import type { OfferedAttempt } from '../../services/replicated/activities/activityRun.js';
-import { parseAddress } from '../../services/replicated/state/instance.js';
+import { type MachineRelease, publicAddressOf } from '../../services/replicated/machineVersions.js';
 import type { ActivityFault } from '../../sim/groups/groupsSchedule.js';
 import { draw, purposes, textHash } from '../../sim/random.js';
 import { activityNameOf } from './asyncActivities.js';
@@ -66,7 +66,7 @@ export class ActivitySimulator {
   }
 
   /** Runs an attempt. Returns false for a callback or an observable that has no model. */
-  run(offered: OfferedAttempt, group: string): boolean {
+  run(offered: OfferedAttempt, group: string, release: MachineRelease): boolean {
     const { models, nowMs } = this.#options;
     const { call, logic, clock, done, pending } = offered;
     const activity = activityNameOf(offered);
@@ -85,7 +85,7 @@ export class ActivitySimulator {
         : { output: generate(output) };
     const outcome = Number.isFinite(durationMs) ? generateOutcome() : undefined;
     const { input, id, attempt, token } = call;
-    const caller = { activity, ...parseAddress(pending.instance.address), group };
+    const caller = { activity, ...publicAddressOf(release, pending.instance.address), group };
     this.attempts.push({ at: nowMs(), ...caller, input, id, attempt, token, outcome });
     if (outcome !== undefined) clock.schedule(durationMs, () => done(outcome));
     const endMs = nowMs() + Math.min(durationMs, timeoutMs);

@@ -1,5 +1,6 @@
 /** Generates the schedules of a search of replicated actors. */
 import * as fc from 'fast-check';
+import { type MachineRelease, storedNameOf } from '../../services/replicated/machineVersions.js';
 import { pack } from '../../services/replicated/packing/pack.js';
 import type { ActorCommand, Replicated } from '../../services/replicated/replicate.js';
 import type { FaultKind } from '../../sim/faults/fault.js';
@@ -9,6 +10,7 @@ import { operatorLoad } from '../shards/machineWorkload.js';
 
 export interface ActorScheduleOptions {
   readonly machines: Replicated<any>;
+  readonly release: MachineRelease;
   readonly command: fc.Arbitrary<ActorCommand<any>>;
   readonly activityNames: readonly string[];
   readonly groupCount: number;
@@ -43,7 +45,7 @@ export function activityFaults(
 export function actorSchedules(
   options: ActorScheduleOptions,
 ): fc.Arbitrary<GroupsSchedule<readonly unknown[]>> {
-  const { machines, command, groupCount, servers, faults, settleMs } = options;
+  const { machines, release, command, groupCount, servers, faults, settleMs } = options;
   const samples = fc.sample(fc.noBias(command), { seed: 1, numRuns: 64 });
   const cluster = clusterFaults({
     groups: Array.from({ length: groupCount }, (_, n) => `g${n + 1}`),
@@ -61,7 +63,14 @@ export function actorSchedules(
     const events = drawnRequests.map(({ time, client, command: { machine, key, event } }) => ({
       at: timeOf(time),
       client,
-      command: [{ machine, key, event: pack(event, 'event'), release: machines.version }],
+      command: [
+        {
+          machine: storedNameOf(release, machine),
+          key,
+          event: pack(event, 'event'),
+          release: release.version,
+        },
+      ],
     }));
     return {
       ...schedule,

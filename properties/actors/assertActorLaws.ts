@@ -110,11 +110,11 @@ export function searchActors<Ms extends MachinesByName>(
     throw new RangeError(`settleMs: ${settleMs} is not a number from 1,000 to 100,000`);
   if (typeof machines?.shardOf !== 'function')
     throw new TypeError('machines must be the result of replicate');
-  const coverage = new ChartCoverage(
-    (machines() as never as Searchable)[attachSearch]({}).release(),
-  );
+  const release = (machines() as never as Searchable)[attachSearch]({}).release();
+  const coverage = new ChartCoverage(release);
   const schedules = actorSchedules({
     machines,
+    release,
     command,
     activityNames: Object.keys(search.activities ?? {}),
     groupCount: groups,
@@ -189,8 +189,8 @@ function runCase<T>(
     stateMachine(server) {
       const { group, id, execute } = server;
       const machine = machines(id, { isSimulated: true });
-      const views = (machine as never as Searchable)[attachSearch]({
-        standIn: (attempt) => activities.run(attempt, group),
+      const views: InstanceViews = (machine as never as Searchable)[attachSearch]({
+        standIn: (attempt) => activities.run(attempt, group, views.release()),
         onTransitions: coverage && ((transitions) => coverage.onTransitions(transitions)),
       });
       const isFirst = group === schedule.groups[0];

@@ -1,7 +1,7 @@
 /** Records the reached states and transitions of replicated machines and their children. */
 import type { AnyStateMachine, AnyStateNode, AnyTransitionDefinition } from 'xstate';
 import { hostLogic } from '../../services/replicated/hostedLogic.js';
-import type { MachineRelease } from '../../services/replicated/machineVersions.js';
+import { type MachineRelease, publicNameOf } from '../../services/replicated/machineVersions.js';
 import { childLogicsOf, isMachine } from '../../services/replicated/packing/childLogic.js';
 
 /** The parts of the charts that no run reached. Nothing behind them has been tested. */
@@ -20,9 +20,9 @@ export class ChartCoverage {
   readonly #reached = new Set<unknown>();
   readonly #originals = new Map<AnyStateNode, AnyStateMachine>();
 
-  constructor({ machines }: MachineRelease) {
-    for (const [name, { chart }] of machines)
-      this.#roots.set(name, this.#add(chart.original, name));
+  constructor(release: MachineRelease) {
+    for (const [name, { chart }] of release.machines)
+      this.#roots.set(name, this.#add(chart.original, publicNameOf(release, name)));
   }
 
   get unreached(): Unreached {

@@ -1,5 +1,6 @@
 /** Follows the instances of a simulated cluster, and checks a user's invariants on them. */
 import type { InstanceViews } from '../../services/replicated/instanceViews.js';
+import { publicNameOf } from '../../services/replicated/machineVersions.js';
 import { resolveSnapshot } from '../../services/replicated/packing/packedState.js';
 import type { ListedInstance, MachinesByName } from '../../services/replicated/replicate.js';
 import {
@@ -111,7 +112,7 @@ function listedOf(instance: Instance, views: InstanceViews): ListedInstance<Mach
   const { original } = views.release().machines.get(machine)!.chart;
   let snapshot: ListedInstance<MachinesByName>['snapshot'] | undefined;
   return {
-    machine,
+    machine: publicNameOf(views.release(), machine),
     key,
     get snapshot() {
       return (snapshot ??= resolveSnapshot(original, views.stateOf(instance)));
