@@ -155,6 +155,11 @@ export interface ServerOptions<C, R, Q = never, A = never> {
    * transport, e.g. to delay them. If the link fails, the server stops with a `failed` event.
    */
   readonly link?: Link | undefined;
+  /**
+   * Receives one line of JSON for each protocol step, before the step takes effect, for validation
+   * against the specification (`docs/specification.md`). It must not throw. Default: no trace.
+   */
+  readonly protocolTrace?: ((line: string) => void) | undefined;
 }
 
 /** Creates a server. It does nothing until `start` is called. */

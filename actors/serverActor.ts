@@ -54,6 +54,7 @@ import {
   removedReason,
 } from './membership/members.js';
 import { pollVersions } from './membership/pollVersions.js';
+import { ProtocolTrace } from './observing/protocolTrace.js';
 import { detectLostEntries, type RaftEvent } from './observing/raftEvents.js';
 import { RoleTracker } from './observing/roleTracker.js';
 import { type Rpc, RpcStreams } from './observing/rpcs.js';
@@ -259,6 +260,18 @@ export class ServerActor {
       startStatechart: (recovered, snapshot) => this.#startStatechart(recovered, snapshot),
       stop: (done) => this.stop(done),
     });
+    if (options.protocolTrace !== undefined) this.#traceTo(options.protocolTrace);
+  }
+
+  #traceTo(write: (line: string) => void): void {
+    const { clusterId, id } = this.#options;
+    const trace = new ProtocolTrace(clusterId, id, write, () => this.durableWrite);
+    this.#steps.subscribe(({ event, after, effects }) =>
+      event === undefined ? trace.onStart(after) : trace.onStep(event, after, effects),
+    );
+    this.#rpcs.outbound$.subscribe(({ to, message }) => trace.onSend(to, message));
+    this.#applied.subscribe(({ entry }) => trace.onApply(entry));
+    this.#reads.queue.onReady = (batchId) => trace.onServe(batchId);
   }
 
   /** Emits every step of the statechart. Has no cost without subscribers. */

@@ -39,6 +39,8 @@ export interface ServerActorOptions {
   readonly sessionLimits?: Partial<SessionLimits> | undefined;
   /** Limits on how much work the server does in one event-loop tick. The simulator lowers them. */
   readonly turnLimits?: Partial<TickLimits> | undefined;
+  /** Receives one line of JSON for each protocol step (`observing/protocolTrace.ts`). */
+  readonly protocolTrace?: ((line: string) => void) | undefined;
   /** Replaces the server statechart, for mutation tests. */
   readonly machine?: typeof server | undefined;
   /** The address of this process's Redis front end, for membership reports. */

@@ -216,6 +216,7 @@ function addServe(raftchart: Command, actions: Actions): void {
       drainMsValue,
       5_000,
     )
+    .option('--protocol-trace <file>', 'append every protocol step to this file, which is slow')
     .option(
       '--election-timeout-ms <ms>',
       'start an election after 1 to 2 times this long without a leader; default: 200',

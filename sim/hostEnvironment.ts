@@ -25,6 +25,7 @@ export interface HostEnvironment<C, R> {
   readonly stateMachine: MakeStateMachine<C, R, any, any>;
   readonly codec: Codec;
   readonly machine: typeof serverMachine | undefined;
+  readonly protocolTrace?: ((line: string) => void) | undefined;
   /** Called after each step of a server. */
   readonly onStep: (server: number, step: ServerStep) => void;
   /** Reports a fault trigger that cannot be detected from a server step. */

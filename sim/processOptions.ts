@@ -83,6 +83,7 @@ export function withHostResources<C, R, O extends ProgramServerOptions>(
   const { number, scheduler, time } = host;
   const { isAlive } = hostProcess;
   const { turns } = environment.schedule;
+  const { protocolTrace } = environment;
   const random = serverRandom(environment.seed, number + hostProcess.number * 64);
   const wake = (run: () => void) => scheduler.dispatch('timers', () => isAlive() && run());
   const beforeApply = (entry: AppliedEntry) => isAlive() && host.beforeApply(entry);
@@ -94,6 +95,7 @@ export function withHostResources<C, R, O extends ProgramServerOptions>(
     clock: processClock(environment.clock, time, { isAlive, wake, turnMs: turns?.turnMs }),
     turnLimits: turns,
     machine: environment.machine,
+    protocolTrace: protocolTrace && ((line) => isAlive() && protocolTrace(line)),
   };
 }
 

@@ -78,6 +78,8 @@ export interface SimulationOptions<C, R> {
   readonly clientMachine?: typeof clientMachine | undefined;
   /** Called with every trace event. */
   readonly onEvent?: ((event: TraceEvent) => void) | undefined;
+  /** Receives the lines of every server's protocol trace (`docs/specification.md`). */
+  readonly protocolTrace?: ((line: string) => void) | undefined;
   /** Whether traced steps include the result of each guard. Default false. */
   readonly guards?: boolean | undefined;
 }
@@ -181,6 +183,7 @@ export class Simulation<C = unknown, R = unknown> {
       stateMachine,
       codec: options.codec ?? jsonCodec,
       machine: this.#serverMachine(),
+      protocolTrace: options.protocolTrace,
       onStep: (number: number, step: ServerStep) => this.#onStep(this.#hosts[number]!, step),
       onTrigger: (number: number, trigger: Deed) =>
         this.#faultScheduler.onTriggers(this.#hosts[number]!, [trigger]),
@@ -301,7 +304,12 @@ export class Simulation<C = unknown, R = unknown> {
   fork({ future = 0, ...options }: ForkOptions = {}): Simulation<C, R> {
     if (this.#areInternalsExposed)
       throw new Error('a run whose servers were handed out cannot be forked');
-    const fork = new Simulation<C, R>({ ...this.#options, onEvent: undefined, ...options });
+    const fork = new Simulation<C, R>({
+      ...this.#options,
+      onEvent: undefined,
+      protocolTrace: undefined,
+      ...options,
+    });
     for (const { steps, nowMs, apply } of this.#interventions) {
       fork.#replayTo(steps, nowMs);
       fork.#intervene(apply);

@@ -8,11 +8,14 @@
 export type ReadCallback = (rejection: string | undefined) => void;
 
 interface ConfirmedBatch {
+  readonly batchId: number;
   readonly readIndex: number;
   readonly reads: readonly ReadCallback[];
 }
 
 export class ReadQueue {
+  /** Set by the protocol trace: receives the id of each batch that is about to be served. */
+  onReady: ((batchId: number) => void) | undefined;
   #queuedReads: ReadCallback[] = [];
   #inFlightReads: ReadCallback[] | undefined;
   #confirmedBatches: ConfirmedBatch[] = [];
@@ -35,7 +38,7 @@ export class ReadQueue {
 
   confirm(batchId: number, readIndex: number): void {
     if (batchId !== this.#lastBatchId || this.#inFlightReads === undefined) return;
-    this.#confirmedBatches.push({ readIndex, reads: this.#inFlightReads });
+    this.#confirmedBatches.push({ batchId, readIndex, reads: this.#inFlightReads });
     this.#inFlightReads = undefined;
   }
 
@@ -47,6 +50,7 @@ export class ReadQueue {
     this.#confirmedBatches = this.#confirmedBatches.filter(
       (batch) => batch.readIndex > lastApplied,
     );
+    if (this.onReady !== undefined) for (const { batchId } of readyBatches) this.onReady(batchId);
     // One batch is the usual case, and `flatMap` is slow enough to show in the profile of reads.
     if (readyBatches.length === 1) return readyBatches[0]!.reads;
     return readyBatches.flatMap((batch) => batch.reads);

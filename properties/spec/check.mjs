@@ -41,7 +41,7 @@ const quint = spawnSync(
   process.execPath,
   [
     '--max-semi-space-size=64',
-    ...['--require', pathOf('fastRecords.cjs')],
+    ...['--require', pathOf('quint.cjs')],
     pathOf('node_modules/@informalsystems/quint/dist/src/cli.js'),
     'run',
     pathOf('cluster.qnt'),

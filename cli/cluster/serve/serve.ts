@@ -43,6 +43,7 @@ import {
   terminalSupervisor,
 } from './supervisor.js';
 import { statusIntervalMs } from './supervisorMessages.js';
+import { traceFile } from './traceFile.js';
 import { waitForDeletion, waitForInit } from './waitForInit.js';
 
 /** Extra time after `drainMs` in which a shutdown may transfer leadership and sync the log. */
@@ -71,6 +72,8 @@ export interface ResolvedServeOptions
   /** How long shutdown waits for requests in flight. */
   readonly drainMs: number;
   readonly electionTimeoutMs?: number;
+  /** The file to which the protocol trace is appended. Default: none. */
+  readonly protocolTrace?: string;
   /** Whether to initialize the data folder first. */
   readonly bootstrap?: boolean;
   /** Addresses of servers in the running cluster that this server joins. */
@@ -186,7 +189,7 @@ async function loadServerFactory(options: ServeOptions, processContext: ProcessC
     const { MachinesApp } = await import('./machinesApp.js');
     processContext.app = await MachinesApp.load(options.machines, options.web);
   }
-  return serverFactory(options, processContext.app?.createServer);
+  return serverFactory(options, processContext);
 }
 
 const emptyFolderActivity = (data: string): string =>
@@ -255,9 +258,10 @@ async function prepareFolder(options: ResolvedServeOptions): Promise<readonly st
 /** Returns a server factory. Reads the TLS and token files at once, to report errors early. */
 function serverFactory(
   options: ServeOptions,
-  createServer = kvServer,
+  { app, log }: ProcessContext,
 ): (id: ServerId, groups: readonly KvGroupOptions[]) => KvServer {
   const { cluster, servers = {}, listen, data, redis, drainMs } = options;
+  const createServer = app?.createServer ?? kvServer;
   const tls = tlsPathsOf(options);
   const serverOptions = {
     cluster,
@@ -276,6 +280,10 @@ function serverFactory(
     clientBytesMax: options.maxmemoryClients,
     drainMs,
     settings: settingsOf(options.electionTimeoutMs),
+    protocolTrace:
+      options.protocolTrace === undefined
+        ? undefined
+        : traceFile(options.protocolTrace, (message) => log('warn', message)),
   };
   return (id, groups) => createServer({ ...serverOptions, id, groups });
 }

@@ -34,7 +34,15 @@ export function nodePlatform(options: KvServerOptions): KvPlatform {
       const transport = tcpTransport({ listen, ...security });
       const store = walStore({ disk: nodeDisk(folder, warn) });
       const random = systemRandom();
-      const actor = new ServerActor({ ...serverOptions, transport, store, clock, random });
+      const { protocolTrace } = options;
+      const actor = new ServerActor({
+        ...serverOptions,
+        transport,
+        store,
+        clock,
+        random,
+        protocolTrace,
+      });
       return { actor, transport };
     },
     connect(target, onRejected) {

@@ -78,4 +78,9 @@ export interface KvServerOptions extends KvGroupOptions {
   /** How long `stop` waits for Redis clients to read their replies, in ms. Default 5,000. */
   readonly drainMs?: number | undefined;
   readonly settings?: Partial<Settings> | undefined;
+  /**
+   * Receives one line of JSON for each protocol step, before the step takes effect, for validation
+   * against the specification (`docs/specification.md`). It must not throw. Default: no trace.
+   */
+  readonly protocolTrace?: ((line: string) => void) | undefined;
 }

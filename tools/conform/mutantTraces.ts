@@ -1,0 +1,45 @@
+/**
+ * The child process that sends its parent traces of one mutant. It must not import the Raft
+ * code until it has registered the loader that substitutes the mutated files.
+ *
+ * Validation is slow, so the simulator's invariants first select the runs in which the bug shows.
+ * Those runs are then traced without the invariants. The fixed cases follow as a fallback.
+ */
+import { register } from 'node:module';
+import process from 'node:process';
+import { json } from 'node:stream/consumers';
+import type { Case } from '../../properties/search/campaign.js';
+
+const pinnedSeedCount = 10;
+const randomRunCount = 300;
+/** A trace continues for this long after the violation, so that its consequences appear. */
+const aftermathMs = 600;
+
+const { id, sources } = (await json(process.stdin)) as { id: string; sources: object };
+register('../../properties/mutants/nodeMutantLoad.js', import.meta.url, { data: sources });
+const { allMutants } = await import('../../properties/mutants/allMutants.js');
+const { withMutant } = await import('../../properties/mutants/mutant.js');
+const { violationWith } = await import('../../properties/mutants/mutantSearch.js');
+const { fixedCases, randomCase, traceOf } = await import('./simulatorTraces.js');
+const mutant = allMutants.find((candidate) => candidate.id === id)!;
+
+/** Sends one trace, and waits until the parent asks for another. */
+async function emit(testCase: Case): Promise<void> {
+  const lines = withMutant(mutant, () => traceOf(testCase, mutant.machine));
+  await new Promise((done) => process.send!({ testCase, lines }, done));
+  await new Promise((done) => process.once('message', done));
+}
+
+function* candidates(): Generator<Case> {
+  for (let seed = 0; mutant.pinned !== undefined && seed < pinnedSeedCount; seed++)
+    yield { schedule: { ...mutant.pinned, quietMs: 0 }, seed };
+  for (let run = 0; run < randomRunCount; run++) yield randomCase(1, run);
+}
+
+for (const { schedule, seed } of candidates()) {
+  const violation = violationWith(mutant, { schedule, seed });
+  if (violation !== undefined)
+    await emit({ schedule: { ...schedule, forMs: violation.at + aftermathMs }, seed });
+}
+for (const testCase of fixedCases()) await emit(testCase);
+process.disconnect();
