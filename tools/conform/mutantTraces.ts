@@ -3,13 +3,14 @@
  * code until it has registered the loader that substitutes the mutated files.
  *
  * Validation is slow, so the simulator's invariants first select the runs in which the bug shows.
- * Those runs are then traced without the invariants. The fixed cases follow as a fallback.
+ * Those runs are then traced without the invariants.
  */
 import { register } from 'node:module';
 import process from 'node:process';
 import { json } from 'node:stream/consumers';
 import type { Case } from '../../properties/search/campaign.js';
 
+const plainRuns = [3, 9, 6];
 const pinnedSeedCount = 10;
 const randomRunCount = 300;
 /** A trace continues for this long after the violation, so that its consequences appear. */
@@ -20,7 +21,7 @@ register('../../properties/mutants/nodeMutantLoad.js', import.meta.url, { data: 
 const { allMutants } = await import('../../properties/mutants/allMutants.js');
 const { withMutant } = await import('../../properties/mutants/mutant.js');
 const { violationWith } = await import('../../properties/mutants/mutantSearch.js');
-const { fixedCases, randomCase, traceOf } = await import('./simulatorTraces.js');
+const { randomCase, traceOf } = await import('./simulatorTraces.js');
 const mutant = allMutants.find((candidate) => candidate.id === id)!;
 
 /** Sends one trace, and waits until the parent asks for another. */
@@ -30,16 +31,17 @@ async function emit(testCase: Case): Promise<void> {
   await new Promise((done) => process.once('message', done));
 }
 
-function* candidates(): Generator<Case> {
-  for (let seed = 0; mutant.pinned !== undefined && seed < pinnedSeedCount; seed++)
-    yield { schedule: { ...mutant.pinned, quietMs: 0 }, seed };
-  for (let run = 0; run < randomRunCount; run++) yield randomCase(1, run);
+// The invariants may miss a bug that is left to a unit test.
+if (mutant.unitTest !== undefined && mutant.pinned === undefined)
+  for (const run of plainRuns) await emit(randomCase(1, run));
+for (let seed = 0; mutant.pinned !== undefined && seed < pinnedSeedCount; seed++) {
+  const testCase = { schedule: { ...mutant.pinned, quietMs: 0 }, seed };
+  if (violationWith(mutant, testCase) !== undefined) await emit(testCase);
 }
-
-for (const { schedule, seed } of candidates()) {
+for (let run = 0; run < randomRunCount; run++) {
+  const { schedule, seed } = randomCase(1, run);
   const violation = violationWith(mutant, { schedule, seed });
   if (violation !== undefined)
     await emit({ schedule: { ...schedule, forMs: violation.at + aftermathMs }, seed });
 }
-for (const testCase of fixedCases()) await emit(testCase);
 process.disconnect();

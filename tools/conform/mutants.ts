@@ -42,7 +42,7 @@ export const applicableMutants: readonly Mutant[] = coreTopics
   .flatMap((topic) => mutantTopics[topic]!)
   .filter(({ id }) => !Object.values(inapplicable).flat().includes(id));
 
-const tracesMax = 6;
+const tracesMax = 12;
 
 /**
  * Resolves with the rejection of one of the mutant's traces, if any. Rejects if the same run of the

@@ -3,6 +3,14 @@ import type { TraceLine } from '../../actors/observing/protocolTrace.js';
 import type { server } from '../../machines/server.js';
 import { type Case, drawn } from '../../properties/search/campaign.js';
 import { runningSum } from '../../properties/search/play.js';
+import {
+  dropMessages,
+  faultFrom,
+  firstServerLeads,
+  isolateServer,
+  threeServerSchedule,
+  untilEndMs,
+} from '../../properties/search/scheduleBuilders.js';
 import { faultKinds, schedules } from '../../properties/search/schedules.js';
 import { faultRules } from '../../sim/faults/faults.js';
 import { simulate } from '../../sim/simulation.js';
@@ -26,7 +34,20 @@ export function traceOf({ schedule, seed }: Case, machine?: typeof server): Trac
   return lines;
 }
 
-/** Short cases that together use every rule of the specification that raftchart has. */
+/** A leader removes itself, cannot hand over, and is then cut off. The search rarely gets there. */
+const removedLeaderAlone = threeServerSchedule(
+  1_500,
+  [
+    ...firstServerLeads,
+    dropMessages(0, 'TimeoutNowRequest'),
+    faultFrom(400, { kind: 'change', to: [1, 2] }, 200),
+    isolateServer(700, 0, untilEndMs),
+  ],
+  { founders: 3 },
+);
+
+/** Short cases that were chosen to use every rule between them. */
 export function fixedCases(): Case[] {
-  return [3, 8, 9].map((run) => randomCase(1, run));
+  const runs = [5, 12, 18, 19, 39, 49, 66, 73];
+  return [...runs.map((run) => randomCase(1, run)), { schedule: removedLeaderAlone, seed: 0 }];
 }
