@@ -54,7 +54,6 @@ import {
   removedReason,
 } from './membership/members.js';
 import { pollVersions } from './membership/pollVersions.js';
-import { ProtocolTrace } from './observing/protocolTrace.js';
 import { detectLostEntries, type RaftEvent } from './observing/raftEvents.js';
 import { RoleTracker } from './observing/roleTracker.js';
 import { type Rpc, RpcStreams } from './observing/rpcs.js';
@@ -66,6 +65,7 @@ import { LeaderReads } from './pending/leaderReads.js';
 import { PendingProposals } from './pending/pendingProposals.js';
 import type { ReadCallback } from './pending/readQueue.js';
 import { WritePause } from './pending/writePause.js';
+import { ProtocolTrace } from './protocolTrace.js';
 import { asError, type RaftErrorCode } from './raftError.js';
 import type { ServerActorOptions } from './serverActorOptions.js';
 import { createServerTime, type ServerTime } from './serverTime.js';

@@ -39,7 +39,7 @@ export interface ServerActorOptions {
   readonly sessionLimits?: Partial<SessionLimits> | undefined;
   /** Limits on how much work the server does in one event-loop tick. The simulator lowers them. */
   readonly turnLimits?: Partial<TickLimits> | undefined;
-  /** Receives one line of JSON for each protocol step (`observing/protocolTrace.ts`). */
+  /** Receives one line of JSON for each protocol step (`protocolTrace.ts`). */
   readonly protocolTrace?: ((line: string) => void) | undefined;
   /** Replaces the server statechart, for mutation tests. */
   readonly machine?: typeof server | undefined;

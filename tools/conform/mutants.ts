@@ -1,6 +1,6 @@
 /** Checks that validation rejects a trace of each safety mutant of the Raft core. */
 import { fork } from 'node:child_process';
-import type { TraceLine } from '../../actors/observing/protocolTrace.js';
+import type { TraceLine } from '../../actors/protocolTrace.js';
 import { mutantTopics } from '../../properties/mutants/allMutants.js';
 import type { Mutant } from '../../properties/mutants/mutant.js';
 import type { Case } from '../../properties/search/campaign.js';
@@ -21,12 +21,32 @@ const coreTopics = [
 /** The mutants of those topics that the specification cannot see, by the reason. */
 export const inapplicable: Readonly<Record<string, readonly string[]>> = {
   'harms only liveness': [
-    ...['B10', 'B11', 'B12', 'B14', 'B15', 'slow-votes', 'B22', 'B26', 'B32', 'B47b', 'B48'],
-    ...['members-last-entry', 'B55', 'B60', 'B72'],
+    'B10',
+    'B11',
+    'B12',
+    'B14',
+    'B15',
+    'slow-votes',
+    'B22',
+    'B26',
+    'B32',
+    'B47b',
+    'B48',
+    'members-last-entry',
+    'B55',
+    'B60',
+    'B72',
   ],
   'concerns leases, which need clocks': [
-    ...['B13', 'B38', 'B39', 'B40', 'lease-chunk', 'lease-given-up', 'lease-transferring'],
-    ...['lease-told-late', 'lease-commit'],
+    'B13',
+    'B38',
+    'B39',
+    'B40',
+    'lease-chunk',
+    'lease-given-up',
+    'lease-transferring',
+    'lease-told-late',
+    'lease-commit',
   ],
   'concerns the identity of data folders': ['B23', 'B46b', 'B50'],
   'concerns the bytes of a snapshot': [
@@ -35,6 +55,7 @@ export const inapplicable: Readonly<Record<string, readonly string[]>> = {
     'chunk-end',
     'chunk-unchecked',
   ],
+  'misreports a snapshot as stored, which shows as a failure to start': ['B56', 'chunk-unstored'],
   'shows in no run of a whole server': ['B26b'],
 };
 
@@ -63,8 +84,11 @@ export function rejectionOf(
     );
     child.on('message', ({ testCase, lines }: { testCase: Case; lines: TraceLine[] }) => {
       const { rejection } = validate(specification, lines);
-      if (rejection === undefined)
-        return void (++traceCount < tracesMax ? child.send('next') : resolve(undefined));
+      if (rejection === undefined) {
+        if (++traceCount < tracesMax) child.send('next');
+        else resolve(undefined);
+        return;
+      }
       const original = traceOf(testCase).slice(0, lines.indexOf(rejection.line) + 1);
       const control = validate(specification, original).rejection;
       if (control === undefined) resolve(rejection);

@@ -11,7 +11,7 @@ import {
   tracedEntry,
   tracedMessages,
   tracedState,
-} from '../../actors/observing/protocolTrace.js';
+} from '../../actors/protocolTrace.js';
 import { pushAll } from '../../machines/arrays.js';
 import { configuration, type Member, noConfiguration } from '../../machines/configuration.js';
 import {
@@ -82,7 +82,7 @@ export function replay(
       problems = [(error as Error).message];
     }
     if (problems.length > 0)
-      return `run ${seed}, step ${step}, ${action.rule} at ${action.server}: ${problems.join('; ')}`;
+      return `run ${seed}, step ${step} (${action.rule}): ${problems.join('; ')}`;
     expectedMessages = [];
   }
   return undefined;
@@ -230,7 +230,7 @@ class ReplayedCluster {
         const { base } = this.#snapshots.get(message.snapshot.index)!;
         return { type, ...head, base, offset: 0, bytes: new Uint8Array(1), isLast: true };
       }
-      case 'InstallSnapshotResponse':
+      default:
         return { type, ...head, baseIndex: index, offset: 0, isInstalled: success };
     }
   }

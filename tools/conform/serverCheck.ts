@@ -12,7 +12,7 @@ import type {
   TracedMessage,
   TracedWrite,
   TraceRecord,
-} from '../../actors/observing/protocolTrace.js';
+} from '../../actors/protocolTrace.js';
 import type { ServerId } from '../../machines/entry.js';
 import {
   type Durable,
@@ -407,6 +407,7 @@ export class ServerCheck {
 
   // ---- evaluation
 
+  // oxlint-disable-next-line typescript/no-unnecessary-type-parameters
   #call<T>(name: string, ...args: unknown[]): T {
     return this.#cluster.specification.call(name, ...args) as T;
   }

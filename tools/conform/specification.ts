@@ -8,7 +8,7 @@ import type {
   TracedEntry,
   TracedMessage,
   TracedState,
-} from '../../actors/observing/protocolTrace.js';
+} from '../../actors/protocolTrace.js';
 import type { ServerId } from '../../machines/entry.js';
 
 export type Config = Readonly<Record<keyof TracedConfiguration, ReadonlySet<ServerId>>>;
@@ -172,7 +172,7 @@ export function fromSpecMessage(message: SpecMessage): TracedMessage {
       return { ...head, index: snapshot.index, logTerm: snapshot.term, isLast: message.done };
     case 'InstallSnapshotResponse':
       return { ...head, success, ...(success && { index }) };
-    case 'TimeoutNowRequest':
+    default:
       return head;
   }
 }

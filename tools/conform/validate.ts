@@ -5,7 +5,7 @@
  * servers therefore advance in any order in which no message arrives before it was sent. A message
  * that never becomes deliverable was sent by no server.
  */
-import type { TraceLine } from '../../actors/observing/protocolTrace.js';
+import type { TraceLine } from '../../actors/protocolTrace.js';
 import { type ClusterState, Forbidden, ServerCheck } from './serverCheck.js';
 import type { Prefix, Specification } from './specification.js';
 
@@ -29,7 +29,7 @@ interface Cursor {
   position: number;
 }
 
-/** Validates the lines of any number of servers and clusters. `specification` has the departures. */
+/** Validates the lines of any servers and clusters. `specification` has the departures. */
 export function validate(specification: Specification, lines: readonly TraceLine[]): Validation {
   const ruleCounts = new Map<string, number>();
   const clusters = new Map<string, ClusterState>();

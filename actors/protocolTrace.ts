@@ -6,13 +6,13 @@
  * its trace lacks. Commands appear only as checksums. Times, the hints of a rejection and the
  * offsets of snapshot chunks are left out, because the specification has none.
  */
-import { type Configuration, decodeConfiguration } from '../../machines/configuration.js';
-import type { ServerEvent } from '../../machines/context.js';
-import type { Effect, Persist } from '../../machines/effects.js';
-import type { Entry, ServerId } from '../../machines/entry.js';
-import type { Message } from '../../machines/messages.js';
-import { type Role, roleOf, type ServerSnapshot } from '../../machines/server.js';
-import { crc32 } from '../wire/crc32.js';
+import { type Configuration, decodeConfiguration } from '../machines/configuration.js';
+import type { ServerEvent } from '../machines/context.js';
+import type { Effect, Persist } from '../machines/effects.js';
+import type { Entry, ServerId } from '../machines/entry.js';
+import type { Message } from '../machines/messages.js';
+import { type Role, roleOf, type ServerSnapshot } from '../machines/server.js';
+import { crc32 } from './wire/crc32.js';
 
 export interface TracedConfiguration {
   readonly voters: readonly ServerId[];
@@ -271,7 +271,7 @@ function fieldsOf(message: Message): Partial<TracedMessage> {
       return { index: message.base.index, logTerm: message.base.term, isLast: message.isLast };
     case 'InstallSnapshotResponse':
       return message.isInstalled ? { success: true, index: message.baseIndex } : { success: false };
-    case 'TimeoutNowRequest':
+    default:
       return {};
   }
 }
