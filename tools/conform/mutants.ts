@@ -56,6 +56,7 @@ export const inapplicable: Readonly<Record<string, readonly string[]>> = {
     'chunk-unchecked',
   ],
   'misreports a snapshot as stored, which shows as a failure to start': ['B56', 'chunk-unstored'],
+  'breaks a rule of raftchart that joint consensus (§6) does not have': ['B42'],
   'shows in no run of a whole server': ['B26b'],
 };
 
