@@ -81,6 +81,18 @@ describe('the store of histories', () => {
     expect([...histories.freeze()].map(([address]) => address)).toEqual([first, third]);
   });
 
+  it('extends a restored history, and counts only the lines that it keeps', () => {
+    const [extended, restored] = [new Histories(), new Histories()];
+    extended.set(first!, 'a\nbb\nc\u2028c\n');
+    extended.append(first!, 'dddd\n', 2);
+    const view = extended.freeze();
+    extended.append(first!, 'e\n', 3);
+    expect([...view]).toEqual([[first, 'c\u2028c\ndddd\n']]);
+    expect(extended.get(first!)).toBe('c\u2028c\ndddd\ne\n');
+    restored.set(first!, extended.get(first!)!);
+    expect(extended.length).toBe(restored.length);
+  });
+
   it('leaves earlier views unchanged', () => {
     const histories = new Histories();
     const views = ['1', '2'].map((lines) => {

@@ -1,7 +1,12 @@
 /** Records the steps of instances in their histories, as the option `history` prescribes. */
 import { supports } from '../../../actors/capabilities.js';
 import type { AdminEvent, HistoryCause, HistoryEntry } from '../../operations/admin/actorAdmin.js';
-import { clipEvent, shortMessageOf, statusAndValueOf } from '../listing/instanceSummary.js';
+import {
+  clipEvent,
+  shortMessageOf,
+  statusAndValueOf,
+  wholeEventJson,
+} from '../listing/instanceSummary.js';
 import type { Packed } from '../packing/pack.js';
 import type { PackedState } from '../packing/packedState.js';
 import { historyLimits } from '../state/histories.js';
@@ -65,14 +70,20 @@ export class HistoryRecorder {
     if (options === false) return;
     const { entries = historyLimits.entriesDefault, payloads = true } = options;
     const { status, value } = step.state ?? statusAndValueOf(store.get(address)!);
-    const { activity, attempt } = step;
-    const event = step.event && recordedEvent(step.event, payloads);
-    const isIgnored = step.isIgnored || undefined;
-    const error = step.error && shortMessageOf(step.error);
-    const entry = { cause, activity, atMs, event, value, status, isIgnored, error, attempt };
-    let lines = store.histories.get(address) ?? '';
-    if (cause === 'attempt') lines = withoutLastAttempt(lines, activity!);
-    store.histories.set(address, `${lastLines(lines, entries - 1)}${JSON.stringify(entry)}\n`);
+    const { histories } = store;
+    if (cause === 'attempt')
+      histories.set(address, withoutLastAttempt(histories.get(address) ?? '', step.activity!));
+    // The JSON of a `HistoryEntry`. This is several times faster than `JSON.stringify`, and `join`
+    // gives one string, where a concatenation would keep all its parts in memory.
+    const line = [
+      `{"cause":"${cause}"${fieldJson('activity', step.activity)},"atMs":${atMs}`,
+      step.event ? `,"event":${eventJson(step.event, payloads)}` : '',
+      `,"value":${JSON.stringify(value)},"status":"${status}"`,
+      fieldJson('isIgnored', step.isIgnored || undefined),
+      fieldJson('error', step.error && shortMessageOf(step.error)),
+      `${fieldJson('attempt', step.attempt)}}\n`,
+    ].join('');
+    histories.append(address, line, entries);
   }
 
   #optionsOf(address: string): HistoryOptions | false {
@@ -99,17 +110,15 @@ export function parseHistory(lines = ''): HistoryEntry[] {
   return JSON.parse(`[${lines.trimEnd().replaceAll('\n', ',')}]`) as HistoryEntry[];
 }
 
-function recordedEvent(packed: Packed, hasPayload: boolean): AdminEvent {
-  const outer = packed as AdminEvent;
-  const event = outer.type === activityEventTypes.event ? (outer['value'] as Packed) : packed;
-  return clipEvent(event, hasPayload ? historyLimits.eventLengthMax : 0);
+function fieldJson(name: keyof HistoryEntry, value: unknown): string {
+  return value === undefined ? '' : `,"${name}":${JSON.stringify(value)}`;
 }
 
-function lastLines(lines: string, count: number): string {
-  const starts = [0];
-  for (let end = lines.indexOf('\n'); end >= 0; end = lines.indexOf('\n', end + 1))
-    starts.push(end + 1);
-  return lines.slice(starts[starts.length - 1 - count] ?? 0);
+function eventJson(packed: Packed, hasPayload: boolean): string {
+  const outer = packed as AdminEvent;
+  const event = outer.type === activityEventTypes.event ? (outer['value'] as Packed) : packed;
+  const json = wholeEventJson(event, hasPayload ? historyLimits.eventLengthMax : 0);
+  return json ?? JSON.stringify(clipEvent(event, 0));
 }
 
 /**

@@ -42,11 +42,17 @@ export function summaryOf(instance: Instance, state = statusAndValueOf(instance)
   };
 }
 
+/** Returns the JSON of an event, unless the event is malformed or longer than `lengthMax`. */
+export function wholeEventJson(event: Packed, lengthMax: number): string | undefined {
+  if (lengthMax === 0 || typeof (Object(event) as AdminEvent).type !== 'string') return undefined;
+  const json = JSON.stringify(event);
+  return json.length <= lengthMax ? json : undefined;
+}
+
 /** Returns the event, or only its type if its JSON is longer than `lengthMax`. */
 export function clipEvent(event: Packed, lengthMax: number): AdminEvent {
   const fields = Object(event) as AdminEvent;
-  if (typeof fields.type === 'string' && lengthMax > 0 && JSON.stringify(event).length <= lengthMax)
-    return fields;
+  if (wholeEventJson(event, lengthMax) !== undefined) return fields;
   return { type: typeof fields.type === 'string' ? fields.type.slice(0, errorLengthMax) : '' };
 }
 

@@ -19,9 +19,17 @@ export const historyLimits = {
 /** The memory that a history takes besides its text, in bytes. */
 const overheadLength = 100;
 
+/**
+ * A history in memory: one text as it was restored, or a list of lines once it has been extended.
+ * Extending a list copies no text.
+ */
+type Lines = string | readonly string[];
+
+type Page = Map<string, Lines>;
+
 export class Histories {
   /** The histories by page of the instance table. Each map is in the order of the last change. */
-  readonly #pages: (Map<string, string> | undefined)[] = [];
+  readonly #pages: (Page | undefined)[] = [];
   /** The pages that no snapshot can be reading. Any other page is copied before a write. */
   readonly #ownPages = new Set<number>();
   #length = 0;
@@ -32,24 +40,30 @@ export class Histories {
   }
 
   get(address: string): string | undefined {
-    return this.#pages[pageIndexOf(address)]?.get(address);
+    const lines = this.#pages[pageIndexOf(address)]?.get(address);
+    return lines === undefined ? undefined : textOf(lines);
   }
 
   set(address: string, lines: string): void {
     const page = this.#writablePage(address);
     this.#delete(page, address);
-    page.set(address, lines);
-    this.#length += lines.length + overheadLength;
-    if (this.#length <= historyLimits.totalLengthMax) return;
-    // A page is a random sample, so its oldest history is among the oldest of all.
-    for (const oldest of page.keys()) {
-      if (oldest === address || this.#length <= historyLimits.totalLengthMax) return;
-      this.#delete(page, oldest);
-    }
+    this.#add(page, address, lines, lines.length + overheadLength);
+  }
+
+  /** Appends a line that ends in a line feed, and keeps the last `countMax` lines. */
+  append(address: string, line: string, countMax: number): void {
+    const page = this.#writablePage(address);
+    const before = page.get(address);
+    const lines = typeof before === 'string' ? (before.match(/[^\n]*\n/gu) ?? []) : (before ?? []);
+    const droppedCount = Math.max(0, lines.length + 1 - countMax);
+    let addedLength = line.length + (page.delete(address) ? 0 : overheadLength);
+    for (let index = 0; index < droppedCount; index++) addedLength -= lines[index]!.length;
+    // Unlike `push`, `concat` allocates no spare capacity.
+    this.#add(page, address, lines.slice(droppedCount).concat([line]), addedLength);
   }
 
   delete(address: string): void {
-    if (this.#length > 0 && this.get(address) !== undefined)
+    if (this.#length > 0 && this.#pages[pageIndexOf(address)]?.has(address))
       this.#delete(this.#writablePage(address), address);
   }
 
@@ -64,14 +78,25 @@ export class Histories {
     return { [Symbol.iterator]: () => historiesOf(pages) };
   }
 
-  #delete(page: Map<string, string>, address: string): void {
+  #add(page: Page, address: string, lines: Lines, addedLength: number): void {
+    page.set(address, lines);
+    this.#length += addedLength;
+    if (this.#length <= historyLimits.totalLengthMax) return;
+    // A page is a random sample, so its oldest history is among the oldest of all.
+    for (const oldest of page.keys()) {
+      if (oldest === address || this.#length <= historyLimits.totalLengthMax) return;
+      this.#delete(page, oldest);
+    }
+  }
+
+  #delete(page: Page, address: string): void {
     const lines = page.get(address);
     if (lines === undefined) return;
     page.delete(address);
-    this.#length -= lines.length + overheadLength;
+    this.#length -= textOf(lines).length + overheadLength;
   }
 
-  #writablePage(address: string): Map<string, string> {
+  #writablePage(address: string): Page {
     const index = pageIndexOf(address);
     if (this.#ownPages.has(index)) return this.#pages[index]!;
     this.#ownPages.add(index);
@@ -79,8 +104,14 @@ export class Histories {
   }
 }
 
-function* historiesOf(pages: readonly (Map<string, string> | undefined)[]) {
-  for (const page of pages) if (page !== undefined) yield* page;
+function textOf(lines: Lines): string {
+  return typeof lines === 'string' ? lines : lines.join('');
+}
+
+function* historiesOf(pages: readonly (Page | undefined)[]): Generator<StoredHistory> {
+  for (const page of pages) {
+    if (page !== undefined) for (const [address, lines] of page) yield [address, textOf(lines)];
+  }
 }
 
 export function isStoredHistory(value: unknown): value is StoredHistory {
