@@ -21,6 +21,8 @@ export function burn(ms: number): void {
 
 export class SimulatedInterrupter implements Interrupter {
   runCount = 0;
+  /** The number of runs that had a timeout. */
+  timeoutCount = 0;
   interruptionCount = 0;
   readonly #options: SimulatedInterrupterOptions;
   #nowMs = 0;
@@ -34,6 +36,7 @@ export class SimulatedInterrupter implements Interrupter {
 
   run(work: () => void, timeoutMs: number): boolean {
     this.runCount++;
+    if (Number.isFinite(timeoutMs)) this.timeoutCount++;
     this.#deadlineMs = this.#nowMs + timeoutMs;
     // oxlint-disable-next-line typescript/no-this-alias -- `burn` needs the current server
     running = this;

@@ -62,7 +62,8 @@ function createNodeInterrupter(vm: NodeVm, host: NodeProcess): Interrupter {
     run(work, timeoutMs) {
       slot.work = work;
       try {
-        script.runInContext(context, { timeout: Math.min(Math.ceil(timeoutMs), 2 ** 31) });
+        if (timeoutMs === Number.POSITIVE_INFINITY) work();
+        else script.runInContext(context, { timeout: Math.min(Math.ceil(timeoutMs), 2 ** 31) });
         return true;
       } catch (error) {
         if (Reflect.get(Object(error), 'code') === 'ERR_SCRIPT_EXECUTION_TIMEOUT') return false;

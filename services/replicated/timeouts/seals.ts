@@ -45,8 +45,12 @@ function formatHash(hash: number): string {
   return (hash >>> 0).toString(36).padStart(hashLength, '0');
 }
 
+/** The possible marks. A hash's mark is the last digits of its formatted form. */
+const allMarks = new Array<string | undefined>(36 ** markLength);
+
 function markOf(hash: number): string {
-  return formatHash(hash).slice(-markLength);
+  const number = (hash >>> 0) % 36 ** markLength;
+  return (allMarks[number] ??= formatHash(number).slice(-markLength));
 }
 
 /** Returns the key of an entry that is applied to the state with this hash. */

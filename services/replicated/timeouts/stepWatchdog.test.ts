@@ -203,6 +203,17 @@ it('a follower that is far slower than its leader runs a sealed step to its end'
   await expectEqualReplicas();
 });
 
+it('a replay of sealed entries arms no timeout, and repeats no slow step', async () => {
+  const { settle, send, read, restartAll, interrupters } = await startCluster();
+  for (const ms of [0, 200, 0]) await settle(send('bob', { ms, items: [ms] }));
+  await restartAll();
+  const restarted = interrupters.slice(3);
+  expect(restarted.map((item) => item.usedMs())).toEqual([200, 200, 200]);
+  // Only the new leader has an entry without a seal: the one that it appends.
+  expect(restarted.filter((item) => item.timeoutCount === 0)).toHaveLength(2);
+  expect((await read('bob')).context).toEqual({ done: [0, 200, 0] });
+});
+
 describe('a step that is fast on one server and times out on another', () => {
   it('is applied by no follower, however long the verdict takes', async () => {
     const { cluster, settle, send, read, interrupters, expectEqualReplicas } = await startCluster(
@@ -252,6 +263,7 @@ it('steps are neither failed nor repeated on servers that often lose their proce
   }));
   for (let n = 0; n < 10; n++) await settle(send('ann', { items: [0, n], ms: 1 }));
   expect(await settle(send('ann', {}))).toEqual([0, 1, 2, 3, 4, 5, 6, 7, 8, 9, null]);
-  expect(interrupters.every((item) => item.interruptionCount > 2)).toBe(true);
+  // A follower is not interrupted in a sealed entry.
+  expect(interrupters.some((item) => item.interruptionCount > 2)).toBe(true);
   await expectEqualReplicas();
 });

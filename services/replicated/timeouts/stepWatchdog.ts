@@ -10,7 +10,7 @@
  *    meanwhile, so that they come to the same step, and wait there without calling an election.
  * 3. The leader gives the step the full limit. If the step does not finish, the leader logs a
  *    verdict, which makes the step throw in every later rehearsal.
- * 4. The leader seals the entry. A server that is slower runs a sealed step to its end.
+ * 4. The leader seals the entry. Every server runs a sealed step to its end, without a timeout.
  *
  * Invariants:
  * - No server applies an entry before its seal is committed. An entry's verdicts precede its seal,
@@ -19,11 +19,11 @@
  */
 import type { LogAhead, UpcomingCalls } from '../../../actors/applying/logAhead.js';
 import type { Cancel } from '../../../actors/time/clock.js';
-import type { VerdictCommand } from '../activities/systemCommand.js';
+import type { SealCommand, VerdictCommand } from '../activities/systemCommand.js';
 import type { Packed } from '../packing/pack.js';
 import { toStored } from '../state/commandCodec.js';
 import type { InstanceStore } from '../state/instanceStore.js';
-import { Decisions } from './decisions.js';
+import { Decisions, type Logged } from './decisions.js';
 import { type Interrupter, withoutInterruptions } from './interrupter.js';
 import {
   type EntryRecord,
@@ -72,6 +72,8 @@ const regroupMs = 100;
 const pollMs = 50;
 /** How long a waiting follower tolerates its leader's silence, as a multiple of the limit. */
 const excusedFactor = 20;
+/** The timeout of sealed entries. A timeout costs as much as many steps, and they need none. */
+const noTimeout = Number.POSITIVE_INFINITY;
 const rehearsedEntriesMax = 1_024;
 /** How many entries without steps an idle leader looks past for one that needs a seal. */
 const peekedEntriesMax = 16;
@@ -130,12 +132,11 @@ export class StepWatchdog {
     if (!decisions.scan(index)) return this.#postpone(0);
     if (decisions.isPending(index)) return this.#postpone(pollMs);
     const stateHash = stateHashOf(store);
-    const isChecked = log.entryAt(index)!.stampMs >= this.#options.rewriteHistoryBeforeMs;
+    const isChecked = this.#isChecked(log.entryAt(index)!);
     if (isChecked) this.#assertSameState(index, stateHash);
     const record = this.#recordFor(index, stateHash, false);
     if (record !== undefined) {
-      const key = isChecked ? keyOf(stateHash, record.entry, record.calls) : '';
-      const seal = decisions.findSeal(index, (_, sealed) => sealed.startsWith(key));
+      const seal = this.#sealOf(record);
       const waitMs = record.isComplete ? undefined : this.#advance(record, seal !== undefined);
       if (record.error !== undefined) throw record.error;
       if (waitMs !== undefined) return this.#postpone(waitMs);
@@ -150,6 +151,17 @@ export class StepWatchdog {
     this.#beginEntry(index, record);
     decisions.forget(index);
     return true;
+  }
+
+  /** Whether the entry must have the result that its seal records. */
+  #isChecked({ stampMs }: EntryRecord['entry']): boolean {
+    return stampMs >= this.#options.rewriteHistoryBeforeMs;
+  }
+
+  /** Returns the seal that covers an entry, if the log has one. */
+  #sealOf({ entry, calls, hashBefore }: EntryRecord): Logged<SealCommand> | undefined {
+    const key = this.#isChecked(entry) ? keyOf(hashBefore, entry, calls) : '';
+    return this.#decisions!.findSeal(entry.index, (_, sealed) => sealed.startsWith(key));
   }
 
   /** On a leader that has applied all committed entries: seals the entries from `index` on. */
@@ -267,14 +279,13 @@ export class StepWatchdog {
    * Takes the next action for an incomplete entry. Returns how long to wait, unless it is ready.
    */
   #advance(record: EntryRecord, isSealed: boolean): number | undefined {
+    if (isSealed) return this.#rehearse(record, noTimeout);
     const { slowStep, entry } = record;
     if (slowStep === undefined) return this.#rehearse(record, this.#firstTimeoutMs);
     const { step, isFinished, usedMs, elapsedMs, timeoutMs } = slowStep;
     const log = this.#log!;
     const role = log.role();
-    if (isFinished && (isSealed || role === 'deciding'))
-      return this.#rehearse(record, this.#firstTimeoutMs);
-    if (isSealed) return this.#rehearse(record, Number.POSITIVE_INFINITY);
+    if (isFinished && role === 'deciding') return this.#rehearse(record, this.#firstTimeoutMs);
     const limitMs = this.#options.getStepTimeoutMs();
     const waitedMs = this.#waitedMs(slowStep, role);
     const hasTimedOut = usedMs >= limitMs || timeoutMs >= blockedFactor * limitMs;
@@ -308,7 +319,8 @@ export class StepWatchdog {
     const hasLimit = getStepTimeoutMs() !== Number.POSITIVE_INFINITY;
     const interrupter =
       (hasLimit ? this.#options.interrupter : undefined) ?? withoutInterruptions(log.clock);
-    const isLong = timeoutMs > 2 * (sliceMs + this.#slowMs);
+    const isSealed = timeoutMs === noTimeout;
+    const isLong = !isSealed && timeoutMs > 2 * (sliceMs + this.#slowMs);
     const records = [first];
     const next = () => {
       const index = first.entry.index + records.length;
@@ -319,20 +331,30 @@ export class StepWatchdog {
         return undefined;
       const calls = log.callsAt(index);
       if (calls.commands.some(needsRealState)) return undefined;
+      const record = createRecord(entry, calls, records.at(-1)!.hashAfter);
+      if (isSealed && !this.#needsNoTimeout(record)) return undefined;
       log.onRunAhead(index);
-      records.push(createRecord(entry, calls, records.at(-1)!.hashAfter));
+      records.push(record);
       this.#beginEntry(index, undefined);
-      return records.at(-1);
+      return record;
     };
     this.#records = records;
     this.#beginEntry(first.entry.index, undefined);
     this.#rehearsal = new Rehearsal({ interrupter, slowMs: this.#slowMs, fork });
+    const pauseFromMs = interrupter.nowMs() + sliceMs + this.#slowMs;
     const isFinished = this.#rehearsal.run(first, next, timeoutMs);
     this.#rehearsal = undefined;
     const isOverrun = !isFinished && !first.isComplete && first.slowStep === undefined;
     this.#overrunCount = isOverrun ? this.#overrunCount + 1 : 0;
-    if (isLong) log.excusePause();
+    if (isLong || (isSealed && interrupter.nowMs() > pauseFromMs)) log.excusePause();
     return first.isComplete ? undefined : 0;
+  }
+
+  /** Whether the leader has finished the entry's steps, or the entry is a decision and has none. */
+  #needsNoTimeout(record: EntryRecord): boolean {
+    if (this.#sealOf(record) !== undefined) return true;
+    const { entry, calls } = record;
+    return this.#log!.decisionAt(entry.index) !== undefined && !this.#mayStep(entry, calls);
   }
 
   #postpone(delayMs: number): false {
