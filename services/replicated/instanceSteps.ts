@@ -14,6 +14,7 @@ import {
 import type { ReportCommand, SettleCommand } from './activities/systemCommand.js';
 import { type HistoryByMachine, HistoryRecorder } from './admin/historyRecorder.js';
 import { holdDelivery } from './admin/pausing.js';
+import { BatchResultBuilder } from './batchResult.js';
 import type { Change } from './changes/changeRing.js';
 import { markFailed, restoreFailed } from './failure.js';
 import {
@@ -155,34 +156,44 @@ export class InstanceSteps extends InstanceViews {
 
   /** Applies an event, creating the instance if needed. An event that throws has no effect. */
   send(command: InstanceCommand, index: number, logTimeMs: number): InstanceResult {
+    return this.#resultOf(this.#applyCommand(command, index, logTimeMs), index);
+  }
+
+  /** Applies events for several instances. Each is accepted or rejected on its own. */
+  sendBatch({ commands }: BatchCommand, index: number, logTimeMs: number): BatchResult {
+    const batch = this.store.isRehearsal ? undefined : new BatchResultBuilder(index, logTimeMs);
+    let length = 0;
+    for (const command of commands) {
+      if (length >= commandLimits.batchResultLengthMax || this.store.isOverBudget) break;
+      try {
+        const draft = this.#applyCommand(command, index, logTimeMs);
+        const result = this.#resultOf(draft, index);
+        batch?.add(result, draft.isChanged ? draft.text : undefined);
+        length += draft.text.length;
+      } catch (thrown) {
+        if (thrown instanceof CannotApply) throw thrown;
+        const error = asError(thrown).message;
+        batch?.add({ error }, undefined);
+      }
+    }
+    return batch?.finish() ?? { index, at: logTimeMs, results: [] };
+  }
+
+  #applyCommand(command: InstanceCommand, index: number, logTimeMs: number): Draft {
     const address = this.#prepareForEvent(command, logTimeMs);
     unpackEvent(command);
     // Fire this instance's overdue timers before the event, even if that exceeds the limit on
     // timers per log entry.
     this.fireInstanceTimers(address, logTimeMs);
-    const draft = this.#applyEvent(address, command.event as never, seedOf(index, address));
-    const { version, snapshot, release } = this.#viewAfter(draft);
-    const result = this.store.hasActorSystems
-      ? { index, version, snapshot, at: logTimeMs, handled: draft.handled }
-      : { index, version, snapshot };
-    return release === undefined ? result : { ...result, release };
+    return this.#applyEvent(address, command.event as never, seedOf(index, address));
   }
 
-  /** Applies events for several instances. Each is accepted or rejected on its own. */
-  sendBatch({ commands }: BatchCommand, index: number, logTimeMs: number): BatchResult {
-    const results: BatchResult['results'][number][] = [];
-    let length = 0;
-    for (const command of commands) {
-      if (length >= commandLimits.batchResultLengthMax || this.store.isOverBudget) break;
-      try {
-        results.push(this.send(command, index, logTimeMs));
-        length += this.store.get(addressOf(command.machine, command.key))!.text.length;
-      } catch (thrown) {
-        if (thrown instanceof CannotApply) throw thrown;
-        results.push({ error: asError(thrown).message });
-      }
-    }
-    return { index, at: logTimeMs, results };
+  #resultOf(draft: Draft, index: number): InstanceResult {
+    const { version, snapshot, release } = this.#viewAfter(draft);
+    const result = this.store.hasActorSystems
+      ? { index, version, snapshot, at: this.logTimeMs, handled: draft.handled }
+      : { index, version, snapshot };
+    return release === undefined ? result : { ...result, release };
   }
 
   /**
@@ -548,7 +559,10 @@ export class InstanceSteps extends InstanceViews {
     this.upgrader.adapt(address);
     const { timers, pause } = this.store.get(address) ?? {};
     if (pause !== undefined) throw new Backpressure(`${address} is paused: resume it first`);
-    if (timers === undefined || timers.length === 0) return;
+    if (timers !== undefined && timers.length > 0) this.#fireDueAmong(timers, address, logTimeMs);
+  }
+
+  #fireDueAmong(timers: readonly Timer[], address: string, logTimeMs: number): void {
     const sinceMs = this.#heldSinceMs;
     // A held message has arrived before the end of its instance, and so before the removal.
     const due = timers.filter(({ dueMs, event }) =>
