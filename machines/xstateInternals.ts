@@ -561,6 +561,14 @@ export function runBuiltInAction(
   const { context } = snapshot;
   const info = { context, event, self: scope.self, system: scope.system };
   const actionParams: unknown = typeof params === 'function' ? params({ context, event }) : params;
+  if (action.type === builtInActionTypes.assign) {
+    // XState would compute the state value and the tags again, although they stay the same.
+    const { machine, children } = snapshot;
+    const stateless = { machine, context, children, _nodes: [] } as unknown as AnyMachineSnapshot;
+    const [assigned] = action.resolve(scope, stateless, info, actionParams, action, {});
+    const next = withContext(snapshot, assigned.context);
+    return assigned.children === children ? next : { ...next, children: assigned.children };
+  }
   const [next, resolved] = action.resolve(scope, snapshot, info, actionParams, action, {});
   if (action.execute === undefined) return next;
   const exec = () => action.execute!(scope, resolved);

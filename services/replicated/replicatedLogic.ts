@@ -441,8 +441,8 @@ class InstanceProxy {
   /** Converts a server's state to a snapshot, migrating it if the server's machine is older. */
   #resolveServerState(state: PackedState, { release: from = 1 }: ReleaseTag): AnyMachineSnapshot {
     const { hosted, key, release } = this.#options;
-    const versionedState = { address: addressOf(hosted.name, key), state, from };
     if (migrationsFrom(release, from).length === 0) return this.#resolve(state);
+    const versionedState = { address: addressOf(hosted.name, key), state, from };
     const { stepTimeoutMs = Number.POSITIVE_INFINITY } = release;
     const migrate = () => migrateState(release, versionedState, this.#stepContext());
     return this.#resolve(withinTimeLimit(systemInterrupter(), stepTimeoutMs, migrate));

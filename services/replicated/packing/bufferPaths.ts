@@ -10,6 +10,7 @@ type JsonObject = Record<string, unknown>;
 
 /** Encodes a command for the log. */
 export function withBufferPaths<T extends object>(command: T): T {
+  if (!mayHaveBuffers(command, 0)) return command;
   const buffers = findBuffers(command);
   return buffers.length === 0 ? command : { ...retag(command, buffers, '$buffer'), buffers };
 }
@@ -25,6 +26,16 @@ export function withBuffers<T>(command: T): T {
 export function withoutBuffers<T>(packed: T): T {
   const buffers = findBuffers(packed);
   return buffers.length === 0 ? packed : retag(packed, buffers, '$buffer');
+}
+
+/** A check that allocates nothing, since few commands have a `Buffer`. */
+function mayHaveBuffers(value: unknown, depth: number): boolean {
+  if (typeof value !== 'object' || value === null || depth > packedDepthMax) return false;
+  if (Array.isArray(value)) return value.some((item) => mayHaveBuffers(item, depth + 1));
+  for (const name in value) {
+    if (name === '$buffer' || mayHaveBuffers((value as JsonObject)[name], depth + 1)) return true;
+  }
+  return false;
 }
 
 function findBuffers(value: unknown, path: string[] = [], found: Path[] = []): Path[] {

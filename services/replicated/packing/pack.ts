@@ -297,7 +297,7 @@ function unpackAt(packed: unknown, path: string, depth: number): unknown {
     const tag = names[0]!;
     return unpackTagged(tag, (packed as Record<string, unknown>)[tag], path, depth + 1);
   }
-  return unpackRecord(packed as Record<string, unknown>, path, depth + 1);
+  return unpackRecord(packed as Record<string, unknown>, names, path, depth + 1);
 }
 
 function unpackArray(packed: readonly unknown[], path: string, depth: number): unknown[] {
@@ -312,9 +312,14 @@ function unpackArray(packed: readonly unknown[], path: string, depth: number): u
   return copy ?? (packed as unknown[]);
 }
 
-function unpackRecord(packed: Readonly<Record<string, unknown>>, path: string, depth: number) {
+function unpackRecord(
+  packed: Readonly<Record<string, unknown>>,
+  names: readonly string[],
+  path: string,
+  depth: number,
+) {
   let copy: Record<string, unknown> | undefined;
-  for (const name of Object.keys(packed)) {
+  for (const name of names) {
     if (name === '__proto__') throw new NotPackable(path, 'rename the field named __proto__');
     const item = packed[name];
     if (isKnownPlain(item, depth)) continue;
@@ -358,7 +363,7 @@ function unpackTagged(tag: string, content: unknown, path: string, depth: number
       return Number(content);
     case '$object':
       if (typeof content !== 'object' || content === null) throw malformedError();
-      return unpackRecord(content as Record<string, unknown>, path, depth);
+      return unpackRecord(content as Record<string, unknown>, Object.keys(content), path, depth);
     default:
       return (
         extension?.unpack(tag, content, (part) => unpackAt(part, path, depth)) ??

@@ -115,6 +115,25 @@ function orderedNodes(template: AnyMachineSnapshot, order: readonly string[]) {
 
 /** Builds an XState snapshot with read-only children. Throws if the machine lacks the state. */
 export function resolveSnapshot(machine: AnyStateMachine, state: PackedState): AnyMachineSnapshot {
+  // Most states refer to no actor, so the views of their children are set up on demand.
+  let findView: ((number: number) => ChildView) | undefined;
+  const referenceTo = (number: number): ChildView =>
+    (findView ??= childViewsOf(machine, state, references, () => root))(number);
+  const references: References = { extension: withActors(noNumber, referenceTo), referenceTo };
+  const root: AnyMachineSnapshot = resolveMachineState(machine, state, references);
+  if (state.actors !== undefined) statesByChildren.set(root.children, state);
+  return root;
+}
+
+const noNumber = () => undefined;
+
+/** Returns a function that gives the same view whenever it gets the same actor number. */
+function childViewsOf(
+  machine: AnyStateMachine,
+  state: PackedState,
+  references: References,
+  getRoot: () => AnyMachineSnapshot,
+): (number: number) => ChildView {
   const actors = new Map(state.actors?.map((actor) => [actor.number, actor]));
   const views = new Map<number, ChildView>();
   const logicOf = (actor: PackedActor | undefined): unknown => {
@@ -123,7 +142,7 @@ export function resolveSnapshot(machine: AnyStateMachine, state: PackedState): A
     return isMachine(parent) ? childLogicsOf(parent).get(actor.src) : undefined;
   };
   const snapshotOf = (number: number): unknown => {
-    if (number === 0) return root;
+    if (number === 0) return getRoot();
     const actor = actors.get(number);
     const logic = logicOf(actor);
     if (actor?.state !== undefined && isMachine(logic)) {
@@ -136,15 +155,11 @@ export function resolveSnapshot(machine: AnyStateMachine, state: PackedState): A
     const packed = actor?.snapshot ?? actor?.state ?? { status: 'stopped' };
     return unpack(packed, 'snapshot', references.extension);
   };
-  const referenceTo = (number: number): ChildView => {
+  return (number) => {
     if (!views.has(number))
       views.set(number, new ChildView(number, actors.get(number), snapshotOf));
     return views.get(number)!;
   };
-  const references = { extension: withActors(() => undefined, referenceTo), referenceTo };
-  const root = resolveMachineState(machine, state, references);
-  if (state.actors !== undefined) statesByChildren.set(root.children, state);
-  return root;
 }
 
 /** A child actor as a client sees it: its state at the time of the enclosing snapshot. */

@@ -115,10 +115,8 @@ export class InstanceIndex {
     const { address } = (before ?? after)!;
     if (before === undefined) this.addresses.add(address);
     else if (after === undefined) this.addresses.remove(address);
-    const [labelBefore, labelAfter] = [
-      before && labelOf(before.text),
-      after && labelOf(after.text),
-    ];
+    const labelBefore = before && labelOf(before.text);
+    const labelAfter = after && labelOf(after.text);
     const conditionBefore = before && conditionOf(before);
     const conditionAfter = after && conditionOf(after);
     if (conditionBefore !== conditionAfter) {

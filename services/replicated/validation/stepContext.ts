@@ -43,7 +43,8 @@ export function random(): number {
 }
 
 export function withStepContext<T>(context: StepContext, step: () => T): T {
-  const [outerContext, outerDrawCount] = [currentContext, drawCount];
+  const outerContext = currentContext;
+  const outerDrawCount = drawCount;
   currentContext = context;
   drawCount = 0;
   try {
