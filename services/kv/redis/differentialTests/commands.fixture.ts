@@ -5,7 +5,8 @@
 import * as fc from 'fast-check';
 import type { CommandInfo } from '../../store/commands/commandInfo.js';
 import { type ArgumentSpec, commandArguments } from '../commands/commandSyntax.js';
-import type { Words } from './realRedis.fixture.js';
+
+export type Words = readonly string[];
 
 type Word = fc.Arbitrary<string>;
 

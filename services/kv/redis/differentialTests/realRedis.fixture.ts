@@ -1,4 +1,5 @@
 /** A real `redis-server`, which tests use as the reference, and a parser of its replies. */
+
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -8,9 +9,10 @@ import { join } from 'node:path';
 import { eventually } from '../../../../properties/testSupport/eventually.js';
 import { probe } from '../../../../properties/testSupport/programs.js';
 import { encodeWords } from '../../testSupport/testClient.fixture.js';
+import type { Words } from './commands.fixture.js';
 
 /** A command, with one character for each byte. */
-export type Words = readonly string[];
+export type { Words };
 
 /**
  * A parsed reply. A scalar is RESP's type character and its text, such as `:1` or `$abc`. An
