@@ -11,7 +11,8 @@ const pages = ['README.md', 'CHANGELOG.md', ...folders.flatMap(pagesBelow)];
 
 function pagesBelow(folder: string): string[] {
   const names = readdirSync(root + folder, { recursive: true, encoding: 'utf8' });
-  return names.filter((name) => name.endsWith('.md')).map((name) => path.join(folder, name));
+  const isPage = (name: string) => name.endsWith('.md') && !name.includes('node_modules');
+  return names.filter(isPage).map((name) => path.join(folder, name));
 }
 
 /** Returns the text of a page without code blocks and comments. */
