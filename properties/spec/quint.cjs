@@ -6,7 +6,7 @@
  * `{ tag, value }` for a variant. They must not be changed, because conversions are cached.
  */
 const { readFileSync } = require('node:fs');
-const { dirname, basename } = require('node:path');
+const path = require('node:path');
 
 const internal = (file) => require(`@informalsystems/quint/dist/src/${file}.js`);
 const { rv } = internal('runtime/impl/runtimeValue');
@@ -70,14 +70,14 @@ function compoundToPlain(kind, value) {
 }
 
 /** Loads a Quint file with its imports. Throws if it has a syntax error or an unknown name. */
-exports.load = function load(path) {
+exports.load = function load(file) {
   const { parse } = internal('parsing/quintParserFrontend');
   const { buildDef } = internal('runtime/impl/builder');
   const { Evaluator } = internal('runtime/impl/evaluator');
   const resolver = internal('parsing/sourceResolver').fileSourceResolver();
-  const source = resolver.lookupPath(dirname(path), basename(path));
+  const source = resolver.lookupPath(path.dirname(file), path.basename(file));
   const ids = internal('idGenerator').newIdGenerator();
-  const { modules, table, errors } = parse(ids, path, source, readFileSync(path, 'utf8'));
+  const { modules, table, errors } = parse(ids, file, source, readFileSync(file, 'utf8'));
   if (errors.length > 0) throw new Error(errors.map(({ message }) => message).join('\n'));
   const definitions = modules.flatMap(({ declarations }) => declarations);
   const random = internal('rng').newRng(0n);

@@ -82,7 +82,8 @@ it('commits a part that has passed its vote, although its work has grown since',
   const source = `for i = 1, redis.call('EXISTS', KEYS[1]) == 1 and 1 or 3e5 do end
     redis.call('SET', KEYS[2], 'new')`;
   const commands = [store.transaction([['EVAL', source, '2', 'flag', 'k']])];
-  const order = slotCodec.transactions!.order;
+  const order = (command: TransactionCommand<Uint8Array, Uint8Array>) =>
+    slotCodec.transactions!.order(command);
   store.limits = { stepsMax: 500_000 };
   store.submit(order({ order: 'begin', parts: ['a', 'b'].map((group) => ({ group, commands })) }));
   store.nowMs += 200;

@@ -140,7 +140,7 @@ export function liveActivitiesOf(instance: Instance | undefined): readonly Activ
 export function conditionOf({ failure, pause, activities }: Instance): InstanceCondition {
   if (failure !== undefined) return 'failed';
   if (pause !== undefined) return 'paused';
-  return activities.length > 0 && activities.some(hasFailures) ? 'retrying' : 'normal';
+  return activities.some(hasFailures) ? 'retrying' : 'normal';
 }
 
 function hasFailures({ failures }: Activity): boolean {

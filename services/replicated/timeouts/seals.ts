@@ -46,7 +46,7 @@ function formatHash(hash: number): string {
 }
 
 /** The possible marks. A hash's mark is the last digits of its formatted form. */
-const allMarks = new Array<string | undefined>(36 ** markLength);
+const allMarks = Array.from<string | undefined>({ length: 36 ** markLength });
 
 function markOf(hash: number): string {
   const number = (hash >>> 0) % 36 ** markLength;
