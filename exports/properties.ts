@@ -34,6 +34,23 @@ export { equalState } from '../properties/laws/raft/replicasAgree.js';
 export { stateMachineSafety } from '../properties/laws/raft/stateMachineSafety.js';
 export { successorIsReady } from '../properties/laws/raft/transferTargetReady.js';
 export {
+  assertProtocol,
+  type ProtocolSearch,
+  type ProtocolSearchResult,
+  searchProtocol,
+} from '../properties/protocols/assertProtocol.js';
+export { playProtocol } from '../properties/protocols/playProtocol.js';
+export type {
+  NodeDefinition,
+  NodeInput,
+  NodeView,
+  Protocol,
+  ProtocolFaultKind,
+  ProtocolProperty,
+  ProtocolRpc,
+  SendEvent,
+} from '../properties/protocols/protocol.js';
+export {
   assertLaws,
   assertTried,
   type Found,

@@ -4,7 +4,7 @@ import type { ServerId } from '../machines/entry.js';
 import { roleOf } from '../machines/server.js';
 import type { Operation } from './run.js';
 import type { VirtualClock } from './time/virtualClock.js';
-import type { FaultEvent, GuardAnswer, TraceEvent } from './trace.js';
+import type { FaultEvent, GuardAnswer, StepEvent, TraceEvent } from './trace.js';
 
 type EventFields<E> = E extends TraceEvent ? Omit<E, 'number' | 'cause' | 'at'> : never;
 
@@ -58,6 +58,22 @@ export class Tracer {
       commitIndex,
       ...(guards.length > 0 && { guards }),
     });
+  }
+
+  /**
+   * Traces a step of a node that is not a Raft server, and so has no term or log. `run` takes the
+   * step. `stateOf` returns the node's state afterwards, which takes the place of the role.
+   */
+  nodeStepped(
+    step: Pick<StepEvent, 'server' | 'event' | 'from'>,
+    run: () => void,
+    stateOf: () => string,
+  ): void {
+    const cause = this.#beginEvent();
+    run();
+    if (this.#listener === undefined) return;
+    const state = { role: stateOf(), term: 0, lastIndex: 0, commitIndex: 0 };
+    this.#emit(cause, { type: 'step', ...step, ...state });
   }
 
   lost(from: ServerId, to: ServerId, event: string): void {

@@ -26,12 +26,12 @@ import type { ForwardRequest, Transport } from '../actors/transport/transport.js
 import type { ServerId } from '../machines/entry.js';
 import { roleOf } from '../machines/server.js';
 import { lawsFor } from '../properties/laws/allLaws.js';
+import { VirtualLinks } from '../sim/network/virtualLinks.js';
 import { benign } from '../sim/schedule.js';
 import { leaderOf, type SimulatedServer } from '../sim/simulatedServer.js';
 import { Simulation } from '../sim/simulation.js';
 import { exactClock } from '../sim/time/exactClock.js';
 import { IdleSkipping } from './idleSkipping.js';
-import { VirtualLinks } from './virtualLinks.js';
 import { VirtualTimeDriver } from './virtualTimeDriver.js';
 
 export interface TestClusterOptions<C, R, Q = never, A = never> {

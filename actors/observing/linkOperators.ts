@@ -29,6 +29,8 @@ export interface LinksOptions {
   readonly from: ServerId;
   /** The seed that each RPC carries to the random operators. */
   readonly seed?: number;
+  /** Whether a value is a message of the link's protocol. Default: of Raft. */
+  readonly isMessage?: ((value: unknown) => boolean) | undefined;
   /** Delivers a message that the link's operator has let through. */
   readonly deliver: (to: ServerId, message: Message) => void;
   /** Receives the error of a link. By default, RxJS reports it as an uncaught exception. */
@@ -46,7 +48,7 @@ export class Links {
 
   /** Creates the link to `to`, unless it exists. The timers of its operators start now. */
   open(to: ServerId): void {
-    const { link, scheduler, from, deliver, onError } = this.#options;
+    const { link, scheduler, from, deliver, onError, isMessage = isRaftMessage } = this.#options;
     if (to === from || this.#inputs.has(to)) return;
     const input = new Subject<Rpc>();
     const output$ = link(input.asObservable(), { from, to, scheduler });
@@ -54,7 +56,7 @@ export class Links {
       throw new TypeError(`link: the function returned no Observable for ${from} to ${to}`);
     this.#inputs.set(to, input);
     const subject = `link: the Observable for ${from} to ${to}`;
-    const subscription = checked(output$, subject).subscribe({
+    const subscription = checked(output$, subject, isMessage).subscribe({
       next: ({ message }) => deliver(to, message),
       ...(onError && { error: onError }),
     });
@@ -76,7 +78,11 @@ export class Links {
 }
 
 /** Mirrors a link's output, but fails if it completes or emits a value that is not an RPC. */
-function checked(output$: Observable<unknown>, subject: string): Observable<Rpc> {
+function checked(
+  output$: Observable<unknown>,
+  subject: string,
+  isMessage: (value: unknown) => boolean,
+): Observable<Rpc> {
   return new Observable((subscriber) =>
     output$.subscribe({
       next(value) {
@@ -92,13 +98,13 @@ function checked(output$: Observable<unknown>, subject: string): Observable<Rpc>
   );
 }
 
-function isMessage(value: unknown): boolean {
+function isRaftMessage(value: unknown): boolean {
   const { type, from, term } = (value ?? {}) as Partial<Message>;
   return typeof type === 'string' && typeof from === 'string' && typeof term === 'number';
 }
 
 function nonRpcText(value: unknown): string {
   if (Array.isArray(value)) return 'an array instead of an RPC; flatten it with mergeAll()';
-  if (isMessage(value)) return 'a message instead of the RPC that contains it';
+  if (isRaftMessage(value)) return 'a message instead of the RPC that contains it';
   return `a value of type ${value === null ? 'null' : typeof value} that is not an RPC`;
 }

@@ -17,7 +17,7 @@ import { requestMembers } from './memberChangeRequests.js';
 import { type Deed, isTrigger } from './trigger.js';
 
 /** No scheduled fault starts before this time, in ms, because bootstrapping is not under test. */
-const bootstrapMs = 10;
+export const bootstrapMs = 10;
 
 export interface FaultSchedulerOptions<C, R> {
   readonly hosts: readonly Host<C, R>[];

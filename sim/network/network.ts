@@ -155,6 +155,27 @@ interface InFlightMessage extends Omit<MessageTransit, 'message'> {
   readonly onArrival: readonly (() => void)[];
 }
 
+/** Converts the messages of a protocol to the bytes that the network carries, and back. */
+export interface MessageCodec {
+  /** Returns bytes that the caller may keep. */
+  encode(message: Message): Uint8Array;
+  decode(bytes: Uint8Array, from: ServerId): Message;
+  /** Whether a value is a message of the protocol. Default: whether it is one of Raft. */
+  readonly isMessage?: (value: unknown) => boolean;
+}
+
+function raftCodec(): MessageCodec {
+  const writer = new ByteWriter();
+  return {
+    encode(message) {
+      writer.reset();
+      encodeMessage(writer, message);
+      return writer.finish().slice();
+    },
+    decode: (bytes, from) => decodeMessage(new ByteReader(bytes), from),
+  };
+}
+
 export class Network {
   readonly #clock: VirtualClock;
   readonly #seed: number;
@@ -165,7 +186,8 @@ export class Network {
   readonly #sentCountByLink: number[] = [];
   readonly #dialCountByLink: number[] = [];
   readonly #deviations = new Map<string, Deviation>();
-  readonly #writer = new ByteWriter();
+  /** Raft's wire format, unless the network carries another protocol. */
+  codec = raftCodec();
   /** Calls `deliver` as soon as the receiving process can handle input. */
   readonly #dispatch: (to: number, deliver: () => void) => void;
   /** The minimum latency of a Raft message, in ms. */
@@ -337,9 +359,7 @@ export class Network {
     const number = (this.#sentCountByLink[link] = (this.#sentCountByLink[link] ?? 0) + 1);
     const deviation =
       this.#deviations.size > 0 ? this.#deviations.get(`${from} ${to} ${number}`) : undefined;
-    this.#writer.reset();
-    encodeMessage(this.#writer, message);
-    const bytes = this.#writer.finish().slice();
+    const bytes = this.codec.encode(message);
     this.#sentCount++;
     this.#sentBytes += bytes.length;
     const outgoing: OutgoingMessage = {
@@ -387,7 +407,7 @@ export class Network {
 
   #decode(from: number, bytes: Uint8Array): Message | undefined {
     try {
-      return decodeMessage(new ByteReader(bytes), this.#ids[from]!);
+      return this.codec.decode(bytes, this.#ids[from]!);
     } catch (error) {
       this.onUnreadable?.(from, (error as Error).message);
       return undefined;

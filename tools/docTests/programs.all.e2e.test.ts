@@ -9,9 +9,9 @@ const folder = fileURLToPath(new URL('../../examples', import.meta.url));
 /**
  * Runs a program to its end. Returns its stdout and stderr, plus its exit code if that is not 0.
  */
-function outputOf(program: string): Promise<string> {
+function outputOf(program: string, args: readonly string[] = []): Promise<string> {
   const { NODE_OPTIONS: _, NODE_ENV: __, ...env } = process.env;
-  const child = spawn(process.execPath, [program], { cwd: folder, env });
+  const child = spawn(process.execPath, [program, ...args], { cwd: folder, env });
   let text = '';
   child.stdout.setEncoding('utf8').on('data', (part: string) => (text += part));
   child.stderr.setEncoding('utf8').on('data', (part: string) => (text += part));
@@ -67,6 +67,13 @@ describe('the isolated leader', () => {
 describe('the turnstile', () => {
   it('passes its simulations, and a coin survives the leader', async () => {
     expect(await outputOf('turnstile.js')).toBe('10 simulated clusters passed\nunlocked\n');
+  });
+});
+
+describe('the check of a protocol', () => {
+  it('reports the runs that passed', async () => {
+    const text = await outputOf('protocols/check.js', ['twoPhaseCommit', '--runs', '100']);
+    expect(text).toMatch(/^100 runs with \d+ steps passed\n$/u);
   });
 });
 

@@ -200,6 +200,12 @@ class Painter {
         if (!isCompact) this.#text(absence, textX, y, 'fault', '600 11px', width - 12);
         continue;
       }
+      if (span.label !== undefined) {
+        this.#boxPath(x, y, width, 14 * scale);
+        this.#fill(termColourName(term, true));
+        this.#text(span.label, textX, y, 'text', '600 10.5px', width - 8);
+        continue;
+      }
       const isCampaigning = role === 'candidate' || role === 'preCandidate';
       const height = role === 'leader' ? 14 : role === 'candidate' ? 10 : isCampaigning ? 6 : 4;
       this.#boxPath(x, y, width, Math.max(2, height * scale));
@@ -223,6 +229,7 @@ class Painter {
     for (const span of spans) {
       const [x, width] = this.#visibleExtent(span) ?? [];
       if (x === undefined || width === undefined || span.absence !== undefined) continue;
+      if (span.label !== undefined) continue;
       if (span.role === 'leader') labelledTerm = span.term;
       const textX = Math.max(x + 4, this.#layout.left + 4, freeX);
       if (span.term === labelledTerm || textX > x + width) continue;

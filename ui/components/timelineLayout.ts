@@ -25,7 +25,7 @@ export class TimelineLayout {
     const { isCompact, cursorMs, range } = view;
     this.#laneCount = model.lanes.length;
     this.#range = range;
-    [this.left, this.right] = isCompact ? [6, width - 6] : [56, width - 18];
+    [this.left, this.right] = isCompact ? [6, width - 6] : [model.namesWidth ?? 56, width - 18];
     this.top = isCompact ? 4 : axisHeight;
     const footerHeight = overviewHeight + (model.failureRates ? failureRatesHeight : 0);
     this.bottom = height - (isCompact ? 10 : cursorMs === undefined ? 4 : footerHeight);

@@ -10,6 +10,8 @@ export interface Interval {
 export interface Span extends Interval {
   readonly role: string;
   readonly term: number;
+  /** The state of a node that is not a Raft server. If it is set, `term` only selects a colour. */
+  readonly label?: string | undefined;
   /** Why the server was inactive during this interval, such as `down`. */
   readonly absence?: string | undefined;
 }
@@ -57,6 +59,8 @@ export interface TimelineModel {
   /** The time span of the whole run, which the overview shows. */
   readonly extent: Interval;
   readonly lanes: readonly Lane[];
+  /** The width of the column of lane names, in px. Default 56. */
+  readonly namesWidth?: number | undefined;
   readonly arrows?: readonly Arrow[];
   readonly clients?: readonly { readonly name: string; readonly bars: readonly OperationBar[] }[];
   readonly violations?: readonly {

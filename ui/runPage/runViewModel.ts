@@ -5,6 +5,7 @@
 
 import type { ServerId } from '../../machines/entry.js';
 import type { OutcomeType } from '../../machines/outcome.js';
+import type { ChartOutline } from '../../services/operations/admin/chartOutline.js';
 import type { Futures } from '../../sim/analysis/forkAnalysis.js';
 import type { Film } from '../../sim/analysis/runRecording.js';
 import type { StateChange } from '../../sim/analysis/stateChanges.js';
@@ -38,6 +39,8 @@ export interface PageRun {
   /** Why the history is not linearizable. */
   readonly explanation?: string;
   readonly futures?: Futures;
+  /** The chart of each lane's node. Set only if the run is of a protocol other than Raft. */
+  readonly charts?: readonly ChartOutline[];
 }
 
 /** Additional information to show on the page of a run. */

@@ -10,7 +10,11 @@ import { escapeXml } from './svgText.js';
 
 /** Returns the HTML page of a run. */
 export function toHtml(film: Film, options: PageOptions = {}): string {
-  const run = pageRun(film, options);
+  return pageHtml(pageRun(film, options));
+}
+
+/** Returns the HTML page of a run's view model. */
+export function pageHtml(run: PageRun): string {
   return [
     '<!doctype html>',
     '<html lang="en">',
@@ -86,6 +90,7 @@ function runStatisticsText({
   events,
   digest,
   linearization,
+  charts,
 }: PageRun): string {
   const verdictTexts = {
     linearizable: 'linearizable',
@@ -93,12 +98,12 @@ function runStatisticsText({
     undecided: 'linearizability undecided',
   };
   return [
-    `${lanes.length} servers`,
+    `${lanes.length} ${charts ? 'nodes' : 'servers'}`,
     `seed ${seed}`,
     `${Math.round(endMs * 1_000) / 1_000} virtual ms`,
     `${events.length} events`,
     `${bands.length} faults`,
-    `${bars.length} requests`,
+    ...(charts ? [] : [`${bars.length} requests`]),
     ...(linearization === undefined || bars.length === 0 ? [] : [verdictTexts[linearization]]),
     `digest ${digest}`,
   ].join(' · ');

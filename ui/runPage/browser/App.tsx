@@ -27,6 +27,14 @@ const keyHelp = {
   '?': 'show this list',
 };
 
+const raftLegend =
+  'Thick lane = leader, dashed = candidate, hatched = down. Under each lane is its log, more ' +
+  'intense where it is committed. Dashed arrows are votes, ✕ is a lost message, ▼ a fault, ' +
+  'and ◆ a linearization point.';
+const protocolLegend =
+  'Each lane shows the states of a node, hatched = down. Faint arrows changed nothing, ✕ is a ' +
+  'lost message, and ▼ a fault.';
+
 export function App({ navigation }: Props): JSX.Element {
   const [showsKeys, setShowsKeys] = useState(false);
   useLayoutEffect(() => {
@@ -34,7 +42,7 @@ export function App({ navigation }: Props): JSX.Element {
     addEventListener('keydown', listener);
     return () => removeEventListener('keydown', listener);
   }, []);
-  const { futures } = navigation.model.run;
+  const { futures, charts } = navigation.model.run;
   // Reusing the element spares rendering the panels while the user pans or zooms.
   const panels = useMemo(() => <EventPanels navigation={navigation} />, [navigation.cursor]);
   return (
@@ -43,9 +51,7 @@ export function App({ navigation }: Props): JSX.Element {
         <Toolbar navigation={navigation} onHelp={() => setShowsKeys(true)} />
         <RunTimeline navigation={navigation} />
         <p class="legend muted small">
-          Thick lane = leader, dashed = candidate, hatched = down. Under each lane is its log, more
-          intense where it is committed. Dashed arrows are votes, ✕ is a lost message, ▼ a fault,
-          and ◆ a linearization point.
+          {charts ? protocolLegend : raftLegend}
           {futures && ` The bars above the overview show how many of ${futures.of} forks fail.`}
         </p>
       </section>

@@ -4,6 +4,7 @@ import { serverChartLayout } from '../../components/chartLayout.js';
 import { Table } from '../../components/panels.js';
 import { StateChart } from '../../components/StateChart.js';
 import { StepDetails } from '../../components/StepDetails.js';
+import { columnLayout } from '../../liveView/columnLayout.js';
 import type { OperationBar } from '../runViewModel.js';
 import type { Navigation } from './navigation.js';
 import { formatTime } from './runModel.js';
@@ -16,7 +17,7 @@ interface Props {
 
 export function EventPanels({ navigation }: Props): JSX.Element {
   const { model, cursor } = navigation;
-  const { events, bars, futures } = model.run;
+  const { events, bars, futures, charts } = model.run;
   const event = events[cursor];
   if (event === undefined) return <section>This run has no events.</section>;
   const { at, type, summary, guards, changes = [], operation = -1 } = event;
@@ -38,8 +39,8 @@ export function EventPanels({ navigation }: Props): JSX.Element {
           </p>
         )}
       </section>
-      {event.state !== undefined && <ChartPanel navigation={navigation} />}
-      <ServersPanel navigation={navigation} />
+      {!charts && event.state !== undefined && <ChartPanel navigation={navigation} />}
+      {charts ? <NodeCharts navigation={navigation} /> : <ServersPanel navigation={navigation} />}
       <CausesPanel navigation={navigation} />
     </>
   );
@@ -79,6 +80,36 @@ function ChartPanel({ navigation: { model, cursor } }: Props): JSX.Element {
       />
     </section>
   );
+}
+
+/** Draws the chart of each node of a protocol. The node of the selected event comes first. */
+function NodeCharts({ navigation: { model, cursor, cursorMs } }: Props): JSX.Element {
+  const { events, lanes, charts = [] } = model.run;
+  const selected = events[cursor]!.lane;
+  const order = [...lanes.keys()].sort((a, b) => Number(b === selected) - Number(a === selected));
+  const sections = order.map((lane) => {
+    const { id, spans } = lanes[lane]!;
+    const isUp = spans.some(({ from, to }) => from <= cursorMs && cursorMs <= to);
+    const stateAt = (index: number) => events[model.lastStep(lane, index) ?? -1]?.state;
+    const state = isUp ? stateAt(cursor) : undefined;
+    const active = state?.split(', ') ?? [];
+    const hasStepped = lane === selected && events[cursor]!.title !== 'Restart';
+    const previous = hasStepped ? stateAt(cursor - 1)?.split(', ') : undefined;
+    return (
+      <section key={id}>
+        <h3>
+          Statechart of {id} <span class="mono">{state ?? 'down'}</span>
+        </h3>
+        <StateChart
+          layout={columnLayout(charts[lane]!, 20)}
+          label={`Statechart of ${id}: ${state ?? 'down'}`}
+          active={active}
+          trail={[previous ?? active, active]}
+        />
+      </section>
+    );
+  });
+  return <>{sections}</>;
 }
 
 function ServersPanel({ navigation: { model, cursor, cursorMs } }: Props): JSX.Element {

@@ -1,4 +1,5 @@
 /** Turns a run into the lanes, arrows and bars of the timeline. */
+import { maxOf } from '../../../machines/arrays.js';
 import type { Arrow, Lane, Span, TimelineModel } from '../../components/timelineTypes.js';
 import type { OperationBar, PageRun, Arrow as RunArrow } from '../runViewModel.js';
 import type { RunModel } from './runModel.js';
@@ -15,6 +16,7 @@ export function timelineModel(model: RunModel): RunTimelineModel {
   return {
     extent: { fromMs: 0, toMs: endMs },
     lanes: run.lanes.map((_, lane) => laneOf(model, lane)),
+    namesWidth: run.charts && 24 + 8.5 * maxOf(run.lanes.map(({ id }) => id.length)),
     arrows: run.arrows.filter(({ from, to }) => from >= 0 && to >= 0).map((it) => arrowOf(run, it)),
     clients: clientRows(run),
     violations: (violation ? [violation] : []).map(({ at, law }) => ({
@@ -32,10 +34,17 @@ export function timelineModel(model: RunModel): RunTimelineModel {
 
 function laneOf({ run, steps }: RunModel, lane: number): Lane {
   const { id, spans, log } = run.lanes[lane]!;
+  const states = [...new Set(spans.map(({ role }) => role))];
   return {
     name: id,
     spans: spans.flatMap(({ from, to, role, term }, n): Span[] => {
-      const running = { fromMs: from, toMs: to, role, term };
+      const running = {
+        fromMs: from,
+        toMs: to,
+        ...(run.charts
+          ? { role: '', label: role, term: 2 + states.indexOf(role) }
+          : { role, term }),
+      };
       const nextMs = spans[n + 1]?.from ?? run.endMs;
       if (nextMs <= to) return [running];
       return [running, { ...running, fromMs: to, toMs: nextMs, absence: 'down' }];

@@ -1,17 +1,23 @@
-/** Makes the RxJS operators on a test cluster's network links use virtual time by default. */
+/** Makes the RxJS operators on the simulated network's links use virtual time by default. */
 import { asyncScheduler, type SchedulerLike } from 'rxjs';
-import { clockScheduler } from '../actors/observing/clockScheduler.js';
-import { type Link, Links } from '../actors/observing/linkOperators.js';
-import type { Clock } from '../actors/time/clock.js';
-import type { ServerId } from '../machines/entry.js';
-import type { Network } from '../sim/network/network.js';
+import { clockScheduler } from '../../actors/observing/clockScheduler.js';
+import { type Link, Links } from '../../actors/observing/linkOperators.js';
+import type { Clock } from '../../actors/time/clock.js';
+import type { ServerId } from '../../machines/entry.js';
+import type { Network } from './network.js';
 
 export class VirtualLinks {
   readonly #scheduler: SchedulerLike;
   readonly #links: readonly Links[];
   readonly #errors: unknown[] = [];
 
-  constructor(link: Link, ids: readonly ServerId[], network: Network, clock: Clock, seed: number) {
+  constructor(
+    link: Link,
+    ids: readonly ServerId[],
+    network: Network,
+    clock: Pick<Clock, 'monotonicMs' | 'schedule'>,
+    seed: number,
+  ) {
     const scheduler = clockScheduler({
       monotonicMs: () => clock.monotonicMs(),
       schedule: (ms, run) => clock.schedule(ms, () => this.#inVirtualTime(run)),
@@ -23,6 +29,7 @@ export class VirtualLinks {
         scheduler,
         from,
         seed,
+        isMessage: network.codec.isMessage,
         deliver: (to, message) => network.send(number, to, message),
         onError: (error) => this.#errors.push(error),
       });
