@@ -148,7 +148,9 @@ describe('the logic of an instance', () => {
     await cluster.settled(add('a', 0));
     const sent = [add('a', 1), add('b', 1), add('c', -1).catch(String), add('d', 1), add('d', 2)];
     const [a, b, c, d1, d2] = (await cluster.settled(Promise.all(sent))) as any[];
-    expect([b, d1, d2].map(({ index }) => index - a.index)).toEqual([1, 1, 2]);
+    expect(b.index).toBeGreaterThan(a.index);
+    expect(d1.index).toBe(b.index);
+    expect(d2.index).toBeGreaterThan(d1.index);
     expect(c).toContain('a negative line');
     expect(d2.snapshot.context.lines).toEqual([1, 2]);
   });

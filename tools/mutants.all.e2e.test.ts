@@ -35,6 +35,12 @@ describe('the mutants', () => {
     expect(status).toBe(0);
   });
 
+  it('start at the given position, and wrap around', () => {
+    const { status, stdout } = run('--fast', '--ids', 'B16,B3', '--first', '4', '--at-once', '1');
+    expect(stdout.match(/(?<="id":")\w+/gu)).toEqual(['B3', 'B16']);
+    expect(status).toBe(0);
+  });
+
   it.each([
     [['--ids', 'B999'], 'mutants: --ids: there is no mutant B999\n'],
     [['--seeds', '0'], 'mutants: --seeds: 0 is not a positive integer\n'],

@@ -9,6 +9,8 @@
  * - `--ids B8,B16`: only these mutants
  * - `--seeds N` (3); `--runs N` (1,000) and `--seconds N` (20): the search budget per seed
  * - `--at-once N` (2): the number of concurrent processes
+ * - `--within N`: start no mutant after N seconds, and list those that were not tried
+ * - `--first N` (1): start at this position of the list, and wrap around
  * - `--check`: only check that each change matches
  * - `--write`: write the table to docs/mutants.md
  *
@@ -47,14 +49,20 @@ async function main(options: ReturnType<typeof parseOptions>): Promise<number> {
     shrinkRunsMax,
   };
   const judge = (mutant: Mutant) => (isFast ? judgeQuickly(mutant) : judgeMutant(mutant, limits));
-  const verdicts = await judgeAll(mutants, options.concurrency, judge);
+  const start = (options.first - 1) % mutants.length;
+  const ordered = [...mutants.slice(start), ...mutants.slice(0, start)];
+  const deadlineMs = performance.now() + options.withinSeconds * 1_000;
+  const verdicts = await judgeAll(ordered, options.concurrency, judge, deadlineMs);
+  const tried = mutants.filter(({ id }) => verdicts.has(id));
+  const untried = mutants.flatMap(({ id }) => (verdicts.has(id) ? [] : id));
   const survivors = [...verdicts].flatMap(([id, { by }]) => (by === undefined ? id : []));
   if (options.shouldWrite) writeFileSync(pagePath, mutantPage(verdicts, { seeds, runs, seconds }));
-  else process.stderr.write(`\n${mutantTable(mutants, verdicts)}\n`);
+  else process.stderr.write(`\n${mutantTable(tried, verdicts)}\n`);
   const removalFailure = options.isAllMutants && !isFast ? await runRemovalTests() : undefined;
   if (removalFailure !== undefined)
     process.stderr.write(`The statechart removal tests failed: ${removalFailure}\n`);
-  if (survivors.length === 0) process.stderr.write(`${mutants.length} mutants, all killed.\n`);
+  if (untried.length > 0) process.stderr.write(`Not tried in time: ${untried.join(', ')}\n`);
+  if (survivors.length === 0) process.stderr.write(`${tried.length} mutants, all killed.\n`);
   else process.stderr.write(`Not killed: ${survivors.join(', ')}\n`);
   return survivors.length === 0 && removalFailure === undefined ? 0 : 1;
 }
@@ -64,12 +72,14 @@ async function judgeAll(
   mutants: readonly Mutant[],
   concurrency: number,
   judge: (mutant: Mutant) => Promise<MutantVerdict>,
+  deadlineMs: number,
 ): Promise<ReadonlyMap<string, MutantVerdict>> {
   const verdicts = new Map<string, MutantVerdict>();
   const queue = mutants.values();
   const judgeRemaining = async (): Promise<void> => {
     // All workers share one iterator, so each mutant is judged only once.
     for (const mutant of queue) {
+      if (performance.now() > deadlineMs) return;
       const verdict = await judge(mutant);
       verdicts.set(mutant.id, verdict);
       const { id, bug } = mutant;
@@ -107,14 +117,18 @@ function parseOptions(args: string[]) {
       runs: stringOption,
       seconds: stringOption,
       'at-once': stringOption,
+      within: stringOption,
+      first: stringOption,
       fast: flag,
       check: flag,
       write: flag,
     },
   });
   const mutants = selectMutants(values.ids);
-  if (values.write && (values.fast || values.ids !== undefined)) {
-    throw new RangeError('--write needs a full search of all mutants; omit --fast and --ids');
+  if (values.write && (values.fast || (values.ids ?? values.within) !== undefined)) {
+    throw new RangeError(
+      '--write needs a full search of all mutants; omit --fast, --ids and --within',
+    );
   }
   return {
     mutants,
@@ -122,6 +136,8 @@ function parseOptions(args: string[]) {
     runs: parseCount('runs', values.runs, 1_000),
     seconds: parseCount('seconds', values.seconds, 20),
     concurrency: parseCount('at-once', values['at-once'], 2),
+    withinSeconds: parseCount('within', values.within, Number.POSITIVE_INFINITY),
+    first: parseCount('first', values.first, 1),
     isFast: values.fast,
     isCheck: values.check,
     shouldWrite: values.write,
