@@ -1,6 +1,7 @@
 /** Tests that large results of forwarded commands are produced locally instead of being sent. */
 import { describe, expect, it } from 'vitest';
 import { requested, startRouter, timeoutMs } from '../../properties/testSupport/routerHarness.js';
+import { decisionEntry, isDecision } from '../applying/logAhead.js';
 import { omittedResultAt } from '../transport/forwardFormat.js';
 import type { ForwardAnswer, Forwarded, ForwardRequest } from '../transport/transport.js';
 
@@ -63,6 +64,14 @@ describe('a leader that serves a forwarded command', () => {
     expect(response).toMatchObject({ type: 'done', index: 7 });
     return response.isLeftOut ? 'left out' : response.bytes.length;
   }
+
+  it('does not let the request pass for a decision of its own', () => {
+    const { follow, router, proposed } = startRouter();
+    follow('a');
+    const request = { ...requested('command', 1), ...decisionEntry(Uint8Array.of(1)) };
+    router.request(request as ForwardRequest, () => {});
+    expect(proposed.map(isDecision)).toEqual([false]);
+  });
 
   it('omits a large result of a tagged command', () => {
     expect(bytesSent(70_000, { sequence: 5 })).toBe('left out');

@@ -5,6 +5,7 @@
 
 import { type EntryKind, isCommandKind, type ProposedEntry } from '../../machines/entry.js';
 import { errorMessageOf } from '../applying/applier.js';
+import { isDecision } from '../applying/logAhead.js';
 import { DeferredResult } from '../applying/slicing.js';
 import { commandKindOf } from '../applying/stateMachine.js';
 import { Watches, type WatchLimits } from '../applying/watches.js';
@@ -164,6 +165,8 @@ export class RequestHandler {
     const { stateMachine } = this.#options.actor;
     const kind = requestedKind === 'command' ? commandKindOf(stateMachine, bytes) : requestedKind;
     const proposedEntry = { kind, sessionId, sequence, firstUnacknowledged, bytes };
+    // Only the leader itself may log a decision.
+    if (isDecision(proposedEntry)) proposedEntry.firstUnacknowledged = 0;
     const rejection = checkFeatureLevels(this.#options.transport.featureLevels, kind);
     if (rejection !== undefined) return respond(rejection);
     const position = this.#options.actor.propose(proposedEntry, (outcome) => {

@@ -62,6 +62,7 @@ export function startRouter({
   const clients$ = new Subject<Forwarded>();
   const now = { leaderId: undefined as string | undefined, term: 1, leaderContactMs: 0 };
   const sent: SentRequest[] = [];
+  const proposed: ProposedEntry[] = [];
   const streams: { to: string; term: number; isOpen: boolean }[] = [];
   const nameOf = (bytes: Uint8Array) => `${bytes[0]}`;
   /** If set, leaders respond immediately with this. Otherwise the test responds. */
@@ -83,7 +84,9 @@ export function startRouter({
     get term() {
       return now.term;
     },
-    propose({ kind, sequence, bytes }: ProposedEntry, settle: SettleCallback): ProposeResult {
+    propose(entry: ProposedEntry, settle: SettleCallback): ProposeResult {
+      const { kind, sequence, bytes } = entry;
+      proposed.push(entry);
       if (now.leaderId !== 'a' || atOnce.answer !== undefined) {
         return { refusal: 'RAFT_NOT_LEADER', reason: 'does not lead' };
       }
@@ -151,5 +154,5 @@ export function startRouter({
   const names = (to?: string) =>
     sent.filter((s) => to === undefined || s.to === to).map(({ name }) => name);
   const harness = { router, clock, now, sent, streams, atOnce, ended, ask, follow, apply, names };
-  return { ...harness, forwarded$, clients$ };
+  return { ...harness, proposed, forwarded$, clients$ };
 }
