@@ -9,13 +9,13 @@ import type {
   MutantSearchOptions,
   MutantSearchResult,
 } from '../properties/mutants/mutantSearch.js';
-import { mutantVariable } from '../properties/mutants/nodeMutantTests.js';
 import { singleClusterSpace } from '../properties/mutants/searchSpace.js';
 import { applyTextChange, type TextChange } from '../properties/mutants/sourceReplacement.js';
 import type { Found } from '../properties/search/assertLaws.js';
 import type { GroupsSchedule } from '../sim/groups/groupsSchedule.js';
 import type { Schedule } from '../sim/schedule.js';
 import type { MutantSearchRequest } from './mutantProcess.js';
+import { mutantVariable } from './mutantTests.js';
 
 /** Says how a mutant was killed (its bug was detected), or that it survived. */
 export type MutantVerdict =
@@ -214,7 +214,7 @@ async function countFailedTests(
   flags: readonly string[] = [],
 ): Promise<number | undefined> {
   const vitest = path.join(projectFolder, 'node_modules', 'vitest', 'vitest.mjs');
-  const config = path.join(distFolder, 'properties', 'mutants', 'nodeMutantTests.js');
+  const config = path.join(distFolder, 'tools', 'mutantTests.js');
   const options = ['--root', projectFolder, '--config', config, '--reporter', 'json', ...flags];
   const child = spawn(process.execPath, [vitest, 'run', ...options, ...files], {
     env: { ...process.env, [mutantVariable]: JSON.stringify(changes) },

@@ -3,7 +3,9 @@
  * changes as JSON from an environment variable, and applies them to the sources.
  */
 import process from 'node:process';
-import { applyTextChange, type TextChange } from './sourceReplacement.js';
+import { fileURLToPath } from 'node:url';
+import { applyTextChange, type TextChange } from '../properties/mutants/sourceReplacement.js';
+import { pagePartsPlugin } from './pageParts.js';
 
 export const mutantVariable = 'RAFTCHART_MUTANT';
 
@@ -11,6 +13,8 @@ const changes = JSON.parse(process.env[mutantVariable] ?? '[]') as readonly Text
 
 const mutantTests = {
   plugins: [
+    // This file runs from `.build/tools`.
+    pagePartsPlugin(fileURLToPath(new URL('../..', import.meta.url))),
     {
       name: 'mutant',
       enforce: 'pre',
