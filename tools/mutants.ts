@@ -155,7 +155,8 @@ function selectMutants(ids: string | undefined): readonly Mutant[] {
 }
 
 function parseCount(name: string, text: string | undefined, defaultValue: number): number {
-  const number = text === undefined ? defaultValue : Number(text);
+  if (text === undefined) return defaultValue;
+  const number = Number(text);
   if (Number.isInteger(number) && number > 0) return number;
   throw new RangeError(`--${name}: ${text} is not a positive integer`);
 }
