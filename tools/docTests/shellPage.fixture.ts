@@ -152,6 +152,7 @@ function adaptCommand(line: string): string {
     .replace('npm ci', 'npm ci --dry-run --offline')
     .replace(/npm test$/u, '$& -- machines/quorum.test.ts')
     .replace(/--runs \d+/u, '--runs 4')
+    .replace(/simulate --groups \d --runs 4$/u, '$& --seed 777')
     .replace(/--futures \d+/u, '--futures 2')
     .replace(/--seconds \d+/u, '--seconds 2')
     .replace(/explore --servers 3$/u, '$& --seconds 2');
