@@ -246,6 +246,8 @@ export const differences: readonly Difference[] = [
     excludes: (words) => isOneOf('zrank zrevrank', words) && words.length > 3,
     explains: differsByVersion,
   },
+  // `patterns.all.e2e.test.ts` compares the patterns.
+  { name: 'patterns' },
   {
     name: 'databases',
     excludes: (words) => isOneOf('select', words) && words.join(' ') !== 'select 0',
