@@ -2,6 +2,7 @@
  * Defines an instance: the state of one machine for one key. Instances are immutable, so a snapshot
  * can refer to them without copying.
  */
+import { encoder } from '../../../actors/wire/utf8.js';
 import type { ErrorDescription, InstanceCondition } from '../../operations/admin/actorAdmin.js';
 import type { Packed } from '../packing/pack.js';
 
@@ -262,7 +263,6 @@ export function withLargeMark(json: string): string {
   return json.length < largeStateLengthMin ? json : json + largeMark;
 }
 
-const encoder = new TextEncoder();
 const hashedBytes = new Uint8Array(largeStateLengthMin);
 const hashedWords = new DataView(hashedBytes.buffer);
 

@@ -8,6 +8,7 @@
  */
 
 import { crc32 } from '../../../actors/wire/crc32.js';
+import { encoder } from '../../../actors/wire/utf8.js';
 import type { ShardConfiguration } from '../shards/shardConfiguration.js';
 import { plannedIdOf } from '../shards/shardConfiguration.js';
 import type { ShardStatus } from '../shards/shardStatus.js';
@@ -18,8 +19,6 @@ const stampBytes = 9;
 
 /** The one-byte response to a request with a wrong stamp. No normal reply starts with this byte. */
 const mismatchType = 2;
-
-const encoder = new TextEncoder();
 
 function stampOf(opcode: number, id: string, epoch = ''): Uint8Array {
   const stamp = new Uint8Array(stampBytes);
