@@ -90,7 +90,7 @@ describe.concurrent('the orders', () => {
     const text = await outputOf('order/leaderDies.js');
     expect(text).toMatch(/^leader s[123] has stopped; 4 orders wait for their timers$/mu);
     const table = journals(text);
-    expect([...table.keys()]).toEqual(['ann', 'bob', 'cora', 'dave']);
+    expect([...table.keys()], text).toEqual(['ann', 'bob', 'cora', 'dave']);
     for (const key of ['ann', 'bob']) {
       const journal = table.get(key);
       expect(stepNames(journal), text).toEqual(['placed', 'reminded', 'paid', 'shipped']);

@@ -123,10 +123,14 @@ describe('reconnecting', () => {
   });
 
   it('redials a connection on which no message arrives', slow, async () => {
+    // Silence counts only between sends that follow each other closely, so the test sets the time.
+    vi.useFakeTimers({ toFake: ['performance'] });
+    onTestFinished(() => void vi.useRealTimers());
     const pair = await pairOf({ silenceMs: 20, reconnectMinMs: 1 });
     const silentServer = await startSilentServer(pair);
     await openTransport(pair.a, pair.options('a'));
     await eventually(() => {
+      vi.advanceTimersByTime(3);
       pair.a.send('b', 0, heartbeat('a', 1));
       return silentServer.sockets.length >= 3;
     }, 'it dials again, and again');
