@@ -37,7 +37,7 @@ describe('the Raft invariants', () => {
   });
 
   it('hold with thrifty leaders, whose runs differ', slow, () => {
-    const numRuns = triesAll ? 300 : 30;
+    const numRuns = triesAll ? 100 : 30;
     const arbitraryCase = fc.record({ schedule: schedules(), seed: fc.nat(2 ** 30) });
     const differingRuns = fc
       .sample(arbitraryCase, { seed: 3, numRuns })

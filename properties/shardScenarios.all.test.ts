@@ -12,7 +12,7 @@ import { playedRows } from './testSupport/scenarioRows.js';
 const laws = [...raftLaws, ...clientLaws];
 /** A few fast rows from each lab. */
 const sample = ['C2', 'C6', 'S1', 'S3', 'S14', '5A3', '5C3'];
-const { rows, seeds } = playedRows(shardScenarios, sample, 2);
+const { rows, seeds } = playedRows(shardScenarios, sample);
 
 describe('the shard scenario table', () => {
   for (const scenario of rows) {

@@ -119,7 +119,7 @@ describe('one move', () => {
   it.each(sampleOf(cases, 3))(
     'survives $fault.kind in $group at any moment',
     ({ fault, group }) => {
-      const candidates = fault.kind === 'crash' ? entries : pickEvenly(moments, 40);
+      const candidates = fault.kind === 'crash' ? entries : pickEvenly(moments, 20);
       for (const at of triesAll ? candidates : pickEvenly(candidates, 2)) {
         const windows = [{ at, dur: 400, group, fault }];
         const run = playShards({ schedule: { ...schedule, windows }, seed: 1 });

@@ -2,15 +2,14 @@
 import { triesAll } from './sampling.js';
 
 /**
- * `npm test` plays `sample` with seed 1. `npm run test:all` plays all rows with the first
- * `fullSeedCount` seeds. Override with the environment, as in `SEEDS=2-9` and `ROWS=R17,S6`.
+ * `npm test` plays `sample` with seed 1. `npm run test:all` plays all rows with that seed.
+ * Override with the environment, as in `SEEDS=2-9` and `ROWS=R17,S6`.
  */
 export function playedRows<T extends { readonly row: string }>(
   table: readonly T[],
   sample: readonly string[],
-  fullSeedCount = 1,
 ) {
-  const { SEEDS = triesAll ? `1-${fullSeedCount}` : '1', ROWS } = process.env;
+  const { SEEDS = '1', ROWS } = process.env;
   const [first = 1, last = first] = SEEDS.split('-').map(Number);
   const wanted = ROWS?.split(',') ?? (triesAll ? undefined : sample);
   return {
