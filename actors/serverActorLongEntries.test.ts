@@ -1,7 +1,7 @@
 /** Tests that an entry which blocks every server causes no election. */
 import { describe, expect, it } from 'vitest';
 import { ActorHarness, stateMachineOf } from '../properties/testSupport/actorHarness.js';
-import { appendEntries, entry } from '../properties/testSupport/script.js';
+import { appendEntries, entry, requestPreVote } from '../properties/testSupport/script.js';
 
 /** Returns a server whose commands take a short step, and then a step that calls `block`. */
 function serverThatBlocks(block: (server: ActorHarness) => void): ActorHarness {
@@ -43,6 +43,8 @@ describe('an entry that blocks', () => {
     const s1 = serverThatBlocks(({ clock }) => clock.stall(2_000)).asFollower();
     const entries = [entry(2, 2, Uint8Array.of(7))];
     s1.receives(appendEntries({ term: 2, prevIndex: 1, prevTerm: 1, entries, commit: 2 }));
+    s1.receives(requestPreVote({ from: 'S2', term: 3 }));
+    expect(s1.sentOf('PreVoteResponse')).toEqual([]);
     s1.clock.advance(1_900);
     expect(s1.status).toMatchObject({ role: 'follower', lastApplied: 2 });
     s1.clock.advance(500);

@@ -82,6 +82,11 @@ export class Timers {
     }
   }
 
+  /** Whether the grace period of `restart` is running. */
+  get isInGrace(): boolean {
+    return this.#clock.monotonicMs() < this.#graceEndMs;
+  }
+
   clear(name: TimerName): void {
     this.#timers[name].deadlineMs = Number.POSITIVE_INFINITY;
   }
@@ -151,7 +156,7 @@ export class Timers {
       if (timer.wakeMs > timer.deadlineMs) this.#scheduleWake(name, timer, remainingMs);
       return;
     }
-    if (this.#clock.monotonicMs() < this.#graceEndMs) {
+    if (this.isInGrace) {
       this.set({ type: 'setTimer', timer: name, minMs: timer.periodMs, maxMs: timer.periodMs });
       if (name === 'heartbeat') this.#listener.onHeartbeatOverdue();
       return;
