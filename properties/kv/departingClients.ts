@@ -1,7 +1,7 @@
 /**
  * Checks that an element which is popped for a departed client returns to its key. Under faults
  * such an element may be lost, so the check runs at the end, on keys of its own. Each client closes
- * its connection a few ms after the push that wakes it, while its pop may be on its way to the log.
+ * its connection a few ms after the push that wakes it, while its pop may be in flight to the log.
  */
 import type { AppliedInGroup, GroupsLaw } from '../../sim/groups/groupsLaw.js';
 import type { WorkloadContext } from '../../sim/groups/workload.js';

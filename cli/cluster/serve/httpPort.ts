@@ -30,7 +30,7 @@ export class HttpPort {
     return listenForHttp(this.#server, address, '--http');
   }
 
-  /** Answers as a process without a server, which is live but not ready. */
+  /** Responds as a process without a server, which is live but not ready. */
   setWaiting(activity: string): void {
     this.handler?.close();
     this.handler = undefined;
