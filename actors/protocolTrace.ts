@@ -1,6 +1,6 @@
 /**
  * The protocol trace: one line of JSON for each step of a server, for validation against the
- * specification in `properties/spec`. `docs/specification.md` describes the method.
+ * specification in `properties/spec`. `docs/internals/specification.md` describes the method.
  *
  * A line is written before the effects that it describes, so a killed process has done nothing that
  * its trace lacks. Commands appear only as checksums. Times, the hints of a rejection and the

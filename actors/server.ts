@@ -157,7 +157,8 @@ export interface ServerOptions<C, R, Q = never, A = never> {
   readonly link?: Link | undefined;
   /**
    * Receives one line of JSON for each protocol step, before the step takes effect, for validation
-   * against the specification (`docs/specification.md`). It must not throw. Default: no trace.
+   * against the specification (`docs/internals/specification.md`). It must not throw. Default: no
+   * trace.
    */
   readonly protocolTrace?: ((line: string) => void) | undefined;
 }

@@ -53,7 +53,7 @@ describe('a parse error', () => {
     const refusal = {
       name: 'CliError',
       exitCode: 2,
-      message: 'f: bad; docs/formats.md describes the format',
+      message: 'f: bad; docs/internals/formats.md describes the format',
     };
     const bad = () => {
       throw new BadInput('f: bad');

@@ -46,7 +46,7 @@ export function parseInput<T>(parse: () => T): T {
     return parse();
   } catch (error) {
     if (!(error instanceof BadInput)) throw error;
-    throw badInput(`${error.message}; docs/formats.md describes the format`, error);
+    throw badInput(`${error.message}; docs/internals/formats.md describes the format`, error);
   }
 }
 

@@ -1,5 +1,5 @@
 # Build from the root of the repository: docker build -f deploy/Dockerfile -t raftchart .
-# docs/deployment.md explains the first start.
+# docs/2-guides/operations/deployment.md explains the first start.
 
 FROM node:22-bookworm-slim AS build
 WORKDIR /source

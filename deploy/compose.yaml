@@ -1,4 +1,4 @@
-# Three servers on one machine. docs/deployment.md explains the first start.
+# Three servers on one machine. docs/2-guides/operations/deployment.md explains the first start.
 name: raftchart
 
 x-server: &server

@@ -1,4 +1,4 @@
-# Three servers. docs/deployment.md explains the secret, the first start and the repairs.
+# Three servers. docs/2-guides/operations/deployment.md explains the secret, the first start and the repairs.
 apiVersion: v1
 kind: Service
 metadata:

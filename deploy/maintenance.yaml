@@ -1,5 +1,5 @@
 # Mounts the volume of a stopped server, for "raftchart recover" and "raftchart skip".
-# docs/deployment.md has the steps. Delete this pod before the server starts again.
+# docs/2-guides/operations/deployment.md has the steps. Delete this pod before the server starts again.
 apiVersion: v1
 kind: Pod
 metadata:

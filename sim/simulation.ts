@@ -78,7 +78,7 @@ export interface SimulationOptions<C, R> {
   readonly clientMachine?: typeof clientMachine | undefined;
   /** Called with every trace event. */
   readonly onEvent?: ((event: TraceEvent) => void) | undefined;
-  /** Receives the lines of every server's protocol trace (`docs/specification.md`). */
+  /** Receives the lines of every server's protocol trace (`docs/internals/specification.md`). */
   readonly protocolTrace?: ((line: string) => void) | undefined;
   /** Whether traced steps include the result of each guard. Default false. */
   readonly guards?: boolean | undefined;

@@ -1,4 +1,7 @@
-/** The events of a trace, each linked to its cause. `docs/formats.md` describes the file format. */
+/**
+ * The events of a trace, each linked to its cause. `docs/internals/formats.md` describes the file
+ * format.
+ */
 
 import type { ServerId } from '../machines/entry.js';
 import type { OutcomeType } from '../machines/outcome.js';

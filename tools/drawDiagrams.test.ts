@@ -18,11 +18,11 @@ describe('the pictures of the statecharts', () => {
     expect(readFileSync(new URL(layoutsPath.replaceAll('\\', '/'), project), 'utf8')).toBe(text);
   });
 
-  it('are all explained in their README, and the folder has no others', async () => {
+  it('are all explained in the manual, and the folder has no others', async () => {
     const names = [...(await drawDiagrams()).keys()];
-    const page = readFileSync(new URL('README.md', folder), 'utf8');
-    for (const name of names) expect(page).toContain(`](${name})`);
-    expect([...names, 'README.md'].sort()).toEqual(readdirSync(folder).sort());
+    const page = readFileSync(new URL('../internals/statecharts.md', folder), 'utf8');
+    for (const name of names) expect(page).toContain(`](../diagrams/${name})`);
+    expect(names.toSorted()).toEqual(readdirSync(folder).sort());
   });
 
   it('show only the roles that a role can reach', async () => {

@@ -1,4 +1,6 @@
-/** Formats the results of mutation testing as a Markdown table and as `docs/mutants.md`. */
+/**
+ * Formats the results of mutation testing as a Markdown table and as `docs/internals/mutants.md`.
+ */
 
 import { countText } from '../cli/terminal/formatCount.js';
 import { wrapText } from '../cli/terminal/wrapText.js';
@@ -25,7 +27,7 @@ export function mutantTable(mutants: readonly Mutant[], verdicts: Verdicts): str
   return [tableHeader, ...rows].join('\n');
 }
 
-/** Returns the content of `docs/mutants.md`. */
+/** Returns the content of `docs/internals/mutants.md`. */
 export function mutantPage(verdicts: Verdicts, budget: SearchBudget): string {
   const topics = Object.entries(mutantTopics).map(
     ([topic, mutants]) => `## ${topic}\n\n${mutantTable(mutants, verdicts)}\n`,

@@ -12,7 +12,7 @@
  * - `--within N`: start no mutant after N seconds, and list those that were not tried
  * - `--first N` (1): start at this position of the list, and wrap around
  * - `--check`: only check that each change matches
- * - `--write`: write the table to docs/mutants.md
+ * - `--write`: write the table to docs/internals/mutants.md
  *
  * Exit codes: 0 all were killed, 1 a mutant survived, 2 bad input.
  */
@@ -31,7 +31,7 @@ import {
   runRemovalTests,
 } from './mutantVerdict.js';
 
-const pagePath = path.join('docs', 'mutants.md');
+const pagePath = path.join('docs', 'internals', 'mutants.md');
 /** The maximum number of runs that may be spent on shrinking the counterexample of one seed. */
 const shrinkRunsMax = 100;
 

@@ -15,7 +15,7 @@ describe('the pictures of runs', () => {
   });
 
   it('are embedded in the manual', () => {
-    const page = readFileSync(new URL('simulator.md', docs), 'utf8');
+    const page = readFileSync(new URL('2-guides/testing/simulator.md', docs), 'utf8');
     for (const name of pictures.keys()) expect(page).toContain(`](pictures/${name})`);
   });
 });

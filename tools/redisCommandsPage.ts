@@ -3,8 +3,9 @@ import { type RedisCommand, withSubcommands } from '../services/kv/redis/command
 import { redisCommands } from '../services/kv/redis/commands/commandTable.js';
 
 const introduction = `\`npm run reference\` generates this page from the command table.
-[Redis clients](../redis.md) describes the differences from Redis, and
-[security](../security.md#users) the categories. Upper-case words are literal.
+[Redis clients](../../2-guides/store/redis.md) describes the differences from Redis, and
+[security](../../2-guides/operations/security.md#users) the categories.
+Upper-case words are literal.
 \`[]\` marks an optional part, \`{}\` a group, \`|\` alternatives and \`...\` repetition.`;
 
 export function redisCommandsPage(): string {

@@ -1,5 +1,5 @@
 /**
- * Generates the API reference in `docs/reference`, one page per entry point, from the built
+ * Generates the API reference in `docs/3-reference/api`, one page per entry point, from the built
  * declarations: `node .build/tools/writeReference.js [folder]`. CI fails if the committed pages are
  * out of date, so every change to the public API shows up in review.
  */
@@ -114,7 +114,7 @@ function itemsOf(typesPath: string, modelFile: string): readonly ApiItem[] {
 }
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) {
-  const folder = process.argv[2] ?? path.join(root, 'docs/reference');
+  const folder = process.argv[2] ?? path.join(root, 'docs/3-reference/api');
   mkdirSync(folder, { recursive: true });
   for (const [name, text] of writeReference()) {
     writeFileSync(path.join(folder, name), text);

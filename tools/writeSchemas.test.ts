@@ -45,8 +45,8 @@ describe('the published schemas', () => {
     }
   });
 
-  it('are all linked from docs/formats.md, which names every field of a schedule', () => {
-    const page = readFileSync(new URL('../formats.md', folder), 'utf8');
+  it('are all linked from docs/internals/formats.md, which names every field of a schedule', () => {
+    const page = readFileSync(new URL('../internals/formats.md', folder), 'utf8');
     for (const name of publishedSchemas.keys()) expect(page).toContain(`](schemas/${name})`);
     const fields = Object.keys(scheduleSchema.properties!);
     for (const name of [...fields, ...triggerSchema.enum!]) expect(page).toContain(`\`${name}\``);

@@ -29,7 +29,8 @@
  * - A folder is locked by one store at a time.
  *
  * Limits: the disk must write 512-byte sectors atomically and honor fsync. Recovery reads all
- * segments into memory, and detects corruption but cannot repair it. See docs/durability.md.
+ * segments into memory, and detects corruption but cannot repair it. See
+ * docs/internals/durability.md.
  */
 import type { Entry, ServerId } from '../../machines/entry.js';
 import type { LogBase } from '../../machines/log.js';

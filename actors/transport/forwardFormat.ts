@@ -1,6 +1,7 @@
 /**
- * Binary encoding of forwarded requests and their responses, as specified in `docs/wire.md`.
- * Requests flow from the dialer of a forward or client connection; responses return in any order.
+ * Binary encoding of forwarded requests and their responses, as specified in
+ * `docs/internals/wire.md`. Requests flow from the dialer of a forward or client connection;
+ * responses return in any order.
  */
 
 import { ByteReader, type ByteWriter } from '../wire/bytes.js';

@@ -1,5 +1,5 @@
 /**
- * Binary encoding of the two handshake frames, as specified in `docs/wire.md`.
+ * Binary encoding of the two handshake frames, as specified in `docs/internals/wire.md`.
  *
  * These frames negotiate the wire version, so their layout must stay compatible forever. Later
  * versions may only append fields, and readers ignore trailing bytes.

@@ -18,7 +18,7 @@
  * - `forwardFormat.ts`, `tcp/nodeTcpForwardStream.ts`, `tcp/nodeForwardReceiver.ts`: the encoding,
  *   the sending end and the receiving end of request streams, with backpressure.
  * - `tcp/nodeTcpClient.ts`: the native client, which discovers members and fails over.
- * - `../wire/`: the encoding of frames and Raft messages; see docs/wire.md.
+ * - `../wire/`: the encoding of frames and Raft messages; see docs/internals/wire.md.
  *
  * Invariants:
  * - Nothing is delivered before the handshake has succeeded.

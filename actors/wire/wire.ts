@@ -1,5 +1,5 @@
 /**
- * Binary encoding of Raft messages, as specified in `docs/wire.md`.
+ * Binary encoding of Raft messages, as specified in `docs/internals/wire.md`.
  *
  * A message is a version, a type, a reserved group field, and the fields of its type in the order
  * of `machines/messages.ts`. Fields have fixed lengths, and entries come last. The sender is known

@@ -15,7 +15,7 @@
  * Guarantees checked: an acknowledged append is present exactly once and in real-time order; an
  * append reported as not done is absent; nothing is acknowledged without a majority; and gaps in
  * acknowledgements are bounded (rounds.ts). A violation gives exit code 1, and the servers' data
- * and logs are kept. docs/kill.md has the details.
+ * and logs are kept. docs/internals/kill.md has the details.
  *
  * Limits: all servers run on one machine. SIGKILL does not drop the page cache, so power loss is
  * not tested, and neither are network partitions; the simulator covers both. The seed fixes the

@@ -1,4 +1,7 @@
-/** Checks the final values against the history of appends, by the rules of docs/guarantees.md. */
+/**
+ * Checks the final values against the history of appends, by the rules of
+ * docs/3-reference/guarantees.md.
+ */
 import type { SentTag } from './history.js';
 import type { Outage } from './rounds.js';
 

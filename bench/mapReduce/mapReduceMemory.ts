@@ -18,7 +18,10 @@ import { type MemoryPoint, plotMemory } from './plotMemory.js';
 const inputSizesMb = [1, 10, 100, 500, 1_000, 2_000];
 const picturePath = 'docs/pictures/mapreduce-memory.svg';
 
-/** A worker's memory limit: the default --memory-bytes plus the overhead in docs/mapreduce.md. */
+/**
+ * A worker's memory limit: the default --memory-bytes plus the overhead in
+ * docs/2-guides/mapreduce.md.
+ */
 const limitMb = 67 + 160;
 
 const apps = [

@@ -65,7 +65,7 @@ describe('raftchart check', () => {
   it('exits with 2 and one line for an invalid history', async () => {
     const path = fileOf(first, { ...validRead, outcome: 'ok' });
     const message = 'outcome is "ok", and has to be one of done, notDone, unknown';
-    const line = `${path}, line 2: ${message}; docs/formats.md describes the format`;
+    const line = `${path}, line 2: ${message}; docs/internals/formats.md describes the format`;
     expect(await runCheck(path)).toEqual([2, line]);
     expect(printed).toEqual([]);
   });

@@ -41,7 +41,10 @@ export function campaignExitCode(campaign: Campaign, scope: CampaignScope): numb
   return verdictExitCode(Object.keys(campaign.broken), campaign);
 }
 
-/** The JSON result of a campaign (a batch of simulated runs). `docs/formats.md` describes it. */
+/**
+ * The JSON result of a campaign (a batch of simulated runs). `docs/internals/formats.md` describes
+ * it.
+ */
 export interface CampaignResult extends Omit<Campaign, 'failures'> {
   readonly scope: CampaignScope;
   readonly wallMs: number;

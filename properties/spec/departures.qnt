@@ -1,4 +1,5 @@
-/// The steps of raftchart that raft.qnt does not allow. docs/protocol.md gives the reason for each.
+/// The steps of raftchart that raft.qnt does not allow. docs/internals/protocol.md gives the reason
+/// for each.
 ///
 /// Unlike raft.qnt, this file was written with knowledge of the code, and the random search of
 /// cluster.qnt does not run it. Trace validation counts how often each departure is used.

@@ -1,7 +1,7 @@
 /**
  * Corrupts the files of a data folder in ways that the server can detect. The last log segment in
  * use is never removed or truncated. The server could not detect the loss of whole batches at the
- * end of that segment (`docs/durability.md`).
+ * end of that segment (`docs/internals/durability.md`).
  */
 import { sectorBytes } from '../../actors/store/sectors.js';
 import { segmentNumber } from '../../actors/store/wal/walFormat.js';

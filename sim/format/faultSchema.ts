@@ -100,7 +100,7 @@ const fieldsByKind: { readonly [K in FaultKind]: FieldSchemas<Extract<Fault, { k
 const optionalFields = new Set(['with', 'peer']);
 
 export const faultSchema: Schema = {
-  description: 'A fault. docs/faults.md lists all kinds.',
+  description: 'A fault. docs/internals/faults.md lists all kinds.',
   oneOf: Object.entries(fieldsByKind).map(
     ([kind, kindFields]: [string, Readonly<Record<string, Schema>>]) => ({
       type: 'object',

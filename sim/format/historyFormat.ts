@@ -1,6 +1,6 @@
 /**
  * Reads and writes history files, which may come from any system: JSON lines or one JSON array of
- * operations, in any order. `historySchema.ts` has the schemas, and `docs/formats.md` the
+ * operations, in any order. `historySchema.ts` has the schemas, and `docs/internals/formats.md` the
  * semantics.
  */
 import type { Operation } from '../linearizability/operation.js';

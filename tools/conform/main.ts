@@ -1,6 +1,6 @@
 /**
  * `npm run conform -- TRACE...`: validates the trace of a simulation, or one file for each process,
- * against the specification. `docs/specification.md` describes the method.
+ * against the specification. `docs/internals/specification.md` describes the method.
  *
  * Parts:
  * - `validate.ts` orders the lines of all servers, and `serverCheck.ts` follows each server.

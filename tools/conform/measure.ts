@@ -1,5 +1,6 @@
 /**
- * `npm run conform:measure -- COMMAND`: the checks and measurements of `docs/specification.md`.
+ * `npm run conform:measure -- COMMAND`: the checks and measurements of
+ * `docs/internals/specification.md`.
  *
  * - `ci`: the fixed cases conform and use every rule, and small samples of the measurements pass
  * - `search [RUNS] [SEED]`: validates runs of the random search

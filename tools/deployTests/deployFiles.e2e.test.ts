@@ -51,7 +51,7 @@ describe('the alert rules and the dashboard', () => {
   });
 
   it('lead to a section of the runbook that names the alert', () => {
-    const sections = deployText('../docs/operations.md').split(/^#+ /mu);
+    const sections = deployText('../docs/2-guides/operations/runbook.md').split(/^#+ /mu);
     const anchorOf = (section: string) =>
       section.split('\n')[0]!.toLowerCase().replaceAll(' ', '-');
     for (const { alert, annotations } of rules) {
@@ -77,7 +77,9 @@ describe('the alert rules and the dashboard', () => {
 });
 
 it('the manual lists exactly the metrics that exist', () => {
-  const table = deployText('../docs/monitoring.md').split('\n## Metrics\n')[1]!.split('\n## ')[0]!;
+  const table = deployText('../docs/2-guides/operations/monitoring.md')
+    .split('\n## Metrics\n')[1]!
+    .split('\n## ')[0]!;
   const firstCells = table.match(/^\| `[^|]*/gmu)!.join('');
   const names = [...firstCells.matchAll(/`(\w+)/gu)].map(([, name]) => `raftchart_${name}`);
   expect(names.sort()).toEqual(families.map(({ name }) => name).sort());

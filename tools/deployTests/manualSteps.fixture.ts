@@ -1,6 +1,7 @@
 /**
- * Performs the shell blocks of `docs/deployment.md` on a network of plain processes. Commands of
- * `raftchart` run as shown. Those of the platforms are emulated, and an unknown one fails.
+ * Performs the shell blocks of `docs/2-guides/operations/deployment.md` on a network of plain
+ * processes. Commands of `raftchart` run as shown. Those of the platforms are emulated, and an
+ * unknown one fails.
  */
 import { expect } from 'vitest';
 import { eventually } from '../../properties/testSupport/eventually.js';
@@ -12,7 +13,7 @@ export const isWaiting = /^503 .*waits for "raftchart init"/u;
 
 /** Returns the shell block under a heading that uses `program`. */
 export function manualBlock(heading: string, program: string): string {
-  const section = deployText('../docs/deployment.md')
+  const section = deployText('../docs/2-guides/operations/deployment.md')
     .split(`# ${heading}\n`)[1]!
     .split('\n## ')[0]!;
   const blocks = [...section.matchAll(/```shell\n([^]*?)```/gu)].map(([, text]) => text!);

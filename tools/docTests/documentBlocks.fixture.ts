@@ -1,15 +1,20 @@
 /**
- * Extracts the code blocks of the manual for tests. An HTML comment before a block configures it:
+ * Extracts the code blocks of the manual for tests.
+ *
+ * A program whose first line is a comment such as `// order.js` is a file that the reader saves.
+ * The other programs of its page can import it, and its commands can run it. An HTML comment before
+ * a block configures its test, and holds no code:
  *
  * - `<!-- checked only: why -->`: the block is type-checked but not run
  * - `<!-- begins with: code -->`: setup code that runs before the block; on its own line if both
  *   directives are present
- * - `<!-- file: name -->`: the file name under which a reader saves the block
+ * - `<!-- file: name -->`: the name under which the text tells the reader to save a JSON block
  */
 import { readdirSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 
 export interface Block {
+  readonly page: string;
   /** The file and line of the opening fence. */
   readonly location: string;
   readonly language: string;
@@ -26,11 +31,19 @@ const root = fileURLToPath(new URL('../..', import.meta.url));
 
 /** Returns all blocks of the README and the manual that name a language. */
 export function documentBlocks(): readonly Block[] {
-  const pages = readdirSync(`${root}docs`).filter((name) => name.endsWith('.md'));
-  return ['README.md', ...pages.map((name) => `docs/${name}`)].flatMap((file) => blocksOf(file));
+  return ['README.md', ...manualPages()].flatMap((file) => blocksOf(file));
 }
 
-const fencePattern = /(?:<!--\s*([^]*?)-->\n+)?```(\w+)\n([^]*?)\n```$/gmu;
+/** Returns the paths of the pages under `docs`, without the generated API reference. */
+export function manualPages(): readonly string[] {
+  return readdirSync(`${root}docs`, { recursive: true, encoding: 'utf8' })
+    .map((name) => `docs/${name}`)
+    .filter((name) => name.endsWith('.md') && !name.startsWith('docs/3-reference/api/'))
+    .sort();
+}
+
+const fileNameLine = /^\/\/ ([\w./-]+\.[cm]?[jt]sx?)\n/u;
+const fencePattern = /(?:<!--\s*((?:(?!-->)[^])*)-->\n+)?```(\w+)\n([^]*?)\n```$/gmu;
 
 function blocksOf(file: string): readonly Block[] {
   const text = readFileSync(root + file, 'utf8');
@@ -43,13 +56,14 @@ function blocksOf(file: string): readonly Block[] {
     const fence = match.index + whole.indexOf('```');
     const line = text.slice(0, fence).split('\n').length;
     return {
+      page: file,
       location: `${file}:${line}`,
       language: language!,
       text: code!,
       beginsWith: directiveValue(comment, 'begins with:') ?? '',
       checkedOnly: directiveValue(comment, 'checked only:'),
       isTest: language === 'ts' && code!.includes("from 'vitest'"),
-      file: /file: (\S+)/u.exec(comment)?.[1],
+      file: (fileNameLine.exec(code!) ?? /file: (\S+)/u.exec(comment))?.[1],
     };
   });
 }

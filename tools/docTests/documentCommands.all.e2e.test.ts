@@ -10,7 +10,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { eventually } from '../../properties/testSupport/eventually.js';
 import { needs } from '../../properties/testSupport/programs.js';
 import { triesAll } from '../../properties/testSupport/sampling.js';
-import { type Block, commandsOf, documentBlocks } from './documentBlocks.fixture.js';
+import { commandsOf, documentBlocks } from './documentBlocks.fixture.js';
 import { ShellPage } from './shellPage.fixture.js';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
@@ -37,7 +37,6 @@ const expectedErrors: Readonly<Record<string, RegExp>> = {
 };
 
 const blocks = documentBlocks().filter(({ language }) => language === 'sh');
-const pageOf = ({ location: place }: Block) => place.split(':')[0]!;
 
 /** Returns the reason why the commands cannot run on this machine, or undefined if they can. */
 async function skipReason(): Promise<string | undefined> {
@@ -72,7 +71,7 @@ describe('commands that take minutes', () => {
 });
 
 const runnableBlocks = blocks.filter(({ checkedOnly }) => checkedOnly === undefined);
-const pages = new Set(runnableBlocks.map(pageOf));
+const pages = new Set(runnableBlocks.map(({ page }) => page));
 for (const name of triesAll ? pages : ['README.md'])
   describe(name, needs('redis-cli'), () => {
     let page: ShellPage | undefined;
@@ -81,13 +80,13 @@ for (const name of triesAll ? pages : ['README.md'])
     beforeAll(async () => {
       reason = await skipReason();
       if (reason !== undefined) return;
-      page = new ShellPage();
+      page = new ShellPage(name);
       if (name === 'README.md') page.checkOut();
     });
     afterAll(() => page?.leave());
 
     for (const { location: place, text, beginsWith } of runnableBlocks.filter(
-      (block) => pageOf(block) === name,
+      (block) => block.page === name,
     )) {
       const setupCommands = commandsOf(beginsWith);
       commandsOf(text).forEach((line, i) => {

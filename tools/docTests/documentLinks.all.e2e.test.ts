@@ -4,6 +4,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
+import { manualPages } from './documentBlocks.fixture.js';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const folders = ['docs', 'examples', 'properties'];
@@ -44,15 +45,16 @@ function linksOf(page: string): readonly string[] {
   return links.map(([, link = '']) => link).filter((link) => !/^\w+:/u.test(link));
 }
 
+function isBroken(page: string, link: string): boolean {
+  const [file = '', anchor] = link.split('#');
+  const target = file === '' ? page : path.join(path.dirname(page), file);
+  if (!existsSync(root + target)) return true;
+  return anchor !== undefined && !anchorsOf(target).has(anchor);
+}
+
 describe('the links of the documents', () => {
   it.each(pages)('%s: every link has a target', (page) => {
-    const broken = linksOf(page).filter((link) => {
-      const [file = '', anchor] = link.split('#');
-      const target = file === '' ? page : path.join(path.dirname(page), file);
-      if (!existsSync(root + target)) return true;
-      return anchor !== undefined && !anchorsOf(target).has(anchor);
-    });
-    expect(broken).toEqual([]);
+    expect(linksOf(page).filter((link) => isBroken(page, link))).toEqual([]);
   });
 
   it('every link in the installed package has a target in the package', () => {
@@ -64,7 +66,7 @@ describe('the links of the documents', () => {
     const [{ files }] = Object.values(JSON.parse(listing)) as [{ files: { path: string }[] }];
     const packed = files.map((file) => file.path);
     const packedPages = packed.filter((file) => file.endsWith('.md'));
-    expect(packedPages).toContain('docs/library.md');
+    expect(packedPages).toContain('docs/2-guides/actors/state-machines.md');
     const isPacked = (target: string) =>
       packed.some((file) => file === target || file.startsWith(`${target}/`));
     const broken = packedPages.flatMap((page) =>
@@ -76,9 +78,19 @@ describe('the links of the documents', () => {
     expect(broken).toEqual([]);
   });
 
-  it('the README names every page under docs', () => {
-    const named = new Set(linksOf('README.md'));
-    const all = readdirSync(`${root}docs`).filter((name) => name.endsWith('.md'));
-    expect(all.filter((name) => !named.has(`docs/${name}`))).toEqual([]);
+  it('the table of contents names every page of the manual', () => {
+    const contents = 'docs/README.md';
+    const named = new Set([contents, ...linksOf(contents).map((link) => path.join('docs', link))]);
+    expect(manualPages().filter((page) => !named.has(page))).toEqual([]);
+  });
+
+  it('every page and heading that a message, comment or alert names exists', () => {
+    const pattern = 'docs/[0-9a-z-]+/[A-Za-z/-]+[.]md(#[a-z-]+)?';
+    const mentions = execFileSync('git', ['grep', '-ohE', pattern, '--', ':!*.md'], {
+      cwd: root,
+      encoding: 'utf8',
+    });
+    const broken = [...new Set(mentions.trim().split('\n'))].filter((link) => isBroken('.', link));
+    expect(broken).toEqual([]);
   });
 });

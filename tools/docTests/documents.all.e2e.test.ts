@@ -4,9 +4,10 @@
  */
 import { execFile } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { afterAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { freePorts } from '../../cli/freePorts.js';
 import { sampleOf } from '../../properties/testSupport/sampling.js';
 import { parseHistory } from '../../sim/format/historyFormat.js';
@@ -27,21 +28,19 @@ const withLocations = (selected: readonly Block[]) =>
 describe('the programs of the documents', () => {
   // The folder is inside the project, so that the programs can import `raftchart` by name.
   const folder = mkdtempSync(`${root}.documents-`);
-  const fileOf = ({ location: place }: Block) => `${folder}/${place.replaceAll(/\W/gu, '_')}`;
-  const builtOf = (block: Block) => `${fileOf(block).replace(folder, `${folder}/built`)}.js`;
+  /** Returns the path of a block below the folder. The blocks of a page can import each other. */
+  const pathOf = ({ page, location, file, language }: Block) =>
+    path.join(page.replaceAll(/\W/gu, '_'), file ?? `line${location.split(':')[1]}.${language}`);
+  const builtOf = (block: Block) => `${folder}/built/${pathOf(block).replace(/\.ts$/u, '.js')}`;
   const programs = blocksIn('ts', 'js');
   const runnable = programs.filter(({ checkedOnly }) => checkedOnly === undefined);
   const tests = runnable.filter(({ isTest }) => isTest);
   // A block with a file name is run by the shell commands of its page.
   const standalone = runnable.filter(({ isTest, file }) => !isTest && file === undefined);
-  mkdirSync(`${folder}/built`);
   for (const block of programs) {
-    const end = standalone.includes(block) ? 'process.exit();\n' : '';
-    const text = `${block.beginsWith}\n${block.text}\n${end}export {};\n`.replaceAll(
-      '8080',
-      httpPort,
-    );
-    writeFileSync(block.language === 'ts' ? `${fileOf(block)}.ts` : builtOf(block), text);
+    const file = path.join(folder, 'pages', pathOf(block));
+    mkdirSync(path.dirname(file), { recursive: true });
+    writeFileSync(file, `${block.beginsWith}\n${block.text}\n`.replaceAll('8080', httpPort));
   }
   const workingFolder = createCertificateFolder(`${folder}/here`, 'north/a');
 
@@ -52,32 +51,43 @@ describe('the programs of the documents', () => {
     strict: true,
     skipLibCheck: true,
     types: ['node'],
-    rootDir: '.',
+    allowJs: true,
+    rewriteRelativeImportExtensions: true,
+    rootDir: 'pages',
     outDir: 'built',
   };
-  const config = { compilerOptions, include: ['*.ts'] };
+  const config = { compilerOptions, include: ['pages'] };
   writeFileSync(`${folder}/tsconfig.json`, JSON.stringify(config));
 
   afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
-  it('pass the type checker', async () => {
+  let compilerErrors = '';
+
+  beforeAll(async () => {
     const tsc = `${root}node_modules/typescript/bin/tsc`;
     const compiling = run(process.execPath, [tsc, '-p', folder], { cwd: root });
     const { stdout } = await compiling.catch((error: { readonly stdout: string }) => error);
-    expect(stdout).toBe('');
+    compilerErrors = stdout;
   });
 
-  it.each(withLocations(sampleOf(standalone, 5)))(
-    'run, and print the documented output: %s',
-    async (_, block) => {
-      const { stdout } = await run(process.execPath, [builtOf(block)], { cwd: workingFolder });
+  it('pass the type checker', () => {
+    expect(compilerErrors).toBe('');
+  });
+
+  it.for(withLocations(sampleOf(standalone, 5)))(
+    'run, print the documented output, and exit: %s',
+    async ([, block], { signal }) => {
+      const { stdout } = await run(process.execPath, [builtOf(block)], {
+        cwd: workingFolder,
+        signal,
+      });
       const lines = stdout.split('\n');
       for (const word of expectedOutput(block.text)) expect(lines.shift()).toContain(word);
     },
   );
 
   describe.each(withLocations(tests))('pass as tests: %s', async (_, block) => {
-    await import(`${fileOf(block)}.ts`);
+    await import(path.join(folder, 'pages', pathOf(block)));
   });
 });
 

@@ -42,7 +42,8 @@ export class ShellPage {
   readonly #running: (readonly [string, CommandRun])[] = [];
   readonly #env: NodeJS.ProcessEnv;
 
-  constructor() {
+  /** Creates an empty project with the files that `page` tells the reader to save. */
+  constructor(page: string) {
     const bin = this.#pathOf('bin');
     mkdirSync(bin);
     const script = (name: string, text: string) => {
@@ -53,8 +54,10 @@ export class ShellPage {
     script('npx', 'exec "$@"');
     const paths = [bin, path.join(root, 'node_modules/.bin'), process.env['PATH']];
     this.#env = { PATH: paths.join(':'), RAFTCHART: root };
-    for (const { file, text } of documentBlocks()) {
-      if (file !== undefined) writeFileSync(this.#pathOf(file), `${text}\n`);
+    for (const { file, text } of documentBlocks().filter((block) => block.page === page)) {
+      if (file === undefined) continue;
+      mkdirSync(path.dirname(this.#pathOf(file)), { recursive: true });
+      writeFileSync(this.#pathOf(file), `${text}\n`);
     }
     this.#writeCertificates();
     this.#install();

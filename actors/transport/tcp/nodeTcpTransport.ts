@@ -1,5 +1,6 @@
 /**
- * The TCP transport. See `../transport.ts` for an overview, and `docs/wire.md` for the protocol.
+ * The TCP transport. See `../transport.ts` for an overview, and `docs/internals/wire.md` for the
+ * protocol.
  *
  * Each server dials every other server and sends its messages on that connection, so a link has one
  * direction and one order. Forward streams use separate connections.

@@ -1,6 +1,6 @@
 /**
  * Command-line options that secure the Raft port: TLS, a client token, or explicit trust in the
- * network. `docs/security.md` describes the threats that each option addresses.
+ * network. `docs/2-guides/operations/security.md` describes the threats that each option addresses.
  */
 import type { Command } from 'commander';
 import { readSecretFile } from '../../../actors/transport/tcp/nodeSecretFile.js';

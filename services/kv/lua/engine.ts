@@ -25,7 +25,7 @@
  *   no path to a prototype or a constructor.
  *
  * Limits: there are no coroutines, environments (`setfenv`), bytecode, weak tables or finalizers.
- * The manual (`docs/redis-scripts.md`) lists all differences from Redis.
+ * The manual (`docs/2-guides/store/scripts.md`) lists all differences from Redis.
  */
 import type { Steps } from '../../../actors/applying/slicing.js';
 import { errorReply, type Reply, replyType } from '../protocol/reply.js';

@@ -1,4 +1,7 @@
-/** What real clients do when the outcome of a write is unknown, as `docs/redis.md` lists it. */
+/**
+ * What real clients do when the outcome of a write is unknown, as `docs/2-guides/store/redis.md`
+ * lists it.
+ */
 import process from 'node:process';
 import { promisify } from 'node:util';
 import { Cluster, Redis } from 'ioredis';

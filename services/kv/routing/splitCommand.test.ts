@@ -7,7 +7,10 @@ import type { RedisSession } from '../redis/session.js';
 import { storeCommandsByName } from '../store/commands/commandTable.js';
 import { splitCommand } from './splitCommand.js';
 
-const manual = readFileSync(new URL('../../../docs/transactions.md', import.meta.url), 'utf8');
+const manual = readFileSync(
+  new URL('../../../docs/2-guides/store/transactions.md', import.meta.url),
+  'utf8',
+);
 
 /** Builds a request from its arguments. */
 function requestOf(...words: readonly string[]): Request {

@@ -1,6 +1,7 @@
 /**
- * The format of a backup (docs/formats.md): a header, followed by the interleaved snapshots of the
- * groups' state machines. It uses the checksummed frames of `actors/snapshots/snapshotFormat.ts`.
+ * The format of a backup (docs/internals/formats.md): a header, followed by the interleaved
+ * snapshots of the groups' state machines. It uses the checksummed frames of
+ * `actors/snapshots/snapshotFormat.ts`.
  */
 
 import { jsonCodec } from '../../../actors/applying/stateMachine.js';

@@ -1,4 +1,7 @@
-/** The table of metrics. `docs/monitoring.md` lists them, and a test compares the two. */
+/**
+ * The table of metrics. `docs/2-guides/operations/monitoring.md` lists them, and a test compares
+ * the two.
+ */
 import { maxOf } from '../../../machines/arrays.js';
 import type { Shards } from '../../sharding/shardable/shardRanges.js';
 import type { HistogramData } from './histogram.js';

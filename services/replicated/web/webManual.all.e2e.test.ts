@@ -1,4 +1,7 @@
-/** Runs the three files of docs/web.md as a reader would: three servers and a client. */
+/**
+ * Runs the three files of docs/2-guides/actors/web.md as a reader would: three servers and a
+ * client.
+ */
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -11,7 +14,7 @@ import { freePorts } from '../../../cli/freePorts.js';
 import { triesAll } from '../../../properties/testSupport/sampling.js';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
-const page = readFileSync(path.join(root, 'docs/web.md'), 'utf8');
+const page = readFileSync(path.join(root, 'docs/2-guides/actors/web.md'), 'utf8');
 const blocks = page.matchAll(/<!-- file: (\S+) -->\n+```js\n([^]*?)\n```/gu);
 const files = new Map([...blocks].map(([, name, text]) => [name!, text!]));
 

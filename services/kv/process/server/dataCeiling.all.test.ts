@@ -8,7 +8,7 @@ import { EntryLimiter } from './entryLimiter.js';
 
 const mebibyte = 1024 * 1024;
 const maxBytes = 16 * mebibyte;
-/** The overshoot that docs/limits.md states, apart from one request. */
+/** The overshoot that docs/3-reference/limits.md states, apart from one request. */
 const overshootBytesMax = 6 * mebibyte;
 
 type Command = readonly string[] | Uint8Array;

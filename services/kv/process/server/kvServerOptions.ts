@@ -80,7 +80,8 @@ export interface KvServerOptions extends KvGroupOptions {
   readonly settings?: Partial<Settings> | undefined;
   /**
    * Receives one line of JSON for each protocol step, before the step takes effect, for validation
-   * against the specification (`docs/specification.md`). It must not throw. Default: no trace.
+   * against the specification (`docs/internals/specification.md`). It must not throw. Default: no
+   * trace.
    */
   readonly protocolTrace?: ((line: string) => void) | undefined;
 }

@@ -1,6 +1,6 @@
 /**
  * What the differential test tolerates. Each entry has the name of a row in
- * docs/redis-differences.md, which describes it. The test checks that the names match.
+ * docs/3-reference/redis-differences.md, which describes it. The test checks that the names match.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { formatDouble } from '../../protocol/formatDouble.js';

@@ -79,7 +79,7 @@ const abbreviated = (value: unknown): string => JSON.stringify(value).slice(0, 5
 
 it('tolerates only the differences that the manual lists', () => {
   const page = readFileSync(
-    new URL('../../../../docs/redis-differences.md', import.meta.url),
+    new URL('../../../../docs/3-reference/redis-differences.md', import.meta.url),
     'utf8',
   );
   const rowNames = [...page.matchAll(/^\| (\w.*?) +\|/gmu)].map(([, name]) => name).slice(1);
