@@ -49,15 +49,17 @@ export function useEnvironment(program: Command): Command {
     });
 }
 
+/** Returns the names of the variables that the options of `command` can come from. */
+export function variablesOf(command: Command): readonly string[] {
+  const isBound = boundCommands.has(command.name());
+  return command.options.flatMap((option) =>
+    isBound && !option.hidden ? envVariableName(option) : (option.envVar ?? []),
+  );
+}
+
 /** Returns a warning for each variable with the prefix that no command reads. */
 export function unknownVariableWarnings(program: Command): readonly string[] {
-  const known = descendantsOf(program).flatMap((command) =>
-    command.options.flatMap((option) =>
-      boundCommands.has(command.name()) && !option.hidden
-        ? envVariableName(option)
-        : (option.envVar ?? []),
-    ),
-  );
+  const known = descendantsOf(program).flatMap(variablesOf);
   const suffixes = known.map((name) => name.slice(prefix.length));
   return Object.entries(process.env).flatMap(([name, text = '']) => {
     if (!name.toUpperCase().startsWith(prefix) || known.includes(name)) return [];

@@ -44,6 +44,7 @@ import {
   folderValue,
   groupCountValue,
   groupValue,
+  hostedGroupsMax,
   indexValue,
   listenAddressValue,
   memorySizeValue,
@@ -57,6 +58,10 @@ import { addSimulatorCommands } from './simulator/simulatorCommands.js';
 const exitCodesHelp =
   'Exit codes: 0 success, 1 failure or violated invariant, 2 wrong usage or input, 3 ' +
   'undecided.';
+
+const groupsHelp =
+  `number of Raft groups that share the keys, up to ${hostedGroupsMax}, ` +
+  'each on ports 10 above the previous';
 
 /** The default of `--connect` and `--redis`: the first server of `raftchart start`. */
 const defaultAddress = '127.0.0.1:7001';
@@ -107,20 +112,20 @@ function addStart(raftchart: Command, actions: Actions): void {
     .option('--data <folder>', 'folder for the data of all servers', folderValue, './data')
     .option(
       '--port <number>',
-      'Redis port of the first server; the next servers use the next ports',
+      'Redis port of the first server; the next servers use the next ports, and all talk to ' +
+        'each other 100 ports higher',
       basePortValue,
       7001,
     )
     .option('--servers <number>', `number of servers, up to ${serversMax}`, serverCountValue, 3)
     .option(
       '--groups <number>',
-      'number of Raft groups that share the keys, each on ports 10 above the previous; ' +
-        'default: as in the existing data, or 1',
+      `${groupsHelp}; default: as in the existing data, or 1`,
       groupCountValue,
     )
     .option('--cluster <name>', 'name of the cluster', serverIdValue, 'main')
     .addOption(redisClusterOption())
-    .addOption(maxMemoryOption('memory limit for the data of each server'))
+    .addOption(maxMemoryOption())
     .addOption(clientMemoryOption())
     .addOption(passwordOption('password for Redis clients (AUTH)'))
     .addOption(httpOption('the next servers use the next ports; default: off'))
@@ -173,7 +178,7 @@ function addInit(raftchart: Command, actions: Actions): void {
 const joinOption = () =>
   new Option(
     '--join <addresses>',
-    'join the running cluster of these servers as a new server',
+    'join the running cluster of these servers as a new server: host:port,... as in --servers',
   ).argParser(addressesValue);
 
 function addServe(raftchart: Command, actions: Actions): void {
@@ -208,18 +213,19 @@ function addServe(raftchart: Command, actions: Actions): void {
       '--redis-without-password',
       'accept Redis clients from other machines without a password: they have full control',
     )
-    .addOption(maxMemoryOption('memory limit for the data'))
+    .addOption(maxMemoryOption())
     .addOption(clientMemoryOption())
     .option(
       '--drain-ms <ms>',
-      'when stopping, wait up to this long for Redis clients',
+      'when stopping, wait up to this long for Redis clients; 0 to 600000',
       drainMsValue,
       5_000,
     )
     .option('--protocol-trace <file>', 'append every protocol step to this file, which is slow')
     .option(
       '--election-timeout-ms <ms>',
-      'start an election after 1 to 2 times this long without a leader; default: 200',
+      'start an election after 1 to 2 times this long without a leader; 40 to 60000, the same ' +
+        'on all servers; default: 200',
       electionTimeoutMsValue,
     )
     .addOption(httpOption('default: off'))
@@ -345,7 +351,7 @@ function addKeyCommands(raftchart: Command, actions: Actions): void {
             defaultAddress,
           ),
         )
-        .addOption(passwordOption('password of the server')),
+        .addOption(passwordOption('password of the servers')),
     );
   keyCommand('get <key>', 'print the value of a key').action((key: string, options: KeyOptions) =>
     actions.get(key, options),
@@ -356,8 +362,7 @@ function addKeyCommands(raftchart: Command, actions: Actions): void {
 }
 
 function groupsOption(helpPrefix = ''): Option {
-  const portsHelp = 'each additional group uses a port 10 above the previous one';
-  const text = `${helpPrefix}number of Raft groups that share the keys; ${portsHelp}`;
+  const text = `${helpPrefix}${groupsHelp}; default: 1`;
   return new Option('--groups <number>', text).argParser(groupCountValue);
 }
 
@@ -371,7 +376,8 @@ function optionWithDefault(
   return new Option(flags, text).argParser(parse).default(parse(defaultText), defaultText);
 }
 
-function maxMemoryOption(description: string): Option {
+function maxMemoryOption(): Option {
+  const description = 'memory limit for the data of a server';
   const details = 'writes beyond it are rejected; 0: no limit; default: based on available memory';
   return new Option('--maxmemory <size>', `${description}, such as 1gb; ${details}`).argParser(
     memorySizeValue,

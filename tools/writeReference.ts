@@ -1,7 +1,8 @@
 /**
- * Generates the API reference in `docs/3-reference/api`, one page per entry point, from the built
- * declarations: `node .build/tools/writeReference.js [folder]`. CI fails if the committed pages are
- * out of date, so every change to the public API shows up in review.
+ * Generates pages of `docs/3-reference`: `api/`, with one page per entry point, from the built
+ * declarations, and `options.md` from the command line's parser. Usage:
+ * `node .build/tools/writeReference.js [folder]`. CI fails if the committed pages are out of date,
+ * so every change to the public API shows up in review.
  */
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -9,6 +10,9 @@ import path from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { Extractor, ExtractorConfig, type ExtractorMessage } from '@microsoft/api-extractor';
+import type { Actions } from '../cli/actions.js';
+import { program } from '../cli/program.js';
+import { optionsPage } from './optionsPage.js';
 import { redisCommandsPage } from './redisCommandsPage.js';
 import { type ApiItem, entryPage } from './referencePage.js';
 
@@ -114,10 +118,12 @@ function itemsOf(typesPath: string, modelFile: string): readonly ApiItem[] {
 }
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) {
-  const folder = process.argv[2] ?? path.join(root, 'docs/3-reference/api');
-  mkdirSync(folder, { recursive: true });
-  for (const [name, text] of writeReference()) {
+  const folder = process.argv[2] ?? path.join(root, 'docs/3-reference');
+  mkdirSync(path.join(folder, 'api'), { recursive: true });
+  const write = (name: string, text: string) => {
     writeFileSync(path.join(folder, name), text);
     console.log(path.join(folder, name));
-  }
+  };
+  write('options.md', optionsPage(program('', {} as Actions)));
+  for (const [name, text] of writeReference()) write(`api/${name}`, text);
 }

@@ -29,18 +29,22 @@ export function addDiagram(raftchart: Command, actions: Actions): void {
 export function withDrawingOptions(command: Command): Command {
   return command
     .addOption(
-      new Option('--format <format>', 'default: by the extension of --out, or svg').choices(
-        diagramFormats,
-      ),
+      new Option(
+        '--format <format>',
+        'output format; default: by the extension of --out, or svg',
+      ).choices(diagramFormats),
     )
     .option('--role <state>', 'draw only this top-level state, such as leader')
     .option('--state <state>', 'draw only this state and its descendants, such as leader.serving')
     .option('--depth <levels>', 'draw only this many levels of states', parseDepth)
     .option('--children', 'draw invoked machines inside the states that invoke them')
-    .option('--instances <file>', 'show the counts of instances by state from this JSON file')
+    .option(
+      '--instances <file>',
+      'show the counts of instances from this file: machines.count() as JSON',
+    )
     .option(
       '--active <states>',
-      'mark these states as active, such as leader.serving',
+      'mark these states as active: ids or their suffixes, separated by commas',
       parseStateList,
     )
     .option(
@@ -48,7 +52,7 @@ export function withDrawingOptions(command: Command): Command {
       'show transition coverage from this file: simulate --json output, or counts',
     )
     .addOption(
-      new Option('--theme <theme>', 'colors of svg and html')
+      new Option('--theme <theme>', 'colors of svg and html; auto follows the reader')
         .choices(['light', 'dark', 'auto'])
         .default('auto'),
     )

@@ -1,5 +1,5 @@
 /** Defines the subcommands, options and help texts of `raftchart mapreduce`. */
-import { type Command, InvalidArgumentError } from 'commander';
+import { type Command, InvalidArgumentError, Option } from 'commander';
 import type { Parameters } from '../../services/mapReduce/job/app.js';
 import type { Actions } from '../actions.js';
 import {
@@ -154,7 +154,11 @@ function addEncodingOption(command: Command): Command {
 function addAppOptions(command: Command): Command {
   return command
     .requiredOption('--app <module>', 'path of the app module, or a built-in app such as wordCount')
-    .option('--set <name=value>', 'parameter of the app; may be repeated', parameterValue, {});
+    .addOption(
+      new Option('--set <name=value>', 'parameter of the app; may be repeated')
+        .argParser(parameterValue)
+        .default({}, 'none'),
+    );
 }
 
 /** Parses one `--set name=value`, and returns a copy of `previous` with that parameter. */

@@ -1,7 +1,7 @@
 /** `raftchart explore`: searches a small cluster's states for the shortest path to a violation. */
 import process from 'node:process';
+import type { Bounds } from '../../sim/explore/bounds.js';
 import { type Exploration, PrefixError, explore as search } from '../../sim/explore/explore.js';
-import type { Bounds } from '../../sim/explore/stateSpace.js';
 import { badInput } from '../cliError.js';
 import { inputText } from '../inputFile.js';
 import { type JsonOption, printResult } from '../terminal/printResult.js';

@@ -1,6 +1,7 @@
 /** Defines the simulator's commands, with their help. */
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { defaultForkCount } from '../../sim/analysis/defaultForkCount.js';
+import { type Bounds, defaultBounds } from '../../sim/explore/bounds.js';
 import { historySchemas } from '../../sim/format/historySchema.js';
 import type { Actions } from '../actions.js';
 import {
@@ -107,8 +108,16 @@ function addSimulate(raftchart: Command, actions: Actions): void {
       'simulate the whole key-value service with this many groups, up to 9',
       groupsValue,
     )
-    .option('--servers <range>', 'cluster sizes, such as 3 or 1..7', clusterSizesValue)
-    .option('--faults <kinds>', 'kinds of faults to use, such as crash,partition', faultKindsValue)
+    .option(
+      '--servers <range>',
+      'cluster sizes, such as 3 or 1..7; default: mostly 3 and 5',
+      clusterSizesValue,
+    )
+    .option(
+      '--faults <kinds>',
+      'kinds of faults to use, such as crash,partition; default: all that Raft tolerates',
+      faultKindsValue,
+    )
     .option('--minutes <number>', 'stop after this many virtual minutes', durationValue('min'))
     .addOption(
       new Option(
@@ -128,6 +137,10 @@ function addSimulate(raftchart: Command, actions: Actions): void {
     .action((options: SimulateOptions) => actions.simulate(options));
 }
 
+function limitHelp(bound: keyof Bounds, subject: string): string {
+  return `limit: ${subject}; default: ${defaultBounds[bound]}`;
+}
+
 function addExplore(raftchart: Command, actions: Actions): void {
   raftchart
     .command('explore')
@@ -135,20 +148,32 @@ function addExplore(raftchart: Command, actions: Actions): void {
     .option('--servers <number>', 'number of servers, up to 5', exploredServersValue, 3)
     .option('--prefix <file>', 'start with these actions, one per line, as printed in a trace')
     .option('--slow-disk', 'let writes complete later than other events')
-    .option('--new-terms <number>', 'limit: terms after the start', nonNegativeValue)
-    .option('--new-entries <number>', 'limit: log entries after the start', nonNegativeValue)
-    .option('--messages <number>', 'limit: messages in flight', nonNegativeValue)
-    .option('--requests <number>', 'limit: client requests', nonNegativeValue)
-    .option('--crashes <number>', 'limit: crashes', nonNegativeValue)
-    .option('--duplicates <number>', 'limit: messages delivered twice', nonNegativeValue)
-    .option('--drops <number>', 'limit: dropped messages', nonNegativeValue)
     .option(
-      '--step-downs <number>',
-      'limit: leaders that step down without a quorum',
+      '--new-terms <number>',
+      limitHelp('newTerms', 'terms after the start'),
       nonNegativeValue,
     )
-    .option('--depth <number>', 'limit: actions after the start', nonNegativeValue)
-    .option('--states <number>', 'limit: states of the cluster', countValue)
+    .option(
+      '--new-entries <number>',
+      limitHelp('newEntries', 'log entries after the start'),
+      nonNegativeValue,
+    )
+    .option('--messages <number>', limitHelp('messages', 'messages in flight'), nonNegativeValue)
+    .option('--requests <number>', limitHelp('requests', 'client requests'), nonNegativeValue)
+    .option('--crashes <number>', limitHelp('crashes', 'crashes'), nonNegativeValue)
+    .option(
+      '--duplicates <number>',
+      limitHelp('duplicates', 'messages delivered twice'),
+      nonNegativeValue,
+    )
+    .option('--drops <number>', limitHelp('drops', 'dropped messages'), nonNegativeValue)
+    .option(
+      '--step-downs <number>',
+      limitHelp('stepDowns', 'leaders that step down without a quorum'),
+      nonNegativeValue,
+    )
+    .option('--depth <number>', limitHelp('depth', 'actions after the start'), nonNegativeValue)
+    .option('--states <number>', limitHelp('states', 'states of the cluster'), countValue)
     .option('--seconds <number>', 'limit: running time', durationValue('s'), 60)
     .option('--json', 'print the result as one JSON document')
     .action((options: ExploreOptions) => actions.explore(options));

@@ -2,12 +2,13 @@ import { describe, expect, it } from 'vitest';
 import { firstEntry } from '../../actors/bootstrap.js';
 import { server as productionMachine } from '../../machines/server.js';
 import { defaultSettings } from '../../machines/settings.js';
+import { defaultBounds } from './bounds.js';
 import { explore } from './explore.js';
 import { bootstrappedState, ServerStepper } from './exploredServer.js';
 import { Fingerprints, permutationsOf } from './fingerprint.js';
 import { noHistory } from './history.js';
 import { factOfMessage, factsOfHistory, factsOfServer } from './stateFacts.js';
-import { type ClusterState, defaultBounds, StateSpace } from './stateSpace.js';
+import { type ClusterState, StateSpace } from './stateSpace.js';
 
 /** Bounds that are small enough to be exhausted quickly. */
 const smallBounds = { newTerms: 1, newEntries: 0, messages: 6 };

@@ -25,6 +25,7 @@ import { server as productionMachine, type ServerSnapshot } from '../../machines
 import { defaultSettings, type Settings } from '../../machines/settings.js';
 import type { ServerView } from '../run.js';
 import { actionIndexOf, actionNameOf, isMessageAction } from './action.js';
+import { type Bounds, defaultBounds } from './bounds.js';
 import {
   bootstrappedState,
   type DiskSpeed,
@@ -36,13 +37,7 @@ import { historyFromSnapshots } from './history.js';
 import { figureThreeInvariants, type StateInvariant } from './safetyProperties.js';
 import { BreadthFirstSearch, type SearchEnd, type SearchProgress } from './search.js';
 import { describeMessage } from './stateFacts.js';
-import {
-  type Bounds,
-  type ClusterState,
-  defaultBounds,
-  type PruningBound,
-  StateSpace,
-} from './stateSpace.js';
+import { type ClusterState, type PruningBound, StateSpace } from './stateSpace.js';
 
 /** Thrown if a step in the `prefix` option is not enabled. The message lists the enabled ones. */
 export class PrefixError extends Error {

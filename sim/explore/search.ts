@@ -3,8 +3,9 @@
  * the order of discovery. States that differ only by a permutation of the servers are checked once.
  */
 
+import type { Bounds } from './bounds.js';
 import type { StateInvariant } from './safetyProperties.js';
-import type { Bounds, ClusterState, PruningBound, StateSpace } from './stateSpace.js';
+import type { ClusterState, PruningBound, StateSpace } from './stateSpace.js';
 import type { BrokenInvariant } from './stepCache.js';
 
 /** The id for "no state": the initial state's parent, or the result of adding a duplicate. */

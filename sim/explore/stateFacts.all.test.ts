@@ -6,6 +6,7 @@ import { proposal } from '../../machines/entry.js';
 import { changeTo, settledConfiguration } from '../../machines/membershipChange.js';
 import { server as productionMachine } from '../../machines/server.js';
 import { defaultSettings } from '../../machines/settings.js';
+import { defaultBounds } from './bounds.js';
 import {
   bootstrappedState,
   type ExploredServer,
@@ -15,7 +16,7 @@ import {
 import { Fingerprints } from './fingerprint.js';
 import { noHistory } from './history.js';
 import { type Fact, factOfMessage, factsOfServer } from './stateFacts.js';
-import { defaultBounds, StateSpace } from './stateSpace.js';
+import { StateSpace } from './stateSpace.js';
 import type { Envelope } from './stepCache.js';
 
 const ids = ['S1', 'S2', 'S3'];

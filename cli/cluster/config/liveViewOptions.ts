@@ -12,10 +12,14 @@ export interface LiveViewFlags {
 }
 
 export function addLiveViewOptions(command: Command): void {
-  const description = 'secret for the live view, which needs one beyond loopback';
+  const description = 'secret for the live view, required beyond loopback; at least 16 characters';
   command
     .addOption(new Option('--http-token <token>', description).env('RAFTCHART_HTTP_TOKEN'))
-    .option('--http-hosts <names>', 'host names under which viewers reach it', hostsValue)
+    .option(
+      '--http-hosts <names>',
+      'host names under which viewers reach the live view',
+      hostsValue,
+    )
     .hook('preAction', () => {
       // Validate here, not in an option parser, whose error message would print the token.
       const { httpToken, httpAdminToken } = command.opts<LiveViewFlags>();
