@@ -23,6 +23,7 @@ import {
   requestsMaxDefault,
   transportResponses,
 } from './pendingRequests.js';
+import { RejectionLatch } from './rejectionLatch.js';
 import type {
   Forwarded,
   ForwardRequest,
@@ -321,6 +322,8 @@ class MemoryForwardStream implements ForwardStream {
   readonly #to: MemoryTransport | undefined;
   readonly #term: number;
   readonly #pending = new PendingRequests();
+  readonly #senderLatch = new RejectionLatch(false);
+  readonly #receiverLatch = new RejectionLatch(false);
   /** For each pending request id, the callback to run if the stream closes before the response. */
   readonly #disconnectCallbacks = new Map<number, () => void>();
   #isOpen: boolean;
@@ -347,8 +350,10 @@ class MemoryForwardStream implements ForwardStream {
 
   request(request: ForwardRequest, onResponse: ResponseCallback): void {
     if (!this.#isOpen) return this.#queue.run(() => onResponse(transportResponses.notConnected));
-    if (this.#pending.size >= requestsMaxDefault)
-      return this.#queue.run(() => onResponse(transportResponses.overloaded));
+    if (this.#pending.size >= requestsMaxDefault || this.#senderLatch.rejectionOf(request)) {
+      const rejection = this.#senderLatch.record(request, transportResponses.overloaded);
+      return this.#queue.run(() => onResponse(rejection));
+    }
     const id = this.#pending.add(onResponse);
     this.#queue.run(() => this.#deliver(id, request));
   }
@@ -366,7 +371,10 @@ class MemoryForwardStream implements ForwardStream {
   #deliver(id: number, request: ForwardRequest): void {
     if (!this.#isOpen) return;
     const { forwarded$ } = this.#to!;
-    if (!forwarded$.observed) return void this.#pending.settle(id, transportResponses.noHandler);
+    const rejection = forwarded$.observed
+      ? this.#receiverLatch.rejectionOf(request)
+      : this.#receiverLatch.record(request, transportResponses.noHandler);
+    if (rejection !== undefined) return void this.#pending.settle(id, rejection);
     const { kind, sessionId, sequence, firstUnacknowledged, bytes, answerBytesMax } = request;
     let hasResponded = false;
     forwarded$.next({
@@ -379,6 +387,7 @@ class MemoryForwardStream implements ForwardStream {
       term: this.#term,
       answer: (response) => {
         hasResponded = true;
+        this.#receiverLatch.record(request, response);
         this.#disconnectCallbacks.delete(id);
         this.#queue.run(() => this.#pending.settle(id, response));
       },

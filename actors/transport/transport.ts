@@ -184,6 +184,9 @@ export type ForwardAnswer =
 /**
  * An ordered stream of requests to one server. Each request is sent at most once. When the stream
  * ends, pending requests get the response `unknown`, and later ones get `notDone`.
+ *
+ * Once a command has got `notDone`, all later commands of the stream should get it too. Otherwise
+ * one of them can overtake the retry of the rejected command.
  */
 export interface ForwardStream {
   /**

@@ -16,6 +16,7 @@ import {
   type ResponseCallback,
   transportResponses,
 } from '../../actors/transport/pendingRequests.js';
+import { RejectionLatch } from '../../actors/transport/rejectionLatch.js';
 import type {
   ForwardAnswer,
   Forwarded,
@@ -76,6 +77,7 @@ export class SimulatedConnection implements ForwardStream {
   readonly #pendingRequests = new PendingRequests();
   /** The callbacks to run if the connection breaks before a response is sent, by request id. */
   readonly #disconnectCallbacks = new Map<number, () => void>();
+  readonly #latch: RejectionLatch;
   readonly #requests: ConnectionDirection;
   readonly #responses: ConnectionDirection;
   #messageCount = 0;
@@ -87,6 +89,7 @@ export class SimulatedConnection implements ForwardStream {
     const { from, to, between } = options;
     this.#options = options;
     this.#isBroken = !to.isOpen;
+    this.#latch = new RejectionLatch(options.term === 0);
     const initialTimes = { lastArrivalMs: 0, cutSinceMs: undefined };
     this.#requests = {
       from: between[0],
@@ -176,7 +179,7 @@ export class SimulatedConnection implements ForwardStream {
     let hasResponded = false;
     const answer = (response: ForwardAnswer) => {
       hasResponded = true;
-      this.#sendResponse(id, response);
+      this.#sendResponse(id, this.#latch.record(request, response));
     };
     const whenGone = (run: () => void) => {
       if (hasResponded) return;
@@ -184,7 +187,9 @@ export class SimulatedConnection implements ForwardStream {
       else this.#disconnectCallbacks.set(id, run);
     };
     const forwarded = { ...request, term: term === 0 ? undefined : term, answer, whenGone };
-    if (!this.#options.onRequest(forwarded)) answer(transportResponses.noHandler);
+    const rejection = this.#latch.rejectionOf(request);
+    if (rejection !== undefined) answer(rejection);
+    else if (!this.#options.onRequest(forwarded)) answer(transportResponses.noHandler);
   }
 
   #runDisconnectCallbacks(): void {

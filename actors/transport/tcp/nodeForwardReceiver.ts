@@ -10,6 +10,7 @@ import {
   isLongLivedRequest,
 } from '../forwardFormat.js';
 import { transportResponses } from '../pendingRequests.js';
+import { RejectionLatch } from '../rejectionLatch.js';
 import type { ForwardAnswer, Forwarded, ForwardRequest } from '../transport.js';
 import type { ConnectionHandler, TcpConnection } from './nodeTcpConnection.js';
 import { type StreamLimits, tooManyWatches } from './nodeTcpForwardStream.js';
@@ -27,6 +28,7 @@ export class TcpForwardReceiver implements ConnectionHandler {
   readonly #connection: TcpConnection;
   readonly #options: ForwardReceiverOptions;
   readonly #reportError: (reason: string) => void;
+  readonly #latch: RejectionLatch;
   readonly #pendingRequests: PendingCount = { count: 0, bytes: 0 };
   /** The pending watches. They are counted separately, so that they do not block other requests. */
   readonly #pendingWatches: PendingCount = { count: 0, bytes: 0 };
@@ -43,6 +45,7 @@ export class TcpForwardReceiver implements ConnectionHandler {
     this.#connection = connection;
     this.#options = options;
     this.#reportError = reportError;
+    this.#latch = new RejectionLatch(options.kind === 'client');
   }
 
   onMessage(body: Uint8Array): void {
@@ -56,7 +59,7 @@ export class TcpForwardReceiver implements ConnectionHandler {
     pending.count++;
     pending.bytes += request.bytes.length;
     const forwarded = new TcpForwardedRequest(this, request);
-    const rejection = this.#checkLimits(request);
+    const rejection = this.#latch.rejectionOf(request) ?? this.#checkLimits(request);
     if (rejection !== undefined) forwarded.answer(rejection);
     else if (!requests$.observed) forwarded.answer(transportResponses.noHandler);
     else requests$.next(forwarded);
@@ -74,12 +77,12 @@ export class TcpForwardReceiver implements ConnectionHandler {
     this.#applyBackpressure();
   }
 
-  /** Calls `run` once the send buffer has capacity. Drops `run` if the connection ends first. */
   /** The deprecated name of `whenWritable`, which wrappers of this transport may call. */
   whenRoom(run: () => void): void {
     this.whenWritable(run);
   }
 
+  /** Calls `run` once the send buffer has capacity. Drops `run` if the connection ends first. */
   whenWritable(run: () => void): void {
     if (this.#connection.isEnded) return;
     if (this.#hasCapacity && this.#capacityCallbacks.length === 0) run();
@@ -105,6 +108,7 @@ export class TcpForwardReceiver implements ConnectionHandler {
    * gets an *overloaded* response, since the client can repeat the watch without missing anything.
    */
   respond(forwarded: TcpForwardedRequest, response: ForwardAnswer): void {
+    this.#latch.record(forwarded, response);
     if (forwarded.kind === 'watch') {
       this.#send(forwarded, this.#hasCapacity ? response : transportResponses.overloaded);
     } else this.whenWritable(() => this.#send(forwarded, response));

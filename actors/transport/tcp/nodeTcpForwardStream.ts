@@ -5,6 +5,7 @@ import { WireError } from '../../wire/wireError.js';
 import { decodeForwardResponse, encodeForwardRequest } from '../forwardFormat.js';
 import type { DialerHandshake } from '../handshake.js';
 import { PendingRequests, type ResponseCallback, transportResponses } from '../pendingRequests.js';
+import { RejectionLatch } from '../rejectionLatch.js';
 import { olderReleaseMessage, requiredFeatureLevel } from '../requestFeatureLevels.js';
 import type { ForwardAnswer, ForwardRequest, ForwardStream } from '../transport.js';
 import type { TcpConnection } from './nodeTcpConnection.js';
@@ -43,6 +44,7 @@ export class TcpForwardStream implements ForwardStream {
   readonly #connection: TcpConnection;
   readonly #limits: StreamLimits;
   readonly #term: number;
+  readonly #latch: RejectionLatch;
   readonly #listener: StreamListener;
   readonly #pending = new PendingRequests();
   readonly #handshake: DialerHandshake;
@@ -64,6 +66,7 @@ export class TcpForwardStream implements ForwardStream {
     this.#connection = outgoing.connection;
     this.#limits = limits;
     this.#term = term;
+    this.#latch = new RejectionLatch(term === 0);
     this.#listener = listener;
     this.#handshake = handshake;
     runDialerHandshake(outgoing, handshake, limits.handshakeMs, (rejection) =>
@@ -97,8 +100,9 @@ export class TcpForwardStream implements ForwardStream {
       this.#heldRequests.push([request, onResponse, isBackground]);
       return;
     }
-    const rejection = this.#checkSendable(request);
-    if (rejection !== undefined) return respondAsync(onResponse, rejection);
+    const rejection = this.#latch.rejectionOf(request) ?? this.#checkSendable(request);
+    if (rejection !== undefined)
+      return respondAsync(onResponse, this.#latch.record(request, rejection));
     const id = this.#pending.add(this.#withCounting(request.kind, isBackground, onResponse));
     const { bytes } = request;
     const { length } = bytes;
