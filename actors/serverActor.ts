@@ -599,6 +599,8 @@ export class ServerActor {
     this.#roleTracker.onStep(event, before, after);
     const lostEntriesEvent = detectLostEntries(event, before, after);
     if (lostEntriesEvent !== undefined) this.#emit(lostEntriesEvent);
+    if (event.type === 'TimeoutNowRequest' && event.term >= before.context.currentTerm)
+      this.#leaderHooks.transferTerm = event.term + 1;
     if (event.type === 'InstallSnapshotResponse')
       this.#snapshots.checkTransferDone(event.from, before, after);
     this.#members.onStep(after.context);

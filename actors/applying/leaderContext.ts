@@ -6,6 +6,8 @@ import type { VersionsByServer } from '../versionStatus.js';
 /** Leader context: passed to `StateMachine.lead`, and valid while the server is the leader. */
 export interface LeaderContext<C> {
   readonly term: number;
+  /** @internal Whether the leader of the previous term handed its leadership to this server. */
+  readonly isTransferred?: boolean | undefined;
   /** The server's clock. */
   readonly clock: Clock;
   /** Returns the lowest feature level among the servers, or 0 until all handshakes complete. */
@@ -30,6 +32,7 @@ export function mapProposals<C, E>(
 ): LeaderContext<C> {
   return {
     term: context.term,
+    isTransferred: context.isTransferred,
     clock: context.clock,
     ...(context.level && { level: () => context.level!() }),
     ...(context.pollVersions && { pollVersions: (done) => context.pollVersions!(done) }),

@@ -19,6 +19,8 @@ export class LeaderHooks {
   readonly #options: LeaderHooksOptions;
   #cleanup: LeaderCleanup | undefined;
   #isLeading = false;
+  /** The latest term in which a leader told this server to campaign. */
+  transferTerm = 0;
 
   constructor(options: LeaderHooksOptions) {
     this.#options = options;
@@ -38,6 +40,7 @@ export class LeaderHooks {
     this.#isLeading = true;
     this.#cleanup = stateMachine.lead({
       term,
+      isTransferred: term === this.transferTerm,
       clock,
       level: lowestFeatureLevel,
       pollVersions,

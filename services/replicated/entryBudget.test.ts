@@ -129,7 +129,9 @@ describe('many activities of one instance', () => {
     });
     readCount = 0;
     const numbers = activities.map(({ number }) => number);
-    expect(claimActivities(store, numbers, { term: 1, index: 1, at: 0 })).toHaveLength(200);
+    expect(
+      claimActivities(store, { kind: 'claim', numbers }, { term: 1, index: 1, at: 0 }),
+    ).toHaveLength(200);
     expect([readCount, store.get('m/k')?.version]).toEqual([200, 201]);
   });
 

@@ -596,7 +596,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
         for (const number of command.numbers) {
           this.#steps.upgrader.adapt(this.#steps.store.activities.get(number));
         }
-        for (const pending of claimActivities(this.#steps.store, command.numbers, entry)) {
+        for (const pending of claimActivities(this.#steps.store, command, entry)) {
           this.#leaderTasks?.runner.start(pending);
         }
         return undefined;

@@ -56,7 +56,8 @@ export interface ActivityOptions {
   /**
    * How many attempts may be interrupted by the crash or the replacement of their leader, or
    * `Infinity`. Then `onError` receives an error with the code `ACTIVITY_INTERRUPTED`, so that work
-   * which kills its process does not kill one leader after another. Default: 5.
+   * which kills its process does not kill one leader after another. A transfer of leadership, as in
+   * a rolling restart, does not count. Default: 5.
    */
   readonly interruptionsMax?: number;
 }

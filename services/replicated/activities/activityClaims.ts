@@ -6,6 +6,7 @@ import type { AppliedEntry } from '../../../actors/applying/stateMachine.js';
 import { supports } from '../../../actors/capabilities.js';
 import { type Activity, digestOf, formatDigest, type Instance } from '../state/instance.js';
 import { type InstanceStore, type NextInstance, workOf } from '../state/instanceStore.js';
+import type { ClaimCommand } from './systemCommand.js';
 
 export interface PendingActivity {
   readonly instance: Instance;
@@ -52,12 +53,12 @@ interface ClaimedInstance {
  */
 export function claimActivities(
   store: InstanceStore,
-  activityNumbers: readonly number[],
+  { numbers, isTransferred }: ClaimCommand,
   entry: ClaimEntry,
 ): readonly PendingActivity[] {
   const byAddress = new Map<string, ClaimedInstance>();
   const claims: (readonly [address: string, activity: Activity])[] = [];
-  for (const number of activityNumbers) {
+  for (const number of numbers) {
     const address = store.activities.get(number);
     if (address === undefined || !store.isServed(address)) continue;
     if (!byAddress.has(address)) {
@@ -70,7 +71,10 @@ export function claimActivities(
     const claimed = byAddress.get(address)!;
     const activity = claimed.activities.get(number)!;
     if (activity.claim?.term === entry.term) continue;
-    claimed.activities.set(number, withClaim(store, { ...claimed, activity }, entry));
+    // A retry and a move both release the claim, so only a former leader leaves one behind.
+    const isHandedOver = isTransferred === true && activity.claim?.term === entry.term - 1;
+    const wasLost = activity.claim !== undefined && !isHandedOver;
+    claimed.activities.set(number, withClaim(store, { ...claimed, activity }, entry, wasLost));
     claimed.version = store.reserveVersion();
     claims.push([address, claimed.activities.get(number)!]);
   }
@@ -86,6 +90,7 @@ function withClaim(
   store: InstanceStore,
   pending: PendingActivity,
   { term, index, at }: ClaimEntry,
+  wasLost: boolean,
 ): Activity {
   const claim = { term, token: index + store.tokenOffset };
   if (!store.hasActorSystems) return { ...pending.activity, claim };
@@ -95,9 +100,7 @@ function withClaim(
     attempt = 0,
     interruptions = 0,
   } = activity;
-  // A retry and a move both release the claim, so only a lost leader leaves one behind.
-  const isInterrupted = activity.claim !== undefined && store.isBounded;
-  const count = isInterrupted && { interruptions: interruptions + 1 };
+  const count = wasLost && store.isBounded && { interruptions: interruptions + 1 };
   return { ...activity, claim, uid, attempt: attempt + 1, ...count };
 }
 

@@ -166,7 +166,9 @@ export class ActivityRunner {
     if (tasks.length === 0) return;
     this.#isClaiming = true;
     const numbers = tasks.map(({ number }) => number);
-    this.#options.leaderContext.propose({ kind: 'claim', numbers }, () => {
+    const { leaderContext } = this.#options;
+    const transfer = leaderContext.isTransferred === true && ({ isTransferred: true } as const);
+    leaderContext.propose({ kind: 'claim', numbers, ...transfer }, () => {
       this.#isClaiming = false;
       for (const task of tasks) {
         if (task.run !== undefined || this.#tasks.get(task.number) !== task) continue;

@@ -1,5 +1,9 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { type AnyActorLogic, assign, createMachine, fromCallback } from 'xstate';
+import { createCluster } from '../../../actors/cluster.js';
+import { eventually } from '../../../properties/testSupport/eventually.js';
+import { slow } from '../../../properties/testSupport/sampling.js';
+import { replicate } from '../replicate.js';
 import { createActivityLog } from '../testSupport/activityLog.fixture.js';
 import { activity } from './activity.js';
 
@@ -50,4 +54,19 @@ describe('an activity whose leaders keep dying', () => {
     loseLeaders(6, 1_000);
     expect(code()).toBe('ACTIVITY_INTERRUPTED');
   });
+});
+
+it('transfers of leadership do not count as interruptions', slow, async () => {
+  let attemptCount = 0;
+  const src = activity(() => new Promise(() => void attemptCount++), { interruptionsMax: 3 });
+  const machines = replicate({ m: createMachine({ invoke: { src } }) });
+  const cluster = await createCluster({ servers: 3, stateMachine: machines });
+  onTestFinished(() => cluster.stop());
+  const logic = machines.actor(cluster, 'm', 'k');
+  await logic.start();
+  for (let count = 1; count <= 5; count++) {
+    await eventually(() => expect(attemptCount).toBeGreaterThanOrEqual(count));
+    await cluster.leader()!.transferLeadership();
+  }
+  expect((await logic.read()).status).toBe('active');
 });

@@ -22,8 +22,7 @@ import {
 import type { Delivery } from '../stepResult.js';
 
 export type SystemCommand =
-  /** Assigns these activities to the leader that proposed the entry, which then runs them. */
-  | { readonly kind: 'claim'; readonly numbers: readonly number[] }
+  | ClaimCommand
   /** Resets an activity's count of interrupted attempts. It needs feature level 5. */
   | { readonly kind: 'stable'; readonly number: number; readonly token: number }
   | SettleCommand
@@ -203,4 +202,12 @@ function validateSend(command: SendCommand): SendCommand {
   }
   if (start === undefined || (typeof start === 'object' && start !== null)) return command;
   throw new Error('start must be an object');
+}
+
+/** Assigns activities to the leader that proposed the entry, which then runs them. */
+export interface ClaimCommand {
+  readonly kind: 'claim';
+  readonly numbers: readonly number[];
+  /** Whether the previous leader handed its leadership over, so that no activity has killed it. */
+  readonly isTransferred?: true;
 }
