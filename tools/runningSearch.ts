@@ -84,10 +84,10 @@ export class RunningSearch {
       );
     console.log(`${this.name}: ${violationLines(found).join('\n')}`);
     const smallest = minimize(schedule, findViolation, this.#options.shrinkRunsMax);
-    // `npm test` replays the counterexamples of Raft.
-    const folder = this.name === 'raft' ? join('properties', 'counterexamples') : 'data';
+    // Tests replay the files of these folders.
+    const folder = join('properties', 'counterexamples', this.name === 'raft' ? '' : this.name);
     const law = found.law.toLowerCase().replaceAll(/[^a-z]+/gu, '-');
-    const file = join(folder, `${this.name}-${law}-${this.#options.seed}-${this.counts.runs}.json`);
+    const file = join(folder, `${law}-${this.#options.seed}-${this.counts.runs}.json`);
     mkdirSync(folder, { recursive: true });
     writeFileSync(file, scheduleText({ schedule: smallest, seed }));
     console.log(

@@ -25,7 +25,7 @@ import { blockingOf, bodyOf, keysOf, kvCommands, runCommand } from './kvCommands
 import type { Words } from './model/command.js';
 import type { ModelStore } from './model/values.js';
 import { ObservedValues, tokenNamesIn } from './observedValues.js';
-import type { RespValue } from './respClient.js';
+import { isError, type RespValue } from './respClient.js';
 
 export interface KvCheckOptions {
   /** Whether pipelined requests on one slot must keep their order. */
@@ -320,6 +320,7 @@ class StepBuilder {
     const isTransaction = nameOf(operation) === 'MULTI';
     const commands = bodyOf(operation.commands);
     const watches = operation.watches.filter((watch) => this.#relevantWatches.has(watch));
+    const output = normalizedOutputOf(operation);
     const keys = keysOf(commands);
     const isSettled = operation.called >= this.#options.settledMs && this.#options.hasSteadyClocks;
     const isOverdue = (store: Store, key: string) =>
@@ -328,13 +329,16 @@ class StepBuilder {
     const run = (store: Store) => {
       if (isSettled && keys.some((key) => isOverdue(store, key))) return undefined;
       const replies = commands.map((words, position) => {
+        // As in Redis, a script in a transaction can be refused its first write for lack of memory.
+        const reply = isTransaction && Array.isArray(output) ? output[position] : undefined;
+        if (words[0]!.startsWith('EVAL') && isOutOfMemory(reply)) return reply!;
         store.commandId = `${index}.${position}`;
         return runCommand(store, words);
       });
       return isTransaction ? replies : replies[0];
     };
     const watchedKeys = watches.flatMap((watch) => keysOf(watch.commands));
-    const step = this.#add(index, [...keys, ...watchedKeys], run, normalizedOutputOf(operation));
+    const step = this.#add(index, [...keys, ...watchedKeys], run, output);
     for (const mark of watches.flatMap((watch) => this.#marksOf(watch))) step?.needs.push(mark);
     for (const [position, words] of commands.entries()) this.#addExpiry(index, position, words);
   }
@@ -408,6 +412,10 @@ class StepBuilder {
       if (outcome === 'done' && nameOf(operation) !== 'SCAN') this.#latestSteps.set(name, step);
     }
   }
+}
+
+function isOutOfMemory(reply: RespValue | undefined): boolean {
+  return reply !== undefined && isError(reply) && reply.error.startsWith('OOM ');
 }
 
 function normalizedOutputOf({ commands, output }: KvOperation): RespValue | undefined {

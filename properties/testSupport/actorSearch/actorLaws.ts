@@ -1,4 +1,5 @@
 /** The invariants of replicated actors, for the machines of `messagingMachines.ts`. */
+import { maxOf } from '../../../machines/arrays.js';
 import type {
   SendCommand,
   SendResult,
@@ -169,7 +170,10 @@ function timerLaw(observer: PeerObserver): GroupsLaw {
     const expected = String(deadlineOf(peer, isUpgraded ? nowMs : undefined) ?? '');
     if (actual !== expected)
       return `${key} has the deadlines [${actual}], but version ${release} needs [${expected}]`;
-    const earlyMs = isUpgraded || actual !== '' ? 0 : (deadlineOf(previous) ?? 0) - nowMs;
+    // A resume first fires the timers that were due when a held message arrived, which may have
+    // been in a group whose clock is ahead.
+    const reachedMs = maxOf([nowMs, ...(previous.pause?.inbox ?? []).map(({ atMs }) => atMs)]);
+    const earlyMs = isUpgraded || actual !== '' ? 0 : (deadlineOf(previous) ?? 0) - reachedMs;
     return earlyMs > 0 ? `a timer of ${key} fired ${earlyMs} ms early` : undefined;
   };
   const findOutdated = () =>

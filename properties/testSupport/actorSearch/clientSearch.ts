@@ -12,6 +12,8 @@ import {
   fromCallback,
   sendTo,
   setup,
+  spawnChild,
+  stopChild,
 } from 'xstate';
 import { replicate } from '../../../services/replicated/replicate.js';
 import { type ReplicatedLogic } from '../../../services/replicated/replicatedLogic.js';
@@ -44,7 +46,12 @@ const ledger = setup({
   },
 }).createMachine({
   context: { items: [], echoes: [], brokenUntilMs: 0 },
-  invoke: { id: 'echo', src: 'echo' },
+  invoke: {
+    id: 'echo',
+    src: 'echo',
+    // The callback ends with ACTIVITY_INTERRUPTED if the faults take five leaders.
+    onError: { actions: [stopChild('echo'), spawnChild('echo', { id: 'echo' })] },
+  },
   initial: 'open',
   on: {
     add: {

@@ -11,6 +11,7 @@
  */
 import { latin1 } from '../../../services/kv/protocol/latin1.js';
 import type { Reply } from '../../../services/kv/protocol/reply.js';
+import { onlyReads } from '../../../services/kv/store/commands/commandTraits.js';
 import { defaultEntryLimits } from '../../../services/kv/store/entryLimits.js';
 import { slotCount } from '../../../services/kv/store/keySlot.js';
 import { firstQueryOpcode } from '../../../services/kv/store/kvCommand.js';
@@ -95,6 +96,7 @@ class StorePair {
   readonly #isTiny: boolean;
   readonly #longWorkMin: number;
   #subject: LimitedStore;
+  #hasMoved = false;
   #frozen: { readonly view: Iterable<Uint8Array>; readonly bytes: Buffer } | undefined;
 
   constructor(seed: number) {
@@ -112,9 +114,11 @@ class StorePair {
       case 'run':
         return this.#run(step.words);
       case 'multi':
-        return this.#compare('EXEC', (store) => store.submit(store.transaction(step.commands)));
+        return this.#runContainer('EXEC', step.commands, (store) =>
+          store.transaction(step.commands),
+        );
       case 'batch':
-        return this.#compare('a batch', (store) => store.submit(store.batch(step.commands)));
+        return this.#runContainer('a batch', step.commands, (store) => store.batch(step.commands));
       case 'fill':
         return fillCommands(step).forEach((words) => this.#run(words));
       case 'ceiling':
@@ -142,13 +146,33 @@ class StorePair {
   }
 
   #run(words: Words): void {
-    this.#compare(words.slice(0, 8).join(' '), (store) => store.reply(words));
+    this.#compare(
+      words.slice(0, 8).join(' '),
+      (store) => store.reply(words),
+      this.#isAffectedByMove(words),
+    );
   }
 
-  #compare(label: string, send: (store: LimitedStore) => Reply): void {
-    const expected = send(this.#reference);
+  #runContainer(
+    label: string,
+    commands: readonly Words[],
+    encode: (store: LimitedStore) => Uint8Array,
+  ): void {
+    // A long entry that only reads runs as a query on one server, which draws another sample.
+    const isSample = /rand/u.test(commands.join()) && onlyReads(encode(this.#reference));
+    const mayDiffer = isSample || commands.some((words) => this.#isAffectedByMove(words));
+    this.#compare(label, (store) => store.submit(encode(store)), mayDiffer);
+  }
+
+  /** MEMORY USAGE counts the bytes of a key's version, and a move gives the key a new version. */
+  #isAffectedByMove(words: Words): boolean {
+    return this.#hasMoved && words.includes('usage');
+  }
+
+  #compare(label: string, send: (store: LimitedStore) => Reply, mayDiffer: boolean): void {
+    const [expected, actual] = [send(this.#reference), this.#onSubject(send)];
     this.digest.addBytes(expected);
-    assertEqual('Same Replies', label, latin1(this.#onSubject(send)), latin1(expected));
+    if (!mayDiffer) assertEqual('Same Replies', label, latin1(actual), latin1(expected));
   }
 
   #compareData(cause: string): void {
@@ -167,6 +191,7 @@ class StorePair {
       // The script stays in the cache.
       this.#reference.run(['eval', abortedScript, '0']);
     } else if (step.kind === 'move') {
+      this.#hasMoved = true;
       const other = new TestStore();
       other.machine.tick(subject.nowMs + step.skewMs);
       const chunkCount = move(subject, other, step.bytesMax, step.skewMs);
@@ -209,7 +234,8 @@ class StorePair {
       throw new Violated('Memory Ceiling', `${words[0]} exceeded it by ${excessBytes} bytes`);
     if (reply.includes('OOM ')) return this.#compareData('a ceiling');
     const expected = applyTo(this.#reference, defaultEntryLimits.contentBytesMax);
-    assertEqual('Same Replies', words.join(' '), reply, expected);
+    if (!this.#isAffectedByMove(words))
+      assertEqual('Same Replies', words.join(' '), reply, expected);
   }
 
   #wait(ms: number): void {

@@ -20,9 +20,10 @@
  *   for, once, and in the order of the log, also across a change of leader.
  * - No loss is silent. If a process may have missed a message, it closes all its subscribers.
  *
- * Limits: the logs of different groups have no common order. PUBLISH alone always goes to one
- * group, but inside a transaction or script it runs in the group of the keys. SUBSCRIBE waits only
- * briefly for those other groups, and a new group learns of the subscriptions within 100 ms.
+ * Limits: the logs of different groups have no common order. PUBLISH alone goes to the
+ * planner's group, which changes if that group leaves, but inside a transaction or script it runs
+ * in the group of the keys. SUBSCRIBE waits only briefly for those other groups, and a new group
+ * learns of the subscriptions within 100 ms.
  */
 import type { Steps } from '../../../../actors/applying/slicing.js';
 import { StepRunner } from '../../../../actors/routing/stepRunner.js';
