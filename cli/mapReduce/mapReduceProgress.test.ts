@@ -59,6 +59,14 @@ describe('the progress of a job', () => {
     ]);
   });
 
+  it('uses the singular for one skipped part and one output', () => {
+    const done = { ...halfway, state: 'done' as const, skipped: 1 };
+    expect(jobSummaryLines(done, examplePlan({ reduceCount: 1 })).slice(1)).toEqual([
+      '1 part of the input was skipped',
+      'outputs: /out/mr-out-0',
+    ]);
+  });
+
   it('is one line per stage without a terminal', () => {
     let text = '';
     const display = progressDisplay({ write: (more: string) => (text += more) });

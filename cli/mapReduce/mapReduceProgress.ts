@@ -74,10 +74,12 @@ export function jobSummaryLines(progress: JobProgress, plan: JobPlan): string[] 
   const counts = stages.map(({ stage, done }) => `${countText(done, 'task')} ${stage}`).join(', ');
   const size = sizeText(inputBytes);
   const rate = rateText(inputBytes, seconds);
+  const skippedParts = skipped === 1 ? 'part of the input was' : 'parts of the input were';
+  const lastOutput = plan.reduceCount > 1 ? ` to mr-out-${plan.reduceCount - 1}` : '';
   return [
     `done: ${size} in ${seconds.toFixed(1)} s (${rate}); ${counts}; ${reissues} reassigned`,
-    ...(skipped > 0 ? [`${skipped} parts of the input were skipped`] : []),
-    `outputs: ${plan.outFolder}/mr-out-0 to mr-out-${plan.reduceCount - 1}`,
+    ...(skipped > 0 ? [`${skipped} ${skippedParts} skipped`] : []),
+    `outputs: ${plan.outFolder}/mr-out-0${lastOutput}`,
   ];
 }
 
