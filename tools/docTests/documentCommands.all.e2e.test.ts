@@ -22,18 +22,22 @@ const expectedOutputs: Readonly<Record<string, RegExp>> = {
   'redis-cli -p 7002 GET greeting': /^hello\n$/u,
   'redis-cli -p 7003 GET greeting': /^hello\n$/u,
   'raftchart get greeting': /^hello\n$/u,
+  'npx raftchart get greeting': /^hello\n$/u,
+  'npx raftchart get greeting --connect 127.0.0.1:7003': /^hello\n$/u,
+  'redis-cli -p 7002 BLMOVE uploads resizing LEFT RIGHT 5': /^photo\.jpg\n$/u,
+  [`redis-cli -p 7001 EVAL "return redis.call('INCRBY', KEYS[1], ARGV[1])" 1 stock 5`]: /^5\n$/u,
+  'redis-cli -p 7002 MGET ann zoe': /^50\n70\n$/u,
+  'cat revenue/mr-out-0': /^ann 42\n$/u,
   'node client.js': /^1\n$/u,
 };
 
 /** Commands that query a cluster. They are retried, because an election may interrupt them. */
 const queriesCluster =
-  /^(?:redis-cli|curl) |^raftchart (?:get|member|set|shards|snapshot|status|transfer)\b/u;
+  /^(?:redis-cli|curl) |^(?:npx )?raftchart (?:get|member|set|shards|snapshot|status|transfer)\b/u;
 
 /** Commands that are expected to fail, with their error messages. */
 const expectedErrors: Readonly<Record<string, RegExp>> = {
   'raftchart recover --data ./left': /ended with 1: [^]*raftchart: nothing was changed/u,
-  'raftchart mapreduce cancel 0a1b2c3d4e5f --cluster 127.0.0.1:7301':
-    /ended with 1: raftchart: there is no job 0a1b2c3d4e5f: "mapreduce status" lists/u,
 };
 
 const blocks = documentBlocks().filter(({ language }) => language === 'sh');

@@ -32,9 +32,9 @@ const longRunning: readonly (readonly [RegExp, RegExp])[] = [
     /leads .*in term/u,
   ],
   [/^node server\.js /u, / is up/u],
-  [/^raftchart (?:mapreduce )?serve /u, /: up; /u],
+  [/^(?:npx )?raftchart (?:mapreduce )?serve /u, /: up; /u],
   [/^npx raftchart dev /u, /web handler: /u],
-  [/^raftchart mapreduce worker /u, /Ctrl-C stops/u],
+  [/^(?:npx )?raftchart mapreduce worker /u, /Ctrl-C stops/u],
   [/^raftchart status --watch/u, /\bs3\b/u],
 ];
 
