@@ -6,7 +6,7 @@
  * - `10.0.0.N` becomes a loopback address, and `/var/lib/raftchart` a temporary folder
  * - a command for `s1` also runs for `s2` and `s3`
  * - `npm test` runs one test file
- * - `npm install` does nothing, because the packages are linked into the folder
+ * - `npm install` does nothing, because the packages are linked, and `npm pack` builds nothing
  */
 import { chmodSync, cpSync, mkdirSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
@@ -154,6 +154,7 @@ function adaptCommand(line: string): string {
     .replaceAll('10.0.0.', '127.0.1.')
     .replace('/var/lib/raftchart', `./${joiningId}-of-north`)
     .replace(/^npm install .*/u, 'true')
+    .replace('npm pack', '$& --dry-run --ignore-scripts')
     .replace('npm ci', 'npm ci --dry-run --offline')
     .replace(/npm test$/u, '$& -- machines/quorum.test.ts')
     .replace(/--runs \d+/u, '--runs 4')
