@@ -12,6 +12,7 @@ import { fileURLToPath } from 'node:url';
 import { Extractor, ExtractorConfig, type ExtractorMessage } from '@microsoft/api-extractor';
 import type { Actions } from '../cli/actions.js';
 import { program } from '../cli/program.js';
+import { metricsPage } from './metricsPage.js';
 import { optionsPage } from './optionsPage.js';
 import { redisCommandsPage } from './redisCommandsPage.js';
 import { type ApiItem, entryPage } from './referencePage.js';
@@ -55,6 +56,8 @@ export function writeReference(): ReadonlyMap<string, string> {
   });
   pages.set('redis-commands.md', redisCommandsPage());
   lines.push('- [Redis commands](redis-commands.md): the commands of the key-value store.');
+  pages.set('metrics.md', metricsPage());
+  lines.push('- [Metrics](metrics.md): the metrics that a server exports to Prometheus.');
   pages.set('README.md', `# Reference\n\n${intro}\n\n${lines.join('\n')}\n`);
   return pages;
 }

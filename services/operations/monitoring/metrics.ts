@@ -1,6 +1,6 @@
 /**
- * The table of metrics. `docs/2-guides/operations/monitoring.md` lists them, and a test compares
- * the two.
+ * The table of metrics. `docs/3-reference/api/metrics.md` is generated from it, so a description
+ * also names the labels that its metric adds.
  */
 import { maxOf } from '../../../machines/arrays.js';
 import type { Shards } from '../../sharding/shardable/shardRanges.js';
@@ -55,7 +55,7 @@ const raftMetrics: readonly Metric<ServerObservation>[] = [
   ['elections_total', 'Elections that the server started.', (s) => s.counts.elections],
   [
     'members',
-    'Members of the group, by role.',
+    'Members of the group, by `role`: voter, learner or leaving.',
     ({ status: { members } }) => {
       const count = (role: string) => members.filter((member) => member.role === role).length;
       return byLabel('role', {
@@ -79,15 +79,19 @@ const raftMetrics: readonly Metric<ServerObservation>[] = [
     (s) => Math.max(0, s.knownCommitIndex - s.status.lastApplied),
   ],
   ['log_entries', 'Entries in the log.', ({ status }) => status.lastIndex - status.baseIndex],
-  ['follower_lag_entries', 'Entries that a follower lacks.', byFollower((f) => f.lagEntries)],
+  [
+    'follower_lag_entries',
+    'On the leader: the entries that a `follower` lacks.',
+    byFollower((f) => f.lagEntries),
+  ],
   [
     'follower_lag_seconds',
-    'The age of the oldest entry that a follower lacks.',
+    'On the leader: the age of the oldest entry that a `follower` lacks.',
     byFollower((f) => f.lagMs / 1_000),
   ],
   [
     'follower_silent_seconds',
-    'The time since the last response of a follower.',
+    'On the leader: the time since the last response of a `follower`.',
     byFollower((f) => f.silentMs / 1_000),
   ],
   ['sessions', 'Open sessions of native clients.', (s) => s.status.sessions],
@@ -100,7 +104,11 @@ const raftMetrics: readonly Metric<ServerObservation>[] = [
 ];
 
 const storageMetrics: readonly Metric<ServerObservation>[] = [
-  ['sync_duration_seconds', 'The time until a write to the log is durable.', (s) => s.syncs],
+  [
+    'sync_duration_seconds',
+    'The time until a write to the log is durable. One write is timed at a time.',
+    (s) => s.syncs,
+  ],
   ['disk_free_bytes', 'Free space for the data folder.', (s) => s.diskSpace?.freeBytes],
   ['disk_size_bytes', "The size of the folder's file system.", (s) => s.diskSpace?.totalBytes],
   ['disk_full', 'Whether the log has no space to grow.', (s) => s.status.disk === 'full'],
@@ -135,7 +143,8 @@ const shardMetrics: readonly Metric<ServerObservation>[] = [
   ],
   [
     'moves_total',
-    'Moves away from the group that ended while this server led.',
+    'Moves away from the group that ended while this server led, by `outcome`: committed or ' +
+      'aborted. Sum over all servers.',
     (s) => byLabel('outcome', { ...s.shards?.moves }),
   ],
   [
@@ -150,7 +159,8 @@ const shardMetrics: readonly Metric<ServerObservation>[] = [
   ],
   [
     'transactions_total',
-    'Cross-group transactions that the group began, and that ended while this server led.',
+    'Cross-group transactions that the group began, and that ended while this server led, by ' +
+      '`outcome`: committed or aborted. A batch counts once. Sum over all servers.',
     (s) => byLabel('outcome', { ...s.shards?.transactions }),
   ],
 ];
@@ -161,16 +171,25 @@ const instanceMetrics: readonly Metric<ServerObservation>[] = [
     'Instances of replicated machines that have failed and need an operator.',
     (s) => s.status.failures?.count ?? 0,
   ],
-  ['instance_failures_total', 'Failures of instances.', (s) => s.counts.instanceFailures],
-  ['instances', 'Instances, by condition.', (s) => byLabel('condition', s.instances?.byCondition)],
+  [
+    'instance_failures_total',
+    'Failures of instances, including those replayed at a start.',
+    (s) => s.counts.instanceFailures,
+  ],
+  [
+    'instances',
+    'Instances, by `condition`: failed, retrying, paused or normal.',
+    (s) => byLabel('condition', s.instances?.byCondition),
+  ],
   [
     'activities',
-    'Activities that this server runs, and the other pending ones.',
+    'Pending activities, by `phase`: running on this server, or waiting.',
     (s) => byLabel('phase', s.instances?.activities),
   ],
   [
     'activity_attempts_total',
-    'Attempts of activities that ended on this server.',
+    'Attempts of activities that ended on this server, by `outcome`: succeeded, retried or ' +
+      'failed. Sum over all servers.',
     (s) => byLabel('outcome', s.instances?.attempts),
   ],
   ['activity_duration_seconds', 'The time of an attempt.', (s) => s.instances?.attemptDurations],
@@ -193,12 +212,14 @@ const instanceMetrics: readonly Metric<ServerObservation>[] = [
 const commandMetrics: readonly Metric<CommandObservation>[] = [
   [
     'command_duration_seconds',
-    "The time from the submission of a client's command to its outcome.",
+    'The time from the submission of a command to its outcome, by `kind`: write or read. It ' +
+      'covers the commands of Redis clients, or in an app all that go through the server.',
     ({ write, read }) => byLabel('kind', { write, read }),
   ],
   [
     'command_failures_total',
-    'Commands that the cluster did not serve, by outcome.',
+    'Commands that the cluster did not serve, by `outcome`: not_done or unknown. Errors of ' +
+      'the state machine do not count.',
     ({ failures }) => byLabel('outcome', { not_done: failures.notDone, unknown: failures.unknown }),
   ],
 ];
@@ -207,7 +228,11 @@ const kvMetrics: readonly Metric<KvObservation>[] = [
   ['keys', 'Keys in the group.', (kv) => byLabel('group', kv.keysByGroup)],
   ['data_memory_bytes', 'Memory that the data of all groups takes.', (kv) => kv.dataBytes],
   ['data_memory_limit_bytes', 'The value of maxmemory; 0 is no limit.', (kv) => kv.dataBytesMax],
-  ['memory_full', 'Whether writes are rejected because of maxmemory.', (kv) => kv.isFull],
+  [
+    'memory_full',
+    'Whether writes are rejected because this or another server is over maxmemory.',
+    (kv) => kv.isFull,
+  ],
   ['redis_clients', 'Connected Redis clients.', (kv) => kv.redis.clients],
   ['redis_clients_limit', 'The value of maxclients.', (kv) => kv.redis.clientsMax],
   ['redis_connections_total', 'Connections to the Redis port.', (kv) => kv.redis.connections],
@@ -225,12 +250,14 @@ interface PortStatistics {
 const portMetrics: readonly Metric<PortStatistics>[] = [
   [
     'rejected_clients_total',
-    'Rejected connections and logins.',
+    'Rejected connections and logins, by `reason`: raft_handshake, redis_maxclients, ' +
+      'redis_login or redis_tls.',
     (p) => byLabel('reason', p.rejections),
   ],
   [
     'certificate_expiry_timestamp_seconds',
-    'When a certificate in use expires, in seconds since 1970.',
+    'When a `certificate` in use expires, in seconds since 1970: server, ca, client_ca, redis ' +
+      'or redis_ca. Of several CAs in a file, the last to expire counts.',
     (port) =>
       byLabel(
         'certificate',
