@@ -9,21 +9,21 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} does not answer"
-          runbook: docs/2-guides/operations/runbook.md#a-server-is-down
+          runbook: docs/2-guides/operations/troubleshooting.md#a-server-is-down
       - alert: RaftchartAllServersDown
         expr: max by (job, namespace) (up{job=~".*raftchart.*"}) == 0
         for: 1m
         labels: { severity: critical }
         annotations:
           summary: "No server of {{ $labels.job }} answers"
-          runbook: docs/2-guides/operations/runbook.md#no-leader
+          runbook: docs/2-guides/operations/troubleshooting.md#no-leader
       - alert: RaftchartNoTargets
         expr: absent(up{job=~".*raftchart.*"})
         for: 1m
         labels: { severity: critical }
         annotations:
           summary: "Prometheus has no raftchart server to scrape"
-          runbook: docs/2-guides/operations/runbook.md#no-leader
+          runbook: docs/2-guides/operations/troubleshooting.md#no-leader
       # A group that reported within a day is silent. It was removed on purpose if the other groups
       # of its cluster have all 16,384 slots.
       - alert: RaftchartGroupDown
@@ -40,35 +40,35 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "No server of {{ $labels.group }} answers"
-          runbook: docs/2-guides/operations/runbook.md#no-leader
+          runbook: docs/2-guides/operations/troubleshooting.md#no-leader
       - alert: RaftchartNoLeader
         expr: max by (job, namespace, group) (raftchart_has_leader) == 0
         for: 30s
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.group }} has no leader"
-          runbook: docs/2-guides/operations/runbook.md#no-leader
+          runbook: docs/2-guides/operations/troubleshooting.md#no-leader
       - alert: RaftchartServerNotReady
         expr: raftchart_ready == 0
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: "Server {{ $labels.server }} of {{ $labels.group }} is not ready"
-          runbook: docs/2-guides/operations/runbook.md#a-server-is-down
+          runbook: docs/2-guides/operations/troubleshooting.md#a-server-is-down
       - alert: RaftchartFollowerSilent
         expr: raftchart_follower_silent_seconds > 10
         for: 1m
         labels: { severity: warning }
         annotations:
           summary: "The leader of {{ $labels.group }} does not hear from {{ $labels.follower }}"
-          runbook: docs/2-guides/operations/runbook.md#a-server-is-down
+          runbook: docs/2-guides/operations/troubleshooting.md#a-server-is-down
       - alert: RaftchartFrequentElections
         expr: max by (job, namespace, group) (increase(raftchart_leader_changes_total[15m])) > 6
         for: 1m
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.group }} changes its leader often"
-          runbook: docs/2-guides/operations/runbook.md#frequent-elections
+          runbook: docs/2-guides/operations/troubleshooting.md#frequent-elections
       - alert: RaftchartCommitStalled
         expr: >-
           raftchart_commit_lag_entries > 0
@@ -78,63 +78,63 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "The leader of {{ $labels.group }} commits nothing"
-          runbook: docs/2-guides/operations/runbook.md#slow-commands
+          runbook: docs/2-guides/operations/troubleshooting.md#slow-commands
       - alert: RaftchartFollowerLagging
         expr: raftchart_follower_lag_seconds > 10
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.follower }} of {{ $labels.group }} is behind its leader"
-          runbook: docs/2-guides/operations/runbook.md#a-server-lags
+          runbook: docs/2-guides/operations/troubleshooting.md#a-server-lags
       - alert: RaftchartApplyLagging
         expr: raftchart_apply_lag_entries > 10000
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: "Server {{ $labels.server }} of {{ $labels.group }} is slow to apply its log"
-          runbook: docs/2-guides/operations/runbook.md#a-server-lags
+          runbook: docs/2-guides/operations/troubleshooting.md#a-server-lags
       - alert: RaftchartSlowDisk
         expr: histogram_quantile(0.99, rate(raftchart_sync_duration_seconds_bucket[5m])) > 0.1
         for: 10m
         labels: { severity: warning }
         annotations:
           summary: "Server {{ $labels.server }} of {{ $labels.group }} has a slow disk"
-          runbook: docs/2-guides/operations/runbook.md#slow-commands
+          runbook: docs/2-guides/operations/troubleshooting.md#slow-commands
       - alert: RaftchartSlowCommands
         expr: histogram_quantile(0.99, rate(raftchart_command_duration_seconds_bucket[5m])) > 0.5
         for: 10m
         labels: { severity: warning }
         annotations:
           summary: "Server {{ $labels.server }} of {{ $labels.group }} is slow to serve commands"
-          runbook: docs/2-guides/operations/runbook.md#slow-commands
+          runbook: docs/2-guides/operations/troubleshooting.md#slow-commands
       - alert: RaftchartCommandsFailing
         expr: rate(raftchart_command_failures_total[2m]) > 0
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: "Server {{ $labels.server }} of {{ $labels.group }} fails commands"
-          runbook: docs/2-guides/operations/runbook.md#no-leader
+          runbook: docs/2-guides/operations/troubleshooting.md#no-leader
       - alert: RaftchartDiskSpaceLow
         expr: raftchart_disk_free_bytes / raftchart_disk_size_bytes < 0.15
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: "Server {{ $labels.server }} of {{ $labels.group }} has little disk space"
-          runbook: docs/2-guides/operations/runbook.md#disks
+          runbook: docs/2-guides/operations/troubleshooting.md#disks
       - alert: RaftchartDiskFull
         expr: raftchart_disk_full == 1
         for: 1m
         labels: { severity: critical }
         annotations:
           summary: "Server {{ $labels.server }} of {{ $labels.group }} has a full disk"
-          runbook: docs/2-guides/operations/runbook.md#disks
+          runbook: docs/2-guides/operations/troubleshooting.md#disks
       - alert: RaftchartDiskStalled
         expr: raftchart_disk_stalled == 1
         for: 1m
         labels: { severity: critical }
         annotations:
           summary: "Server {{ $labels.server }} of {{ $labels.group }} has a disk that hangs"
-          runbook: docs/2-guides/operations/runbook.md#disks
+          runbook: docs/2-guides/operations/troubleshooting.md#disks
       - alert: RaftchartSnapshotsFailing
         expr: increase(raftchart_snapshot_failures_total[10m]) > 2
         for: 1m
@@ -143,21 +143,21 @@ groups:
           summary: >-
             Server {{ $labels.server }} of {{ $labels.group }} fails to write or transfer
             snapshots
-          runbook: docs/2-guides/operations/runbook.md#disks
+          runbook: docs/2-guides/operations/troubleshooting.md#disks
       - alert: RaftchartDataNearLimit
         expr: raftchart_data_memory_bytes / (raftchart_data_memory_limit_bytes > 0) > 0.8
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: "Server {{ $labels.server }} of {{ $labels.group }} is near maxmemory"
-          runbook: docs/2-guides/operations/runbook.md#memory
+          runbook: docs/2-guides/operations/troubleshooting.md#memory
       - alert: RaftchartMemoryFull
         expr: max by (job, namespace, group) (raftchart_memory_full) == 1
         for: 1m
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.group }} rejects writes because of maxmemory"
-          runbook: docs/2-guides/operations/runbook.md#memory
+          runbook: docs/2-guides/operations/troubleshooting.md#memory
       - alert: RaftchartProcessMemoryHigh
         expr: >-
           raftchart_process_resident_memory_bytes / raftchart_process_memory_limit_bytes > 0.9
@@ -166,7 +166,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} is about to run out of memory"
-          runbook: docs/2-guides/operations/runbook.md#memory
+          runbook: docs/2-guides/operations/troubleshooting.md#memory
       - alert: RaftchartCertificateExpiring
         expr: raftchart_certificate_expiry_timestamp_seconds - time() < 14 * 86400
         for: 5m
@@ -175,7 +175,7 @@ groups:
           summary: >-
             The certificate "{{ $labels.certificate }}" of {{ $labels.server }} expires within 14
             days
-          runbook: docs/2-guides/operations/runbook.md#a-certificate-expires
+          runbook: docs/2-guides/operations/troubleshooting.md#a-certificate-expires
       - alert: RaftchartClientsRejected
         expr: rate(raftchart_rejected_clients_total[5m]) > 0
         for: 10m
@@ -184,39 +184,39 @@ groups:
           summary: >-
             Server {{ $labels.server }} of {{ $labels.group }} rejects clients ({{ $labels.reason
             }})
-          runbook: docs/2-guides/operations/runbook.md#clients-are-rejected
+          runbook: docs/2-guides/operations/troubleshooting.md#clients-are-rejected
       - alert: RaftchartMoveStuck
         expr: max by (job, namespace, group) (raftchart_oldest_move_age_seconds) > 60
         for: 1m
         labels: { severity: critical }
         annotations:
           summary: "Slots of {{ $labels.group }} are unavailable because their move does not end"
-          runbook: docs/2-guides/operations/runbook.md#a-move-or-a-transaction-is-stuck
+          runbook: docs/2-guides/operations/troubleshooting.md#a-move-or-a-transaction-is-stuck
       - alert: RaftchartMovesBlocked
         expr: raftchart_moves_blocked > 0
         for: 15m
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.group }} cannot move slots to another group"
-          runbook: docs/2-guides/operations/runbook.md#a-move-or-a-transaction-is-stuck
+          runbook: docs/2-guides/operations/troubleshooting.md#a-move-or-a-transaction-is-stuck
       - alert: RaftchartTransactionStuck
         expr: max by (job, namespace, group) (raftchart_oldest_transaction_age_seconds) > 30
         for: 1m
         labels: { severity: critical }
         annotations:
           summary: "A transaction keeps slots of {{ $labels.group }} locked"
-          runbook: docs/2-guides/operations/runbook.md#a-move-or-a-transaction-is-stuck
+          runbook: docs/2-guides/operations/troubleshooting.md#a-move-or-a-transaction-is-stuck
       - alert: RaftchartFailedInstances
         expr: max by (job, namespace, group) (raftchart_failed_instances) > 0
         for: 1m
         labels: { severity: warning }
         annotations:
           summary: "Replicated actors of {{ $labels.group }} have failed"
-          runbook: docs/2-guides/operations/runbook.md#instances-have-failed
+          runbook: docs/2-guides/operations/troubleshooting.md#instances-have-failed
       - alert: RaftchartClockOffset
         expr: abs(raftchart_clock_offset_seconds) > 5
         for: 10m
         labels: { severity: warning }
         annotations:
           summary: "Server {{ $labels.server }} of {{ $labels.group }} has a wrong clock"
-          runbook: docs/2-guides/operations/runbook.md#a-clock-is-wrong
+          runbook: docs/2-guides/operations/troubleshooting.md#a-clock-is-wrong

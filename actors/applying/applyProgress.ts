@@ -96,7 +96,8 @@ export class ApplyProgress {
     const details = `term ${term}, kind ${kind}${description && `: ${description}`}`;
     this.#options.note.report(
       `the server died twice in a row, the second time in entry ${index} (${details}); ` +
-        'if it dies again, see "An entry stops the servers" in docs/2-guides/operations/runbook.md',
+        'if it dies again, see "An entry stops the servers" in ' +
+        'docs/2-guides/operations/troubleshooting.md',
     );
   }
 

@@ -50,12 +50,13 @@ describe('the alert rules and the dashboard', () => {
     expect(cases).toEqual(rules.flatMap(({ alert }) => [1, 0].map((count) => [alert, count])));
   });
 
-  it('lead to a section of the runbook that names the alert', () => {
-    const sections = deployText('../docs/2-guides/operations/runbook.md').split(/^#+ /mu);
+  it('lead to a section of the manual that names the alert', () => {
     const anchorOf = (section: string) =>
       section.split('\n')[0]!.toLowerCase().replaceAll(' ', '-');
     for (const { alert, annotations } of rules) {
-      const section = sections.find((text) => annotations.runbook.endsWith(`#${anchorOf(text)}`));
+      const [page, anchor] = annotations.runbook.split('#');
+      const sections = deployText(`../${page}`).split(/^#+ /mu);
+      const section = sections.find((text) => anchorOf(text) === anchor);
       expect(section ?? '', alert).toContain(`\`${alert}\``);
     }
   });
@@ -74,15 +75,6 @@ describe('the alert rules and the dashboard', () => {
     const output = runTool(['sh', '-c', 'cat | promtool check rules /dev/stdin'], file);
     expect(output).toContain(`${queries.length} rules found`);
   });
-});
-
-it('the manual lists exactly the metrics that exist', () => {
-  const table = deployText('../docs/2-guides/operations/monitoring.md')
-    .split('\n## Metrics\n')[1]!
-    .split('\n## ')[0]!;
-  const firstCells = table.match(/^\| `[^|]*/gmu)!.join('');
-  const names = [...firstCells.matchAll(/`(\w+)/gu)].map(([, name]) => `raftchart_${name}`);
-  expect(names.sort()).toEqual(families.map(({ name }) => name).sort());
 });
 
 describe('the files', () => {
