@@ -115,6 +115,8 @@ describe('imports', () => {
       '@microsoft/api-extractor',
       'rolldown',
       'playwright-core',
+      'vitepress',
+      'github-slugger',
     ],
     '': ['machines', 'actors', 'services', 'tools', 'vitest'],
   };
@@ -445,8 +447,8 @@ describe('tests must pass on a busy machine, so they', () => {
   });
 });
 
-describe('the lock file', () => {
-  const lock = files.filter(({ path }) => path === 'package-lock.json');
+describe('each lock file', () => {
+  const lock = files.filter(({ path }) => basename(path) === 'package-lock.json');
 
   it('names no registry', () => {
     expect(matchingLines(lock, /"resolved"|registry\.|npmjs|verdaccio|artifactory/iu)).toEqual([]);

@@ -137,6 +137,16 @@ describe('the command in a checkout', () => {
     expect(await run()).toEqual(outputWithoutBuild('one'));
   });
 
+  it('ignores the site, and the dependencies of a nested package', async () => {
+    mkdirSync(pathOf('tools/site'));
+    mkdirSync(pathOf('sim/node_modules'));
+    await run();
+    for (const name of ['tools/site/page.js', 'sim/node_modules/index.js']) {
+      writeFileSync(pathOf(name), '');
+    }
+    expect(await run()).toEqual(outputWithoutBuild('one'));
+  });
+
   it('notices a source that was removed', async () => {
     await run();
     rmSync(pathOf('cli/word.ts'));

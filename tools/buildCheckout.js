@@ -21,7 +21,12 @@ const stampFile = path.join(modules, '.built');
 const lockFile = path.join(root, 'node_modules', '.raftchart-build');
 /** How long a wait for the lock stays silent, in ms. */
 const silentWaitMs = 5_000;
-const ignoredFolders = new Set(['node_modules', 'dist', 'data', 'docs', 'examples', 'fixtures']);
+/** The folders that hold no source of the build. Nor does any hidden folder or `node_modules`. */
+const ignoredFolders = new Set(
+  ['dist', 'data', 'docs', 'examples', 'fixtures', 'tools/site'].map((name) =>
+    path.join(root, name),
+  ),
+);
 
 /**
  * Builds if needed. If the build fails, prints the errors to stderr and returns false. It also
@@ -121,8 +126,7 @@ function latestChangeMs(folder, matches) {
   for (const entry of readdirSync(folder, { withFileTypes: true })) {
     const entryPath = path.join(folder, entry.name);
     if (entry.isDirectory()) {
-      if (folder === root && (ignoredFolders.has(entry.name) || entry.name.startsWith('.')))
-        continue;
+      if (ignoredFolders.has(entryPath) || /^(?:\.|node_modules$)/u.test(entry.name)) continue;
       newest = Math.max(newest, latestChangeMs(entryPath, matches));
     } else if (matches(entry.name)) {
       hasMatch = true;

@@ -8,7 +8,8 @@ import { manualPages } from './documentBlocks.fixture.js';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const folders = ['docs', 'examples', 'properties'];
-const pages = ['README.md', 'CHANGELOG.md', ...folders.flatMap(pagesBelow)];
+const rootPages = ['README.md', 'CHANGELOG.md', 'CONTRIBUTING.md', 'SECURITY.md'];
+const pages = [...rootPages, ...folders.flatMap(pagesBelow)];
 
 function pagesBelow(folder: string): string[] {
   const names = readdirSync(root + folder, { recursive: true, encoding: 'utf8' });

@@ -1,0 +1,4 @@
+/** The default theme of VitePress, with the fonts of the reader's system. */
+import './site.css';
+
+export { default } from 'vitepress/theme-without-fonts';
