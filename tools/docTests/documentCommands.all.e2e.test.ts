@@ -29,6 +29,8 @@ const expectedOutputs: Readonly<Record<string, RegExp>> = {
   'redis-cli -p 7002 MGET ann zoe': /^50\n70\n$/u,
   'cat revenue/mr-out-0': /^ann 42\n$/u,
   'node client.js': /^1\n$/u,
+  'node shipOrder.js':
+    /^order 7 is paid\nthe leader has stopped\nbooking a courier\norder 7 is shipped\n$/u,
 };
 
 /** Commands that query a cluster. They are retried, because an election may interrupt them. */

@@ -15,7 +15,7 @@ import { triesAll } from '../../../properties/testSupport/sampling.js';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
 const page = readFileSync(path.join(root, 'docs/2-guides/actors/web.md'), 'utf8');
-const blocks = page.matchAll(/<!-- file: (\S+) -->\n+```js\n([^]*?)\n```/gu);
+const blocks = page.matchAll(/```js\n\/\/ (\S+)\n([^]*?)\n```/gu);
 const files = new Map([...blocks].map(([, name, text]) => [name!, text!]));
 
 describe('the server of the manual', () => {
