@@ -6,7 +6,10 @@ export interface Coverage {
   readonly events: number;
   /** The number of distinct states, compared by the `abstract` option or else as JSON. */
   readonly states: number;
-  /** Whether every reachable state was explored, within the `limit` option. */
+  /**
+   * False if the search for states stopped at the `limit` option. `propertyTest` has no such limit
+   * and always reports true, so read `untaken` to learn what it missed.
+   */
   readonly isWhole: boolean;
   /** How often each transition was taken, by transition name. */
   readonly transitions: Readonly<Record<string, number>>;

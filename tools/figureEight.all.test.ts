@@ -7,12 +7,11 @@ import { figureEight, figureEightPath } from './figureEight.js';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
 const committed = readFileSync(path.join(root, figureEightPath), 'utf8');
-const readme = readFileSync(path.join(root, 'README.md'), 'utf8');
+const page = readFileSync(path.join(root, 'docs/2-guides/testing/simulator.md'), 'utf8');
 
 describe('the picture of Figure 8', () => {
-  it('shows the run that the README names', () => {
-    const [, run] = /Run (\d+) of a random search violated the invariant/u.exec(committed)!;
-    expect(readme).toContain(`run ${run} of`);
+  it('is embedded in the manual', () => {
+    expect(page).toContain('](../../pictures/figure-eight.svg)');
   });
 
   it.runIf(triesAll)(

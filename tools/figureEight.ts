@@ -1,5 +1,5 @@
 /**
- * Draws the README's picture of how the search finds the bug in Figure 8 of the Raft paper. The
+ * Draws the manual's picture of how the search finds the bug in Figure 8 of the Raft paper. The
  * injected bug is a leader that commits an entry of an older term because a majority has it. The
  * search runs random schedules until an invariant is violated, and the picture shows the shrunk
  * schedule. `npm run diagrams` runs this script, and a test fails if the committed picture is out

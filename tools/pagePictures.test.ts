@@ -16,6 +16,6 @@ describe('the pictures of runs', () => {
 
   it('are embedded in the manual', () => {
     const page = readFileSync(new URL('2-guides/testing/simulator.md', docs), 'utf8');
-    for (const name of pictures.keys()) expect(page).toContain(`](pictures/${name})`);
+    for (const name of pictures.keys()) expect(page).toContain(`](../../pictures/${name})`);
   });
 });

@@ -28,6 +28,7 @@ const expectedOutputs: Readonly<Record<string, RegExp>> = {
   [`redis-cli -p 7001 EVAL "return redis.call('INCRBY', KEYS[1], ARGV[1])" 1 stock 5`]: /^5\n$/u,
   'redis-cli -p 7002 MGET ann zoe': /^50\n70\n$/u,
   'cat revenue/mr-out-0': /^ann 42\n$/u,
+  'npx raftchart diagram upload.ts --format mermaid': /upload_idle --> upload_sending : choose/u,
   'node client.js': /^1\n$/u,
   'node shipOrder.js':
     /^order 7 is paid\nthe leader has stopped\nbooking a courier\norder 7 is shipped\n$/u,
@@ -39,6 +40,10 @@ const queriesCluster =
 
 /** Commands that are expected to fail, with their error messages. */
 const expectedErrors: Readonly<Record<string, RegExp>> = {
+  'node --test login.test.js':
+    /ended with 1: [^]*after wrong → right → logOut → wrong → right: isIn is false/u,
+  'npx raftchart check stale.jsonl --model kv':
+    /ended with 1: violated: Key "x": .* of client 1 from 3 to 4 ms returned null/u,
   'raftchart recover --data ./left': /ended with 1: [^]*raftchart: nothing was changed/u,
 };
 

@@ -3,14 +3,18 @@
  * directly.
  */
 import { spawnSync } from 'node:child_process';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
-import { describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { needs } from '../../properties/testSupport/programs.js';
 import {
   browserProgram,
+  buildPage,
   chromiumPath,
+  openPage,
 } from '../../services/replicated/testSupport/reactPage.fixture.js';
+import { documentBlocks } from './documentBlocks.fixture.js';
 
 /** Runs a file under Node's test runner. */
 function runNodeTest(file: string) {
@@ -43,6 +47,48 @@ describe('the search box', needs(browserProgram), () => {
     expect(stdout).toContain('cancel → xstate.done.actor.load: idle');
     expect(stdout).toContain('the component follows its chart');
     expect(stdout).toContain('fail 0');
+    expect(status).toBe(0);
+  });
+});
+
+/** The part of vitest that the guide's React test uses, for a browser. It shows the result. */
+const vitestInBrowser = `
+export const expect = (actual) => ({
+  toBe(expected) {
+    if (actual !== expected) throw new Error(actual + ' is not ' + expected);
+  },
+});
+export async function test(_, body) {
+  const result = await body().then(() => 'passed', String);
+  document.body.appendChild(document.createElement('pre')).textContent = result;
+}`;
+
+describe('the guide to testing user interfaces', needs(browserProgram), () => {
+  let folder: string;
+
+  beforeAll(() => {
+    // The folder is inside the project, so that the files can import `raftchart` by name.
+    folder = mkdtempSync(fileURLToPath(new URL('../../.documents-', import.meta.url)));
+    writeFileSync(`${folder}/vitest.js`, vitestInBrowser);
+    for (const { page, file, text } of documentBlocks()) {
+      if (page === 'docs/2-guides/testing/user-interfaces.md' && file !== undefined)
+        writeFileSync(`${folder}/${file}`, text.replace("'vitest'", "'./vitest.js'"));
+    }
+  });
+  afterAll(() => rmSync(folder, { recursive: true }));
+
+  it('has a React test that passes', async () => {
+    const opened = await openPage(await buildPage(`${folder}/Search.test.jsx`));
+    try {
+      expect(await opened.page.locator('pre').textContent()).toBe('passed');
+    } finally {
+      await opened.close();
+    }
+  });
+
+  it('has a Playwright test that passes', () => {
+    const { status, stdout } = runNodeTest(`${folder}/notice.test.js`);
+    expect(stdout).toContain('saved: quiet, slowly');
     expect(status).toBe(0);
   });
 });
