@@ -20,6 +20,10 @@ import {
   stateText,
   withAdmin,
 } from './adminClient.js';
+import { valueText } from './valueText.js';
+
+/** The width of the column of events in a history, in characters. */
+const eventLengthMax = 72;
 
 export interface ListActorsOptions extends AdminOptions, FilterOptions {
   readonly limit: number;
@@ -86,7 +90,7 @@ export async function showActorHistory(name: InstanceName, options: AdminOptions
   const rows = history.entries.map((entry) => [
     timeText(entry.atMs),
     entry.cause,
-    entry.activity ?? (entry.event === undefined ? '' : eventText(entry.event)),
+    entry.activity ?? (entry.event === undefined ? '' : shorten(eventText(entry.event))),
     stateText(entry.value),
     noteOf(entry),
   ]);
@@ -114,11 +118,11 @@ function descriptionLines(instance: InstanceDescription): string[] {
     paused: pausedAtMs === undefined ? [] : [`since ${timeText(pausedAtMs)}`],
     error: failure === undefined ? [] : errorLines(failure),
     'on event': failure?.event === undefined ? [] : [eventText(failure.event)],
-    context: [JSON.stringify(context)],
-    output: output === undefined ? [] : [JSON.stringify(output)],
+    context: [valueText(context)],
+    output: output === undefined ? [] : [valueText(output)],
     children: children.map(
       ({ path, status, value, context: own }) =>
-        `${path}: ${stateText(value) || status} ${JSON.stringify(own) ?? ''}`,
+        `${path}: ${stateText(value) || status} ${valueText(own)}`,
     ),
     timers: timers.map(({ dueAtMs, event, to }) => {
       const action = event === undefined ? 'removes the instance' : eventText(event);
@@ -151,7 +155,11 @@ function conditionText({ condition, status }: InstanceSummary): string {
 }
 
 function eventText({ type, ...payload }: AdminEvent): string {
-  return Object.keys(payload).length === 0 ? type : `${type} ${JSON.stringify(payload)}`;
+  return Object.keys(payload).length === 0 ? type : `${type} ${valueText(payload)}`;
+}
+
+function shorten(text: string): string {
+  return text.length <= eventLengthMax ? text : `${text.slice(0, eventLengthMax - 1)}…`;
 }
 
 function nameText({ machine, key }: InstanceName): string {
