@@ -4,6 +4,7 @@ import { isSupportedEncoding } from '../actors/textEncoding.js';
 import { type Address, parseAddress, validateAddress } from '../actors/transport/address.js';
 import type { ServerId } from '../machines/entry.js';
 import { workersMax } from '../services/mapReduce/node/nodeWorkerCount.js';
+import { parseSize } from '../services/operations/memory/parseSize.js';
 import { firstGroup } from '../services/sharding/admin/groupName.js';
 import { exploredServersMax } from '../sim/explore/fingerprint.js';
 import { catalogue } from '../sim/faults/catalogue.js';
@@ -151,20 +152,6 @@ export const seedValue = integerValue(0, seedCount - 1);
 /** Derives a default seed from the clock. The result is always valid for `--seed`. */
 export function seedFromClock(nowMs = Date.now()): number {
   return nowMs % seedCount;
-}
-
-/**
- * Parses a size in the notation of Redis or Kubernetes into bytes, or gives NaN. `k` is 1,000, and
- * `kb`, `Ki` and `KiB` are 1,024.
- */
-function parseSize(text: string): number {
-  const [, count, letter, binary] =
-    /^(\d{1,15}(?:\.\d{1,6})?) ?(?:([kmgt])(b|ib?)?|b)?$/iu.exec(text) ?? [];
-  if (letter === undefined) return Number(count);
-  const exponent = 'kmgt'.indexOf(letter.toLowerCase()) + 1;
-  const bytes = Number(count) * (binary === undefined ? 1_000 : 1_024) ** exponent;
-  // Less than a byte must not become 0, which means no limit.
-  return bytes < 1 ? bytes : Math.round(bytes);
 }
 
 /** Parses a memory size: `100mb`, `1.5gb`, `2Gi`, or plain bytes. */

@@ -35,7 +35,7 @@ export interface PipelineOptions {
 }
 
 /** Matches the error replies that mean that the command had no effect. */
-const rejectionPattern = /^(?:CLUSTERDOWN|TRYAGAIN|CROSSSLOT|MOVED|OOM|EXECABORT) /u;
+const rejectionPattern = /^(?:CLUSTERDOWN|TRYAGAIN|CROSSSLOT|MOVED|OOM|BUSY|EXECABORT) /u;
 
 /** The COUNT argument of SCAN: how many keys one call examines. */
 const scanCount = '3';

@@ -24,7 +24,7 @@ import { groupPeers } from '../../sharding/admin/storeAccess.js';
 import type { ShardOrder } from '../../sharding/shards/controlCommands.js';
 import type { ShardActivity } from '../../sharding/shards/shardActivity.js';
 import type { ShardStatus } from '../../sharding/shards/shardStatus.js';
-import type { OnOutcome, PortSuccess, ServerAdmin } from '../redis/commandPort.js';
+import type { OnOutcome, PortSuccess, RunningScript, ServerAdmin } from '../redis/commandPort.js';
 import type { HostedGroup } from '../routing/hostedGroup.js';
 import { errorTextOf, toPortOutcome } from './commandOutcome.js';
 import type { GroupService, GroupStore, GroupStoreHost } from './groupService.js';
@@ -206,6 +206,10 @@ export class KvGroupServer implements HostedGroup, ReconciledGroup, IdentifiedGr
   /** Memory used by this group's data, in bytes. */
   get heldBytes(): number {
     return this.#store.heldBytes();
+  }
+
+  runningScript(): RunningScript | undefined {
+    return this.#store.runningScript?.();
   }
 
   /** Appends a command to the group's log, as `CommandPort.execute` describes. */

@@ -10,6 +10,7 @@ import type { BackupHeader } from '../../operations/backup/backupFormat.js';
 import type { AdminCodec, GroupClient } from '../../sharding/admin/storeAccess.js';
 import type { ShardNeighbours } from '../../sharding/shards/planning/planExchange.js';
 import type { ShardedStateMachine } from '../../sharding/shards/sharded.js';
+import type { RunningScript } from '../redis/commandPort.js';
 import type { KvPlatform } from './platform.js';
 import type { EntryLimiter } from './server/entryLimiter.js';
 import type { GroupHooks, GroupStateMachine } from './server/groupStateMachine.js';
@@ -49,6 +50,8 @@ export interface GroupStore {
     Pick<ShardedStateMachine<never, never>, 'shardStatus' | 'shardActivity'>;
   readonly hooks: readonly GroupHooks[];
   readonly limiter?: EntryLimiter;
+  /** Returns the script that this server is running in slices, if any. */
+  readonly runningScript?: () => RunningScript | undefined;
   /** Evaluates a query on the local state, which may be stale. */
   peek(query: Uint8Array): Uint8Array;
   /** Returns the memory that counts against the process's limit, in bytes. */

@@ -37,6 +37,14 @@ export class GroupsMemory implements DataMemory {
     return this.#groups[0]!.memory.maxBytes;
   }
 
+  get startupMaxBytes(): number {
+    return this.#groups[0]!.memory.startupMaxBytes;
+  }
+
+  setMaxBytes(bytes: number): void {
+    for (const { memory } of this.#groups) memory.setMaxBytes(bytes);
+  }
+
   /** Whether a server of any group is over its limit. A client may write to any group. */
   get isFull(): boolean {
     return this.#groups.some(({ memory }) => memory.isFull) || this.#remoteFullServers().length > 0;

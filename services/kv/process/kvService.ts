@@ -1,6 +1,6 @@
 /** The key-value store as the service of a process's groups. */
 import { groupNumber } from '../../sharding/admin/groupName.js';
-import type { Shards } from '../../sharding/shardable/shardRanges.js';
+import { rangeContaining, type Shards } from '../../sharding/shardable/shardRanges.js';
 import type { ProbeDestination } from '../../sharding/shards/moves/destinations.js';
 import { sharded } from '../../sharding/shards/sharded.js';
 import { requestKindOf } from '../store/commands/commandTraits.js';
@@ -15,6 +15,7 @@ import { DataCeiling } from './server/dataCeiling.js';
 import { EntryLimiter } from './server/entryLimiter.js';
 import { keyWatchHooks } from './server/keyWatches.js';
 import { messageFeedHooks } from './server/messageFeed.js';
+import { trackScripts } from './server/scriptTracker.js';
 
 export const kvService: GroupService = {
   backup: { service: 'kv' },
@@ -48,6 +49,10 @@ function createStore(host: GroupStoreHost): GroupStore {
         contentBytes: () => store.contentBytes(),
         unappliedBytes: () => server().unappliedBytes,
       }),
+    }),
+    runningScript: trackScripts({
+      ...watchOptions,
+      ownsSlot: (slot) => rangeContaining(stateMachine.shardStatus().owned, slot) !== undefined,
     }),
     peek: (query) => creationTracking.answerQuery!(query) ?? stateMachine.query!(query),
     heldBytes: () => store.heldBytes(),

@@ -5,7 +5,7 @@ import type { ShardsAdmin } from '../../sharding/admin/shardsAdmin.js';
 import { checkShards, type ShardsCheckOptions } from '../../sharding/admin/shardsCheck.js';
 import { isGroupLost } from '../../sharding/shards/shardConfiguration.js';
 import { errorReply } from '../protocol/reply.js';
-import type { CommandPort, ProcessAdmin } from '../redis/commandPort.js';
+import type { CommandPort, ProcessAdmin, RunningScript } from '../redis/commandPort.js';
 import { GroupsPort, type GroupsPortOptions } from '../routing/groupsPort.js';
 import type { GroupAccess } from '../routing/hostedGroup.js';
 import { outcomeWithReply } from '../routing/slotRouter.js';
@@ -40,6 +40,7 @@ export function processPort(options: ProcessPortOptions): CommandPort {
     status: () => infoFieldsOf(groups, memory),
     wallMs: () => groups[0]!.actor.wallMs(),
     sendOverdueHeartbeats: () => groups.forEach(({ actor }) => actor.breathe()),
+    runningScripts: () => runningScriptsOf(groups),
     admin: createProcessAdmin(options),
   };
   if (options.rejection !== undefined) {
@@ -50,6 +51,18 @@ export function processPort(options: ProcessPortOptions): CommandPort {
   const remote = (name: string) =>
     redirectingIfLost(connectionTo(name), () => isGroupLost(access.plan(), name));
   return new GroupsPort({ hosted: routed, remote, watch, executeOnce, processInfo, clock });
+}
+
+const noScripts: readonly RunningScript[] = [];
+
+/** Every request calls this, so it allocates nothing while no script is running. */
+function runningScriptsOf(groups: readonly KvGroupServer[]): readonly RunningScript[] {
+  let scripts = noScripts;
+  for (const group of groups) {
+    const script = group.runningScript();
+    if (script !== undefined) scripts = scripts.concat(script);
+  }
+  return scripts;
 }
 
 /**

@@ -41,6 +41,8 @@ export interface CommandPort {
   whenUnexpected?(listener: (error: unknown) => void): void;
   /** Memory use and limit. If absent, there is no limit. */
   readonly memory?: DataMemory | undefined;
+  /** Returns the scripts that this process's servers are running in slices: one for each group. */
+  runningScripts?(): readonly RunningScript[];
   /** Implements the RAFTCHART commands. If absent, they return an error. */
   readonly admin?: ProcessAdmin | undefined;
   /**
@@ -84,11 +86,31 @@ export interface CommandRuns {
   ): void;
 }
 
+/** A script that a server of this process is running. Later commands of its group wait for it. */
+export interface RunningScript {
+  /** Returns how long this server has been running the script, in ms. */
+  elapsedMs(): number;
+  /** Whether the script's group owns a slot. */
+  holdsUp(slot: number): boolean;
+  /** Calls `done` once this server is past the script's log entry, or has stopped. */
+  whenEnded(done: (outcome: ScriptOutcome) => void): void;
+}
+
+/**
+ * How a script has ended on all servers. `rolledBack` means that nothing of it was applied. It is
+ * `unknown` if this server did not apply that run, for example because it installed a snapshot.
+ */
+export type ScriptOutcome = 'rolledBack' | 'completed' | 'unknown';
+
 /** Memory use of the data on this server. */
 export interface DataMemory {
   readonly usedBytes: number;
   /** The memory limit in bytes (Redis's `maxmemory`). 0 means no limit. */
   readonly maxBytes: number;
+  /** The value of `maxBytes` with which the process started. */
+  readonly startupMaxBytes: number;
+  /** Changes `maxBytes` until the process stops. */
+  setMaxBytes(bytes: number): void;
   /**
    * Whether this or another server is over its limit. If so, writes that may grow the data are
    * rejected.

@@ -150,7 +150,7 @@ export class RedisConnection implements RedisSession, MemoryHolder {
     if (this.#isClosed) return;
     const pipeline = this.#pipeline;
     try {
-      pipeline.writeTo(writer, this.#unsentRoomBytes);
+      pipeline.writeTo(writer, this.#unsentRoomBytes, this.frontEnd.monotonicMs());
       for (const bytes of writer.take()) this.#output.write(bytes);
       const { waiter } = this.client;
       const shouldClose = pipeline.isEmpty && this.#isEnding && waiter === undefined;
@@ -243,15 +243,19 @@ export class RedisConnection implements RedisSession, MemoryHolder {
     const { isClusterAware, location } = this.client;
     if (!isClusterAware || hooks !== undefined) return false;
     const redirect = this.frontEnd.port.slots?.redirectFor(command, location);
-    if (redirect !== undefined) this.reply(redirect);
-    return redirect !== undefined;
+    if (redirect === undefined) return false;
+    this.client.counts?.recountAsRejected();
+    this.client.counts = undefined;
+    this.reply(redirect);
+    return true;
   }
 
   block(request: BlockingRequest): void {
     if (this.#tryRedirect(request.command)) return;
     const guard = (callback: OnOutcome): OnOutcome => this.guard(callback);
-    const waiter = new Waiter(request, this.frontEnd.waiters, guard, (reply) => {
+    const waiter: Waiter = new Waiter(request, this.frontEnd.waiters, guard, (reply) => {
       this.client.waiter = undefined;
+      if (waiter.hasBlocked) this.client.commandStartedMs = this.frontEnd.monotonicMs();
       if (reply === undefined) this.end();
       else this.reply(reply);
     });
@@ -284,10 +288,13 @@ export class RedisConnection implements RedisSession, MemoryHolder {
     const parser = this.#parser;
     let hasCapacity = this.#hasCapacity();
     let hasRequest = true;
+    let isFirst = true;
     while (!this.#isEnding && hasCapacity && hasRequest) {
       parser.isAuthenticated = this.client.user !== undefined;
       hasRequest = parser.next();
       if (hasRequest) {
+        if (isFirst) this.client.commandStartedMs = this.frontEnd.monotonicMs();
+        isFirst = false;
         this.#beginRequest();
         runCommand(parser, this);
       }
@@ -295,6 +302,7 @@ export class RedisConnection implements RedisSession, MemoryHolder {
     }
     if (this.#isEnding) return;
     if (parser.protocolError !== undefined) {
+      this.client.counts = undefined;
       this.reply(errorReply(parser.protocolError));
       this.end();
     } else if (!hasRequest && this.#isInputEnded) {
@@ -318,6 +326,7 @@ export class RedisConnection implements RedisSession, MemoryHolder {
   #beginRequest(): void {
     const { client } = this;
     this.frontEnd.totals.commands++;
+    client.counts = undefined;
     client.isSilent = client.replyMode !== 'on';
     if (client.replyMode === 'skip') client.replyMode = 'on';
   }
@@ -400,6 +409,8 @@ function newClient(
     isNoEvict: false,
     isNoTouch: false,
     lastCommand: '',
+    counts: undefined,
+    commandStartedMs: 0,
     isClusterAware: frontEnd.isForClusters,
     transaction: undefined,
     watchedKeys: undefined,

@@ -10,11 +10,15 @@ function client(maxBytes: number) {
   const port = localPort();
   const memory = {
     maxBytes,
+    startupMaxBytes: maxBytes,
+    setMaxBytes(bytes: number) {
+      memory.maxBytes = bytes;
+    },
     get usedBytes() {
       return port.store.heldBytes();
     },
     get isFull() {
-      return memory.usedBytes > maxBytes;
+      return memory.usedBytes > memory.maxBytes;
     },
   };
   const { connect } = testFrontEnd({ ...port, memory });
@@ -66,6 +70,21 @@ describe('a front end over its memory limit', () => {
     expect(send('EXEC')).toBe('-EXECABORT Transaction discarded because of previous errors.');
     expect(send('GET n')).toBe('$-1');
     expect([send('MULTI'), send('DEL a'), send('EXEC')]).toEqual(['+OK', '+QUEUED', '*1\r\n:1']);
+  });
+
+  it('lets CONFIG SET lower the limit, but not lift the one of the start', () => {
+    const { send, fill } = client(100_000);
+    const limit = () => send('CONFIG GET maxmemory').split('\r\n').at(-1);
+    fill('a');
+    expect([send('CONFIG SET maxmemory 1kb'), limit()]).toEqual(['+OK', '1024']);
+    expect(send('SET n 1')).toBe(`-${oom}`);
+    expect(send('CONFIG SET maxmemory 100001')).toMatch('the most is 100000; for more, restart');
+    for (const value of ['-1', 'bla', '0.5'])
+      expect(send(`CONFIG SET maxmemory ${value}`)).toMatch('must be a memory value');
+    expect(send('CONFIG SET maxmemory 0 maxclients 1')).toMatch('immutable');
+    expect(limit()).toBe('1024');
+    expect([send('CONFIG SET maxmemory 0'), limit()]).toEqual(['+OK', '100000']);
+    expect(send('SET n 1')).toBe('+OK');
   });
 
   it('reports the limit in INFO', () => {

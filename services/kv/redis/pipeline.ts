@@ -22,6 +22,7 @@ import {
 } from '../store/commands/commandTraits.js';
 import { operation } from '../store/kvCommand.js';
 import type { CommandPort, PortOutcome } from './commandPort.js';
+import type { CommandCounts } from './commandStats.js';
 import { type OrderedRead, ReadOrder } from './readOrder.js';
 import { ReplyWindow } from './replyWindow.js';
 import { isLongAggregate, type ReplyWriter, type RespVersion } from './respReply.js';
@@ -176,12 +177,13 @@ export class Pipeline {
 
   /**
    * Writes ready replies in order, until the writer holds at least `bytesMax` bytes. A long
-   * aggregate takes several calls, which must pass the same writer.
+   * aggregate takes several calls, which must pass the same writer. `nowMs` is monotonic time.
    */
-  writeTo(writer: ReplyWriter, bytesMax: number): void {
+  writeTo(writer: ReplyWriter, bytesMax: number, nowMs = 0): void {
     let request = this.#head;
     while (request?.reply !== undefined && writer.length < bytesMax) {
       if (!request.isSilent && !this.#writeReply(writer, request.reply, request.version)) break;
+      request.counts?.addReply(request.reply, 0, nowMs - request.startedMs);
       this.#requestCount--;
       this.#byteCount -= request.size;
       const { next }: PendingRequest = request;
@@ -246,6 +248,8 @@ export class Pipeline {
       size: (command ?? reply)!.length,
       version: format.protocol,
       isSilent: format.isSilent,
+      counts: format.counts,
+      startedMs: format.commandStartedMs ?? 0,
       hooks: undefined,
       next: undefined,
     };
@@ -460,12 +464,16 @@ interface PendingRequest extends OrderedRead<PendingRequest> {
   size: number;
   readonly version: RespVersion;
   readonly isSilent: boolean;
+  readonly counts: CommandCounts | undefined;
+  readonly startedMs: number;
   hooks: CommandHooks | undefined;
   next: PendingRequest | undefined;
 }
 
-/** The connection's settings that determine how a request's reply is written. */
+/** The connection's settings that determine how a request's reply is written and counted. */
 export interface ReplyFormat {
   readonly protocol: RespVersion;
   readonly isSilent: boolean;
+  readonly counts?: CommandCounts | undefined;
+  readonly commandStartedMs?: number;
 }

@@ -6,7 +6,7 @@
  * Path of a request:
  * 1. `resp.ts` parses the bytes of a connection (`connection.ts`) into requests.
  * 2. `commands/commandTable.ts` finds the command and checks arity, the user's rights (`access/`)
- *    and memory.
+ *    and memory, and whether a long script holds up its keys (`commands/scriptCommands.ts`).
  * 3. The handler replies directly (PING, HELLO), or encodes a store command or query.
  *    Inside MULTI, `transaction.ts` queues it instead, and EXEC submits a single command.
  * 4. `pipeline.ts` submits it to the port as early as ordering allows, and queues the reply.
@@ -25,7 +25,7 @@
  * READONLY or a similar command, and is then redirected with MOVED to a slot's leader
  * (`slotMap.ts`).
  *
- * Limits: there is one database, and no eviction. CONFIG SET stores values but has no effect.
+ * Limits: there is one database, and no eviction. Few settings have an effect (`settings.ts`).
  */
 import type { Cancel, Clock } from '../../../actors/time/clock.js';
 import type { RedisStatistics } from '../../operations/monitoring/observation.js';
@@ -34,6 +34,7 @@ import { type AclUsers, usersWithPassword } from './access/aclFile.js';
 import { Waiters } from './blocking/waiters.js';
 import { ClientMemory } from './clientMemory.js';
 import type { CommandPort } from './commandPort.js';
+import { CommandStats } from './commandStats.js';
 import { type ConnectionOutput, RedisConnection } from './connection.js';
 import { ErrorCounts } from './errorCounts.js';
 import { defaultRedisLimits, type RedisLimits } from './limits.js';
@@ -167,13 +168,12 @@ function createFrontEnd(
   const limits = { ...defaultRedisLimits, ...options.limits };
   const { memory, groupLogs } = options.port;
   const report = (line: string) => options.report?.(line);
-  const settings = new ConfigSettings({
-    ...(memory === undefined ? {} : { maxmemory: String(memory.maxBytes) }),
+  const fixedSettings = {
     maxclients: String(limits.clientsMax),
     'maxmemory-clients': String(limits.clientBytesMax),
     'proto-max-bulk-len': String(limits.bulkBytesMax),
     requirepass: options.password === undefined ? '' : '(set)',
-  });
+  };
   const totals = zeroTotals();
   let quietUntilMs = Number.NEGATIVE_INFINITY;
   const clientMemory = new ClientMemory(limits.clientBytesMax, (count) => {
@@ -195,7 +195,7 @@ function createFrontEnd(
       sha256: platform.sha256,
     }),
     usesTls: options.tls !== undefined,
-    settings,
+    settings: new ConfigSettings(fixedSettings, memory),
     clients,
     tcpPort,
     announce: options.announce,
@@ -205,10 +205,12 @@ function createFrontEnd(
       new PubSub({ groupLogs, clock: platform.clock, random: () => platform.random(), report }),
     waiters: new Waiters(options.port, platform.clock),
     startedMs: options.port.wallMs(),
+    monotonicMs: () => platform.clock.monotonicMs(),
     memory: () => platform.memory(),
     random: () => platform.random(),
     totals,
     errors,
+    commandStats: new CommandStats(),
   };
 }
 

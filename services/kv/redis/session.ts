@@ -6,6 +6,7 @@ import type { BlockingRequest } from './blocking/blockingRequest.js';
 import type { Waiter, WaiterHost } from './blocking/waiter.js';
 import type { ClientMemory } from './clientMemory.js';
 import type { CommandPort } from './commandPort.js';
+import type { CommandCounts, CommandStats } from './commandStats.js';
 import type { ErrorCounts } from './errorCounts.js';
 import type { RedisLimits } from './limits.js';
 import type { PubSub, Subscriber } from './pubSub/pubSub.js';
@@ -85,6 +86,10 @@ export interface ClientState {
   isNoEvict: boolean;
   isNoTouch: boolean;
   lastCommand: string;
+  /** The counters for the current command's reply. Undefined if it was rejected or queued. */
+  counts: CommandCounts | undefined;
+  /** When the current command was parsed, in monotonic ms. */
+  commandStartedMs: number;
   /** Whether the client understands slots, and so can be redirected with MOVED. */
   isClusterAware: boolean;
   /** The transaction opened by MULTI, if any. */
@@ -121,6 +126,7 @@ export interface FrontEnd {
   report(line: string): void;
   /** When the front end started, in wall-clock ms. */
   readonly startedMs: number;
+  monotonicMs(): number;
   /** Memory use of the process: heap plus external memory, and resident set size. */
   memory(): { readonly usedBytes: number; readonly residentBytes: number };
   /** Returns a random number in [0, 1). */
@@ -128,6 +134,7 @@ export interface FrontEnd {
   /** Counters since the start or the last CONFIG RESETSTAT. */
   readonly totals: RedisTotals;
   readonly errors: ErrorCounts;
+  readonly commandStats: CommandStats;
 }
 
 export interface RedisTotals {

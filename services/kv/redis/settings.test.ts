@@ -27,6 +27,14 @@ describe('ConfigSettings', () => {
     expect(settings.matching(['other'])).toEqual([]);
   });
 
+  it('has two names for the threshold of BUSY, which must be a number', () => {
+    const settings = new ConfigSettings({});
+    expect(settings.matching(['lua-time-limit'])).toEqual([['lua-time-limit', '5000']]);
+    expect(settings.set([['lua-time-limit', '10']])).toBeUndefined();
+    expect(settings.set([['busy-reply-threshold', 'soon']])?.reason).toMatch('must be a number');
+    expect(settings.matching(['busy-*'])).toEqual([['busy-reply-threshold', '10']]);
+  });
+
   it('does not pretend to turn on keyspace notifications', () => {
     const settings = new ConfigSettings({});
     expect(settings.set([['notify-keyspace-events', 'Ex']])?.reason).toMatch('no keyspace notif');

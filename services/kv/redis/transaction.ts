@@ -37,6 +37,8 @@ export class QueuedTransaction {
   /** Whether the latest queued SELECT names database 0. */
   selectsDatabaseZero = false;
   count = 0;
+  /** The names of the queued commands, in order. */
+  readonly commandNames: string[] = [];
   #encoder = new TransactionEncoder();
   #deferredCommands: DeferredCommand[] = [];
   #deferredBytes = 0;

@@ -36,6 +36,7 @@ import type {
   GroupLogs,
   OnOutcome,
   PortOutcome,
+  RunningScript,
 } from '../redis/commandPort.js';
 import type { SlotMap } from '../redis/slotMap.js';
 import { slotCount } from '../store/keySlot.js';
@@ -155,6 +156,10 @@ export class GroupsPort implements CommandPort {
 
   sendOverdueHeartbeats(): void {
     this.#options.processInfo.sendOverdueHeartbeats?.();
+  }
+
+  runningScripts(): readonly RunningScript[] {
+    return this.#options.processInfo.runningScripts?.() ?? [];
   }
 
   get isSharded(): boolean {

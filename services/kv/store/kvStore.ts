@@ -53,7 +53,7 @@ import {
   mayExceedLimits,
   onlyReads,
 } from './commands/commandTraits.js';
-import { startQuery } from './commands/execution.js';
+import { type ScriptProgress, startQuery } from './commands/execution.js';
 import type { StoreEvent } from './commands/storeEvent.js';
 import { failedPrecondition, needsCreationTracking } from './commands/transaction.js';
 import { defaultEntryLimits, type EntryLimits } from './entryLimits.js';
@@ -105,6 +105,8 @@ export interface LimitedStore {
   hasLimits(): boolean;
   /** @internal The size of keys and values, including the effect of an entry that is running. */
   contentBytes(): number;
+  /** @internal Sets the listener for the start of a script that runs in slices. */
+  whenScriptBegins(listener: (script: ScriptProgress) => void): void;
 }
 
 /** Creates an empty store. The server id is unused, since the store is the same on every server. */
@@ -143,6 +145,7 @@ export function shardableKvStateMachine(
       entryIndex = index;
     },
     contentBytes: () => keyspace.latest.contentBytes,
+    whenScriptBegins: (listener) => void (keyspace.onScript = listener),
     hasLimits: () => keyspace.visible.groupState.hasLimits,
     whenServing: (_serves, servesAllShards = () => false) =>
       void (servesAllCallback = servesAllShards),

@@ -16,7 +16,7 @@
 import type { Steps } from '../../../actors/applying/slicing.js';
 import type { Shards } from '../../sharding/shardable/shardRanges.js';
 import { ok, type Reply } from '../protocol/reply.js';
-import { Execution, type ExecutionOptions } from './commands/execution.js';
+import { Execution, type ExecutionOptions, type ScriptProgress } from './commands/execution.js';
 import type { StoreEvent } from './commands/storeEvent.js';
 import type { EntryLimits } from './entryLimits.js';
 import { Keyspace } from './keyspace.js';
@@ -71,6 +71,8 @@ export class PreparedKeyspace {
   readonly latest = new Keyspace();
   /** Receives the events of each command when the command takes effect. */
   onEvent: ((event: StoreEvent) => void) | undefined;
+  /** Called when a script begins to run in slices. */
+  onScript: ((script: ScriptProgress) => void) | undefined;
   readonly #onExpired: OnExpired | undefined;
   /** The advance of log time that is prepared but not yet applied. It precedes `#writes`. */
   #preparedTime: PreparedTime | undefined;
@@ -152,7 +154,10 @@ export class PreparedKeyspace {
       return this.#finish(trial.result, trial.execution.events);
     }
     const prepared = this.#takePrepared('command', command, options);
-    if (prepared !== undefined) return this.#finish(prepared.result!, prepared.execution!.events);
+    if (prepared !== undefined) {
+      prepared.execution!.isApplied = true;
+      return this.#finish(prepared.result!, prepared.execution!.events);
+    }
     const execution = new Execution(this.latest, options);
     return this.#finish(execution.run(command), execution.events);
   }
@@ -209,6 +214,7 @@ export class PreparedKeyspace {
         // Copy `creations` explicitly: views share it, and it is not copy-on-write.
         latest.creations = latest.creations?.copy();
         const execution = new Execution(latest, optionsOf(write));
+        execution.onScript = this.onScript;
         const replyOrSteps = execution.start(write.bytes);
         prepared.result = replyOrSteps instanceof Uint8Array ? replyOrSteps : yield* replyOrSteps;
         prepared.execution = execution;

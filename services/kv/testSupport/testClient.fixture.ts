@@ -11,6 +11,7 @@ import { AccessControl, type AccessControlOptions } from '../redis/access/access
 import { Waiters } from '../redis/blocking/waiters.js';
 import { ClientMemory } from '../redis/clientMemory.js';
 import type { CommandPort } from '../redis/commandPort.js';
+import { CommandStats } from '../redis/commandStats.js';
 import { type ConnectionOutput, RedisConnection } from '../redis/connection.js';
 import { ErrorCounts } from '../redis/errorCounts.js';
 import { defaultRedisLimits, type RedisLimits } from '../redis/limits.js';
@@ -75,18 +76,20 @@ export function testFrontEnd(port: CommandPort, options: FrontEndOptions = {}) {
     isForClusters: options.isForClusters ?? false,
     access,
     usesTls: false,
-    settings: new ConfigSettings({ maxclients: String(limits.clientsMax) }),
+    settings: new ConfigSettings({ maxclients: String(limits.clientsMax) }, port.memory),
     clients,
     tcpPort: () => 6379,
     announce: options.announce,
     report: (line) => notices.push(line),
     waiters: new Waiters(port, options.waiterClock ?? new ManualClock()),
     startedMs: port.wallMs(),
+    monotonicMs: () => port.wallMs(),
     memory: () => ({ usedBytes: 3 * 1024 * 1024, residentBytes: 5 * 1024 * 1024 }),
     random: () => 0.5,
     clientMemory: new ClientMemory(options.limits?.clientBytesMax ?? 0, () => {}),
     totals: zeroTotals(),
     errors: new ErrorCounts(),
+    commandStats: new CommandStats(),
   };
   const writer = new ReplyWriter(frontEnd.errors);
   return { frontEnd, notices, connect: () => connect(frontEnd, clients, writer) };

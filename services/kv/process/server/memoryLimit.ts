@@ -3,7 +3,7 @@
  *
  * A front end rejects writes before proposing them while a server is full. What is already in
  * flight is stopped by the leader, which puts a ceiling into log entries (`dataCeiling.ts`). No
- * replicated state depends on the limit, so it may differ between servers and between starts.
+ * replicated state depends on the limit, so it may differ between servers, and change at any time.
  *
  * Every server holds all the data, so the smallest limit must apply to all. Once a second, each
  * server reports to the leader whether it is full and receives the list of full servers. While that
@@ -75,7 +75,7 @@ interface MemoryReport {
 }
 
 export class MemoryLimit implements DataMemory, GroupHooks {
-  readonly maxBytes: number;
+  #maxBytes: number;
   readonly #options: MemoryLimitOptions;
   /** On the leader: the latest report of each server. */
   readonly #reports = new Map<ServerId, MemoryReport>();
@@ -90,7 +90,22 @@ export class MemoryLimit implements DataMemory, GroupHooks {
 
   constructor(options: MemoryLimitOptions) {
     this.#options = options;
-    this.maxBytes = options.maxBytes;
+    this.#maxBytes = options.maxBytes;
+  }
+
+  get maxBytes(): number {
+    return this.#maxBytes;
+  }
+
+  get startupMaxBytes(): number {
+    return this.#options.maxBytes;
+  }
+
+  /** Changes this server's limit. The other servers learn of it with its next report. */
+  setMaxBytes(bytes: number): void {
+    if (bytes === this.#maxBytes) return;
+    this.#options.report(`a client changed maxmemory from ${this.#maxBytes} to ${bytes} bytes`);
+    this.#maxBytes = bytes;
   }
 
   get usedBytes(): number {

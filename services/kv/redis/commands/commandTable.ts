@@ -1,6 +1,7 @@
 /**
  * The front end's command table, which extends the store's, and the dispatcher. The dispatcher
- * looks up a request's command, checks its arity, the ACL and the memory limit, and then runs it.
+ * looks up a request's command, checks its arity, the ACL, the memory limit and whether a script
+ * keeps its group busy, and then runs and counts it.
  */
 
 import {
@@ -28,7 +29,7 @@ import {
   withHandler,
 } from './command.js';
 import { introspectionCommands } from './introspectionCommands.js';
-import { scriptCommands } from './scriptCommands.js';
+import { busyErrorFor, scriptCommands } from './scriptCommands.js';
 import { serverCommands } from './serverCommands.js';
 import { subscribeCommands, subscriberModeReply } from './subscribeCommands.js';
 import { endTransaction, transactionCommands, tryQueue } from './transactionCommands.js';
@@ -61,7 +62,7 @@ export function runCommand(request: Request, session: RedisSession): void {
     return rejectCommand(command, wrongArity(command.name), session);
   client.lastCommand = command.name;
   if (client.user === undefined && !command.flags.includes('no_auth')) {
-    return reject(authenticationRequired, session);
+    return rejectCounted(command, authenticationRequired, session);
   }
   const denial = client.user?.permissions.denialOf(command, request);
   if (denial !== undefined) {
@@ -73,16 +74,30 @@ export function runCommand(request: Request, session: RedisSession): void {
     );
   }
   const subscriberReply = client.subscriber && subscriberModeReply(command, request, client);
-  if (subscriberReply !== undefined) return session.reply(subscriberReply);
-  if (usesOtherDatabase(command, client)) return reject(databaseNotSelected, session);
+  if (subscriberReply !== undefined) {
+    if (subscriberReply[0] === replyType.error)
+      return rejectCounted(command, subscriberReply, session);
+    countCall(command, session);
+    return session.reply(subscriberReply);
+  }
+  if (usesOtherDatabase(command, client))
+    return rejectCounted(command, databaseNotSelected, session);
   if (mayGrow(command, client) && session.frontEnd.port.memory?.isFull === true) {
     return rejectCommand(command, outOfMemoryError, session);
   }
+  const busyError = busyErrorFor(command, request, session);
+  if (busyError !== undefined) return rejectCommand(command, busyError, session);
   if (client.transaction !== undefined && command.flags.includes('no_multi')) {
-    return reject(notAllowedInTransaction, session);
+    return rejectCounted(command, notAllowedInTransaction, session);
   }
   if (client.transaction !== undefined && tryQueue(command, request, session)) return;
+  countCall(command, session);
   command.run(request, session);
+}
+
+function countCall({ name }: RedisCommand, { client, frontEnd }: RedisSession): void {
+  client.counts = frontEnd.commandStats.of(name);
+  client.counts.calls++;
 }
 
 /** Replies with an error, and makes the open transaction, if any, fail at EXEC. */
@@ -91,15 +106,22 @@ function reject(error: Reply, session: RedisSession): void {
   session.reply(error);
 }
 
+/** Like `reject`, for a known command, whose rejections are counted. */
+function rejectCounted({ name }: RedisCommand, error: Reply, session: RedisSession): void {
+  session.frontEnd.commandStats.of(name).rejectedCalls++;
+  reject(error, session);
+}
+
 /**
  * Replies to a known command with an error. If a transaction is open, it is marked to fail at EXEC.
  * If the rejected command is EXEC itself, the transaction is discarded instead.
  */
-function rejectCommand({ name }: RedisCommand, error: Reply, session: RedisSession): void {
-  if (name !== 'exec') return reject(error, session);
+function rejectCommand(command: RedisCommand, error: Reply, session: RedisSession): void {
+  if (command.name !== 'exec') return rejectCounted(command, error, session);
   endTransaction(session.client);
   const reason = new TextDecoder().decode(error.subarray(1)).replace(/^ERR /u, '');
-  session.reply(errorReply(`EXECABORT Transaction discarded because of: ${reason}`));
+  const discarded = errorReply(`EXECABORT Transaction discarded because of: ${reason}`);
+  rejectCounted(command, discarded, session);
 }
 
 /** Whether a command accesses keys although the client has asked for a database other than 0. */

@@ -27,16 +27,17 @@ import { operatorCommands } from './raftchartCommands.js';
 
 type InfoLine = readonly [name: string, value: string | number];
 
-const allSectionsKeywords = new Set(['default', 'all', 'everything']);
+const allSectionsKeywords = new Set(['all', 'everything']);
 
 /**
- * Builds the text of INFO from the `requested` sections, or from all sections. Clients ignore
- * section titles, so a duplicate field name is prefixed with its section's name.
+ * Builds the text of INFO from the `requested` sections, or from the default ones. Clients
+ * ignore section titles, so a duplicate field name is prefixed with its section's name.
  */
 function infoText(frontEnd: FrontEnd, requested: readonly string[]): string {
-  const words = requested.map((word) => word.toLowerCase());
+  const words = requested.length === 0 ? ['default'] : requested.map((word) => word.toLowerCase());
   const isRequested = (section: string) =>
-    words.length === 0 || words.some((word) => allSectionsKeywords.has(word) || word === section);
+    (words.includes('default') && section !== 'commandstats') ||
+    words.some((word) => allSectionsKeywords.has(word) || word === section);
   const usedNames = new Set<string>();
   return infoSections(frontEnd)
     .filter(([title]) => isRequested(title.toLowerCase()))
@@ -97,6 +98,7 @@ function infoSections(frontEnd: FrontEnd): readonly (readonly [string, readonly 
         ['connected_slaves', 0],
       ],
     ],
+    ['Commandstats', frontEnd.commandStats.infoLines()],
     [
       'Errorstats',
       Array.from(frontEnd.errors.byCode, ([code, count]) => [
@@ -188,6 +190,7 @@ const configResetStatistics: CommandHandler = (_request, session) => {
   session.frontEnd.totals.connections = 0;
   session.frontEnd.totals.commands = 0;
   session.frontEnd.errors.reset();
+  session.frontEnd.commandStats.reset();
   session.reply(ok);
 };
 
@@ -226,9 +229,14 @@ export const serverCommands: readonly RedisCommand[] = [
     role,
   ),
   infoCommand('info [section...]', -1, 'Returns information about this server.', info),
-  container('config', -2, 'Settings, which are stored but have no effect.', [
+  container('config', -2, 'The settings of this process.', [
     adminCommand('config|get parameter...', -3, 'Returns the matching settings.', configGet),
-    adminCommand('config|set {parameter value}...', -4, 'Stores settings.', configSet),
+    adminCommand(
+      'config|set {parameter value}...',
+      -4,
+      'Changes `maxmemory` or `busy-reply-threshold`, and only stores other settings.',
+      configSet,
+    ),
     adminCommand('config|resetstat', 2, 'Resets the counters.', configResetStatistics),
   ]),
   container('function', -2, 'There are no functions.', [

@@ -72,6 +72,7 @@ function addToTransaction(
   session: RedisSession,
 ): void {
   const { run, flags } = definition;
+  transaction.commandNames.push(definition.name);
   if (flags.includes('denyoom')) transaction.mayGrow = true;
   if (runsInStore(definition)) {
     const recordCommand: RedisSession['execute'] = (command, hooks) =>
@@ -143,7 +144,9 @@ const exec: CommandHandler = (_request, session) => {
     beforeSubmit: setVersions,
     transformReply(reply) {
       resume?.();
-      return transaction.buildReply(reply, protocol, client);
+      const execReply = transaction.buildReply(reply, protocol, client);
+      session.frontEnd.commandStats.addTransaction(transaction.commandNames, execReply);
+      return execReply;
     },
   });
 };
@@ -156,6 +159,7 @@ function execLocally(transaction: QueuedTransaction, session: RedisSession): voi
   const { client } = session;
   const { protocol, isSilent } = client;
   const reply = transaction.buildReply(emptyArray, protocol, client);
+  session.frontEnd.commandStats.addTransaction(transaction.commandNames, reply);
   const newProtocol = client.protocol;
   client.protocol = protocol;
   client.isSilent = isSilent;

@@ -47,6 +47,12 @@ export interface ExecutionOptions {
   readonly limits?: EntryLimits | undefined;
 }
 
+/** The progress of a script, or of a transaction from its first script on. */
+export interface ScriptProgress {
+  state: 'running' | 'rolledBack' | 'completed';
+  readonly execution: Pick<Execution, 'isApplied'>;
+}
+
 const noCallerFields: CallerFields = { seed: undefined, aclRules: undefined, isMemoryFull: false };
 
 /** The size limit of a reply that a script gets, in an entry with limits. */
@@ -71,6 +77,11 @@ export class Execution implements CommandContext {
   trialStepsMax: number | undefined = undefined;
   /** Whether a limit has rolled back the latest command, script or transaction. */
   isRolledBack = false;
+  /** Set when an execution that ran in advance takes effect. */
+  isApplied = false;
+  /** Called when a script begins in an entry with limits. */
+  onScript: ((script: ScriptProgress) => void) | undefined = undefined;
+  #script: ScriptProgress | undefined = undefined;
   readonly #options: ExecutionOptions;
   /** The log of a caller that may undo the whole execution. */
   readonly #outerUndoLog: UndoLog | undefined;
@@ -174,6 +185,9 @@ export class Execution implements CommandContext {
       reply = command[0] === opcodes.transaction ? discardedReply(error.reply) : error.reply;
     } finally {
       if (this.version !== 0) keyspace.undoLog = undefined;
+      if (this.#script !== undefined)
+        this.#script.state = this.isRolledBack ? 'rolledBack' : 'completed';
+      this.#script = undefined;
     }
     if (this.#outerUndoLog === undefined) undoLog.commit();
     return reply;
@@ -211,6 +225,10 @@ export class Execution implements CommandContext {
     const eventCount = this.events?.length ?? 0;
     const { budget } = this;
     if (budget !== undefined && ignoresMemoryLimit === true) budget.ignoresGrowth = true;
+    if (budget !== undefined && this.onScript !== undefined && this.#script === undefined) {
+      this.#script = { state: 'running', execution: this };
+      this.onScript(this.#script);
+    }
     return new StoreScriptCaller({
       aclRules: this.#caller.aclRules,
       isMemoryFull: this.#caller.isMemoryFull && ignoresMemoryLimit !== true,
