@@ -1,4 +1,7 @@
-/** raftchart: Raft as statecharts. Everything in this entry point runs in Node and in browsers. */
+/**
+ * raftchart: replicated actors, servers, clients and sharding. Everything in this entry point runs
+ * in Node and in browsers.
+ */
 
 export { fromReducer, type Reducer } from './actors/applying/fromReducer.js';
 export type {

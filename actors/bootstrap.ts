@@ -18,10 +18,13 @@ import { crc32 } from './wire/crc32.js';
 
 /** The store to initialize, and the identity to give it. */
 export interface JoinOptions {
+  /** The id of the server, which never changes. */
   readonly id: ServerId;
   /** Name of the cluster. */
   readonly cluster: string;
+  /** The empty store to initialize. */
   readonly store: LogStore;
+  /** The source of the store's id. Default: the platform's generator. */
   readonly random?: Random;
 }
 
@@ -56,6 +59,22 @@ export const foundServer = bootstrapServer;
  * Initializes the empty store of a server that will join a cluster through `server.changeMembers`.
  * Writes only its identity, since the log comes from the leader. Call it once, before the first
  * start. Repeating it changes nothing.
+ *
+ * @example
+ * ```ts
+ * import { createServer, joinServer, type Replicated } from 'raftchart';
+ * import { directoryStore, tcpTransport } from 'raftchart/node';
+ *
+ * // Starts s4. Any member then calls `changeMembers({ add: { s4: '127.0.0.1:7404' } })`.
+ * export async function startNewServer(stateMachine: Replicated<any>) {
+ *   const member = { id: 's4', cluster: 'shop', store: directoryStore('./s4') };
+ *   await joinServer(member);
+ *   const servers = { s4: '127.0.0.1:7404' };
+ *   const server = createServer({ ...member, servers, stateMachine, transport: tcpTransport() });
+ *   await server.start();
+ *   return server;
+ * }
+ * ```
  */
 export function joinServer(options: JoinOptions): Promise<void> {
   const { id, cluster, store, random = systemRandom() } = options;

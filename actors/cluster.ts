@@ -34,9 +34,11 @@ import { memoryNetwork } from './transport/memoryTransport.js';
 export interface ClusterOptions<C, R, Q = never, A = never> {
   /** The number of servers, from 1 to 7. */
   readonly servers: number;
+  /** Creates the state machine of a server, such as the result of `replicate` or `fromReducer`. */
   readonly stateMachine: MakeStateMachine<C, R, Q, A>;
   /** Serializes commands, queries and results. Defaults to JSON. */
   readonly codec?: Codec;
+  /** Timeouts and limits of the protocol. Default: `defaultSettings`. */
   readonly settings?: Partial<Settings>;
   /** An XState inspector that receives every step of every server. For development. */
   readonly inspect?: Inspect | undefined;
@@ -65,7 +67,22 @@ export interface Cluster<C, R, Q = never, A = never> extends Connection<C, R, Q,
   changeMembers(change: ClusterChange, options?: ChangeOptions): Promise<void>;
 }
 
-/** Bootstraps and starts a cluster. Resolves once it has a leader. */
+/**
+ * Bootstraps and starts a cluster. Resolves once it has a leader.
+ *
+ * @example
+ * ```ts
+ * import { createCluster, fromReducer } from 'raftchart';
+ *
+ * const stateMachine = fromReducer({
+ *   initial: 0,
+ *   apply: (total, amount: number) => ({ state: total + amount, result: total + amount }),
+ * });
+ * const cluster = await createCluster({ servers: 3, stateMachine });
+ * console.log(await cluster.execute(5)); // 5
+ * await cluster.stop();
+ * ```
+ */
 export async function createCluster<C, R, Q = never, A = never>(
   options: ClusterOptions<C, R, Q, A>,
 ): Promise<Cluster<C, R, Q, A>> {

@@ -27,6 +27,23 @@ export type RaftErrorCode = `RAFT_${
   | 'HANDLER_THREW'
   | 'SLOW_CONSUMER'}`;
 
+/**
+ * The error of every failed request. `code` identifies it, and `outcome` says if a retry is safe.
+ *
+ * @example
+ * ```ts
+ * import { createCluster, fromReducer, RaftError } from 'raftchart';
+ *
+ * const stateMachine = fromReducer({ initial: 0, apply: (state) => ({ state, result: state }) });
+ * const cluster = await createCluster({ servers: 1, stateMachine });
+ * await cluster.stop();
+ * try {
+ *   await cluster.execute('too late');
+ * } catch (error) {
+ *   if (error instanceof RaftError) console.log(error.code, error.outcome); // RAFT_STOPPED
+ * }
+ * ```
+ */
 export class RaftError extends Error {
   readonly code: RaftErrorCode;
   /**

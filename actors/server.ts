@@ -126,18 +126,25 @@ export interface Server<C, R, Q = never, A = never> extends Connection<C, R, Q, 
 }
 
 export interface ServerOptions<C, R, Q = never, A = never> {
+  /** The id of this server, which never changes. */
   readonly id: ServerId;
   /** Name of the cluster. */
   readonly cluster: string;
   /** The addresses of all servers by id, including this one. */
   readonly servers: Readonly<Record<ServerId, string>>;
+  /** Creates the state machine of a server, such as the result of `replicate` or `fromReducer`. */
   readonly stateMachine: MakeStateMachine<C, R, Q, A>;
+  /** The connection to the other servers, such as `tcpTransport()`. */
   readonly transport: Transport;
+  /** The storage for the log and the snapshots, such as `directoryStore(path)`. */
   readonly store: LogStore;
   /** Serializes commands, queries and results. Defaults to JSON. */
   readonly codec?: Codec;
+  /** The source of time and timers. Default: the system clock. */
   readonly clock?: Clock;
+  /** The source of randomness. Default: the platform's generator. */
   readonly random?: Random;
+  /** Timeouts and limits of the protocol. Default: `defaultSettings`. */
   readonly settings?: Partial<Settings>;
   /** Request timeout, in ms (default 5,000). */
   readonly timeoutMs?: number;
@@ -163,7 +170,28 @@ export interface ServerOptions<C, R, Q = never, A = never> {
   readonly protocolTrace?: ((line: string) => void) | undefined;
 }
 
-/** Creates a server. It does nothing until `start` is called. */
+/**
+ * Creates a server. It does nothing until `start` is called.
+ *
+ * @example
+ * ```ts
+ * import { bootstrapServer, createServer, fromReducer } from 'raftchart';
+ * import { directoryStore, tcpTransport } from 'raftchart/node';
+ *
+ * const servers = { s1: '127.0.0.1:7401' }; // A real cluster lists three or five.
+ * const member = { id: 's1', cluster: 'shop', servers, store: directoryStore('./shop') };
+ * await bootstrapServer(member); // Before the first start only.
+ *
+ * const stateMachine = fromReducer({
+ *   initial: 0,
+ *   apply: (total, amount: number) => ({ state: total + amount, result: total + amount }),
+ * });
+ * const server = createServer({ ...member, stateMachine, transport: tcpTransport() });
+ * await server.start();
+ * console.log(await server.execute(5)); // 5
+ * await server.stop();
+ * ```
+ */
 export function createServer<C, R, Q = never, A = never>(
   options: ServerOptions<C, R, Q, A>,
 ): Server<C, R, Q, A> {

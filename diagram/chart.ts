@@ -147,7 +147,21 @@ export interface ChartOptions {
   readonly children?: boolean | undefined;
 }
 
-/** Converts any XState 5 machine to a chart. An inline guard is labelled with its source. */
+/**
+ * Converts any XState 5 machine to a chart. An inline guard is labelled with its source.
+ *
+ * @example
+ * ```ts
+ * import { chartOf, toMermaid } from 'raftchart/diagram';
+ * import { createMachine } from 'xstate';
+ *
+ * const order = createMachine({
+ *   initial: 'open',
+ *   states: { open: { on: { pay: 'paid' } }, paid: {} },
+ * });
+ * console.log(toMermaid(chartOf(order)).includes('stateDiagram-v2')); // true
+ * ```
+ */
 export function chartOf(machine: AnyStateMachine, options?: ChartOptions): Chart {
   return stateOf(machine.root, options?.children === true ? [machine] : undefined);
 }

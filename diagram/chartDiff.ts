@@ -21,7 +21,19 @@ export interface ChartDiff {
   readonly differences: readonly string[];
 }
 
-/** Returns one chart with the states and transitions of both versions, and their differences. */
+/**
+ * Returns one chart with the states and transitions of both versions, and their differences.
+ *
+ * @example
+ * ```ts
+ * import { chartOf, diffCharts } from 'raftchart/diagram';
+ * import { createMachine } from 'xstate';
+ *
+ * const before = createMachine({ initial: 'open', states: { open: {} } });
+ * const after = createMachine({ initial: 'open', states: { open: {}, paid: {} } });
+ * console.log(diffCharts(chartOf(before), chartOf(after)).differences); // + state paid
+ * ```
+ */
 export function diffCharts(before: Chart, after: Chart): ChartDiff {
   const differences: string[] = [];
   const paths = pathsById(after);

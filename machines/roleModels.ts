@@ -254,5 +254,16 @@ export const serverModel: RoleModel = { machine: serverChart, events: sampleEven
 export const followerModel: RoleModel = roleModel('follower', {});
 /** The model of a candidate that has just started an election. */
 export const candidateModel: RoleModel = roleModel('candidate', { votedFor: 's1' });
-/** The model of a leader that has just been elected. */
+/**
+ * The model of a leader that has just been elected.
+ *
+ * @example
+ * ```ts
+ * import { leaderModel } from 'raftchart/machines';
+ * import { createTestModel } from 'xstate/graph';
+ *
+ * const model = createTestModel(leaderModel.machine, { events: leaderModel.events });
+ * console.log(model.getShortestPaths().length > 1); // true
+ * ```
+ */
 export const leaderModel: RoleModel = roleModel('leader', { votedFor: 's1', leaderId: 's1' });

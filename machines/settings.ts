@@ -14,11 +14,13 @@ export interface Settings {
    * the followers. If none arrive, it sends a heartbeat.
    */
   readonly commitNoticeMs: number;
-  /** Bounds of the random election timeout (§5.2). */
+  /** The lower bound of the random election timeout (§5.2). */
   readonly electionTimeoutMinMs: number;
+  /** The upper bound of the random election timeout. */
   readonly electionTimeoutMaxMs: number;
-  /** Bounds of the random delay before retrying a lost election or pre-vote. */
+  /** The lower bound of the random delay before retrying a lost election or pre-vote. */
   readonly retryMinMs: number;
+  /** The upper bound of the random delay before retrying a lost election or pre-vote. */
   readonly retryMaxMs: number;
   /** Maximum number of entries in one AppendEntries request. */
   readonly entriesPerMessageMax: number;

@@ -258,7 +258,8 @@ describe('imports', () => {
         !basename(path).startsWith('node') &&
         path !== 'exports/node.ts',
     );
-    expect(matchingLines(portable, /from 'node:/u)).toEqual([]);
+    // Examples in doc comments are exempt.
+    expect(matchingLines(portable, /^(?! *\*).*from 'node:/u)).toEqual([]);
   });
 });
 

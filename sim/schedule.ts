@@ -54,8 +54,11 @@ export interface Schedule<C = unknown> {
   readonly founders?: number;
   /** Duration of the run, in virtual ms. */
   readonly forMs: number;
+  /** The faults, each with its start and duration. */
   readonly windows: readonly FaultWindow[];
+  /** The requests of the clients. */
   readonly load: readonly LoadItem<C>[];
+  /** Single messages to drop or delay. */
   readonly deviations: readonly Deviation[];
   /**
    * The timeout of the liveness checks that follow `forMs`, in virtual ms. The default, 0, disables

@@ -65,12 +65,15 @@ import type { TraceEvent } from './trace.js';
 import { Tracer } from './tracer.js';
 
 export interface SimulationOptions<C, R> {
+  /** The cluster, its faults and its load. */
   readonly schedule: Schedule<C>;
   /** The random seed. Default 0. */
   readonly seed?: number | undefined;
+  /** Creates the state machine of a server, such as the result of `replicate` or `fromReducer`. */
   readonly stateMachine: MakeStateMachine<C, R, any, any>;
   /** Serializes commands, queries and results. Default: JSON. */
   readonly codec?: Codec | undefined;
+  /** The invariants to check. */
   readonly laws?: readonly Law[] | undefined;
   /** Replaces the server statechart, for mutation testing. */
   readonly machine?: typeof serverMachine | undefined;
@@ -128,6 +131,23 @@ export interface SimulationInternals {
   >[];
 }
 
+/**
+ * A simulated cluster that the caller advances, inspects and forks, in virtual time.
+ *
+ * @example
+ * ```ts
+ * import { runningSum } from 'raftchart/properties';
+ * import { Simulation } from 'raftchart/sim';
+ *
+ * const schedule = { servers: 3, forMs: 5_000, windows: [], load: [], deviations: [] };
+ * const run = new Simulation({ schedule, seed: 1, stateMachine: runningSum });
+ * run.runUntil(1_000);
+ * const fork = run.fork(); // The same past, and a separate future.
+ * fork.inject({ at: 1_000, dur: 500, fault: { kind: 'isolate', server: 'leader' } });
+ * fork.runUntil(2_000);
+ * console.log(fork.view().length); // 3
+ * ```
+ */
 export class Simulation<C = unknown, R = unknown> {
   readonly #options: SimulationOptions<C, R>;
   readonly #clock: VirtualClock;
@@ -418,7 +438,29 @@ export class Simulation<C = unknown, R = unknown> {
   }
 }
 
-/** Runs a schedule to its end or the first violation. */
+/**
+ * Runs a schedule to its end or the first violation.
+ *
+ * @example
+ * ```ts
+ * import { raftLaws, runningSum } from 'raftchart/properties';
+ * import { simulate } from 'raftchart/sim';
+ *
+ * const run = simulate({
+ *   seed: 1,
+ *   stateMachine: runningSum,
+ *   laws: raftLaws,
+ *   schedule: {
+ *     servers: 3,
+ *     forMs: 3_000,
+ *     windows: [{ at: 1_500, dur: 500, fault: { kind: 'crash', server: 'leader' } }],
+ *     load: [{ at: 1_000, client: 1, command: 41 }],
+ *     deviations: [],
+ *   },
+ * });
+ * console.log(run.ok); // true
+ * ```
+ */
 export function simulate<C, R>(options: SimulationOptions<C, R>): Run {
   const simulation = new Simulation(options);
   simulation.finish();

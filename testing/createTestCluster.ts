@@ -41,6 +41,7 @@ export interface TestClusterOptions<C, R, Q = never, A = never> {
   readonly newcomers?: number;
   /** Random seed for message delays, disk latencies and election timeouts (default 0). */
   readonly seed?: number;
+  /** Creates the state machine of a server, such as the result of `replicate` or `fromReducer`. */
   readonly stateMachine: MakeStateMachine<C, R, Q, A>;
   /**
    * An RxJS operator that is applied to the RPCs between each pair of servers. Operators such as
@@ -96,7 +97,26 @@ export interface TestCluster<C, R, Q = never, A = never> extends Connection<C, R
 const bootstrapMs = 10;
 const defaultTimeoutMs = 10_000;
 
-/** Creates a cluster and starts its servers. There is no leader until virtual time advances. */
+/**
+ * Creates a cluster and starts its servers. There is no leader until virtual time advances.
+ *
+ * @example
+ * ```ts
+ * import { fromReducer } from 'raftchart';
+ * import { createTestCluster } from 'raftchart/testing';
+ *
+ * const stateMachine = fromReducer({
+ *   initial: 0,
+ *   apply: (total, amount: number) => ({ state: total + amount, result: total + amount }),
+ * });
+ * const cluster = createTestCluster({ servers: 3, seed: 1, stateMachine });
+ * const leader = await cluster.eventually(() => cluster.leader());
+ * const result = cluster.execute(5);
+ * cluster.crash(leader);
+ * console.log(await cluster.settled(result)); // 5
+ * await cluster.stop();
+ * ```
+ */
 export function createTestCluster<C, R, Q = never, A = never>(
   options: TestClusterOptions<C, R, Q, A>,
 ): TestCluster<C, R, Q, A> {

@@ -29,7 +29,22 @@ export interface RandomLinkOptions {
 /** Groups of servers that reach only each other. An empty list means that there is no partition. */
 export type Partition = readonly (readonly ServerId[])[];
 
-/** Drops each RPC with a probability from 0 to 1. */
+/**
+ * Drops each RPC with a probability from 0 to 1.
+ *
+ * @example
+ * ```ts
+ * import { fromReducer } from 'raftchart';
+ * import { createTestCluster, duplicateRpcs, loseRpcs } from 'raftchart/testing';
+ *
+ * const cluster = createTestCluster({
+ *   stateMachine: fromReducer({ initial: 0, apply: (state) => ({ state, result: 'done' }) }),
+ *   link: (rpcs$) => rpcs$.pipe(loseRpcs(0.1), duplicateRpcs(0.1)),
+ * });
+ * console.log(await cluster.settled(cluster.execute(1))); // done
+ * await cluster.stop();
+ * ```
+ */
 export function loseRpcs<R extends OutboundRpc = Rpc>(
   probability: number,
   { seed }: RandomLinkOptions = {},

@@ -73,7 +73,24 @@ const defaultStateLimit = 500;
 const titleEventsMax = 90;
 const titleStateMax = 40;
 
-/** Returns the paths of a machine, in a form that `it.each` accepts. */
+/**
+ * Returns the paths of a machine, in a form that `it.each` accepts.
+ *
+ * @example
+ * ```ts
+ * import { paths } from 'raftchart/testing';
+ * import { createMachine } from 'xstate';
+ *
+ * const order = createMachine({
+ *   initial: 'open',
+ *   states: { open: { on: { pay: 'paid' } }, paid: {} },
+ * });
+ * for (const { description, test } of paths(order, { events: () => [{ type: 'pay' }] })) {
+ *   console.log(description); // pay
+ *   await test({ send() {}, check() {} }); // Pass a fresh system under test.
+ * }
+ * ```
+ */
 export function paths<M extends AnyStateMachine, const E extends readonly TestEvent<M>[]>(
   machine: M,
   options: PathOptions<NoInfer<M>, E>,

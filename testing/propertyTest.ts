@@ -35,6 +35,30 @@ export interface PropertyTestOptions<M extends AnyStateMachine>
  * Runs the random tests and returns their coverage. Transitions that were never taken are not an
  * error. If the machine arms timers, a second series of runs lets time pass. Rejects with
  * {@link PropertyFailed}.
+ *
+ * @example
+ * ```ts
+ * import { strictEqual } from 'node:assert';
+ * import * as fc from 'fast-check';
+ * import { propertyTest } from 'raftchart/testing';
+ * import { createMachine } from 'xstate';
+ *
+ * const session = createMachine({
+ *   initial: 'out',
+ *   states: { out: { on: { login: 'in' } }, in: { on: { logout: 'out' } } },
+ * });
+ * await propertyTest(session, {
+ *   event: fc.constantFrom({ type: 'login' }, { type: 'logout' }),
+ *   runs: 20,
+ *   sut() {
+ *     let isIn = false; // The system under test.
+ *     return {
+ *       send: ({ type }) => void (isIn = type === 'login'),
+ *       check: ({ value }) => strictEqual(isIn, value === 'in'),
+ *     };
+ *   },
+ * });
+ * ```
  */
 export async function propertyTest<M extends AnyStateMachine>(
   machine: M,

@@ -81,6 +81,19 @@ export interface TestEventsOptions<M extends AnyStateMachine> extends ChildrenOp
 /**
  * Tests one list of events, such as the list that a failure printed. Rejects with
  * {@link PathFailed}, or with a `RangeError` if the machine cannot take the list.
+ *
+ * @example
+ * ```ts
+ * import { testEvents } from 'raftchart/testing';
+ * import { createMachine } from 'xstate';
+ *
+ * const order = createMachine({
+ *   initial: 'open',
+ *   states: { open: { on: { pay: 'paid' } }, paid: {} },
+ * });
+ * const sut = () => ({ send() {}, check() {} }); // Return your system under test.
+ * await testEvents(order, { events: [{ type: 'pay' }], sut });
+ * ```
  */
 export async function testEvents<M extends AnyStateMachine>(
   machine: M,

@@ -59,6 +59,29 @@ export interface TestPathsOptions<
 /**
  * Replays all paths sequentially. Rejects with `PathFailed` if the system diverges from its
  * machine, with {@link InvariantFailed}, or with {@link NotAllTaken}.
+ *
+ * @example
+ * ```ts
+ * import { strictEqual } from 'node:assert';
+ * import { coverageText, testPaths } from 'raftchart/testing';
+ * import { createMachine } from 'xstate';
+ *
+ * const session = createMachine({
+ *   initial: 'out',
+ *   states: { out: { on: { login: 'in' } }, in: { on: { logout: 'out' } } },
+ * });
+ * const coverage = await testPaths(session, {
+ *   events: () => [{ type: 'login' }, { type: 'logout' }],
+ *   sut() {
+ *     let isIn = false; // The system under test.
+ *     return {
+ *       send: ({ type }) => void (isIn = type === 'login'),
+ *       check: ({ value }) => strictEqual(isIn, value === 'in'),
+ *     };
+ *   },
+ * });
+ * console.log(coverageText(coverage)); // 2 of 2 transitions taken
+ * ```
  */
 export async function testPaths<M extends AnyStateMachine, const E extends readonly TestEvent<M>[]>(
   machine: M,

@@ -12,10 +12,12 @@ import { fileURLToPath } from 'node:url';
 import { Extractor, ExtractorConfig, type ExtractorMessage } from '@microsoft/api-extractor';
 import type { Actions } from '../cli/actions.js';
 import { program } from '../cli/program.js';
+import type { ApiItem } from './apiItem.js';
+import { commonNames } from './commonNames.js';
 import { metricsPage } from './metricsPage.js';
 import { optionsPage } from './optionsPage.js';
 import { redisCommandsPage } from './redisCommandsPage.js';
-import { type ApiItem, entryPage } from './referencePage.js';
+import { entryPage } from './referencePage.js';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 
@@ -45,25 +47,52 @@ export function writeReference(): ReadonlyMap<string, string> {
   try {
     for (const { name, types: typesPath } of entryPoints()) {
       const items = itemsOf(typesPath, path.join(scratchFolder, 'entry.api.json'));
-      pages.set(`${name.replaceAll('/', '-')}.md`, entryPage(name, purposeOf(typesPath), items));
+      const { topics } = commonNames[name]!;
+      pages.set(fileOf(name), entryPage(name, purposeOf(typesPath), items, topics));
     }
   } finally {
     rmSync(scratchFolder, { recursive: true, force: true });
   }
-  const lines = entryPoints().map(({ name, types: typesPath }) => {
-    const file = `${name.replaceAll('/', '-')}.md`;
-    return `- [${name}](${file}): ${firstSentence(purposeOf(typesPath))}`;
-  });
   pages.set('redis-commands.md', redisCommandsPage());
-  lines.push('- [Redis commands](redis-commands.md): the commands of the key-value store.');
   pages.set('metrics.md', metricsPage());
-  lines.push('- [Metrics](metrics.md): the metrics that a server exports to Prometheus.');
-  pages.set('README.md', `# Reference\n\n${intro}\n\n${lines.join('\n')}\n`);
+  pages.set('README.md', indexPage());
   return pages;
 }
 
-const intro = `The exports of each entry point of the package, with their doc comments.
-\`npm run reference\` generates these pages, so every change to the public API shows here.`;
+function fileOf(entry: string): string {
+  return `${entry.replaceAll('/', '-')}.md`;
+}
+
+function indexPage(): string {
+  const rows = entryPoints().map(({ name, types: typesPath }) => {
+    const { runsIn, guide, topics } = commonNames[name]!;
+    const links = topics.map(
+      (topic) => `[\`${topic.name}\`](${fileOf(name)}#${topic.name.toLowerCase()})`,
+    );
+    const cells = [
+      `[\`${name}\`](${fileOf(name)})`,
+      runsIn,
+      `${firstSentence(purposeOf(typesPath))} [Guide](../../${guide})`,
+      links.join(', '),
+    ];
+    return `| ${cells.join(' | ')} |`;
+  });
+  return `# API reference
+
+Each entry point of the package has a page. It starts with the common names, each with an example,
+and marks the rest as advanced. The [compatibility promise](../compatibility.md) covers all names.
+An entry point that runs "anywhere" imports no module of Node, so it also runs in a browser.
+
+| entry point | runs in | contents | common names |
+| --- | --- | --- | --- |
+${rows.join('\n')}
+
+[Redis commands](redis-commands.md) lists the commands of the key-value store.
+[Metrics](metrics.md) lists the metrics that a server exports to Prometheus.
+
+\`npm run reference\` generates these pages from the doc comments, whose examples run as tests.
+`;
+}
 
 /** Returns the opening doc comment of an entry point's source, without the entry point's name. */
 function purposeOf(typesPath: string): string {
@@ -73,7 +102,7 @@ function purposeOf(typesPath: string): string {
     .replaceAll(/\n\s*\*/gu, ' ')
     .replaceAll(/\s+/gu, ' ')
     .trim();
-  return singleLine.replace(/^`?raftchart[^:]*: /u, '');
+  return singleLine.replace(/^`?raftchart[^:]*: (.)/u, (_, first: string) => first.toUpperCase());
 }
 
 function firstSentence(text: string): string {
@@ -96,7 +125,7 @@ function itemsOf(typesPath: string, modelFile: string): readonly ApiItem[] {
       projectFolder: root,
       mainEntryPointFilePath: typesPath,
       compiler: { overrideTsconfig: { compilerOptions, files: [typesPath] } },
-      docModel: { enabled: true, apiJsonFilePath: modelFile },
+      docModel: { enabled: true, apiJsonFilePath: modelFile, includeForgottenExports: true },
       messages: {
         extractorMessageReporting: silentReporting,
         tsdocMessageReporting: silentReporting,

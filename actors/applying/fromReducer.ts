@@ -16,6 +16,20 @@ export interface Reducer<S, C, R> {
 /**
  * Creates a state machine factory for `createServer` and `createCluster`. A query returns the whole
  * state. A snapshot encodes the state eagerly, because the next command may mutate it.
+ *
+ * @example
+ * ```ts
+ * import { createCluster, fromReducer } from 'raftchart';
+ *
+ * const guests = fromReducer({
+ *   initial: [] as string[],
+ *   apply: (names, name: string) => ({ state: [...names, name], result: names.length + 1 }),
+ * });
+ * const cluster = await createCluster({ servers: 1, stateMachine: guests });
+ * console.log(await cluster.execute('ann')); // 1
+ * console.log(await cluster.query()); // ann
+ * await cluster.stop();
+ * ```
  */
 export function fromReducer<S, C, R>(reducer: Reducer<S, C, R>): MakeStateMachine<C, R, void, S> {
   return () => {

@@ -29,7 +29,29 @@ export function portOfClient(client: object): RequestPort | undefined {
   return portsByClient.get(client);
 }
 
-/** Creates a client. Its first command opens a session; `stop` also closes the port. */
+/**
+ * Creates a client. Its first command opens a session; `stop` also closes the port.
+ *
+ * @example
+ * ```ts
+ * import { createClient, replicate } from 'raftchart';
+ * import { serveMachines, tcpClientPort } from 'raftchart/node';
+ * import { createMachine } from 'xstate';
+ *
+ * const machines = replicate({ cart: createMachine({}) });
+ * const servers = { s1: '127.0.0.1:7401' };
+ * const options = { id: 's1', cluster: 'shop', servers, folder: './clients', bootstrap: true };
+ * const server = await serveMachines(machines, options);
+ *
+ * // In any process:
+ * const port = tcpClientPort({ cluster: 'shop', servers: [servers.s1] });
+ * const client = createClient<any, any, any, any>({ port });
+ * await machines.actor(client, 'cart', 'ann').start();
+ * console.log((await machines.count(client)).total); // 1
+ * await client.stop();
+ * await server.stop();
+ * ```
+ */
 export function createClient<C, R, Q = void, A = unknown>(
   options: ClientOptions,
 ): Client<C, R, Q, A> {

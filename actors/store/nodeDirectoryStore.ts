@@ -8,6 +8,15 @@ import { walStore } from './wal/walStore.js';
  * use the folder at a time: opening a second one, in any process, fails with `RAFT_STORE_LOCKED`.
  * If the file system cannot guarantee the lock or durable syncs, `warn` is called on every `open`.
  * It also names the entry in which a server died. The default emits a Node process warning.
+ *
+ * @example
+ * ```ts
+ * import { bootstrapServer } from 'raftchart';
+ * import { directoryStore } from 'raftchart/node';
+ *
+ * const store = directoryStore('./data/s1');
+ * await bootstrapServer({ id: 's1', cluster: 'shop', servers: { s1: '10.0.0.1:7101' }, store });
+ * ```
  */
 export function directoryStore(path: string, warn: Warn = emitWarning): LogStore {
   return walStore({ disk: nodeDisk(path, warn) });

@@ -54,7 +54,25 @@ export interface MemoryNetworkOptions {
   readonly clock?: Clock | undefined;
 }
 
-/** Creates an empty network. */
+/**
+ * Creates an empty network.
+ *
+ * @example
+ * ```ts
+ * import { bootstrapServer, createServer, fromReducer } from 'raftchart';
+ * import { memoryNetwork, memoryStore } from 'raftchart';
+ *
+ * const store = memoryStore({ defer: setImmediate });
+ * const transport = memoryNetwork({ defer: setImmediate }).transport('s1');
+ * const member = { id: 's1', cluster: 'test', servers: { s1: 's1' }, store };
+ * await bootstrapServer(member);
+ * const stateMachine = fromReducer({ initial: 0, apply: (state) => ({ state, result: 'done' }) });
+ * const server = createServer({ ...member, stateMachine, transport });
+ * await server.start();
+ * console.log(await server.execute(1)); // done
+ * await server.stop();
+ * ```
+ */
 export function memoryNetwork(options: MemoryNetworkOptions): MemoryNetwork {
   const network = new Network(options);
   return {

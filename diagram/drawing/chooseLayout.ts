@@ -12,9 +12,9 @@ import { layeredLayout, shippedLayout } from './layeredLayout.js';
 
 /** What a picture shows, and how it is arranged. */
 export interface LayoutOptions {
-  /** Default: `auto`, which is `actions` if that fits on one screen, and otherwise `events`. */
+  /** What is shown. Default: `auto`: `actions` if that fits on one screen, or else `events`. */
   readonly detail?: Detail | 'auto' | undefined;
-  /** Default: `auto`, which is the direction that fits a screen best. */
+  /** The layout's direction. Default: `auto`, which is the direction that fits a screen best. */
   readonly direction?: Direction | 'auto' | undefined;
 }
 

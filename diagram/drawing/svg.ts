@@ -28,7 +28,7 @@ const finalStateRadius = 16;
 export interface SvgOptions {
   /** The title for screen readers. Default: the name of the machine. */
   readonly title?: string;
-  /** Default: `auto`, which follows the viewer's colour scheme. */
+  /** The colours. Default: `auto`, which follows the viewer's colour scheme. */
   readonly theme?: Theme;
 }
 

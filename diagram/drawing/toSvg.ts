@@ -17,6 +17,20 @@ export function layoutOf(chart: Chart): Promise<Drawing> {
  * Draws every state of a chart, and every change of state as an arrow. By default, actions are left
  * out if the picture would not fit on one screen with them. Rejects if the layout needs
  * `elkjs`, and that dependency is missing.
+ *
+ * @example
+ * ```ts
+ * import { writeFileSync } from 'node:fs';
+ * import { chartOf, toHtml, toSvg, withActive } from 'raftchart/diagram';
+ * import { createMachine } from 'xstate';
+ *
+ * const order = createMachine({
+ *   initial: 'open',
+ *   states: { open: { on: { pay: 'paid' } }, paid: {} },
+ * });
+ * writeFileSync('order.svg', await toSvg(withActive(chartOf(order), ['paid'])));
+ * writeFileSync('order.html', await toHtml(chartOf(order)));
+ * ```
  */
 export async function toSvg(chart: Chart, options: PictureOptions = {}): Promise<string> {
   return svgOf(await chooseLayout(chart, options), options.title ?? chart.name, options.theme);

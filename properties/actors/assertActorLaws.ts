@@ -129,8 +129,29 @@ export function searchActors<Ms extends MachinesByName>(
 
 /**
  * Runs {@link searchActors} and returns its result. Throws {@link LawBroken} on a violation.
+ *
  * @example
- * const { unreached } = assertActorLaws({ machines, command, activities: { charge: {} } });
+ * ```ts
+ * import * as fc from 'fast-check';
+ * import { replicate } from 'raftchart';
+ * import { assertActorLaws } from 'raftchart/properties';
+ * import { createMachine } from 'xstate';
+ *
+ * const order = createMachine({
+ *   initial: 'open',
+ *   states: { open: { on: { pay: 'paid' } }, paid: {}, refunded: {} },
+ * });
+ * const { unreached } = assertActorLaws({
+ *   machines: replicate({ order }),
+ *   command: fc.record({
+ *     machine: fc.constant('order' as const),
+ *     key: fc.constantFrom('a', 'b'),
+ *     event: fc.constant({ type: 'pay' }),
+ *   }),
+ *   runs: 1, // Use hundreds in a real test.
+ * });
+ * console.log(unreached.states.join()); // order.refunded
+ * ```
  */
 export function assertActorLaws<Ms extends MachinesByName>(
   search: ActorSearch<Ms>,

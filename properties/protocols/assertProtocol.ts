@@ -62,10 +62,25 @@ export function searchProtocol(options: ProtocolSearch): ProtocolSearchResult {
  * violated, and `NotTried` if a situation in `sometimes` never occurred.
  *
  * @example
- * assertProtocol({
- *   nodes: { a: { machine }, b: { machine } },
- *   always: { 'One Leader': (nodes) => !nodes.every((it) => it.snapshot.matches('leader')) },
+ * ```ts
+ * import { assertProtocol } from 'raftchart/properties';
+ * import { createMachine, emit } from 'xstate';
+ *
+ * const ping = emit({ type: 'send', to: 'receiver', message: { type: 'ping' } });
+ * const sender = createMachine({
+ *   initial: 'sending',
+ *   states: { sending: { entry: ping, after: { 100: { target: 'sending', reenter: true } } } },
  * });
+ * const receiver = createMachine({
+ *   initial: 'waiting',
+ *   states: { waiting: { on: { ping: 'reached' } }, reached: {} },
+ * });
+ * assertProtocol({
+ *   nodes: { sender: { machine: sender }, receiver: { machine: receiver } },
+ *   eventually: { Delivery: ([, it]) => it.snapshot.matches('reached') },
+ *   runs: 10,
+ * });
+ * ```
  */
 export function assertProtocol(options: ProtocolSearch): ProtocolSearchResult {
   const result = searchProtocol(options);

@@ -21,6 +21,7 @@ export interface SendEvent {
 }
 
 export interface NodeDefinition {
+  /** The statechart that the node runs. */
   readonly machine: AnyStateMachine;
   /**
    * Returns the part of the state that survives a crash, as a value that JSON can represent. It is

@@ -171,7 +171,29 @@ function reportLines(report: string | Error | undefined): string[] {
   return ['', `Could not write the report: ${report.message}`];
 }
 
-/** Runs {@link search} and returns its result. Throws {@link LawBroken} on a violation. */
+/**
+ * Runs {@link search} and returns its result. Throws {@link LawBroken} on a violation.
+ *
+ * @example
+ * ```ts
+ * import * as fc from 'fast-check';
+ * import { fromReducer } from 'raftchart';
+ * import { allLaws, assertLaws } from 'raftchart/properties';
+ * import { reducerModel } from 'raftchart/sim';
+ *
+ * const sum = {
+ *   initial: 0,
+ *   apply: (total: number, amount: number) => ({ state: total + amount, result: total + amount }),
+ * };
+ * assertLaws({
+ *   stateMachine: fromReducer(sum),
+ *   command: fc.nat(9),
+ *   model: reducerModel(sum),
+ *   laws: allLaws,
+ *   runs: 2, // Use hundreds in a real test.
+ * });
+ * ```
+ */
 export function assertLaws<C = number, R = unknown>(options: Search<C, R> = {}): SearchResult<C> {
   const result = search(options);
   if (result.found === undefined) return result;

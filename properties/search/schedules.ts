@@ -36,8 +36,9 @@ export interface ScheduleOptions<C = number> {
   readonly faults?: readonly FaultKind[];
   /** Length of a run, in virtual ms (default 4,000). */
   readonly forMs?: number;
-  /** Maximum number of fault windows (default 24) and of requests (default 60). */
+  /** Maximum number of fault windows (default 24). */
   readonly windowsMax?: number;
+  /** Maximum number of requests (default 60). */
   readonly loadMax?: number;
   /** Generates the clients' commands (default: numbers to add). */
   readonly command?: fc.Arbitrary<C>;

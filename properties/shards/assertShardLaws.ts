@@ -87,8 +87,24 @@ export function shardCampaign(search: ShardSearch<any, any, any, any>) {
 
 /**
  * Runs {@link searchShards} and returns its result. Throws {@link LawBroken} on a violation.
+ *
  * @example
- * assertShardLaws({ stateMachine: accounts, command: fc.record({ account, amount }) });
+ * ```ts
+ * import * as fc from 'fast-check';
+ * import { fromShardReducer } from 'raftchart';
+ * import { assertShardLaws } from 'raftchart/properties';
+ *
+ * assertShardLaws({
+ *   stateMachine: fromShardReducer({
+ *     shardCount: 16,
+ *     initial: 0,
+ *     shardOf: ({ shard }: { shard: number; amount: number }) => shard,
+ *     apply: (sum, { amount }) => ({ state: sum + amount, result: sum + amount }),
+ *   }),
+ *   command: fc.record({ shard: fc.nat(15), amount: fc.nat(100) }),
+ *   runs: 1, // Use hundreds in a real test.
+ * });
+ * ```
  */
 export function assertShardLaws<C, R, Q = never, A = never>(
   search: ShardSearch<C, R, Q, A>,

@@ -31,6 +31,19 @@ const strictDecoding = { fatal: true, ignoreBOM: true };
 /**
  * A key-value client for UTF-8 text. Every method rejects with the connection's error, or with a
  * {@link KvError} if the store replies with an error.
+ *
+ * @example
+ * ```ts
+ * import { createCluster } from 'raftchart';
+ * import { bytesCodec, Clerk, kvStateMachine } from 'raftchart/kv';
+ *
+ * const options = { servers: 1, stateMachine: kvStateMachine, codec: bytesCodec };
+ * const cluster = await createCluster(options);
+ * const clerk = new Clerk(cluster);
+ * await clerk.put('greeting', 'hello');
+ * console.log(await clerk.get('greeting')); // hello
+ * await cluster.stop();
+ * ```
  */
 export class Clerk {
   readonly #connection: ClerkConnection;

@@ -53,8 +53,22 @@ export interface MachineServer extends ActorConnection, AsyncDisposable {
  * Starts one server of a cluster that hosts the machines, in one group or several.
  *
  * @example
- * const server = await serveMachines(machines, { id: 's1', servers, folder: './data', groups: 3 });
- * await machines.actor(server, 'order', '7').execute({ type: 'pay' });
+ * ```ts
+ * import { replicate } from 'raftchart';
+ * import { serveMachines } from 'raftchart/node';
+ * import { createMachine } from 'xstate';
+ *
+ * const machines = replicate({ cart: createMachine({}) });
+ * const server = await serveMachines(machines, {
+ *   id: 's1',
+ *   servers: { s1: '127.0.0.1:7401' },
+ *   folder: './carts',
+ *   bootstrap: true, // For the first start only.
+ * });
+ * await machines.actor(server, 'cart', 'ann').start();
+ * console.log((await machines.count(server)).total); // 1
+ * await server.stop();
+ * ```
  */
 export async function serveMachines(
   machines: Replicated<any>,

@@ -155,6 +155,7 @@ export interface ReplicateOptions<Ms extends MachinesByName> {
 }
 
 export interface ListOptions<Name extends string = string> extends InstanceFilter, ReadOptions {
+  /** Selects the instances of this machine. Default: all machines. */
   readonly machine?: Name | undefined;
   /** The size of the page, from 1 to 1,000. Default: 100. */
   readonly limit?: number | undefined;
@@ -246,6 +247,22 @@ export function definitionOf(replicated: Replicated<any>): Definition {
  * Turns statecharts into a replicated state machine. Validates each machine and creates a throwaway
  * instance of it; throws {@link NotReplicable} with all problems found. The state of an instance is
  * limited to 1 MiB of JSON, so put unbounded data into separate instances.
+ *
+ * @example
+ * ```ts
+ * import { createCluster, replicate } from 'raftchart';
+ * import { createMachine } from 'xstate';
+ *
+ * const order = createMachine({
+ *   initial: 'open',
+ *   states: { open: { on: { pay: 'paid' } }, paid: {} },
+ * });
+ * const machines = replicate({ order });
+ * const cluster = await createCluster({ servers: 3, stateMachine: machines });
+ * const { snapshot } = await machines.actor(cluster, 'order', '7').execute({ type: 'pay' });
+ * console.log(snapshot.value); // paid
+ * await cluster.stop();
+ * ```
  */
 export function replicate<Ms extends MachinesByName>(
   machines: Ms,

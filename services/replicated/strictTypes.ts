@@ -100,6 +100,17 @@ export interface StrictOptions<
 /**
  * Like {@link replicate}, but the compiler also checks the `state` of `list` and `count`, the
  * context that `migrate` returns, and that `start` gets input if the machine needs more than `key`.
+ *
+ * @example
+ * ```ts
+ * import { replicateStrict, typedSendToInstance } from 'raftchart';
+ * import { createMachine } from 'xstate';
+ *
+ * const stock = createMachine({ types: { events: {} as { type: 'reserve' } } });
+ * const send = typedSendToInstance<{ stock: typeof stock }>();
+ * const order = createMachine({ entry: send('stock', 'lamp', { type: 'reserve' }) });
+ * export const machines = replicateStrict({ order, stock });
+ * ```
  */
 export function replicateStrict<
   Ms extends MachinesByName,

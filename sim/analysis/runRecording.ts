@@ -48,7 +48,19 @@ export interface Film extends Recording {
   readonly linearization?: Linearization;
 }
 
-/** Runs a schedule like `simulate`, or up to `until`, and records it in detail. */
+/**
+ * Runs a schedule like `simulate`, or up to `until`, and records it in detail.
+ *
+ * @example
+ * ```ts
+ * import { writeFileSync } from 'node:fs';
+ * import { runningSum } from 'raftchart/properties';
+ * import { film, toHtml } from 'raftchart/sim';
+ *
+ * const schedule = { servers: 3, forMs: 1_000, windows: [], load: [], deviations: [] };
+ * writeFileSync('run.html', toHtml(film({ schedule, seed: 1, stateMachine: runningSum })));
+ * ```
+ */
 export function film<C, R>({ model, ...options }: FilmOptions<C, R>): Film {
   const linearize = model && ((history: readonly Operation[]) => linearizationOf(history, model));
   return recordRun({ ...options, linearize }, (hooks) => new Simulation({ ...options, ...hooks }));

@@ -112,6 +112,7 @@ export interface ExploreOptions {
   readonly from?: readonly ServerView[] | undefined;
   /** Actions to take before the search starts, in the format of a trace. */
   readonly prefix?: readonly string[] | undefined;
+  /** Limits of the search; see {@link Bounds}. */
   readonly bounds?: Partial<Bounds> | undefined;
   /** Whether a write becomes durable in a separate action. Default `instant`. */
   readonly disk?: DiskSpeed | undefined;
@@ -119,6 +120,7 @@ export interface ExploreOptions {
   readonly symmetry?: boolean | undefined;
   /** The invariants to check. Default: the safety properties in Figure 3 of the Raft paper. */
   readonly laws?: readonly StateInvariant[] | undefined;
+  /** Timeouts and limits of the protocol. Default: `defaultSettings`. */
   readonly settings?: Partial<Settings> | undefined;
   /** Replaces the server statechart, for mutation testing. */
   readonly machine?: typeof productionMachine | undefined;
@@ -164,6 +166,14 @@ export interface Exploration {
  * Explores all states within the bounds.
  * @throws PrefixError if an action of the prefix is not enabled
  * @throws RangeError if there are more than five servers, or one in `from` is down
+ *
+ * @example
+ * ```ts
+ * import { explore } from 'raftchart/sim';
+ *
+ * const { violation } = explore({ servers: 2, bounds: { newTerms: 1, depth: 6 } });
+ * console.log(violation); // undefined
+ * ```
  */
 export function explore(options: ExploreOptions): Exploration {
   const { laws = figureThreeInvariants, nowMs = () => 0, onDepth = () => {} } = options;

@@ -40,6 +40,7 @@ export interface GroupServer {
 }
 
 export interface SimulatedGroupsOptions<C> {
+  /** The groups, their faults and their load. */
   readonly schedule: GroupsSchedule<C>;
   /** The random seed. Default 0. */
   readonly seed?: number | undefined;
@@ -388,7 +389,38 @@ export class SimulatedGroups<C = any, R = any> {
   }
 }
 
-/** Runs a schedule to its end, or to the first violation. */
+/**
+ * Runs a schedule to its end, or to the first violation.
+ *
+ * @example
+ * ```ts
+ * import { fromShardReducer, sharded } from 'raftchart';
+ * import { simulateGroups } from 'raftchart/sim';
+ *
+ * const counts = fromShardReducer({
+ *   shardCount: 16,
+ *   initial: 0,
+ *   shardOf: (shard: number) => shard,
+ *   apply: (count) => ({ state: count + 1, result: count + 1 }),
+ * });
+ * const run = simulateGroups({
+ *   seed: 1,
+ *   stateMachine: ({ group, execute }) =>
+ *     sharded(counts(), { group, isFirst: group === 'west', neighbours: { execute } }),
+ *   schedule: {
+ *     groups: ['west', 'east'],
+ *     servers: 3,
+ *     forMs: 2_000,
+ *     windows: [],
+ *     cutOffs: [],
+ *     load: [{ at: 1_000, client: 1, command: 7 }],
+ *     deviations: [],
+ *   },
+ *   directions: { partOf: (shard) => shard as number, whereInstead: () => undefined },
+ * });
+ * console.log(run.history[0]?.output); // 1
+ * ```
+ */
 export function simulateGroups<C>(options: SimulatedGroupsOptions<C>): Run {
   const groups = new SimulatedGroups(options);
   groups.finish();

@@ -95,6 +95,22 @@ export const defaultLimits: Limits = { states: 1_000_000 };
  * Checks a history for linearizability, separately for each of the model's keys. Reports the first
  * key that has a violation.
  * @throws RangeError if an operation returned before it was called
+ *
+ * @example
+ * ```ts
+ * import { checkLinearizable, type Operation, reducerModel } from 'raftchart/sim';
+ *
+ * const model = reducerModel({
+ *   initial: 0,
+ *   apply: (count: number) => ({ state: count + 1, result: count + 1 }),
+ * });
+ * const increment = { kind: 'command', input: 1, outcome: 'done' } as const;
+ * const history: Operation<number, number>[] = [
+ *   { ...increment, client: 1, called: 0, returned: 1, output: 1 },
+ *   { ...increment, client: 2, called: 2, returned: 3, output: 1 }, // A lost update.
+ * ];
+ * console.log(checkLinearizable(history, model).verdict); // violated
+ * ```
  */
 export function checkLinearizable<S, I, O>(
   history: readonly Operation<I, O>[],

@@ -290,6 +290,17 @@ async function readPart(file: ReadableFile, offset: number, length: number): Pro
 /**
  * Registers one test with `runner` for each guarantee of a {@link Disk}. Every test runs on a fresh
  * disk from `make`.
+ *
+ * @example
+ * ```ts
+ * import { describe, it } from 'node:test';
+ * import { type DiskUnderTest, diskContract } from 'raftchart/testing';
+ *
+ * // Registers the tests of a disk. `make` returns a prepared, empty one.
+ * export function testDisk(make: () => Promise<DiskUnderTest>) {
+ *   describe('my disk', () => diskContract(make, { describe, it }));
+ * }
+ * ```
  */
 export function diskContract(make: () => Promise<DiskUnderTest>, runner: Runner): void {
   const end = async (subject: DiskUnderTest): Promise<void> => subject.close?.();

@@ -548,6 +548,22 @@ const closingTests: ContractTests<LogStoreUnderTest> = {
 /**
  * Registers one test with `runner` for each guarantee of a {@link LogStore}. Every test runs on a
  * fresh store from `make`.
+ *
+ * @example
+ * ```ts
+ * import { describe, it } from 'node:test';
+ * import type { LogStore } from 'raftchart';
+ * import { logStoreContract } from 'raftchart/testing';
+ *
+ * // Registers the tests of a store. `open` returns a new store on the storage with this name.
+ * export function testStore(open: (name: string) => LogStore) {
+ *   const make = async () => {
+ *     const name = crypto.randomUUID();
+ *     return { store: open(name), reopen: async () => open(name) };
+ *   };
+ *   logStoreContract(make, { describe, it });
+ * }
+ * ```
  */
 export function logStoreContract(make: () => Promise<LogStoreUnderTest>, runner: Runner): void {
   const end = async (subject: LogStoreUnderTest): Promise<void> => subject.close?.();

@@ -559,6 +559,17 @@ function entryOf(index: number) {
 /**
  * Registers one test with `runner` for each guarantee of a {@link Transport}. Every test runs on a
  * fresh pair from `make`.
+ *
+ * @example
+ * ```ts
+ * import { describe, it } from 'node:test';
+ * import { type TransportPair, transportContract } from 'raftchart/testing';
+ *
+ * // Registers the tests of a transport. `make` returns two ends that are not open yet.
+ * export function testTransport(make: () => Promise<TransportPair>) {
+ *   describe('my transport', () => transportContract(make, { describe, it }));
+ * }
+ * ```
  */
 export function transportContract(make: () => Promise<TransportPair>, runner: Runner): void {
   const groups = {

@@ -10,6 +10,7 @@
  *   directives are present
  * - `<!-- file: name -->`: the name under which the text tells the reader to save a JSON block
  */
+import { execFileSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 
@@ -42,11 +43,20 @@ export function manualPages(): readonly string[] {
     .sort();
 }
 
+/** Returns the programs under `@example` in doc comments, which the API reference shows. */
+export function apiExamples(): readonly Block[] {
+  const search = ['grep', '-l', '^ \\* @example$', '--', '*.ts'];
+  const files = execFileSync('git', search, { cwd: root, encoding: 'utf8' }).trim().split('\n');
+  return files.flatMap((file) => {
+    const uncommented = readFileSync(root + file, 'utf8').replaceAll(/^ \* ?/gmu, '');
+    return blocksOf(file, uncommented).filter(({ text }) => text.startsWith('import '));
+  });
+}
+
 const fileNameLine = /^\/\/ ([\w./-]+\.[cm]?[jt]sx?)\n/u;
 const fencePattern = /(?:<!--\s*((?:(?!-->)[^])*)-->\n+)?```(\w+)\n([^]*?)\n```$/gmu;
 
-function blocksOf(file: string): readonly Block[] {
-  const text = readFileSync(root + file, 'utf8');
+function blocksOf(file: string, text = readFileSync(root + file, 'utf8')): readonly Block[] {
   return [...text.matchAll(fencePattern)].map((match) => {
     const [whole, comment = '', language, code] = match as unknown as [
       string,

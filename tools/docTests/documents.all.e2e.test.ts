@@ -1,23 +1,28 @@
 /**
- * Type-checks and runs the programs in the README and the manual, and parses their JSON files.
- * `documentCommands.all.e2e.test.ts` runs the shell commands.
+ * Type-checks and runs the programs in the README, the manual and the doc comments, and parses the
+ * JSON files. `documentCommands.all.e2e.test.ts` runs the shell commands.
  */
 import { execFile } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { fileURLToPath, pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { freePorts } from '../../cli/freePorts.js';
 import { sampleOf } from '../../properties/testSupport/sampling.js';
 import { parseHistory } from '../../sim/format/historyFormat.js';
 import { parseSchedule } from '../../sim/format/scheduleFormat.js';
-import { type Block, documentBlocks, expectedOutput } from './documentBlocks.fixture.js';
+import {
+  apiExamples,
+  type Block,
+  documentBlocks,
+  expectedOutput,
+} from './documentBlocks.fixture.js';
 import { createCertificateFolder } from './documentMachines.fixture.js';
 
 const run = promisify(execFile);
-/** A free port that replaces the documented 8080. */
-const httpPort = String((await freePorts(1))[0]);
+/** Free ports that replace the documented 8080, and the 7401 of doc comments. */
+const [httpPort = '', raftPort = ''] = (await freePorts(2)).map(String);
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const blocks = documentBlocks();
 const blocksIn = (...languages: readonly string[]) =>
@@ -37,10 +42,12 @@ describe('the programs of the documents', () => {
   const tests = runnable.filter(({ isTest }) => isTest);
   // A block with a file name is run by the shell commands of its page.
   const standalone = runnable.filter(({ isTest, file }) => !isTest && file === undefined);
-  for (const block of programs) {
+  const examples = apiExamples();
+  for (const block of [...programs, ...examples]) {
     const file = path.join(folder, 'pages', pathOf(block));
     mkdirSync(path.dirname(file), { recursive: true });
-    writeFileSync(file, `${block.beginsWith}\n${block.text}\n`.replaceAll('8080', httpPort));
+    const text = examples.includes(block) ? block.text.replaceAll('7401', raftPort) : block.text;
+    writeFileSync(file, `${block.beginsWith}\n${text}\n`.replaceAll('8080', httpPort));
   }
   const workingFolder = createCertificateFolder(`${folder}/here`, 'north/a');
 
@@ -85,6 +92,24 @@ describe('the programs of the documents', () => {
       for (const word of expectedOutput(block.text)) expect(lines.shift()).toContain(word);
     },
   );
+
+  it('include examples in doc comments, which run in one process and exit', async ({ signal }) => {
+    const separator = '--- next example';
+    const imports = examples.map(
+      (block) =>
+        `console.log('${separator}'); await import('${pathToFileURL(builtOf(block)).href}');`,
+    );
+    const [cwd, main] = [`${folder}/examples`, `${folder}/examples.js`];
+    mkdirSync(cwd);
+    writeFileSync(main, imports.join('\n'));
+    const { stdout } = await run(process.execPath, [main], { cwd, signal });
+    const outputs = stdout.split(`${separator}\n`).slice(1);
+    expect(examples.length).toBeGreaterThan(50);
+    examples.forEach(({ text, location }, i) => {
+      const lines = outputs[i]!.split('\n');
+      for (const word of expectedOutput(text)) expect(lines.shift(), location).toContain(word);
+    });
+  });
 
   describe.each(withLocations(tests))('pass as tests: %s', async (_, block) => {
     await import(path.join(folder, 'pages', pathOf(block)));

@@ -35,6 +35,14 @@ import type { WalStoreOptions } from './walStoreOptions.js';
 /**
  * Creates the production {@link LogStore} on a disk of your choice. Does no I/O until `open`.
  * Throws a RangeError for invalid limits.
+ *
+ * @example
+ * ```ts
+ * import { type Disk, walStore } from 'raftchart';
+ *
+ * // Returns the `store` of a server that keeps its log on a disk of your own.
+ * export const storeOn = (disk: Disk) => walStore({ disk, segmentBytes: 4 * 1024 * 1024 });
+ * ```
  */
 export function walStore(options: WalStoreOptions): LogStore {
   return new WalStore(options);

@@ -84,7 +84,19 @@ export interface TcpClientPort {
   close(done?: () => void): void;
 }
 
-/** Creates a client port, which dials on the first request. Throws for invalid options. */
+/**
+ * Creates a client port, which dials on the first request. Throws for invalid options.
+ *
+ * @example
+ * ```ts
+ * import { createClient } from 'raftchart';
+ * import { tcpClientPort } from 'raftchart/node';
+ *
+ * const port = tcpClientPort({ cluster: 'shop', servers: ['127.0.0.1:7401'] });
+ * const client = createClient({ port }); // It connects at its first request.
+ * await client.stop();
+ * ```
+ */
 export function tcpClientPort(options: TcpClientOptions): TcpClientPort {
   return new TcpClient(options);
 }

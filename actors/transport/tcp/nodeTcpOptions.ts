@@ -45,12 +45,17 @@ export interface TcpOptions {
   readonly strangersMax?: number;
   /** Limit on pending watches per connection. Further ones fail with `notDone`. Default: 4,096. */
   readonly watchesMax?: number;
+  /** Limits on forwarded requests: pending ones per stream (65,536), and incoming streams (64). */
   readonly forward?: {
     /** Limit on pending requests per stream. Further ones fail with `notDone`. Default: 65,536. */
     readonly requestsMax?: number;
     /** Limit on incoming streams from other servers. Further ones are rejected. Default: 64. */
     readonly connectionsMax?: number;
   };
+  /**
+   * Limits for native clients: pending requests (4,096) and queued bytes (4 MiB) of each, connected
+   * clients (1,024), and the bytes of partially received requests (64 MiB).
+   */
   readonly client?: {
     /** Limit on pending requests per client. Further ones fail with `notDone`. Default: 4,096. */
     readonly requestsMax?: number;

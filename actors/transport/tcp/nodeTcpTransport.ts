@@ -35,7 +35,20 @@ import { type TcpLimits, type TcpOptions, tcpLimits } from './nodeTcpOptions.js'
 import { createTokenCheck, validatePlainText, validateToken } from './nodeTcpSecurity.js';
 import { TlsCredentials } from './nodeTls.js';
 
-/** Creates a TCP transport. It does no I/O until `open`, which also reports invalid options. */
+/**
+ * Creates a TCP transport. It does no I/O until `open`, which also reports invalid options.
+ *
+ * @example
+ * ```ts
+ * import { tcpTransport, tlsFiles } from 'raftchart/node';
+ *
+ * // The `transport` of `createServer`.
+ * export const transport = tcpTransport({
+ *   listen: '0.0.0.0:7101',
+ *   tls: tlsFiles({ ca: 'ca.pem', cert: 's1.pem', key: 's1.key' }),
+ * });
+ * ```
+ */
 export function tcpTransport(options: TcpOptions = {}): Transport {
   return new TcpTransport(options);
 }

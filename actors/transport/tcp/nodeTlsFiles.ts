@@ -9,6 +9,7 @@ export interface TlsOptions {
   readonly ca: string;
   /** This side's certificate, followed by any intermediates. Optional for a client. */
   readonly cert?: string | undefined;
+  /** The private key of `cert`. */
   readonly key?: string | undefined;
   /** The CA of client certificates, which cannot identify a server. Default: `ca`. */
   readonly clientCa?: string | undefined;

@@ -22,6 +22,16 @@ import { readsAreFresh } from './readsAreFresh.js';
 import { equalState } from './replicasAgree.js';
 import { stateMachineSafety } from './stateMachineSafety.js';
 
+/**
+ * The invariants of the protocol alone. `allLaws` adds those on disks, clients and progress.
+ *
+ * @example
+ * ```ts
+ * import { assertLaws, raftLaws } from 'raftchart/properties';
+ *
+ * assertLaws({ laws: raftLaws, servers: 3, runs: 1 }); // Use hundreds in a real test.
+ * ```
+ */
 export const raftLaws: readonly Law[] = [
   electionSafety,
   leaderAppendOnly,

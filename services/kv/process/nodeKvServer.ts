@@ -14,7 +14,23 @@ import type { KvServerOptions } from './server/kvServerOptions.js';
 
 export type { KvServer, Notice } from './kvProcess.js';
 
-/** Creates a key-value server. Call `start` to run it. */
+/**
+ * Creates a key-value server. Call `start` to run it.
+ *
+ * @example
+ * ```ts
+ * import { promisify } from 'node:util';
+ * import { aclFile, foundKvServer, kvServer } from 'raftchart/kv';
+ *
+ * const member = { id: 's1', cluster: 'main', servers: { s1: '127.0.0.1:7401' }, folder: './kv' };
+ * await promisify(foundKvServer)(member); // Before the first start only.
+ * const acl = process.env.ACL_FILE ? aclFile(process.env.ACL_FILE) : undefined;
+ * const server = kvServer({ ...member, redisPort: 8080, acl });
+ * await promisify((done: (error?: Error) => void) => server.start(done))();
+ * console.log(server.status().id); // s1
+ * await new Promise<void>((resolve) => server.stop(resolve));
+ * ```
+ */
 export function kvServer(options: KvServerOptions): KvServer {
   return new KvProcess(options, nodePlatform(options));
 }

@@ -28,8 +28,17 @@ export interface DevServer extends ActorConnection, AsyncDisposable {
  * server stops cleanly on SIGINT and SIGTERM.
  *
  * @example
- * const server = await devServer(machines);
- * await machines.actor(server, 'order', '7').execute({ type: 'pay' });
+ * ```ts
+ * import { replicate } from 'raftchart';
+ * import { devServer } from 'raftchart/node';
+ * import { createMachine } from 'xstate';
+ *
+ * const machines = replicate({ cart: createMachine({}) });
+ * const server = await devServer(machines, { port: 8080 });
+ * await machines.actor(server, 'cart', 'ann').start();
+ * console.log(server.url); // http://127.0.0.1:8080
+ * await server.stop();
+ * ```
  */
 export async function devServer<Ms extends MachinesByName, User = undefined>(
   machines: Replicated<Ms>,

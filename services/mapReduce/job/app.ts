@@ -62,7 +62,22 @@ export interface LinesApp<V extends Json = any> extends AppBase<V> {
   map(name: string, lines: Iterable<string>, emit: Emit<V>): MapAnswer<V>;
 }
 
-/** A MapReduce app. Its module exports the members by name, or as one default object. */
+/**
+ * A MapReduce app. Its module exports the members by name, or as one default object.
+ *
+ * @example
+ * ```ts
+ * import type { MapReduceApp } from 'raftchart/mapreduce';
+ *
+ * const wordCount: MapReduceApp<number> = {
+ *   map(_, contents, emit) {
+ *     for (const word of contents.match(/\w+/gu) ?? []) emit(word, 1);
+ *   },
+ *   reduce: (_, counts) => [...counts].length,
+ * };
+ * export default wordCount;
+ * ```
+ */
 export type MapReduceApp<V extends Json = any> = ContentsApp<V> | LinesApp<V>;
 
 /** The named parameters that a job passes to its app. */

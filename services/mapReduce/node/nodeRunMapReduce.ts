@@ -79,6 +79,22 @@ export class JobCancelled extends Error {
  * starts. An unsuccessful job rejects with {@link JobFailed}, {@link JobCancelled} or
  * `WorkersFailed`. An unreachable cluster rejects with a `RaftError`. No output is left in any of
  * these cases.
+ *
+ * @example
+ * ```ts
+ * import { readFileSync, writeFileSync } from 'node:fs';
+ * import { runMapReduce } from 'raftchart/mapreduce/node';
+ *
+ * writeFileSync('words.txt', 'to be or not to be');
+ * const { outputs } = await runMapReduce({
+ *   app: 'wordCount', // Or the path of a module.
+ *   files: ['words.txt'],
+ *   outFolder: 'counts',
+ *   reduceCount: 1,
+ *   workers: 1,
+ * });
+ * console.log(readFileSync(outputs[0], 'utf8').split('\n')[0]); // be 2
+ * ```
  */
 export async function runMapReduce(options: MapReduceOptions): Promise<MapReduceResult> {
   const { signal } = options;

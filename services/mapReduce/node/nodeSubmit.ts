@@ -24,9 +24,11 @@ export interface JobRequest
   extends Partial<Omit<JobPlan, 'app' | 'files' | 'inFolder' | 'outFolder'>> {
   /** The path of a module, or the name of a built-in app. */
   readonly app: string;
+  /** The parameters of an app whose module exports a function. Default: none. */
   readonly parameters?: Parameters;
   /** The input files or folders. `-` means standard input, which only local workers can read. */
   readonly files: readonly string[];
+  /** The folder for the output files. */
   readonly outFolder: string;
 }
 

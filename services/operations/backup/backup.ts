@@ -112,6 +112,27 @@ export interface RestoreServerOptions extends FoundOptions {
  * Bootstraps an initial member of a new cluster, with the state of a backup. Call it in place of
  * `bootstrapServer` for each member, with the same backup, `cluster` and `servers`. Rejects with a
  * {@link BackupError}, and leaves the store untouched, if the backup is damaged.
+ *
+ * @example
+ * ```ts
+ * import { createReadStream, createWriteStream } from 'node:fs';
+ * import { pipeline } from 'node:stream/promises';
+ * import { backup, createCluster, fromReducer, restoreServer } from 'raftchart';
+ * import { directoryStore } from 'raftchart/node';
+ *
+ * const stateMachine = fromReducer({ initial: 0, apply: (state) => ({ state, result: state }) });
+ * const cluster = await createCluster({ servers: 1, stateMachine });
+ * await pipeline(backup(cluster), createWriteStream('shop.backup'));
+ * await cluster.stop();
+ *
+ * await restoreServer({
+ *   id: 'r1',
+ *   cluster: 'copy',
+ *   servers: { r1: '127.0.0.1:7401' },
+ *   store: directoryStore('./restored'),
+ *   backup: () => createReadStream('shop.backup'),
+ * });
+ * ```
  */
 export async function restoreServer(options: RestoreServerOptions): Promise<BackupHeader> {
   const { id, servers, addresses = {}, random = systemRandom() } = options;

@@ -16,6 +16,18 @@ const attemptsMax = 3;
 /**
  * Writes a backup of a running cluster to a file, and resolves with its size in bytes. The file
  * appears only when it is complete and durable. An interrupted backup is retried up to twice.
+ *
+ * @example
+ * ```ts
+ * import { createCluster, replicate } from 'raftchart';
+ * import { backupToFile } from 'raftchart/node';
+ * import { createMachine } from 'xstate';
+ *
+ * const machines = replicate({ cart: createMachine({}) });
+ * const cluster = await createCluster({ servers: 1, stateMachine: machines });
+ * console.log((await backupToFile(cluster, 'carts.backup')) > 0); // true
+ * await cluster.stop();
+ * ```
  */
 export async function backupToFile(
   source: BackupSource,

@@ -29,7 +29,16 @@ export function nodeLogger(options: LogOptions & Pick<LoggerOptions, 'sourceOf'>
  * server, a cluster, a key-value server, or a list of them. Returns a function that stops logging.
  *
  * @example
- * logEvents(server, { format: 'json' });
+ * ```ts
+ * import { createCluster, fromReducer } from 'raftchart';
+ * import { logEvents, publishEvents } from 'raftchart/node';
+ *
+ * const stateMachine = fromReducer({ initial: 0, apply: (state) => ({ state, result: state }) });
+ * const cluster = await createCluster({ servers: 1, stateMachine });
+ * logEvents(cluster, { format: 'json', level: 'warn' });
+ * for (const server of cluster.servers.values()) publishEvents(server);
+ * await cluster.stop();
+ * ```
  */
 export function logEvents(servers: Monitorable, options: LogOptions = {}): () => void {
   const logger = nodeLogger(options);

@@ -46,8 +46,18 @@ export interface MonitoringHandler {
  * them. It counts from now on, so create it before the servers start.
  *
  * @example
- * const monitoring = createMonitoringHandler(server);
- * http.createServer(monitoring.node).listen(9100);
+ * ```ts
+ * import { createCluster, fromReducer } from 'raftchart';
+ * import { createMonitoringHandler } from 'raftchart/node';
+ *
+ * const stateMachine = fromReducer({ initial: 0, apply: (state) => ({ state, result: state }) });
+ * const cluster = await createCluster({ servers: 1, stateMachine });
+ * const monitoring = createMonitoringHandler(cluster); // Mount `.node`, `.fetch` or `.fastify`.
+ * const response = await monitoring.fetch(new Request('http://localhost/live'));
+ * console.log(response.status); // 200
+ * monitoring.close();
+ * await cluster.stop();
+ * ```
  */
 export function createMonitoringHandler(
   servers: Monitorable,

@@ -79,6 +79,25 @@ const definitionsByLogic = new WeakMap<object, ActivityDefinition>();
  * becomes `{ name, message, cause }` with its own fields.
  *
  * Outside a cluster it behaves like XState's `fromPromise`, and `options` have no effect.
+ *
+ * @example
+ * ```ts
+ * import { activity, createCluster, replicate } from 'raftchart';
+ * import { createActor, setup, waitFor } from 'xstate';
+ *
+ * const charge = activity(async ({ id }) => `receipt ${id}`, { retry: { attempts: 3 } });
+ * const order = setup({ actors: { charge } }).createMachine({
+ *   initial: 'charging',
+ *   states: { charging: { invoke: { src: 'charge', onDone: 'paid' } }, paid: {} },
+ * });
+ * const machines = replicate({ order });
+ * const cluster = await createCluster({ servers: 1, stateMachine: machines });
+ * const logic = machines.actor(cluster, 'order', '7');
+ * await logic.start();
+ * const { value } = await waitFor(createActor(logic).start(), (it) => it.matches('paid'));
+ * console.log(value); // paid
+ * await cluster.stop();
+ * ```
  */
 export function activity<O, I = unknown>(
   work: ActivityWork<O, I>,

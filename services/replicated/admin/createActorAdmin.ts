@@ -58,7 +58,19 @@ import { missingReason, type RepairReply } from './repairs.js';
  * client, with one group or several.
  *
  * @example
- * await actorAdmin(cluster).retry({ where: { machine: 'order', condition: 'failed' } });
+ * ```ts
+ * import { actorAdmin, createCluster, replicate } from 'raftchart';
+ * import { createMachine } from 'xstate';
+ *
+ * const machines = replicate({ order: createMachine({}) });
+ * const cluster = await createCluster({ servers: 1, stateMachine: machines });
+ * const admin = actorAdmin(cluster);
+ * await machines.actor(cluster, 'order', '7').start();
+ * await admin.retry({ where: { machine: 'order', condition: 'failed' } });
+ * const history = await admin.history({ machine: 'order', key: '7' });
+ * console.log(history?.entries[0]?.cause); // start
+ * await cluster.stop();
+ * ```
  */
 export function actorAdmin(connection: ActorConnection): ActorAdmin {
   return {

@@ -12,6 +12,7 @@ import { summaryOf } from './instanceSummary.js';
 export interface InstanceFilter {
   /** Selects the instances of the machine with this name. Default: all machines. */
   readonly machine?: string | undefined;
+  /** Selects the instances whose key starts with this text. */
   readonly prefix?: string | undefined;
   /** Selects instances by state, like `snapshot.matches`: `'paying'` or `{ paying: 'card' }`. */
   readonly state?: StateValue | undefined;

@@ -54,7 +54,22 @@ export type Computed<T, Args, Params> = T | ((args: Args, params: Params) => T);
  * Outside a cluster, the action emits `{ type: 'xstate.replicated.message', machine, key, event }`.
  *
  * @example
- * entry: sendToInstance('stock', ({ context }) => context.article, { type: 'reserve' })
+ * ```ts
+ * import { createCluster, replicate, sendToInstance } from 'raftchart';
+ * import { createActor, createMachine, waitFor } from 'xstate';
+ *
+ * const order = createMachine({ entry: sendToInstance('stock', 'lamp', { type: 'reserve' }) });
+ * const stock = createMachine({
+ *   initial: 'free',
+ *   states: { free: { on: { reserve: 'reserved' } }, reserved: {} },
+ * });
+ * const machines = replicate({ order, stock });
+ * const cluster = await createCluster({ servers: 1, stateMachine: machines });
+ * await machines.actor(cluster, 'order', '7').start();
+ * const lamp = createActor(machines.actor(cluster, 'stock', 'lamp')).start();
+ * console.log((await waitFor(lamp, (it) => it.matches('reserved'))).value); // reserved
+ * await cluster.stop();
+ * ```
  */
 export function sendToInstance<
   C extends MachineContext,

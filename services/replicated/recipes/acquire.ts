@@ -28,6 +28,20 @@ export class Grant extends Lease {
  * Waits for a permit, and meanwhile keeps renewing the caller's place in the queue. If the signal
  * aborts, rejects with the signal's reason. If the queue is full or the connection has stopped,
  * rejects with a `RaftError`.
+ *
+ * @example
+ * ```ts
+ * import { createCluster, replicate } from 'raftchart';
+ * import { acquire, lock, tryAcquire } from 'raftchart/recipes';
+ *
+ * const machines = replicate({ lock });
+ * const cluster = await createCluster({ servers: 1, stateMachine: machines });
+ * const printer = machines.actor(cluster, 'lock', 'printer');
+ * const grant = await acquire(printer, { holder: 'ann' });
+ * console.log(await tryAcquire(printer, { holder: 'bob' })); // undefined
+ * await grant.release();
+ * await cluster.stop();
+ * ```
  */
 export async function acquire(logic: SemaphoreLogic, options: AcquireOptions = {}): Promise<Grant> {
   return new Acquisition(logic, options).waitUntilGranted();

@@ -28,7 +28,20 @@ export interface Counter {
   value(): Promise<number>;
 }
 
-/** Creates a client for a replicated counter, given the counter's actor logic. */
+/**
+ * Creates a client for a replicated counter, given the counter's actor logic.
+ *
+ * @example
+ * ```ts
+ * import { createCluster, replicate } from 'raftchart';
+ * import { counter, counterOf } from 'raftchart/recipes';
+ *
+ * const machines = replicate({ counter });
+ * const cluster = await createCluster({ servers: 1, stateMachine: machines });
+ * console.log(await counterOf(machines.actor(cluster, 'counter', 'orders')).add()); // 1
+ * await cluster.stop();
+ * ```
+ */
 export function counterOf(logic: ReplicatedLogic<typeof counter>): Counter {
   return {
     add: async (by = 1) => (await logic.execute({ type: 'add', by })).snapshot.context.value,

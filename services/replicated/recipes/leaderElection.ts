@@ -28,6 +28,18 @@ export interface Office extends Leadership {}
  * to be elected again. If `options.signal` aborts before the election is won, rejects with the
  * signal's reason. A later abort is passed on to `work`, and the leader resigns once `work` has
  * ended.
+ *
+ * @example
+ * ```ts
+ * import { createCluster, replicate } from 'raftchart';
+ * import { election, lead } from 'raftchart/recipes';
+ *
+ * const machines = replicate({ election });
+ * const cluster = await createCluster({ servers: 1, stateMachine: machines });
+ * const reports = machines.actor(cluster, 'election', 'reports');
+ * console.log(await lead(reports, async ({ token }) => `led with token ${token}`)); // led
+ * await cluster.stop();
+ * ```
  */
 export async function lead<T>(
   logic: SemaphoreLogic,

@@ -80,7 +80,22 @@ export interface ReplicatedMap<V> {
   update(key: string, change: (value: V | undefined) => V | undefined): Promise<V | undefined>;
 }
 
-/** Creates a client for a replicated map, given the map's actor logic. */
+/**
+ * Creates a client for a replicated map, given the map's actor logic.
+ *
+ * @example
+ * ```ts
+ * import { createCluster, replicate } from 'raftchart';
+ * import { map, mapOf } from 'raftchart/recipes';
+ *
+ * const machines = replicate({ map });
+ * const cluster = await createCluster({ servers: 1, stateMachine: machines });
+ * const prices = mapOf<number>(machines.actor(cluster, 'map', 'prices'));
+ * await prices.set('tea', 3);
+ * await prices.update('tea', (price = 0) => price + 1);
+ * await cluster.stop();
+ * ```
+ */
 export function mapOf<V>(logic: ReplicatedLogic<typeof map>): ReplicatedMap<V> {
   const entries = async () =>
     (await logic.read()).context.entries as ReadonlyMap<string, MapEntry<V>>;

@@ -50,7 +50,24 @@ export interface ReplicatedQueue<V> {
   size(): Promise<{ readonly ready: number; readonly taken: number }>;
 }
 
-/** Creates a client for a replicated queue, given the queue's actor logic. */
+/**
+ * Creates a client for a replicated queue, given the queue's actor logic.
+ *
+ * @example
+ * ```ts
+ * import { createCluster, replicate } from 'raftchart';
+ * import { queue, queueOf } from 'raftchart/recipes';
+ *
+ * const machines = replicate({ queue });
+ * const cluster = await createCluster({ servers: 1, stateMachine: machines });
+ * const jobs = queueOf<{ order: number }>(machines.actor(cluster, 'queue', 'jobs'));
+ * await jobs.push({ order: 7 });
+ * const item = await jobs.take();
+ * console.log(item.value.order); // 7
+ * await item.acknowledge();
+ * await cluster.stop();
+ * ```
+ */
 export function queueOf<V>(logic: ReplicatedLogic<Queue>): ReplicatedQueue<V> {
   return {
     async push(value) {

@@ -14,6 +14,7 @@ export interface Schedule {
 }
 
 export interface RunCronOptions extends OwnerOptions, LeaseTimes {
+  /** When to run, such as `every(60_000)`. */
   readonly schedule: Schedule;
   /** A display name for the runner. Default: *anonymous*. */
   readonly runner?: string | undefined;
@@ -63,6 +64,23 @@ export function every(periodMs: number, offsetMs = 0): Schedule {
  * signal has aborted and the last run has ended. Rejects with a `RaftError` if the connection
  * stops. Also rejects if `work` throws, so `work` must catch errors that should not stop the
  * runner.
+ *
+ * @example
+ * ```ts
+ * import { createCluster, replicate } from 'raftchart';
+ * import { cron, every, runCron } from 'raftchart/recipes';
+ *
+ * const machines = replicate({ cron });
+ * const cluster = await createCluster({ servers: 1, stateMachine: machines });
+ * const shutdown = new AbortController();
+ * const work = async () => {
+ *   console.log('cleaned'); // cleaned
+ *   shutdown.abort();
+ * };
+ * const options = { schedule: every(200), signal: shutdown.signal };
+ * await runCron(machines.actor(cluster, 'cron', 'cleanup'), work, options);
+ * await cluster.stop();
+ * ```
  */
 export async function runCron(
   logic: CronLogic,

@@ -60,7 +60,22 @@ export type SemaphoreEvent =
 /** The maximum number of clients that may wait for a permit. */
 export const waitersMax = 100;
 
-/** Creates a semaphore machine with 1 to 1,000 permits. */
+/**
+ * Creates a semaphore machine with 1 to 1,000 permits.
+ *
+ * @example
+ * ```ts
+ * import { createCluster, replicate } from 'raftchart';
+ * import { acquire, semaphore } from 'raftchart/recipes';
+ *
+ * const machines = replicate({ pool: semaphore(2) });
+ * const cluster = await createCluster({ servers: 1, stateMachine: machines });
+ * const pool = machines.actor(cluster, 'pool', 'database');
+ * const grants = [await acquire(pool), await acquire(pool)]; // A third caller would wait.
+ * for (const grant of grants) await grant.release();
+ * await cluster.stop();
+ * ```
+ */
 export function semaphore(permits: number) {
   if (!(Number.isSafeInteger(permits) && permits >= 1 && permits <= 1_000)) {
     throw new RangeError(`permits: ${permits} is not an integer from 1 to 1000`);

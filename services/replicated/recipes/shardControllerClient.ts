@@ -20,7 +20,22 @@ export interface ShardController {
   query(configurationNumber: number): Promise<ShardConfiguration | undefined>;
 }
 
-/** Creates a client for a replicated shard controller, given the controller's actor logic. */
+/**
+ * Creates a client for a replicated shard controller, given the controller's actor logic.
+ *
+ * @example
+ * ```ts
+ * import { createCluster, replicate } from 'raftchart';
+ * import { ownerOf, shards, shardsOf } from 'raftchart/recipes';
+ *
+ * const machines = replicate({ shards: shards(12) });
+ * const cluster = await createCluster({ servers: 1, stateMachine: machines });
+ * const controller = shardsOf(machines.actor(cluster, 'shards', 'tenants'));
+ * const { ranges } = await controller.join({ east: ['db1:5432'] });
+ * console.log(ownerOf(ranges, 3)); // east
+ * await cluster.stop();
+ * ```
+ */
 export function shardsOf(logic: ReplicatedLogic<ReturnType<typeof shards>>): ShardController {
   const changeConfiguration = async (event: ShardsEvent) =>
     (await logic.execute(event)).snapshot.context.latest;

@@ -24,6 +24,7 @@ export interface WebClientOptions extends FetchOption {
    * `wait`: it stays active, shows the error in `snapshot.failure`, and continues after `retry`.
    */
   readonly whenFailed?: 'end' | 'wait';
+  /** The clock for timeouts. Default: the system clock. */
   readonly clock?: Clock;
   /** The random source for request ids and retry jitter. Default: the platform's generator. */
   readonly random?: Random;
@@ -60,9 +61,17 @@ export interface WebClient<R = unknown, Contexts = object> {
  * per page is enough, because it watches all instances with a single long poll.
  *
  * @example
- * const client = createWebClient<typeof machines>('/actors');
- * const cart = createActor(client.actor('cart', 'ann')).start();
- * cart.send({ type: 'add', item: 'tea' });
+ * ```ts
+ * import { createWebClient } from 'raftchart/web';
+ * import { createActor } from 'xstate';
+ *
+ * // Shows a cart in a page whose server has mounted the handler at `/actors`.
+ * export function showCart(user: string, render: (state: unknown) => void) {
+ *   const cart = createActor(createWebClient('/actors').actor('cart', user));
+ *   cart.subscribe((snapshot) => render(snapshot.value));
+ *   return cart.start();
+ * }
+ * ```
  */
 export function createWebClient<R = unknown, Contexts = object>(
   url: string | URL | readonly (string | URL)[],

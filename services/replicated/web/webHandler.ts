@@ -39,6 +39,7 @@ import { defaultLimits, HttpEndpoint, type WebLimits } from './server/httpEndpoi
 export interface WebHandlerOptions<Ms extends MachinesByName, User> extends AccessRules<Ms, User> {
   /** Other origins whose pages may use the handler, such as `https://app.example.com`. */
   readonly origins?: readonly string[];
+  /** Limits on requests and responses; see {@link WebLimits}. */
   readonly limits?: Partial<WebLimits>;
   /** Receives errors that the app's functions throw. Default: `console.error`. */
   readonly onError?: (error: unknown) => void;
@@ -66,12 +67,26 @@ export interface WebHandler {
  * client. Everything is refused unless `authorize` allows it.
  *
  * @example
- * const handler = createWebHandler(machines, server, {
+ * ```ts
+ * import { createServer } from 'node:http';
+ * import { createCluster, replicate } from 'raftchart';
+ * import { createWebHandler } from 'raftchart/web';
+ * import { createMachine } from 'xstate';
+ *
+ * const machines = replicate({ cart: createMachine({}) });
+ * const cluster = await createCluster({ servers: 1, stateMachine: machines });
+ * const sessions = new Map<string | undefined, string>(); // Users by their cookie.
+ * const handler = createWebHandler(machines, cluster, {
  *   identify: (request) => sessions.get(request.header('cookie')),
- *   authorize: ({ user, key }) => key === user.id,
- *   view: ({ snapshot }) => ({ context: { items: snapshot.context.items } }),
+ *   authorize: ({ user, key }) => key === user,
  * });
- * http.createServer(handler.node).listen(8080);
+ * const http = createServer(handler.node).listen(8080);
+ *
+ * // When the app shuts down:
+ * handler.close();
+ * http.close();
+ * await cluster.stop();
+ * ```
  */
 export function createWebHandler<Ms extends MachinesByName, User = undefined>(
   machines: Replicated<Ms>,

@@ -3,6 +3,7 @@ import { jsonCodec } from '../../../actors/applying/stateMachine.js';
 import type { Shardable } from '../shardable/shardable.js';
 
 export interface ShardReducer<S, C, R> {
+  /** The number of shards, which never changes. */
   readonly shardCount: number;
   /** Returns the shard that a command accesses. A query needs no mapping: it is a shard number. */
   shardOf(command: C): number;

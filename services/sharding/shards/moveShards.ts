@@ -12,7 +12,8 @@ import type { ShardStatus } from './shardStatus.js';
 /** A connection to one group: a cluster, a server or a client. */
 export interface ShardConnection<C> {
   execute(command: C): Promise<unknown>;
-  query(query: C): Promise<unknown>;
+  /** Receives control queries, whatever the type of the state machine's own queries is. */
+  query(query: any): Promise<unknown>;
 }
 
 export interface MoveShardsOptions<C> {

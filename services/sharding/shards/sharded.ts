@@ -155,6 +155,7 @@ export interface ShardedOptions<C, R> {
   readonly group: string;
   /** True for the first group, which starts with all shards. Later groups start with none. */
   readonly isFirst: boolean;
+  /** Sends commands to the other groups. */
   readonly neighbours: ShardNeighbours<C>;
   /** The encoding of control commands. Default: JSON. */
   readonly codec?: ShardCodec<C, R> | undefined;
@@ -176,6 +177,32 @@ export interface ShardedStateMachine<C, R, Q = never, A = never> extends StateMa
 /**
  * Wraps a shardable state machine so that it serves only the shards that its group owns. Given a
  * factory of such machines, returns a factory of wrapped ones.
+ *
+ * @example
+ * ```ts
+ * import { type Cluster, createCluster, fromShardReducer, moveShards } from 'raftchart';
+ * import { ShardedClient, sharded } from 'raftchart';
+ *
+ * type Add = { account: number; amount: number };
+ * const accounts = fromShardReducer({
+ *   shardCount: 16,
+ *   initial: 0,
+ *   shardOf: ({ account }: Add) => account,
+ *   apply: (sum, { amount }) => ({ state: sum + amount, result: sum + amount }),
+ * });
+ * const groups: Record<string, Cluster<Add, number, number, number>> = {};
+ * const neighbours = { execute: (group: string, add: Add) => groups[group].execute(add) };
+ * for (const group of ['west', 'east']) {
+ *   const stateMachine = sharded(accounts, { group, isFirst: group === 'west', neighbours });
+ *   groups[group] = await createCluster({ servers: 1, stateMachine });
+ * }
+ * await moveShards(groups.west, { first: 8, last: 15, to: 'east' });
+ *
+ * const bank = new ShardedClient({ groups, machine: accounts() });
+ * const transfer = [{ account: 1, amount: -20 }, { account: 9, amount: 20 }];
+ * console.log((await bank.transaction(transfer)).join()); // -20,20
+ * for (const cluster of Object.values(groups)) await cluster.stop();
+ * ```
  */
 export function sharded<C, R, Q = never, A = never>(
   machine: Shardable<C, R, Q, A>,

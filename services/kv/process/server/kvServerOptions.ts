@@ -26,8 +26,9 @@ export interface KvServerOptions extends KvGroupOptions {
   readonly id: ServerId;
   /** Further groups that this process hosts behind the same Redis port. Default: none. */
   readonly groups?: readonly KvGroupOptions[] | undefined;
-  /** The host (default 127.0.0.1) and port for Redis clients. */
+  /** The host for Redis clients. Default: 127.0.0.1. */
   readonly redisHost?: string;
+  /** The port for Redis clients. */
   readonly redisPort: number;
   /**
    * The Redis address (`host:port`) that cluster clients are given, for NAT and containers.
@@ -77,6 +78,7 @@ export interface KvServerOptions extends KvGroupOptions {
   readonly clientBytesMax?: number | undefined;
   /** How long `stop` waits for Redis clients to read their replies, in ms. Default 5,000. */
   readonly drainMs?: number | undefined;
+  /** Timeouts and limits of the protocol. Default: `defaultSettings`. */
   readonly settings?: Partial<Settings> | undefined;
   /**
    * Receives one line of JSON for each protocol step, before the step takes effect, for validation
