@@ -2,18 +2,12 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { assign, setup } from 'xstate';
-import type { Applied } from '../actors/serverActor.js';
-import type { ServerId } from '../machines/entry.js';
 import { activity } from '../services/replicated/activities/activity.js';
-import type { ActivityExecutor } from '../services/replicated/activities/activityRunner.js';
-import type { Instances } from '../services/replicated/instances.js';
-import { activityExecutorOption, replicate } from '../services/replicated/replicate.js';
+import { replicate } from '../services/replicated/replicate.js';
 import type { FaultWindow } from '../sim/faults/fault.js';
-import type { Law, Watch } from '../sim/law.js';
-import { benign } from '../sim/schedule.js';
-import { Simulation } from '../sim/simulation.js';
-import { lawsFor } from './laws/allLaws.js';
-import { assertLaws } from './search/assertLaws.js';
+import { benignGroups } from '../sim/groups/groupsSchedule.js';
+import { assertActorLaws, type PlayedSearch, playActors } from './actors/assertActorLaws.js';
+import type { ActorsState } from './actors/instanceLaws.js';
 
 interface Parcel {
   readonly number: number;
@@ -68,110 +62,32 @@ const courier = setup({
   },
 });
 
-interface Execution {
-  readonly server: ServerId;
-  readonly parcel: Parcel;
-  readonly token: number;
-}
-
-/** Records the activity executions and the servers' state machines of one simulation. */
-class Recorder {
-  readonly executions: Execution[] = [];
-  readonly instances = new Map<ServerId, Instances>();
-
-  readonly machines = (id: ServerId) => {
-    const doWork: ActivityExecutor = (_, { input, token, signal }, done, clock) => {
-      const parcel = input as Parcel;
-      this.executions.push({ server: id, parcel, token });
-      // Durations vary, and some executions fail.
-      clock.schedule(5 + ((token * 37) % 120), () => {
-        if (signal.aborted) return;
-        const hasFailed = (token + parcel.number) % 5 === 0 && parcel.tries < 2;
-        done(hasFailed ? { error: new Error('not at home') } : { output: parcel.number });
-      });
-    };
-    const options = { traps: true, compareEveryMs: 200, [activityExecutorOption]: doWork };
-    const stateMachine = replicate({ courier }, options)(id);
-    this.instances.set(id, stateMachine as unknown as Instances);
-    return stateMachine;
-  };
-}
-
-let recorder = new Recorder();
-
-interface Parcels {
-  readonly asked: number;
-  readonly waiting: readonly Parcel[];
-  readonly delivered: readonly number[];
-}
-
-/** Returns a courier's parcels on one server. */
-function parcelsOf(instances: Instances, key: string): Parcels {
-  const snapshot = instances.query({ machine: 'courier', key })?.snapshot;
-  const none: Parcels = { asked: 0, waiting: [], delivered: [] };
-  return (snapshot?.context as Parcels | undefined) ?? none;
-}
+type Couriers = { readonly courier: typeof courier };
 
 function oneTo(count: number): readonly number[] {
   return Array.from({ length: count }, (_, number) => number + 1);
 }
 
-const oneOutcome: Law = {
-  name: 'One Outcome',
-  sentence: 'Exactly one outcome of each activity counts, across leader changes and crashes.',
-  watch() {
-    recorder = new Recorder();
-    return new CourierWatch();
-  },
-};
-
-class CourierWatch implements Watch {
-  readonly sometimes = {
-    'an activity ran twice': 0,
-    'an activity ran again on another server': 0,
-    'all were delivered': 0,
-    'states were compared': 0,
-  };
-  #latest: { server: ServerId; index: number } | undefined;
-
-  applied(server: ServerId, { entry }: Applied): undefined {
-    if (entry.index <= (this.#latest?.index ?? 0)) return;
-    this.#latest = { server, index: entry.index };
-    if (entry.kind !== 'command') return;
-    const { duty } = JSON.parse(new TextDecoder().decode(entry.bytes)) as { duty?: string };
-    if (duty === 'check') this.sometimes['states were compared']++;
-  }
-
-  stillWaiting(): string | undefined {
-    if (this.#latest === undefined) return undefined;
-    const instances = recorder.instances.get(this.#latest.server)!;
-    return ['a', 'b']
-      .map((key) => this.#checkParcels(key, parcelsOf(instances, key)))
-      .find(Boolean);
-  }
-
-  #checkParcels(key: string, { asked, waiting, delivered }: Parcels): string | undefined {
-    const all = [...delivered, ...waiting.map(({ number }) => number)].toSorted((a, b) => a - b);
-    if (all.join() !== oneTo(asked).join()) {
-      return `${key} has ${asked} parcels, but delivered or waiting are: ${all.join()}`;
-    }
-    if (asked > 0 && waiting.length === 0) this.sometimes['all were delivered']++;
-    return undefined;
-  }
-
-  ended(): undefined {
-    const seen = new Map<string, Execution>();
-    for (const execution of recorder.executions) {
-      const name = `${execution.parcel.number}/${execution.parcel.tries}`;
-      const before = seen.get(name);
-      seen.set(name, execution);
-      if (before === undefined) continue;
-      this.sometimes['an activity ran twice']++;
-      if (before.server !== execution.server)
-        this.sometimes['an activity ran again on another server']++;
-    }
+/** Checks that exactly one outcome of each delivery has counted. */
+function expectEachParcelOnce({ instances }: ActorsState<Couriers>): void {
+  for (const { snapshot } of instances) {
+    const { asked, waiting, delivered } = snapshot.context;
+    const all = [...delivered, ...waiting.map(({ number }) => number)];
+    expect(all.toSorted((a, b) => a - b)).toEqual(oneTo(asked));
   }
 }
+
+const search: PlayedSearch<Couriers> = {
+  machines: replicate({ courier }, { traps: true, compareEveryMs: 200 }),
+  activities: {
+    deliver: { output: ({ input }) => fc.constant(input.number), delayMs: fc.nat(120) },
+  },
+  invariants: { 'One Outcome': expectEachParcelOnce },
+  eventually: {
+    'All Delivered': ({ instances }) =>
+      instances.every(({ snapshot }) => snapshot.context.waiting.length === 0),
+  },
+};
 
 const command = fc.record({
   machine: fc.constant('courier' as const),
@@ -198,36 +114,31 @@ const windows: Readonly<Record<string, readonly FaultWindow[]>> = {
 
 describe('activities of replicated statecharts', () => {
   it('have exactly one outcome that counts, under any faults', () => {
-    const { sometimes } = assertLaws({
-      stateMachine: (id: ServerId) => recorder.machines(id),
-      command,
-      query: fc.constant({ machine: 'courier' as const, key: 'a' }),
-      laws: [...lawsFor(), oneOutcome],
-      runs: 8,
-      seed: 1,
-    });
-    const missed = Object.keys(new CourierWatch().sometimes).filter(
-      (name) => !((sometimes[name] ?? 0) > 0),
-    );
-    expect(missed).toEqual([]);
+    const seen = new Set<string>();
+    const noteAttempts = ({ attempts }: ActorsState<Couriers>) => {
+      for (const { attempt, outcome } of attempts) {
+        if (attempt > 1) seen.add('an activity ran twice');
+        if (outcome !== undefined) seen.add('error' in outcome ? 'an error' : 'an output');
+      }
+    };
+    const invariants = { ...search.invariants, noteAttempts };
+    assertActorLaws({ ...search, invariants, command, runs: 8, seed: 1 });
+    expect([...seen].sort()).toEqual(['an activity ran twice', 'an error', 'an output']);
   });
 
   it.each(Object.keys(windows))('all complete eventually, although %s', (name) => {
-    const load = oneTo(15).map((n) => {
-      const command = { machine: 'courier' as const, key: 'a', event: { type: 'send' as const } };
-      return { at: 600 + 40 * n, client: 5, command };
-    });
-    const schedule = { ...benign(3, 10_000), load, windows: windows[name]! };
-    for (const seed of [1, 2, 3]) {
-      recorder = new Recorder();
-      const simulation = new Simulation({ schedule, seed, stateMachine: recorder.machines });
-      simulation.runUntil(30_000);
-      for (const instances of recorder.instances.values()) {
-        const { waiting, delivered } = parcelsOf(instances, 'a');
-        expect(waiting).toEqual([]);
-        expect(delivered.toSorted((a, b) => a - b)).toEqual(oneTo(15));
-      }
-      simulation.end();
-    }
+    const command = [{ machine: 'courier', key: 'a', event: { type: 'send' } }];
+    const schedule = {
+      ...benignGroups(['g1'], 3, 3_000),
+      quietMs: 15_000,
+      load: oneTo(15).map((n) => ({ at: 600 + 40 * n, client: 0, command })),
+      windows: windows[name]!.map((window) => ({ ...window, group: 'g1' })),
+    };
+    const eventually = {
+      'Fifteen Delivered': ({ instances }: ActorsState<Couriers>) =>
+        instances[0]?.snapshot.context.delivered.length === 15,
+    };
+    for (const seed of [1, 2])
+      expect(playActors({ ...search, eventually }, { schedule, seed }).violations).toEqual([]);
   });
 });

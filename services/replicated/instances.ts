@@ -32,7 +32,7 @@ import {
   findClaimedActivity,
   resetInterruptions,
 } from './activities/activityClaims.js';
-import { type ActivityExecutor, ActivityRunner } from './activities/activityRunner.js';
+import { ActivityRunner } from './activities/activityRunner.js';
 import {
   type OperatorCommand,
   parseSystemCommand,
@@ -109,8 +109,6 @@ export interface InstancesOptions extends InstanceStepsOptions {
   readonly compareEveryMs: number;
   /** Entries with an earlier timestamp may have other results than the log records. */
   readonly rewriteHistoryBeforeMs: number;
-  /** The function that runs activities. By default it awaits their promises. */
-  readonly doWork?: ActivityExecutor | undefined;
   readonly onActionError?: ActionErrorListener | undefined;
 }
 
@@ -392,7 +390,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
     const leaderContext = mapProposals(context, (command: SystemCommand) =>
       withBufferPaths(toStored(command)),
     );
-    const { releases, compareEveryMs, doWork } = this.#options;
+    const { releases, compareEveryMs } = this.#options;
     const { version } = releases.newest;
     const getStore = () => this.#steps.store;
     // An empty log starts at the newest version of the machines. A group that has no shards yet
@@ -403,7 +401,6 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
     const runner = new ActivityRunner({
       leaderContext,
       getStore,
-      executor: doWork,
       onAttemptEnded: (attempt) => this.#diagnostics.reportAttempt(attempt),
       standIn: this.#standIn,
       logicOf: (name, source) => this.#steps.release().machines.get(name)?.activityLogic(source),

@@ -47,7 +47,6 @@ import type { CallOptions } from '../../actors/client/asyncClient.js';
 import type { ReadOptions } from '../../actors/server.js';
 import type { ServerId } from '../../machines/entry.js';
 import type { Shardable } from '../sharding/shardable/shardable.js';
-import type { ActivityExecutor } from './activities/activityRunner.js';
 import { reportActionError } from './activities/reportActionError.js';
 import {
   type HistoryByMachine,
@@ -284,8 +283,7 @@ export function replicate<Ms extends MachinesByName>(
   const history =
     historyByName &&
     withNames(historyByName as HistoryByMachine, (name) => storedNameOf(newest, name));
-  const doWork = Reflect.get(options, activityExecutorOption) as ActivityExecutor | undefined;
-  const instancesOptions = { releases, compareEveryMs, rewriteHistoryBeforeMs, doWork };
+  const instancesOptions = { releases, compareEveryMs, rewriteHistoryBeforeMs };
   const createInterrupter = Reflect.get(options, interrupterOption) as
     | ((id?: ServerId) => Interrupter)
     | undefined;
@@ -428,9 +426,6 @@ function assertIntegerInRange(name: string, value: number, min: number, max: num
   if (Number.isSafeInteger(value) && value >= min && value <= max) return;
   throw new RangeError(`${name}: ${value} is not an integer from ${min} to ${max}`);
 }
-
-/** The key of a test-only option that replaces the function that runs activities. */
-export const activityExecutorOption = Symbol('how activities are done');
 
 /** The key of a test-only option that creates a server's {@link Interrupter}. */
 export const interrupterOption = Symbol('how steps are interrupted');

@@ -27,14 +27,6 @@ import { findPendingActivity, idempotencyKeyOf, type PendingActivity } from './a
 import { runLogic } from './runLogic.js';
 import type { ActivityReport, SettleCommand, SystemCommand } from './systemCommand.js';
 
-/** Runs an activity and calls `done` once, asynchronously. `clock` is the server's clock. */
-export type ActivityExecutor = (
-  work: ActivityWork,
-  call: ActivityCall,
-  done: (outcome: ActivityOutcome) => void,
-  clock: Clock,
-) => void;
-
 export type ActivityOutcome = { readonly output: unknown } | { readonly error: unknown };
 
 export interface EndedAttempt {
@@ -52,7 +44,6 @@ export interface RunOptions {
   readonly onAttemptEnded: (attempt: EndedAttempt) => void;
   readonly leaderContext: LeaderContext<SystemCommand>;
   readonly getStore: () => InstanceStore;
-  readonly executor: ActivityExecutor | undefined;
   /** Set by a search. Returns whether it takes over the attempt, which otherwise runs as usual. */
   readonly standIn?: ((attempt: OfferedAttempt) => boolean) | undefined;
 }
@@ -133,7 +124,7 @@ export class ActivityRun {
 
   #runAttempt(): void {
     if (this.#isStopped) return;
-    const { executor = promiseExecutor, leaderContext } = this.#options;
+    const { leaderContext } = this.#options;
     const { activity, instance } = this.#pending;
     const controller = new AbortController();
     this.#abortController = controller;
@@ -165,7 +156,6 @@ export class ActivityRun {
     };
     const [pending, logic, { clock }] = [this.#pending, this.#logic, leaderContext];
     const isTakenOver = () =>
-      this.#options.executor === undefined &&
       this.#options.standIn?.({ pending, logic, call, done, clock }) === true;
     if (this.#definition === undefined) {
       // A callback or an observable may outlive many leaders without harming any.
@@ -190,7 +180,7 @@ export class ActivityRun {
         this.#failAttempt(Object.assign(error, { name: 'TimeoutError', code: 'ACTIVITY_TIMEOUT' }));
       });
     }
-    if (!isTakenOver()) executor(work, call, done, clock);
+    if (!isTakenOver()) runWork(work, call, done);
   }
 
   /** Fails the current attempt, although the activity's function is still running. */
@@ -320,13 +310,14 @@ export class ActivityRun {
   }
 }
 
-const promiseExecutor: ActivityExecutor = (work, call, done) => {
+/** Runs an activity's function, and calls `done` once, asynchronously. */
+function runWork(work: ActivityWork, call: ActivityCall, done: OfferedAttempt['done']): void {
   // Call `work` inside a promise, so that a synchronous throw is reported like a rejection.
   new Promise((resolve) => resolve(work(call))).then(
     (output) => done({ output }),
     (error: unknown) => done({ error }),
   );
-};
+}
 
 /** Encodes a value as JSON data. Throws if it is not serializable or exceeds `stateLengthMax`. */
 function packWithSizeLimit(value: unknown, path: string, extension?: Extension): Packed {

@@ -15,7 +15,7 @@ import { activityDefinitionOf } from './activity.js';
 import { findPendingActivity, type PendingActivity } from './activityClaims.js';
 import { ActivityRun, type RunOptions } from './activityRun.js';
 
-export type { ActivityExecutor, ActivityOutcome } from './activityRun.js';
+export type { ActivityOutcome } from './activityRun.js';
 
 export interface RunnerOptions extends RunOptions {
   /** Returns an activity's logic, or undefined if the active machine version lacks it. */

@@ -1,8 +1,7 @@
 /** Test fixture: a machine with activities, and a log whose activities the test completes. */
 import { assign, emit, setup } from 'xstate';
 import { type ActivityCall, activity } from '../activities/activity.js';
-import type { ActivityExecutor, ActivityOutcome } from '../activities/activityRunner.js';
-import { activityExecutorOption } from '../replicate.js';
+import type { ActivityOutcome } from '../activities/activityRunner.js';
 import { InstancesLog as Log } from './instancesLog.fixture.js';
 
 export const charge = activity<string, { amount: number }>(() => Promise.resolve('never asked'));
@@ -65,8 +64,7 @@ export interface ActivityRun extends ActivityCall {
 /** Returns a log, the activities that its leader has started, and a getter for the context. */
 export function createActivityLog(machine: object = order, options: object = {}) {
   const runs: ActivityRun[] = [];
-  const executor: ActivityExecutor = (_, call, done) => runs.push({ ...call, done });
-  const log = new Log(machine, { ...options, [activityExecutorOption]: executor });
+  const log = new Log(machine, options).onAttempt((call, done) => runs.push({ ...call, done }));
   const context = () => log.state()!.context as { receipts: string[]; failures: unknown[] };
   return { log, runs, context };
 }

@@ -4,6 +4,7 @@ import { equalState } from '../../../properties/laws/raft/replicasAgree.js';
 import type { Fault } from '../../../sim/faults/fault.js';
 import type { ActorConnection } from '../changes/followChanges.js';
 import type { Replicated } from '../replicate.js';
+import { attachSearch, type Searchable, type SearchHooks } from '../searchHooks.js';
 import { SimulatedClients } from './simulatedClients.fixture.js';
 
 export class Deployment {
@@ -12,7 +13,7 @@ export class Deployment {
   /** The machines that each server gets at its next start, by server number. */
   readonly code: Replicated<any>[];
 
-  constructor(machines: Replicated<any>, servers = 3, seed = 1) {
+  constructor(machines: Replicated<any>, servers = 3, seed = 1, hooks: SearchHooks = {}) {
     const code = Array.from({ length: servers }, () => machines);
     this.code = code;
     this.cluster = new SimulatedClients(
@@ -21,7 +22,11 @@ export class Deployment {
         seed,
         servers,
         laws: [equalState],
-        stateMachine: (id, surroundings) => code[Number(id.slice(1)) - 1]!(id, surroundings),
+        stateMachine(id, surroundings) {
+          const machine = code[Number(id.slice(1)) - 1]!(id, surroundings);
+          (machine as Partial<Searchable>)[attachSearch]?.(hooks);
+          return machine;
+        },
       },
     );
     this.connection = this.cluster.program().client;

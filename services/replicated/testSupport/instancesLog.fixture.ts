@@ -2,10 +2,13 @@
 
 import type { LeaderCleanup } from '../../../actors/applying/leaderContext.js';
 import { ManualClock } from '../../../properties/testSupport/manualClock.js';
+import { activityDefinitionOf } from '../activities/activity.js';
+import type { OfferedAttempt } from '../activities/activityRun.js';
 import type { SystemCommand } from '../activities/systemCommand.js';
 import type { InstanceUpdate } from '../changes/watchable.js';
 import { Instances } from '../instances.js';
 import { replicate } from '../replicate.js';
+import { attachSearch } from '../searchHooks.js';
 import { encodeRelease, newestRules } from '../semanticsVersions.js';
 import { type Stored } from '../state/commandCodec.js';
 import type { InstanceResult } from '../state/instanceCommand.js';
@@ -56,6 +59,17 @@ export class InstancesLog {
   }
 
   // ---- leadership
+
+  /** Passes each attempt of an `activity()` to `listener`, instead of running its function. */
+  onAttempt(listener: (call: OfferedAttempt['call'], done: OfferedAttempt['done']) => void): this {
+    const standIn = ({ logic, call, done }: OfferedAttempt): boolean => {
+      if (activityDefinitionOf(logic) === undefined) return false;
+      listener(call, done);
+      return true;
+    };
+    this.instances[attachSearch]({ standIn });
+    return this;
+  }
 
   /** Makes the server the leader. Its proposals are queued until `commit`. */
   becomeLeader(term = this.#term): this {

@@ -3,13 +3,13 @@ import { assign, createMachine } from 'xstate';
 import type { InstanceWarning } from '../../../actors/failedActors.js';
 import { asError, RaftError } from '../../../actors/raftError.js';
 import { type ActivityCall, activity } from '../activities/activity.js';
-import type { ActivityExecutor, ActivityOutcome } from '../activities/activityRunner.js';
+import type { ActivityOutcome } from '../activities/activityRunner.js';
 import { actorAdmin } from '../admin/createActorAdmin.js';
 import type { ActorConnection } from '../changes/followChanges.js';
 import type { Instances } from '../instances.js';
 import { sendToInstance } from '../messages/sendToInstance.js';
 import { copyJson } from '../packing/pack.js';
-import { activityExecutorOption, replicate } from '../replicate.js';
+import { replicate } from '../replicate.js';
 import { InstancesLog } from './instancesLog.fixture.js';
 
 function computeLateFee(): never {
@@ -88,9 +88,8 @@ export class TroubledOrders {
   readonly admin = actorAdmin(this.connection);
 
   constructor(options: object = {}, hasNewestRules = true) {
-    const executor: ActivityExecutor = (_, call, done) => void this.attempts.push({ call, done });
-    const machines = orderMachines({ ...options, [activityExecutorOption]: executor });
-    this.log = new InstancesLog(machines() as unknown as Instances);
+    this.log = new InstancesLog(orderMachines(options)() as unknown as Instances);
+    this.log.onAttempt((call, done) => this.attempts.push({ call, done }));
     this.log.instances.whenWarned((warning) => this.warnings.push(warning));
     if (hasNewestRules) this.log.adoptNewestRules();
     this.log.becomeLeader();

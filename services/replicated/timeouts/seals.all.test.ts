@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { assign, createMachine } from 'xstate';
 import { activity } from '../activities/activity.js';
-import type { ActivityExecutor } from '../activities/activityRunner.js';
-import { activityExecutorOption, type ReplicateOptions, replicate } from '../replicate.js';
+import type { OfferedAttempt } from '../activities/activityRun.js';
+import { type ReplicateOptions, replicate } from '../replicate.js';
 import { Deployment } from '../testSupport/deployment.fixture.js';
 
 interface Edit {
@@ -11,8 +11,8 @@ interface Edit {
   readonly tipCents?: number;
 }
 
-/** Returns the machines after an edit. Their activity adds its idempotency key to `charges`. */
-function shop(charges: string[], edit: Edit = {}, options: ReplicateOptions<any> = {}) {
+/** Returns the machines after an edit. */
+function shop(edit: Edit = {}, options: ReplicateOptions<any> = {}) {
   const { paying, refunded = {}, tipCents = 100 } = edit;
   const tip = { actions: assign({ cents: ({ context }) => context['cents'] + tipCents }) };
   const order = createMachine(
@@ -28,19 +28,19 @@ function shop(charges: string[], edit: Edit = {}, options: ReplicateOptions<any>
     } as never,
     { actors: { charge: activity(async () => {}) } } as never,
   );
-  const executor: ActivityExecutor = (_work, { id }, done, clock) => {
-    charges.push(id);
-    clock.defer(() => done({ output: null }));
-  };
-  const allOptions = { ...options, [activityExecutorOption]: executor };
-  return replicate({ order }, allOptions);
+  return replicate({ order }, options);
 }
 
-/** Starts a cluster with the paid orders a, b and c. */
+/** Starts a cluster with the paid orders a, b and c. `charges` lists the ids of all attempts. */
 async function openShop(servers: number) {
   const charges: string[] = [];
-  const machines = shop(charges);
-  const deployment = new Deployment(machines, servers);
+  const machines = shop();
+  const standIn = ({ call, done, clock }: OfferedAttempt): boolean => {
+    charges.push(call.id);
+    clock.defer(() => done({ output: null }));
+    return true;
+  };
+  const deployment = new Deployment(machines, servers, 1, { standIn });
   const order = (key: string) => machines.actor(deployment.connection, 'order', key);
   await deployment.wait(1_000);
   for (const key of ['a', 'b', 'c']) await deployment.settle(order(key).start());
@@ -52,15 +52,15 @@ async function openShop(servers: number) {
 describe.each([1, 3])('%i servers that restart with edited machines', (servers) => {
   it('stop before any activity runs again, and name the instance and the remedy', async () => {
     const { charges, deployment } = await openShop(servers);
-    await deployment.deploy(shop(charges, { paying: { after: { 600000: 'refunded' } } }));
+    await deployment.deploy(shop({ paying: { after: { 600000: 'refunded' } } }));
     expect(deployment.violations[0]).toMatch(/history of order\/a: .*higher `version`/u);
     expect(charges).toHaveLength(3);
   });
 
   it('notice a change of the last event, if the power fails as it is acknowledged', async () => {
-    const { charges, deployment, order } = await openShop(servers);
+    const { deployment, order } = await openShop(servers);
     const cutPower = () => {
-      deployment.code.fill(shop(charges, { tipCents: 200 }));
+      deployment.code.fill(shop({ tipCents: 200 }));
       const heals = deployment.code.map((_, server) => deployment.begin({ kind: 'crash', server }));
       for (const heal of heals) heal();
     };
@@ -71,7 +71,7 @@ describe.each([1, 3])('%i servers that restart with edited machines', (servers) 
 
   it('go on if no past result changes', async () => {
     const { charges, deployment, order } = await openShop(servers);
-    await deployment.deploy(shop(charges, { tipCents: 200 }));
+    await deployment.deploy(shop({ tipCents: 200 }));
     const { snapshot } = await deployment.settle(order('b').execute({ type: 'tip' }));
     expect(snapshot.context).toEqual({ cents: 200 });
     expect([deployment.violations, charges.length]).toEqual([[], 3]);
@@ -79,7 +79,7 @@ describe.each([1, 3])('%i servers that restart with edited machines', (servers) 
 });
 
 it('a follower with edited machines stops before it applies a missed entry', async () => {
-  const { charges, deployment, order } = await openShop(3);
+  const { deployment, order } = await openShop(3);
   const server = deployment.statuses().findIndex((status) => status!.role === 'follower');
   const heal = deployment.begin({ kind: 'crash', server });
   // The events share an entry, in which only the step of c differs.
@@ -89,7 +89,7 @@ it('a follower with edited machines stops before it applies a missed entry', asy
     ),
   );
   const applied: number[] = [];
-  deployment.code[server] = shop(charges, { tipCents: 200 });
+  deployment.code[server] = shop({ tipCents: 200 });
   heal();
   while (deployment.violations.length === 0 && applied.length < 3_000) {
     await deployment.wait(1);
@@ -100,13 +100,13 @@ it('a follower with edited machines stops before it applies a missed entry', asy
 });
 
 it('a harmless edit can be rolled out while events arrive and leaders crash', async () => {
-  const { charges, deployment, order } = await openShop(3);
+  const { deployment, order } = await openShop(3);
   let [tipCount, isOver] = [0, false];
   const tipping = (async () => {
     // oxlint-disable-next-line no-unmodified-loop-condition -- the test sets it below
     for (; !isOver; tipCount++) await order('a').execute({ type: 'tip' }, { timeoutMs: 60_000 });
   })();
-  const edited = shop(charges, { refunded: { after: { 5: 'closed' } } });
+  const edited = shop({ refunded: { after: { 5: 'closed' } } });
   const heal = deployment.begin({ kind: 'latency', meanMs: 20 });
   for (const server of [0, 1, 2]) await deployment.deploy(edited, [server]);
   isOver = true;
@@ -118,10 +118,10 @@ it('a harmless edit can be rolled out while events arrive and leaders crash', as
 
 it('a changed option is an edit, unless it comes with a version', async () => {
   const outcomeOf = async (isVersioned: boolean) => {
-    const { charges, machines, deployment, order } = await openShop(1);
+    const { machines, deployment, order } = await openShop(1);
     await deployment.settle(order('c').execute({ type: 'close' }));
     const version = isVersioned ? { version: 2, before: machines } : {};
-    await deployment.deploy(shop(charges, {}, { finalKeptMs: 5, ...version }));
+    await deployment.deploy(shop({}, { finalKeptMs: 5, ...version }));
     return deployment.violations[0] ?? (await deployment.settle(order('c').exists()));
   };
   expect(await outcomeOf(false)).toContain('history of order/c');
