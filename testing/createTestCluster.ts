@@ -31,6 +31,7 @@ import { benign } from '../sim/schedule.js';
 import { leaderOf, type SimulatedServer } from '../sim/simulatedServer.js';
 import { Simulation } from '../sim/simulation.js';
 import { exactClock } from '../sim/time/exactClock.js';
+import { epochMs } from '../sim/time/localTime.js';
 import { IdleSkipping } from './idleSkipping.js';
 import { VirtualTimeDriver } from './virtualTimeDriver.js';
 
@@ -153,7 +154,9 @@ class SimulatedCluster<C, R, Q, A> implements TestCluster<C, R, Q, A> {
     };
     const laws = lawsFor();
     this.#simulation = new Simulation<C, R>({ schedule, seed, stateMachine, laws });
-    this.clock = exactClock(this.#simulation.surroundings.clock);
+    const exact = exactClock(this.#simulation.surroundings.clock);
+    // Clients such as `runCron` compare their wall time with the timestamps of the log.
+    this.clock = { ...exact, wallMs: () => epochMs + Math.floor(exact.monotonicMs()) };
     this.scheduler = clockScheduler(this.clock);
     // Stamp RPCs with the cluster's time, because the servers' own clocks are not comparable.
     this.rpcs$ = this.#rpcs.rpcs$.pipe(map((rpc) => ({ ...rpc, atMs: this.clock.monotonicMs() })));

@@ -3,7 +3,7 @@ import type { Clock } from '../../actors/time/clock.js';
 import type { VirtualClock } from './virtualClock.js';
 
 /** The wall-clock time at which every simulation starts: 2020-01-01. */
-const epochMs = 1_577_836_800_000;
+export const epochMs = 1_577_836_800_000;
 
 /** An active clock fault. `amount` returns its current size: ms for a jump, percent for drift. */
 interface ClockFault {
