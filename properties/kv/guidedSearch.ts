@@ -7,6 +7,7 @@ import { checkLinearizable } from '../../sim/linearizability/checkLinearizable.j
 import type { Model } from '../../sim/linearizability/model.js';
 import type { Operation } from '../../sim/linearizability/operation.js';
 import type { KvOperation } from './kvClients.js';
+import type { Execution } from './portCalls.js';
 
 export interface GuidedStep {
   readonly keys: readonly string[];
@@ -22,6 +23,8 @@ export interface GuidedStep {
   readonly turnMs: number;
   /** Whether the step has an unknown outcome, and no log shows that it ran. */
   readonly isDoubtful: boolean;
+  /** What the process saw of the step's operation, if the operation can be recognized there. */
+  readonly execution: Execution | undefined;
   /** When the client sent the request, in ms. */
   readonly calledMs: number;
   /** When the client got the reply or lost its connection, in ms. Infinite if it still waits. */
@@ -40,6 +43,9 @@ const estimates: readonly Estimate[] = [
   ({ loggedMs, turnMs }) => loggedMs ?? turnMs - 20,
   ({ loggedMs }) => loggedMs ?? 0,
 ];
+
+/** Guesses of how long before its end an execution took effect, in ms. */
+const executionLagsMs = [10, Number.POSITIVE_INFINITY];
 
 /** A step with an unknown outcome rarely runs later than this after a disconnection, in ms. */
 const lateEffectMs = 250;
@@ -79,16 +85,26 @@ function findComponentOrder<S, I extends GuidedStep, O>(
   ];
   if (certainSteps.length < steps.length)
     candidates.push({ kept: steps, model: withDeadlines(model) }, { kept: steps, model });
-  const attempts = candidates.flatMap((item) =>
-    estimates.map((estimate) => ({ ...item, estimate })),
-  );
+  const submitted = steps.filter(({ input }) => input.execution !== 'never');
+  const attempts = [
+    ...executionLagsMs.map((lagMs) => ({
+      kept: submitted,
+      model,
+      narrow: (step: Operation<I, O>) => narrowToExecution(step, lagMs),
+    })),
+    ...candidates.flatMap((item) =>
+      estimates.map((estimate) => ({
+        ...item,
+        narrow: (step: Operation<I, O>) => narrowInterval(step, estimate),
+      })),
+    ),
+  ];
   const failedAttempts = new Set<(typeof attempts)[number]>();
   for (const states of stateLimits) {
     for (const attempt of attempts) {
       if (failedAttempts.has(attempt)) continue;
-      const { kept, estimate } = attempt;
-      const narrowedSteps = kept.map((step) => narrowInterval(step, estimate));
-      const verdict = checkLinearizable(narrowedSteps, attempt.model, { states });
+      const { kept, narrow } = attempt;
+      const verdict = checkLinearizable(kept.map(narrow), attempt.model, { states });
       if (verdict.verdict === 'linearizable') return verdict.order.map((index) => kept[index]!);
       if (verdict.verdict === 'violated') failedAttempts.add(attempt);
     }
@@ -125,6 +141,22 @@ function narrowInterval<I extends GuidedStep, O>(step: Operation<I, O>, estimate
   const { input, called, returned } = step;
   if (returned === undefined) return { ...step, called: earliestEffectMs(step) };
   return { ...step, called: Math.min(returned, Math.max(called, estimate(input))) };
+}
+
+/** Narrows a step to its execution. A step that was executed must run, even if it has no reply. */
+function narrowToExecution<I extends GuidedStep, O>(
+  step: Operation<I, O>,
+  lagMs: number,
+): Operation<I, O> {
+  const { execution, loggedMs, readyMs } = step.input;
+  if (typeof execution !== 'object') return narrowInterval(step, () => loggedMs ?? readyMs - lagMs);
+  const { sentMs, firstDoneMs, lastDoneMs } = execution;
+  if (firstDoneMs === undefined)
+    return { ...step, called: Math.max(step.called, loggedMs ?? sentMs) };
+  const returned = Math.min(step.returned ?? Number.POSITIVE_INFINITY, lastDoneMs!);
+  const called = Math.min(returned, Math.max(sentMs, loggedMs ?? firstDoneMs - lagMs));
+  const isCertain = step.outcome === 'done' || execution.isUnique;
+  return isCertain ? { ...step, called, returned, outcome: 'done' } : { ...step, called };
 }
 
 function earliestEffectMs({ input, called }: Operation<GuidedStep>): number {

@@ -25,6 +25,7 @@ import { blockingOf, bodyOf, keysOf, kvCommands, runCommand } from './kvCommands
 import type { Words } from './model/command.js';
 import type { ModelStore } from './model/values.js';
 import { ObservedValues, tokenNamesIn } from './observedValues.js';
+import type { Execution } from './portCalls.js';
 import { isError, type RespValue } from './respClient.js';
 
 export interface KvCheckOptions {
@@ -44,6 +45,8 @@ export interface KvCheckOptions {
    * A write never took effect if it has no reply and none of its values is in this map.
    */
   readonly loggedTokens: ReadonlyMap<string, number | undefined>;
+  /** Estimates when the cluster executed an operation. It only guides the search. */
+  readonly executionOf?: (operation: KvOperation) => Execution | undefined;
   /**
    * The checker gives up as `undecided` after copying this many entries of model states. The
    * default takes a few seconds to reach.
@@ -388,6 +391,7 @@ class StepBuilder {
       endedMs: operation.returned ?? Number.POSITIVE_INFINITY,
       ...this.#replyTimes.get(operation),
       isDoubtful: outcome !== 'done' && loggedMs === undefined,
+      execution: this.#options.executionOf?.(operation),
     };
     const step: StepOperation = isKnown
       ? { client, input, called, returned, output: output!, outcome }
@@ -431,6 +435,7 @@ function newStep(index: number, keys: readonly string[], run: Step['run'], text:
     isReadOnly: false,
     isDoubtful: false,
     loggedMs: undefined,
+    execution: undefined,
     calledMs: 0,
     endedMs: Number.POSITIVE_INFINITY,
     readyMs: 0,

@@ -24,6 +24,7 @@ import { readAllCommands } from './model/collectionCommands.js';
 import type { Words } from './model/command.js';
 import { groupReadsOf } from './model/streamCommands.js';
 import { tokenNamesIn } from './observedValues.js';
+import { PortCalls } from './portCalls.js';
 import { launchKvProcess } from './simulatedProcess.js';
 import { withTinyStructures } from './tinyStructures.js';
 
@@ -54,6 +55,7 @@ export class KvWorkload implements Workload<Pipeline> {
   readonly #pubSub: KvPubSub;
   readonly #departures: DepartingClients;
   readonly #operator: KvOperator;
+  readonly #portCalls: PortCalls;
   readonly #states = new NewestShardStatuses(slotView);
   /**
    * Maps each key whose group may have been lost to the time of that loss. Clients then switch to a
@@ -76,6 +78,7 @@ export class KvWorkload implements Workload<Pipeline> {
     this.#context = context;
     this.#clients = new KvClients(context);
     this.#operator = new KvOperator(context);
+    this.#portCalls = new PortCalls(context.clock);
     this.#backups = new KvBackups(context);
     this.#pubSub = new KvPubSub(context);
     this.#departures = new DepartingClients(context);
@@ -101,8 +104,9 @@ export class KvWorkload implements Workload<Pipeline> {
   }
 
   launch(siteProcess: SiteProcess): void {
-    launchKvProcess(siteProcess, this.#schedule, this.#context, (work) => {
-      this.#slicedCounts[`${work} ran in slices`]++;
+    launchKvProcess(siteProcess, this.#schedule, this.#context, {
+      onSliced: (work) => this.#slicedCounts[`${work} ran in slices`]++,
+      onCommandPort: (port) => this.#portCalls.observe(port, siteProcess.number),
     });
   }
 
@@ -126,6 +130,8 @@ export class KvWorkload implements Workload<Pipeline> {
       settledMs: this.#settledMs,
       lostKeys: this.#lostKeys,
       loggedTokens: this.#loggedTokens,
+      executionOf: (operation) =>
+        this.#portCalls.executionOf(operation, this.#clients.processOf(operation)),
     });
   }
 

@@ -69,6 +69,16 @@ describe('the search of the key-value process', () => {
     expect(playKv({ schedule, seed: 1 }).violations).toEqual([]);
   });
 
+  it.runIf(triesAll)(
+    'decides a history whose pipelines wait for seconds behind a lost group',
+    () => {
+      const { sometimes, history } = playKv(drawn(kvSchedules(), 317_917_658, 2) as KvCase);
+      const slow = history.filter(({ called, returned = called }) => returned - called > 10_000);
+      expect(slow.length).toBeGreaterThan(40);
+      expect(sometimes['a history was strictly serializable']).toBe(1);
+    },
+  );
+
   it.runIf(triesAll)('reaches every required situation, and finds no violation', () => {
     const missed = new Set(requiredOfGroups);
     for (let run = 0; run < 1_000 && missed.size > 0; run++) {

@@ -3,6 +3,7 @@ import type { Slicing, Steps } from '../../actors/applying/slicing.js';
 import { KvProcess } from '../../services/kv/process/kvProcess.js';
 import type { KvPlatform } from '../../services/kv/process/platform.js';
 import type { KvServerOptions } from '../../services/kv/process/server/kvServerOptions.js';
+import type { CommandPort } from '../../services/kv/redis/commandPort.js';
 import type { ClientListener, ListenerHandlers } from '../../services/kv/redis/platform.js';
 import type { SiteProcess } from '../../sim/groups/groupPlacement.js';
 import type { GroupsSchedule } from '../../sim/groups/groupsSchedule.js';
@@ -10,6 +11,11 @@ import { SyncPromise } from '../../sim/groups/syncPromise.js';
 import type { WorkloadContext } from '../../sim/groups/workload.js';
 
 type SlicedWork = 'an entry' | 'a read';
+
+interface ProcessObservers {
+  readonly onSliced?: (work: SlicedWork) => void;
+  readonly onCommandPort?: (port: CommandPort) => void;
+}
 
 const idleStepCount = 200;
 /** An endless script reaches this limit after about 300 pauses, and no other request reaches it. */
@@ -27,7 +33,7 @@ export function launchKvProcess(
   siteProcess: SiteProcess,
   { settings, bufferBytes, sliceKeys, dataBytes = 2 ** 30, clientBytes }: GroupsSchedule,
   { onStateMachine, clock }: WorkloadContext,
-  onSliced: (work: SlicedWork) => void,
+  { onSliced = () => {}, onCommandPort }: ProcessObservers = {},
   create = (options: KvServerOptions, platform: KvPlatform) => new KvProcess(options, platform),
 ): void {
   const { id, members } = siteProcess;
@@ -52,6 +58,7 @@ export function launchKvProcess(
     memory: () => ({ usedBytes: 0, residentBytes: 0 }),
     dataBytesMax: () => dataBytes,
     capClients: (clientsMax) => ({ clientsMax }),
+    onCommandPort,
     longWorkMin: sliceKeys,
     entryLimits: { stepsMax: entryStepsMax },
     redisLimits: {

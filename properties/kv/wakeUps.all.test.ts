@@ -59,7 +59,7 @@ function deliveryDelays({ groups, process, keys, otherKeyCount, pauseMs }: Scena
         history: [],
         laws: [],
         request: () => {},
-        launch: (site) => launchKvProcess(site, schedule, context, () => {}),
+        launch: (site) => launchKvProcess(site, schedule, context),
       };
     },
   });

@@ -105,17 +105,11 @@ class Gifts implements Workload<Request> {
   }
 
   launch(site: SiteProcess): void {
-    launchKvProcess(
-      site,
-      this.#schedule,
-      this.#context,
-      () => {},
-      (options, platform) => {
-        const server = new MachineProcess(machines, options, platform, { isSimulated: true });
-        this.#processes[site.number] = [site, server];
-        return server;
-      },
-    );
+    launchKvProcess(site, this.#schedule, this.#context, {}, (options, platform) => {
+      const server = new MachineProcess(machines, options, platform, { isSimulated: true });
+      this.#processes[site.number] = [site, server];
+      return server;
+    });
   }
 
   /** Offers a gift to every group. Only the owner of the account accepts it. */

@@ -240,6 +240,7 @@ export class KvProcess implements KvServer, HasMonitoredSource {
       remoteMemory: this.#remoteMemory,
       rejection: service.redisRejection,
     });
+    platform.onCommandPort?.(this.#port);
     this.#redisServer = this.#createRedisServer(this.#port);
     this.#reconciler = this.#createReconciler(shardsAdmin, plan);
   }

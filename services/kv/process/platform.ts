@@ -6,6 +6,7 @@
 import type { ServerActor } from '../../../actors/serverActor.js';
 import type { ServerActorOptions } from '../../../actors/serverActorOptions.js';
 import type { Transport } from '../../../actors/transport/transport.js';
+import type { CommandPort } from '../redis/commandPort.js';
 import type { RedisLimits } from '../redis/limits.js';
 import type { RedisPlatform } from '../redis/platform.js';
 import type { EntryLimits } from '../store/entryLimits.js';
@@ -34,6 +35,8 @@ export interface KvPlatform extends RedisPlatform {
   readonly longWorkMin?: number | undefined;
   /** Overrides the limits of log entries. The simulator lowers them, so that scripts reach them. */
   readonly entryLimits?: Partial<EntryLimits> | undefined;
+  /** Receives the port of the Redis front end. The simulator observes its calls. */
+  readonly onCommandPort?: ((port: CommandPort) => void) | undefined;
   /** Returns the default memory limit for the data, in bytes. */
   dataBytesMax(): number;
   /** Caps the `wanted` number of Redis clients to what the limit on open files allows. */
