@@ -1,6 +1,7 @@
 /** Measures with V8's coverage which functions of the state-changing code this process executes. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { Session } from 'node:inspector/promises';
+import { createRequire } from 'node:module';
 import { fileURLToPath } from 'node:url';
 
 const buildUrl = new URL('..', import.meta.url);
@@ -60,6 +61,7 @@ export class FunctionCoverage {
     const files = readdirSync(buildUrl, { recursive: true, encoding: 'utf8' });
     for (const file of files.map((name) => name.replaceAll('\\', '/')).filter(isStateChanging))
       await import(new URL(file, buildUrl).href);
+    await useUnbundledLuaEngine();
   }
 
   /** Updates the totals. It scans the heap, so call it only every few seconds. */
@@ -96,6 +98,13 @@ export class FunctionCoverage {
       unexecuted: new Map(unexecuted.sort(([a], [b]) => (a < b ? -1 : 1))),
     };
   }
+}
+
+/** Makes scripts run on the measured modules, instead of their bundle (`lazyLuaEngine.ts`). */
+async function useUnbundledLuaEngine(): Promise<void> {
+  const require = createRequire(new URL('services/kv/lua/', buildUrl));
+  const exports: unknown = await import(new URL('services/kv/lua/engine.js', buildUrl).href);
+  require.cache[require.resolve('./engine.cjs')] = { loaded: true, exports } as NodeJS.Module;
 }
 
 /** Returns the beginning of a function that has no name. */
