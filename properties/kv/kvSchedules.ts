@@ -40,6 +40,8 @@ export interface KvScheduleOptions {
    * clock skew.
    */
   readonly faults?: readonly FaultKind[] | undefined;
+  /** Whether every run uses a rare feature, with tighter limits (default false). */
+  readonly isDense?: boolean | undefined;
 }
 
 const operatorClient = 9;
@@ -75,7 +77,7 @@ function arbitraryRequest() {
   });
 }
 
-function arbitraryWorkload() {
+function arbitraryWorkload(isDense: boolean) {
   return fc.record({
     forms: fc.subarray([...stringForms], { minLength: 2, maxLength: 12 }),
     shapes: fc.subarray(shapes, { minLength: 1, maxLength: shapes.length - 2 }),
@@ -86,7 +88,7 @@ function arbitraryWorkload() {
     slices: fc.constantFrom({}, { sliceKeys: 2 }),
     structures: fc.noBias(fc.nat(9).map((n) => (n === 0 ? {} : { tinyStructures: true }))),
     /** Rare features. A run has at most one of them. */
-    feature: fc.noBias(fc.constantFrom(...features)),
+    feature: fc.noBias(fc.constantFrom(...features.filter((name) => name || !isDense))),
     /** Further requests of the operator. */
     chores: fc.array(
       fc.record({ time: draftTime(), type: fc.constantFrom(...choreTypes), group: fc.nat(99) }),
@@ -107,14 +109,14 @@ function arbitraryWorkload() {
 }
 
 export function kvSchedules(options: KvScheduleOptions = {}): fc.Arbitrary<KvSchedule> {
-  const { groups: groupCount = 3, servers, faults } = options;
+  const { groups: groupCount = 3, servers, faults, isDense = false } = options;
   const groups = Array.from({ length: groupCount }, (_, n) => groupName('main', n + 1));
   const busyShards = Object.values(keyPools).flat().map(slotOfKey);
   const shards = { shardCount: slotCount, busyShards };
   return fc
     .tuple(
       clusterFaults({ groups, servers, faults, ...shards, mayRecover: true, briefFaultsMax: 16 }),
-      arbitraryWorkload(),
+      arbitraryWorkload(isDense),
     )
     .map(([{ schedule, planEvents, timeOf }, workload]) => {
       const { together, buffers, slices, structures } = workload;
@@ -125,9 +127,10 @@ export function kvSchedules(options: KvScheduleOptions = {}): fc.Arbitrary<KvSch
         client: operatorClient,
         command: [planRequest(scheduleWithSites, event)],
       }));
-      const feature = featureOf(workload, scheduleWithSites, timeOf);
+      const feature = featureOf(workload, scheduleWithSites, timeOf, isDense);
+      const repairs = isDense ? repairsOf(scheduleWithSites) : [];
       const requests = new LoadWriter(workload, timeOf).write();
-      const load = [...changes, ...requests, ...(feature.load ?? [])];
+      const load = [...changes, ...requests, ...repairs, ...(feature.load ?? [])];
       return { ...scheduleWithSites, ...feature, load: load.sort((a, b) => a.at - b.at) };
     });
 }
@@ -137,6 +140,7 @@ function featureOf(
   { feature, chores, theme }: Workload,
   schedule: Omit<KvSchedule, 'load'>,
   timeOf: ClusterFaults['timeOf'],
+  isDense: boolean,
 ): Partial<KvSchedule> {
   const { groups, losses = [] } = schedule;
   const { time, group: choice } = chores[0]!;
@@ -146,7 +150,8 @@ function featureOf(
       return losses.length > 0 ? {} : { load: [{ at: 700, client: 0, command: [pubSubRequest] }] };
     case 'dataLimit':
       // A full destination would pause moves for ever.
-      return groups.length > 1 || theme === 'queues' ? {} : { dataBytes: 1_000 * (1 + choice) };
+      if (groups.length > 1 || theme === 'queues') return {};
+      return { dataBytes: (isDense ? 40 : 1_000) * (1 + choice) };
     case 'clientLimit':
       // A lower limit would evict the operator, whose reports have a few kB.
       return { clientBytes: 6_000 + 100 * choice };
@@ -174,6 +179,19 @@ function featureOf(
     default:
       return {};
   }
+}
+
+/** Returns the operator's requests to repair each group that was recovered from one server. */
+function repairsOf({ losses = [], forMs }: Omit<KvSchedule, 'load'>): KvSchedule['load'] {
+  return losses.flatMap(({ at, group, survivor }) => {
+    if (survivor === undefined) return [];
+    const command = [`RAFTCHART PLAN ${JSON.stringify({ type: 'repair', groups: [group] })}`];
+    return [at + 400, forMs].map((repairMs) => ({
+      at: repairMs,
+      client: operatorClient - 1,
+      command,
+    }));
+  });
 }
 
 /** Returns the operator's request for a change of the plan, with the addresses of new groups. */

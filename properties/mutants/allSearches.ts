@@ -18,6 +18,7 @@ import { TransitionCounter } from '../search/transitionCounter.js';
 import { shardCampaign } from '../shards/assertShardLaws.js';
 import { peerSchedules, playPeers } from '../testSupport/actorSearch/actorSearch.js';
 import { playClients } from '../testSupport/actorSearch/clientSearch.js';
+import { withFaultBursts } from '../testSupport/faultBursts.js';
 import { jobSchedules, withBadRecords } from '../testSupport/jobSchedules.js';
 import { commandFor, lawNames, laws, recipes } from '../testSupport/recipeSearch.js';
 import { shardMoveSpace, storeSpace, transactionSpace } from './searchSpace.js';
@@ -54,6 +55,14 @@ function raftSearch(): ScheduleSearch {
   };
 }
 
+function kvSearch(groups: number): ScheduleSearch {
+  return { schedules: withFaultBursts(kvSchedules({ groups, isDense: true })), play: playKv };
+}
+
+function actorSearch(): ScheduleSearch {
+  return { schedules: withFaultBursts(peerSchedules(14)), play: playPeers };
+}
+
 function shardSearch(): ScheduleSearch {
   const stateMachine = fromShardReducer({
     shardCount: 16,
@@ -62,7 +71,8 @@ function shardSearch(): ScheduleSearch {
     apply: (sum, { amount }) => ({ state: sum + amount, result: sum + amount }),
   });
   const command = fc.record({ shard: fc.nat(15), amount: fc.nat(100) });
-  return shardCampaign({ stateMachine, command, query: fc.nat(15) });
+  const campaign = shardCampaign({ stateMachine, command, query: fc.nat(15) });
+  return { ...campaign, schedules: withFaultBursts(campaign.schedules) };
 }
 
 function recipeSearch(): ScheduleSearch {
@@ -93,13 +103,13 @@ async function playJob(seed: number): Promise<string | undefined> {
 export const allSearches: Readonly<Record<string, ListedSearch>> = {
   raft: { share: 4, create: raftSearch },
   store: { share: 3, create: () => storeSpace },
-  kv1: { share: 2, create: () => ({ schedules: kvSchedules({ groups: 1 }), play: playKv }) },
-  kv3: { share: 7, create: () => ({ schedules: kvSchedules(), play: playKv }) },
+  kv1: { share: 2, create: () => kvSearch(1) },
+  kv3: { share: 7, create: () => kvSearch(3) },
   shards: { share: 1, create: shardSearch },
   moves: { share: 1, create: () => shardMoveSpace },
   transactions: { share: 1, create: () => transactionSpace },
-  actors: { share: 4, create: () => ({ schedules: peerSchedules(), play: playPeers }) },
-  clients: { share: 1, create: () => playClients },
+  actors: { share: 4, create: actorSearch },
+  clients: { share: 1.5, create: () => playClients },
   recipes: { share: 0.5, create: recipeSearch },
   mapreduce: { share: 0.5, create: () => playJob },
 };

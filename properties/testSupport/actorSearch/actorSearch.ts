@@ -44,7 +44,8 @@ const groups = ['g1', 'g2', 'g3'];
 const clientCount = 5;
 const upgradeClientId = 8;
 
-export function peerSchedules(): fc.Arbitrary<GroupsSchedule<Requests>> {
+/** `jobsMax` bounds the `work` events of a run. Each leads to about twenty log entries. */
+export function peerSchedules(jobsMax = 50): fc.Arbitrary<GroupsSchedule<Requests>> {
   const busyShards = [...peerKeys, ...idleKeys].map((key) => shardOf('peer', key));
   const cluster = clusterFaults({ groups, shardCount, busyShards, mayRecover: false });
   const key = fc.constantFrom(...peerKeys);
@@ -68,7 +69,7 @@ export function peerSchedules(): fc.Arbitrary<GroupsSchedule<Requests>> {
   });
   const parts = fc.tuple(
     cluster,
-    fc.array(workRequest, { minLength: 20, maxLength: 50, size: 'max' }),
+    fc.array(workRequest, { minLength: Math.ceil(0.4 * jobsMax), maxLength: jobsMax, size: 'max' }),
     fc.array(upgrade, { maxLength: 6, size: 'max' }),
     fc.array(hazard, { maxLength: 6, size: 'max' }),
     activityFaults(['pay'], [30, 100, 400]),

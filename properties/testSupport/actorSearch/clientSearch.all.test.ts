@@ -2,6 +2,10 @@
 import { expect, it } from 'vitest';
 import { playClients } from './clientSearch.js';
 
-it('keeps the guarantees of actors for their clients, under faults', async () => {
-  expect(await playClients(1)).toBeUndefined();
+it.each([
+  ['their clients', 0],
+  ['their operator', 1],
+  ['the clients of recipes', 2],
+])('keeps the guarantees of actors for %s, under faults', async (_, seed) => {
+  expect(await playClients(seed)).toBeUndefined();
 });

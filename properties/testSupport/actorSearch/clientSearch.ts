@@ -1,210 +1,20 @@
 /**
- * The search of the client side of replicated actors. Programs use `actor` on a test cluster while
- * its servers crash, pause and are partitioned. They cover what needs promises: `execute`, `send`,
- * change feeds, callbacks, failure, `retry`, `forget`, expiry and lists. A seed determines a run.
+ * The search of the client side of replicated actors. Programs use a test cluster while its servers
+ * crash, pause and are partitioned. They cover what needs promises. A seed determines a run.
+ *
+ * Each run uses one of these sets of programs:
+ * - `ledgerPrograms.ts`: the interface of `actor`.
+ * - `operatorPrograms.ts`: the operator's repairs, and `upgrade`.
+ * - `recipePrograms.ts`: the clients of the recipes.
  */
-import {
-  type AnyActor,
-  type AnyEventObject,
-  assign,
-  createActor,
-  emit,
-  fromCallback,
-  sendTo,
-  setup,
-  spawnChild,
-  stopChild,
-} from 'xstate';
-import { replicate } from '../../../services/replicated/replicate.js';
-import { type ReplicatedLogic } from '../../../services/replicated/replicatedLogic.js';
-import { now } from '../../../services/replicated/validation/stepContext.js';
 import { serverRandom } from '../../../sim/random.js';
-import { createTestCluster, type TestCluster } from '../../../testing/createTestCluster.js';
+import { createTestCluster } from '../../../testing/createTestCluster.js';
+import { faultPhaseMs, type World } from './clientWorld.js';
+import { ledgerScenario } from './ledgerPrograms.js';
+import { operatorScenario } from './operatorPrograms.js';
+import { recipeScenario } from './recipePrograms.js';
 
-const finalKeptMs = 400;
-const faultPhaseMs = 2_500;
-/** Every call outlasts the faults, so each has a known outcome. */
-const patient = { timeoutMs: 30_000 };
-
-interface LedgerContext {
-  readonly items: readonly number[];
-  readonly echoes: readonly number[];
-  /** Until this log time, the timer of the state `fragile` throws. */
-  readonly brokenUntilMs: number;
-}
-
-type LedgerEvent =
-  | { readonly type: 'add' | 'shout' | 'echo'; readonly item: number }
-  | { readonly type: 'break' | 'close' };
-
-const ledger = setup({
-  types: { context: {} as LedgerContext, events: {} as LedgerEvent },
-  actors: {
-    echo: fromCallback<LedgerEvent>(({ receive, sendBack }) =>
-      receive((event) => sendBack({ ...event, type: 'echo' })),
-    ),
-  },
-}).createMachine({
-  context: { items: [], echoes: [], brokenUntilMs: 0 },
-  invoke: {
-    id: 'echo',
-    src: 'echo',
-    // The callback ends with ACTIVITY_INTERRUPTED if the faults take five leaders.
-    onError: { actions: [stopChild('echo'), spawnChild('echo', { id: 'echo' })] },
-  },
-  initial: 'open',
-  on: {
-    add: {
-      actions: [
-        assign({ items: ({ context, event }) => [...context.items, event.item] }),
-        emit(({ event }) => ({ type: 'added', item: event.item })),
-      ],
-    },
-    shout: { actions: sendTo('echo', ({ event }) => event) },
-    echo: { actions: assign({ echoes: ({ context, event }) => [...context.echoes, event.item] }) },
-  },
-  states: {
-    open: { on: { break: 'fragile', close: 'closed' } },
-    fragile: {
-      entry: assign({ brokenUntilMs: () => now() + 4_000 }),
-      after: {
-        20: {
-          target: 'mending',
-          actions: assign(({ context }) => {
-            if (now() < context.brokenUntilMs) throw new Error('broken');
-            return {};
-          }),
-        },
-      },
-    },
-    mending: { after: { 50: 'open' } },
-    closed: { type: 'final' },
-  },
-});
-
-const machines = replicate({ ledger }, { effects: 'leader', finalKeptMs, compareEveryMs: 200 });
-
-type Ledger = ReplicatedLogic<typeof ledger>;
-
-interface World {
-  readonly cluster: TestCluster<any, any, any, any>;
-  readonly below: (bound: number) => number;
-  readonly sleep: (ms: number) => Promise<void>;
-  readonly ledgerOf: (key: string) => Ledger;
-}
-
-function check(isTrue: boolean, problem: string, ...values: readonly unknown[]): void {
-  if (!isTrue)
-    throw new Error(`${problem} ${values.map((item) => JSON.stringify(item)).join(' ')}`);
-}
-
-async function until({ sleep }: World, isTrue: () => Promise<boolean> | boolean, what: string) {
-  for (let polls = 0; !(await isTrue()); polls++) {
-    check(polls < 100, `it never happens that ${what}`);
-    await sleep(150);
-  }
-}
-
-const isRejected = (call: Promise<unknown>) =>
-  call.then(
-    () => false,
-    () => true,
-  );
-
-const isIncreasing = (numbers: readonly number[]) =>
-  numbers.every((number, n) => n === 0 || numbers[n - 1]! < number);
-
-/** Events apply once and in order, and an actor sees each change in order, or a reported gap. */
-async function sendAndWatch(world: World): Promise<void> {
-  const { below, sleep, ledgerOf } = world;
-  const logic = ledgerOf('steady');
-  const actor = createActor(logic);
-  const [states, emitted]: [(readonly number[])[], (number | 'gap')[]] = [[], []];
-  const rejected: unknown[] = [];
-  actor.subscribe({
-    next: ({ context }) => states.push(context.items),
-    error: (error) => rejected.push(error),
-  });
-  (actor as AnyActor).on('*', (event) => {
-    if (event.type === '@rejected') rejected.push(event);
-    else emitted.push(event.type === 'added' ? (event as AnyEventObject).item : 'gap');
-  });
-  actor.start();
-  // Even items go through `send`, and odd ones through `execute`, some of them twice with one id.
-  const count = 10 + below(30);
-  const calls: Promise<unknown>[] = [];
-  for (let item = 0; item < count; item++) {
-    const event = { type: 'add', item } as const;
-    const options = { ...patient, ...(item % 4 === 1 && { id: `item ${item}` }) };
-    if (item % 2 === 0) actor.send(event);
-    else calls.push(logic.execute(event, options));
-    if (item % 4 === 1) calls.push(sleep(below(400)).then(() => logic.execute(event, options)));
-    if (below(3) === 0) actor.send({ type: 'shout', item });
-    if (below(2) === 0) await sleep(below(250));
-  }
-  await Promise.all(calls);
-  await until(world, () => states.at(-1)!.length >= count || rejected.length > 0, 'all are seen');
-  const { items, echoes } = (await logic.read(patient)).context;
-  actor.stop();
-  check(rejected.length === 0, 'events were rejected:', rejected.map(String), rejected);
-  check(new Set(items).size === count && items.length === count, 'not applied once:', items);
-  check(isIncreasing(items.filter((item) => item % 2 === 0)), 'send reordered:', items);
-  check(isIncreasing(echoes), 'a callback repeated or reordered events:', echoes);
-  states.forEach((state, n) => {
-    const isPrefix = state.every((item, position) => item === items[position]);
-    check(isPrefix && state.length >= (states[n - 1]?.length ?? 0), 'an actor saw', state, items);
-  });
-  const positions = emitted.flatMap((item) => (item === 'gap' ? [] : items.indexOf(item)));
-  check(isIncreasing(positions), 'emitted events are repeated or reordered:', emitted, items);
-  emitted.forEach((item, n) => {
-    const previous = emitted[n - 1] ?? 'gap';
-    if (item === 'gap' || previous === 'gap') return;
-    check(items.indexOf(item) === items.indexOf(previous) + 1, 'a silent gap:', emitted, items);
-  });
-}
-
-/** A failed instance keeps its state, rejects events, and resumes with its timers and callback. */
-async function failAndRetry(world: World): Promise<void> {
-  const { cluster, below, sleep, ledgerOf } = world;
-  const logic = ledgerOf('fragile');
-  await sleep(below(faultPhaseMs));
-  check((await logic.start(patient)).created, 'start did not create the instance');
-  await logic.execute({ type: 'add', item: 1 }, patient);
-  await logic.execute({ type: 'break' }, patient);
-  const read = () => logic.read(patient);
-  await until(world, async () => (await read()).status === 'error', 'the instance fails');
-  check(await isRejected(logic.execute({ type: 'add', item: 2 }, patient)), 'a failed one applied');
-  const { instances } = await machines.list(cluster, { status: 'error', ...patient });
-  check(instances.map(({ key }) => key).join() === 'fragile', 'the failed ones are', instances);
-  if (below(3) > 0) {
-    await until(world, async () => !(await isRejected(logic.retry(patient))), 'retry succeeds');
-    await until(world, async () => (await read()).matches('open'), 'the next timer fires');
-    const isEchoed = async () =>
-      (await logic.execute({ type: 'shout', item: 0 }, patient)).snapshot.context.echoes.length > 0;
-    await until(world, isEchoed, 'the callback runs again');
-    check((await read()).context.items.join() === '1', 'retry changed the items');
-  }
-  await logic.forget(patient);
-  check(!(await logic.exists(patient)), 'a forgotten instance exists');
-}
-
-/** A final instance is kept for `finalKeptMs`. Then its key starts afresh. */
-async function closeAndExpire(world: World): Promise<void> {
-  const { cluster, below, sleep, ledgerOf } = world;
-  const logic = ledgerOf('brief');
-  for (const item of [1, 2]) {
-    await sleep(below(1_000));
-    const { snapshot } = await logic.execute({ type: 'add', item }, patient);
-    check(snapshot.context.items.join() === `${item}`, 'an expired instance has', snapshot.context);
-    const closedMs = cluster.clock.monotonicMs();
-    await logic.execute({ type: 'close' }, patient);
-    await until(world, async () => !(await logic.exists(patient)), 'a final instance expires');
-    const keptMs = cluster.clock.monotonicMs() - closedMs;
-    check(keptMs >= finalKeptMs - 1, 'a final instance expired after', keptMs);
-  }
-  const { total } = await machines.count(cluster, { prefix: 'brief', ...patient });
-  check(total === 0, 'expired instances are counted:', total);
-}
+const scenarios = [ledgerScenario, operatorScenario, recipeScenario];
 
 async function injectFaults({ cluster, below, sleep }: World): Promise<void> {
   while (cluster.clock.monotonicMs() < faultPhaseMs) {
@@ -227,18 +37,18 @@ async function injectFaults({ cluster, below, sleep }: World): Promise<void> {
 
 /** Plays one run. Returns a description of what went wrong, if anything did. */
 export async function playClients(seed: number): Promise<string | undefined> {
-  const cluster = createTestCluster({ servers: 3, seed, stateMachine: machines });
-  const programs = [injectFaults, sendAndWatch, failAndRetry, closeAndExpire].map((program, n) => {
+  const { stateMachine, programs } = scenarios.at(seed % scenarios.length)!;
+  const cluster = createTestCluster({ servers: 3, seed, stateMachine });
+  const running = [injectFaults, ...programs].map((program, n) => {
     const random = serverRandom(seed, n);
     return program({
       cluster,
       below: (bound) => random.integer(bound, 'program'),
       sleep: (ms) => new Promise((resolve) => void cluster.clock.schedule(ms, resolve)),
-      ledgerOf: (key) => machines.actor(cluster, 'ledger', key),
     });
   });
   try {
-    await cluster.settled(Promise.all(programs), 60_000);
+    await cluster.settled(Promise.all(running), 60_000);
     return undefined;
   } catch (error) {
     return String(error);

@@ -1,0 +1,185 @@
+/**
+ * Programs that use `actor`: `execute`, `send`, change feeds, callbacks, failure, `retry`,
+ * `forget`, expiry and lists.
+ */
+import {
+  type AnyActor,
+  type AnyEventObject,
+  assign,
+  createActor,
+  emit,
+  fromCallback,
+  sendTo,
+  setup,
+  spawnChild,
+  stopChild,
+} from 'xstate';
+import { replicate } from '../../../services/replicated/replicate.js';
+import { now } from '../../../services/replicated/validation/stepContext.js';
+import {
+  type ClientScenario,
+  check,
+  faultPhaseMs,
+  isIncreasing,
+  isRejected,
+  patient,
+  until,
+  type World,
+} from './clientWorld.js';
+
+const finalKeptMs = 400;
+
+interface LedgerContext {
+  readonly items: readonly number[];
+  readonly echoes: readonly number[];
+  /** Until this log time, the timer of the state `fragile` throws. */
+  readonly brokenUntilMs: number;
+}
+
+type LedgerEvent =
+  | { readonly type: 'add' | 'shout' | 'echo'; readonly item: number }
+  | { readonly type: 'break' | 'close' };
+
+const ledger = setup({
+  types: { context: {} as LedgerContext, events: {} as LedgerEvent },
+  actors: {
+    echo: fromCallback<LedgerEvent>(({ receive, sendBack }) =>
+      receive((event) => sendBack({ ...event, type: 'echo' })),
+    ),
+  },
+}).createMachine({
+  context: { items: [], echoes: [], brokenUntilMs: 0 },
+  invoke: {
+    id: 'echo',
+    src: 'echo',
+    // The callback ends with ACTIVITY_INTERRUPTED if the faults take five leaders.
+    onError: { actions: [stopChild('echo'), spawnChild('echo', { id: 'echo' })] },
+  },
+  initial: 'open',
+  on: {
+    add: {
+      actions: [
+        assign({ items: ({ context, event }) => [...context.items, event.item] }),
+        emit(({ event }) => ({ type: 'added', item: event.item })),
+      ],
+    },
+    shout: { actions: sendTo('echo', ({ event }) => event) },
+    echo: { actions: assign({ echoes: ({ context, event }) => [...context.echoes, event.item] }) },
+  },
+  states: {
+    open: { on: { break: 'fragile', close: 'closed' } },
+    fragile: {
+      entry: assign({ brokenUntilMs: () => now() + 4_000 }),
+      after: {
+        20: {
+          target: 'mending',
+          actions: assign(({ context }) => {
+            if (now() < context.brokenUntilMs) throw new Error('broken');
+            return {};
+          }),
+        },
+      },
+    },
+    mending: { after: { 50: 'open' } },
+    closed: { type: 'final' },
+  },
+});
+
+const machines = replicate({ ledger }, { effects: 'leader', finalKeptMs, compareEveryMs: 200 });
+
+/** Events apply once and in order, and an actor sees each change in order, or a reported gap. */
+async function sendAndWatch(world: World): Promise<void> {
+  const { cluster, below, sleep } = world;
+  const logic = machines.actor(cluster, 'ledger', 'steady');
+  const actor = createActor(logic);
+  const [states, emitted]: [(readonly number[])[], (number | 'gap')[]] = [[], []];
+  const rejected: unknown[] = [];
+  actor.subscribe({
+    next: ({ context }) => states.push(context.items),
+    error: (error) => rejected.push(error),
+  });
+  (actor as AnyActor).on('*', (event) => {
+    if (event.type === '@rejected') rejected.push(event);
+    else emitted.push(event.type === 'added' ? (event as AnyEventObject).item : 'gap');
+  });
+  actor.start();
+  // Even items go through `send`, and odd ones through `execute`, some of them twice with one id.
+  const count = 10 + below(30);
+  const calls: Promise<unknown>[] = [];
+  for (let item = 0; item < count; item++) {
+    const event = { type: 'add', item } as const;
+    const options = { ...patient, ...(item % 4 === 1 && { id: `item ${item}` }) };
+    if (item % 2 === 0) actor.send(event);
+    else calls.push(logic.execute(event, options));
+    if (item % 4 === 1) calls.push(sleep(below(400)).then(() => logic.execute(event, options)));
+    if (below(3) === 0) actor.send({ type: 'shout', item });
+    if (below(2) === 0) await sleep(below(250));
+  }
+  await Promise.all(calls);
+  await until(world, () => states.at(-1)!.length >= count || rejected.length > 0, 'all are seen');
+  const { items, echoes } = (await logic.read(patient)).context;
+  actor.stop();
+  check(rejected.length === 0, 'events were rejected:', rejected.map(String), rejected);
+  check(new Set(items).size === count && items.length === count, 'not applied once:', items);
+  check(isIncreasing(items.filter((item) => item % 2 === 0)), 'send reordered:', items);
+  check(isIncreasing(echoes), 'a callback repeated or reordered events:', echoes);
+  states.forEach((state, n) => {
+    const isPrefix = state.every((item, position) => item === items[position]);
+    check(isPrefix && state.length >= (states[n - 1]?.length ?? 0), 'an actor saw', state, items);
+  });
+  const positions = emitted.flatMap((item) => (item === 'gap' ? [] : items.indexOf(item)));
+  check(isIncreasing(positions), 'emitted events are repeated or reordered:', emitted, items);
+  emitted.forEach((item, n) => {
+    const previous = emitted[n - 1] ?? 'gap';
+    if (item === 'gap' || previous === 'gap') return;
+    check(items.indexOf(item) === items.indexOf(previous) + 1, 'a silent gap:', emitted, items);
+  });
+}
+
+/** A failed instance keeps its state, rejects events, and resumes with its timers and callback. */
+async function failAndRetry(world: World): Promise<void> {
+  const { cluster, below, sleep } = world;
+  const logic = machines.actor(cluster, 'ledger', 'fragile');
+  await sleep(below(faultPhaseMs));
+  check((await logic.start(patient)).created, 'start did not create the instance');
+  await logic.execute({ type: 'add', item: 1 }, patient);
+  await logic.execute({ type: 'break' }, patient);
+  const read = () => logic.read(patient);
+  await until(world, async () => (await read()).status === 'error', 'the instance fails');
+  check(await isRejected(logic.execute({ type: 'add', item: 2 }, patient)), 'a failed one applied');
+  const { instances } = await machines.list(cluster, { status: 'error', ...patient });
+  check(instances.map(({ key }) => key).join() === 'fragile', 'the failed ones are', instances);
+  if (below(3) > 0) {
+    await until(world, async () => !(await isRejected(logic.retry(patient))), 'retry succeeds');
+    await until(world, async () => (await read()).matches('open'), 'the next timer fires');
+    const isEchoed = async () =>
+      (await logic.execute({ type: 'shout', item: 0 }, patient)).snapshot.context.echoes.length > 0;
+    await until(world, isEchoed, 'the callback runs again');
+    check((await read()).context.items.join() === '1', 'retry changed the items');
+  }
+  await logic.forget(patient);
+  check(!(await logic.exists(patient)), 'a forgotten instance exists');
+}
+
+/** A final instance is kept for `finalKeptMs`. Then its key starts afresh. */
+async function closeAndExpire(world: World): Promise<void> {
+  const { cluster, below, sleep } = world;
+  const logic = machines.actor(cluster, 'ledger', 'brief');
+  for (const item of [1, 2]) {
+    await sleep(below(1_000));
+    const { snapshot } = await logic.execute({ type: 'add', item }, patient);
+    check(snapshot.context.items.join() === `${item}`, 'an expired instance has', snapshot.context);
+    const closedMs = cluster.clock.monotonicMs();
+    await logic.execute({ type: 'close' }, patient);
+    await until(world, async () => !(await logic.exists(patient)), 'a final instance expires');
+    const keptMs = cluster.clock.monotonicMs() - closedMs;
+    check(keptMs >= finalKeptMs - 1, 'a final instance expired after', keptMs);
+  }
+  const { total } = await machines.count(cluster, { prefix: 'brief', ...patient });
+  check(total === 0, 'expired instances are counted:', total);
+}
+
+export const ledgerScenario: ClientScenario = {
+  stateMachine: machines,
+  programs: [sendAndWatch, failAndRetry, closeAndExpire],
+};
