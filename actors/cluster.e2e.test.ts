@@ -29,7 +29,7 @@ function startCounter(servers = 3): Promise<Counter> {
   return createCluster({ servers, stateMachine: counter });
 }
 
-describe('the program of the README', () => {
+describe('a replicated counter', () => {
   it('keeps counting after the leader stops', async () => {
     const cluster = await startCounter();
     try {

@@ -31,14 +31,14 @@ export interface MembersReport {
   readonly wanted: readonly ServerId[];
   /** Every id that was ever removed. These ids cannot be reused. */
   readonly retired: readonly ServerId[];
-  /** The reporting server's Redis address, if any, keyed by its id. Absent in release 0.2.0. */
+  /** The reporting server's Redis address, if any, keyed by its id. Older servers omit it. */
   readonly fronts?: Readonly<Record<ServerId, string>>;
   /**
    * The replication status of each follower. Only a leader reports it, and only if the request
-   * carries {@link withFollowersPayload}. Release 0.2.0 omits it.
+   * carries {@link withFollowersPayload}. Older servers omit it.
    */
   readonly followers?: Status['followers'] | undefined;
-  /** The URL of the process's live view, in response to a {@link ViewUrl}. 0.2.0 omits it. */
+  /** The URL of the process's live view, in response to a {@link ViewUrl}, if it has one. */
   readonly viewUrl?: string | undefined;
   /** The server's versions of replicated machines. Releases before 0.4.0 omit them. */
   readonly versions?: VersionStatus | undefined;

@@ -26,15 +26,18 @@ describe('the page of options', () => {
     expect(optionsPage(root).split('\n').filter(Boolean).slice(5)).toEqual([
       '## run',
       'Run it.',
-      '- `--port <number>`: the port; default: 7; variable: `PORT`',
-      '- `--url <url>`: required; such as `x://<host>`, unless `--port` is given',
+      '| option | meaning | default |',
+      '|---|---|---|',
+      '| `--port <number>` | the port; variable: `PORT` | 7 |',
+      '| `--url <url>` | such as `x://<host>`, unless `--port` is given | required |',
       '## keys',
       'Manage keys.',
       '- `list`: list them.',
       '- `drop <key...>`: drop some. `<key...>`: their names.',
-      'Options:',
-      '- `--mode a|b` (drop): how',
-      '- [`--port`](#run)',
+      '| option | meaning | default |',
+      '|---|---|---|',
+      '| `--mode a\\|b` (drop) | how |  |',
+      'Also: [`--port`](#run).',
     ]);
   });
 

@@ -38,8 +38,7 @@ function section(command: Command, described: Described): readonly string[] {
       ? usage(command, explained)
       : `${description[0]!.toUpperCase()}${prose(description.slice(1))}.`,
     commands.map((subcommand) => `- ${usage(subcommand, explained)}`).join('\n'),
-    commands.length > 0 ? 'Options:' : '',
-    optionLines(command, described.owners).join('\n'),
+    ...optionParagraphs(command, described.owners),
     variables.length > 0 ? `Further variables: ${variables.map(code).join(', ')}.` : '',
   ];
 }
@@ -59,17 +58,17 @@ function syntaxOf(argument: Argument): string {
   return argument.required ? `<${name}>` : `[${name}]`;
 }
 
-/** Lists the options of a command or of its subcommands, and records new ones in `owners`. */
-function optionLines(command: Command, owners: Map<string, string>): readonly string[] {
+/** Tabulates the options of a command or of its subcommands, and records new ones in `owners`. */
+function optionParagraphs(command: Command, owners: Map<string, string>): readonly string[] {
   const commands = command.commands.length > 0 ? command.commands : [command];
   const uses = new Map<string, { readonly option: Option; readonly users: string[] }>();
   for (const user of commands) {
     for (const option of user.options.filter(({ hidden }) => !hidden)) {
-      const key = `${flagsOf(option)} ${describe(option)}`;
+      const key = `${flagsOf(option)} ${describe(option).join()}`;
       uses.set(key, { option, users: [...(uses.get(key)?.users ?? []), user.name()] });
     }
   }
-  const lines: string[] = [];
+  const rows: string[] = [];
   /** The options that an earlier section describes, by their subcommands and that section. */
   const shared = new Map<string, Map<string, readonly string[]>>();
   for (const [key, { option, users }] of uses) {
@@ -77,7 +76,7 @@ function optionLines(command: Command, owners: Map<string, string>): readonly st
     const owner = owners.get(key);
     if (owner === undefined) {
       owners.set(key, command.name());
-      lines.push(`- ${code(flagsOf(option))}${scope}: ${describe(option)}`);
+      rows.push(tableRow([code(flagsOf(option)) + scope, ...describe(option)]));
     } else {
       const byOwner = shared.get(scope) ?? new Map<string, readonly string[]>();
       shared.set(scope, byOwner.set(owner, [...(byOwner.get(owner) ?? []), option.long!]));
@@ -87,25 +86,33 @@ function optionLines(command: Command, owners: Map<string, string>): readonly st
     const links = [...byOwner].flatMap(([owner, flags]) =>
       flags.map((flag) => `[${code(flag)}](#${owner})`),
     );
-    return `- ${links.join(', ')}${scope}`;
+    return links.join(', ') + scope;
   });
-  return [...lines, ...sharedLines];
+  const header = [tableRow(['option', 'meaning', 'default']), '|---|---|---|'];
+  return [
+    rows.length > 0 ? [...header, ...rows].join('\n') : '',
+    sharedLines.length > 0 ? `Also: ${sharedLines.join('; ')}.` : '',
+  ];
+}
+
+function tableRow(cells: readonly string[]): string {
+  return `| ${cells.map((cell) => cell.replaceAll('|', '\\|')).join(' | ')} |`;
 }
 
 function flagsOf({ flags, long, argChoices }: Option): string {
   return argChoices === undefined ? flags : `${long} ${argChoices.join('|')}`;
 }
 
-function describe(option: Option): string {
+/** Returns an option's meaning and its default. */
+function describe(option: Option): readonly [string, string] {
   const { mandatory, defaultValue, defaultValueDescription, envVar } = option;
-  const defaultText = defaultValueDescription ?? (defaultValue as string | number | undefined);
-  const parts = [
-    mandatory ? 'required' : '',
-    prose(option.description),
-    defaultText === undefined ? '' : `default: ${defaultText}`,
-    envVar === undefined ? '' : `variable: ${code(envVar)}`,
-  ];
-  return parts.filter((part) => part !== '').join('; ');
+  // A default that the parser does not apply stands at the end of the description.
+  const [description = '', statedDefault] = option.description.split('; default: ');
+  const defaultText =
+    statedDefault ?? defaultValueDescription ?? (defaultValue as string | number | undefined);
+  const parts = [prose(description), envVar === undefined ? '' : `variable: ${code(envVar)}`];
+  const meaning = parts.filter((part) => part !== '').join('; ');
+  return [meaning, mandatory ? 'required' : prose(String(defaultText ?? ''))];
 }
 
 /** Marks quoted commands, flags, lists and words that Markdown would interpret as code. */

@@ -47,7 +47,7 @@ describe('the published schemas', () => {
 
   it('are all linked from docs/internals/formats.md, which names every field of a schedule', () => {
     const page = readFileSync(new URL('../internals/formats.md', folder), 'utf8');
-    for (const name of publishedSchemas.keys()) expect(page).toContain(`](schemas/${name})`);
+    for (const name of publishedSchemas.keys()) expect(page).toContain(`](../schemas/${name})`);
     const fields = Object.keys(scheduleSchema.properties!);
     for (const name of [...fields, ...triggerSchema.enum!]) expect(page).toContain(`\`${name}\``);
   });

@@ -118,7 +118,7 @@ export interface ReplicateOptions<Ms extends MachinesByName> {
   readonly before?: Replicated<any>;
   /**
    * Makes the leader upgrade to this version by itself, once every server of its group has the code
-   * and every instance can follow. It needs feature level 5. Default: false.
+   * and every instance can follow. Default: false.
    */
   readonly autoUpgrade?: boolean;
   /** For each renamed machine, its first name, under which its instances remain stored. */
@@ -126,8 +126,8 @@ export interface ReplicateOptions<Ms extends MachinesByName> {
   /** Converts states that earlier machine versions wrote. By default they are used unchanged. */
   readonly migrate?: Migrate;
   /**
-   * Interval at which servers below feature level 5 compare their states after a change, in ms.
-   * From that level on they compare every entry. Default: 10,000.
+   * Interval at which servers compare their states during an upgrade of raftchart, in ms.
+   * Afterwards they compare every entry. Default: 10,000.
    */
   readonly compareEveryMs?: number;
   /**
@@ -137,7 +137,7 @@ export interface ReplicateOptions<Ms extends MachinesByName> {
   readonly rewriteHistoryBeforeMs?: number;
   /**
    * The processor time that the machine's code may use for one event, in ms, or `Infinity`. Beyond
-   * it the instance fails. The leader's value counts. It needs Node and feature level 5. Default:
+   * it the instance fails. The leader's value counts. It needs Node. Default:
    * 500.
    */
   readonly stepTimeoutMs?: number;

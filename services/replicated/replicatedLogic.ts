@@ -93,7 +93,7 @@ export interface ExecuteResult<M extends AnyStateMachine> {
   /** The log index of the event. */
   readonly index: number;
   readonly snapshot: SnapshotFrom<M>;
-  /** Whether the event triggered a transition. Undefined below cluster feature level 4. */
+  /** Whether the event triggered a transition. Can be undefined during an upgrade. */
   readonly handled: boolean | undefined;
 }
 

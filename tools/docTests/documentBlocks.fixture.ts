@@ -6,8 +6,6 @@
  * a block configures its test, and holds no code:
  *
  * - `<!-- checked only: why -->`: the block is type-checked but not run
- * - `<!-- begins with: code -->`: setup code that runs before the block; on its own line if both
- *   directives are present
  * - `<!-- file: name -->`: the name under which the text tells the reader to save a JSON block
  */
 import { execFileSync } from 'node:child_process';
@@ -20,7 +18,6 @@ export interface Block {
   readonly location: string;
   readonly language: string;
   readonly text: string;
-  readonly beginsWith: string;
   readonly file: string | undefined;
   /** The reason why the block is not run; undefined if it is run. */
   readonly checkedOnly: string | undefined;
@@ -70,7 +67,6 @@ function blocksOf(file: string, text = readFileSync(root + file, 'utf8')): reado
       location: `${file}:${line}`,
       language: language!,
       text: code!,
-      beginsWith: directiveValue(comment, 'begins with:') ?? '',
       checkedOnly: directiveValue(comment, 'checked only:'),
       isTest: language === 'ts' && code!.includes("from 'vitest'"),
       file: (fileNameLine.exec(code!) ?? /file: (\S+)/u.exec(comment))?.[1],

@@ -44,7 +44,6 @@ const expectedErrors: Readonly<Record<string, RegExp>> = {
     /ended with 1: [^]*after wrong → right → logOut → wrong → right: isIn is false/u,
   'npx raftchart check stale.jsonl --model kv':
     /ended with 1: violated: Key "x": .* of client 1 from 3 to 4 ms returned null/u,
-  'raftchart recover --data ./left': /ended with 1: [^]*raftchart: nothing was changed/u,
 };
 
 const blocks = documentBlocks().filter(({ language }) => language === 'sh');
@@ -96,14 +95,10 @@ for (const name of triesAll ? pages : ['README.md'])
     });
     afterAll(() => page?.leave());
 
-    for (const { location: place, text, beginsWith } of runnableBlocks.filter(
-      (block) => block.page === name,
-    )) {
-      const setupCommands = commandsOf(beginsWith);
-      commandsOf(text).forEach((line, i) => {
+    for (const { location: place, text } of runnableBlocks.filter((block) => block.page === name)) {
+      commandsOf(text).forEach((line) => {
         it(`${place}: ${line}`, async (test) => {
           if (page === undefined) return test.skip(reason);
-          if (i === 0) for (const command of setupCommands) await page.type(command);
           const expectedError = expectedErrors[line];
           if (expectedError !== undefined)
             return expect(page.type(line)).rejects.toThrow(expectedError);

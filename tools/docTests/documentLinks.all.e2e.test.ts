@@ -20,7 +20,7 @@ function pagesBelow(folder: string): string[] {
 /** Returns the text of a page without code blocks and comments. */
 function proseOf(page: string): string {
   const text = readFileSync(root + page, 'utf8');
-  return text.replaceAll(/^```[^]*?^```$/gmu, '').replaceAll(/<!--[^]*?-->/gu, '');
+  return text.replaceAll(/^(`{3,})[^]*?^\1$/gmu, '').replaceAll(/<!--[^]*?-->/gu, '');
 }
 
 /** Returns the anchors that GitHub generates from the headings of a page. */
@@ -87,10 +87,14 @@ describe('the links of the documents', () => {
 
   it('every page and heading that a message, comment or alert names exists', () => {
     const pattern = 'docs/[0-9a-z-]+/[A-Za-z/-]+[.]md(#[a-z-]+)?';
-    const mentions = execFileSync('git', ['grep', '-ohE', pattern, '--', ':!*.md'], {
-      cwd: root,
-      encoding: 'utf8',
-    });
+    const mentions = execFileSync(
+      'git',
+      ['grep', '-ohE', pattern, '--', ':!*.md', ':!tools/site'],
+      {
+        cwd: root,
+        encoding: 'utf8',
+      },
+    );
     const broken = [...new Set(mentions.trim().split('\n'))].filter((link) => isBroken('.', link));
     expect(broken).toEqual([]);
   });

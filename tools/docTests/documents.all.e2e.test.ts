@@ -47,7 +47,7 @@ describe('the programs of the documents', () => {
     const file = path.join(folder, 'pages', pathOf(block));
     mkdirSync(path.dirname(file), { recursive: true });
     const text = examples.includes(block) ? block.text.replaceAll('7401', raftPort) : block.text;
-    writeFileSync(file, `${block.beginsWith}\n${text}\n`.replaceAll('8080', httpPort));
+    writeFileSync(file, `${text}\n`.replaceAll('8080', httpPort));
   }
   const workingFolder = createCertificateFolder(`${folder}/here`, 'north/a');
 

@@ -207,7 +207,7 @@ export interface InstanceDump {
   readonly cursor?: string;
 }
 
-/** An invalid request rejects with a `RangeError`. Repairs need feature level 5. */
+/** An invalid request rejects with a `RangeError`. */
 export interface ActorAdmin {
   /** Returns each machine's chart and counts. The time does not grow with the instances. */
   machines(): Promise<{ readonly machines: readonly MachineSummary[] }>;

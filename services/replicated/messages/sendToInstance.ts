@@ -22,7 +22,7 @@ export interface MessageEvent {
 }
 
 export interface MessageOptions {
-  /** Also returns the message if no transition takes it. It needs feature level 5. */
+  /** Also returns the message if no transition takes it. */
   readonly returnUnhandled?: boolean | undefined;
 }
 

@@ -19,7 +19,7 @@ export interface ShardStatus {
   readonly fronts: Readonly<Record<ServerId, string>>;
   /** The server that most recently announced itself as leader. */
   readonly leader?: ServerId | undefined;
-  /** The group's id and addresses. Set once all its servers support protocol feature level 4. */
+  /** The group's id and addresses. Can be absent during an upgrade. */
   readonly identity?: GroupIdentity | undefined;
   /** The state of the recovery after a log rollback. Absent once shard ownership is reconciled. */
   readonly recovery?: GroupRecovery | undefined;
