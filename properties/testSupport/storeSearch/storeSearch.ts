@@ -314,7 +314,12 @@ function fillCommands({ key, count, bytes }: StoreStep & { readonly kind: 'fill'
     s: () => [['sadd', key, ...members]],
     h: () => [['hset', key, ...members.flatMap((item) => [item, item.slice(1)])]],
     z: () => [['zadd', key, ...members.flatMap((item, n) => [String(n % 7), item])]],
-    x: () => few.map((item, n) => ['xadd', key, `${n >> 1}-*`, 'f', item]),
+    x: () => [
+      ...few.map((item, n) => ['xadd', key, `${n >> 1}-*`, 'f', item]),
+      // Generated commands rarely create a consumer group and then give it pending entries.
+      ['xgroup', 'create', key, 'g', '0'],
+      ['xreadgroup', 'group', 'g', 'b', 'count', `${count >> 1}`, 'streams', key, '>'],
+    ],
   };
   return commands[key[0]!]!();
 }
