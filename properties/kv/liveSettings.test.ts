@@ -42,7 +42,7 @@ function play(groups: readonly string[], steps: readonly Step[]): RespValue[][] 
         history: [],
         laws: [],
         request: () => {},
-        launch: (site) => launchKvProcess(site, schedule, context, () => {}),
+        launch: (site) => launchKvProcess(site, schedule, context),
       };
     },
   });
