@@ -189,8 +189,9 @@ export class PubSub {
   /** Calls `done` when the groups have confirmed the current subscriber counts. */
   #confirm(done: OnConfirmed, onTimeout: () => void): Cancel {
     const { clock } = this.#options;
-    const [first, ...others] = this.#refreshLinks();
-    const pending = new Set([first!, ...others]);
+    const links = this.#refreshLinks();
+    const [first, ...others] = links;
+    const pending = new Set(links);
     const cancels = [clock.schedule(confirmTimeoutMs, onTimeout)];
     const cancel = () => cancels.forEach((cancelOne) => cancelOne());
     let firstError: Reply | undefined;
@@ -198,7 +199,10 @@ export class PubSub {
       if (link === first) firstError = error;
       if (!pending.delete(link) || pending.size > 0) return;
       cancel();
-      done(firstError);
+      // A restarted process learns of the other groups only while it replays its own group's log.
+      const hasNewGroup = this.#refreshLinks().some((other) => !links.includes(other));
+      if (hasNewGroup && firstError === undefined) cancels.push(this.#confirm(done, onTimeout));
+      else done(firstError);
     };
     if (others.length > 0)
       cancels.push(clock.schedule(otherGroupsTimeoutMs, () => others.forEach((l) => settle(l))));
