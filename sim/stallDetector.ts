@@ -58,8 +58,10 @@ export class StallDetector {
     const { hosts, activeFaults, schedule } = this.#options;
     const { slowDisksMs = [], latencyMs = 0 } = schedule;
     const healthy = hosts.filter(
-      ({ number, isHealthy, diskFaults, scheduler }) =>
+      ({ number, isHealthy, diskFaults, scheduler, actor }) =>
         isHealthy &&
+        // A server looks for free space only once a second.
+        actor?.snapshot?.context.disk !== 'full' &&
         !diskFaults.isSlow &&
         !scheduler.isSlow &&
         Math.max(slowDisksMs[number] ?? 0, latencyMs) <= healthyDelayMsMax &&
