@@ -18,7 +18,8 @@ function sourcesIn(folder: string): readonly string[] {
 it('has model-based tests for every shipped machine', () => {
   const machineFiles = ['machines', 'services']
     .flatMap(sourcesIn)
-    .filter((path) => readSource(path).includes('createMachine('));
+    // Examples in doc comments do not count.
+    .filter((path) => /^(?! *\*).*createMachine\(/mu.test(readSource(path)));
   const tests = readdirSync(join(root, 'testing')).filter((name) =>
     /^our.*\.test\.ts$/u.test(name),
   );
