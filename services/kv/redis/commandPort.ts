@@ -50,6 +50,8 @@ export interface CommandPort {
    * order.
    */
   readonly isSharded?: boolean;
+  /** The group whose log is meant by a result without a `logName`, if other results name it. */
+  readonly defaultLogName?: string;
   /** Batches keyspace-wide reads with pipelined writes to keep their order across groups. */
   readonly runs?: CommandRuns | undefined;
   /** Tells which processes serve which slots. If absent, this port serves all slots. */
@@ -188,7 +190,7 @@ export interface PortSuccess {
   /** The log index of the command, or of the state that was read; 0 if no single index applies. */
   readonly index: number;
   readonly value: Uint8Array;
-  /** The name of the group whose log contains `index`. Set only if there are several groups. */
+  /** The name of the group whose log contains `index`. Default: the port's `defaultLogName`. */
   readonly logName?: string;
   /** For a read across groups, the state that was read in each group. `index` is then 0. */
   readonly readStates?: readonly ReadState[] | undefined;

@@ -11,6 +11,7 @@ import { ReplyWriter } from './respReply.js';
 function pipelineWithReads(names: readonly string[]) {
   const pending: [string, (outcome: PortOutcome) => void][] = [];
   const port = {
+    defaultLogName: 'west',
     query: (query: Uint8Array, done: (outcome: PortOutcome) => void) =>
       pending.push([latin1(query), done]),
   } as unknown as CommandPort;
@@ -76,6 +77,8 @@ describe('reads of one connection', () => {
     ['both across groups', [0, acrossGroups(7, 7)], [0, acrossGroups(5, 6)], true],
     ['in a transaction', [7, west], [0, { wasRedirected: true }], true],
     ['behind a redirected read', [2, redirected], [9, west], true],
+    ['of the default group, behind a read that names it', [7, west], [6, {}], true],
+    ['naming the default group, behind a read that does not', [7, {}], [6, west], true],
     ['of another group', [7, west], [2, { logName: 'east' }], false],
   ] as const)('are checked in either order of completion: %s', (_, first, second, isRetried) => {
     for (const order of ['ab', 'ba']) {

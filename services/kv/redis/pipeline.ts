@@ -98,6 +98,7 @@ export class Pipeline {
         },
         (produceReply) => this.produceWhenWritable(request, produceReply),
       ),
+    defaultLogName: () => this.#port.defaultLogName,
     accept: (request, outcome) => this.#settle(request, outcome),
     onHeldBytes: (change) => {
       this.#byteCount += change;

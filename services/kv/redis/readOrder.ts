@@ -24,6 +24,8 @@ export interface OrderedRead<T> {
 export interface ReadOrderOptions<T> {
   /** Sends a read to the port. The caller passes its outcome to `complete`. */
   readonly submit: (read: T) => void;
+  /** Returns the group that served an outcome without a `logName`. */
+  readonly defaultLogName?: () => string | undefined;
   readonly accept: (read: T, outcome: PortOutcome) => void;
   /** Reports a change in the size of the held outcomes, in bytes. */
   readonly onHeldBytes: (change: number) => void;
@@ -96,7 +98,8 @@ export class ReadOrder<T extends OrderedRead<T>> {
     if (submittedAt >= this.#acceptedAt || !hasSeenState(outcome)) return false;
     // A slot may have moved: an accepted read was redirected while this read was in flight.
     if (submittedAt < this.#redirectedAt) return true;
-    const { index, logName, readStates, wasRedirected } = outcome;
+    const { index, readStates, wasRedirected } = outcome;
+    const logName = outcome.logName ?? this.#options.defaultLogName?.();
     // A retried read can reach a slot's new group without a redirect, and overtake this read.
     if (submittedAt < this.#retriedAt) {
       const isSameGroup =
@@ -123,7 +126,8 @@ export class ReadOrder<T extends OrderedRead<T>> {
     read.nextRead = undefined;
     if (this.#head === undefined) this.#tail = undefined;
     if (hasSeenState(outcome)) {
-      const { index, logName, readStates, wasRedirected } = outcome;
+      const { index, readStates, wasRedirected } = outcome;
+      const logName = outcome.logName ?? this.#options.defaultLogName?.();
       this.#acceptedAt = Math.max(this.#acceptedAt, read.completedAt);
       if (wasRedirected === true)
         this.#redirectedAt = Math.max(this.#redirectedAt, read.completedAt);

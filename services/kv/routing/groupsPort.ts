@@ -166,6 +166,10 @@ export class GroupsPort implements CommandPort {
     return !this.#singleGroup.isActive;
   }
 
+  get defaultLogName(): string {
+    return this.#options.hosted[0]!.name;
+  }
+
   get runs(): CommandRuns | undefined {
     return this.isSharded ? this.#runs : undefined;
   }
