@@ -9,6 +9,7 @@ import type { FaultWindow } from '../../sim/faults/fault.js';
 import { type GroupsSchedule, isGroupsSchedule } from '../../sim/groups/groupsSchedule.js';
 import type { Violation } from '../../sim/law.js';
 import type { Schedule } from '../../sim/schedule.js';
+import { progress } from '../laws/progress.js';
 
 /** Plays a schedule, and returns the violation or undefined. */
 export type FindViolation<C> = (schedule: Schedule<C>) => Violation | undefined;
@@ -29,7 +30,7 @@ export function minimize<C>(
     playCount++;
     const violation = findViolation(candidate);
     if (violation === undefined) return false;
-    smallestFailing = truncateAt(candidate, violation.at);
+    smallestFailing = truncateAt(candidate, violation);
     return true;
   };
   const windows = () => smallestFailing.windows;
@@ -98,11 +99,13 @@ function splitPipelines<C>(
 }
 
 /** Drops everything after the time of the violation. */
-function truncateAt<C>(schedule: Schedule<C>, at: number): Schedule<C> {
+function truncateAt<C>(schedule: Schedule<C>, { at, law }: Violation): Schedule<C> {
+  // Only a run with a quiet period looks for stalls.
+  const needsQuietPeriod = at > schedule.forMs || law === progress.name;
   return {
     ...schedule,
     forMs: Math.min(schedule.forMs, Math.ceil(at) + 1),
-    ...(at <= schedule.forMs && { quietMs: 0 }),
+    ...(!needsQuietPeriod && { quietMs: 0 }),
     windows: schedule.windows.filter((window) => window.at <= at),
     load: schedule.load.filter((item) => item.at <= at),
   };
