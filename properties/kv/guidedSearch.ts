@@ -186,7 +186,7 @@ function observableSteps<I extends GuidedStep, O>(steps: Steps<I, O>): Steps<I, 
 }
 
 /** Partitions the steps into independent sets, such that no two sets share a slot. */
-function independentComponents<I extends GuidedStep, O>(
+export function independentComponents<I extends GuidedStep, O>(
   steps: Steps<I, O>,
 ): readonly Steps<I, O>[] {
   let slotSets: (readonly number[])[] = [];

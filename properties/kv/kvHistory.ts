@@ -19,7 +19,12 @@ import type { Model } from '../../sim/linearizability/model.js';
 import { linearizationPointsOf, type Operation } from '../../sim/linearizability/operation.js';
 import type { Verdict } from '../../sim/linearizability/verdict.js';
 import { blockingStepsOf } from './blockingSteps.js';
-import { findGuidedOrder, type GuidedStep, replyTimesOf } from './guidedSearch.js';
+import {
+  findGuidedOrder,
+  type GuidedStep,
+  independentComponents,
+  replyTimesOf,
+} from './guidedSearch.js';
 import type { KvOperation } from './kvClients.js';
 import { blockingOf, bodyOf, keysOf, kvCommands, runCommand } from './kvCommands.js';
 import type { Words } from './model/command.js';
@@ -52,6 +57,11 @@ export interface KvCheckOptions {
    * default takes a few seconds to reach.
    */
   readonly workMax?: number;
+  /**
+   * If set, each set of operations that shares no slot with the others is checked separately, with
+   * this limit instead of `workMax`. A hard set then cannot hide a violation in an easy one.
+   */
+  readonly componentWorkMax?: number | undefined;
 }
 
 /**
@@ -175,7 +185,27 @@ export function checkKvHistory(
   }
   const steps = new StepBuilder(history, keys, options).build();
   const outputs = steps.map(({ output }) => output);
-  const verdict = checkWithinBudget(steps, new ObservedValues(history, outputs), options.workMax);
+  const observed = new ObservedValues(history, outputs);
+  const { workMax, componentWorkMax } = options;
+  if (componentWorkMax === undefined)
+    return linearizationOf(steps, checkWithinBudget(steps, observed, workMax));
+  const results = independentComponents(steps).map((part) =>
+    linearizationOf(
+      part,
+      checkWithinBudget(part, observed, componentWorkMax) ??
+        checkWithinBudget(part, observed, componentWorkMax, searchExhaustively),
+    ),
+  );
+  const withVerdict = (wanted: string) => results.find(({ verdict }) => verdict === wanted);
+  const moments = new Map(results.flatMap((result) => [...result.moments]));
+  const linearizable = { verdict: 'linearizable', moments, stuckAt: [] } as const;
+  return withVerdict('violated') ?? withVerdict('undecided') ?? linearizable;
+}
+
+function linearizationOf(
+  steps: readonly StepOperation[],
+  verdict: Verdict | undefined,
+): Linearization {
   if (verdict === undefined || verdict.verdict === 'undecided')
     return { verdict: 'undecided', moments: new Map(), stuckAt: [] };
   const indexOf = (step: number) => steps[step]!.input.index;
@@ -192,6 +222,7 @@ function checkWithinBudget(
   steps: readonly StepOperation[],
   observed: ObservedValues,
   workMax = defaultWorkMax,
+  search = searchForOrder,
 ): Verdict | undefined {
   let work = 0;
   const step: typeof model.step = (state, input, output) => {
@@ -201,11 +232,15 @@ function checkWithinBudget(
     return next && observed.allows(state, next, output) && next;
   };
   try {
-    return searchForOrder(steps, { ...model, step });
+    return search(steps, { ...model, step });
   } catch (error) {
     if (error instanceof WorkLimitExceeded) return undefined;
     throw error;
   }
+}
+
+function searchExhaustively(steps: readonly StepOperation[], prunedModel: typeof model): Verdict {
+  return checkLinearizable(steps, prunedModel, { states: statesMax });
 }
 
 function searchForOrder(steps: readonly StepOperation[], prunedModel: typeof model): Verdict {
@@ -214,8 +249,7 @@ function searchForOrder(steps: readonly StepOperation[], prunedModel: typeof mod
     return order && { verdict: 'linearizable', order };
   };
   // The heuristic search can only find a valid order. Proving a violation takes the full search.
-  const verdict =
-    guidedVerdict([statesMax / 4]) ?? checkLinearizable(steps, prunedModel, { states: statesMax });
+  const verdict = guidedVerdict([statesMax / 4]) ?? searchExhaustively(steps, prunedModel);
   if (verdict.verdict === 'undecided') return guidedVerdict([statesMax, 5 * statesMax]) ?? verdict;
   if (verdict.verdict !== 'violated') return verdict;
   // Search again without pruning, so that the explanation names the impossible read, not a write.

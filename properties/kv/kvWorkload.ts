@@ -1,4 +1,5 @@
 /** The clients and the operator of a simulated key-value cluster, and the checks on replies. */
+import type { CommandPort } from '../../services/kv/redis/commandPort.js';
 import { slotCount } from '../../services/kv/store/keySlot.js';
 import type { Linearization } from '../../sim/analysis/linearization.js';
 import { type SiteProcess, sitesOf } from '../../sim/groups/groupPlacement.js';
@@ -13,7 +14,7 @@ import { DepartingClients } from './departingClients.js';
 import { backupRequest, KvBackups } from './kvBackups.js';
 import { KvClients, type KvOperation } from './kvClients.js';
 import { blockingOf, isKeyAt, isWrite, keysOf, kvCommands, parseRequest } from './kvCommands.js';
-import { checkKvHistory, slotOfKey } from './kvHistory.js';
+import { checkKvHistory, type KvCheckOptions, slotOfKey } from './kvHistory.js';
 import { KvOperator } from './kvOperator.js';
 import { KvPubSub, pubSubRequest } from './kvPubSub.js';
 import { joinEventFor, type KvSchedule } from './kvSchedules.js';
@@ -46,10 +47,16 @@ const expiryDelayMs = 1_500;
 
 const decoder = new TextDecoder();
 
+export interface KvWorkloadOptions extends Pick<KvCheckOptions, 'componentWorkMax'> {
+  /** Patches the port of each process, so that some calls of its Redis front end fail. */
+  readonly failCalls?: (port: CommandPort, siteProcess: SiteProcess) => void;
+}
+
 export class KvWorkload implements Workload<Pipeline> {
   readonly laws: readonly GroupsLaw[];
   readonly #schedule: KvSchedule;
   readonly #context: WorkloadContext;
+  readonly #options: KvWorkloadOptions;
   readonly #clients: KvClients;
   readonly #backups: KvBackups;
   readonly #pubSub: KvPubSub;
@@ -73,7 +80,8 @@ export class KvWorkload implements Workload<Pipeline> {
   #deliveryProblem: string | undefined;
   readonly #slicedCounts = { 'an entry ran in slices': 0, 'a read ran in slices': 0 };
 
-  constructor(schedule: KvSchedule, context: WorkloadContext) {
+  constructor(schedule: KvSchedule, context: WorkloadContext, options: KvWorkloadOptions = {}) {
+    this.#options = options;
     this.#schedule = schedule;
     this.#context = context;
     this.#clients = new KvClients(context);
@@ -106,7 +114,10 @@ export class KvWorkload implements Workload<Pipeline> {
   launch(siteProcess: SiteProcess): void {
     launchKvProcess(siteProcess, this.#schedule, this.#context, {
       onSliced: (work) => this.#slicedCounts[`${work} ran in slices`]++,
-      onCommandPort: (port) => this.#portCalls.observe(port, siteProcess.number),
+      onCommandPort: (port) => {
+        this.#portCalls.observe(port, siteProcess.number);
+        this.#options.failCalls?.(port, siteProcess);
+      },
     });
   }
 
@@ -126,6 +137,7 @@ export class KvWorkload implements Workload<Pipeline> {
     const isJump = (kind: string) => kind === 'clockJump' || kind === 'strobe';
     return checkKvHistory(this.history, {
       isOrdered,
+      componentWorkMax: this.#options.componentWorkMax,
       hasSteadyClocks: !this.#schedule.windows.some(({ fault }) => isJump(fault.kind)),
       settledMs: this.#settledMs,
       lostKeys: this.#lostKeys,
@@ -244,9 +256,9 @@ export class KvWorkload implements Workload<Pipeline> {
       ended: () => {
         const deliveries = new Deliveries(this.history, this.#lostKeys);
         // If a group is lost, so are the results of its pops, and their clients may be dropped.
-        // So may a client whose buffers exceed the limit.
+        // So may a client whose buffers exceed the limit, or whose pop has an unknown outcome.
         const { losses = [], clientBytes } = this.#schedule;
-        const mayDrop = losses.length > 0 || clientBytes !== undefined;
+        const mayDrop = losses.length > 0 || (clientBytes ?? this.#options.failCalls) !== undefined;
         return deliveries.findDuplicate() ?? (mayDrop ? undefined : deliveries.findDroppedClient());
       },
     };

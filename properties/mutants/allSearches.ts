@@ -8,8 +8,7 @@ import { replicate } from '../../services/replicated/replicate.js';
 import { fromShardReducer } from '../../services/sharding/shards/fromShardReducer.js';
 import type { Run } from '../../sim/run.js';
 import type { Schedule } from '../../sim/schedule.js';
-import { kvSchedules } from '../kv/kvSchedules.js';
-import { playKv } from '../kv/playKv.js';
+import { allLaws } from '../laws/allLaws.js';
 import { equalState } from '../laws/raft/replicasAgree.js';
 import type { Case } from '../search/campaign.js';
 import { play, playOn, withTransitionCounter } from '../search/play.js';
@@ -20,8 +19,18 @@ import { peerSchedules, playPeers } from '../testSupport/actorSearch/actorSearch
 import { playClients } from '../testSupport/actorSearch/clientSearch.js';
 import { withFaultBursts } from '../testSupport/faultBursts.js';
 import { jobSchedules, withBadRecords } from '../testSupport/jobSchedules.js';
+import { denseKvSchedules, playDenseKv } from '../testSupport/kvSearch/kvSearch.js';
+import { withCatchUps } from '../testSupport/raftSearch/catchUps.js';
+import { savedEntries } from '../testSupport/raftSearch/savedEntries.js';
 import { commandFor, lawNames, laws, recipes } from '../testSupport/recipeSearch.js';
-import { shardMoveSpace, storeSpace, transactionSpace } from './searchSpace.js';
+import { RestoredTwins } from '../testSupport/restoredTwins.js';
+import { shardMoveSpace, storeSpace } from './searchSpace.js';
+import { playShards } from './shardSearch/runShardSchedule.js';
+import { playTransactions } from './transactionSearch/runTransactionSchedule.js';
+import {
+  transactionSchedules,
+  withContendedMoves,
+} from './transactionSearch/transactionSchedules.js';
 
 /** A search whose cases are schedules, which can be mutated and shrunk. */
 export interface ScheduleSearch {
@@ -44,9 +53,9 @@ export interface ListedSearch {
 export const raftTransitions = new TransitionCounter();
 
 function raftSearch(): ScheduleSearch {
-  const options = withTransitionCounter(raftTransitions);
+  const options = withTransitionCounter(raftTransitions, { laws: [...allLaws, savedEntries] });
   const sometimesThrifty = fc
-    .tuple(schedules(), fc.constantFrom(false, false, true))
+    .tuple(withCatchUps(schedules()), fc.constantFrom(false, false, true))
     .map(([schedule, thrifty]) => ({ ...schedule, settings: { ...schedule.settings, thrifty } }));
   return {
     schedules: sometimesThrifty,
@@ -56,11 +65,11 @@ function raftSearch(): ScheduleSearch {
 }
 
 function kvSearch(groups: number): ScheduleSearch {
-  return { schedules: withFaultBursts(kvSchedules({ groups, isDense: true })), play: playKv };
+  return { schedules: denseKvSchedules(groups), play: playDenseKv };
 }
 
 function actorSearch(): ScheduleSearch {
-  return { schedules: withFaultBursts(peerSchedules(14)), play: playPeers };
+  return { schedules: withFaultBursts(peerSchedules({ isDense: true })), play: playPeers };
 }
 
 function shardSearch(): ScheduleSearch {
@@ -73,6 +82,25 @@ function shardSearch(): ScheduleSearch {
   const command = fc.record({ shard: fc.nat(15), amount: fc.nat(100) });
   const campaign = shardCampaign({ stateMachine, command, query: fc.nat(15) });
   return { ...campaign, schedules: withFaultBursts(campaign.schedules) };
+}
+
+/** Twins slow a run down and need no rare schedule, so only every third run has them. */
+function twinsFor({ seed }: Case): RestoredTwins | undefined {
+  return seed % 3 === 0 ? new RestoredTwins() : undefined;
+}
+
+function moveSearch(): ScheduleSearch {
+  return {
+    schedules: shardMoveSpace.schedules,
+    play: (testCase) => playShards(testCase, { twins: twinsFor(testCase) }),
+  };
+}
+
+function transactionSearch(): ScheduleSearch {
+  return {
+    schedules: withContendedMoves(transactionSchedules()),
+    play: (testCase) => playTransactions(testCase, twinsFor(testCase)),
+  };
 }
 
 function recipeSearch(): ScheduleSearch {
@@ -106,8 +134,8 @@ export const allSearches: Readonly<Record<string, ListedSearch>> = {
   kv1: { share: 2, create: () => kvSearch(1) },
   kv3: { share: 7, create: () => kvSearch(3) },
   shards: { share: 1, create: shardSearch },
-  moves: { share: 1, create: () => shardMoveSpace },
-  transactions: { share: 1, create: () => transactionSpace },
+  moves: { share: 1, create: moveSearch },
+  transactions: { share: 1, create: transactionSearch },
   actors: { share: 4, create: actorSearch },
   clients: { share: 1.5, create: () => playClients },
   recipes: { share: 0.5, create: recipeSearch },

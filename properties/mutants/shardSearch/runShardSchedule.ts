@@ -22,6 +22,7 @@ import type { Run } from '../../../sim/run.js';
 import { linearizability } from '../../laws/clients/linearizability.js';
 import { moveLaws, type ShardView, statusView } from '../../laws/shards/moveLaws.js';
 import { perGroupLaws } from '../../laws/shards/perGroupLaws.js';
+import type { RestoredTwins } from '../../testSupport/restoredTwins.js';
 import { type Add, expiringSums, sumShardCount } from './expiringSums.js';
 
 /** A schedule of several groups, with its seed. */
@@ -35,6 +36,8 @@ export interface PlayShardsOptions {
   readonly machine?: typeof serverMachine | undefined;
   readonly laws?: readonly Law[] | undefined;
   readonly groupsLaws?: readonly GroupsLaw[] | undefined;
+  /** If set, each entry is also applied to a machine that is restored from a snapshot. */
+  readonly twins?: RestoredTwins | undefined;
 }
 
 /** Routing for simulated clients: finds a request's shard, and the group that a redirect names. */
@@ -88,8 +91,11 @@ export function shardedSums(first: string) {
 
 /** Runs one case to its end, or to the first violation. */
 export function playShards({ schedule, seed }: ShardsCase, options: PlayShardsOptions = {}): Run {
-  const { laws = perGroupLaws, groupsLaws = shardLaws, machine } = options;
-  const stateMachine = shardedSums(schedule.groups[0]!);
+  const { laws = perGroupLaws, machine, twins } = options;
+  const groupsLaws = [...(options.groupsLaws ?? shardLaws), ...(twins ? [twins.law] : [])];
+  const create = shardedSums(schedule.groups[0]!);
+  const stateMachine = (server: GroupServer) =>
+    twins?.wrap(server.group, () => create(server)) ?? create(server);
   const directions = shardDirections;
   return simulateGroups({ schedule, seed, stateMachine, directions, laws, groupsLaws, machine });
 }

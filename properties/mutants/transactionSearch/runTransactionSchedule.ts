@@ -14,6 +14,7 @@ import { type GroupServer, SimulatedGroups } from '../../../sim/groups/simulated
 import type { Run } from '../../../sim/run.js';
 import type { ListStep, ListValue } from '../../../sim/transactions/transaction.js';
 import { perGroupLaws } from '../../laws/shards/perGroupLaws.js';
+import type { RestoredTwins } from '../../testSupport/restoredTwins.js';
 import { type ShardsCase, shardDirections } from '../shardSearch/runShardSchedule.js';
 import { allOrNothing, type TransactionView } from './allOrNothing.js';
 import { listShardCount, listShardOf, shardedLists, transactionOf } from './shardedLists.js';
@@ -34,12 +35,14 @@ type Machine = StateMachine<any, any, any, any>;
 export function transactionsRun(
   { schedule, seed }: ShardsCase,
   instrument: (machine: Machine, server: GroupServer) => Machine = (machine) => machine,
+  twins?: RestoredTwins,
 ) {
   const { groups: names, load } = schedule;
   const stateMachine = (server: GroupServer): Machine => {
     const { group, execute } = server;
     const options = { group, isFirst: group === names[0], neighbours: { execute } };
-    return instrument(sharded(shardedLists(), options), server);
+    const create = () => sharded(shardedLists(), options);
+    return instrument(twins?.wrap(group, create) ?? create(), server);
   };
   const requests = load.filter((item) => stepsOf(item) !== undefined);
   const view = transactionViewOf(requests, () => clients.pendingCount > 0);
@@ -59,6 +62,7 @@ export function transactionsRun(
     { name: 'Noted', sentence: '', watch: () => observer },
     allOrNothing(view),
     strictSerializability(() => clients.history),
+    ...(twins === undefined ? [] : [twins.law]),
   ];
   const plainLoad = load.filter((item) => stepsOf(item) === undefined);
   const groups = new SimulatedGroups({
@@ -82,8 +86,8 @@ export function transactionsRun(
 }
 
 /** Runs one case to its end, or to the first violation. */
-export function playTransactions(testCase: ShardsCase): Run {
-  const { groups } = transactionsRun(testCase);
+export function playTransactions(testCase: ShardsCase, twins?: RestoredTwins): Run {
+  const { groups } = transactionsRun(testCase, undefined, twins);
   groups.finish();
   return groups.result();
 }

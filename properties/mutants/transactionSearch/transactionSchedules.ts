@@ -65,6 +65,27 @@ export function transactionSchedules(): fc.Arbitrary<GroupsSchedule> {
     });
 }
 
+/** Adds moves that each take a shard of a transaction in progress, whichever group owns it. */
+export function withContendedMoves(
+  schedules: fc.Arbitrary<GroupsSchedule>,
+): fc.Arbitrary<GroupsSchedule> {
+  const sketch = fc.record({ step: fc.nat(9_999), delayMs: fc.nat(15), to: fc.nat(2) });
+  return fc.tuple(schedules, fc.noBias(fc.array(sketch, { maxLength: 8 }))).map(([base, drawn]) => {
+    const { groups, load, forMs } = base;
+    const accesses = load.flatMap(({ at, command }) =>
+      ((command as Partial<TransactionRequest>).steps ?? [])
+        .filter(() => at <= forMs)
+        .map(({ key }) => ({ at, shard: Number(key) })),
+    );
+    const moves = drawn.flatMap(({ step, delayMs, to }) => {
+      const { at, shard } = accesses[step % accesses.length]!;
+      const move = { at: Math.min(forMs, at + delayMs), shard, to };
+      return groups.slice(1).map((_, n) => moveItem({ ...move, from: to + 1 + n }, groups));
+    });
+    return { ...base, load: [...load, ...moves].sort((a, b) => a.at - b.at) };
+  });
+}
+
 /** Generates a time. Half of the times fall into short bursts, so that transactions overlap. */
 function randomTime(): fc.Arbitrary<number> {
   const inBurst = fc.tuple(fc.nat(6), fc.nat(12)).map(([k, ms]) => readyMs + 250 * k + ms);

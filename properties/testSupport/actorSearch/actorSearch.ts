@@ -44,10 +44,20 @@ const groups = ['g1', 'g2', 'g3'];
 const clientCount = 5;
 const upgradeClientId = 8;
 
-/** `jobsMax` bounds the `work` events of a run. Each leads to about twenty log entries. */
-export function peerSchedules(jobsMax = 50): fc.Arbitrary<GroupsSchedule<Requests>> {
+/**
+ * A dense run has fewer `work` events, each of which leads to about twenty log entries. It sends
+ * each again when the faults end, and its moves have busy shards at both ends.
+ */
+export function peerSchedules({ isDense = false } = {}): fc.Arbitrary<GroupsSchedule<Requests>> {
+  const jobsMax = isDense ? 14 : 50;
   const busyShards = [...peerKeys, ...idleKeys].map((key) => shardOf('peer', key));
-  const cluster = clusterFaults({ groups, shardCount, busyShards, mayRecover: false });
+  const cluster = clusterFaults({
+    groups,
+    shardCount,
+    busyShards,
+    mayRecover: false,
+    mayEndAtBusyShard: isDense,
+  });
   const key = fc.constantFrom(...peerKeys);
   const workRequest = fc.record({
     time: draftTime(),
@@ -92,7 +102,7 @@ export function peerSchedules(jobsMax = 50): fc.Arbitrary<GroupsSchedule<Request
         return { at: timeOf(time), client, command };
       }),
       ...repairs.map(({ time, repair }) => ({ at: timeOf(time), client: 0, command: [repair] })),
-      ...workRequests.map(({ time, client, key: to, route, job }) => {
+      ...workRequests.flatMap(({ time, client, key: to, route, job }) => {
         const id = `job${job}`;
         const events = [{ type: 'work', job: id, route }];
         const command = toStored<SendCommand>({
@@ -102,7 +112,8 @@ export function peerSchedules(jobsMax = 50): fc.Arbitrary<GroupsSchedule<Request
           id,
           events,
         });
-        return { at: timeOf(time), client, command: [command] };
+        const timesMs = isDense ? [timeOf(time), schedule.forMs] : [timeOf(time)];
+        return timesMs.map((at) => ({ at, client, command: [command] }));
       }),
     ];
     load.sort((a, b) => a.at - b.at);

@@ -6,8 +6,8 @@
  * in slices, has tiny structures in most runs, and goes through snapshots, restarts, moves,
  * rollbacks and memory ceilings. Both must give the same replies and hold the same data.
  *
- * Limits: a command that is wrong in the same way on both stores passes, unless it concerns expiry.
- * The differential tests against Redis cover that.
+ * Limits: a command that is wrong in the same way on both stores passes, unless it concerns expiry
+ * or leaves a collection at odds with its indexes. The differential tests against Redis cover that.
  */
 import { latin1 } from '../../../services/kv/protocol/latin1.js';
 import type { Reply } from '../../../services/kv/protocol/reply.js';
@@ -22,6 +22,7 @@ import type { Violation } from '../../../sim/law.js';
 import type { Run } from '../../../sim/run.js';
 import { withTinyStructures } from '../../kv/tinyStructures.js';
 import type { Case } from '../../search/campaign.js';
+import { findDisagreement } from './collectionIndexes.js';
 import { type StoreStep, startMs, type Words } from './storeSchedules.js';
 
 export const storeLaws = {
@@ -29,6 +30,7 @@ export const storeLaws = {
   'Same Data': 'Snapshots, moves and rollbacks keep every value and its time to live.',
   'Frozen Snapshots': 'A snapshot holds the state at its start, whatever is written meanwhile.',
   'Keys Expire on Time': 'A key of any type exists until its expiry, and no longer.',
+  'Indexes Agree': 'The size and the indexes of a collection agree with its elements.',
   'Memory Ceiling': 'No command grows the data beyond the ceiling of its entry.',
   'No Uncaught Exception': 'The store throws for no command.',
 } as const;
@@ -134,6 +136,10 @@ class StorePair {
   finish(): void {
     this.#compareData('the last step');
     this.#onSubject(() => this.#readFrozen());
+    for (const key of keysOf(this.#reference)) {
+      const problem = findDisagreement(this.#reference, key);
+      if (problem !== undefined) throw new Violated('Indexes Agree', problem);
+    }
     this.#wait(20_000);
   }
 

@@ -1,0 +1,19 @@
+import { expect, it } from 'vitest';
+import { drawn } from '../search/campaign.js';
+import { allSearches, type ScheduleSearch } from './allSearches.js';
+
+it.each([
+  ['raft', 'a server considered fewer entries saved than before'],
+  ['kv1', 'a message followed the confirmation of its subscription'],
+  ['moves', 'a restored twin applied an entry'],
+  ['transactions', 'a restored twin applied an entry'],
+])('in the search %s, %s', (name, situation) => {
+  const search = allSearches[name]!.create() as ScheduleSearch;
+  let count = 0;
+  for (let run = 0; run < 10 && count === 0; run++) {
+    const { violations, sometimes } = search.play(drawn(search.schedules, 1, run));
+    expect(violations).toEqual([]);
+    count = sometimes[situation] ?? 0;
+  }
+  expect(count).toBeGreaterThan(0);
+});

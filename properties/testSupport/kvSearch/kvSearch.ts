@@ -1,0 +1,92 @@
+/**
+ * The searches `kv1` and `kv3`: the key-value search of `raftchart simulate --groups`, with more
+ * faults and situations in each run, and less effort for histories that are hard to check.
+ *
+ * Parts:
+ * - `episodes.ts`: requests and faults that depend on each other.
+ * - `portFaults.ts`: calls of the Redis front end that fail.
+ * - `subscribers.ts`: subscriptions that must deliver.
+ */
+import * as fc from 'fast-check';
+import { simulateGroups } from '../../../sim/groups/simulatedGroups.js';
+import type { Run } from '../../../sim/run.js';
+import { type KvSchedule, kvSchedules } from '../../kv/kvSchedules.js';
+import { KvWorkload, type KvWorkloadOptions } from '../../kv/kvWorkload.js';
+import { kvSimulation } from '../../kv/playKv.js';
+import { pickGroup } from '../../shards/clusterFaults.js';
+import { hasPermanentFault } from '../../shards/groupSituations.js';
+import { withFaultBursts } from '../faultBursts.js';
+import { contendedWatch, type Episode, handOver, laggingServer } from './episodes.js';
+import { injectPortFaults } from './portFaults.js';
+import { type SubscriberStart, Subscribers } from './subscribers.js';
+
+export interface DenseKvSchedule extends KvSchedule {
+  readonly hasPortFaults?: boolean;
+  readonly subscribers?: readonly SubscriberStart[];
+}
+
+/** About as much work as the simulation of a run takes. */
+const componentWorkMax = 400_000;
+/** The first client number for episodes. It is a multiple of every group size. */
+const firstEpisodeClient = 150;
+/** Episodes begin in this period, in ms, and so end before the faults do. */
+const episodeTime = { min: 1_000, max: 2_500 };
+
+export function denseKvSchedules(groups: number): fc.Arbitrary<DenseKvSchedule> {
+  const placed = (episode: fc.Arbitrary<Episode>, maxLength: number) =>
+    fc.array(fc.record({ episode, at: fc.integer(episodeTime), place: fc.nat(999) }), {
+      maxLength,
+    });
+  const subscriber = fc.record({
+    at: fc.integer({ ...episodeTime, min: 0 }),
+    target: fc.nat(14),
+    command: fc.constantFrom('SUBSCRIBE' as const, 'PSUBSCRIBE' as const),
+  });
+  const additions = fc.record({
+    watches: placed(contendedWatch(), 4),
+    handOvers: placed(handOver(), 3),
+    lags: placed(laggingServer(), 2),
+    hasPortFaults: fc.boolean(),
+    subscribers: fc.option(fc.array(subscriber, { minLength: 2, maxLength: 6 }), { freq: 4 }),
+  });
+  return fc
+    .tuple(withFaultBursts(kvSchedules({ groups, isDense: true })), fc.noBias(additions))
+    .map(([schedule, { watches, handOvers, lags, hasPortFaults, subscribers }]) => {
+      const { servers, load, windows, losses = [] } = schedule;
+      const episodes = [...watches, ...handOvers, ...lags].map(({ episode, at, place }, n) => {
+        const [server, group] = [place % servers, pickGroup(schedule.groups, place >> 3)];
+        const client = firstEpisodeClient + 30 * n + server;
+        return episode({ at, key: `e${n}`, group, server, client, rival: client + 1 });
+      });
+      const byTime = (a: { readonly at: number }, b: { readonly at: number }) => a.at - b.at;
+      // Messages are lost with their group, and a server that stays cut off receives none.
+      // When a group leaves, messages may pass to one that has not confirmed the subscription.
+      const hasLeave = load.some(({ command }) => command?.[0]?.includes('"leave"'));
+      const mayLoseMessages = losses.length > 0 || hasLeave || hasPermanentFault(schedule);
+      return {
+        ...schedule,
+        load: [...load, ...episodes.flatMap((episode) => episode.load)].sort(byTime),
+        windows: [...windows, ...episodes.flatMap((episode) => episode.windows)].sort(byTime),
+        hasPortFaults,
+        subscribers: mayLoseMessages ? [] : (subscribers ?? []),
+      };
+    });
+}
+
+/** Runs one case to its end, or to the first violation. */
+export function playDenseKv(testCase: { schedule: DenseKvSchedule; seed: number }): Run {
+  const { schedule } = testCase;
+  const simulation = kvSimulation(testCase);
+  const subscribers = new Subscribers();
+  return simulateGroups({
+    ...simulation,
+    workload(context) {
+      subscribers.start(context, schedule.subscribers ?? []);
+      const failCalls: KvWorkloadOptions['failCalls'] = (port, siteProcess) =>
+        injectPortFaults(port, siteProcess, () => context.clock.nowMs < schedule.forMs);
+      const options = { componentWorkMax, ...(schedule.hasPortFaults === true && { failCalls }) };
+      return new KvWorkload(schedule, context, options);
+    },
+    groupsLaws: [...simulation.groupsLaws!, subscribers.law],
+  });
+}

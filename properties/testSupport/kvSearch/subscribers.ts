@@ -1,0 +1,104 @@
+/**
+ * Subscribers that each have a channel of their own. A message is published on it as soon as the
+ * subscription is confirmed, and again after the faults. Both must arrive, unless the connection
+ * closes. `kvPubSub.ts` checks the order of messages, but not that any arrive.
+ */
+import type { GroupsLaw } from '../../../sim/groups/groupsLaw.js';
+import type { WorkloadContext } from '../../../sim/groups/workload.js';
+import { sendOnNewConnection } from '../../kv/plainConnection.js';
+import type { RespValue } from '../../kv/respClient.js';
+
+export interface SubscriberStart {
+  readonly at: number;
+  /** The number of the process to connect to. */
+  readonly target: number;
+  readonly command: 'SUBSCRIBE' | 'PSUBSCRIBE';
+}
+
+interface Subscriber extends SubscriberStart {
+  readonly channel: string;
+  state: 'new' | 'confirmed' | 'closed';
+  readonly acknowledged: string[];
+  readonly received: RespValue[];
+}
+
+/** A closed subscriber is replaced after this time, in ms. */
+const reconnectMs = 100;
+
+export class Subscribers {
+  readonly law: GroupsLaw;
+  readonly #subscribers: Subscriber[] = [];
+  readonly #sometimes = { 'a message followed the confirmation of its subscription': 0 };
+  #context!: WorkloadContext;
+  #sentCount = 0;
+  #haveFaultsEnded = false;
+
+  constructor() {
+    this.law = {
+      name: 'Confirmed Subscriptions',
+      sentence: 'A confirmed subscriber gets every later message, unless its connection closes.',
+      watch: () => ({
+        sometimes: this.#sometimes,
+        faultsEnded: () => {
+          this.#haveFaultsEnded = true;
+          for (const subscriber of this.#confirmed()) this.#publish(subscriber);
+        },
+        isWaiting: () => this.#findMissing() !== undefined,
+        allLeftAlone: () => this.#findMissing(),
+      }),
+    };
+  }
+
+  start(context: WorkloadContext, starts: readonly SubscriberStart[]): void {
+    this.#context = context;
+    for (const start of starts) context.clock.schedule(start.at, () => this.#subscribe(start));
+  }
+
+  #confirmed(): Subscriber[] {
+    return this.#subscribers.filter(({ state }) => state === 'confirmed');
+  }
+
+  #subscribe(start: SubscriberStart): void {
+    const channel = `channel${this.#subscribers.length}`;
+    const subscriber: Subscriber = {
+      ...start,
+      channel,
+      state: 'new',
+      acknowledged: [],
+      received: [],
+    };
+    this.#subscribers.push(subscriber);
+    const close = () => {
+      if (subscriber.state !== 'closed' && !this.#haveFaultsEnded)
+        this.#context.clock.schedule(reconnectMs, () => this.#subscribe(start));
+      subscriber.state = 'closed';
+    };
+    const onReply = (reply: RespValue) => {
+      if (!Array.isArray(reply)) return close();
+      if (subscriber.state === 'new') {
+        subscriber.state = 'confirmed';
+        return this.#publish(subscriber);
+      }
+      subscriber.received.push(reply.at(-1)!);
+      this.#sometimes['a message followed the confirmation of its subscription']++;
+    };
+    const request = [start.command, channel];
+    if (!sendOnNewConnection(this.#context, start.target, request, onReply, close)) close();
+  }
+
+  #publish({ channel, acknowledged }: Subscriber): void {
+    const target = this.#sentCount++;
+    const message = `note${target}`;
+    sendOnNewConnection(this.#context, target, ['PUBLISH', channel, message], (reply) => {
+      if (typeof reply === 'number') acknowledged.push(message);
+    });
+  }
+
+  #findMissing(): string | undefined {
+    for (const { command, channel, at, acknowledged, received } of this.#confirmed()) {
+      const missing = acknowledged.find((message) => !received.includes(message));
+      if (missing !== undefined) return `${command} ${channel} at ${at} ms never got ${missing}`;
+    }
+    return undefined;
+  }
+}
