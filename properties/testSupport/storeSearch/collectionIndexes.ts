@@ -13,7 +13,7 @@ type Read = (...words: string[]) => any[];
 const lookupsMax = 12;
 
 /** Returns a few items with their positions, spread over the list. */
-function sampleOf<T>(items: readonly T[]): (readonly [position: number, item: T])[] {
+function spacedItemsOf<T>(items: readonly T[]): (readonly [position: number, item: T])[] {
   const stride = Math.ceil(items.length / lookupsMax);
   return [...items.entries()].filter(([position]) => position % stride === 0);
 }
@@ -21,26 +21,30 @@ function sampleOf<T>(items: readonly T[]): (readonly [position: number, item: T]
 const expectations: Readonly<Record<string, (read: Read, key: string) => Expectation[]>> = {
   list(read, key) {
     const items = read('lrange', key, '0', '-1');
-    const lookups = sampleOf(items).map(
+    const lookups = spacedItemsOf(items).map(
       ([n, item]): Expectation => [['lindex', key, `${n}`], item],
     );
     return [[['llen', key], items.length], ...lookups];
   },
   hash(read, key) {
     const [fields, values] = [read('hkeys', key), read('hvals', key)];
-    const lookups = sampleOf(fields).map(
+    const lookups = spacedItemsOf(fields).map(
       ([n, name]): Expectation => [['hget', key, name], values[n]],
     );
     return [[['hlen', key], new Set(fields).size], ...lookups];
   },
   set(read, key) {
     const members = read('smembers', key);
-    const lookups = sampleOf(members).map(([, name]): Expectation => [['sismember', key, name], 1]);
+    const lookups = spacedItemsOf(members).map(
+      ([, name]): Expectation => [['sismember', key, name], 1],
+    );
     return [[['scard', key], new Set(members).size], ...lookups];
   },
   zset(read, key) {
     const members = read('zrange', key, '0', '-1');
-    const lookups = sampleOf(members).map(([n, name]): Expectation => [['zrank', key, name], n]);
+    const lookups = spacedItemsOf(members).map(
+      ([n, name]): Expectation => [['zrank', key, name], n],
+    );
     return [[['zcard', key], new Set(members).size], ...lookups];
   },
   stream: (read, key) => [
