@@ -30,3 +30,7 @@ describe('the memory store', () => {
     expect(persistedNumbers).toEqual([3, 4]);
   });
 });
+
+it.each([undefined, {}])('memoryStore(%j) names the missing option', (options) => {
+  expect(() => memoryStore(options as never)).toThrow('memoryStore needs the option defer');
+});

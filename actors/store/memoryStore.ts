@@ -6,6 +6,7 @@
 
 import type { Entry, ServerId } from '../../machines/entry.js';
 import { type LogBase, logStart } from '../../machines/log.js';
+import { requireDefer } from '../time/clock.js';
 import { concatChunks } from '../wire/bytes.js';
 import type { Done } from './disk.js';
 import type {
@@ -29,6 +30,7 @@ export interface MemoryStoreOptions {
 
 /** Creates an in-memory log store. Its data lasts as long as the object, even across `close`. */
 export function memoryStore(options: MemoryStoreOptions): LogStore {
+  requireDefer('memoryStore', options);
   return new MemoryStore(options.defer);
 }
 

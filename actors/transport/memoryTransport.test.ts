@@ -132,3 +132,7 @@ describe('memoryNetwork', () => {
     expect(responses).toEqual([{ type: 'notDone', reason: 'overloaded' }]);
   });
 });
+
+it.each([undefined, {}])('memoryNetwork(%j) names the missing option', (options) => {
+  expect(() => memoryNetwork(options as never)).toThrow('memoryNetwork needs the option defer');
+});

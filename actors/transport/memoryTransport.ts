@@ -13,7 +13,7 @@ import { clockScheduler } from '../observing/clockScheduler.js';
 import { type Link, Links } from '../observing/linkOperators.js';
 import { Subject } from '../observing/rxjsImports.js';
 import { asError } from '../raftError.js';
-import { type Clock, systemClock } from '../time/clock.js';
+import { type Clock, requireDefer, systemClock } from '../time/clock.js';
 import { Handshake, type ProbeCallback } from './handshake.js';
 import type { HandshakeReply, Hello } from './handshakeFormat.js';
 import { plainTextIdentity } from './peerIdentity.js';
@@ -74,6 +74,7 @@ export interface MemoryNetworkOptions {
  * ```
  */
 export function memoryNetwork(options: MemoryNetworkOptions): MemoryNetwork {
+  requireDefer('memoryNetwork', options);
   const network = new Network(options);
   return {
     transport: (serverId) => new MemoryTransport(network, serverId),
