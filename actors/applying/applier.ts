@@ -122,6 +122,8 @@ export class Applier {
       if (progress?.isRecording) progress.onEntry(entry);
       if (!this.#prepare(entry, deadlineMs)) return true;
       if (this.#options.gate?.(index) === false) return false;
+      // The gate may have run later entries, and recorded them.
+      if (progress?.isRecording) progress.onEntry(entry);
       if (this.#replay !== undefined) this.#endReplayIfEntryIsNew(entry);
       this.#lastApplied = entry;
       this.#entriesSinceSnapshot++;

@@ -43,7 +43,8 @@ export class ApplyProgress {
   /** The log that the server started with. Undefined unless entries are being recorded. */
   #recovered: ApplyProgressOptions['recovered'] | undefined;
   #recordUntilMs = Number.POSITIVE_INFINITY;
-  #hasEntryNote = false;
+  /** The index of the entry in the note, or undefined if the note names none. */
+  #notedIndex: number | undefined;
 
   /** Reads the last process's note, and reports the entry in which that process died, if any. */
   constructor({ recovered, ...options }: ApplyProgressOptions) {
@@ -65,7 +66,8 @@ export class ApplyProgress {
   onEntry(entry: Entry): void {
     const { note, monotonicMs } = this.#options;
     const { index, term, kind } = entry;
-    this.#hasEntryNote = true;
+    if (index === this.#notedIndex) return;
+    this.#notedIndex = index;
     if (this.#recoveredEntry(index, term) !== undefined)
       return note.write(`${index} ${term} ${kind}`);
     this.#recordUntilMs = Math.min(this.#recordUntilMs, monotonicMs() + catchUpMs);
@@ -74,8 +76,8 @@ export class ApplyProgress {
 
   /** Records that the server has survived the entries so far. */
   onPause(hasBacklog: boolean): void {
-    if (!this.#hasEntryNote) return;
-    this.#hasEntryNote = false;
+    if (this.#notedIndex === undefined) return;
+    this.#notedIndex = undefined;
     this.#options.note.write(idleNote);
     if (!hasBacklog && this.#options.monotonicMs() > this.#recordUntilMs)
       this.#recovered = undefined;
@@ -84,7 +86,7 @@ export class ApplyProgress {
   /** Records a clean stop. */
   stop(): void {
     this.#recovered = undefined;
-    this.#hasEntryNote = false;
+    this.#notedIndex = undefined;
     this.#options.note.remove();
   }
 
