@@ -1,7 +1,7 @@
 /** Monotonic reads within a connection, and backpressure for long replies. */
 import { describe, expect, it } from 'vitest';
 import { latin1, latin1Bytes } from '../protocol/latin1.js';
-import { aggregate, bulkText, ok, replyType } from '../protocol/reply.js';
+import { aggregate, bulkText, errorReply, ok, replyType } from '../protocol/reply.js';
 import { encodeCommand, operation } from '../store/kvCommand.js';
 import type { CommandPort, PortOutcome, PortSuccess } from './commandPort.js';
 import { Pipeline } from './pipeline.js';
@@ -68,6 +68,7 @@ describe('reads of one connection', () => {
     ],
   });
   const redirected = { logName: 'east', wasRedirected: true };
+  const wrongType = { ...west, value: errorReply('WRONGTYPE') };
 
   it.each([
     ['across groups, behind a newer read', [7, west], [0, acrossGroups(5, 6)], true],
@@ -79,6 +80,8 @@ describe('reads of one connection', () => {
     ['behind a redirected read', [2, redirected], [9, west], true],
     ['of the default group, behind a read that names it', [7, west], [6, {}], true],
     ['naming the default group, behind a read that does not', [7, {}], [6, west], true],
+    ['with an error reply, behind a newer read', [7, west], [6, wrongType], true],
+    ['behind a newer read with an error reply', [7, wrongType], [6, west], true],
     ['of another group', [7, west], [2, { logName: 'east' }], false],
   ] as const)('are checked in either order of completion: %s', (_, first, second, isRetried) => {
     for (const order of ['ab', 'ba']) {

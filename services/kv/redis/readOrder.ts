@@ -8,7 +8,6 @@
  * A read that was submitted after all earlier reads had completed is always accepted, because reads
  * are linearizable. Each read is therefore repeated a bounded number of times.
  */
-import { replyType } from '../protocol/reply.js';
 import type { PortOutcome, PortSuccess, ReadState } from './commandPort.js';
 
 /** The state that `ReadOrder` keeps for a read. Times are logical: they count completed reads. */
@@ -153,7 +152,7 @@ export class ReadOrder<T extends OrderedRead<T>> {
 
 const bytesOf = (outcome: PortOutcome) => (outcome.type === 'done' ? outcome.value.length : 0);
 
-/** Whether a read's outcome reveals any state. A failure or an error reply reveals none. */
+/** Whether a read's outcome reveals any state. An error reply such as WRONGTYPE does. */
 function hasSeenState(outcome: PortOutcome | undefined): outcome is PortSuccess {
-  return outcome?.type === 'done' && outcome.value[0] !== replyType.error;
+  return outcome?.type === 'done';
 }
