@@ -142,7 +142,12 @@ export class KvGroupServer implements HostedGroup, ReconciledGroup, IdentifiedGr
   }
 
   start(done: OnDone): void {
-    this.actor.start(done);
+    this.actor.start((error) => {
+      // Moves to this group wait for its memory report, so the report must not wait for the
+      // process's other groups, whose disks may hang.
+      if (error === undefined) this.memory.start();
+      done(error);
+    });
   }
 
   stop(done: () => void): void {

@@ -256,7 +256,6 @@ export class KvProcess implements KvServer, HasMonitoredSource {
         if (listenError !== undefined) return this.stop(() => done(listenError));
         if (this.#state === 'new') this.#state = 'serving';
         this.#warnAboutFileLimit();
-        for (const { memory } of this.#groups) memory.start();
         this.#startShardTasks();
         done(undefined);
       });
