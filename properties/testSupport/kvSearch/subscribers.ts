@@ -24,6 +24,8 @@ interface Subscriber extends SubscriberStart {
 
 /** A closed subscriber is replaced after this time, in ms. */
 const reconnectMs = 100;
+/** By this time the groups have joined, in ms. Before, a message stays in the group that gets it. */
+const joinedMs = 1_000;
 
 export class Subscribers {
   readonly law: GroupsLaw;
@@ -77,7 +79,8 @@ export class Subscribers {
       if (!Array.isArray(reply)) return close();
       if (subscriber.state === 'new') {
         subscriber.state = 'confirmed';
-        return this.#publish(subscriber);
+        if (this.#context.clock.nowMs >= joinedMs) this.#publish(subscriber);
+        return;
       }
       subscriber.received.push(reply.at(-1)!);
       this.#sometimes['a message followed the confirmation of its subscription']++;
