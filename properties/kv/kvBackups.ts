@@ -30,7 +30,7 @@ export class KvBackups {
   readonly #applyOrder = new Map<string, Map<number, number>>();
   /** The state machine that has applied each group's latest entry. */
   readonly #newest = new Map<string, AppliedInGroup>();
-  /** For each backup in progress, a frozen view of each group after each entry since its start. */
+  /** For each backup that awaits its cut, a frozen view of each group after each new entry. */
   readonly #histories = new Set<Map<string, Iterable<Uint8Array>>>();
   #lastMoment = 0;
   #lossCount = 0;
@@ -54,7 +54,7 @@ export class KvBackups {
         if (moments.has(index)) return this.#violation;
         moments.set(index, ++this.#lastMoment);
         this.#newest.set(group, applied);
-        for (const views of this.#histories) freeze(applied, views);
+        freeze(applied, this.#histories);
         return this.#violation;
       },
       groupLost: ({ group }) => {
@@ -77,12 +77,14 @@ export class KvBackups {
     const { clock, processes } = this.#context;
     const [startMoment, lossCount] = [this.#lastMoment, this.#lossCount];
     const views = new Map<string, Iterable<Uint8Array>>();
-    for (const applied of this.#newest.values()) freeze(applied, views);
+    for (const applied of this.#newest.values()) freeze(applied, [views]);
     const bytes = new ByteWriter();
     const requestNextChunk = () =>
       socket?.send(encodeRequests([['RAFTCHART', 'BACKUP', String(bytes.length)]]));
     let isEnded = false;
     const onReply = (chunk: Uint8Array | undefined): void => {
+      // The cut precedes the first chunk, and each further view would hold megabytes.
+      this.#histories.delete(views);
       if (chunk !== undefined && chunk.length > 0) {
         bytes.bytes(chunk);
         return requestNextChunk();
@@ -102,6 +104,7 @@ export class KvBackups {
     if (abortAfterMs === undefined || socket === undefined) return;
     clock.schedule(abortAfterMs, () => {
       if (!isEnded) this.#sometimes['a backup was abandoned']++;
+      this.#histories.delete(views);
       socket.destroy();
     });
   }
@@ -174,11 +177,13 @@ function* parseReplies(onReply: (chunk: Uint8Array | undefined) => void): BytePa
 const newAddress = 'restored:1';
 const nameOf = (group: string) => group.replace('main', 'copy');
 
+/** Adds the group's current state to each history. They share one view, which may be large. */
 function freeze(
   { group, index, machine }: AppliedInGroup,
-  views: Map<string, Iterable<Uint8Array>>,
-) {
-  views.set(`${group} ${index}`, machine.snapshot());
+  histories: Iterable<Map<string, Iterable<Uint8Array>>>,
+): void {
+  let view: Iterable<Uint8Array> | undefined;
+  for (const views of histories) views.set(`${group} ${index}`, (view ??= machine.snapshot()));
 }
 
 function createStore(group: string, firstGroup: string) {
