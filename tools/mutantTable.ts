@@ -60,7 +60,8 @@ function introduction(verdicts: Verdicts, { seeds, runs, seconds }: SearchBudget
     implementations; the others are specific to this one.`,
     summary(verdicts),
     `\`npm run test:mutants -- --write\` writes this page. Each mutant is searched for with
-    ${countText(seeds, 'seed')}: up to ${runs} runs for each, started within ${seconds} seconds.
+    ${countText(seeds, 'seed')}: up to ${runs} runs for each, started within ${seconds} seconds
+    (at least 30 for replicated actors, and 60 for whole key-value processes).
     The search plays every schedule that it draws, whether or not it suits the bug. Runs and
     processor seconds are medians over the seeds that found it, and the last column is the size of
     the smallest schedule after shrinking. A mutant that random search misses is *pinned* by a fixed
