@@ -6,7 +6,6 @@
 
 import type { Entry, ServerId } from '../../machines/entry.js';
 import { type LogBase, logStart } from '../../machines/log.js';
-import { requireDefer } from '../time/clock.js';
 import { concatChunks } from '../wire/bytes.js';
 import type { Done } from './disk.js';
 import type {
@@ -30,7 +29,8 @@ export interface MemoryStoreOptions {
 
 /** Creates an in-memory log store. Its data lasts as long as the object, even across `close`. */
 export function memoryStore(options: MemoryStoreOptions): LogStore {
-  requireDefer('memoryStore', options);
+  if (typeof options?.defer !== 'function')
+    throw new TypeError('memoryStore needs the option defer, such as { defer: setImmediate }');
   return new MemoryStore(options.defer);
 }
 

@@ -72,14 +72,3 @@ export function createDefer(platform: DeferGlobals): Clock['defer'] {
     port2.postMessage(undefined);
   };
 }
-
-/** Throws a `TypeError` if a JavaScript caller has omitted the option `defer` of a function. */
-export function requireDefer(
-  functionName: string,
-  options: Pick<Clock, 'defer'> | undefined,
-): void {
-  if (typeof options?.defer === 'function') return;
-  throw new TypeError(
-    `${functionName} needs the option defer, such as ${functionName}({ defer: setImmediate })`,
-  );
-}

@@ -13,7 +13,7 @@ import { clockScheduler } from '../observing/clockScheduler.js';
 import { type Link, Links } from '../observing/linkOperators.js';
 import { Subject } from '../observing/rxjsImports.js';
 import { asError } from '../raftError.js';
-import { type Clock, requireDefer, systemClock } from '../time/clock.js';
+import { type Clock, systemClock } from '../time/clock.js';
 import { Handshake, type ProbeCallback } from './handshake.js';
 import type { HandshakeReply, Hello } from './handshakeFormat.js';
 import { plainTextIdentity } from './peerIdentity.js';
@@ -74,7 +74,8 @@ export interface MemoryNetworkOptions {
  * ```
  */
 export function memoryNetwork(options: MemoryNetworkOptions): MemoryNetwork {
-  requireDefer('memoryNetwork', options);
+  if (typeof options?.defer !== 'function')
+    throw new TypeError('memoryNetwork needs the option defer, such as { defer: setImmediate }');
   const network = new Network(options);
   return {
     transport: (serverId) => new MemoryTransport(network, serverId),

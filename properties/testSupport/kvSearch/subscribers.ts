@@ -24,7 +24,7 @@ interface Subscriber extends SubscriberStart {
 
 /** A closed subscriber is replaced after this time, in ms. */
 const reconnectMs = 100;
-/** By this time the groups have joined, in ms. Before, a message stays in the group that gets it. */
+/** The time by which the groups have joined, in ms. Until then, each is a cluster of its own. */
 const joinedMs = 1_000;
 
 export class Subscribers {
