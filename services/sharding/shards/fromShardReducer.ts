@@ -57,7 +57,8 @@ export function fromShardReducer<S, C, R>(
           if (first <= shard && shard <= last) states.delete(shard);
         }
       },
-      snapshot: () => [jsonCodec.encode([...states])],
+      // Sorted, so that equal states have equal bytes, which keeps the check of a history small.
+      snapshot: () => [jsonCodec.encode([...states].sort(([a], [b]) => a - b))],
       restore(chunks) {
         const bytes = Uint8Array.from([...chunks].flatMap((chunk) => [...chunk]));
         states = new Map(jsonCodec.decode(bytes) as [number, S][]);
