@@ -321,6 +321,15 @@ export class KvWorkload implements Workload<Pipeline> {
     };
   }
 
+  /** The groups in the first group's processes must join the plan without an operator. */
+  #describeUnjoinedGroup(): string | undefined {
+    const hosted = sitesOf(this.#schedule)[0]!;
+    if (hosted.length === 1 || (this.#schedule.losses ?? []).length > 0) return undefined;
+    const [group] =
+      this.#states.all.find(([name, { plan }]) => hosted.includes(name) && plan.number === 0) ?? [];
+    return group && `${group} has not joined the plan`;
+  }
+
   #availabilityLaw(): GroupsLaw {
     const sometimes = { 'every key was read after the faults': 0 };
     const describeProblem = () => {
@@ -332,7 +341,8 @@ export class KvWorkload implements Workload<Pipeline> {
           !isEndlessWait(item) &&
           !isBehindEndlessWait(item, this.history),
       );
-      if (hanging === undefined || hasPermanentFault(this.#schedule)) return undefined;
+      if (hanging === undefined || hasPermanentFault(this.#schedule))
+        return this.#describeUnjoinedGroup();
       return `${hanging.input} of client ${hanging.client} has waited since ${hanging.called} ms`;
     };
     const watch: GroupsWatch = {

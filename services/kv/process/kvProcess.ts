@@ -29,6 +29,7 @@
  */
 
 import { randomStoreId } from '../../../actors/bootstrap.js';
+import type { RaftEvent } from '../../../actors/observing/raftEvents.js';
 import type { RequestTimer } from '../../../actors/observing/requestTimer.js';
 import type { Status } from '../../../actors/observing/status.js';
 import type { Cancel, Clock } from '../../../actors/time/clock.js';
@@ -153,6 +154,7 @@ export class KvProcess implements KvServer, HasMonitoredSource {
   readonly #randomId = (): string =>
     randomStoreId({ integer: (below) => Math.floor(this.#platform.random() * below) });
   #state: 'new' | 'serving' | 'stopping' | 'stopped' = 'new';
+  #hasLeaderTasksStarted = false;
   #cancelPlanCheck: Cancel | undefined;
   #commandTimer: RequestTimer | undefined;
 
@@ -190,9 +192,8 @@ export class KvProcess implements KvServer, HasMonitoredSource {
     }
     this.#groups = [...hosted.values()];
     this.#activeGroups = [...hosted.values()];
-    // Once this server is removed from a group, that group is treated as remote.
     for (const group of this.#groups)
-      group.events$.subscribe(({ type }) => type === 'removed' && this.#dropGroup(group));
+      group.events$.subscribe(({ type }) => this.#onGroupEvent(group, type));
     const connectionTo = (group: string) => connections.connectionTo(group);
     const access: ShardsCheckOptions & ShardsAdminOptions = {
       firstGroup: firstGroup(options.cluster),
@@ -386,9 +387,24 @@ export class KvProcess implements KvServer, HasMonitoredSource {
       return;
     }
     this.#remoteMemory.start();
+    this.#startLeaderTasks();
+    this.#groupRemoval.start();
+  }
+
+  /** Starts the tasks that no other process can do for a group that this process leads. */
+  #startLeaderTasks(): void {
+    if (this.#hasLeaderTasksStarted) return;
+    this.#hasLeaderTasksStarted = true;
     this.#identities.start();
     this.#reconciler.start();
-    this.#groupRemoval.start();
+  }
+
+  #onGroupEvent(group: KvGroupServer, type: RaftEvent['type']): void {
+    // Once this server is removed from a group, that group is treated as remote.
+    if (type === 'removed') this.#dropGroup(group);
+    // One group may elect this process while the startup of another is slow, or hangs.
+    if (type === 'electionWon' && this.#state === 'new' && this.#hasSeveralGroups)
+      this.#clock.defer(() => this.#startLeaderTasks());
   }
 
   /** The first group always counts, because its log says which other groups have joined. */
@@ -454,6 +470,7 @@ export class KvProcess implements KvServer, HasMonitoredSource {
     return new GroupReconciler({
       id,
       redisAddress: redisAddressOf(this.#options),
+      isListening: () => this.#state === 'serving',
       groups: this.#identities.genuineGroups,
       clock: this.#clock,
       plan,

@@ -10,12 +10,15 @@ import { GroupReconciler, type ReconciledGroup } from './groupReconciler.js';
 
 const redisAddress = '127.0.0.1:7001';
 
-/** The process s1. It leads each of its groups that is not leaderless. */
+/** The process s1. By default, it leads each of its groups. */
 function host(...names: readonly string[]) {
   const clock = new ManualClock();
   const state = {
     plan: unplanned as ShardConfiguration,
     leaderless: new Set<string>(),
+    /** The groups that s2 leads. */
+    followed: new Set<string>(),
+    isListening: true,
     addresses: ['a:1', 'b:1'],
     error: undefined as string | undefined,
     /** Another server that has announced itself as leader. */
@@ -32,9 +35,12 @@ function host(...names: readonly string[]) {
     return {
       name,
       get isLeader() {
-        return !state.leaderless.has(name);
+        return !state.leaderless.has(name) && !state.followed.has(name);
       },
-      leaderId: () => (state.leaderless.has(name) ? undefined : 's1'),
+      leaderId() {
+        if (state.leaderless.has(name)) return undefined;
+        return state.followed.has(name) ? 's2' : 's1';
+      },
       status: () =>
         ({
           members: state.addresses.map((address, i) => ({
@@ -67,6 +73,7 @@ function host(...names: readonly string[]) {
   const reconciler = new GroupReconciler({
     id: 's1',
     redisAddress,
+    isListening: () => state.isListening,
     groups,
     clock,
     plan: () => state.plan,
@@ -104,6 +111,32 @@ describe('a process with servers of several groups', () => {
     reconciler.start();
     clock.advance(11_000);
     expect(Object.keys((changes[0] as { groups: object }).groups)).toEqual(['main', 'main/2']);
+  });
+
+  it('joins a new group that it leads, if the leader of the first group does not', () => {
+    const { clock, state, changes, reconciler } = host('main', 'main/2');
+    state.followed.add('main');
+    const follower = host('main', 'main/2');
+    follower.state.followed.add('main').add('main/2');
+    reconciler.start();
+    follower.reconciler.start();
+    clock.advance(9_000);
+    expect(changes).toEqual([]);
+    clock.advance(2_000);
+    follower.clock.advance(20_000);
+    expect(Object.keys((changes[0] as { groups: object }).groups)).toEqual(['main', 'main/2']);
+    expect(follower.changes).toEqual([]);
+  });
+
+  it('announces no Redis address before it listens there', () => {
+    const { clock, state, announced, reconciler } = host('main', 'main/2');
+    Object.assign(state, { plan: planWith('main', 'main/2'), isListening: false });
+    reconciler.start();
+    clock.advance(1_000);
+    expect(announced).toEqual([]);
+    state.isListening = true;
+    clock.advance(1_000);
+    expect(announced).toEqual(['main', 'main/2']);
   });
 
   it('requests no join without a second group, or without the first', () => {

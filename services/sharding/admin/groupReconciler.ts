@@ -29,6 +29,8 @@ export interface GroupReconcilerOptions {
   readonly id: ServerId;
   /** The `host:port` at which Redis clients reach this process. */
   readonly redisAddress: string;
+  /** Whether the process listens at that address. It does so once all its groups have started. */
+  readonly isListening: () => boolean;
   readonly groups: readonly ReconciledGroup[];
   readonly clock: Clock;
   /** Returns the newest plan (assignment of slots to groups) known to this process. */
@@ -88,7 +90,7 @@ export class GroupReconciler {
     }
     if (plan.number === 0) return;
     for (const group of groups) {
-      this.#announce(group);
+      if (this.#options.isListening()) this.#announce(group);
       if (!group.isLeader) continue;
       // After a relocation, the log's addresses may be outdated, so record those actually in use.
       if (plan.epoch === undefined) this.#updateAddresses(group, plan, voterAddresses(group));
@@ -102,7 +104,10 @@ export class GroupReconciler {
     }
   }
 
-  /** Adds the new hosted groups to the plan, if this process leads its first group. */
+  /**
+   * Adds the new hosted groups to the plan. The process that leads the first group does this. Its
+   * server of a new group may be down, so that group's leader steps in after `joinWaitMs`.
+   */
   #joinNewGroups(plan: ShardConfiguration): void {
     const { groups, clock } = this.#options;
     const [first] = groups;
@@ -110,7 +115,8 @@ export class GroupReconciler {
       group.shardStatus().plan.number === 0 && !isMember(plan, group.name);
     const newGroups = groups.filter(isNew);
     const mayChangePlan = plan.number > 0 || groupNumber(first!.name) === 1;
-    if (newGroups.length === 0 || !first!.isLeader || !mayChangePlan) {
+    const isResponsible = first!.isLeader || newGroups.some(({ isLeader }) => isLeader);
+    if (newGroups.length === 0 || !isResponsible || !mayChangePlan) {
       this.#newGroupsSinceMs = undefined;
       return;
     }
@@ -119,7 +125,8 @@ export class GroupReconciler {
     const hasWaitExpired = clock.monotonicMs() >= this.#newGroupsSinceMs + joinWaitMs;
     // A single group needs no plan, so the first group waits until a second one can join.
     if (groupsWithLeader.every((group) => group === first)) return;
-    if (groupsWithLeader.length < newGroups.length && !hasWaitExpired) return;
+    const mayJoinEarly = first!.isLeader && groupsWithLeader.length === newGroups.length;
+    if (!mayJoinEarly && !hasWaitExpired) return;
     const joiningGroups = groupsWithLeader.map((group) => [group.name, voterAddresses(group)]);
     this.attemptAction('new groups cannot join yet', (done) =>
       this.#options.changePlan({ type: 'join', groups: Object.fromEntries(joiningGroups) }, done),
