@@ -15,7 +15,11 @@ import { play, playOn, withTransitionCounter } from '../search/play.js';
 import { schedules } from '../search/schedules.js';
 import { TransitionCounter } from '../search/transitionCounter.js';
 import { shardCampaign } from '../shards/assertShardLaws.js';
-import { peerSchedules, playPeers } from '../testSupport/actorSearch/actorSearch.js';
+import {
+  peerSchedules,
+  playPeers,
+  withUpgradeDuringMove,
+} from '../testSupport/actorSearch/actorSearch.js';
 import { playClients } from '../testSupport/actorSearch/clientSearch.js';
 import { withFaultBursts } from '../testSupport/faultBursts.js';
 import { jobSchedules, withBadRecords } from '../testSupport/jobSchedules.js';
@@ -30,6 +34,7 @@ import { playTransactions } from './transactionSearch/runTransactionSchedule.js'
 import {
   transactionSchedules,
   withContendedMoves,
+  withSlowClients,
 } from './transactionSearch/transactionSchedules.js';
 
 /** A search whose cases are schedules, which can be mutated and shrunk. */
@@ -69,7 +74,8 @@ function kvSearch(groups: number): ScheduleSearch {
 }
 
 function actorSearch(): ScheduleSearch {
-  return { schedules: withFaultBursts(peerSchedules({ isDense: true })), play: playPeers };
+  const dense = withUpgradeDuringMove(peerSchedules({ isDense: true }));
+  return { schedules: withFaultBursts(dense), play: playPeers };
 }
 
 function shardSearch(): ScheduleSearch {
@@ -98,7 +104,9 @@ function moveSearch(): ScheduleSearch {
 
 function transactionSearch(): ScheduleSearch {
   return {
-    schedules: withContendedMoves(transactionSchedules()),
+    schedules: withContendedMoves(
+      withSlowClients(fc.noBias(transactionSchedules({ isDense: true }))),
+    ),
     play: (testCase) => playTransactions(testCase, twinsFor(testCase)),
   };
 }

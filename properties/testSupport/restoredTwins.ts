@@ -7,6 +7,8 @@
  */
 import type { StateMachine } from '../../actors/applying/stateMachine.js';
 import { boundMembers } from '../../services/sharding/shardable/delegateMembers.js';
+import { jsonShardCodec } from '../../services/sharding/shards/shardCodec.js';
+import type { ShardStatus } from '../../services/sharding/shards/shardStatus.js';
 import type { GroupsLaw } from '../../sim/groups/groupsLaw.js';
 
 type Machine = StateMachine<any, any, any, any>;
@@ -35,6 +37,9 @@ export class RestoredTwins {
       this.#lastIndexes.set(group, entry.index);
       const twin = create();
       twin.restore(machine.snapshot());
+      const [restoredLocks, locks] = [twin, machine].map(locksOf);
+      if (restoredLocks !== locks)
+        this.#violation ??= `${group} has the locks ${locks}, but after a restore ${restoredLocks}`;
       const [actual, expected] = [twin, machine].map((item) => {
         const outcome = attempt(() => item.apply(command, entry));
         const text = 'error' in outcome ? String(outcome.error) : JSON.stringify(outcome.result);
@@ -58,6 +63,16 @@ function attempt(run: () => unknown): { readonly result: unknown } | { readonly 
   } catch (error) {
     return { error };
   }
+}
+
+/** A restore rebuilds the locks, and they show only if the next entry happens to need one. */
+function locksOf(machine: Machine): string {
+  const status = jsonShardCodec.readAnswer(machine.query!(jsonShardCodec.statusQuery));
+  const { transactions = [] } = status as ShardStatus;
+  return transactions
+    .map((lock) => JSON.stringify(lock))
+    .sort()
+    .join();
 }
 
 function stateOf(machine: Machine): string {

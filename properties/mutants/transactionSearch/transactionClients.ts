@@ -34,12 +34,20 @@ export interface TransactionRequest {
   readonly steps: readonly ListStep[];
   /** The client crashes after sending this many protocol commands. Undefined means never. */
   readonly diesAfter?: number | undefined;
+  /** How long each message of the client is delayed, in ms. The list repeats. */
+  readonly delaysMs?: readonly number[] | undefined;
+  /** Each protocol command arrives a second time, this long after the first, in ms. */
+  readonly duplicateAfterMs?: number | undefined;
+  /** How long the transaction may wait for locks, in ms. */
+  readonly timeoutMs?: number | undefined;
 }
 
 type Steps = readonly ListStep[];
+/** Calls `send` once the client's next message has been delayed. */
+type Delayer = (send: () => void) => void;
 type Output = NonNullable<Transaction['output']>[number];
 
-const timeoutMs = 2_500;
+const defaultTimeoutMs = 2_500;
 
 const { transactions: codec } = jsonShardCodec;
 
@@ -55,7 +63,7 @@ export class TransactionClients {
     'several groups were read without their logs': 0,
     'and that took more than one attempt': 0,
   };
-  /** Batches new transactions while one is in flight. Clients that will crash do not use it. */
+  /** Batches new transactions while one is in flight. Faulty clients do not use it. */
   readonly #batcher = new TransactionBatcher<ListStep, unknown>(1);
   readonly #groups: SimulatedGroups;
   readonly #probes = new Map<number, LivenessProbe<ListStep, unknown>>();
@@ -91,7 +99,7 @@ export class TransactionClients {
   #read(client: number, request: TransactionRequest): void {
     const calledMs = this.#groups.nowMs;
     this.pendingCount++;
-    this.#reads.read(client, request.steps, (result) => {
+    this.#reads.read(client, request.steps, this.#delayerFor(request), (result) => {
       this.pendingCount--;
       if (result.type === 'changing') return this.#transact(client, request, calledMs);
       if (result.type === 'silent') return;
@@ -117,11 +125,8 @@ export class TransactionClients {
     });
   }
 
-  #transact(
-    client: number,
-    { steps, diesAfter }: TransactionRequest,
-    calledMs = this.#groups.nowMs,
-  ) {
+  #transact(client: number, request: TransactionRequest, calledMs = this.#groups.nowMs) {
+    const { steps, diesAfter, timeoutMs = defaultTimeoutMs } = request;
     const split = new GroupSplit(steps, listShardOf, this.#routingTable);
     const { history } = this;
     const invocation = { client, input: { steps }, called: calledMs };
@@ -140,39 +145,60 @@ export class TransactionClients {
     const options = {
       parts: () => split.parts(),
       onRedirect: (redirect: ShardObjection) => this.#routingTable.learnRedirect(redirect),
-      probe: this.#probeFor(client, diesAfter),
+      probe: this.#probeFor(client, request),
       clock,
       timeoutMs,
     };
-    if (diesAfter !== undefined) return transact<ListStep, unknown>(options, done);
+    if (isFaulty(request)) return transact<ListStep, unknown>(options, done);
     const groups = split.parts().map(({ group }) => group);
     this.#batcher.transact({ ...options, groups, size: steps.length }, done);
   }
 
-  /** Returns the liveness probe for a client's requests. A client that will crash gets its own. */
-  #probeFor(client: number, diesAfter: number | undefined): LivenessProbe<ListStep, unknown> {
+  /** Returns the liveness probe for a client's requests. A faulty client gets its own. */
+  #probeFor(client: number, request: TransactionRequest): LivenessProbe<ListStep, unknown> {
     const clock = exactClock(this.#groups.clock);
-    const existing = diesAfter === undefined ? this.#probes.get(client) : undefined;
-    const probe = existing ?? new LivenessProbe(this.#crashingSender(client, diesAfter), clock);
-    if (diesAfter === undefined) this.#probes.set(client, probe);
+    const existing = isFaulty(request) ? undefined : this.#probes.get(client);
+    const probe = existing ?? new LivenessProbe(this.#senderFor(client, request), clock);
+    if (!isFaulty(request)) this.#probes.set(client, probe);
     return probe;
   }
 
-  /** Returns a sender whose client crashes after delivering `commandsMax` commands. */
-  #crashingSender(client: number, commandsMax = Infinity): SendCommand<ListStep, unknown> {
+  /** Returns a sender with the faults of `request`: a crash, delays and duplicates. */
+  #senderFor(client: number, request: TransactionRequest): SendCommand<ListStep, unknown> {
+    const { diesAfter: commandsMax = Infinity, duplicateAfterMs } = request;
+    const delay = this.#delayerFor(request);
     let sentCount = 0;
     return (group, protocolCommand, onResponse) => {
       if (++sentCount > commandsMax) return;
       this.sentCommandCount++;
-      if (protocolCommand.order === 'begin' && transactionIdsIn(protocolCommand.parts).size > 1) {
+      const { order } = protocolCommand;
+      if (order === 'begin' && transactionIdsIn(protocolCommand.parts).size > 1) {
         this.sometimes['several transactions were carried out as one']++;
       }
-      const command = codec!.order(protocolCommand);
-      this.#groups.request({ client, group, command }, ({ outcome, output }) => {
-        if (sentCount < commandsMax) onResponse(responseOf(outcome, output));
+      const item = { client, group, command: codec!.order(protocolCommand) };
+      delay(() => {
+        this.#groups.request(item, ({ outcome, output }) => {
+          if (sentCount < commandsMax) onResponse(responseOf(outcome, output));
+        });
+        // The first command of a transaction has no id yet, so a coordinator never repeats it.
+        if (duplicateAfterMs === undefined || order === 'begin' || order === 'run') return;
+        this.#groups.clock.schedule(duplicateAfterMs, () => this.#groups.request(item, () => {}));
       });
     };
   }
+
+  #delayerFor({ delaysMs = [0] }: TransactionRequest): Delayer {
+    let count = 0;
+    return (send) => {
+      const delayMs = delaysMs[count++ % delaysMs.length]!;
+      if (delayMs === 0) send();
+      else this.#groups.clock.schedule(delayMs, send);
+    };
+  }
+}
+
+function isFaulty({ diesAfter, delaysMs }: TransactionRequest): boolean {
+  return diesAfter !== undefined || delaysMs !== undefined;
 }
 
 /** Returns the ids of the transactions that have an append step in `parts`. */
@@ -224,7 +250,12 @@ class ReadClients {
     this.#routingTable = routingTable;
   }
 
-  read(client: number, steps: Steps, done: (outcome: ReadOutcome<readonly List[]>) => void): void {
+  read(
+    client: number,
+    steps: Steps,
+    delay: Delayer,
+    done: (outcome: ReadOutcome<readonly List[]>) => void,
+  ): void {
     const parts = () =>
       steps.map(({ key }): Part => {
         const shard = listShardOf({ key });
@@ -234,13 +265,14 @@ class ReadClients {
       {
         clock: exactClock(this.#groups.clock),
         parts,
-        readPart: (part, isFirst, onRead) => {
-          const result = isFirst ? this.#readLocally(client, part) : undefined;
-          if (result === undefined) this.#query(client, part, onRead);
-          else onRead(result);
-        },
+        readPart: (part, isFirst, onRead) =>
+          delay(() => {
+            const result = isFirst ? this.#readLocally(client, part) : undefined;
+            if (result === undefined) this.#query(client, part, onRead);
+            else onRead(result);
+          }),
         join: (lists) => lists,
-        validate: (...args) => this.#batcherFor(client).validate(...args),
+        validate: (...args) => delay(() => this.#batcherFor(client).validate(...args)),
       },
       done,
     );

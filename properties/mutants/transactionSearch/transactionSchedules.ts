@@ -26,13 +26,18 @@ const faultKinds: readonly SketchedKind[] = [
   ...(['stall', 'partition', 'deafen', 'mute', 'loss', 'delay', 'duplication', 'replay'] as const),
 ] satisfies readonly FaultKind[];
 
-export function transactionSchedules(): fc.Arbitrary<GroupsSchedule> {
+/**
+ * A dense run has more transactions, and mostly groups of one server: replication takes most of a
+ * run's time, but few bugs of transactions need it.
+ */
+export function transactionSchedules({ isDense = false } = {}): fc.Arbitrary<GroupsSchedule> {
+  const [minLength, maxLength] = isDense ? [15, 40] : [4, 40];
   const window = fc.record({ sketch: arbitrarySketch(faultPhaseMs), group: fc.nat(2) });
   return fc
     .record({
-      groupCount: fc.constantFrom(3, 3, 2),
-      servers: fc.constantFrom(3, 3, 3, 1),
-      transactions: fc.array(transactionSketch(), { minLength: 4, maxLength: 40, size: 'max' }),
+      groupCount: isDense ? fc.constantFrom(3, 3, 3, 3, 2) : fc.constantFrom(3, 3, 2),
+      servers: isDense ? fc.constantFrom(1, 1, 1, 1, 3) : fc.constantFrom(3, 3, 3, 1),
+      transactions: fc.array(transactionSketch(isDense), { minLength, maxLength, size: 'max' }),
       moves: fc.array(moveSketch(), { maxLength: 4 }),
       kinds: fc.noShrink(fc.subarray([...faultKinds], { minLength: 1, maxLength: 4 })),
       windows: fc.array(window, { maxLength: 8, size: 'max' }),
@@ -63,6 +68,38 @@ export function transactionSchedules(): fc.Arbitrary<GroupsSchedule> {
         })),
       };
     });
+}
+
+/**
+ * Slows down a third of the clients. Their locks then last long enough to meet moves, snapshots and
+ * the recovery coordinator. A slow reader of the same shards begins just before each of them.
+ */
+export function withSlowClients(
+  schedules: fc.Arbitrary<GroupsSchedule>,
+): fc.Arbitrary<GroupsSchedule> {
+  const delays = (...choicesMs: number[]) =>
+    fc.array(fc.constantFrom(...choicesMs), { minLength: 3, maxLength: 5 });
+  const sketch = fc.record({
+    isSlow: fc.constantFrom(true, false, false),
+    delaysMs: delays(0, 0, 0, 0, 20, 20, 60, 60, 250),
+    duplicateAfterMs: fc.constantFrom(5, 40, 300),
+    timeoutMs: fc.constantFrom(30, 150, 2_500),
+    readerDelaysMs: delays(0, 0, 15, 40, 100),
+  });
+  const sketches = fc.noBias(fc.array(sketch, { minLength: 11, maxLength: 11 }));
+  return fc.tuple(schedules, sketches).map(([base, drawn]) => {
+    const load = base.load.flatMap((item, n) => {
+      const request = item.command as Partial<TransactionRequest>;
+      const { isSlow, readerDelaysMs, ...faults } = drawn[n % drawn.length]!;
+      if (request.steps === undefined || item.at > base.forMs || !isSlow) return [item];
+      const steps = request.steps.map(({ key }): ListStep => ({ type: 'read', key }));
+      return [
+        { ...item, command: { steps, delaysMs: readerDelaysMs } },
+        { ...item, command: { ...request, ...faults } },
+      ];
+    });
+    return { ...base, load };
+  });
 }
 
 /** Adds moves that each take a shard of a transaction in progress, whichever group owns it. */
@@ -96,8 +133,9 @@ type TransactionSketch =
   ReturnType<typeof transactionSketch> extends fc.Arbitrary<infer T> ? T : never;
 
 /** Generates a transaction. The values of its appends are chosen later. */
-function transactionSketch() {
-  const step = fc.record({ shard: fc.nat(listShardCount - 1), isRead: fc.boolean() });
+function transactionSketch(isDense: boolean) {
+  const isRead = isDense ? fc.constantFrom(false, false, false, true) : fc.boolean();
+  const step = fc.record({ shard: fc.nat(listShardCount - 1), isRead });
   const commonFields = {
     at: randomTime(),
     client: fc.nat(5),
@@ -106,7 +144,7 @@ function transactionSketch() {
   const singleClient = fc.record({
     ...commonFields,
     /** Makes the whole transaction read-only. */
-    isReader: fc.boolean(),
+    isReader: isDense ? fc.constant(false) : fc.boolean(),
     diesAfter: fc.option(fc.integer({ min: 1, max: 7 }), { freq: 4 }),
     askers: fc.constant(1),
   });

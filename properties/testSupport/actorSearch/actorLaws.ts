@@ -17,6 +17,7 @@ import {
 } from './messagingMachines.js';
 import type { Peer, PeerObserver } from './peerObserver.js';
 import { repairLaw } from './repairs.js';
+import { watchLaw } from './watchers.js';
 
 export const actorLawNames = {
   events: 'Events Apply Once',
@@ -34,9 +35,8 @@ export function actorLaws(
   observer: PeerObserver,
   attempts: readonly ActivityAttempt[],
 ): readonly GroupsLaw[] {
-  return [eventLaw, messageLaw, timerLaw, activityLaw, progressLaw, hazardLaw, repairLaw].map(
-    (law) => law(observer, attempts),
-  );
+  const laws = [eventLaw, messageLaw, timerLaw, activityLaw, progressLaw];
+  return [...laws, hazardLaw, repairLaw, watchLaw].map((law) => law(observer, attempts));
 }
 
 function firstProblem<T>(items: Iterable<T>, check: (item: T) => string | undefined) {

@@ -7,6 +7,7 @@
  * - `messagingMachines.ts`: the machines, in three versions.
  * - `hazards.ts`: slow and endless steps, and the small limits of every third run.
  * - `repairs.ts`: an operator who pauses, resumes and retries.
+ * - `watchers.ts`: remote watchers that follow the instances across moves.
  * - `peerObserver.ts`: reads each instance after every entry.
  * - `actorLaws.ts`: the invariants, each with the situations that must sometimes occur.
  * - `../../mutants/replicated.ts`: bugs that this search must find.
@@ -121,6 +122,22 @@ export function peerSchedules({ isDense = false } = {}): fc.Arbitrary<GroupsSche
   });
 }
 
+interface PeerSchedule extends GroupsSchedule<Requests> {
+  /** All groups are upgraded to version 3 when the moves have sent this many partial chunks. */
+  readonly upgradeAtChunk?: number;
+}
+
+/** Lets a third of the runs upgrade in the middle of a move, which a drawn time rarely hits. */
+export function withUpgradeDuringMove(
+  schedules: fc.Arbitrary<GroupsSchedule<Requests>>,
+): fc.Arbitrary<PeerSchedule> {
+  return fc.tuple(schedules, fc.noBias(fc.integer({ min: 1, max: 18 }))).map(([schedule, n]) => {
+    if (n > 6) return schedule;
+    const load = schedule.load.filter(({ client }) => client !== upgradeClientId);
+    return { ...schedule, load, upgradeAtChunk: n };
+  });
+}
+
 /** Runs one case to its end, or to the first violation. */
 export function playPeers(testCase: Case<Requests>): Run {
   return testCase.seed % 3 === 0 ? withTightLimits(() => play(testCase)) : play(testCase);
@@ -137,16 +154,22 @@ function play(testCase: Case<Requests>): Run {
     const slowness = n % 7 === 6 ? 0.05 : 1 + (n % 3) / 5;
     return new SimulatedInterrupter({ slowness, stallEvery: 41 + 10 * (n % 5) });
   };
-  const chunkBytesMax = seed % 2 === 0 ? Number.POSITIVE_INFINITY : 1;
+  const { upgradeAtChunk } = testCase.schedule as PeerSchedule;
+  const isChunked = seed % 2 !== 0 || upgradeAtChunk !== undefined;
+  const chunkBytesMax = isChunked ? 1 : Number.POSITIVE_INFINITY;
   const search: PlayedSearch<any> = {
     machines: peerMachines(createInterrupter, seed % 7 === 0),
     activities: peerActivities,
     mayFail: true,
-    wrap(machine, { group }) {
+    wrap(machine, { group, execute }) {
       // Start the log at version 1, as if the newer versions had been deployed afterwards.
       const entry = { index: 0, term: 0, at: 0, random: () => 0 };
       if (group === groups[0]) machine.apply(toStored({ kind: 'upgrade', release: 1 }), entry);
-      return observer.wrap(withResumes(machine), chunkBytesMax);
+      return observer.wrap(withResumes(machine), chunkBytesMax, () => {
+        if (observer.partialChunks !== upgradeAtChunk) return;
+        const upgrade = toStored({ kind: 'upgrade', release: 3, since: 0 });
+        for (const name of groups) execute(name, upgrade).then(undefined, () => {});
+      });
     },
     laws: ({ attempts }) => actorLaws(observer, attempts),
   };

@@ -4,6 +4,7 @@ import { parseInstanceLine } from '../../../services/replicated/instancesSnapsho
 import { type PackedState, parseState } from '../../../services/replicated/packing/packedState.js';
 import { shardOf } from '../../../services/replicated/sharding/shardsOfRequest.js';
 import type { Instance } from '../../../services/replicated/state/instance.js';
+import type { InstanceChanges } from '../../../services/replicated/state/instanceCommand.js';
 import { boundMembers } from '../../../services/sharding/shardable/delegateMembers.js';
 import type { Shardable } from '../../../services/sharding/shardable/shardable.js';
 import { rangeContaining } from '../../../services/sharding/shardable/shardRanges.js';
@@ -28,6 +29,7 @@ interface Inspectable {
     /** Exports a peer as a shard move would. Returns the header line and the instance's line. */
     linesOf(key: string): readonly [header: string, instance: string | undefined];
     historyOf(key: string): readonly HistoryEntry[];
+    changesOf(key: string, after: number | undefined): InstanceChanges;
     logTimeMs(): number;
   };
 }
@@ -44,11 +46,21 @@ export class PeerObserver {
   partialChunks = 0;
   /** The peers that changed in the latest call of `record`, each with its previous state. */
   changes: readonly (readonly [peer: Peer, previous: Peer | undefined])[] = [];
+  /** The peers that the group of the latest call of `record` serves. */
+  servedKeys: readonly string[] = [];
+  #inspect: Inspectable['inspect'] | undefined;
   readonly #lastIndexes = new Map<string, number>();
   readonly #lines = new Map<string, string>();
 
-  /** Makes a state machine inspectable, and limits the chunks of its moves to `chunkBytesMax`. */
-  wrap(machine: AnyShardable, chunkBytesMax: number): AnyShardable & Inspectable {
+  /**
+   * Makes a state machine inspectable, and limits the chunks of its moves to `chunkBytesMax`.
+   * Calls `onPartialChunk` for each chunk that is not the last of its move.
+   */
+  wrap(
+    machine: AnyShardable,
+    chunkBytesMax: number,
+    onPartialChunk: () => void,
+  ): AnyShardable & Inspectable {
     let logTimeMs = 0;
     return {
       ...boundMembers(machine),
@@ -62,13 +74,16 @@ export class PeerObserver {
       },
       give: (shards, from, bytesMax) => {
         const chunk = machine.give(shards, from, Math.min(bytesMax, chunkBytesMax));
-        if (chunk.next !== undefined) this.partialChunks++;
+        if (chunk.next === undefined) return chunk;
+        this.partialChunks++;
+        onPartialChunk();
         return chunk;
       },
       inspect: {
         logTimeMs: () => logTimeMs,
         historyOf: (key) =>
           machine.query!({ inspect: 'history', machine: 'peer', key }).inspected.entries,
+        changesOf: (key, after) => machine.query!({ watch: true, machine: 'peer', key, after }),
         linesOf(key) {
           const shard = shardOf('peer', key);
           // A chunk always holds at least one record. Here that is the shard's only peer.
@@ -80,17 +95,26 @@ export class PeerObserver {
     };
   }
 
+  /** Polls the changes of one of `servedKeys`, as a remote watcher does. */
+  changesOf(key: string, after: number | undefined): InstanceChanges {
+    return this.#inspect!.changesOf(key, after);
+  }
+
   /** Updates a group's recorded peers. Does nothing if another server applied the entry first. */
   record({ group, index, machine }: AppliedInGroup): void {
     this.changes = [];
+    this.servedKeys = [];
     if (index <= (this.#lastIndexes.get(group) ?? 0)) return;
     this.#lastIndexes.set(group, index);
     const { inspect } = machine as unknown as Inspectable;
     const { owned, open } = (machine as ShardedStateMachine<any, any, any, any>).shardStatus();
     this.logTimesMs.set(group, inspect.logTimeMs());
-    this.changes = [...peerKeys, ...idleKeys].flatMap((key) => {
+    this.#inspect = inspect;
+    this.servedKeys = [...peerKeys, ...idleKeys].filter((key) => {
       const shard = shardOf('peer', key);
-      if (!rangeContaining(owned, shard) || rangeContaining(open, shard)) return [];
+      return rangeContaining(owned, shard) && !rangeContaining(open, shard);
+    });
+    this.changes = this.servedKeys.flatMap((key) => {
       const [header, line] = inspect.linesOf(key);
       this.releases.set(group, (JSON.parse(header) as Pick<Instance, 'release'>).release);
       if (line === undefined || `${group} ${line}` === this.#lines.get(key)) return [];

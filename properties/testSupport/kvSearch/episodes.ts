@@ -4,6 +4,7 @@
  */
 import * as fc from 'fast-check';
 import type { GroupLoadItem, GroupWindow } from '../../../sim/groups/groupsSchedule.js';
+import { backupRequest } from '../../kv/kvBackups.js';
 import type { Pipeline } from '../../kv/loadWriter.js';
 
 /** Where an episode takes place. */
@@ -11,6 +12,8 @@ export interface Stage {
   readonly at: number;
   readonly key: string;
   readonly group: string;
+  /** Another group, if the cluster has several. */
+  readonly otherGroup: string;
   /** The server in whose process `client` connects, and another client, in another process. */
   readonly server: number;
   readonly client: number;
@@ -84,6 +87,29 @@ export function laggingServer(): fc.Arbitrary<Episode> {
       windows: [
         { at: at + delayMs, dur, group, fault: { kind: 'deafen', server } },
         { at: at + 15, dur: 5, group, fault: { kind: leaderFault, server: 'leader' } },
+      ],
+    };
+  });
+}
+
+/**
+ * A backup begins while a client writes to all groups. One group is slow to freeze, and another
+ * changes its leader, which ends that group's pause.
+ */
+export function disturbedBackup(): fc.Arbitrary<Episode> {
+  const parameters = fc.record({ stallAtMs: fc.nat(12), transferAtMs: fc.nat(16) });
+  return parameters.map(({ stallAtMs, transferAtMs }) => (stage) => {
+    const { at, key, group, otherGroup, client, rival } = stage;
+    const increments = [0, 1, 2, 3, 4, 5].flatMap((round) =>
+      [0, 1, 2, 3].map((n) => request(at + 10 * round, rival + 3 * n, key, `INCR #.${n}`)),
+    );
+    const pause = { kind: 'pause', server: 'leader' } as const;
+    const transfer = { kind: 'transfer', server: 'leader' } as const;
+    return {
+      load: [request(at, client, key, backupRequest), ...increments],
+      windows: [
+        { at: at + stallAtMs, dur: 40, group: otherGroup, fault: pause },
+        { at: at + transferAtMs, dur: 5, group, fault: transfer },
       ],
     };
   });

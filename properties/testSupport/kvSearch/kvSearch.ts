@@ -16,7 +16,13 @@ import { kvSimulation } from '../../kv/playKv.js';
 import { pickGroup } from '../../shards/clusterFaults.js';
 import { hasPermanentFault } from '../../shards/groupSituations.js';
 import { withFaultBursts } from '../faultBursts.js';
-import { contendedWatch, type Episode, handOver, laggingServer } from './episodes.js';
+import {
+  contendedWatch,
+  disturbedBackup,
+  type Episode,
+  handOver,
+  laggingServer,
+} from './episodes.js';
 import { injectPortFaults } from './portFaults.js';
 import { type SubscriberStart, Subscribers } from './subscribers.js';
 
@@ -46,18 +52,30 @@ export function denseKvSchedules(groups: number): fc.Arbitrary<DenseKvSchedule> 
     watches: placed(contendedWatch(), 4),
     handOvers: placed(handOver(), 3),
     lags: placed(laggingServer(), 2),
+    backups: placed(disturbedBackup(), groups > 1 ? 1 : 0),
     hasPortFaults: fc.boolean(),
     subscribers: fc.option(fc.array(subscriber, { minLength: 2, maxLength: 6 }), { freq: 4 }),
   });
   return fc
     .tuple(withFaultBursts(kvSchedules({ groups, isDense: true })), fc.noBias(additions))
-    .map(([schedule, { watches, handOvers, lags, hasPortFaults, subscribers }]) => {
+    .map(([schedule, { hasPortFaults, subscribers, ...drawn }]) => {
       const { servers, load, windows, losses = [] } = schedule;
-      const episodes = [...watches, ...handOvers, ...lags].map(({ episode, at, place }, n) => {
-        const [server, group] = [place % servers, pickGroup(schedule.groups, place >> 3)];
-        const client = firstEpisodeClient + 30 * n + server;
-        return episode({ at, key: `e${n}`, group, server, client, rival: client + 1 });
-      });
+      const episodes = Object.values(drawn)
+        .flat()
+        .map(({ episode, at, place }, n) => {
+          const [server, group] = [place % servers, pickGroup(schedule.groups, place >> 3)];
+          const otherGroup = pickGroup(schedule.groups, (place >> 3) + 1);
+          const client = firstEpisodeClient + 30 * n + server;
+          return episode({
+            at,
+            key: `e${n}`,
+            group,
+            otherGroup,
+            server,
+            client,
+            rival: client + 1,
+          });
+        });
       const byTime = (a: { readonly at: number }, b: { readonly at: number }) => a.at - b.at;
       // Messages are lost with their group, and a server that stays cut off receives none.
       // When a group leaves, messages may pass to one that has not confirmed the subscription.

@@ -3,6 +3,8 @@
  * a new command needs no change here. Each run uses a few data types, so that its commands meet.
  */
 import * as fc from 'fast-check';
+import { latin1Bytes } from '../../../services/kv/protocol/latin1.js';
+import { sha1Hex } from '../../../services/kv/protocol/sha1.js';
 import {
   anyKey,
   callsOf,
@@ -40,6 +42,8 @@ const prefixByGroup: Readonly<Record<string, string>> = {
   stream: 'x',
 };
 
+const callScript = 'return redis.pcall(unpack(ARGV))';
+
 const between = (min: number, max: number) => fc.integer({ min, max }).map(String);
 const expiries = {
   seconds: between(0, 4),
@@ -70,7 +74,8 @@ function stepsOn(groups: readonly string[]): fc.Arbitrary<StoreStep> {
   );
   const words = weighted<Words>(
     [20, plain],
-    [2, plain.map((call) => ['eval', 'return redis.pcall(unpack(ARGV))', '0', ...call])],
+    [2, plain.map((call) => ['eval', callScript, '0', ...call])],
+    [1, plain.map((call) => ['evalsha', sha1Hex(latin1Bytes(callScript)), '0', ...call])],
     [1, fc.constantFrom(...scripts, ...chunks).map((script) => ['eval', script, '0'])],
   );
   const commands = fc.array(plain, { minLength: 1, maxLength: 6, size: 'max' });
