@@ -9,9 +9,8 @@ import type { Status } from '../../../actors/observing/status.js';
 import type { Cancel } from '../../../actors/time/clock.js';
 import type { ServerId } from '../../../machines/entry.js';
 import {
-  incarnationsOf,
+  isGroupDrained,
   isGroupLost,
-  isMember,
   type ShardConfiguration,
 } from '../shards/shardConfiguration.js';
 import type { ShardStatus } from '../shards/shardStatus.js';
@@ -106,9 +105,7 @@ export class GroupRemoval<G extends RemovableGroup> {
 
 function isRemoved(plan: ShardConfiguration, group: RemovableGroup): boolean {
   const { name } = group;
-  if (isGroupLost(plan, name)) return true;
-  const wasDrained = !isMember(plan, name) && Object.hasOwn(incarnationsOf(plan) ?? {}, name);
-  return wasDrained && !isNew(group);
+  return isGroupLost(plan, name) || (isGroupDrained(plan, name) && !isNew(group));
 }
 
 /**

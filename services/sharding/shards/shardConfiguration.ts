@@ -156,3 +156,8 @@ export function isMember({ groups, leaving = {} }: ShardConfiguration, group: st
 export function isGroupLost({ lost = {} }: ShardConfiguration, group: string): boolean {
   return Object.hasOwn(lost, group);
 }
+
+/** Whether a group has left the plan, after it gave all its shards to the others. */
+export function isGroupDrained(plan: ShardConfiguration, group: string): boolean {
+  return !isMember(plan, group) && !isGroupLost(plan, group) && incarnationOf(plan, group) > 0;
+}

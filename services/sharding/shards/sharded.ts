@@ -71,7 +71,12 @@ import { PlanExchange, type ShardNeighbours } from './planning/planExchange.js';
 import { leaderRouter } from './routing/leaderRouter.js';
 import type { ShardActivity } from './shardActivity.js';
 import { jsonShardCodec, type ShardCodec } from './shardCodec.js';
-import { incarnationsOf, isGroupLost, type ShardConfiguration } from './shardConfiguration.js';
+import {
+  incarnationsOf,
+  isGroupDrained,
+  isGroupLost,
+  type ShardConfiguration,
+} from './shardConfiguration.js';
 import { ShardedSlicing } from './shardedSlicing.js';
 import { ShardedRestore, withMetadata } from './shardedSnapshot.js';
 import { ShardedWatches } from './shardedWatches.js';
@@ -88,6 +93,8 @@ export interface ShardLeaderOptions<C> {
   readonly shards: () => GroupShards;
   /** Whether a transaction has locked any of the shards. Locked shards may still change. */
   readonly isLocked: (shards: Shards) => boolean;
+  /** Returns the group's status with the transactions that lock its shards. */
+  readonly report: () => ShardStatus;
 }
 
 /**
@@ -109,6 +116,8 @@ function groupsToAsk({ planner, groups }: ShardConfiguration, group: string): re
 /** A group leader's sharding tasks: moving and rebalancing shards, and broadcasting the plan. */
 export class ShardLeader<C> {
   readonly destinations: Destinations;
+  readonly #options: ShardLeaderOptions<C>;
+  readonly #exchange: PlanExchange<C>;
   readonly #mover: ShardMover<C>;
   readonly #broadcaster: PlanBroadcaster<C>;
   readonly #rebalancer: Rebalancer<C>;
@@ -121,6 +130,8 @@ export class ShardLeader<C> {
       plan: () => status().plan,
       isProvisional: () => hasProvisionalPlan(options.group, status()),
     });
+    this.#options = options;
+    this.#exchange = exchange;
     const destinations = new Destinations(options.leaderContext.clock, options.probe);
     this.destinations = destinations;
     this.#mover = new ShardMover({
@@ -134,6 +145,19 @@ export class ShardLeader<C> {
     this.#broadcaster = new PlanBroadcaster({ ...options, exchange, status, onBroadcast });
     this.#rebalancer = new Rebalancer({ ...options, exchange, destinations, status, mayBegin });
     refreshPlan(exchange, groupsToAsk(status().plan, options.group));
+  }
+
+  /**
+   * Finds out whether a group is drained, and cannot have committed a transaction that is open
+   * here. The planner must confirm the plan, because the group may have joined again.
+   */
+  confirmDrained(other: string, done: (isDrained: boolean) => void): void {
+    const { group, shards } = this.#options;
+    const { plan, identity } = shards().status;
+    // A group without an identity does not report its transactions to the planner.
+    if (identity === undefined || !isGroupDrained(plan, other)) done(false);
+    else if (plan.planner === group) done(true);
+    else this.#exchange.sendPlan(plan.planner!, (status) => done(status !== undefined));
   }
 
   /** Call this after applying a control command or restoring a snapshot. */
@@ -301,10 +325,13 @@ class Sharded<C, R, Q, A> {
         const stopLeading = machine.lead?.(leaderContext);
         const [codec, shards] = [this.#codec, () => this.#metadata];
         const isLocked = (range: Shards) => this.#transactions.isAnyLocked(range);
-        const options = { ...this.#options, leaderContext, machine, codec, shards, isLocked };
-        const leader = new ShardLeader(options);
+        const report = () => this.#withLockHolders(this.#metadata.status);
+        const options = { ...this.#options, leaderContext, machine, codec, shards };
+        const leader = new ShardLeader({ ...options, isLocked, report });
         this.#leader = leader;
-        const stopRecovery = this.#transactions.lead(leaderContext);
+        const stopRecovery = this.#transactions.lead(leaderContext, (group, done) =>
+          leader.confirmDrained(group, done),
+        );
         return () => {
           this.#leader = undefined;
           leader.stop();

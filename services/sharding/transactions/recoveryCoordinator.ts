@@ -15,6 +15,9 @@ export interface GroupExecutor<C> {
   execute(group: string, command: C): Promise<unknown>;
 }
 
+/** Finds out whether a group has left the plan without having committed an open transaction. */
+export type ConfirmDrained = (group: string, done: (isDrained: boolean) => void) => void;
+
 export interface RecoveryCoordinatorOptions<C, R> {
   readonly leaderContext: LeaderContext<C>;
   readonly group: string;
@@ -23,6 +26,7 @@ export interface RecoveryCoordinatorOptions<C, R> {
   /** Returns the current participant state. Restoring a snapshot replaces that state. */
   readonly participant: () => Participant<C, R>;
   readonly isLost: (group: string) => boolean;
+  readonly confirmDrained: ConfirmDrained;
 }
 
 /**
@@ -34,6 +38,13 @@ const takeoverMinMs = 200;
 const takeoverMaxMs = 2_000;
 const takeoverFactor = 4;
 
+/**
+ * How long a transaction waits for a participant that has been drained, in ms. The group may join
+ * again, so the wait must outlast the original coordinator's requests to commit: it sends them for
+ * 2 s, and each times out after 6 s.
+ */
+const drainedWaitMs = 8_000;
+
 /** An open transaction. `stop` cancels its takeover timer, or stops its recovery coordinator. */
 interface WatchedTransaction {
   readonly id: number;
@@ -42,13 +53,14 @@ interface WatchedTransaction {
   isRecovering: boolean;
 }
 
-/** The responses that stand in for those of a lost group, as if it had applied no command. */
-const lostGroupResponses: Readonly<Record<'hold' | 'decide' | 'end', ParticipantResponse<never>>> =
-  {
-    hold: { verdict: 'refused', why: { objection: { why: 'moved', shard: -1, to: '' } } },
-    decide: { verdict: 'decided', isDone: false },
-    end: { verdict: 'ended' },
-  };
+/** Stand-ins for the responses of a lost or drained group, as if it had applied no command. */
+const absentGroupResponses: Readonly<
+  Record<'hold' | 'decide' | 'end', ParticipantResponse<never>>
+> = {
+  hold: { verdict: 'refused', why: { objection: { why: 'moved', shard: -1, to: '' } } },
+  decide: { verdict: 'decided', isDone: false },
+  end: { verdict: 'ended' },
+};
 
 export class RecoveryCoordinator<C, R> {
   readonly #options: RecoveryCoordinatorOptions<C, R>;
@@ -90,7 +102,7 @@ export class RecoveryCoordinator<C, R> {
         transaction,
         lowWatermark: () => this.#options.participant().lowWatermark,
         send: (group, protocolCommand, onResponse) =>
-          this.#send(group, protocolCommand, onResponse),
+          this.#send(group, protocolCommand, watched, onResponse),
         clock,
         isRecovery: true,
         onFinished: () => {},
@@ -115,14 +127,12 @@ export class RecoveryCoordinator<C, R> {
   #send(
     group: string,
     protocolCommand: TransactionCommand<C, R>,
+    { startMs }: WatchedTransaction,
     onResponse: (result: ParticipantResponse<R>) => void,
   ): void {
-    const { codec, neighbours, leaderContext, isLost } = this.#options;
-    if (isLost(group)) {
-      return leaderContext.clock.defer(() =>
-        onResponse(lostGroupResponses[protocolCommand.order as 'hold']),
-      );
-    }
+    const { codec, neighbours, leaderContext, isLost, confirmDrained } = this.#options;
+    const onAbsent = () => onResponse(absentGroupResponses[protocolCommand.order as 'hold']);
+    if (isLost(group)) return leaderContext.clock.defer(onAbsent);
     const command = codec.order(protocolCommand);
     const onNoResponse = () => onResponse({ verdict: 'unknown', reason: 'no response' });
     if (group === this.#options.group) {
@@ -137,7 +147,11 @@ export class RecoveryCoordinator<C, R> {
         if (response === undefined) onNoResponse();
         else onResponse(response);
       };
-      neighbours.execute(group, command).then(onResult, onNoResponse);
+      const onFailure = () => {
+        if (leaderContext.clock.monotonicMs() - startMs < drainedWaitMs) onNoResponse();
+        else confirmDrained(group, (isDrained) => (isDrained ? onAbsent() : onNoResponse()));
+      };
+      neighbours.execute(group, command).then(onResult, onFailure);
     }
   }
 }

@@ -6,7 +6,11 @@ import type { Shardable, ShardObjection } from '../shardable/shardable.js';
 import type { Shards } from '../shardable/shardRanges.js';
 import type { LockHolder, ShardLock } from './lockTable.js';
 import { type PackedTransactions, Participant } from './participant.js';
-import { type GroupExecutor, RecoveryCoordinator } from './recoveryCoordinator.js';
+import {
+  type ConfirmDrained,
+  type GroupExecutor,
+  RecoveryCoordinator,
+} from './recoveryCoordinator.js';
 import type { TransactionCodec } from './transactionCodec.js';
 import type { ParticipantResult } from './transactionCommand.js';
 
@@ -131,12 +135,20 @@ export class ShardTransactions<C, R> {
   }
 
   /** Starts the recovery coordinator on the leader. Returns the function that stops it. */
-  lead(leaderContext: LeaderContext<C>): LeaderCleanup {
+  lead(leaderContext: LeaderContext<C>, confirmDrained: ConfirmDrained): LeaderCleanup {
     const { codec, neighbours, group } = this.#options;
     if (codec === undefined) return () => {};
     const participant = () => this.#participant;
     const isLost = (other: string) => this.#isGroupLost(other);
-    const options = { leaderContext, codec, neighbours, group, participant, isLost };
+    const options = {
+      leaderContext,
+      codec,
+      neighbours,
+      group,
+      participant,
+      isLost,
+      confirmDrained,
+    };
     const recovery = new RecoveryCoordinator(options);
     this.#recovery = recovery;
     return () => {

@@ -23,6 +23,8 @@ export interface PlanBroadcasterOptions<C> {
   readonly codec: ShardCodec<C, unknown>;
   readonly exchange: Pick<PlanExchange<C>, 'sendPlan'>;
   readonly status: () => ShardStatus;
+  /** Returns the status with this group's transactions, as the other groups report theirs. */
+  readonly report: () => ShardStatus;
   /** Called when every group has received the plan or failed to respond. */
   readonly onBroadcast: () => void;
 }
@@ -35,6 +37,8 @@ export class PlanBroadcaster<C> {
   #plan: ShardConfiguration | undefined;
   /** Each group's latest response to the current plan. Undefined if it did not respond. */
   readonly #statusByGroup = new Map<string, ShardStatus | undefined>();
+  /** The leaving groups that had no shards in the previous poll. */
+  #emptyGroups: readonly string[] = [];
   readonly #timers = new Set<Cancel>();
   #isAwaitingResponses = true;
   #isPollScheduled = false;
@@ -69,6 +73,7 @@ export class PlanBroadcaster<C> {
     this.#cancelTimers();
     this.#plan = planToSend;
     this.#statusByGroup.clear();
+    this.#emptyGroups = [];
     this.#pollCount = 0;
     this.#isAwaitingResponses = this.#plan !== undefined;
     if (this.#plan === undefined) return;
@@ -135,7 +140,7 @@ export class PlanBroadcaster<C> {
    * poll.
    */
   #evaluateReports(): void {
-    const { leaderContext, codec, group, status } = this.#options;
+    const { leaderContext, codec, group, report: ownReport } = this.#options;
     const { planner, leaving = {} } = this.#plan!;
     const needsReports =
       pendingRecoveryOf(this.#plan!) !== undefined || Object.keys(leaving).length > 0;
@@ -145,13 +150,16 @@ export class PlanBroadcaster<C> {
     );
     if (reports.some(([, report]) => report === undefined)) return;
     const statuses = new Map([
-      [group, status()],
+      [group, ownReport()],
       ...(reports as (readonly [string, ShardStatus])[]),
     ]);
-    const command = nextPlanChange(this.#plan!, statuses);
+    const command = nextPlanChange(this.#plan!, statuses, this.#emptyGroups);
     if (command !== undefined) leaderContext.propose(codec.order(command));
+    const emptyGroups = Object.keys(leaving).filter((name) => isEmpty(statuses.get(name)));
+    const needsConfirmation = emptyGroups.some((name) => !this.#emptyGroups.includes(name));
+    this.#emptyGroups = emptyGroups;
     this.#isPollScheduled = true;
-    this.#schedule(backoffMs('planReports', this.#pollCount), () => {
+    this.#schedule(needsConfirmation ? 0 : backoffMs('planReports', this.#pollCount), () => {
       this.#pollCount++;
       this.#isPollScheduled = false;
       for (const [name] of reports) this.#statusByGroup.delete(name);
@@ -164,13 +172,14 @@ export class PlanBroadcaster<C> {
 function nextPlanChange(
   plan: ShardConfiguration,
   statuses: ReadonlyMap<string, ShardStatus>,
+  emptyGroups: readonly string[],
 ): ShardOrder | undefined {
-  const { leaving = {}, planner } = plan;
+  const { planner } = plan;
   const recoveryNumber = pendingRecoveryOf(plan);
   const hasRecoveringGroup = [...statuses.values()].some(isRecovering);
   if (recoveryNumber === undefined) {
     // A recovering group may seem drained only because it has forgotten its shards.
-    const event = hasRecoveringGroup ? undefined : drainedEvent(statuses, leaving);
+    const event = hasRecoveringGroup ? undefined : drainedEvent(statuses, emptyGroups);
     return event && { order: 'plan', event };
   }
   if (!hasRecoveringGroup || statuses.get(planner!)!.identity === undefined)
@@ -202,10 +211,18 @@ function recoveryEvent(
   return { type: 'found', seeking: recoveryNumber, has: Object.fromEntries(shardsByGroup) };
 }
 
-/** Returns an `emptied` event for the leaving groups without shards, moves or transactions. */
+function isEmpty({ owned = [], open = [] }: Partial<ShardStatus> = {}): boolean {
+  return owned.length + open.length === 0;
+}
+
+/**
+ * Returns an `emptied` event for those of `emptyGroups` that no move or transaction needs. They
+ * must have been empty before any of `statuses` was taken. A transaction that these reports miss
+ * has then begun too late for such a group to commit it.
+ */
 function drainedEvent(
   statuses: ReadonlyMap<string, ShardStatus>,
-  leaving: ShardConfiguration['groups'],
+  emptyGroups: readonly string[],
 ): ShardsEvent | undefined {
   const neededGroups = new Set(
     [...statuses.values()].flatMap(({ open, transactions = [] }) => [
@@ -213,9 +230,8 @@ function drainedEvent(
       ...transactions.flatMap(({ from, groups = [] }) => [from, ...groups]),
     ]),
   );
-  const groups = Object.keys(leaving).filter((name) => {
-    const { owned = [], open = [] } = statuses.get(name) ?? {};
-    return owned.length + open.length === 0 && !neededGroups.has(name);
-  });
+  const groups = emptyGroups.filter(
+    (name) => isEmpty(statuses.get(name)) && !neededGroups.has(name),
+  );
   return groups.length === 0 ? undefined : { type: 'emptied', groups };
 }
