@@ -220,7 +220,7 @@ const setReplyMode: CommandHandler = (request, session) => {
   }
 };
 
-/** Creates the handler of CLIENT NO-EVICT or NO-TOUCH. The flags are stored but have no effect. */
+/** Creates the handler of CLIENT NO-EVICT or NO-TOUCH. NO-TOUCH has no effect. */
 const setClientFlag =
   (flag: 'isNoEvict' | 'isNoTouch'): CommandHandler =>
   (request, session) => {
@@ -308,7 +308,7 @@ export const clientCommands: readonly RedisCommand[] = [
     adminSubcommand(
       'no-evict ON|OFF',
       3,
-      'Accepted, but has no effect.',
+      'Keeps this connection open when the clients exceed maxmemory-clients.',
       setClientFlag('isNoEvict'),
     ),
     subcommand('no-touch ON|OFF', 3, 'Accepted, but has no effect.', setClientFlag('isNoTouch')),
