@@ -185,6 +185,9 @@ export class KvWorkload implements Workload<Pipeline> {
 
   /** Reads every key, and then runs the cluster's consistency check, `RAFTCHART CHECK`. */
   #readAllKeys(): void {
+    // The reader's protected buffers may exceed the limit, which evicts the operator's connection.
+    if (this.#schedule.clientBytes !== undefined && this.#operator.unfinished !== undefined)
+      return void this.#context.clock.schedule(retryDelayMs, () => this.#readAllKeys());
     const reads = () => {
       const keys = this.history.flatMap(({ commands }) => keysOf(commands));
       const liveKeys = new Set(keysOf(this.#withLiveKeys(keys.map((key) => ['GET', key]))));
@@ -333,8 +336,8 @@ export class KvWorkload implements Workload<Pipeline> {
   #availabilityLaw(): GroupsLaw {
     const sometimes = { 'every key was read after the faults': 0 };
     const describeProblem = () => {
-      if (this.#finalReadProblem !== undefined) return this.#finalReadProblem;
       if (this.#operator.unfinished !== undefined) return this.#operator.unfinished;
+      if (this.#finalReadProblem !== undefined) return this.#finalReadProblem;
       const hanging = this.history.find(
         (item) =>
           item.returned === undefined &&

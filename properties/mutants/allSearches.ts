@@ -15,15 +15,12 @@ import { play, playOn, withTransitionCounter } from '../search/play.js';
 import { schedules } from '../search/schedules.js';
 import { TransitionCounter } from '../search/transitionCounter.js';
 import { shardCampaign } from '../shards/assertShardLaws.js';
-import {
-  peerSchedules,
-  playPeers,
-  withUpgradeDuringMove,
-} from '../testSupport/actorSearch/actorSearch.js';
+import { peerSchedules, playPeers, withBusyMoves } from '../testSupport/actorSearch/actorSearch.js';
 import { playClients } from '../testSupport/actorSearch/clientSearch.js';
 import { withFaultBursts } from '../testSupport/faultBursts.js';
 import { jobSchedules, withBadRecords } from '../testSupport/jobSchedules.js';
 import { denseKvSchedules, playDenseKv } from '../testSupport/kvSearch/kvSearch.js';
+import { withOutages } from '../testSupport/kvSearch/outages.js';
 import { withCatchUps } from '../testSupport/raftSearch/catchUps.js';
 import { savedEntries } from '../testSupport/raftSearch/savedEntries.js';
 import { commandFor, lawNames, laws, recipes } from '../testSupport/recipeSearch.js';
@@ -70,11 +67,11 @@ function raftSearch(): ScheduleSearch {
 }
 
 function kvSearch(groups: number): ScheduleSearch {
-  return { schedules: denseKvSchedules(groups), play: playDenseKv };
+  return { schedules: withOutages(denseKvSchedules(groups)), play: playDenseKv };
 }
 
 function actorSearch(): ScheduleSearch {
-  const dense = withUpgradeDuringMove(peerSchedules({ isDense: true }));
+  const dense = withBusyMoves(peerSchedules({ isDense: true }));
   return { schedules: withFaultBursts(dense), play: playPeers };
 }
 

@@ -9,7 +9,7 @@ import type { StateMachine } from '../../../actors/applying/stateMachine.js';
 import { jsonShardCodec } from '../../../services/sharding/shards/shardCodec.js';
 import { sharded } from '../../../services/sharding/shards/sharded.js';
 import type { AppliedInGroup, GroupsLaw, GroupsWatch } from '../../../sim/groups/groupsLaw.js';
-import type { GroupLoadItem } from '../../../sim/groups/groupsSchedule.js';
+import type { GroupLoadItem, GroupsSchedule } from '../../../sim/groups/groupsSchedule.js';
 import { type GroupServer, SimulatedGroups } from '../../../sim/groups/simulatedGroups.js';
 import type { Run } from '../../../sim/run.js';
 import type { ListStep, ListValue } from '../../../sim/transactions/transaction.js';
@@ -20,6 +20,11 @@ import { allOrNothing, type TransactionView } from './allOrNothing.js';
 import { listShardCount, listShardOf, shardedLists, transactionOf } from './shardedLists.js';
 import { strictSerializability } from './strictSerializability.js';
 import { TransactionClients, type TransactionRequest } from './transactionClients.js';
+
+export interface TransactionSchedule extends GroupsSchedule {
+  /** The coordinators lose one response in this many. Default: none. */
+  readonly lossPeriod?: number;
+}
 
 /** Load items with `steps` are run as transactions. */
 const stepsOf = ({ command }: GroupLoadItem) => (command as Partial<TransactionRequest>)?.steps;
@@ -73,7 +78,11 @@ export function transactionsRun(
     laws: perGroupLaws,
     groupsLaws,
   });
-  const clients = new TransactionClients(groups, names);
+  const clients = new TransactionClients(
+    groups,
+    names,
+    (schedule as TransactionSchedule).lossPeriod,
+  );
   for (const { at, client, command } of requests) {
     groups.clock.schedule(at, () => clients.submit(client, command as TransactionRequest));
   }

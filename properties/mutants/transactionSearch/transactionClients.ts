@@ -66,13 +66,16 @@ export class TransactionClients {
   /** Batches new transactions while one is in flight. Faulty clients do not use it. */
   readonly #batcher = new TransactionBatcher<ListStep, unknown>(1);
   readonly #groups: SimulatedGroups;
+  readonly #lossPeriod: number;
   readonly #probes = new Map<number, LivenessProbe<ListStep, unknown>>();
   /** The last known owner of each shard, shared by all clients. */
   readonly #routingTable: RoutingTable;
   readonly #reads: ReadClients;
 
-  constructor(groups: SimulatedGroups, names: readonly string[]) {
+  /** One response in `lossPeriod` is lost, although its command was applied. */
+  constructor(groups: SimulatedGroups, names: readonly string[], lossPeriod = Infinity) {
     this.#groups = groups;
+    this.#lossPeriod = lossPeriod;
     const routingTable = new RoutingTable({
       defaultGroup: () => names[0]!,
       onMoved(shard, to) {
@@ -170,7 +173,7 @@ export class TransactionClients {
     let sentCount = 0;
     return (group, protocolCommand, onResponse) => {
       if (++sentCount > commandsMax) return;
-      this.sentCommandCount++;
+      const isLost = ++this.sentCommandCount % this.#lossPeriod === 0;
       const { order } = protocolCommand;
       if (order === 'begin' && transactionIdsIn(protocolCommand.parts).size > 1) {
         this.sometimes['several transactions were carried out as one']++;
@@ -178,7 +181,7 @@ export class TransactionClients {
       const item = { client, group, command: codec!.order(protocolCommand) };
       delay(() => {
         this.#groups.request(item, ({ outcome, output }) => {
-          if (sentCount < commandsMax) onResponse(responseOf(outcome, output));
+          if (sentCount < commandsMax) onResponse(responseOf(isLost ? 'unknown' : outcome, output));
         });
         // The first command of a transaction has no id yet, so a coordinator never repeats it.
         if (duplicateAfterMs === undefined || order === 'begin' || order === 'run') return;

@@ -6,7 +6,7 @@ import type { ListStep } from '../../../sim/transactions/transaction.js';
 import { arbitrarySketch, type SketchedKind } from '../../search/faultGenerators.js';
 import { pickGroup, windowOf } from '../../shards/clusterFaults.js';
 import { moveCommand } from '../shardSearch/runShardSchedule.js';
-import { allReads } from './runTransactionSchedule.js';
+import { allReads, type TransactionSchedule } from './runTransactionSchedule.js';
 import { listShardCount } from './shardedLists.js';
 import type { TransactionRequest } from './transactionClients.js';
 
@@ -73,10 +73,11 @@ export function transactionSchedules({ isDense = false } = {}): fc.Arbitrary<Gro
 /**
  * Slows down a third of the clients. Their locks then last long enough to meet moves, snapshots and
  * the recovery coordinator. A slow reader of the same shards begins just before each of them.
+ * In half of the runs, all coordinators also lose responses.
  */
 export function withSlowClients(
   schedules: fc.Arbitrary<GroupsSchedule>,
-): fc.Arbitrary<GroupsSchedule> {
+): fc.Arbitrary<TransactionSchedule> {
   const delays = (...choicesMs: number[]) =>
     fc.array(fc.constantFrom(...choicesMs), { minLength: 3, maxLength: 5 });
   const sketch = fc.record({
@@ -87,7 +88,8 @@ export function withSlowClients(
     readerDelaysMs: delays(0, 0, 15, 40, 100),
   });
   const sketches = fc.noBias(fc.array(sketch, { minLength: 11, maxLength: 11 }));
-  return fc.tuple(schedules, sketches).map(([base, drawn]) => {
+  const losses = fc.noBias(fc.constantFrom({}, {}, { lossPeriod: 5 }, { lossPeriod: 11 }));
+  return fc.tuple(schedules, sketches, losses).map(([base, drawn, loss]) => {
     const load = base.load.flatMap((item, n) => {
       const request = item.command as Partial<TransactionRequest>;
       const { isSlow, readerDelaysMs, ...faults } = drawn[n % drawn.length]!;
@@ -98,7 +100,7 @@ export function withSlowClients(
         { ...item, command: { ...request, ...faults } },
       ];
     });
-    return { ...base, load };
+    return { ...base, ...loss, load };
   });
 }
 
@@ -155,7 +157,10 @@ function transactionSketch(isDense: boolean) {
     diesAfter: fc.constant(null),
     askers: fc.integer({ min: 3, max: 5 }),
   });
-  return fc.oneof({ weight: 9, arbitrary: singleClient }, { weight: 1, arbitrary: burst });
+  return fc.oneof(
+    { weight: 9, arbitrary: singleClient },
+    { weight: isDense ? 2 : 1, arbitrary: burst },
+  );
 }
 
 const lastRead: GroupLoadItem = {

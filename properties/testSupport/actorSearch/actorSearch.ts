@@ -25,6 +25,8 @@ import { shardOf } from '../../../services/replicated/sharding/shardsOfRequest.j
 import { toStored } from '../../../services/replicated/state/commandCodec.js';
 import type { SendCommand } from '../../../services/replicated/state/instanceCommand.js';
 import { shardCount } from '../../../services/replicated/state/shardMapping.js';
+import { boundMembers } from '../../../services/sharding/shardable/delegateMembers.js';
+import type { Shardable } from '../../../services/sharding/shardable/shardable.js';
 import type { GroupLoadItem, GroupsSchedule } from '../../../sim/groups/groupsSchedule.js';
 import type { Run } from '../../../sim/run.js';
 import { activityFaults } from '../../actors/actorSchedules.js';
@@ -40,6 +42,7 @@ import { PeerObserver } from './peerObserver.js';
 import { repairCommands, withResumes } from './repairs.js';
 
 type Requests = readonly unknown[];
+type AnyShardable = Shardable<any, any, any, any>;
 
 const groups = ['g1', 'g2', 'g3'];
 const clientCount = 5;
@@ -125,17 +128,39 @@ export function peerSchedules({ isDense = false } = {}): fc.Arbitrary<GroupsSche
 interface PeerSchedule extends GroupsSchedule<Requests> {
   /** All groups are upgraded to version 3 when the moves have sent this many partial chunks. */
   readonly upgradeAtChunk?: number;
+  /** The number of empty chunks at the end of each move. */
+  readonly emptyChunks?: number;
 }
 
-/** Lets a third of the runs upgrade in the middle of a move, which a drawn time rarely hits. */
-export function withUpgradeDuringMove(
+/**
+ * A move is over within a few ms, which a drawn time rarely hits. So a third of the runs upgrade in
+ * the middle of a move, and in another third each move goes on for a while after its data is sent.
+ */
+export function withBusyMoves(
   schedules: fc.Arbitrary<GroupsSchedule<Requests>>,
 ): fc.Arbitrary<PeerSchedule> {
   return fc.tuple(schedules, fc.noBias(fc.integer({ min: 1, max: 18 }))).map(([schedule, n]) => {
-    if (n > 6) return schedule;
+    if (n > 6) return n > 12 ? { ...schedule, emptyChunks: n } : schedule;
     const load = schedule.load.filter(({ client }) => client !== upgradeClientId);
     return { ...schedule, load, upgradeAtChunk: n };
   });
+}
+
+/** Makes each move end with `count` empty chunks. A cursor of zeros counts those that remain. */
+function withEmptyChunks(machine: AnyShardable, count: number): AnyShardable {
+  const cursorFor = (remaining: number) => (remaining > 0 ? new Uint8Array(remaining) : undefined);
+  return {
+    ...boundMembers(machine),
+    give(shards, from, ...limits) {
+      if (from?.every((byte) => byte === 0) === true)
+        return { piece: new Uint8Array(0), next: cursorFor(from.length - 1) };
+      const { piece, next } = machine.give(shards, from, ...limits);
+      return { piece, next: next ?? cursorFor(count) };
+    },
+    take(chunk, index) {
+      if (chunk.length > 0) machine.take(chunk, index);
+    },
+  };
 }
 
 /** Runs one case to its end, or to the first violation. */
@@ -154,7 +179,7 @@ function play(testCase: Case<Requests>): Run {
     const slowness = n % 7 === 6 ? 0.05 : 1 + (n % 3) / 5;
     return new SimulatedInterrupter({ slowness, stallEvery: 41 + 10 * (n % 5) });
   };
-  const { upgradeAtChunk } = testCase.schedule as PeerSchedule;
+  const { upgradeAtChunk, emptyChunks } = testCase.schedule as PeerSchedule;
   const isChunked = seed % 2 !== 0 || upgradeAtChunk !== undefined;
   const chunkBytesMax = isChunked ? 1 : Number.POSITIVE_INFINITY;
   const search: PlayedSearch<any> = {
@@ -165,11 +190,12 @@ function play(testCase: Case<Requests>): Run {
       // Start the log at version 1, as if the newer versions had been deployed afterwards.
       const entry = { index: 0, term: 0, at: 0, random: () => 0 };
       if (group === groups[0]) machine.apply(toStored({ kind: 'upgrade', release: 1 }), entry);
-      return observer.wrap(withResumes(machine), chunkBytesMax, () => {
+      const observed = observer.wrap(withResumes(machine), chunkBytesMax, () => {
         if (observer.partialChunks !== upgradeAtChunk) return;
         const upgrade = toStored({ kind: 'upgrade', release: 3, since: 0 });
         for (const name of groups) execute(name, upgrade).then(undefined, () => {});
       });
+      return emptyChunks === undefined ? observed : withEmptyChunks(observed, emptyChunks);
     },
     laws: ({ attempts }) => actorLaws(observer, attempts),
   };

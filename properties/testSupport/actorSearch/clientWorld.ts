@@ -3,7 +3,7 @@ import type { MakeStateMachine } from '../../../actors/applying/stateMachine.js'
 import type { TestCluster } from '../../../testing/createTestCluster.js';
 
 export const faultPhaseMs = 2_500;
-/** Every call outlasts the faults, so each has a known outcome. */
+/** A call with these options outlasts the faults, so it has a known outcome. */
 export const patient = { timeoutMs: 30_000 };
 
 export interface World {

@@ -1,6 +1,6 @@
 /**
  * Programs that use `actor`: `execute`, `send`, change feeds, callbacks, failure, `retry`,
- * `forget`, expiry and lists.
+ * `forget`, expiry, lists and timeouts.
  */
 import {
   type AnyActor,
@@ -14,6 +14,7 @@ import {
   spawnChild,
   stopChild,
 } from 'xstate';
+import type { RaftError } from '../../../actors/raftError.js';
 import { replicate } from '../../../services/replicated/replicate.js';
 import { now } from '../../../services/replicated/validation/stepContext.js';
 import {
@@ -179,7 +180,35 @@ async function closeAndExpire(world: World): Promise<void> {
   check(total === 0, 'expired instances are counted:', total);
 }
 
+/** A call that times out takes effect at most once, and not at all if it ends as not done. */
+async function callImpatiently({ cluster, below, sleep }: World): Promise<void> {
+  const ledgers = [0, 1, 2].map((n) => machines.actor(cluster, 'ledger', `impatient${n}`));
+  const calls: Promise<string>[] = [];
+  while (cluster.clock.monotonicMs() < faultPhaseMs) {
+    // Concurrent calls with the same timeout share a batch.
+    const options = { timeoutMs: [3, 40, 400, 700][below(4)]! };
+    for (const logic of ledgers) {
+      const call = logic.execute({ type: 'add', item: calls.length }, options);
+      calls.push(
+        call.then(
+          () => 'done',
+          (error: RaftError) => error.outcome,
+        ),
+      );
+    }
+    await sleep(below(200));
+  }
+  const outcomes = await Promise.all(calls);
+  const states = await Promise.all(ledgers.map((logic) => logic.read(patient)));
+  const items = states.flatMap(({ context }) => context.items);
+  const allowedCounts: Record<string, number[]> = { done: [1], notDone: [0], unknown: [0, 1] };
+  outcomes.forEach((outcome, item) => {
+    const { length } = items.filter((other) => other === item);
+    check(allowedCounts[outcome]!.includes(length), 'the outcome and count are', outcome, length);
+  });
+}
+
 export const ledgerScenario: ClientScenario = {
   stateMachine: machines,
-  programs: [sendAndWatch, failAndRetry, closeAndExpire],
+  programs: [sendAndWatch, failAndRetry, closeAndExpire, callImpatiently],
 };

@@ -73,10 +73,11 @@ export function laggingServer(): fc.Arbitrary<Episode> {
   const parameters = fc.record({
     text: fc.constantFrom('INCR #', 'INCR #', transaction, 'GET #'),
     delayMs: fc.constantFrom(0, 1, 2),
+    kind: fc.constantFrom('deafen' as const, 'deafen' as const, 'isolate' as const),
     dur: fc.constantFrom(120, 250, 250, 450),
     leaderFault: fc.constantFrom('transfer' as const, 'transfer' as const, 'kill' as const),
   });
-  return parameters.map(({ text, delayMs, dur, leaderFault }) => (stage) => {
+  return parameters.map(({ text, delayMs, kind, dur, leaderFault }) => (stage) => {
     const { at, key, group, server, client, rival } = stage;
     const later = [4, 5, 6, 7].map((eighths) => at + Math.floor((dur * eighths) / 8));
     return {
@@ -85,7 +86,7 @@ export function laggingServer(): fc.Arbitrary<Episode> {
         ...later.map((ms) => request(ms, rival, key, 'INCR #')),
       ],
       windows: [
-        { at: at + delayMs, dur, group, fault: { kind: 'deafen', server } },
+        { at: at + delayMs, dur, group, fault: { kind, server } },
         { at: at + 15, dur: 5, group, fault: { kind: leaderFault, server: 'leader' } },
       ],
     };

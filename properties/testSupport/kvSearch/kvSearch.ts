@@ -4,6 +4,7 @@
  *
  * Parts:
  * - `episodes.ts`: requests and faults that depend on each other.
+ * - `outages.ts`: a group that stays unavailable for longer than every timeout.
  * - `portFaults.ts`: calls of the Redis front end that fail.
  * - `subscribers.ts`: subscriptions that must deliver.
  */
@@ -33,6 +34,8 @@ export interface DenseKvSchedule extends KvSchedule {
 
 /** About as much work as the simulation of a run takes. */
 const componentWorkMax = 400_000;
+/** With these settings, a server that misses a few entries needs a snapshot. */
+const shortLogs = { snapshotAfterEntries: 4, trailingEntriesMax: 0 };
 /** The first client number for episodes. It is a multiple of every group size. */
 const firstEpisodeClient = 150;
 /** Episodes begin in this period, in ms, and so end before the faults do. */
@@ -54,11 +57,12 @@ export function denseKvSchedules(groups: number): fc.Arbitrary<DenseKvSchedule> 
     lags: placed(laggingServer(), 2),
     backups: placed(disturbedBackup(), groups > 1 ? 1 : 0),
     hasPortFaults: fc.boolean(),
+    hasShortLogs: fc.constantFrom(true, false, false, false),
     subscribers: fc.option(fc.array(subscriber, { minLength: 2, maxLength: 6 }), { freq: 4 }),
   });
   return fc
     .tuple(withFaultBursts(kvSchedules({ groups, isDense: true })), fc.noBias(additions))
-    .map(([schedule, { hasPortFaults, subscribers, ...drawn }]) => {
+    .map(([schedule, { hasPortFaults, hasShortLogs, subscribers, ...drawn }]) => {
       const { servers, load, windows, losses = [] } = schedule;
       const episodes = Object.values(drawn)
         .flat()
@@ -85,6 +89,7 @@ export function denseKvSchedules(groups: number): fc.Arbitrary<DenseKvSchedule> 
         ...schedule,
         load: [...load, ...episodes.flatMap((episode) => episode.load)].sort(byTime),
         windows: [...windows, ...episodes.flatMap((episode) => episode.windows)].sort(byTime),
+        settings: { ...schedule.settings, ...(hasShortLogs && shortLogs) },
         hasPortFaults,
         subscribers: mayLoseMessages ? [] : (subscribers ?? []),
       };
