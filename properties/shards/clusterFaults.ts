@@ -28,6 +28,8 @@ const readyMs = 1_000;
 const faultPhaseMs = 3_000;
 /** The time that the cluster gets to recover. It exceeds every timeout and retry delay. */
 const recoveryMs = 15_000;
+/** Declaring a group lost waits for several timeouts, and its requests fail only afterwards. */
+const lossRecoveryMs = 30_000;
 const momentCount = 6;
 
 /** The fault kinds that a sharded cluster must survive without an operator. */
@@ -109,7 +111,7 @@ export function clusterFaults(options: ClusterFaultOptions): fc.Arbitrary<Cluste
       groups,
       servers,
       forMs: faultPhaseMs,
-      quietMs: recoveryMs,
+      quietMs: losses.length === 0 ? recoveryMs : lossRecoveryMs,
       settings,
       ...(draft.turns !== null && { turns: draft.turns }),
       ...(hasGroupFaults &&
