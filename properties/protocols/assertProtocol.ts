@@ -9,6 +9,7 @@
  * - protocol.ts: what the user writes.
  * - simulatedNode.ts runs one machine, and playProtocol.ts runs one case and checks the properties.
  * - protocolSchedules.ts generates the cases, and recordProtocol.ts records one for the page.
+ * - shrinkAcrossSeeds.ts removes faults that the shrinker must keep for one seed.
  *
  * Invariant: a step is atomic, and its saved state is durable before its messages leave.
  *
@@ -26,6 +27,7 @@ import { playProtocol } from './playProtocol.js';
 import type { Protocol } from './protocol.js';
 import { type ProtocolScheduleOptions, protocolSchedules } from './protocolSchedules.js';
 import { recordProtocol } from './recordProtocol.js';
+import { shrinkAcrossSeeds } from './shrinkAcrossSeeds.js';
 
 export interface ProtocolSearch extends Protocol, ProtocolScheduleOptions {
   /** Number of schedules to run (default 1,000). */
@@ -54,7 +56,8 @@ export function searchProtocol(options: ProtocolSearch): ProtocolSearchResult {
     play: (testCase) => playProtocol(options, testCase),
   });
   const missed = Object.keys(options.sometimes ?? {}).filter((name) => !(name in sometimes));
-  return { runs, events, faults, sometimes, missed, found: found && withoutRaftOptions(found) };
+  const smallest = found && withoutRaftOptions(shrinkAcrossSeeds(options, found));
+  return { runs, events, faults, sometimes, missed, found: smallest };
 }
 
 /**

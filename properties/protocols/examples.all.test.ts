@@ -26,3 +26,9 @@ describe.each([
     expect(found!.case.schedule.windows.length).toBeLessThanOrEqual(5);
   });
 });
+
+it('removes a fault that a failure needs only with its first seed', async () => {
+  const file = fileURLToPath(new URL('../../examples/protocols/paxos.js', import.meta.url));
+  const { found } = searchProtocol({ ...(await import(file)).paxos({ hasBug: true }), seed: 135 });
+  expect(found!.case.schedule.windows).toHaveLength(2);
+});
