@@ -238,7 +238,11 @@ class StorePair {
     const excessBytes = this.#subject.machine.contentBytes() - ceiling;
     if (excessBytes > 0)
       throw new Violated('Memory Ceiling', `${words[0]} exceeded it by ${excessBytes} bytes`);
-    if (reply.includes('OOM ')) return this.#compareData('a ceiling');
+    if (reply.includes('OOM ')) {
+      // The rejected script stays in the subject's cache, so the reference needs it too.
+      if (words[0] === 'eval') this.#run(['script', 'load', words[1]!]);
+      return this.#compareData('a ceiling');
+    }
     const expected = applyTo(this.#reference, defaultEntryLimits.contentBytesMax);
     if (!this.#isAffectedByMove(words))
       assertEqual('Same Replies', words.join(' '), reply, expected);
