@@ -154,7 +154,7 @@ export class KvProcess implements KvServer, HasMonitoredSource {
   readonly #randomId = (): string =>
     randomStoreId({ integer: (below) => Math.floor(this.#platform.random() * below) });
   #state: 'new' | 'serving' | 'stopping' | 'stopped' = 'new';
-  #hasLeaderTasksStarted = false;
+  #haveLeaderTasksStarted = false;
   #cancelPlanCheck: Cancel | undefined;
   #commandTimer: RequestTimer | undefined;
 
@@ -393,8 +393,8 @@ export class KvProcess implements KvServer, HasMonitoredSource {
 
   /** Starts the tasks that no other process can do for a group that this process leads. */
   #startLeaderTasks(): void {
-    if (this.#hasLeaderTasksStarted) return;
-    this.#hasLeaderTasksStarted = true;
+    if (this.#haveLeaderTasksStarted) return;
+    this.#haveLeaderTasksStarted = true;
     this.#identities.start();
     this.#reconciler.start();
   }

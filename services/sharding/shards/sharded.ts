@@ -123,7 +123,7 @@ export class ShardLeader<C> {
   readonly #rebalancer: Rebalancer<C>;
 
   constructor(options: ShardLeaderOptions<C>) {
-    const { shards } = options;
+    const { shards, report } = options;
     const status = () => shards().status;
     const exchange = new PlanExchange({
       ...options,
@@ -142,7 +142,7 @@ export class ShardLeader<C> {
     });
     const onBroadcast = () => this.#rebalancer.reconcile();
     const mayBegin = () => this.#broadcaster.isBroadcastComplete;
-    this.#broadcaster = new PlanBroadcaster({ ...options, exchange, status, onBroadcast });
+    this.#broadcaster = new PlanBroadcaster({ ...options, exchange, status: report, onBroadcast });
     this.#rebalancer = new Rebalancer({ ...options, exchange, destinations, status, mayBegin });
     refreshPlan(exchange, groupsToAsk(status().plan, options.group));
   }

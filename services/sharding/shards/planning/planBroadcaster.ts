@@ -22,9 +22,8 @@ export interface PlanBroadcasterOptions<C> {
   readonly group: string;
   readonly codec: ShardCodec<C, unknown>;
   readonly exchange: Pick<PlanExchange<C>, 'sendPlan'>;
+  /** Returns this group's status with its transactions, as the other groups report theirs. */
   readonly status: () => ShardStatus;
-  /** Returns the status with this group's transactions, as the other groups report theirs. */
-  readonly report: () => ShardStatus;
   /** Called when every group has received the plan or failed to respond. */
   readonly onBroadcast: () => void;
 }
@@ -140,7 +139,7 @@ export class PlanBroadcaster<C> {
    * poll.
    */
   #evaluateReports(): void {
-    const { leaderContext, codec, group, report: ownReport } = this.#options;
+    const { leaderContext, codec, group, status } = this.#options;
     const { planner, leaving = {} } = this.#plan!;
     const needsReports =
       pendingRecoveryOf(this.#plan!) !== undefined || Object.keys(leaving).length > 0;
@@ -150,7 +149,7 @@ export class PlanBroadcaster<C> {
     );
     if (reports.some(([, report]) => report === undefined)) return;
     const statuses = new Map([
-      [group, ownReport()],
+      [group, status()],
       ...(reports as (readonly [string, ShardStatus])[]),
     ]);
     const command = nextPlanChange(this.#plan!, statuses, this.#emptyGroups);
