@@ -66,8 +66,9 @@ const shop = (port: number, http: number) => `
   });
   const machines = replicate({ order, door });
   const server = await devServer(machines, { port: ${port} });
-  const send = (key, ...types) => Promise.all(
-    types.map((type) => machines.actor(server, 'order', key).execute({ type, item: 'tea' })));
+  const longTimeout = { timeoutMs: ${hangTimeoutMs} };
+  const send = (key, ...types) => Promise.all(types.map((type) =>
+    machines.actor(server, 'order', key).execute({ type, item: 'tea' }, longTimeout)));
   for (let first = 0; first < ${orderCount}; first += 200) {
     await Promise.all(Array.from({ length: 200 }, (_, n) => {
       const key = 'order-' + String(first + n).padStart(6, '0');
@@ -76,7 +77,7 @@ const shop = (port: number, http: number) => `
     }));
   }
   await send('zed ${markup}', 'add', 'checkOut', 'back', 'add', 'sign', 'checkOut', 'card');
-  await machines.actor(server, 'door', 'front').execute({ type: 'push' });
+  await machines.actor(server, 'door', 'front').execute({ type: 'push' }, longTimeout);
 
   const tokens = { token: '${readToken}', adminToken: '${adminToken}' };
   const { createCluster } = await import('raftchart');
