@@ -27,6 +27,8 @@ export class ActiveDiskFaults {
   readonly #fullDiskFaults = new Set<OnFaultEffect>();
   /** The callbacks of the fsyncs that wait for a stall to end. */
   #stalledSyncs: (() => void)[] = [];
+  /** When the last fsync that a slowdown has delayed completes, in ms. */
+  #delayedUntilMs = 0;
 
   constructor(clock: VirtualClock, syncMs: () => number) {
     this.#clock = clock;
@@ -38,8 +40,9 @@ export class ActiveDiskFaults {
     return this.#failures.size === 0 && this.#stalls.size === 0 && this.#fullDiskFaults.size === 0;
   }
 
+  /** Whether a slowdown is active, or an fsync that one has delayed is still pending. */
   get isSlow(): boolean {
-    return this.#slowdowns.size > 0;
+    return this.#slowdowns.size > 0 || this.#clock.nowMs < this.#delayedUntilMs;
   }
 
   get isFailing(): boolean {
@@ -82,6 +85,8 @@ export class ActiveDiskFaults {
       ms += extraMs;
       if (extraMs > 0) onEffect();
     }
+    if (this.#slowdowns.size > 0)
+      this.#delayedUntilMs = Math.max(this.#delayedUntilMs, this.#clock.nowMs + ms);
     this.#clock.schedule(ms, complete);
   }
 
