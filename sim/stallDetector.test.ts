@@ -29,4 +29,9 @@ describe('a leader that replicates nothing', () => {
     const loss = { at: 950, dur: 2_000, fault: { kind: 'loss', percent: 1 } } as const;
     expect(violationsWith([loss])).toEqual([]);
   });
+
+  it('is excused after a fault that is too brief for a sample', () => {
+    const loss = { at: 1_400, dur: 0.25, fault: { kind: 'loss', percent: 1 } } as const;
+    expect(violationsWith([loss])).toEqual([]);
+  });
 });

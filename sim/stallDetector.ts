@@ -49,9 +49,9 @@ export class StallDetector {
     // Most entries commit before a second sample, so the first one is cheap.
     const progress = previous === undefined ? '' : progressOf(context);
     const isStalled = progress === previous?.progress && this.#hasHealthyMajority(host, context);
-    // A paused leader takes no steps, so no sample has seen it unhealthy.
-    const { resumedMs } = host.scheduler;
-    const stalledSinceMs = isStalled ? Math.max(previous.stalledSinceMs, resumedMs) : atMs;
+    // No sample sees a fault that pauses the leader, or that begins and ends between two samples.
+    const { healedMs } = this.#options.activeFaults;
+    const stalledSinceMs = isStalled ? Math.max(previous.stalledSinceMs, healedMs) : atMs;
     this.#samples[host.number] = { atMs, progress, stalledSinceMs };
     if (isStalled) observer.ask(host, (watch) => watch.stalled?.(host.id, atMs - stalledSinceMs));
   }

@@ -124,6 +124,7 @@ export class FaultScheduler<C, R> {
     });
     return () => {
       tracer.fault('healed', faultNumber, fault, host?.id);
+      activeFaults.healedMs = clock.nowMs;
       heal();
     };
   }

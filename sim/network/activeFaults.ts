@@ -51,6 +51,8 @@ export interface NetworkFault {
 }
 
 export class ActiveFaults {
+  /** When a fault of any kind last ended among the hosts of this network, in virtual ms. */
+  healedMs = 0;
   #faults: readonly NetworkFault[] = [];
 
   /** Activates a fault. Returns a function that removes it. */

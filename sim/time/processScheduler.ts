@@ -24,8 +24,6 @@ interface QueuedTask {
 }
 
 export class ProcessScheduler {
-  /** When a pause last ended, in virtual ms. */
-  resumedMs = 0;
   readonly #clock: VirtualClock;
   readonly #pauses = new Set<OnFaultEffect>();
   readonly #slowdowns = new Set<{ readonly extraMs: number; readonly mattered: OnFaultEffect }>();
@@ -94,7 +92,6 @@ export class ProcessScheduler {
   }
 
   #resume(): void {
-    this.resumedMs = this.#clock.nowMs;
     const queues = this.#queues;
     this.#queues = emptyQueues();
     const incarnation = this.#incarnation;
