@@ -1,10 +1,15 @@
 /** The invariants of replicated actors, for the machines of `messagingMachines.ts`. */
 import { maxOf } from '../../../machines/arrays.js';
+import {
+  firesAtMs,
+  type Instance,
+  liveTimersOf,
+} from '../../../services/replicated/state/instance.js';
 import type {
   SendCommand,
   SendResult,
 } from '../../../services/replicated/state/instanceCommand.js';
-import type { GroupsLaw } from '../../../sim/groups/groupsLaw.js';
+import type { AppliedInGroup, GroupsLaw } from '../../../sim/groups/groupsLaw.js';
 import type { Operation } from '../../../sim/run.js';
 import type { ActivityAttempt } from '../../actors/activitySimulator.js';
 import type { MachineRequest } from '../../shards/machineModel.js';
@@ -178,6 +183,12 @@ function timerLaw(observer: PeerObserver): GroupsLaw {
     const earlyMs = isUpgraded || actual !== '' ? 0 : (deadlineOf(previous) ?? 0) - reachedMs;
     return earlyMs > 0 ? `a timer of ${key} fired ${earlyMs} ms early` : undefined;
   };
+  const findUnscheduled = ({ machine }: AppliedInGroup) =>
+    firstProblem(observer.servedKeys, (key) => {
+      const [timer] = liveTimersOf(observer.peers.get(key) as Instance | undefined);
+      const isLate = timer !== undefined && (machine.dueMs!() ?? Infinity) > firesAtMs(timer);
+      return isLate ? `no tick is due when the timer of ${key} expires` : undefined;
+    });
   const findOutdated = () =>
     firstProblem(observer.peers.values(), ({ key, release, group }) =>
       release < observer.releases.get(group)! ? `${key} is still at version ${release}` : undefined,
@@ -187,7 +198,7 @@ function timerLaw(observer: PeerObserver): GroupsLaw {
     sentence: 'An instance has exactly the timers that its version of the chart prescribes.',
     watch: () => ({
       sometimes,
-      appliedIn: () => firstProblem(observer.changes, check),
+      appliedIn: (applied) => firstProblem(observer.changes, check) ?? findUnscheduled(applied),
       isWaiting: () => findOutdated() !== undefined,
       allLeftAlone: findOutdated,
     }),

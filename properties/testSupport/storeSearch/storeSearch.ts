@@ -4,7 +4,8 @@
  *
  * Two stores get the same commands. The reference is left undisturbed. The subject runs its entries
  * in slices, has tiny structures in most runs, and goes through snapshots, restarts, moves,
- * rollbacks and memory ceilings. Both must give the same replies and hold the same data.
+ * rollbacks and memory ceilings. Both must give the same replies, publish the same messages and
+ * hold the same data.
  *
  * Limits: a command that is wrong in the same way on both stores passes, unless it concerns expiry
  * or leaves a collection at odds with its indexes. The differential tests against Redis cover that.
@@ -12,7 +13,9 @@
 import { latin1 } from '../../../services/kv/protocol/latin1.js';
 import type { Reply } from '../../../services/kv/protocol/reply.js';
 import { onlyReads } from '../../../services/kv/store/commands/commandTraits.js';
+import { encodeUpdate } from '../../../services/kv/store/commands/pubSubCommands.js';
 import { defaultEntryLimits } from '../../../services/kv/store/entryLimits.js';
+import { topicKind, topicOf } from '../../../services/kv/store/groupState/subscriptions.js';
 import { slotCount } from '../../../services/kv/store/keySlot.js';
 import { firstQueryOpcode } from '../../../services/kv/store/kvCommand.js';
 import { LimitedStore } from '../../../services/kv/testSupport/limitedStore.fixture.js';
@@ -28,6 +31,7 @@ import { type StoreStep, startMs, type Words } from './storeSchedules.js';
 export const storeLaws = {
   'Same Replies': 'Snapshots, moves, rollbacks and the shapes of structures change no reply.',
   'Same Data': 'Snapshots, moves and rollbacks keep every value and its time to live.',
+  'Same Messages': 'Only a command that takes effect publishes, and it does so once.',
   'Frozen Snapshots': 'A snapshot holds the state at its start, whatever is written meanwhile.',
   'Keys Expire on Time': 'A key of any type exists until its expiry, and no longer.',
   'Indexes Agree': 'The size and the indexes of a collection agree with its elements.',
@@ -57,6 +61,15 @@ const readers: Readonly<Record<string, (key: string) => Words>> = {
 const abortedScript = `local i = 1
   while ARGV[i] do redis.pcall(unpack(ARGV, i + 1, i + ARGV[i])) i = i + ARGV[i] + 1 end
   table.insert({}, -2^31, 1)`;
+
+/** A store emits a message only if some process subscribes to its channel. */
+const subscriptionToAll = encodeUpdate({
+  id: 'process',
+  sequence: 1,
+  isFirst: true,
+  receivedIndex: 0,
+  changes: [[topicOf(topicKind.pattern, '*'), 1]],
+});
 
 const allSlots = { first: 0, last: slotCount - 1 };
 /** A script that would run for seconds reaches this limit instead. */
@@ -108,10 +121,23 @@ class StorePair {
   }
 
   perform(step: StoreStep, position: number): void {
-    for (const store of [this.#reference, this.#subject]) {
+    const [reference, subject]: [string[], string[]] = [[], []];
+    const prepare = (store: LimitedStore, messages: string[]) => {
       store.index = 1_000 * (position + 1);
       store.caller = { ...store.caller, random: () => (position * 0.618_033_988_75) % 1 };
-    }
+      if (position === 0) store.submit(subscriptionToAll);
+      store.machine.whenEmitted((event) => {
+        if (event.type === 'published') messages.push(`${event.topic} ${latin1(event.message)}`);
+      });
+    };
+    prepare(this.#reference, reference);
+    this.#onSubject((store) => prepare(store, subject));
+    this.#performStep(step);
+    if (reference.length > 0) this.#count('a store published a message');
+    assertEqual('Same Messages', `a ${step.kind}`, subject.join(), reference.join());
+  }
+
+  #performStep(step: StoreStep): void {
     switch (step.kind) {
       case 'run':
         return this.#run(step.words);
