@@ -7,6 +7,7 @@ import { slotCount } from '../../services/kv/store/keySlot.js';
 import { shardableKvStateMachine } from '../../services/kv/store/kvStore.js';
 import { slotCodec } from '../../services/kv/store/slots.js';
 import type { BackupGroup } from '../../services/operations/backup/backupFormat.js';
+import { MetadataParser } from '../../services/operations/backup/groupMetadata.js';
 import {
   BackupInspector,
   RestoreWriter,
@@ -130,6 +131,9 @@ export class KvBackups {
         original.restore(view);
         if (contentOf(original) !== contentOf(restored[position]!))
           return `a restored backup differs from the data of ${name} at entry ${index}`;
+        const [before, after] = [original, restored[position]!].map(pendingWorkOf);
+        if (after !== before)
+          return `${name} has ${before} at entry ${index}, but a restored backup has ${after}`;
         this.#sometimes['a restored backup had the data of its original']++;
       }
       if (groups.length > 1) this.#sometimes['a backup of several groups was restored']++;
@@ -198,6 +202,18 @@ function contentOf({ store }: ReturnType<typeof createStore>): string {
   const digest = new Digest();
   for (const bytes of store.snapshot()) digest.addBytes(bytes);
   return digest.toString();
+}
+
+/** Returns the records from which a group finishes its moves and transactions, as JSON. */
+function pendingWorkOf(machine: ReturnType<typeof createStore>): string {
+  const parser = new MetadataParser();
+  for (const bytes of machine.snapshot()) parser.push(bytes);
+  parser.finish();
+  const { owned, open, nextMove, sources, transactions } = parser.metadata ?? {};
+  // `closed` serves only the coordinators of the old cluster.
+  const records = { ...(transactions as object | undefined), closed: undefined };
+  const text = JSON.stringify({ owned, open, nextMove, sources, transactions: records });
+  return text.replaceAll('"copy', '"main');
 }
 
 /** Restores one server of each group under a new name, and returns their state machines. */

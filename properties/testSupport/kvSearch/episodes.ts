@@ -38,9 +38,13 @@ function request(at: number, client: number, key: string, text: string): GroupLo
 export function contendedWatch(): fc.Arbitrary<Episode> {
   const middle = fc.oneof(fc.constantFrom(...writes), fc.constantFrom(...watcherRequests));
   return fc
-    .tuple(fc.array(middle, { minLength: 1, maxLength: 4 }), fc.constantFrom(1, 8, 15))
-    .map(([requests, gapMs]) => ({ at, key, client, rival }) => ({
-      load: ['WATCH #', ...requests, transaction].map((text, n) =>
+    .tuple(
+      fc.constantFrom('SET # 1', 'SET # 1', 'GET #'),
+      fc.array(middle, { minLength: 2, maxLength: 4 }),
+      fc.constantFrom(1, 15, 25),
+    )
+    .map(([first, requests, gapMs]) => ({ at, key, client, rival }) => ({
+      load: [first, 'WATCH #', ...requests, transaction].map((text, n) =>
         request(at + gapMs * n, writes.includes(text) ? rival : client, key, text),
       ),
       windows: [],
@@ -98,8 +102,12 @@ export function laggingServer(): fc.Arbitrary<Episode> {
  * changes its leader, which ends that group's pause.
  */
 export function disturbedBackup(): fc.Arbitrary<Episode> {
-  const parameters = fc.record({ stallAtMs: fc.nat(12), transferAtMs: fc.nat(16) });
-  return parameters.map(({ stallAtMs, transferAtMs }) => (stage) => {
+  const parameters = fc.record({
+    stallAtMs: fc.nat(12),
+    transferAtMs: fc.nat(16),
+    stallMs: fc.constantFrom(40, 170),
+  });
+  return parameters.map(({ stallAtMs, transferAtMs, stallMs }) => (stage) => {
     const { at, key, group, otherGroup, client, rival } = stage;
     const increments = [0, 1, 2, 3, 4, 5].flatMap((round) =>
       [0, 1, 2, 3].map((n) => request(at + 10 * round, rival + 3 * n, key, `INCR #.${n}`)),
@@ -109,7 +117,7 @@ export function disturbedBackup(): fc.Arbitrary<Episode> {
     return {
       load: [request(at, client, key, backupRequest), ...increments],
       windows: [
-        { at: at + stallAtMs, dur: 40, group: otherGroup, fault: pause },
+        { at: at + stallAtMs, dur: stallMs, group: otherGroup, fault: pause },
         { at: at + transferAtMs, dur: 5, group, fault: transfer },
       ],
     };

@@ -45,6 +45,7 @@ export function denseKvSchedules(groups: number): fc.Arbitrary<DenseKvSchedule> 
   const placed = (episode: fc.Arbitrary<Episode>, maxLength: number) =>
     fc.array(fc.record({ episode, at: fc.integer(episodeTime), place: fc.nat(999) }), {
       maxLength,
+      size: 'max',
     });
   const subscriber = fc.record({
     at: fc.integer({ ...episodeTime, min: 0 }),
@@ -52,7 +53,7 @@ export function denseKvSchedules(groups: number): fc.Arbitrary<DenseKvSchedule> 
     command: fc.constantFrom('SUBSCRIBE' as const, 'PSUBSCRIBE' as const),
   });
   const additions = fc.record({
-    watches: placed(contendedWatch(), 4),
+    watches: placed(contendedWatch(), 12),
     handOvers: placed(handOver(), 3),
     lags: placed(laggingServer(), 2),
     backups: placed(disturbedBackup(), groups > 1 ? 1 : 0),

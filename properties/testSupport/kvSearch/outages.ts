@@ -15,7 +15,7 @@ const lastRequestCount = 25;
 
 export function withOutages<S extends KvSchedule>(schedules: fc.Arbitrary<S>): fc.Arbitrary<S> {
   const outage = fc.record({
-    isUsed: fc.nat(5).map((roll) => roll === 0),
+    isUsed: fc.nat(11).map((roll) => roll === 0),
     request: fc.nat(lastRequestCount - 1),
     delayMs: fc.nat(3),
     group: fc.nat(99),

@@ -1,7 +1,8 @@
 /**
  * Subscribers that each have a channel of their own. A message is published on it as soon as the
  * subscription is confirmed, and again after the faults. Both must arrive, unless the connection
- * closes. `kvPubSub.ts` checks the order of messages, but not that any arrive.
+ * closes. After the faults, scripts also publish in the groups of several keys, until a message of
+ * each arrives. `kvPubSub.ts` checks the order of messages, but not that any arrive.
  */
 import type { GroupsLaw } from '../../../sim/groups/groupsLaw.js';
 import type { WorkloadContext } from '../../../sim/groups/workload.js';
@@ -26,6 +27,10 @@ interface Subscriber extends SubscriberStart {
 const reconnectMs = 100;
 /** The time by which the groups have joined, in ms. Until then, each is a cluster of its own. */
 const joinedMs = 1_000;
+/** These keys lie in different thirds of the slots, and so usually in different groups. */
+const scriptKeys = ['b', 'c', 'a'];
+const publishScript = "return redis.call('publish', ARGV[1], KEYS[1])";
+const republishMs = 500;
 
 export class Subscribers {
   readonly law: GroupsLaw;
@@ -44,6 +49,7 @@ export class Subscribers {
         faultsEnded: () => {
           this.#haveFaultsEnded = true;
           for (const subscriber of this.#confirmed()) this.#publish(subscriber);
+          this.#publishInAllGroups();
         },
         isWaiting: () => this.#findMissing() !== undefined,
         allLeftAlone: () => this.#findMissing(),
@@ -97,9 +103,21 @@ export class Subscribers {
     });
   }
 
+  /** Repeats, because a group that has just joined may not know the subscriptions yet. */
+  #publishInAllGroups(): void {
+    const unheard = this.#confirmed().flatMap(({ channel, received }) =>
+      scriptKeys.filter((key) => !received.includes(key)).map((key) => [key, channel]),
+    );
+    for (const args of unheard) {
+      const request = ['EVAL', publishScript, '1', ...args];
+      sendOnNewConnection(this.#context, this.#sentCount++, request, () => {});
+    }
+    this.#context.clock.schedule(republishMs, () => this.#publishInAllGroups());
+  }
+
   #findMissing(): string | undefined {
     for (const { command, channel, at, acknowledged, received } of this.#confirmed()) {
-      const missing = acknowledged.find((message) => !received.includes(message));
+      const missing = [...acknowledged, ...scriptKeys].find((text) => !received.includes(text));
       if (missing !== undefined) return `${command} ${channel} at ${at} ms never got ${missing}`;
     }
     return undefined;
