@@ -1,9 +1,11 @@
 import { expect, it } from 'vitest';
 import { drawn } from '../search/campaign.js';
+import { playSessions } from '../testSupport/raftSearch/sessionSearch.js';
 import { allSearches, type ScheduleSearch } from './allSearches.js';
 
 it.each([
   ['raft', 'a server considered fewer entries saved than before'],
+  ['store', 'a store published a message'],
   ['kv1', 'a message followed the confirmation of its subscription'],
   ['moves', 'a restored twin applied an entry'],
   ['transactions', 'a restored twin applied an entry'],
@@ -16,4 +18,9 @@ it.each([
     count = sometimes[situation] ?? 0;
   }
   expect(count).toBeGreaterThan(0);
+});
+
+it('clients with a session report true outcomes, however their port fails', async () => {
+  for (let seed = 0; seed < 500; seed++)
+    expect(await playSessions(seed), `${seed}`).toBeUndefined();
 });

@@ -22,11 +22,14 @@ import { jobSchedules, withBadRecords } from '../testSupport/jobSchedules.js';
 import { denseKvSchedules, playDenseKv } from '../testSupport/kvSearch/kvSearch.js';
 import { withOutages } from '../testSupport/kvSearch/outages.js';
 import { withCatchUps } from '../testSupport/raftSearch/catchUps.js';
+import { deposedLeaders } from '../testSupport/raftSearch/deposedLeaders.js';
 import { savedEntries } from '../testSupport/raftSearch/savedEntries.js';
+import { playSessions } from '../testSupport/raftSearch/sessionSearch.js';
 import { commandFor, lawNames, laws, recipes } from '../testSupport/recipeSearch.js';
 import { RestoredTwins } from '../testSupport/restoredTwins.js';
 import { shardMoveSpace, storeSpace } from './searchSpace.js';
 import { playShards } from './shardSearch/runShardSchedule.js';
+import { UnreliableLinks } from './shardSearch/unreliableLinks.js';
 import { playTransactions } from './transactionSearch/runTransactionSchedule.js';
 import {
   transactionSchedules,
@@ -57,7 +60,10 @@ export const raftTransitions = new TransitionCounter();
 function raftSearch(): ScheduleSearch {
   const options = withTransitionCounter(raftTransitions, { laws: [...allLaws, savedEntries] });
   const sometimesThrifty = fc
-    .tuple(withCatchUps(schedules()), fc.constantFrom(false, false, true))
+    .tuple(
+      withCatchUps(fc.oneof(schedules(), deposedLeaders())),
+      fc.constantFrom(false, false, true),
+    )
     .map(([schedule, thrifty]) => ({ ...schedule, settings: { ...schedule.settings, thrifty } }));
   return {
     schedules: sometimesThrifty,
@@ -92,10 +98,15 @@ function twinsFor({ seed }: Case): RestoredTwins | undefined {
   return seed % 3 === 0 ? new RestoredTwins() : undefined;
 }
 
+function linksFor({ seed }: Case): UnreliableLinks | undefined {
+  return seed % 2 === 0 ? new UnreliableLinks(seed) : undefined;
+}
+
 function moveSearch(): ScheduleSearch {
   return {
     schedules: shardMoveSpace.schedules,
-    play: (testCase) => playShards(testCase, { twins: twinsFor(testCase) }),
+    play: (testCase) =>
+      playShards(testCase, { twins: twinsFor(testCase), links: linksFor(testCase) }),
   };
 }
 
@@ -104,7 +115,8 @@ function transactionSearch(): ScheduleSearch {
     schedules: withContendedMoves(
       withSlowClients(fc.noBias(transactionSchedules({ isDense: true }))),
     ),
-    play: (testCase) => playTransactions(testCase, twinsFor(testCase)),
+    play: (testCase) =>
+      playTransactions(testCase, { twins: twinsFor(testCase), links: linksFor(testCase) }),
   };
 }
 
@@ -135,6 +147,7 @@ async function playJob(seed: number): Promise<string | undefined> {
 
 export const allSearches: Readonly<Record<string, ListedSearch>> = {
   raft: { share: 4, create: raftSearch },
+  sessions: { share: 0.25, create: () => playSessions },
   store: { share: 3, create: () => storeSpace },
   kv1: { share: 2, create: () => kvSearch(1) },
   kv3: { share: 7, create: () => kvSearch(3) },

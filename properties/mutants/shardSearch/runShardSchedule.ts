@@ -24,6 +24,7 @@ import { moveLaws, type ShardView, statusView } from '../../laws/shards/moveLaws
 import { perGroupLaws } from '../../laws/shards/perGroupLaws.js';
 import type { RestoredTwins } from '../../testSupport/restoredTwins.js';
 import { type Add, expiringSums, sumShardCount } from './expiringSums.js';
+import type { UnreliableLinks } from './unreliableLinks.js';
 
 /** A schedule of several groups, with its seed. */
 export interface ShardsCase {
@@ -38,6 +39,7 @@ export interface PlayShardsOptions {
   readonly groupsLaws?: readonly GroupsLaw[] | undefined;
   /** If set, each entry is also applied to a machine that is restored from a snapshot. */
   readonly twins?: RestoredTwins | undefined;
+  readonly links?: UnreliableLinks | undefined;
 }
 
 /** Routing for simulated clients: finds a request's shard, and the group that a redirect names. */
@@ -91,11 +93,13 @@ export function shardedSums(first: string) {
 
 /** Runs one case to its end, or to the first violation. */
 export function playShards({ schedule, seed }: ShardsCase, options: PlayShardsOptions = {}): Run {
-  const { laws = perGroupLaws, machine, twins } = options;
+  const { laws = perGroupLaws, machine, twins, links } = options;
   const groupsLaws = [...(options.groupsLaws ?? shardLaws), ...(twins ? [twins.law] : [])];
   const create = shardedSums(schedule.groups[0]!);
-  const stateMachine = (server: GroupServer) =>
-    twins?.wrap(server.group, () => create(server)) ?? create(server);
+  const stateMachine = (server: GroupServer) => {
+    const linked = links?.wrap(server) ?? server;
+    return twins?.wrap(server.group, () => create(linked)) ?? create(linked);
+  };
   const directions = shardDirections;
   return simulateGroups({ schedule, seed, stateMachine, directions, laws, groupsLaws, machine });
 }

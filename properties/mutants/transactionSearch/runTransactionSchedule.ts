@@ -14,8 +14,11 @@ import { type GroupServer, SimulatedGroups } from '../../../sim/groups/simulated
 import type { Run } from '../../../sim/run.js';
 import type { ListStep, ListValue } from '../../../sim/transactions/transaction.js';
 import { perGroupLaws } from '../../laws/shards/perGroupLaws.js';
-import type { RestoredTwins } from '../../testSupport/restoredTwins.js';
-import { type ShardsCase, shardDirections } from '../shardSearch/runShardSchedule.js';
+import {
+  type PlayShardsOptions,
+  type ShardsCase,
+  shardDirections,
+} from '../shardSearch/runShardSchedule.js';
 import { allOrNothing, type TransactionView } from './allOrNothing.js';
 import { listShardCount, listShardOf, shardedLists, transactionOf } from './shardedLists.js';
 import { strictSerializability } from './strictSerializability.js';
@@ -35,16 +38,17 @@ const directions = {
 };
 
 type Machine = StateMachine<any, any, any, any>;
+type Additions = Pick<PlayShardsOptions, 'twins' | 'links'>;
 
 /** Sets up a run without starting it. `instrument` can wrap each state machine to observe it. */
 export function transactionsRun(
   { schedule, seed }: ShardsCase,
   instrument: (machine: Machine, server: GroupServer) => Machine = (machine) => machine,
-  twins?: RestoredTwins,
+  { twins, links }: Additions = {},
 ) {
   const { groups: names, load } = schedule;
   const stateMachine = (server: GroupServer): Machine => {
-    const { group, execute } = server;
+    const { group, execute } = links?.wrap(server) ?? server;
     const options = { group, isFirst: group === names[0], neighbours: { execute } };
     const create = () => sharded(shardedLists(), options);
     return instrument(twins?.wrap(group, create) ?? create(), server);
@@ -95,8 +99,8 @@ export function transactionsRun(
 }
 
 /** Runs one case to its end, or to the first violation. */
-export function playTransactions(testCase: ShardsCase, twins?: RestoredTwins): Run {
-  const { groups } = transactionsRun(testCase, undefined, twins);
+export function playTransactions(testCase: ShardsCase, additions?: Additions): Run {
+  const { groups } = transactionsRun(testCase, undefined, additions);
   groups.finish();
   return groups.result();
 }

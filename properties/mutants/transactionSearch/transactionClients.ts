@@ -181,6 +181,12 @@ export class TransactionClients {
       const item = { client, group, command: codec!.order(protocolCommand) };
       delay(() => {
         this.#groups.request(item, ({ outcome, output }) => {
+          const { verdict } = responseOf(outcome, output);
+          // A second coordinator may have seen other votes. Its command must change no decision.
+          if (duplicateAfterMs !== undefined && order === 'decide' && verdict === 'decided') {
+            const opposite = { ...protocolCommand, isReady: !protocolCommand.isReady };
+            this.#groups.request({ ...item, command: codec!.order(opposite) }, () => {});
+          }
           if (sentCount < commandsMax) onResponse(responseOf(isLost ? 'unknown' : outcome, output));
         });
         // The first command of a transaction has no id yet, so a coordinator never repeats it.
