@@ -8,12 +8,12 @@ import type { WorkloadContext } from '../../sim/groups/workload.js';
 import { sendOnNewConnection } from './plainConnection.js';
 import type { RespValue } from './respClient.js';
 
-/** The requests that wait, push and read, for each kind of pop. */
+/** The requests that wait, push and read, for each kind of pop. A pop leaves some elements. */
 const kinds = [
-  ['BLPOP # 0', 'RPUSH # element', 'LRANGE # 0 -1'],
-  ['BRPOP # 0', 'RPUSH # element', 'LRANGE # 0 -1'],
-  ['BLMPOP 0 1 # LEFT COUNT 2', 'RPUSH # element', 'LRANGE # 0 -1'],
-  ['BZPOPMIN # 0', 'ZADD # 1 element', 'ZRANGE # 0 -1'],
+  ['BLPOP # 0', 'RPUSH # element y z', 'LRANGE # 0 -1'],
+  ['BRPOP # 0', 'RPUSH # element y z', 'LRANGE # 0 -1'],
+  ['BLMPOP 0 1 # LEFT COUNT 2', 'RPUSH # element y z', 'LRANGE # 0 -1'],
+  ['BZPOPMIN # 0', 'ZADD # 1 element 2 y 3 z', 'ZRANGE # 0 -1'],
 ] as const;
 
 /** The time that a client gets to block, and an element to return, in ms. */
@@ -45,7 +45,7 @@ export class DepartingClients {
     this.#context = context;
     this.law = {
       name: 'Returned Elements',
-      sentence: 'An element that is popped for a client that has left returns to its key.',
+      sentence: 'An element that is popped for a client that has left returns to its place.',
       watch: () => ({
         sometimes: this.#sometimes,
         appliedIn: (applied) => this.#onEntry(applied),
@@ -88,7 +88,7 @@ export class DepartingClients {
         // If the process did not know yet, it has sent the element, and cannot take it back.
         const mayBeSent = entriesMs.some((ms) => ms <= closedMs + noticeMs);
         if (!Array.isArray(reply) || mayBeSent) return end();
-        if (reply.length === 1) {
+        if (reply.join() === `${key}!,y,z`) {
           if (entriesMs.length > 1)
             this.#sometimes['an element returned after its client had left']++;
           return end();

@@ -22,7 +22,7 @@
 
 import * as fc from 'fast-check';
 import { shardOf } from '../../../services/replicated/sharding/shardsOfRequest.js';
-import { toStored } from '../../../services/replicated/state/commandCodec.js';
+import { storedKindOf, toStored } from '../../../services/replicated/state/commandCodec.js';
 import type { SendCommand } from '../../../services/replicated/state/instanceCommand.js';
 import { shardCount } from '../../../services/replicated/state/shardMapping.js';
 import { boundMembers } from '../../../services/sharding/shardable/delegateMembers.js';
@@ -163,6 +163,30 @@ function withEmptyChunks(machine: AnyShardable, count: number): AnyShardable {
   };
 }
 
+/**
+ * Makes the latest batch of messages for each shard arrive again after a move, as it does if its
+ * response was lost. `latest` is shared by all groups.
+ */
+function withRepeatedDeliveries(
+  machine: AnyShardable,
+  latest: Map<unknown, unknown>,
+  send: (command: unknown) => void,
+): AnyShardable {
+  let repeatedIndex = 0;
+  return {
+    ...boundMembers(machine),
+    apply(command, entry) {
+      if (storedKindOf(command) === 'deliver') latest.set(machine.shardsOf(command)[0], command);
+      return machine.apply(command, entry);
+    },
+    take(chunk, index) {
+      machine.take(chunk, index);
+      if (index !== repeatedIndex) for (const command of latest.values()) send(command);
+      repeatedIndex = index;
+    },
+  };
+}
+
 /** Runs one case to its end, or to the first violation. */
 export function playPeers(testCase: Case<Requests>): Run {
   return testCase.seed % 3 === 0 ? withTightLimits(() => play(testCase)) : play(testCase);
@@ -182,15 +206,19 @@ function play(testCase: Case<Requests>): Run {
   const { upgradeAtChunk, emptyChunks } = testCase.schedule as PeerSchedule;
   const isChunked = seed % 2 !== 0 || upgradeAtChunk !== undefined;
   const chunkBytesMax = isChunked ? 1 : Number.POSITIVE_INFINITY;
+  const latestDeliveries = new Map<unknown, unknown>();
   const search: PlayedSearch<any> = {
     machines: peerMachines(createInterrupter, seed % 7 === 0),
     activities: peerActivities,
     mayFail: true,
-    wrap(machine, { group, execute }) {
+    wrap(machine, { group, id, execute }) {
       // Start the log at version 1, as if the newer versions had been deployed afterwards.
       const entry = { index: 0, term: 0, at: 0, random: () => 0 };
       if (group === groups[0]) machine.apply(toStored({ kind: 'upgrade', release: 1 }), entry);
-      const observed = observer.wrap(withResumes(machine), chunkBytesMax, () => {
+      const repeating = withRepeatedDeliveries(machine, latestDeliveries, (command) => {
+        if (id === 's1') execute(group, command).catch(() => {});
+      });
+      const observed = observer.wrap(withResumes(repeating), chunkBytesMax, () => {
         if (observer.partialChunks !== upgradeAtChunk) return;
         const upgrade = toStored({ kind: 'upgrade', release: 3, since: 0 });
         for (const name of groups) execute(name, upgrade).then(undefined, () => {});

@@ -75,7 +75,7 @@ export function handOver(): fc.Arbitrary<Episode> {
  */
 export function laggingServer(): fc.Arbitrary<Episode> {
   const parameters = fc.record({
-    text: fc.constantFrom('INCR #', 'INCR #', transaction, 'GET #'),
+    text: fc.constantFrom('INCR #', 'INCR #', transaction, 'GET #', 'BLPOP # 0.05'),
     delayMs: fc.constantFrom(0, 1, 2),
     kind: fc.constantFrom('deafen' as const, 'deafen' as const, 'isolate' as const),
     dur: fc.constantFrom(120, 250, 250, 450),
@@ -86,7 +86,7 @@ export function laggingServer(): fc.Arbitrary<Episode> {
     const later = [4, 5, 6, 7].map((eighths) => at + Math.floor((dur * eighths) / 8));
     return {
       load: [
-        request(at, client, key, text),
+        request(at, client, text.startsWith('BLPOP') ? `${key}.list` : key, text),
         ...later.map((ms) => request(ms, rival, key, 'INCR #')),
       ],
       windows: [

@@ -55,16 +55,19 @@ export function denseKvSchedules(groups: number): fc.Arbitrary<DenseKvSchedule> 
   const additions = fc.record({
     watches: placed(contendedWatch(), 12),
     handOvers: placed(handOver(), 3),
-    lags: placed(laggingServer(), 2),
+    lags: placed(laggingServer(), 3),
     backups: placed(disturbedBackup(), groups > 1 ? 1 : 0),
     hasPortFaults: fc.boolean(),
     hasShortLogs: fc.constantFrom(true, false, false, false),
+    /** Whether only the episodes bring faults, so that no other fault disturbs their sequence. */
+    isCalm: fc.constantFrom(true, false, false),
     subscribers: fc.option(fc.array(subscriber, { minLength: 2, maxLength: 6 }), { freq: 4 }),
   });
   return fc
     .tuple(withFaultBursts(kvSchedules({ groups, isDense: true })), fc.noBias(additions))
-    .map(([schedule, { hasPortFaults, hasShortLogs, subscribers, ...drawn }]) => {
-      const { servers, load, windows, losses = [] } = schedule;
+    .map(([schedule, { hasPortFaults, hasShortLogs, isCalm, subscribers, ...drawn }]) => {
+      const { servers, load, losses = [] } = schedule;
+      const windows = isCalm ? [] : schedule.windows;
       const episodes = Object.values(drawn)
         .flat()
         .map(({ episode, at, place }, n) => {
@@ -90,7 +93,7 @@ export function denseKvSchedules(groups: number): fc.Arbitrary<DenseKvSchedule> 
         ...schedule,
         load: [...load, ...episodes.flatMap((episode) => episode.load)].sort(byTime),
         windows: [...windows, ...episodes.flatMap((episode) => episode.windows)].sort(byTime),
-        settings: { ...schedule.settings, ...(hasShortLogs && shortLogs) },
+        settings: { ...schedule.settings, ...((hasShortLogs || isCalm) && shortLogs) },
         hasPortFaults,
         subscribers: mayLoseMessages ? [] : (subscribers ?? []),
       };

@@ -12,6 +12,7 @@ import { hasPermanentFault } from '../../shards/groupSituations.js';
 const outageMs = 13_000;
 /** An outage begins just after one of this many last requests. */
 const lastRequestCount = 25;
+const flushingClient = 100;
 
 export function withOutages<S extends KvSchedule>(schedules: fc.Arbitrary<S>): fc.Arbitrary<S> {
   const outage = fc.record({
@@ -35,6 +36,9 @@ export function withOutages<S extends KvSchedule>(schedules: fc.Arbitrary<S>): f
       }),
     );
     const allWindows = [...windows, ...added].sort((a, b) => a.at - b.at);
-    return { ...schedule, windows: allWindows, forMs: at + outageMs };
+    // The other groups execute their part of this command.
+    const flush = { at: at + 1, client: flushingClient, command: ['FLUSHALL'] };
+    const allLoad = [...load, flush].sort((a, b) => a.at - b.at);
+    return { ...schedule, windows: allWindows, load: allLoad, forMs: at + outageMs };
   });
 }

@@ -1,8 +1,8 @@
 /**
  * Subscribers that each have a channel of their own. A message is published on it as soon as the
- * subscription is confirmed, and again after the faults. Both must arrive, unless the connection
- * closes. After the faults, scripts also publish in the groups of several keys, until a message of
- * each arrives. `kvPubSub.ts` checks the order of messages, but not that any arrive.
+ * subscription is confirmed, then at intervals, and after the faults. All must arrive, unless the
+ * connection closes. After the faults, scripts also publish in the groups of several keys, until a
+ * message of each arrives. `kvPubSub.ts` checks the order of messages, but not that any arrive.
  */
 import type { GroupsLaw } from '../../../sim/groups/groupsLaw.js';
 import type { WorkloadContext } from '../../../sim/groups/workload.js';
@@ -30,7 +30,7 @@ const joinedMs = 1_000;
 /** These keys lie in different thirds of the slots, and so usually in different groups. */
 const scriptKeys = ['b', 'c', 'a'];
 const publishScript = "return redis.call('publish', ARGV[1], KEYS[1])";
-const republishMs = 500;
+const publishIntervalMs = 250;
 
 export class Subscribers {
   readonly law: GroupsLaw;
@@ -59,6 +59,8 @@ export class Subscribers {
 
   start(context: WorkloadContext, starts: readonly SubscriberStart[]): void {
     this.#context = context;
+    for (let atMs = joinedMs; atMs < 3 * joinedMs; atMs += publishIntervalMs)
+      context.clock.schedule(atMs, () => this.#confirmed().forEach((item) => this.#publish(item)));
     for (const start of starts) context.clock.schedule(start.at, () => this.#subscribe(start));
   }
 
@@ -112,7 +114,7 @@ export class Subscribers {
       const request = ['EVAL', publishScript, '1', ...args];
       sendOnNewConnection(this.#context, this.#sentCount++, request, () => {});
     }
-    this.#context.clock.schedule(republishMs, () => this.#publishInAllGroups());
+    this.#context.clock.schedule(publishIntervalMs, () => this.#publishInAllGroups());
   }
 
   #findMissing(): string | undefined {

@@ -23,22 +23,23 @@ export function deposedLeaders(): fc.Arbitrary<Schedule> {
   });
   const episode = fc.record({
     at: fc.integer({ min: readyMs, max: forMs - faultMsMax }),
-    kind: fc.constantFrom(...(['deafen', 'isolate', 'isolate', 'pause', 'kill'] as const)),
+    kind: fc.constantFrom(...(['deafen', 'isolate', 'isolate', 'pause', 'kill', 'kill'] as const)),
     dur: fc.constantFrom(150, 500, faultMsMax),
     commands: fc.array(command, { minLength: 4, maxLength: 6 }),
-    leavingServer: fc.option(fc.nat(6), { freq: 2 }),
+    leavingServer: fc.option(fc.nat(29), { freq: 3 }),
+    changeDelayMs: fc.oneof(fc.constant(1), fc.integer({ min: -12, max: 0 })),
     settings: fc.constantFrom({}, snapshotsOnly),
     clients: fc.constantFrom({}, { patienceMs: 20 }, { patienceMs: 60 }),
   });
   const faults = ['delay', 'duplication', 'transfer', 'kill'] as const;
-  const calm = schedules({ servers: [3, 3, 3, 5], faults, forMs, windowsMax: 1, loadMax: 4 });
+  const calm = schedules({ servers: [2, 3, 3, 3, 5], faults, forMs, windowsMax: 1, loadMax: 4 });
   return fc.tuple(calm, fc.noBias(episode)).map(([schedule, drawn]) => {
     const { servers, windows, load } = schedule;
-    const { at, kind, dur, commands, leavingServer } = drawn;
+    const { at, kind, dur, commands, leavingServer, changeDelayMs } = drawn;
     const added: FaultWindow[] = [{ at, dur, fault: { kind, server: 'leader' } }];
     if (leavingServer !== null) {
       const to = [...Array(servers).keys()].filter((n) => n !== leavingServer % servers);
-      added.push({ at: at + 1, dur: 5, fault: { kind: 'change', to } });
+      added.push({ at: at + changeDelayMs, dur: 5, fault: { kind: 'change', to } });
     }
     const requests = commands.flatMap(({ client, aheadMs, abortAfterMs }, n): LoadItem[] => [
       { at: at - 150, client, command: 1 },

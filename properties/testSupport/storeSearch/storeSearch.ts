@@ -10,14 +10,18 @@
  * Limits: a command that is wrong in the same way on both stores passes, unless it concerns expiry
  * or leaves a collection at odds with its indexes. The differential tests against Redis cover that.
  */
-import { latin1 } from '../../../services/kv/protocol/latin1.js';
+import { latin1, latin1Bytes } from '../../../services/kv/protocol/latin1.js';
 import type { Reply } from '../../../services/kv/protocol/reply.js';
 import { onlyReads } from '../../../services/kv/store/commands/commandTraits.js';
 import { encodeUpdate } from '../../../services/kv/store/commands/pubSubCommands.js';
 import { defaultEntryLimits } from '../../../services/kv/store/entryLimits.js';
 import { topicKind, topicOf } from '../../../services/kv/store/groupState/subscriptions.js';
 import { slotCount } from '../../../services/kv/store/keySlot.js';
-import { firstQueryOpcode } from '../../../services/kv/store/kvCommand.js';
+import {
+  encodeCommand,
+  firstQueryOpcode,
+  operation,
+} from '../../../services/kv/store/kvCommand.js';
 import { LimitedStore } from '../../../services/kv/testSupport/limitedStore.fixture.js';
 import { TestStore } from '../../../services/kv/testSupport/testStore.fixture.js';
 import { Digest } from '../../../sim/digest.js';
@@ -34,6 +38,7 @@ export const storeLaws = {
   'Same Messages': 'Only a command that takes effect publishes, and it does so once.',
   'Frozen Snapshots': 'A snapshot holds the state at its start, whatever is written meanwhile.',
   'Keys Expire on Time': 'A key of any type exists until its expiry, and no longer.',
+  'Watched Changes': 'A command that changes a key also changes the version that WATCH compares.',
   'Indexes Agree': 'The size and the indexes of a collection agree with its elements.',
   'Memory Ceiling': 'No command grows the data beyond the ceiling of its entry.',
   'No Uncaught Exception': 'The store throws for no command.',
@@ -140,7 +145,7 @@ class StorePair {
   #performStep(step: StoreStep): void {
     switch (step.kind) {
       case 'run':
-        return this.#run(step.words);
+        return this.#runWatched(step.words);
       case 'multi':
         return this.#runContainer('EXEC', step.commands, (store) =>
           store.transaction(step.commands),
@@ -183,6 +188,25 @@ class StorePair {
       (store) => store.reply(words),
       this.#isAffectedByMove(words),
     );
+  }
+
+  /** Runs a command, and checks the versions of the keys that it names. */
+  #runWatched(words: Words): void {
+    // Like Redis, the store does not count changes of a stream's consumer groups.
+    const keys = /^x(?:group|read|ack|claim|auto)/mu.test(words.join('\n')) ? [] : keysIn(words);
+    const read = (key: string) => {
+      const query = encodeCommand(operation.versions, 0, latin1Bytes(key));
+      const version = latin1(this.#reference.machine.query(query));
+      return { version, text: describeKey(this.#reference, key) };
+    };
+    const before = keys.map(read);
+    this.#run(words);
+    for (const [position, { version, text }] of keys.map(read).entries()) {
+      if (text === before[position]!.text) continue;
+      this.#count('a command changed a watched key');
+      if (version === before[position]!.version)
+        throw new Violated('Watched Changes', `${words[0]} kept the version of ${keys[position]}`);
+    }
   }
 
   #runContainer(
@@ -307,13 +331,22 @@ function keysOf(store: TestStore): string[] {
   return store.run(['keys', '*']) as string[];
 }
 
-/** Returns the type, the expiry and the content of each key, and the totals of the store. */
+/** Returns the words that have the form of the schedules' keys. */
+function keysIn(words: Words): string[] {
+  return words.filter((word) => /^[thlszx]\d$/u.test(word));
+}
+
+/** Returns the type, the expiry and the content of a key. */
+function describeKey(store: TestStore, key: string): string {
+  const [type, expiryMs] = ['type', 'pexpiretime'].map((name) => store.run([name, key]));
+  if (type === 'none') return 'nothing';
+  const content = latin1(store.reply(readers[type as string]!(key)));
+  return `${type as string} ${expiryMs as number} ${content}`;
+}
+
+/** Describes each key, and the totals of the store. */
 function dataOf(store: TestStore): Map<string, string> {
-  const data = keysOf(store).map((key): [string, string] => {
-    const [type, expiryMs] = ['type', 'pexpiretime'].map((name) => store.run([name, key]));
-    const content = latin1(store.reply(readers[type as string]!(key)));
-    return [`key ${key}`, `${type as string} ${expiryMs as number} ${content}`];
-  });
+  const data = keysOf(store).map((key) => [`key ${key}`, describeKey(store, key)] as const);
   return new Map([...data, ['the totals', JSON.stringify(store.machine.counts())]]);
 }
 
