@@ -23,6 +23,8 @@ export interface StallDetectorOptions {
 const sampleIntervalMs = 20;
 /** A disk or a network that is slower than this does not count as healthy, in ms. */
 const healthyDelayMsMax = 20;
+/** Each new log segment takes several fsyncs, so a write that fills more of them counts as slow. */
+const healthySegmentsMax = 4;
 
 interface Sample {
   readonly atMs: number;
@@ -56,9 +58,11 @@ export class StallDetector {
     if (isStalled) observer.ask(host, (watch) => watch.stalled?.(host.id, atMs - stalledSinceMs));
   }
 
-  #hasHealthyMajority(leader: Host<any, any>, { configuration }: ServerContext): boolean {
+  #hasHealthyMajority(leader: Host<any, any>, context: ServerContext): boolean {
+    const { configuration, commitIndex, log } = context;
     const { hosts, activeFaults, schedule } = this.#options;
-    const { slowDisksMs = [], latencyMs = 0 } = schedule;
+    const { slowDisksMs = [], latencyMs = 0, segmentRecordsMax = Infinity } = schedule;
+    if (log.lastIndex - commitIndex > healthySegmentsMax * segmentRecordsMax) return false;
     const healthy = hosts.filter(
       ({ number, isHealthy, diskFaults, scheduler, actor }) =>
         isHealthy &&
