@@ -25,7 +25,8 @@ export function peersOf(
   const leaderAddress = currentPeers[leaderId];
   if (leaderAddress !== undefined) servers[leaderId] ??= leaderAddress;
   const retired = configurations[0]!.retired.filter((id) => !Object.hasOwn(servers, id));
-  return { servers, stores, retired, level, founding, index };
+  const committedIndex = configurations[0]!.index;
+  return { servers, stores, retired, level, founding, index, committedIndex };
 }
 
 /** Returns one field of each member, keyed by server id. Skips members whose field is empty. */

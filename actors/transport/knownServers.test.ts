@@ -86,6 +86,14 @@ describe('a handshake, once members have changed,', () => {
     expect(handshake.knownServers.isAllowed('d')).toBe(false);
   });
 
+  it('admits an unknown server that an uncommitted configuration only seems to outdate', () => {
+    const { answer, handshake } = serverWithMembership({ index: 20, committedIndex: 9 });
+    const unknownServer = { serverId: 'd', address: 'd:1' };
+    expect(reasonOf(answer({ ...unknownServer, configurationIndex: 9 }))).toMatch(/knows of no/u);
+    expect(reasonOf(answer({ ...unknownServer, configurationIndex: 10 }))).toBe('accepted');
+    expect(handshake.knownServers.addressesOf('d')).toEqual(['d:1']);
+  });
+
   it('never dials the originals of servers that were all started at other addresses', () => {
     const servers = { a: 'a:2', b: 'b:2', c: 'c:2' };
     const startWith = (options: Partial<TransportOptions>) =>

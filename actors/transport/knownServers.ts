@@ -28,6 +28,17 @@ export interface PeerInfo {
  */
 const unknownServersMax = 64;
 
+type Membership = Pick<Reach, 'founding' | 'level' | 'index' | 'committedIndex'>;
+
+/**
+ * Whether a server admits a peer that its log does not list, given the index of the peer's
+ * configuration. An uncommitted configuration is no measure: a later leader may have added the peer
+ * at a lower index, and the peer may need this server's vote.
+ */
+export function admitsUnknown(own: Membership, configurationIndex: number): boolean {
+  return configurationIndex > (own.committedIndex ?? own.index);
+}
+
 /** One server's peer table: addresses, store ids and feature levels. */
 export class KnownServers {
   /** The feature level of each peer, from its latest handshake. */
@@ -37,7 +48,7 @@ export class KnownServers {
   readonly #peerInfo = new Map<ServerId, PeerInfo>();
   readonly #storeIds: Map<ServerId, string>;
   readonly #startupAddresses: ReadonlyMap<ServerId, string>;
-  #membership: Pick<Reach, 'founding' | 'level' | 'index'>;
+  #membership: Membership;
   #addresses: ReadonlyMap<ServerId, string>;
   #retiredIds: ReadonlySet<ServerId> = new Set();
   #isJoining: boolean;
@@ -125,7 +136,8 @@ export class KnownServers {
 
   /** Checks whether a server of this cluster may connect. Returns a rejection reason, if any. */
   validatePeer(id: ServerId, info: PeerInfo): string | undefined {
-    const mayAdmitUnknown = this.#isJoining || this.#hasNewerConfiguration(info);
+    const mayAdmitUnknown =
+      this.#isJoining || admitsUnknown(this.#membership, info.configurationIndex);
     if (!this.#addresses.has(id) && (!mayAdmitUnknown || this.#exceedsUnknownLimit(id))) {
       const remedy =
         this.#membership.index > 0

@@ -82,8 +82,13 @@ export interface Reach {
   readonly level: number;
   /** A fingerprint of the cluster's initial members. Peers with a different one are rejected. */
   readonly founding: string;
-  /** Log index of this configuration. A peer with a higher index is admitted even if unknown. */
+  /** Log index of this configuration. */
   readonly index: number;
+  /**
+   * Log index of the latest configuration that is known to be committed. A peer with a higher
+   * `index` is admitted even if unknown. Default: `index`.
+   */
+  readonly committedIndex?: number | undefined;
 }
 
 /** A joining server (future learner), as it describes itself in the handshake. */

@@ -70,7 +70,8 @@ export class Handshakes {
   accepts(from: number, to: number): boolean {
     const { ids, endpoints } = this.#options;
     const remote = endpoints[to]?.hands;
-    return remote === undefined || endpoints[from]!.hands!.accepts(ids[to]!, remote.storeId);
+    if (remote === undefined) return true;
+    return endpoints[from]!.hands!.accepts(ids[to]!, remote.storeId, remote.configurationIndex);
   }
 
   /**
@@ -80,7 +81,8 @@ export class Handshakes {
   admits(to: number, from: number, storeId: string): boolean {
     const { ids, endpoints } = this.#options;
     const verifier = endpoints[to]!.hands!;
-    const isAccepted = verifier.accepts(ids[from]!, storeId);
+    const configurationIndex = endpoints[from]?.hands?.configurationIndex ?? 0;
+    const isAccepted = verifier.accepts(ids[from]!, storeId, configurationIndex);
     if (isAccepted) verifier.meet(ids[from]!, storeId);
     else if (verifier.knowsRemoved(ids[from]!)) this.#notifyRemoved(from, to);
     return isAccepted;

@@ -2,8 +2,9 @@
  * The peer checks of the transport handshake. A server is identified by its store id. A peer must
  * keep the store id that the log records, or else the id that it first presented. A peer with
  * another id has lost its durable state and is rejected. After a membership change, peers that the
- * log does not list are rejected too.
+ * log does not list are rejected too, unless their own configuration is newer.
  */
+import { admitsUnknown } from '../../actors/transport/knownServers.js';
 import type { Reach, TransportOptions } from '../../actors/transport/transport.js';
 import type { ServerId } from '../../machines/entry.js';
 
@@ -32,9 +33,16 @@ export class PeerVerifier {
     this.#membership = reach;
   }
 
-  accepts(serverId: ServerId, storeId: string): boolean {
+  /** The index of the server's configuration, which it announces in a handshake. */
+  get configurationIndex(): number {
+    return this.#membership?.index ?? 0;
+  }
+
+  accepts(serverId: ServerId, storeId: string, configurationIndex: number): boolean {
     const reach = this.#membership;
-    if (reach !== undefined && !Object.hasOwn(reach.servers, serverId)) return false;
+    const isUnknown = reach !== undefined && !Object.hasOwn(reach.servers, serverId);
+    if (isUnknown && (this.knowsRemoved(serverId) || !admitsUnknown(reach, configurationIndex)))
+      return false;
     const expectedStoreId = reach?.stores[serverId] ?? this.#storeIds.get(serverId);
     return expectedStoreId === undefined || expectedStoreId === storeId;
   }
