@@ -29,9 +29,9 @@ it('a deposed leader with an uncommitted configuration votes for a server added 
   ];
   const schedule = threeServerSchedule(5_000, windows, { servers: 4, founders: 3, load });
   const simulation = new Simulation({ schedule, seed: 6, stateMachine: runningSum });
-  const actorOf = (number) => simulation.servers[number].actor;
+  const actorOf = (number: number) => simulation.servers[number]!.actor!;
   simulation.runUntil(2_260);
-  expect([0, 3].map((n) => actorOf(n).snapshot.context.configuration.index)).toEqual([15, 6]);
+  expect([0, 3].map((n) => actorOf(n).snapshot!.context.configuration.index)).toEqual([15, 6]);
   simulation.runUntil(5_000);
   expect(actorOf(3).isLeader).toBe(true);
 });

@@ -1,4 +1,4 @@
-/** Replays the saved runs of all searches but `raft`. A subfolder has the name of its search. */
+/** Replays the saved runs in the subfolders. A subfolder has the name of its search. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { allSearches, type ScheduleSearch } from '../mutants/allSearches.js';
