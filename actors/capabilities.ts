@@ -64,6 +64,9 @@ export const capabilities = {
   exactClasses: 5,
   /** The steps on a large state of a replicated actor share its parts, and hash it by words. */
   largeStates: 5,
+
+  /** Replicated actors: only the leader runs machines, and the log holds results and charts. */
+  loggedResults: 6,
 } as const;
 
 export type Capability = keyof typeof capabilities;
