@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import process from 'node:process';
 import { CommanderError } from 'commander';
-import { addErrorLocation } from '../services/mapReduce/loading/nodeErrorLocation.js';
+import { addErrorLocation } from '../services/loading/nodeErrorLocation.js';
 import { type Actions, actions } from './actions.js';
 import { CliError } from './cliError.js';
 import { program } from './program.js';
@@ -58,11 +58,13 @@ function asCliError(error: unknown): CliError | undefined {
 }
 
 function main(): void {
+  // The loader of charts blocks `process.exit` in the context of a user's module.
+  const exit = process.exit.bind(process);
   // Ignores EPIPE, so that a server keeps running after the process that reads its output exits.
   for (const stream of [process.stdout, process.stderr]) stream.on('error', () => {});
   process.on('uncaughtException', (error) => {
     reportError(error);
-    process.exit();
+    exit();
   });
   let isFinished = false;
   process.on('beforeExit', () => {

@@ -8,7 +8,6 @@
 export type { JobPlan } from '../services/mapReduce/job/jobPlan.js';
 export type { JobProgress, LeftOut } from '../services/mapReduce/job/jobProgress.js';
 export { JobRefused } from '../services/mapReduce/job/jobRefused.js';
-export { AppRefused } from '../services/mapReduce/loading/nodeLoadApp.js';
 export { cancelJob } from '../services/mapReduce/node/nodeCancelJob.js';
 export {
   connectTo,
@@ -31,3 +30,4 @@ export {
 } from '../services/mapReduce/node/nodeRunWorkers.js';
 export type { JobRequest } from '../services/mapReduce/node/nodeSubmit.js';
 export { type RunWorkerOptions, runWorker } from '../services/mapReduce/node/nodeWorker.js';
+export { AppRefused } from '../services/mapReduce/tasks/nodeLoadApp.js';

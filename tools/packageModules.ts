@@ -10,7 +10,7 @@
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { type ChunkingContext, type Plugin, rolldown } from 'rolldown';
-import { builtInApps } from '../services/mapReduce/loading/nodeLoadApp.js';
+import { builtInApps } from '../services/mapReduce/tasks/nodeLoadApp.js';
 
 /** Modules that the package starts or loads by path, besides the entry points of `exports`. */
 const programs = [

@@ -48,6 +48,8 @@ export interface DiagramOptions extends LayoutOptions {
   readonly check?: boolean;
   /** Whether to draw again whenever a source changes. */
   readonly watch?: boolean;
+  /** Whether loaded modules may write files, start processes, connect and run actors. */
+  readonly allowSideEffects?: boolean;
 }
 
 type FormatWriter = (

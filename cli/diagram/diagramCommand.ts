@@ -14,6 +14,8 @@ Examples:
 
 Statecharts of raftchart: ${builtInChartNames.join(', ')}`;
 
+const sideEffectsHelp = 'let modules write files, start processes, connect and run actors';
+
 export function addDiagram(raftchart: Command, actions: Actions): void {
   const command = raftchart
     .command('diagram <machine...>')
@@ -21,6 +23,7 @@ export function addDiagram(raftchart: Command, actions: Actions): void {
   withDrawingOptions(command)
     .option('--check', 'write nothing, and fail if an output file is stale')
     .addOption(new Option('--watch', 'draw again whenever a source changes').conflicts('check'))
+    .option('--allow-side-effects', sideEffectsHelp)
     .addHelpText('after', helpText)
     .action((machines: string[], options: DiagramOptions) => actions.diagram(machines, options));
 }

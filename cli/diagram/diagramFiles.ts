@@ -3,21 +3,21 @@ import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { globSync, isDynamicPattern } from 'tinyglobby';
 import type { ChartOptions } from '../../diagram/chart.js';
+import { modulePattern } from '../../services/loading/charts/nodeModuleRunner.js';
+import { parameterReason } from '../../services/loading/charts/placeholder.js';
 import { badInput } from '../cliError.js';
 import { builtInCharts } from './builtInCharts.js';
 import {
   type DiagramSource,
   diagramSource,
   isBuiltInChart,
+  isMachineFile,
   type Loading,
   machinesIn,
   selectMachine,
   sourceOf,
   splitSource,
 } from './diagramSource.js';
-import { isJson, mayDefineMachine } from './loading/findMachines.js';
-import { modulePattern } from './loading/moduleRunner.js';
-import { parameterReason } from './loading/placeholder.js';
 
 /** Test files create machines of their own, and fail outside their test runner. */
 const testFilePattern = /\.(?:test|spec|stories|d)\.[cm]?[jt]sx?$|(?:^|\/)__(?:tests|mocks)__\//u;
@@ -100,7 +100,7 @@ export async function sourcesOfAll(
 }
 
 /**
- * Returns the charts of one argument. With `isOneOfMany`, a file runs only if its text shows that
+ * Returns the charts of one argument. With `isOneOfMany`, a file runs only if its syntax shows that
  * it creates a machine, and a file without machines is no error.
  */
 async function sourcesOf(
@@ -117,11 +117,9 @@ async function sourcesOf(
     const source = await diagramSource(argument, options, loading);
     return [{ stem: stemOf(name), load: () => source }];
   }
-  if (isOneOfMany && loading.factories === undefined && existsSync(file)) {
-    const isReadable = modulePattern.test(file) || isJson(file);
-    if (!isReadable || !mayDefineMachine(file, loading.read(path.resolve(file)))) return [];
-  }
-  const found = await machinesIn(file, loading);
+  if (isOneOfMany && existsSync(file) && !isMachineFile(file, loading)) return [];
+  // Node's loader would find only the exported machines.
+  const found = await machinesIn(file, { ...loading, triesNode: false });
   // A machine that the file only passes on is drawn with the file that creates it.
   const own = found.machines.filter(({ isOwn }) => isOwn);
   const machines = own.length > 0 || isOneOfMany ? own : found.machines;

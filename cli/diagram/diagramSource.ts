@@ -3,20 +3,23 @@ import { existsSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { type ChartOptions, chartOf } from '../../diagram/chart.js';
 import { nearestName } from '../../diagram/nearestName.js';
-import { importNatively } from '../../services/mapReduce/loading/nodeImportModule.js';
-import { badInput, type CliError } from '../cliError.js';
-import { type BuiltInChart, builtInCharts } from './builtInCharts.js';
-import { type BuiltInChartName, builtInChartNames } from './diagramNames.js';
 import {
+  definesMachine,
   type FoundMachine,
   type FoundMachines,
   findMachines,
+  importMachines,
   isJson,
-  isMachine,
   type SearchOptions,
-} from './loading/findMachines.js';
-import { messageOf, modulePattern } from './loading/moduleRunner.js';
-import { withoutMarks } from './loading/placeholder.js';
+} from '../../services/loading/charts/nodeFindMachines.js';
+import { messageOf, modulePattern } from '../../services/loading/charts/nodeModuleRunner.js';
+import { restricted } from '../../services/loading/charts/nodeRestriction.js';
+import { withoutMarks } from '../../services/loading/charts/placeholder.js';
+import { badInput, type CliError } from '../cliError.js';
+import { type BuiltInChart, builtInCharts } from './builtInCharts.js';
+import { type BuiltInChartName, builtInChartNames } from './diagramNames.js';
+
+const blockedNotesMax = 10;
 
 /** A chart to draw. Only the built-in charts have a title. */
 export interface DiagramSource extends Omit<BuiltInChart, 'title'> {
@@ -25,8 +28,9 @@ export interface DiagramSource extends Omit<BuiltInChart, 'title'> {
 
 /** How a run of the command reads its sources. */
 export interface Loading extends SearchOptions {
-  /** Whether Node's own loader gets the first try. It never reads a module a second time. */
+  /** Whether Node may import a module that the search fails on. Node reads a module only once. */
   readonly triesNode: boolean;
+  readonly allowSideEffects?: boolean | undefined;
   /** Prints a remark for the user. */
   readonly note: (text: string) => void;
 }
@@ -52,27 +56,57 @@ export async function diagramSource(
 ): Promise<DiagramSource> {
   if (isBuiltInChart(source)) return builtInCharts[source];
   const { file, name } = splitSource(source);
-  assertLoadable(file);
-  const native = loading.triesNode && !isJson(file) ? await exportedMachines(file) : undefined;
-  const isFound = native?.machines.some(({ names }) => name === undefined || names.includes(name));
-  const found = isFound ? native! : await machinesIn(file, loading, name);
-  return sourceOf(selectMachine(found, file, name), file, options);
+  return sourceOf(selectMachine(await machinesIn(file, loading, name), file, name), file, options);
+}
+
+/** Whether a file that a pattern has matched is worth running. */
+export function isMachineFile(file: string, loading: Loading): boolean {
+  if (!modulePattern.test(file) && !isJson(file)) return false;
+  try {
+    return definesMachine(path.resolve(file), loading);
+  } catch (error) {
+    throw loadError(file, error);
+  }
 }
 
 /** Returns every machine of a file. Throws a usage error if the file cannot be loaded. */
 export async function machinesIn(
   file: string,
-  { note, ...options }: Loading,
+  loading: Loading,
   name?: string,
 ): Promise<FoundMachines> {
   assertLoadable(file);
-  const found = await findMachines(path.resolve(file), options, name).catch((error: unknown) => {
-    throw badInput(`${file}: it cannot be loaded: ${messageOf(error)}`, error);
-  });
+  const { note, allowSideEffects } = loading;
+  const blocked = new Set<string>();
+  const onBlocked = (operation: string) => {
+    if (!blocked.has(operation) && blocked.add(operation).size <= blockedNotesMax)
+      note(`${file}: blocked ${operation}; --allow-side-effects permits it`);
+  };
+  const search = () => searchFile(path.resolve(file), loading, name);
+  const found = await (allowSideEffects ? search() : restricted(search, onBlocked)).catch(
+    (error: unknown) => Promise.reject(loadError(file, error)),
+  );
+  if (blocked.size > blockedNotesMax)
+    note(`${file}: blocked ${blocked.size - blockedNotesMax} more operations`);
   if (found.machines.length === 0) return found;
   if (found.replaced.length > 0) note(`${file}: placeholders replace ${found.replaced.join(', ')}`);
   for (const error of found.errors) note(`${file}: a statement was skipped: ${error}`);
   return found;
+}
+
+async function searchFile(file: string, loading: Loading, name?: string): Promise<FoundMachines> {
+  const hasWanted = ({ machines }: FoundMachines) =>
+    machines.some(({ names, problem }) => !problem && (!name || names.includes(name)));
+  const found = await findMachines(file, loading, name);
+  const lacksExport = found.machines.some(({ isExported, problem }) => isExported && problem);
+  const isDone = hasWanted(found) && (name !== undefined || !lacksExport);
+  if (isDone || !loading.triesNode || found.exportNames.length === 0) return found;
+  const imported = await importMachines(file);
+  return imported !== undefined && hasWanted(imported) ? imported : found;
+}
+
+function loadError(file: string, cause: unknown): CliError {
+  return badInput(`${file}: it cannot be loaded: ${messageOf(cause)}`, cause);
 }
 
 /** Returns the chart of a machine. Throws a usage error if the machine was rejected. */
@@ -112,16 +146,6 @@ function assertLoadable(file: string): void {
     throw badInput(`${file}: it is a folder; name a file in it, or a pattern: '${file}/**/*.ts'`);
   if (!hasKnownExtension)
     throw badInput(`${file}: not a module; name a JavaScript, TypeScript or JSON file`);
-}
-
-/** Returns the machines that a module exports, or undefined if Node cannot load it. */
-async function exportedMachines(file: string): Promise<FoundMachines | undefined> {
-  const exports = await importNatively(path.resolve(file)).catch(() => undefined);
-  if (exports === undefined) return undefined;
-  const machines = Object.entries(exports).flatMap(([name, machine]) =>
-    isMachine(machine) ? { names: [name], isExported: true, isOwn: true, machine } : [],
-  );
-  return { machines, exportNames: Object.keys(exports), replaced: [], errors: [] };
 }
 
 /** Returns the named machine, or else the default export, or the only (exported) machine. */

@@ -13,11 +13,11 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, beforeEach, describe, expect, it } from 'vitest';
 import { eventually } from '../../properties/testSupport/eventually.js';
+import { readSource } from '../../services/loading/charts/nodeModuleRunner.js';
 import type { CliError } from '../cliError.js';
 import type { DiagramOptions } from './diagram.js';
 import { diagramSource } from './diagramSource.js';
 import { drawDiagrams } from './drawDiagrams.js';
-import { readSource } from './loading/moduleRunner.js';
 
 const root = mkdtempSync(path.join(tmpdir(), 'raftchart-application-'));
 afterAll(() => rmSync(root, { recursive: true, force: true }));

@@ -2,14 +2,15 @@
  * `raftchart diagram`: draws the machines that its arguments name, and then writes, checks or
  * watches the output files.
  *
- * Parts: `diagramFiles.ts` expands patterns, `diagramSource.ts` selects a machine, `loading/` finds
- * the machines of an application's module, and `diagram.ts` renders one chart.
+ * Parts: `diagramFiles.ts` expands patterns, `diagramSource.ts` selects a machine, and `diagram.ts`
+ * renders one chart. `services/loading/charts` finds the machines of an application's module.
  */
 import { statSync } from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { oneLine } from '../../actors/sanitizeText.js';
+import { readSource } from '../../services/loading/charts/nodeModuleRunner.js';
 import { badInput, CliError } from '../cliError.js';
 import {
   type DiagramOptions,
@@ -36,7 +37,6 @@ import {
   writeOutput,
 } from './diagramOutput.js';
 import { type DiagramSource, diagramSource, type Loading } from './diagramSource.js';
-import { readSource } from './loading/moduleRunner.js';
 
 /** The poll interval of `--watch`, in ms. Polling also works on mounted and network folders. */
 const watchIntervalMs = 300;
@@ -88,7 +88,16 @@ async function drawOnce(
   loading: Loading,
 ): Promise<Output | undefined> {
   const problems: CliError[] = [];
-  const { outputs, orphans = [], isSingle } = await outputsOf(args, options, loading, problems);
+  const {
+    outputs,
+    orphans = [],
+    isSingle,
+  } = await outputsOf(
+    args,
+    options,
+    { ...loading, allowSideEffects: options.allowSideEffects },
+    problems,
+  );
   let staleCount = 0;
   for (const output of outputs) {
     const { file } = output;

@@ -3,10 +3,10 @@ import { Session } from 'node:inspector';
 import { createRequire } from 'node:module';
 import path from 'node:path';
 import process from 'node:process';
+import { modulePath } from '../../services/loading/nodeErrorLocation.js';
 import { UnfitInstances, unfitText } from '../../services/machineServer/dev/devStore.js';
 import { resetFolder } from '../../services/machineServer/dev/nodeDevFolder.js';
 import { type DevServer, devServer } from '../../services/machineServer/dev/nodeDevServer.js';
-import { modulePath } from '../../services/mapReduce/loading/nodeErrorLocation.js';
 import type { DevOptions } from './devCommand.js';
 import { loadMachinesModule, type MachinesModule } from './machinesModule.js';
 

@@ -6,7 +6,6 @@ import process from 'node:process';
 import { RaftError } from '../../actors/raftError.js';
 import type { JobProgress } from '../../services/mapReduce/job/jobProgress.js';
 import { JobRefused } from '../../services/mapReduce/job/jobRefused.js';
-import { AppRefused } from '../../services/mapReduce/loading/nodeLoadApp.js';
 import {
   JobCancelled,
   JobFailed,
@@ -15,6 +14,7 @@ import {
   startMapReduce,
 } from '../../services/mapReduce/node/nodeRunMapReduce.js';
 import { WorkersFailed } from '../../services/mapReduce/node/nodeRunWorkers.js';
+import { AppRefused } from '../../services/mapReduce/tasks/nodeLoadApp.js';
 import { throwAsCliError } from '../cliError.js';
 import { addressText } from '../optionValues.js';
 import { StopSignals } from '../terminal/stopSignals.js';

@@ -2,9 +2,9 @@
 
 import { resolve } from 'node:path';
 import process from 'node:process';
-import { addErrorLocation } from '../../services/mapReduce/loading/nodeErrorLocation.js';
-import { AppRefused, builtInApps, loadApp } from '../../services/mapReduce/loading/nodeLoadApp.js';
+import { addErrorLocation } from '../../services/loading/nodeErrorLocation.js';
 import { streamMap, streamReduce } from '../../services/mapReduce/tasks/nodeHadoopStreaming.js';
+import { AppRefused, builtInApps, loadApp } from '../../services/mapReduce/tasks/nodeLoadApp.js';
 import { readPairs } from '../../services/mapReduce/tasks/nodeSortedRunReader.js';
 import { pipeSource } from '../../services/mapReduce/tasks/nodeStdinReader.js';
 import { throwAsCliError } from '../cliError.js';

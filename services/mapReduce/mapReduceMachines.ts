@@ -13,7 +13,7 @@
  *
  * Parts, from the lowest layer up:
  * - `job/`: the app interface, the job and board statecharts, and the layout of a job's files.
- * - `apps/`: the built-in apps. `loading/`: imports an app and locates its errors.
+ * - `apps/`: the built-in apps.
  * - `input/`: decompression, decoding and checks of input files.
  * - `tasks/`: map, reduce and publish tasks, with an external merge sort.
  * - This file and `worker.ts`: the replicated machines, and a worker loop without I/O.

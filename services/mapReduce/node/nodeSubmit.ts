@@ -15,8 +15,8 @@ import {
   removeJobFolder,
   removeOrphanedFolders,
 } from '../job/nodeJobFolders.js';
-import { builtInApps, loadApp } from '../loading/nodeLoadApp.js';
 import { boardAt, jobAt } from '../mapReduceMachines.js';
+import { builtInApps, loadApp } from '../tasks/nodeLoadApp.js';
 import { resolveInputFiles } from './nodeInputFiles.js';
 
 /** A job as the user specifies it. Paths may be relative to the working directory. */

@@ -3,9 +3,9 @@
  * parent talks to the cluster, so this process needs only files and starts quickly.
  */
 import process from 'node:process';
+import { addErrorLocation } from '../../loading/nodeErrorLocation.js';
 import { type Assignment, errorMessageOf, RecordFailure } from '../job/assignment.js';
 import type { ByteRange } from '../job/jobPlan.js';
-import { addErrorLocation } from '../loading/nodeErrorLocation.js';
 import { CrashNote, crashNoteDescriptor } from '../tasks/nodeCrashNote.js';
 import type { TaskRunnerOptions } from '../tasks/nodeTaskRunner.js';
 import { createTaskRunner } from '../tasks/nodeTaskRunner.js';

@@ -3,9 +3,9 @@ import { type ChildProcess, fork } from 'node:child_process';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { oneLine } from '../../../actors/sanitizeText.js';
+import { inheritedFlags } from '../../loading/nodeInheritedFlags.js';
 import { RecordFailure } from '../job/assignment.js';
 import type { ByteRange } from '../job/jobPlan.js';
-import { inheritedFlags } from '../loading/nodeInheritedFlags.js';
 import { CrashNoteFile } from '../tasks/nodeCrashNote.js';
 import type { TaskReport, TaskRequest } from './nodeTaskProgram.js';
 

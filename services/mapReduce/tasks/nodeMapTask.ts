@@ -2,6 +2,7 @@
 import { createReadStream, createWriteStream, rmSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { pipeline } from 'node:stream/promises';
+import { addErrorLocation } from '../../loading/nodeErrorLocation.js';
 import type { MapReduceApp } from '../job/app.js';
 import { type Assignment, errorMessageOf, RecordFailure } from '../job/assignment.js';
 import type { JobFolder } from '../job/jobFolder.js';
@@ -13,7 +14,6 @@ import {
   type Split,
   splitOf,
 } from '../job/jobPlan.js';
-import { addErrorLocation } from '../loading/nodeErrorLocation.js';
 import { CurrentRecord } from './currentRecord.js';
 import { mergeRuns } from './mergeRuns.js';
 import { writeFiles, writeRun } from './nodeAtomicFile.js';

@@ -1,12 +1,13 @@
 /** Runs one job's map, reduce and publish tasks on the file system. */
 
+import { addErrorLocation } from '../../loading/nodeErrorLocation.js';
 import { withInputCheck } from '../input/nodeInputCheck.js';
 import type { Assignment, Perform } from '../job/assignment.js';
+import { RecordFailure } from '../job/assignment.js';
 import { JobFolder } from '../job/jobFolder.js';
-import { withErrorLocations } from '../loading/nodeErrorLocation.js';
-import { loadApp } from '../loading/nodeLoadApp.js';
 import type { CrashNote } from './nodeCrashNote.js';
 import { collectGarbage } from './nodeGarbageCollection.js';
+import { loadApp } from './nodeLoadApp.js';
 import { mapTask } from './nodeMapTask.js';
 import { publish } from './nodePublish.js';
 import { reduceTask } from './nodeReduceTask.js';
@@ -40,4 +41,16 @@ async function runTask(
   } finally {
     collectGarbage();
   }
+}
+
+/** Wraps `perform` so that its errors include their source location. */
+function withErrorLocations(perform: Perform): Perform {
+  return async (assignment) => {
+    try {
+      await perform(assignment);
+    } catch (error) {
+      if (!(error instanceof RecordFailure)) throw addErrorLocation(error);
+      throw new RecordFailure(addErrorLocation(error.cause), error.record);
+    }
+  };
 }

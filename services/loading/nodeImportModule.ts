@@ -1,13 +1,19 @@
 /**
- * Imports a user's module. Node's own loader comes first, with any loader that the user registered.
- * It also gets modules in UTF-16 or with an upper-case extension (as on Windows). A module that
- * Node cannot parse or link is compiled.
+ * The loader of users' modules.
+ *
+ * `importModule` runs a module as its application would, for `dev`, `serve` and MapReduce. Node's
+ * own loader comes first, with any loader that the user registered. It also gets modules in UTF-16
+ * or with an upper-case extension (as on Windows). `nodeCompiler.ts` compiles a module that Node
+ * cannot parse or link.
+ *
+ * `charts/` uses the same compiler to run only as much of a module as its statecharts need, without
+ * side effects. Its entry file is `nodeFindMachines.ts`.
  */
 import { closeSync, openSync, readFileSync, readSync } from 'node:fs';
 import { register } from 'node:module';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { bomEncoding } from '../../../actors/textEncoding.js';
+import { bomEncoding } from '../../actors/textEncoding.js';
 
 /** Node's module format for each extension. */
 const formats: Readonly<Record<string, string>> = {
@@ -46,7 +52,7 @@ export async function importModule(file: string): Promise<Readonly<Record<string
 }
 
 /** Returns the exports of a module that needs no compiler. Rejects like `import`. */
-export async function importNatively(file: string): Promise<Readonly<Record<string, unknown>>> {
+async function importNatively(file: string): Promise<Readonly<Record<string, unknown>>> {
   const { href } = pathToFileURL(file);
   if (!preparedUrls.has(href)) registerHookIfNeeded(file, href);
   preparedUrls.add(href);

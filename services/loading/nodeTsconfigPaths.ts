@@ -1,10 +1,15 @@
-/** Reads the import aliases that `paths` and `baseUrl` of a project's tsconfig.json define. */
-import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
+/**
+ * Applies `paths` and `baseUrl` of a project's tsconfig.json, with the matcher of get-tsconfig.
+ *
+ * This file collects the two options itself. The library's reader, which jiti's `tsconfigPaths`
+ * uses too, ignores `references`, and throws if a package in `extends` is not installed.
+ */
+import { existsSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import path from 'node:path';
 
-/** Maps the start of an import to the absolute path that replaces it. */
-export type Aliases = Readonly<Record<string, string>>;
+/** Returns the absolute paths to try for an import, in order, before the installed packages. */
+export type PathsMatcher = (specifier: string) => readonly string[];
 
 interface Tsconfig {
   readonly extends?: string | readonly string[];
@@ -19,18 +24,19 @@ interface PathOptions {
   readonly pathsFolder?: string;
 }
 
-/** Returns the aliases of the nearest tsconfig.json or jsconfig.json at or above `folder`. */
-export function aliasesAt(folder: string): Aliases {
+/** Returns the matcher of the nearest tsconfig.json or jsconfig.json at or above `folder`. */
+export function pathsMatcherAt(folder: string): PathsMatcher {
   const file = ['tsconfig.json', 'jsconfig.json']
     .map((name) => path.join(folder, name))
     .find((candidate) => existsSync(candidate));
   if (file === undefined)
-    return path.dirname(folder) === folder ? {} : aliasesAt(path.dirname(folder));
+    return path.dirname(folder) === folder ? () => [] : pathsMatcherAt(path.dirname(folder));
   // Vite's templates keep `paths` in a referenced file, such as tsconfig.app.json.
   const siblings = (readTsconfig(file).references ?? [])
     .map((reference) => path.resolve(folder, reference.path))
     .filter((other) => path.dirname(other) === folder && other.endsWith('.json'));
-  return Object.fromEntries([...siblings, file].flatMap((name) => aliasesOf(pathOptionsOf(name))));
+  const matchers = [file, ...siblings].flatMap((name) => matcherOf(name) ?? []);
+  return (specifier) => matchers.flatMap((matcher) => matcher(specifier));
 }
 
 /** Parses JSON with comments and trailing commas. A missing or broken file defines nothing. */
@@ -73,27 +79,14 @@ function resolveParent(name: string, file: string): string | undefined {
   return undefined;
 }
 
-/** Lists the aliases in ascending priority. */
-function aliasesOf({ baseUrl, paths = {}, pathsFolder = '' }: PathOptions): [string, string][] {
-  const patterns = Object.entries(paths).flatMap(([pattern, targets]) =>
-    targets
-      .toReversed()
-      .flatMap((target) => expand(pattern, path.resolve(baseUrl ?? pathsFolder, target))),
-  );
-  return [...(baseUrl === undefined ? [] : expand('*', path.join(baseUrl, '*'))), ...patterns];
-}
-
-/** Replaces the wildcard of a pattern with each name that exists in the target's folder. */
-function expand(pattern: string, target: string): [string, string][] {
-  if (!target.includes('*')) return [[pattern, target]];
-  const folder = target.slice(0, target.indexOf('*'));
-  if (statSync(folder, { throwIfNoEntry: false })?.isDirectory() !== true) return [];
-  return readdirSync(folder)
-    .flatMap((name) => [
-      name,
-      name.replace(/\.[cm]?[jt]sx?$/u, ''),
-      name.replace(/(\.[cm]?)ts(x?)$/u, '$1js$2'),
-    ])
-    .filter((name) => !name.startsWith('.'))
-    .map((name) => [pattern.replace('*', () => name), target.replace('*', () => name)]);
+function matcherOf(file: string): PathsMatcher | undefined {
+  const { baseUrl, paths = {}, pathsFolder } = pathOptionsOf(file);
+  const base = baseUrl ?? pathsFolder;
+  if (base === undefined) return undefined;
+  const { createPathsMatcher } = createRequire(import.meta.url)('get-tsconfig') as {
+    readonly createPathsMatcher: (tsconfig: object) => PathsMatcher;
+  };
+  // Without `baseUrl`, an import that matches no pattern has no candidates.
+  const compilerOptions = { baseUrl: base, paths: baseUrl ? paths : { '*': [], ...paths } };
+  return createPathsMatcher({ path: file, config: { compilerOptions } });
 }

@@ -2,21 +2,20 @@
  * Runs an application's module far enough to find its machines, outside the application.
  *
  * An import is loaded only when running code reads it, so what only actions and components use is
- * never loaded. Whatever is missing or fails becomes a placeholder. This is not a sandbox: the code
- * that runs has the rights of the user.
+ * never loaded. Whatever is missing or fails becomes a placeholder. The caller blocks side effects,
+ * with `nodeRestriction.ts`.
  */
 import { readFileSync, realpathSync } from 'node:fs';
 import { createRequire, isBuiltin } from 'node:module';
 import path from 'node:path';
 import process from 'node:process';
-import { fileURLToPath } from 'node:url';
 import { runInThisContext } from 'node:vm';
 import { bomEncoding } from '../../../actors/textEncoding.js';
-import { compilerFor } from '../../../services/mapReduce/loading/nodeCompiler.js';
-import { type Aliases, aliasesAt } from '../../../services/mapReduce/loading/nodePathAliases.js';
+import { type Compiler, compilerFor } from '../nodeCompiler.js';
 import { type Hooks, hooksName, instrumentPlugin, type Link, ModuleFacts } from './instrument.js';
+import { isRestricted } from './nodeRestriction.js';
+import { xstateFacade } from './nodeXstateFacade.js';
 import { isPlaceholder, placeholder, unknownIn, withoutMarks } from './placeholder.js';
-import { xstateFacade } from './xstateFacade.js';
 
 type Exports = Record<string, unknown>;
 
@@ -39,14 +38,12 @@ interface Compiled {
 }
 
 export const modulePattern = /\.(?:[cm]?[jt]s|[jt]sx)$/iu;
-/** Packages that work only inside a rendered component, or that reach the network. */
-const replacedPackages = [
-  /^(?:react|react-dom|react-native|@xstate\/(?:react|vue|svelte|solid))(?:\/|$)/u,
-  /^(?:node:)?(?:child_process|https?|http2|net|tls|dgram)$/u,
-];
-/** Globals that would start work, or that only some versions of Node define. */
-const replacedGlobals =
-  /^(?:fetch|WebSocket|EventSource|set(?:Timeout|Interval)|navigator|(?:local|session)Storage)$/u;
+/** Packages that work only inside a rendered component. */
+const replacedPackages =
+  /^(?:react|react-dom|react-native|@xstate\/(?:react|vue|svelte|solid))(?:\/|$)/u;
+/** Globals that only some versions of Node define. */
+const replacedGlobals = /^(?:navigator|(?:local|session)Storage)$/u;
+const timerGlobals = /^set(?:Timeout|Interval)$/u;
 
 const compiledByFile = new Map<string, Compiled>();
 
@@ -66,7 +63,7 @@ export class ModuleRunner {
   /** The skipped or failed statements that seem to build states, each with the reason. */
   readonly doubts: string[] = [];
   readonly #modules = new Map<string, LoadedModule>();
-  readonly #aliases = new Map<string, Aliases>();
+  readonly #compilers = new Map<string, Compiler>();
   readonly #read: (file: string) => string;
   readonly #factories: readonly string[];
 
@@ -74,6 +71,11 @@ export class ModuleRunner {
   constructor(read: (file: string) => string, factories: readonly string[]) {
     this.#read = read;
     this.#factories = factories;
+  }
+
+  /** Whether the syntax of a module shows a call that creates a machine. No code runs. */
+  createsMachine(file: string): boolean {
+    return this.#compile(realpathSync(file)).facts.sites.length > 0;
   }
 
   /** Runs a module. Throws if it cannot be read or compiled. */
@@ -129,7 +131,7 @@ export class ModuleRunner {
     const known = compiledByFile.get(key);
     if (known?.source === source) return known;
     const facts = new ModuleFacts(factories);
-    const code = compilerFor(file, {}).transform({
+    const code = this.#compilerFor(file).transform({
       source,
       filename: file,
       ts: /tsx?$/iu.test(file),
@@ -170,7 +172,8 @@ export class ModuleRunner {
       imports.has(name as string) ||
       assigned.has(name) ||
       !(name in globalThis) ||
-      replacedGlobals.test(name as string);
+      replacedGlobals.test(name as string) ||
+      (timerGlobals.test(name as string) && isRestricted());
     return new Proxy({}, { has, get, set: (_, name, value) => Boolean(assigned.set(name, value)) });
   }
 
@@ -217,9 +220,10 @@ export class ModuleRunner {
       this.replaced.add(source);
       return placeholder(source, `${source} ${reason}`);
     };
-    if (/^xstate(?:\/|$)/u.test(source)) return xstateFacade(importer);
-    if (replacedPackages.some((pattern) => pattern.test(source)))
-      return replace('is not loaded for a diagram');
+    // With `baseUrl`, an import such as `xstate/order` may name a folder of the application.
+    if (/^xstate(?:$|\/(?:lib|es|dist|actions|actors|guards)\b)/u.test(source))
+      return xstateFacade(importer);
+    if (replacedPackages.test(source)) return replace('is not loaded for a diagram');
     try {
       if (isBuiltin(source)) return createRequire(importer)(source);
       const file = this.#resolve(source, importer);
@@ -234,14 +238,15 @@ export class ModuleRunner {
     }
   }
 
+  #compilerFor(file: string): Compiler {
+    if (!this.#compilers.has(file)) this.#compilers.set(file, compilerFor(file));
+    return this.#compilers.get(file)!;
+  }
+
   #resolve(source: string, importer: string): string | undefined {
-    const folder = path.dirname(importer);
-    if (!this.#aliases.has(folder)) this.#aliases.set(folder, aliasesAt(folder));
     try {
-      const url = compilerFor(importer, this.#aliases.get(folder)).esmResolve(source, {
-        try: true,
-      });
-      return url === undefined ? undefined : realpathSync(fileURLToPath(url));
+      const file = this.#compilerFor(importer).resolve(source);
+      return file === undefined ? undefined : realpathSync(file);
     } catch {
       // The import names no file, like a bundler's virtual module.
       return undefined;

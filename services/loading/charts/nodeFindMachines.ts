@@ -1,10 +1,14 @@
 /** Finds the machines of a module or a JSON file: exported or not, and inside factories. */
 import path from 'node:path';
+import { pathToFileURL } from 'node:url';
 import type { AnyStateMachine } from 'xstate';
 import { isRecord } from './checkedConfig.js';
-import { type LoadedModule, ModuleRunner, messageOf } from './moduleRunner.js';
+import { type LoadedModule, ModuleRunner, messageOf } from './nodeModuleRunner.js';
+import { isRestricted, unrestricted } from './nodeRestriction.js';
+import { adoptedMachine, machineOf, rejectionPrefix } from './nodeXstateFacade.js';
 import { parameterReason, placeholder, unknownIn } from './placeholder.js';
-import { machineOf, rejectionPrefix } from './xstateFacade.js';
+
+const waitSecondsMax = 10;
 
 /** A machine, or the reason why it cannot be drawn. */
 export interface FoundMachine {
@@ -42,9 +46,14 @@ export function isMachine(value: unknown): value is AnyStateMachine {
   return root?.machine === value && typeof transition === 'function';
 }
 
-/** Whether a file's text is worth running or parsing, when a pattern has matched the file. */
-export function mayDefineMachine(file: string, text: string): boolean {
-  if (!isJson(file)) return /\b(?:createMachine as |(?:createMachine|Machine)\s*[(<])/u.test(text);
+/** Whether a file's syntax shows a machine. No code runs. Throws for a syntax error. */
+export function definesMachine(file: string, { read, factories = [] }: SearchOptions): boolean {
+  const text = read(file);
+  if (!isJson(file)) {
+    // Parsing is slow, and most files lack the words that a call would need.
+    const mayCall = factories.length > 0 || /\bcreateMachine\b|\bMachine\s*[(<]/u.test(text);
+    return mayCall && new ModuleRunner(read, factories).createsMachine(file);
+  }
   try {
     return isConfig(JSON.parse(text));
   } catch {
@@ -65,8 +74,10 @@ export async function findMachines(
   { read, factories = [] }: SearchOptions,
   wanted?: string,
 ): Promise<FoundMachines> {
-  if (isJson(file)) return machinesOfJson(JSON.parse(read(file)));
-  const runner = new ModuleRunner(read, factories);
+  // Reading a file from an earlier revision starts git.
+  const readFreely = (name: string) => unrestricted(() => read(name));
+  if (isJson(file)) return machinesOfJson(JSON.parse(readFreely(file)));
+  const runner = new ModuleRunner(readFreely, factories);
   const module = runner.run(file);
   const exports = exportsOf(module);
   const machines = await ownMachines(module, exports);
@@ -89,6 +100,40 @@ export async function findMachines(
   };
 }
 
+/**
+ * Returns the machines that a module exports when Node imports it, or undefined if that fails.
+ * Unlike `findMachines`, Node supports top-level `await` and the user's own loaders.
+ */
+export async function importMachines(file: string): Promise<FoundMachines | undefined> {
+  try {
+    const exports = (await withTimeout(import(pathToFileURL(file).href))) as object;
+    const adopted = new Map(
+      Object.values(exports)
+        .filter(isMachine)
+        .map((machine) => [machine, adoptedMachine(machine, file)]),
+    );
+    const machines = Object.entries(exports).flatMap(([name, value]) =>
+      isMachine(value)
+        ? { names: [name], isExported: true, isOwn: true, machine: adopted.get(value) }
+        : [],
+    );
+    return { machines, exportNames: Object.keys(exports), replaced: [], errors: [] };
+  } catch {
+    return undefined;
+  }
+}
+
+/** Code that waits for a blocked operation, such as a connection, would wait forever. */
+function withTimeout(result: unknown): Promise<unknown> {
+  return new Promise((resolve, reject) => {
+    const fail = () => reject(new Error(`its code still waits after ${waitSecondsMax} s`));
+    const timer = isRestricted() ? setTimeout(fail, 1000 * waitSecondsMax) : undefined;
+    void Promise.resolve(result)
+      .then(resolve, reject)
+      .finally(() => clearTimeout(timer));
+  });
+}
+
 type Outcome = Pick<FoundMachine, 'machine' | 'problem'>;
 
 function exportsOf({ exports }: LoadedModule): (readonly [string, unknown])[] {
@@ -106,7 +151,9 @@ async function ownMachines(
     const values = module.created[i]!;
     let failure = module.failure ?? 'the code before it returns early';
     if (values.length === 0)
-      await module.slices[i]?.().catch((error: unknown) => (failure = messageOf(error)));
+      await withTimeout(module.slices[i]?.()).catch(
+        (error: unknown) => (failure = messageOf(error)),
+      );
     if (values.length === 0) values.push(placeholder('a machine', rejectionPrefix + failure));
     for (const value of values) {
       const outcome = outcomeOf(value, true);
@@ -150,7 +197,7 @@ async function callFactory(factory: (...args: unknown[]) => unknown): Promise<un
     placeholder(`argument ${i + 1}`, parameterReason),
   );
   try {
-    return await Reflect.apply(factory, undefined, args);
+    return await withTimeout(Reflect.apply(factory, undefined, args));
   } catch (error) {
     return placeholder('a machine', rejectionPrefix + messageOf(error));
   }

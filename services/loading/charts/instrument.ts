@@ -53,11 +53,11 @@ export class ModuleFacts {
   readonly imports = new Map<string, Link>();
   readonly reexports = new Map<string, Link>();
   readonly sites: Site[] = [];
-  /** The names of the functions whose calls are sites. */
-  readonly creators: readonly string[];
+  /** The names of the factories whose calls are sites too. */
+  readonly factories: readonly string[];
 
   constructor(factories: readonly string[]) {
-    this.creators = ['createMachine', 'Machine', ...factories];
+    this.factories = factories;
   }
 }
 
@@ -77,6 +77,8 @@ interface Node {
   readonly id?: Node | null;
   readonly key?: Node;
   readonly callee?: Node;
+  readonly arguments?: readonly Node[];
+  readonly expressions?: readonly Node[];
   readonly source?: Node | null;
   readonly local?: Node;
   readonly imported?: Node;
@@ -111,6 +113,7 @@ interface Babel {
 
 /** Matches code that seems to build states or transitions. */
 const structuralPattern = /\bstates\b|\b(?:target|initial|on)\s*(?::|=[^=])|\.on\s*[.[]/u;
+const machineKeyPattern = /^(?:states|initial|on|invoke|context|entry|after|always)$/u;
 const functionPattern = /Function(?:Expression|Declaration)$|Method$/u;
 const branchPattern = /^(?:If|While|DoWhile|For)Statement$/u;
 const actionPattern = /^(?:Expression|If|For|ForIn|ForOf|While|Switch|Throw|Block)Statement$/u;
@@ -131,6 +134,7 @@ class Instrumenter {
   readonly #facts: ModuleFacts;
   /** For each site, the reporting call and its ancestors, innermost first. */
   readonly #calls: { readonly call: Node; readonly ancestors: readonly Node[] }[] = [];
+  #importsXstate = false;
 
   constructor(babel: Babel, source: string, facts: ModuleFacts) {
     this.#babel = babel;
@@ -139,6 +143,10 @@ class Instrumenter {
   }
 
   run(program: Node): void {
+    this.#babel.types.traverseFast(program, (node) => {
+      const source = node.callee?.name === 'require' ? node.arguments![0] : node.source;
+      this.#importsXstate ||= /\bxstate\b/u.test(nameOf(source));
+    });
     const body = program.body as Node[];
     const statements = body
       .filter((node) => !this.#takeImport(node))
@@ -204,11 +212,19 @@ class Instrumenter {
     return staysUnchanged ? node : this.#withUnknowns(node);
   }
 
-  #isSite({ type, callee }: Node): boolean {
+  #isSite({ type, callee, arguments: [config] = [] }: Node): boolean {
     if (type !== 'CallExpression') return false;
-    const { imports, creators } = this.#facts;
-    const names = [(callee!.property ?? callee!).name, imports.get(callee!.name ?? '')?.imported];
-    return names.some((name) => name !== undefined && creators.includes(name));
+    const { imports, factories } = this.#facts;
+    // Compilers write the call of an import as `(0, xstate.createMachine)(config)`.
+    const called = callee!.expressions?.at(-1) ?? callee!;
+    const names = [(called.property ?? called).name, imports.get(called.name ?? '')?.imported];
+    if (factories.some((name) => names.includes(name))) return true;
+    const name = names.find((item) => item === 'createMachine' || item === 'Machine');
+    if (name === undefined || config === undefined || config.type.endsWith('Literal')) return false;
+    if (this.#importsXstate) return true;
+    // Other libraries have functions of these names, for example to start a virtual machine.
+    if (config.properties === undefined) return name === 'createMachine';
+    return config.properties.some(({ key }) => !key || machineKeyPattern.test(nameOf(key)));
   }
 
   #isCallback(node: Node, parent: Node | undefined): boolean {

@@ -1,10 +1,10 @@
 /** Loads an app's module and validates its exports. */
 import { existsSync } from 'node:fs';
 import { fileURLToPath, pathToFileURL } from 'node:url';
+import { addErrorLocation } from '../../loading/nodeErrorLocation.js';
+import { importModule } from '../../loading/nodeImportModule.js';
 import { type MakeApp, type MapReduceApp, type Parameters, validateApp } from '../job/app.js';
 import { errorMessageOf } from '../job/assignment.js';
-import { addErrorLocation } from './nodeErrorLocation.js';
-import { importModule } from './nodeImportModule.js';
 
 export const builtInApps = ['wordCount', 'indexer', 'grep', 'sort', 'invertedIndex'] as const;
 
@@ -62,6 +62,6 @@ function createApp(app: string, factory: MakeApp, parameters: Parameters): MapRe
 }
 
 async function loadErrorMessage(app: string, cause: unknown): Promise<string> {
-  const { describeLoadError } = await import('./nodeLoadError.js');
+  const { describeLoadError } = await import('../../loading/nodeLoadError.js');
   return `the app ${app} cannot be loaded: ${describeLoadError(app, cause)}`;
 }

@@ -1,24 +1,11 @@
-/** Adds the source location to an app's errors, because users see them without a stack trace. */
+/** Adds the source location to a user's errors, because users see them without a stack trace. */
 import { fileURLToPath } from 'node:url';
-import { type Perform, RecordFailure } from '../job/assignment.js';
 
 /** The root of this package's modules. */
-const packageUrl = new URL('../../../', import.meta.url);
+const packageUrl = new URL('../../', import.meta.url);
 const packagePath = fileURLToPath(packageUrl);
 /** The path of the command-line launcher, which lies outside `packageUrl`. */
 const launcherPath = fileURLToPath(new URL('../cli/raftchart.js', packageUrl));
-
-/** Wraps `perform` so that its errors include their source location. */
-export function withErrorLocations(perform: Perform): Perform {
-  return async (assignment) => {
-    try {
-      await perform(assignment);
-    } catch (error) {
-      if (!(error instanceof RecordFailure)) throw addErrorLocation(error);
-      throw new RecordFailure(addErrorLocation(error.cause), error.record);
-    }
-  };
-}
 
 /** Appends the location in user code to an error's message, if the error has such a location. */
 export function addErrorLocation(error: unknown): unknown {

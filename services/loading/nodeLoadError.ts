@@ -6,7 +6,6 @@
 import { spawnSync } from 'node:child_process';
 import process from 'node:process';
 import { pathToFileURL } from 'node:url';
-import { errorMessageOf } from '../job/assignment.js';
 import { addErrorLocation, modulePath } from './nodeErrorLocation.js';
 import { inheritedFlags } from './nodeInheritedFlags.js';
 
@@ -17,7 +16,7 @@ const timeoutMs = 20_000;
 export function describeLoadError(file: string, cause: unknown): string {
   const locatedError = addErrorLocation(cause);
   if (locatedError !== cause || !(cause instanceof SyntaxError))
-    return errorMessageOf(locatedError);
+    return locatedError instanceof Error ? locatedError.message : String(locatedError);
   const location = syntaxErrorLocation(pathToFileURL(file).href);
   return location === undefined ? cause.message : `${cause.message} (${location})`;
 }

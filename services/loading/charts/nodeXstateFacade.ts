@@ -1,11 +1,13 @@
 /**
  * What an application's module gets when it imports `xstate`: this package's XState 5, with the
- * names of XState 4 added. It checks each configuration for placeholders, and starts no actor.
+ * names of XState 4 added. It checks each configuration for placeholders.
  */
 import { existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import * as xstate from 'xstate';
+import { implementationsOf } from '../../../machines/xstateInternals.js';
 import { checkedConfig, withNames } from './checkedConfig.js';
+import { unlessRestricted } from './nodeRestriction.js';
 import { isPlaceholder, placeholder, withoutMarks } from './placeholder.js';
 import { fromXstate4, looksLikeXstate4 } from './xstate4.js';
 
@@ -23,7 +25,9 @@ export function machineOf(
   const checked = checkedConfig(config);
   const converted = isVersion4 || looksLikeXstate4(checked) ? fromXstate4(checked) : checked;
   const actors = Object.entries(implementations['actors'] ?? implementations['services'] ?? {});
-  const machine = xstate.createMachine(converted as never, {
+  const { context } = (config ?? {}) as Values;
+  const machine = xstate.createMachine({ ...converted, context } as never, {
+    ...implementations,
     actors: Object.fromEntries(actors.filter(([, logic]) => !isPlaceholder(logic))),
   });
   // XState checks the initial states only when it first needs them.
@@ -34,6 +38,15 @@ export function machineOf(
   visit(machine.root);
   const itself = { value: () => machine };
   return Object.defineProperties(machine, { withConfig: itself, withContext: itself });
+}
+
+/** Returns a machine that the facade did not create, translated if it was written for XState 4. */
+export function adoptedMachine(
+  machine: xstate.AnyStateMachine,
+  file: string,
+): xstate.AnyStateMachine {
+  const isVersion4 = usesXstate4(path.dirname(file));
+  return machineOf(machine.config, implementationsOf(machine), isVersion4);
 }
 
 export function xstateFacade(importer: string): Values {
@@ -71,7 +84,7 @@ export function xstateFacade(importer: string): Values {
       ['pure', 'choose', 'respond', 'escalate', 'sendUpdate'].map((type) => [type, () => type]),
     ),
   };
-  const notStarted = placeholder('an actor', 'actors do not run for a diagram');
+  const createActor = unlessRestricted(xstate.createActor, 'starting an actor');
   return {
     ...xstate,
     ...actions,
@@ -90,8 +103,8 @@ export function xstateFacade(importer: string): Values {
       reset: () => 'reset',
       createMachine: (config: unknown, options?: Values) => create(config, options, true),
     }),
-    createActor: notStarted,
-    interpret: notStarted,
+    createActor,
+    interpret: createActor,
   };
 }
 
