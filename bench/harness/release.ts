@@ -1,0 +1,63 @@
+/**
+ * Builds an earlier release from the Git history, for tests that mix releases.
+ *
+ * The build is kept in `node_modules/.cache`, and uses the dependencies of this checkout. A shallow
+ * clone or an archive has no history, so a test names the release in its title and starts with
+ * `describe.skipIf(!hasRelease('0.4.0'))`.
+ */
+import { execFile, spawnSync } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import { mkdir, mkdtemp, rename, rm, symlink } from 'node:fs/promises';
+import path from 'node:path';
+import process from 'node:process';
+import { promisify } from 'node:util';
+
+const commits = { '0.4.0': 'fa191271' } as const;
+
+export type Release = keyof typeof commits;
+
+export interface BuiltRelease {
+  /** The checkout. Its `dist` has the package, and its `.build` a module for each source. */
+  readonly folder: string;
+  /** The script of the command line, to run with Node. */
+  readonly mainPath: string;
+}
+
+/** The root of the checkout, whether this module runs from its source or from `.build`. */
+const root = path.resolve(import.meta.dirname, '../..').replace(/[\\/]\.build$/u, '');
+const modules = path.join(root, 'node_modules');
+const cache = path.join(modules, '.cache', 'releases');
+const run = promisify(execFile);
+
+/** Whether the history of this checkout has the release. */
+export function hasRelease(release: Release): boolean {
+  return spawnSync('git', ['cat-file', '-e', commits[release]], { cwd: root }).status === 0;
+}
+
+/** Returns a built checkout of the release. Several processes may call it at the same time. */
+export async function buildRelease(release: Release): Promise<BuiltRelease> {
+  const folder = path.join(cache, release);
+  if (!existsSync(folder)) await buildInto(folder, commits[release]);
+  return { folder, mainPath: path.join(folder, 'dist', 'cli', 'main.js') };
+}
+
+async function buildInto(folder: string, commit: string): Promise<void> {
+  // The compiler and the bundler treat any path with `node_modules` as that of a dependency.
+  const staging = await mkdtemp(path.join(root, '.release-'));
+  try {
+    const archive = path.join(staging, 'sources.tar');
+    await run('git', ['archive', `--output=${archive}`, commit], { cwd: root });
+    await run('tar', ['-xf', archive, '--exclude=*.test.*', '--exclude=*.md'], { cwd: staging });
+    await rm(archive);
+    const link = path.join(staging, 'node_modules');
+    await symlink(modules, link, 'junction');
+    await run(process.execPath, ['tools/buildCheckout.js'], { cwd: staging });
+    await rm(link);
+    await mkdir(cache, { recursive: true });
+    await rename(staging, folder).catch((error: unknown) => {
+      if (!existsSync(folder)) throw error;
+    });
+  } finally {
+    await rm(staging, { recursive: true, force: true });
+  }
+}
