@@ -322,6 +322,7 @@ function addRecover(raftchart: Command, actions: Actions): void {
       'folder of the surviving server, which must be stopped',
       folderValue,
     )
+    .option('--group <name>', 'only this group, such as main/2; default: all', groupValue)
     .option('--accept-loss', 'perform the recovery; without this, only report what would be lost')
     .option('--json', 'print one JSON document')
     .action((options: RecoverOptions) => actions.recover(options));
@@ -333,6 +334,8 @@ function addSkip(raftchart: Command, actions: Actions): void {
     .description('if one log entry stops every server: take it out of the log')
     .requiredOption('--data <folder>', 'folder of a member, which must be stopped', folderValue)
     .requiredOption('--entry <index>', 'the entry that the server names at its start', indexValue)
+    .option('--group <name>', 'the group, such as main/2; default: the one that died', groupValue)
+    .option('--force', 'accept an entry although the folder shows that it did not stop the server')
     .option('--accept-loss', 'skip the entry; without this, only show it')
     .action((options: SkipOptions) => actions.skip(options));
 }

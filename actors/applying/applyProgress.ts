@@ -24,6 +24,12 @@ const idleNote = 'running';
 /** The note of an entry: index, term and kind, then a description unless the log has the entry. */
 const entryNote = /^(\d+) (\d+) (\w+)(?: (.+))?$/u;
 
+/** Returns the index of the entry that a progress note names, if it names one. */
+export function notedIndexOf(note: string | undefined): number | undefined {
+  const index = entryNote.exec(note ?? '')?.[1];
+  return index === undefined ? undefined : Number(index);
+}
+
 export interface ApplyProgressOptions {
   /** The store's `ProgressNote`. */
   readonly note: {

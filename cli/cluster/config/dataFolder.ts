@@ -21,6 +21,28 @@ export function readGroupFolders(folder: string) {
   return promisify(inspectGroups)(folder).catch(throwAsCliError);
 }
 
+/** One Raft group of a server, and the folder that holds its log. */
+export interface StoredGroup {
+  readonly name: string;
+  readonly folder: string;
+}
+
+/** Lists the group in `data` and the groups below it. A missing folder has none. */
+export async function readStoredGroups(data: string): Promise<readonly StoredGroup[]> {
+  const first = { folder: data, content: await readFolderContent(data) };
+  return [first, ...(await readGroupFolders(data))].flatMap(({ folder, content }) =>
+    content.type === 'empty' ? [] : { name: content.cluster, folder },
+  );
+}
+
+/** Returns the group that `--group` names. Throws if the folder does not hold it. */
+export function groupNamed<G extends StoredGroup>(groups: readonly G[], name: string): G {
+  const group = groups.find((other) => other.name === name);
+  if (group !== undefined) return group;
+  const names = groups.map((other) => other.name).join(', ') || 'none';
+  throw new CliError(`--data holds no group ${name}; its groups: ${names}`);
+}
+
 /** Throws if the folder belongs to another server or cluster. */
 export function assertFolderOwner(folder: string, actual: FolderOwner, expected: FolderOwner) {
   if (actual.cluster === expected.cluster && actual.id === expected.id) return;

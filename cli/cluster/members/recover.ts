@@ -18,11 +18,18 @@ import { maxOf } from '../../../machines/arrays.js';
 import { serversOf } from '../../../machines/configuration.js';
 import { CliError, throwAsCliError } from '../../cliError.js';
 import { wrapText } from '../../terminal/wrapText.js';
-import { readFolderContent, readGroupFolders } from '../config/dataFolder.js';
+import {
+  groupNamed,
+  readFolderContent,
+  readGroupFolders,
+  readStoredGroups,
+} from '../config/dataFolder.js';
 
 export interface RecoverOptions {
   /** The folder of the surviving server. */
   readonly data: string;
+  /** The only group to recover. Default: all groups in the folder. */
+  readonly group?: string;
   /** Whether the user accepts the possible data loss. If not, the command is a dry run. */
   readonly acceptLoss?: boolean;
   readonly json?: boolean;
@@ -32,9 +39,13 @@ export interface RecoverOptions {
  * For each group in the folder, prints its state, the data that may be lost, and the action taken.
  * Rejects with a {@link CliError} on failure.
  */
-export async function recover({ data, acceptLoss = false, json }: RecoverOptions): Promise<void> {
+export async function recover(options: RecoverOptions): Promise<void> {
+  const { data, group: name, acceptLoss = false, json } = options;
   const groups = await readGroupFolders(data);
-  const folders = [data, ...groups.map(({ folder }) => folder)];
+  const folders =
+    name === undefined
+      ? [data, ...groups.map(({ folder }) => folder)]
+      : [groupNamed(await readStoredGroups(data), name).folder];
   const inspections: InspectedFolder[] = [];
   for (const folder of folders) {
     inspections.push({
@@ -43,6 +54,7 @@ export async function recover({ data, acceptLoss = false, json }: RecoverOptions
       writtenMs: await lastWrittenMs(folder),
     });
   }
+  if (acceptLoss) assertSameVoters(inspections);
   const isDone = acceptLoss || inspections.every(({ survey }) => isSoleMember(survey));
   const print = (lines: readonly string[]) => {
     if (json !== true) for (const line of lines) console.log(line);
@@ -54,6 +66,18 @@ export async function recover({ data, acceptLoss = false, json }: RecoverOptions
   }
   if (isDone) return;
   throw new CliError('nothing was changed; to do it, repeat the command with --accept-loss');
+}
+
+/** Throws if the groups have different voters, since some of them may still have a majority. */
+function assertSameVoters(inspections: readonly InspectedFolder[]): void {
+  const surveys = inspections.map(({ survey }) => survey);
+  const voters = surveys.map(({ configuration }) => configuration.voters.flat().sort().join(', '));
+  if (new Set(voters).size === 1) return;
+  const list = surveys.map(({ identity }, i) => `${identity.clusterId}: ${voters[i]}`).join('; ');
+  throw new CliError(
+    `nothing was changed: the groups have different voters (${list}), so some may be healthy; ` +
+      'run the command with --group for each group that has lost its majority',
+  );
 }
 
 async function recoverGroup(

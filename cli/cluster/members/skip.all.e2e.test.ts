@@ -7,7 +7,12 @@ import { describe, expect, it } from 'vitest';
 import { eventually } from '../../../properties/testSupport/eventually.js';
 import { freePorts } from '../../freePorts.js';
 import { type CommandRun, mainPath } from '../../testSupport/commandRun.fixture.js';
-import { outputOf, redisClient, testWorkspace } from '../../testSupport/processes.fixture.js';
+import {
+  outputOf,
+  Processes,
+  redisClient,
+  testWorkspace,
+} from '../../testSupport/processes.fixture.js';
 
 const ids = ['s1', 's2', 's3'];
 const moduleUrl = (file: string) =>
@@ -19,7 +24,7 @@ const { Keyspace } = await import('${moduleUrl('services/kv/store/keyspace.js')}
 const { remove } = Keyspace.prototype;
 Keyspace.prototype.remove = function (key) {
   const name = Buffer.from(key.bytes.subarray(key.start, key.end)).toString();
-  if (name === 'poison' && !process.env.IMMUNE) process.kill(process.pid, 'SIGKILL');
+  if (name.endsWith('poison') && !process.env.IMMUNE) process.kill(process.pid, 'SIGKILL');
   return remove.call(this, key);
 };
 await import('${moduleUrl('cli/main.js')}');`;
@@ -100,8 +105,40 @@ describe('an entry that stops the servers', () => {
     const skip = (id: string, ...args: string[]) =>
       workspace.run('skip', `--data=${id}`, `--entry=${index}`, ...args);
     expect(await outputOf(skip('s1'), 1)).toMatch(/bytes: .*poison.*nothing was changed/su);
-    for (const id of ids) expect(await outputOf(skip(id, '--accept-loss'))).toContain('is skipped');
+    // A server that was killed during its replay has recorded an earlier entry.
+    for (const id of ids)
+      expect(await outputOf(skip(id, '--accept-loss', '--force'))).toContain('is skipped');
     await expectKeys(2);
+  });
+
+  it('is skipped in the group that died, and never in a healthy one', async () => {
+    const workspace = testWorkspace();
+    writeFileSync(path.join(workspace.folder, 'serve.mjs'), buggyServe);
+    const processes = await Processes.reserve(workspace, 1);
+    const client = await processes.bootstrap(2);
+    // The key b belongs to main, and {a}poison to main/2.
+    for (let count = 0; count < 150; count++) await client.incr('b');
+    await client.set('{a}poison', '1');
+    await client.del('{a}poison');
+    await client.set('a', '1');
+    processes.runs[0]!.signalGroup('SIGTERM');
+    await processes.runs[0]!.ended;
+    const [id, data] = processes.identity(0) as [string, string];
+    const skip = (...args: string[]) => workspace.run('skip', '--accept-loss', ...args);
+    expect(await outputOf(skip(data, '--entry=100'), 1)).toContain('--group (main in');
+    expect(await outputOf(skip(data, '--entry=100', '--group=main'), 1)).toContain('cleanly');
+    const redis = `--redis=127.0.0.1:${processes.port}`;
+    const die = async () => {
+      const run = workspace.runScript('serve.mjs', 'serve', id, data, redis);
+      await run.ended;
+      return run.output();
+    };
+    const output = (await die()) + (await die()) + (await die());
+    const entry = `--entry=${/second time in entry (\d+)/u.exec(output)![1]}`;
+    expect(await outputOf(skip(data, entry))).toMatch(/cluster main\/2.*poison.*is skipped/su);
+    await outputOf(skip(data, entry, '--group=main'), 1);
+    processes.serve(0);
+    expect(await eventually(() => client.mget('b', '{a}poison'))).toEqual(['150', '1']);
   });
 
   it('keeps its effect if a survivor has it in a snapshot', async () => {
