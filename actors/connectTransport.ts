@@ -34,8 +34,6 @@ export function connectTransport(options: ConnectOptions): readonly Unsubscribab
   const { transport, rpcs, time, context, post } = options;
   const { clock, clusterTime } = time;
   const deliver = (message: Message): void => {
-    // The sender may have timed out only because a long entry has blocked the leader too.
-    if (message.type === 'PreVoteRequest' && options.time.timers.isInGrace) return;
     message.atMs = clock.monotonicMs();
     rpcs.onReceived(message);
     post(message);

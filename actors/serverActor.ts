@@ -32,11 +32,17 @@ import { minOf, pushAll } from '../machines/arrays.js';
 import { decodeConfiguration, serversOf } from '../machines/configuration.js';
 import type { DiskCondition, ServerContext, ServerEvent, Snapshot } from '../machines/context.js';
 import type { Effect } from '../machines/effects.js';
-import { type Entry, isCommandKind, type ProposedEntry, type ServerId } from '../machines/entry.js';
+import {
+  type Entry,
+  isCommandKind,
+  type ProposedEntry,
+  proposal as proposalOf,
+  type ServerId,
+} from '../machines/entry.js';
 import type { Leadership } from '../machines/leadership.js';
 import { toEntries } from '../machines/rules/leading.js';
 import type { ServerSnapshot } from '../machines/server.js';
-import { defaultSettings, type Settings, settingsFlaw } from '../machines/settings.js';
+import { defaultSettings, leaseMsMax, type Settings, settingsFlaw } from '../machines/settings.js';
 import { createStepper } from '../machines/stepper.js';
 import { Applier } from './applying/applier.js';
 import { ApplyProgress } from './applying/applyProgress.js';
@@ -133,6 +139,7 @@ export class ServerActor {
   #appendListener: ((nextIndex: number) => void) | undefined;
   #entriesToAppend: readonly Entry[] = [];
   #isApplying = false;
+  #isBlockUnreported = false;
   #isApplyDeferred = false;
   #isStopped = false;
 
@@ -163,6 +170,7 @@ export class ServerActor {
       clock,
       isLeader: () => this.isLeader,
       propose: (proposal, settle) => this.#proposeAfterPause(proposal, settle),
+      onTickDue: () => this.#mailbox.post({ type: 'tickDue', atMs: clock.monotonicMs() }),
       runGuarded: (run) => this.#runGuarded(run),
     });
     this.#mailbox = new Mailbox({
@@ -480,6 +488,11 @@ export class ServerActor {
     return this.#applier.lastApplied;
   }
 
+  /** The timestamp of the last applied entry, in ms since 1970. */
+  get logTimeMs(): number {
+    return this.#applier.logTimeMs;
+  }
+
   /** On a leader: the payload size of the entries that are proposed but not yet applied. */
   get unappliedBytes(): number {
     return this.#admission.uncommittedBytes;
@@ -569,6 +582,8 @@ export class ServerActor {
     const { id, machine, store, stateMachine } = this.#options;
     const settings = this.#settings;
     const nowMs = this.#time.clock.monotonicMs();
+    // Term 1 is that of the bootstrap, and has no leader.
+    const earlierLeaseMs = currentTerm > 1 ? (this.#options.earlierLeaseMs ?? leaseMsMax) : 0;
     const input = { id, settings, currentTerm, votedFor, base, entries, snapshot, nowMs };
     this.#progress =
       store.progressNote &&
@@ -581,7 +596,7 @@ export class ServerActor {
     this.#applier.beginReplay(entries.at(-1) ?? base);
     this.#disk.begin(commitIndex);
     this.#members.onRecovered(commitIndex);
-    const { stepper, effects } = createStepper(input, machine);
+    const { stepper, effects } = createStepper({ ...input, earlierLeaseMs }, machine);
     this.#mailbox.begin(stepper);
     this.#roleTracker.begin(currentTerm);
     if (this.#steps.observed) {
@@ -680,7 +695,17 @@ export class ServerActor {
         return this.#snapshots.restore(effect.base);
       case 'compact':
         return this.#options.store.compact(effect.index);
+      case 'proposeTick':
+        if (this.pause.isHolding) return this.pause.hold(() => this.#reads.scheduleTick());
+        return void this.#mailbox.propose(proposalOf('tick'));
     }
+  }
+
+  /** Reports a blocking entry to the statechart, but not in the middle of applying entries. */
+  #onEntryBlocked(ms: number): void {
+    this.#isBlockUnreported = this.#isApplying;
+    if (this.#isApplying) return;
+    this.#mailbox.post({ type: 'entryBlocked', ms, atMs: this.#time.clock.monotonicMs() });
   }
 
   /**
@@ -691,7 +716,7 @@ export class ServerActor {
     if (this.#isApplyDeferred) return;
     if (this.#snapshots.isRestoring) return this.requestClock.setPaused(false);
     const { log, commitIndex } = this.#context!;
-    const { clock, timers } = this.#time;
+    const { clock } = this.#time;
     const { lastApplied, isInLongEntry: wasInLongEntry } = this.#applier;
     const startMs = wasInLongEntry ? clock.monotonicMs() : 0;
     this.#isApplying = true;
@@ -699,7 +724,8 @@ export class ServerActor {
     this.#isApplying = false;
     // The entry blocks the other servers too, which may be slower, so their silence is expected.
     const blockedMs = wasInLongEntry ? clock.monotonicMs() - startMs : 0;
-    if (blockedMs > this.#settings.heartbeatMs) timers.restart(blockedMs);
+    if (blockedMs > this.#settings.heartbeatMs) this.#onEntryBlocked(blockedMs);
+    else if (this.#isBlockUnreported) this.#onEntryBlocked(0);
     const beginsLongEntry =
       this.#applier.isInLongEntry && (!wasInLongEntry || this.#applier.lastApplied > lastApplied);
     if (beginsLongEntry && this.isLeader)
@@ -764,7 +790,7 @@ export class ServerActor {
       resume: () => {
         if (!this.#isStopped) this.#runGuarded(() => this.#applyCommitted());
       },
-      excusePause: () => this.#time.timers.restart(),
+      excusePause: () => this.#onEntryBlocked(0),
     };
   }
 

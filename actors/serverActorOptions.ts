@@ -35,7 +35,12 @@ export interface ServerActorOptions {
   readonly rejectsLostProposals?: boolean | undefined;
   /** Wall-clock jumps larger than this are ignored, in ms (default one hour). */
   readonly clockJumpMaxMs?: number | undefined;
-  /** Limits of the session table. They affect replicated state, so all servers must agree. */
+  /**
+   * The longest lease that an earlier process may have granted under other settings, in ms (default
+   * 200). The simulator passes 0 for a server whose settings never changed.
+   */
+  readonly earlierLeaseMs?: number | undefined;
+  /** Limits of the session table. They affect replicated state, so only the simulator sets them. */
   readonly sessionLimits?: Partial<SessionLimits> | undefined;
   /** Limits on how much work the server does in one event-loop tick. The simulator lowers them. */
   readonly turnLimits?: Partial<TickLimits> | undefined;

@@ -11,6 +11,7 @@ import type { Entry, ProposedEntry, ServerId } from './entry.js';
 import type { Leadership } from './leadership.js';
 import { Log, type LogBase, logStart } from './log.js';
 import type { Message } from './messages.js';
+import { isQuorum } from './quorum.js';
 import type { Settings } from './settings.js';
 import type { Installation } from './snapshotInstallation.js';
 
@@ -69,6 +70,10 @@ export interface ServerContext {
   /** When the leader's last message arrived (monotonic ms). `leaderContactTerm` is its term. */
   readonly leaderContactMs: number;
   readonly leaderContactTerm: number;
+  /** When the grace period after a blocking entry ends (monotonic ms). */
+  readonly graceEndMs: number;
+  /** By this time, any lease that the server granted before its restart has ended. */
+  readonly earlierLeaseEndMs: number;
 
   /** The sequence number of the latest disk write. The last term or vote write is `voteNumber`. */
   readonly writeNumber: number;
@@ -115,6 +120,8 @@ export interface ServerInput {
   readonly snapshot: Snapshot;
   /** The current time, in ms on the monotonic clock. */
   readonly nowMs: number;
+  /** The longest lease that the server may have granted before this start, in ms. Default 0. */
+  readonly earlierLeaseMs?: number | undefined;
 }
 
 /** An input to the server. `atMs` is when the server processes it, on its monotonic clock. */
@@ -124,6 +131,10 @@ export type ServerEvent =
   | { readonly type: 'timer.heartbeat'; readonly atMs: number }
   /** The process was paused, and has not yet read the messages that arrived meanwhile. */
   | { readonly type: 'heartbeatOverdue'; readonly atMs: number }
+  /** Applying an entry has blocked the server. Its peers may be blocked for another `ms`. */
+  | { readonly type: 'entryBlocked'; readonly ms: number; readonly atMs: number }
+  /** A timer of the state machine is due, and only a new entry can fire it. */
+  | { readonly type: 'tickDue'; readonly atMs: number }
   /** All writes up to sequence number `number` are durable. They end the log at `lastIndex`. */
   | {
       readonly type: 'persisted';
@@ -213,6 +224,10 @@ export interface RuleResult {
 /** Builds a server's initial context. Term, vote and log survive a restart (raft.tla Restart). */
 export function initialContext({ input }: { input: ServerInput }): ServerContext {
   const log = Log.empty(input.base).append(input.entries);
+  const configuration = latestConfiguration(log, input.snapshot);
+  // Only a voter holds a lease, so a sole voter has granted none.
+  const isSoleVoter = isQuorum(configuration.voters, (voter) => voter === input.id);
+  const earlierLeaseMs = isSoleVoter ? 0 : (input.earlierLeaseMs ?? 0);
   return {
     id: input.id,
     settings: input.settings,
@@ -220,12 +235,14 @@ export function initialContext({ input }: { input: ServerInput }): ServerContext
     votedFor: input.votedFor,
     log,
     commitIndex: input.snapshot.base.index,
-    configuration: latestConfiguration(log, input.snapshot),
+    configuration,
     leaderId: undefined,
     // With lease reads, act as if a message from the leader had just arrived. The leader's lease
     // may rely on this server not voting, even across a restart.
     leaderContactMs: input.settings.leaseReads ? input.nowMs : Number.NEGATIVE_INFINITY,
     leaderContactTerm: 0,
+    graceEndMs: Number.NEGATIVE_INFINITY,
+    earlierLeaseEndMs: earlierLeaseMs > 0 ? input.nowMs + earlierLeaseMs : Number.NEGATIVE_INFINITY,
     writeNumber: 0,
     voteNumber: 0,
     savedIndex: log.lastIndex,

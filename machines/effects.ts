@@ -90,6 +90,11 @@ export interface Compact {
   readonly index: number;
 }
 
+/** Proposes a `tick` entry. It must reach the statechart as the next event, a `ClientRequest`. */
+export interface ProposeTick {
+  readonly type: 'proposeTick';
+}
+
 export type Effect =
   | Send
   | Persist
@@ -100,4 +105,5 @@ export type Effect =
   | SendChunk
   | StoreChunk
   | Restore
-  | Compact;
+  | Compact
+  | ProposeTick;

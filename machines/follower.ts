@@ -5,6 +5,7 @@ export const follower = raft.createStateConfig({
   entry: 'restartElectionTimer',
   on: {
     'timer.election': [
+      { guard: 'isInGrace', actions: 'waitOutGrace' }, //     the leader may be blocked
       { guard: 'mayCampaign', target: 'preCandidate' },
       { actions: 'restartElectionTimer' }, //                 cannot campaign (thesis §4.2.1)
     ],
@@ -22,6 +23,7 @@ export const follower = raft.createStateConfig({
       { actions: 'refuseVote' }, //                           (Figure 2, RequestVote 1)
     ],
     PreVoteRequest: [
+      { guard: 'isInGrace', actions: 'ignore' },
       { guard: 'hearsFromLeader', actions: 'refusePreVote' }, // (thesis §9.6)
       { guard: 'mayGrantPreVote', actions: 'grantPreVote' }, // term and vote stay unchanged
       { actions: 'refusePreVote' },
@@ -38,6 +40,7 @@ export const follower = raft.createStateConfig({
       { guard: 'isStale', actions: 'ignore' },
       { guard: 'mayCampaign', target: 'candidate' }, //       leadership transfer skips pre-vote
     ],
+    entryBlocked: { actions: ['beginGrace', 'restartElectionTimer'] },
     pieceArrived: { guard: 'isOfLeader', actions: 'waitOn' }, // counts as a heartbeat
     connectionEnded: { guard: 'isOfLeader', actions: 'waitNoLonger' }, // the leader is down
     RequestVoteResponse: [updateTerm], //                     late response to a past election

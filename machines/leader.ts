@@ -1,6 +1,9 @@
 /** The leader role: appends entries, replicates them and advances the commit index (§5.3, §5.4). */
 import { dropStale, raft, updateTerm } from './raft.js';
 
+/** After a blocking entry, silent followers may only be slower at applying it. */
+const waitInGrace = { guard: 'awaitsQuorumInGrace', actions: 'sendHeartbeats' } as const;
+
 /** Steps down if no quorum responds, since a newer leader may exist (thesis §6.2). */
 const checkQuorum = {
   guard: 'hasLostQuorum',
@@ -19,6 +22,7 @@ export const leader = raft.createStateConfig({
         TransferLeadership: { guard: 'mayTransfer', target: 'transferring' },
         ChangeMembers: { guard: 'mayChange', actions: 'changeMembers' }, // (§6)
         'timer.heartbeat': [
+          waitInGrace,
           checkQuorum,
           {
             guard: 'shouldHandOver', //                       disk unhealthy, or server removed
@@ -26,6 +30,7 @@ export const leader = raft.createStateConfig({
             actions: 'sendHeartbeats',
           },
           { guard: 'isChangeDue', actions: ['continueChange', 'sendHeartbeats'] }, // (§6)
+          { guard: 'mayResumeTick', actions: ['proposeTick', 'sendHeartbeats'] },
         ],
       },
     },
@@ -34,7 +39,9 @@ export const leader = raft.createStateConfig({
       exit: 'endTransfer',
       on: {
         ClientRequest: { actions: 'ignore' }, //              let the transfer target catch up
+        tickDue: { actions: 'postponeTick' },
         'timer.heartbeat': [
+          waitInGrace,
           checkQuorum,
           { guard: 'isTransferOverdue', target: 'serving', actions: 'sendHeartbeats' },
         ],
@@ -47,8 +54,10 @@ export const leader = raft.createStateConfig({
       { guard: 'holdsLease', actions: 'confirmByLease' }, //  (thesis §6.4.1)
       { actions: 'startReadRound' }, //                       (§8, thesis §6.4)
     ],
-    'timer.heartbeat': [checkQuorum, { actions: 'sendHeartbeats' }],
+    'timer.heartbeat': [waitInGrace, checkQuorum, { actions: 'sendHeartbeats' }],
     heartbeatOverdue: { actions: 'showLife' }, //             after a pause, skip the quorum check
+    entryBlocked: { actions: ['beginGrace', 'sendHeartbeats'] },
+    tickDue: [{ guard: 'isDiskFull', actions: 'postponeTick' }, { actions: 'proposeTick' }],
     persisted: { guard: 'isOfThisTerm', actions: 'recordOwnMatch' },
     AppendEntriesResponse: [
       updateTerm,
@@ -70,6 +79,7 @@ export const leader = raft.createStateConfig({
       { actions: 'refuseVote' },
     ],
     PreVoteRequest: [
+      { guard: 'isInGrace', actions: 'ignore' },
       { guard: 'hearsFromQuorum', actions: 'refusePreVote' },
       { guard: 'mayGrantPreVote', actions: 'grantPreVote' },
       { actions: 'refusePreVote' },

@@ -39,6 +39,8 @@ export interface Leadership {
   readonly transfer: Transfer | undefined;
   /** Whether this leader has sent TimeoutNow in this term. If so, it must not serve lease reads. */
   readonly hasToldTimeoutNow: boolean;
+  /** Whether a `tick` entry fell due during a transfer, or while the disk was full. */
+  readonly isTickPostponed: boolean;
 }
 
 export interface Transfer {
@@ -61,6 +63,7 @@ export const patchLeadership = createPatcher<Leadership>((leadership) => ({
   spared: leadership.spared,
   transfer: leadership.transfer,
   hasToldTimeoutNow: leadership.hasToldTimeoutNow,
+  isTickPostponed: leadership.isTickPostponed,
 }));
 
 export function progressWith(

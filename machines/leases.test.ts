@@ -42,6 +42,28 @@ function leaderWithLease(start: StartServer, settings = {}): ServerHarness {
 }
 
 const withLease: Cases = {
+  'a lease lasts for at most 200 ms, less the drift': (start) => {
+    const s1 = leaderWithLease(start, { electionTimeoutMinMs: 8_000, electionTimeoutMaxMs: 9_000 });
+    expect([isLeased(s1, 1_179), isLeased(s1, 1_180)]).toEqual([true, false]);
+  },
+
+  'a follower with a shorter election timeout shortens the lease': (start) => {
+    const s1 = start({ settings: leaseReads }).asServing();
+    const s2 = start({ id: 'S2', log: [1, 2], settings: { electionTimeoutMinMs: 100 } });
+    s1.nowMs = 100;
+    s1.receives(s2.receives(s1.firesHeartbeat().sends[0]!.message).answer);
+    s1.nowMs = 300;
+    s1.receives(s2.receives(s1.firesHeartbeat().sends[0]!.message).answer);
+    expect([isLeased(s1, 379), isLeased(s1, 380)]).toEqual([true, false]);
+  },
+
+  'a leader that is no voter holds no lease': (start) => {
+    const s1 = start({ settings: leaseReads }).asServing().requestsMembers(['S2']);
+    expect(isLeased(s1, 1)).toBe(true);
+    expect(s1.isReplicated().firesHeartbeat().context.configuration.voters).toEqual([['S2']]);
+    expect(isLeased(s1, 2)).toBe(false);
+  },
+
   'a read under a lease is confirmed immediately, at the commit index': (start) => {
     const s1 = leaderWithLease(start).receivesRead(7);
     expect(s1.effects).toEqual([{ type: 'confirmReads', batch: 7, readIndex: 2 }]);
@@ -54,7 +76,7 @@ const withLease: Cases = {
     expect(isLeased(leaderWithLease(start), 1_180)).toBe(false);
     expect(isLeased(leaderWithLease(start, { clockDriftPercentMax: 50 }), 1_099)).toBe(true);
     expect(isLeased(leaderWithLease(start, { clockDriftPercentMax: 50 }), 1_100)).toBe(false);
-    expect(isLeased(leaderWithLease(start, { electionTimeoutMinMs: 400 }), 1_359)).toBe(true);
+    expect(isLeased(leaderWithLease(start, { electionTimeoutMinMs: 100 }), 1_090)).toBe(false);
   },
 
   'a lease starts when the request was sent, not when the response arrives': (start) => {
@@ -82,11 +104,11 @@ const withLease: Cases = {
     expect(message).toMatchObject({ success: false, sentMs: 78 });
   },
 
-  'an immediate response to a covered snapshot grants a lease': (start) => {
+  'an immediate response to a covered snapshot grants no lease': (start) => {
     const s1 = start({ settings: leaseReads }).asServing();
     s1.nowMs = 1_000;
     s1.receives(installed({ term: 2, index: 1, sentMs: 1_000 }));
-    expect(isLeased(s1, 1_001)).toBe(true);
+    expect(isLeased(s1, 1_001)).toBe(false);
   },
 
   'a late response to an older request does not shorten the lease': (start) => {

@@ -68,7 +68,10 @@ export interface AppendEntriesResponse extends Envelope {
   readonly matchIndex: number;
   /** On rejection: the follower's term at `prevLogIndex`, or 0 if its log is shorter (§5.3). */
   readonly conflictTerm: number;
-  /** On rejection: the first index of `conflictTerm`, or the follower's last index plus one. */
+  /**
+   * On rejection: the first index of `conflictTerm`, or the follower's last index plus one. On
+   * success: the longest lease that the follower grants, in ms, or 0 if it grants the full 200 ms.
+   */
   readonly conflictIndex: number;
   /** The `round` of the request. The request's `sentMs` is echoed in the same way. */
   readonly round: number;

@@ -13,6 +13,8 @@ export const patchContext = createPatcher<ServerContext>((context) => ({
   leaderId: context.leaderId,
   leaderContactMs: context.leaderContactMs,
   leaderContactTerm: context.leaderContactTerm,
+  graceEndMs: context.graceEndMs,
+  earlierLeaseEndMs: context.earlierLeaseEndMs,
   writeNumber: context.writeNumber,
   voteNumber: context.voteNumber,
   savedIndex: context.savedIndex,

@@ -9,12 +9,14 @@ import type { Message } from './messages.js';
 import { rule } from './rule.js';
 import * as election from './rules/election.js';
 import * as following from './rules/following.js';
+import * as grace from './rules/grace.js';
 import * as leading from './rules/leading.js';
 import * as membership from './rules/membership.js';
 import { noteSaved } from './rules/persistence.js';
 import * as reading from './rules/reads.js';
 import * as snapshots from './rules/snapshots.js';
 import * as terms from './rules/terms.js';
+import * as ticks from './rules/ticks.js';
 import * as transfer from './rules/transfer.js';
 
 interface GuardArguments {
@@ -52,10 +54,11 @@ export const raft = setup({
 
     // Guards for elections (§5.2, §5.4.1)
     mayCampaign: ({ context }) => election.mayCampaign(context),
+    isInGrace: guardFor<'timer.election' | 'PreVoteRequest'>(grace.isInGrace),
     hearsFromLeader: guardFor<'PreVoteRequest'>(election.hearsFromLeader),
     hearsFromQuorum: guardFor<'PreVoteRequest'>(election.hearsFromQuorum),
     isDisturbing: guardFor<'RequestVoteRequest'>(
-      (context, event) => !event.isTransfer && election.hearsFromLeader(context, event),
+      (context, event) => !event.isTransfer && election.isWaitingForLeader(context, event),
     ),
     isDisturbingQuorum: guardFor<'RequestVoteRequest'>(
       (context, event) => !event.isTransfer && election.hearsFromQuorum(context, event),
@@ -82,6 +85,11 @@ export const raft = setup({
 
     // Guards for the leader (§8, thesis §3.10, §6.2, §6.4)
     hasLostQuorum: guardFor<'timer.heartbeat'>(election.hasLostQuorum),
+    awaitsQuorumInGrace: guardFor<'timer.heartbeat'>(
+      (context, event) => grace.isInGrace(context, event) && election.hasLostQuorum(context, event),
+    ),
+    isDiskFull: ({ context }) => context.disk === 'full',
+    mayResumeTick: ({ context }) => ticks.mayResumeTick(context),
     holdsLease: guardFor<'ReadRequest'>(reading.holdsLease),
     mayTransfer: guardFor<'TransferLeadership'>(transfer.mayTransfer),
     shouldHandOver: guardFor<'timer.heartbeat'>(transfer.shouldHandOver),
@@ -107,6 +115,8 @@ export const raft = setup({
     updateTerm: rule(terms.updateTerm),
     ignore: rule(terms.ignore),
     restartElectionTimer: rule(terms.restartElectionTimer),
+    waitOutGrace: rule(grace.waitOutGrace),
+    beginGrace: rule(grace.beginGrace),
 
     startPreVote: rule(election.startPreVote),
     startElection: rule(election.startElection),
@@ -136,6 +146,8 @@ export const raft = setup({
     backTrack: rule(leading.backTrack),
     startReadRound: rule(reading.startReadRound),
     confirmByLease: rule(reading.confirmByLease),
+    proposeTick: rule(ticks.proposeTick),
+    postponeTick: rule(ticks.postponeTick),
     stepDown: rule(leading.stepDown),
 
     startTransfer: rule(transfer.startTransfer),

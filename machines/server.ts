@@ -24,8 +24,9 @@
  *
  * Extensions from the thesis: pre-vote (§9.6), leader stickiness (§4.2.3), check quorum (§6.2),
  * ReadIndex and optional leases (§6.4), learners (§4.2.1) and leadership transfer (§3.10). In
- * addition, election timeouts grow with measured latency (`rules/timeouts.ts`), and a server with a
- * full or stalled disk avoids leadership.
+ * addition, election timeouts grow with measured latency (`rules/timeouts.ts`), a blocking entry
+ * starts a grace period (`rules/grace.ts`), a leader advances log time (`rules/ticks.ts`), and a
+ * server with a full or stalled disk avoids leadership.
  *
  * Limits: servers must not be Byzantine, and disks must keep synced data. `rules/lostState.ts`
  * detects some violations of the latter. Only leases depend on clock rates for safety.

@@ -54,14 +54,20 @@ export interface Settings {
   /** Maximum total size of the entries kept after compaction. */
   readonly trailingBytesMax: number;
   /**
-   * Whether the leader serves reads under a lease, without a heartbeat round. For safety, a server
-   * then grants no vote for the minimum election timeout after it starts. Must be the same on all
-   * servers.
+   * Whether the leader serves reads under a lease, without a heartbeat round. A lease lasts for the
+   * shortest minimum election timeout in its quorum, and at most 200 ms. Servers may differ in this
+   * setting and in their timeouts.
    */
   readonly leaseReads: boolean;
   /** Maximum drift between monotonic clocks, in percent. Leases are shortened by this much. */
   readonly clockDriftPercentMax: number;
 }
+
+/**
+ * The longest lease, in ms. It is no setting, because a server that restarts with other settings
+ * must know how long a lease that it has granted can last.
+ */
+export const leaseMsMax = 200;
 
 export const defaultSettings: Settings = {
   heartbeatMs: 50,

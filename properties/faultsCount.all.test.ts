@@ -24,6 +24,7 @@ const exceptions: Partial<Readonly<Record<FaultKind, string>>> = {
   drift: 'it exposes a lease that ignores drift, see below',
   secondProcess: 'it exposes a missing folder lock, see below',
   damageSnapshot: 'it strands a follower only after an outage, see snapshotDamage.all.test.ts',
+  cpuLoad: 'no effect of its own: it extends the timeouts of an election that has another cause',
   impatient: 'no effect of its own: short timeouts also split votes',
   ring: 'no effect of its own: clients that give up cause the same situations',
 };

@@ -14,6 +14,7 @@ import { durability } from '../machines/durability.test.js';
 import { election } from '../machines/election.test.js';
 import { follower } from '../machines/follower.js';
 import { following } from '../machines/following.test.js';
+import { grace } from '../machines/grace.test.js';
 import { installSnapshots } from '../machines/installSnapshot.test.js';
 import { leader } from '../machines/leader.js';
 import { leases } from '../machines/leases.test.js';
@@ -31,6 +32,7 @@ import { snapshotChunks } from '../machines/snapshotChunks.test.js';
 import { snapshots } from '../machines/snapshots.test.js';
 import { stickiness } from '../machines/stickiness.test.js';
 import { terms } from '../machines/terms.test.js';
+import { ticks } from '../machines/ticks.test.js';
 import { timers } from '../machines/timers.test.js';
 import { transfers } from '../machines/transfer.test.js';
 import { takingOver } from '../machines/transferTarget.test.js';
@@ -109,6 +111,8 @@ const topics: readonly Cases[] = [
   snapshotChunks,
   diskConditions,
   slowServers,
+  grace,
+  ticks,
 ];
 const cases = topics.flatMap((topic) => Object.values(topic));
 

@@ -127,6 +127,19 @@ function inputOf(
   };
 }
 
+/** The model has no membership changes (§6), no grace periods and no postponed ticks. */
+const unmodelled = [
+  'serving: ChangeMembers line 1',
+  'serving: timer.heartbeat line 4',
+  'serving: timer.heartbeat line 5',
+  'follower: timer.election line 1',
+  ...['follower', 'leader'].map((state) => `${state}: PreVoteRequest line 1`),
+  ...['leader', 'serving', 'transferring'].map((state) => `${state}: timer.heartbeat line 1`),
+];
+
+const untakenOf = (chart: RoleChart) =>
+  chart.untaken().filter((name) => !unmodelled.includes(name));
+
 const figure2: MakeServer = (start) => new Figure2(start);
 
 describe('every step of a role matches the Figure 2 model', () => {
@@ -136,9 +149,7 @@ describe('every step of a role matches the Figure 2 model', () => {
       const chart = roleChart(role, inputOf(threeServers, [], role === 'leader'));
       const paths = replayAllPaths(role, threeServers, chart, figure2);
       expect(paths).toBeGreaterThan(100);
-      // These transitions belong to membership changes (§6).
-      const changing = ['serving: ChangeMembers line 1', 'serving: timer.heartbeat line 3'];
-      expect(chart.untaken()).toEqual(role === 'leader' ? changing : []);
+      expect(untakenOf(chart)).toEqual([]);
     });
   }
 
@@ -146,8 +157,8 @@ describe('every step of a role matches the Figure 2 model', () => {
     const voters = ['S2', 'S3'];
     const chart = roleChart('follower', inputOf(voters, ['S1']));
     replayAllPaths('follower', voters, chart, figure2);
-    expect(chart.untaken()).toEqual([
-      'follower: timer.election line 1',
+    expect(untakenOf(chart)).toEqual([
+      'follower: timer.election line 2',
       'follower: TimeoutNowRequest line 3',
     ]);
   });

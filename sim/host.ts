@@ -19,6 +19,7 @@ import { memoryNetwork } from '../actors/transport/memoryTransport.js';
 import type { Transport } from '../actors/transport/transport.js';
 import type { ServerContext } from '../machines/context.js';
 import type { ServerId } from '../machines/entry.js';
+import type { Settings } from '../machines/settings.js';
 import { ActiveDiskFaults } from './disks/activeDiskFaults.js';
 import { DataFolder, type FolderContents } from './disks/dataFolder.js';
 import { SectorDisk } from './disks/disk.js';
@@ -109,6 +110,8 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources, Process
   /** The statechart context after the server's last step. It is kept while the server is down. */
   lastContext: ServerContext | undefined;
   isRetired = false;
+  ownSettings: Partial<Settings> | undefined;
+  readonly longEntryHooks = new Set<() => void>();
   readonly #environment: HostEnvironment<C, R>;
   readonly #sharedProcess: SharedProcess | undefined;
   #isBootstrapped = false;
@@ -282,6 +285,16 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources, Process
   /** Pauses the process in its next step, after the transition and before its effects. */
   stall(onEffect: OnFaultEffect): Heal {
     return addOneShotFault(this.#stepHooks, () => this.scheduler.pause(onEffect));
+  }
+
+  /** Makes the next entry block the process until `ms` from now. Without an end, it only pauses. */
+  blockInNextEntry(ms: number, onEffect: OnFaultEffect): Heal {
+    const endMs = this.#environment.clock.nowMs + ms;
+    return addOneShotFault(this.longEntryHooks, () => {
+      onEffect();
+      if (Number.isFinite(endMs)) this.time.stayBusyUntil(endMs);
+      return this.scheduler.pause(() => {});
+    });
   }
 
   /** Kills the process while it applies its next command. */

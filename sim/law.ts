@@ -58,6 +58,8 @@ export interface Watch {
    * healthy, connected majority, but has made no progress in replicating them.
    */
   stalled?(server: ServerId, ms: number): string | undefined;
+  /** For `ms`, the leader `server` has been free to append, but has not fired a due timer. */
+  timerOverdue?(server: ServerId, ms: number): string | undefined;
   /**
    * Checks that membership changes finish. `areOver` is true if the leader left joint consensus
    * within the time limit (`quietMs`) after the last fault and the first new commit.

@@ -12,6 +12,8 @@ import type { LogStore, SnapshotWriter } from '../actors/store/logStore.js';
 import { walStore } from '../actors/store/wal/walStore.js';
 import type { Transport } from '../actors/transport/transport.js';
 import type { ServerId } from '../machines/entry.js';
+import type { Settings } from '../machines/settings.js';
+import { withLongEntries, withTimers } from './addedWork.js';
 import { Digest } from './digest.js';
 import type { SectorDisk } from './disks/disk.js';
 import { type OnFaultEffect, reportFaultEffect } from './faults/heal.js';
@@ -40,6 +42,11 @@ export interface HostResources {
   readonly scheduler: ProcessScheduler;
   /** Active `impatient` faults, which make every randomized timer as short as possible. */
   readonly shortTimerFaults: ReadonlySet<OnFaultEffect>;
+  readonly actor: { readonly logTimeMs: number } | undefined;
+  /** The settings that a `reconfigure` fault has given to this host. */
+  readonly ownSettings: Partial<Settings> | undefined;
+  /** The active `longEntry` faults, which wait for the next entry. */
+  readonly longEntryHooks: ReadonlySet<() => void>;
   /** The random part of the election timeout that the server set last, in ms. */
   electionJitterMs: number;
   /** Called before a command is applied. Throws to simulate the death of the process. */
@@ -82,18 +89,22 @@ export function withHostResources<C, R, O extends ProgramServerOptions>(
 ): O & Omit<ServerActorOptions, 'transport'> {
   const { number, scheduler, time } = host;
   const { isAlive } = hostProcess;
-  const { turns } = environment.schedule;
+  const { turns, timersAtMs } = environment.schedule;
   const { protocolTrace } = environment;
   const random = serverRandom(environment.seed, number + hostProcess.number * 64);
   const wake = (run: () => void) => scheduler.dispatch('timers', () => isAlive() && run());
   const beforeApply = (entry: AppliedEntry) => isAlive() && host.beforeApply(entry);
+  const timed = withTimers(options.stateMachine, timersAtMs, () => host.actor?.logTimeMs ?? 0);
   return {
     ...options,
-    stateMachine: withApplyHook(options.stateMachine, beforeApply),
+    stateMachine: withApplyHook(withLongEntries(timed, host.longEntryHooks), beforeApply),
     store: withNoteOfProcess(hostStore(environment, host), isAlive),
     random: hostRandom(random, host),
     clock: processClock(environment.clock, time, { isAlive, wake, turnMs: turns?.turnMs }),
     turnLimits: turns,
+    ...(host.ownSettings === undefined
+      ? { earlierLeaseMs: 0 }
+      : { settings: { ...options.settings, ...host.ownSettings } }),
     machine: environment.machine,
     protocolTrace: protocolTrace && ((line) => isAlive() && protocolTrace(line)),
   };

@@ -68,6 +68,13 @@ export interface Schedule<C = unknown> {
   readonly quietMs?: number;
   /** The minimum latency of a Raft message, in ms. Default 1. */
   readonly latencyMs?: number;
+  /**
+   * Whether servers get the signals of TCP: closed connections, fragments of messages with entries,
+   * and the time in a handshake. Default false.
+   */
+  readonly connectionSignals?: boolean;
+  /** The times at which the state machine has extra timers, in virtual ms. They change nothing. */
+  readonly timersAtMs?: readonly number[];
   /** Extra fsync latency of each server's disk, by server number, in ms. */
   readonly slowDisksMs?: readonly number[];
   /** Size of a log segment, at least 2 KiB. Default 256 KiB. */

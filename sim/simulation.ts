@@ -33,8 +33,8 @@
  * - A fault that destroys durable state is skipped unless a quorum of intact folders remains.
  *
  * Limits: the TCP transport, TLS and the Node file system adapter are not simulated. Computation
- * takes no virtual time, so a run says nothing about performance. A run samples one interleaving;
- * `explore/` covers all of them within small bounds.
+ * takes no virtual time except under the fault `longEntry`, so a run says nothing about speed. A
+ * run samples one interleaving; `explore/` covers all of them within small bounds.
  */
 
 import { type Codec, jsonCodec, type MakeStateMachine } from '../actors/applying/stateMachine.js';
@@ -188,6 +188,7 @@ export class Simulation<C = unknown, R = unknown> {
     const dispatch = (to: number, deliver: () => void) => this.#hosts[to]!.whenRunning(deliver);
     const network = new Network(clock, seed, activeFaults, ids, schedule.deviations, dispatch);
     network.meetings.areTold = schedule.founders !== undefined;
+    network.meetings.carriesTime = network.hasSignals = schedule.connectionSignals === true;
     network.messageLatencyMs = schedule.latencyMs ?? network.messageLatencyMs;
     network.onLoss = ({ from, to, message }) => tracer.lost(ids[from]!, ids[to]!, message.type);
     network.onUnreadable = (from, reason) => observer.unreadable(this.#hosts[from]!, reason);

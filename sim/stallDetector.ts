@@ -1,6 +1,7 @@
 /**
- * Measures how long a leader fails to replicate its entries although a majority is healthy. The
- * quiet period cannot see such a stall, because its own proposals may end it.
+ * Measures how long a leader fails to replicate its entries although a majority is healthy, or to
+ * fire a timer although it is idle. The quiet period cannot see such a stall, because its
+ * own proposals may end it.
  */
 import type { ServerStep } from '../actors/serverActor.js';
 import type { ServerContext } from '../machines/context.js';
@@ -35,12 +36,15 @@ interface Sample {
 export class StallDetector {
   readonly #options: StallDetectorOptions;
   readonly #samples: (Sample | undefined)[] = [];
+  /** For each leader with a due timer: its last index, and since when it has been idle there. */
+  readonly #overdue = new Map<number, { readonly index: number; readonly sinceMs: number }>();
 
   constructor(options: StallDetectorOptions) {
     this.#options = options;
   }
 
-  onStep(host: Host<any, any>, { after: { context } }: ServerStep): void {
+  onStep(host: Host<any, any>, { event, after: { context } }: ServerStep): void {
+    if (event?.type === 'timer.heartbeat') this.#checkTimers(host, context);
     const { clock, observer } = this.#options;
     const [previous, atMs] = [this.#samples[host.number], clock.nowMs];
     if (context.leadership === undefined || context.commitIndex === context.log.lastIndex) {
@@ -56,6 +60,22 @@ export class StallDetector {
     const stalledSinceMs = isStalled ? Math.max(previous.stalledSinceMs, healedMs) : atMs;
     this.#samples[host.number] = { atMs, progress, stalledSinceMs };
     if (isStalled) observer.ask(host, (watch) => watch.stalled?.(host.id, atMs - stalledSinceMs));
+  }
+
+  #checkTimers(host: Host<any, any>, { leadership, disk, log }: ServerContext): void {
+    const { clock, observer, activeFaults } = this.#options;
+    const actor = host.actor!;
+    const mayAppend =
+      leadership !== undefined && !leadership.transfer && disk === 'ok' && !actor.pause.isHolding;
+    const isIdle = mayAppend && actor.lastApplied === log.lastIndex;
+    const dueMs = isIdle ? actor.stateMachine.dueMs?.() : undefined;
+    if (dueMs === undefined || dueMs > actor.wallMs())
+      return void this.#overdue.delete(host.number);
+    const overdue = this.#overdue.get(host.number);
+    if (overdue?.index !== log.lastIndex)
+      return void this.#overdue.set(host.number, { index: log.lastIndex, sinceMs: clock.nowMs });
+    const ms = clock.nowMs - Math.max(overdue.sinceMs, activeFaults.healedMs);
+    observer.ask(host, (watch) => watch.timerOverdue?.(host.id, ms));
   }
 
   #hasHealthyMajority(leader: Host<any, any>, context: ServerContext): boolean {

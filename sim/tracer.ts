@@ -50,7 +50,7 @@ export class Tracer {
       type: 'step',
       server: this.#traceNameOf(server),
       event: event?.type ?? 'Restart',
-      ...(event !== undefined && 'from' in event && { from: this.#traceNameOf(event.from) }),
+      ...(event !== undefined && 'term' in event && { from: this.#traceNameOf(event.from) }),
       role: roleOf(after),
       term: currentTerm,
       ...(votedFor !== undefined && { votedFor: this.#traceNameOf(votedFor) }),

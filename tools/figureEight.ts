@@ -21,11 +21,7 @@ import { type LogMark, toSvg } from '../ui/runPage/toSvg.js';
 
 export const figureEightPath = path.join('docs', 'pictures', 'figure-eight.svg');
 
-const searchOptions = {
-  servers: [3, 3],
-  faults: ['isolate', 'partition', 'crash'],
-  seed: 2,
-} as const;
+const searchOptions = { seed: 1 } as const;
 
 const { machine } = allMutants.find(({ id }) => id === 'B16')!;
 
@@ -112,9 +108,7 @@ function describeWindow({ when, ...window }: FaultWindow): string {
 
 function describeFault({ dur, fault }: FaultWindow): string {
   if (fault.kind === 'partition') {
-    const side = fault.side
-      .filter((number) => number < searchOptions.servers[0])
-      .map((number) => `s${number + 1}`);
+    const side = fault.side.map((number) => `s${number + 1}`);
     return `cut off ${side.join(' and ')}, for ${dur} ms`;
   }
   const { kind, server } = fault as { readonly kind: string; readonly server: string };

@@ -1,6 +1,6 @@
 /** Tests reads at the leader, and the ticks that advance log time. */
 import { describe, expect, it } from 'vitest';
-import type { ProposedEntry } from '../../machines/entry.js';
+import { type ProposedEntry, proposal } from '../../machines/entry.js';
 import { stateMachineOf } from '../../properties/testSupport/actorHarness.js';
 import { ManualClock } from '../../properties/testSupport/manualClock.js';
 import type { SettleCallback } from '../outcome.js';
@@ -21,6 +21,7 @@ function startReads(dueMs?: number) {
       if (flags.mayPropose) proposed.push({ entry, settle });
       return flags.mayPropose;
     },
+    onTickDue: () => proposed.push({ entry: proposal('tick'), settle: () => {} }),
     runGuarded(run) {
       try {
         run();

@@ -15,6 +15,8 @@ export interface LeaderReadsOptions {
   readonly isLeader: () => boolean;
   /** Proposes an entry, and returns whether it was appended to the log. */
   readonly propose: (entry: ProposedEntry, settle: SettleCallback) => boolean;
+  /** Tells the statechart that a timer is due. It decides when the `tick` entry is proposed. */
+  readonly onTickDue: () => void;
   /** Runs a timer's callback, and stops the server if it throws. */
   readonly runGuarded: (run: () => void) => void;
 }
@@ -41,8 +43,8 @@ export class LeaderReads {
 
   /** Schedules a `tick` entry for the state machine's next timer, in case the log stays idle. */
   scheduleTick(): void {
-    const { stateMachine, clock, isLeader, runGuarded, propose } = this.#options;
-    const dueMs = stateMachine.dueMs?.();
+    const { stateMachine, clock, isLeader, runGuarded, onTickDue } = this.#options;
+    const dueMs = isLeader() ? stateMachine.dueMs?.() : undefined;
     if (dueMs === undefined) return this.#cancelTick();
     const waitMs = Math.min(Math.max(dueMs - clock.wallMs(), 1), tickWaitMaxMs);
     const atMs = clock.monotonicMs() + waitMs;
@@ -54,7 +56,7 @@ export class LeaderReads {
       this.#tickTimer = undefined;
       if (!isLeader()) return;
       runGuarded(() => {
-        if (this.#isTimerDue()) propose(proposal('tick'), () => {});
+        if (this.#isTimerDue()) onTickDue();
         else this.scheduleTick();
       });
     });

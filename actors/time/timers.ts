@@ -47,7 +47,6 @@ export class Timers {
     heartbeat: inactiveTimer(),
   };
   #lastOverdueMs = Number.NEGATIVE_INFINITY;
-  #graceEndMs = Number.NEGATIVE_INFINITY;
   #isStopped = false;
   #isSuspended = false;
 
@@ -65,26 +64,6 @@ export class Timers {
     timer.periodMs = minMs + jitterMs;
     timer.deadlineMs = this.#clock.monotonicMs() + timer.periodMs;
     if (timer.wakeMs > timer.deadlineMs) this.#scheduleWake(name, timer, timer.periodMs);
-  }
-
-  /**
-   * Lets the running timers start over, with the same periods. A leader sends a heartbeat at once,
-   * so that the followers can respond before it checks its quorum. For `graceMs`, neither
-   * timer fires, and a leader only sends heartbeats.
-   */
-  restart(graceMs = 0): void {
-    this.#graceEndMs = Math.max(this.#graceEndMs, this.#clock.monotonicMs() + graceMs);
-    for (const name of timerNames) {
-      const timer = this.#timers[name];
-      if (timer.deadlineMs === Number.POSITIVE_INFINITY) continue;
-      timer.deadlineMs = this.#clock.monotonicMs() + timer.periodMs;
-      if (name === 'heartbeat') this.#clock.defer(() => this.#listener.onHeartbeatOverdue());
-    }
-  }
-
-  /** Whether the grace period of `restart` is running. */
-  get isInGrace(): boolean {
-    return this.#clock.monotonicMs() < this.#graceEndMs;
   }
 
   clear(name: TimerName): void {
@@ -154,11 +133,6 @@ export class Timers {
     const remainingMs = timer.deadlineMs - this.#clock.monotonicMs();
     if (remainingMs > 0) {
       if (timer.wakeMs > timer.deadlineMs) this.#scheduleWake(name, timer, remainingMs);
-      return;
-    }
-    if (this.isInGrace) {
-      this.set({ type: 'setTimer', timer: name, minMs: timer.periodMs, maxMs: timer.periodMs });
-      if (name === 'heartbeat') this.#listener.onHeartbeatOverdue();
       return;
     }
     timer.deadlineMs = Number.POSITIVE_INFINITY;

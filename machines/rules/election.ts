@@ -6,6 +6,7 @@ import type { ServerId } from '../entry.js';
 import { invariant } from '../invariant.js';
 import type { Message } from '../messages.js';
 import { isLost, isQuorum } from '../quorum.js';
+import { isInGrace } from './grace.js';
 import { persistVote, savedIndexPatch, send, sendAfterWrite } from './persistence.js';
 import { electionResultTimer, estimatedElectionMs, followerTimer, retryTimer } from './timeouts.js';
 
@@ -198,6 +199,14 @@ export function refusePreVote(
  */
 export function hearsFromLeader(context: ServerContext, event: { readonly atMs: number }): boolean {
   return event.atMs - context.leaderContactMs < followerTimer(context).minMs;
+}
+
+/** Whether this follower must ignore a candidate, because its leader may be alive. */
+export function isWaitingForLeader(
+  context: ServerContext,
+  event: { readonly atMs: number },
+): boolean {
+  return hearsFromLeader(context, event) || isInGrace(context, event);
 }
 
 /** Whether a quorum has responded to this leader within the minimum election timeout. */

@@ -8,6 +8,7 @@ import {
 import type { Effect, Persist, Send } from '../effects.js';
 import type { Entry, ServerId } from '../entry.js';
 import { invariant } from '../invariant.js';
+import { leaseMsMax } from '../settings.js';
 import { assertOneLeader, assertSameEntry } from './lostState.js';
 import { persistEntries, sendAfterWrite } from './persistence.js';
 import { followerTimer, longestSilenceMs } from './timeouts.js';
@@ -131,8 +132,8 @@ export function waitOn(context: ServerContext, event: EventOf<'pieceArrived'>): 
 
 /**
  * Shortens the election timeout after the leader's connection has closed. A closed connection means
- * that the leader is down rather than slow, so the extra time for a busy leader is removed. The
- * timeout still counts from the last contact.
+ * that the leader is down rather than slow, so the extra time for a busy leader and any grace
+ * period end. The timeout still counts from the last contact.
  */
 export function waitNoLonger(
   context: ServerContext,
@@ -143,7 +144,7 @@ export function waitNoLonger(
   const timer = followerTimer({ settings, pace });
   const remainingMs = (ms: number) => Math.max(0, ms - Math.floor(atMs - leaderContactMs));
   return {
-    patch: { leaderId: undefined, pace },
+    patch: { leaderId: undefined, pace, graceEndMs: Number.NEGATIVE_INFINITY },
     effects: [{ ...timer, minMs: remainingMs(timer.minMs), maxMs: remainingMs(timer.maxMs) }],
   };
 }
@@ -174,6 +175,7 @@ function successResponse(
   configurationIndex: number,
   awaitedWrite = context.voteNumber,
 ): Send {
+  const leaseMs = Math.floor(context.settings.electionTimeoutMinMs);
   return sendAfterWrite(
     event.from,
     {
@@ -184,7 +186,7 @@ function successResponse(
       success: true,
       matchIndex,
       conflictTerm: 0,
-      conflictIndex: 0,
+      conflictIndex: leaseMs < leaseMsMax ? leaseMs : 0,
       round: event.round,
       sentMs: event.sentMs,
       configurationIndex,

@@ -24,7 +24,7 @@ import {
 import { quorumValue } from '../quorum.js';
 import { hasLostAcknowledgedEntries } from './lostState.js';
 import { persistEntries, savedIndexPatch } from './persistence.js';
-import { confirmPendingReads } from './reads.js';
+import { confirmPendingReads, leaseStartOf } from './reads.js';
 import { heartbeatEffect, resendChunk } from './sending.js';
 import {
   deferUnneededFollowers,
@@ -49,6 +49,7 @@ export function becomeLeader(context: ServerContext, event: { readonly atMs: num
     spared: [],
     transfer: undefined,
     hasToldTimeoutNow: false,
+    isTickPostponed: false,
   };
   const noOp = toEntries(context, [proposal('noOp')], 0);
   const { patch, effects } = appendAndReplicate(
@@ -119,7 +120,7 @@ export function recordMatch(
   invariant(event.matchIndex <= context.log.lastIndex, 'Log Matching', `${event.from} is ahead`);
   return handleResponse(
     context,
-    event,
+    { from: event.from, atMs: event.atMs, sentMs: leaseStartOf(context, event) },
     event.round,
     afterAccepted(progress, event.matchIndex, event.atMs),
   );

@@ -4,6 +4,7 @@ import type { Effect } from '../effects.js';
 import { type Leadership, patchLeadership } from '../leadership.js';
 import { patchContext } from '../patchContext.js';
 import { quorumValue } from '../quorum.js';
+import { leaseMsMax, type Settings } from '../settings.js';
 import { heartbeatEffect } from './sending.js';
 import { flushDeferredFollowers } from './thriftyReplication.js';
 
@@ -38,12 +39,28 @@ export function holdsLease(context: ServerContext, event: EventOf<'ReadRequest'>
   const { progress, noOpIndex, hasToldTimeoutNow } = context.leadership!;
   if (!settings.leaseReads || hasToldTimeoutNow) return false;
   if (context.commitIndex < noOpIndex) return false;
-  const { electionTimeoutMinMs, clockDriftPercentMax } = settings;
-  const leaseMs = electionTimeoutMinMs * (1 - clockDriftPercentMax / 100);
+  // The only remaining voter would not wait for a removed leader.
+  if (!configuration.voters.some((voterSet) => voterSet.includes(id))) return false;
+  const leaseMs = ownLeaseMs(settings) * (1 - settings.clockDriftPercentMax / 100);
   const leaseStartMs = quorumValue(configuration.voters, (server) =>
     server === id ? event.atMs : (progress[server]?.answeredSentMs ?? Number.NEGATIVE_INFINITY),
   );
   return event.atMs < leaseStartMs + leaseMs;
+}
+
+/**
+ * Returns the time from which a success supports the lease. If the follower withholds its vote for
+ * less than this leader's lease, the response counts as older by the difference.
+ */
+export function leaseStartOf(
+  { settings }: ServerContext,
+  { sentMs, conflictIndex: grantedMs }: EventOf<'AppendEntriesResponse'>,
+): number {
+  return grantedMs === 0 ? sentMs : sentMs - Math.max(0, ownLeaseMs(settings) - grantedMs);
+}
+
+function ownLeaseMs({ electionTimeoutMinMs }: Settings): number {
+  return Math.min(electionTimeoutMinMs, leaseMsMax);
 }
 
 /** Confirms reads at the current commit index. Under a lease no other leader can exist. */

@@ -81,12 +81,11 @@ function startSnapshotTransfers(
 export function recordInstall(context: ServerContext, event: SnapshotResponse): RuleResult {
   const progress = context.leadership!.progress[event.from];
   if (progress === undefined) return noChange;
-  // `sentMs` is 0 if the follower delayed its response until a disk write finished.
-  const timing = event.sentMs === 0 ? withoutSendTime(event) : event;
+  // The response does not say how long its sender withholds votes, so it extends no lease.
   const { round } = progress;
   return handleResponse(
     context,
-    timing,
+    withoutSendTime(event),
     round,
     afterAccepted(progress, event.baseIndex, event.atMs),
   );

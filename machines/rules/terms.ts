@@ -3,6 +3,7 @@ import type { EventOf, RuleResult, ServerContext } from '../context.js';
 import { invariant } from '../invariant.js';
 import type { Message } from '../messages.js';
 import { isQuorum } from '../quorum.js';
+import { isWaitingForLeader } from './election.js';
 import { persistVote } from './persistence.js';
 import { electionResultTimer, followerTimer } from './timeouts.js';
 
@@ -17,9 +18,23 @@ export function updateTerm(context: ServerContext, event: Message): RuleResult {
       leaderId: undefined,
       writeNumber: write.number,
       voteNumber: write.number,
+      ...(event.type === 'RequestVoteRequest' && withoutStickiness(context, event)),
     },
     effects: [write],
   };
+}
+
+/**
+ * A server that adopts a candidate's term must also answer that candidate. It had given up on its
+ * leader, but its timeout may have grown since, so that the last contact would look recent again.
+ */
+function withoutStickiness(
+  context: ServerContext,
+  event: EventOf<'RequestVoteRequest'>,
+): RuleResult['patch'] {
+  if (event.isTransfer || !isWaitingForLeader(context, event)) return {};
+  const never = Number.NEGATIVE_INFINITY;
+  return { leaderContactMs: never, graceEndMs: never, earlierLeaseEndMs: never };
 }
 
 /**

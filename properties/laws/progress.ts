@@ -19,6 +19,10 @@ export const progress: Law = {
         ms > stallMsMax
           ? `nothing was replicated for ${Math.floor(ms)} ms, although a majority was healthy`
           : undefined,
+      timerOverdue: (_, ms) =>
+        ms > stallMsMax
+          ? `an idle leader has not fired a timer for ${Math.floor(ms)} ms`
+          : undefined,
       leftAlone(tookMs) {
         if (tookMs === undefined) return 'nothing was committed';
         sometimes['the cluster was left alone, and went on']++;

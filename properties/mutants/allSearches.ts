@@ -63,8 +63,13 @@ function raftSearch(): ScheduleSearch {
     .tuple(
       withCatchUps(fc.oneof(schedules(), deposedLeaders())),
       fc.constantFrom(false, false, true),
+      fc.boolean(),
     )
-    .map(([schedule, thrifty]) => ({ ...schedule, settings: { ...schedule.settings, thrifty } }));
+    .map(([schedule, thrifty, connectionSignals]) => ({
+      connectionSignals,
+      ...schedule,
+      settings: { ...schedule.settings, thrifty },
+    }));
   return {
     schedules: sometimesThrifty,
     play: (testCase: Case) => play(testCase, options),

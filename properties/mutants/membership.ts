@@ -1,7 +1,7 @@
 /** Mutants of membership changes (§6, thesis §4). */
 
+import { KnownServers } from '../../actors/transport/knownServers.js';
 import * as changing from '../../machines/rules/membership.js';
-import { PeerVerifier } from '../../sim/network/peerIdentity.js';
 import { type GuardArguments, type Mutant, provide } from './mutant.js';
 import { mutantSchedules } from './mutantSchedules.js';
 import { replaceIn } from './sourceReplacement.js';
@@ -131,7 +131,11 @@ export const membershipMutants: readonly Mutant[] = [
     bug: 'Peers accept a server that returns with an empty disk under its old id.',
     breaks: ['Leader Completeness', 'Durable Votes', 'State Machine Safety', 'Election Safety'],
     pinned: mutantSchedules.B50!,
-    part: { target: PeerVerifier.prototype, method: 'accepts', wrap: () => () => true },
+    part: {
+      target: KnownServers.prototype,
+      method: 'validateStoreId',
+      wrap: () => () => undefined,
+    },
   },
   {
     id: 'members-last-entry',

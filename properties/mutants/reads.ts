@@ -51,8 +51,8 @@ export const readMutants: readonly Mutant[] = [
     pinned: mutantSchedules.B39!,
     text: replaceIn(
       'machines/rules/reads.ts',
-      'electionTimeoutMinMs * (1 - clockDriftPercentMax / 100)',
-      'electionTimeoutMinMs + 0 * clockDriftPercentMax',
+      'ownLeaseMs(settings) * (1 - settings.clockDriftPercentMax / 100)',
+      'ownLeaseMs(settings)',
     ),
     unitTest: 'machines/leases.test.ts',
   },
@@ -62,6 +62,19 @@ export const readMutants: readonly Mutant[] = [
     breaks: ['Confirmed Reads', 'Fresh Reads'],
     machine: provide({ guards: { holdsLease: holdsLeaseAfterTimeoutNow } }),
     pinned: mutantSchedules.B40!,
+  },
+  {
+    id: 'lease-unequal',
+    bug: 'A lease ignores that the followers have a shorter election timeout.',
+    breaks: ['Confirmed Reads', 'Fresh Reads'],
+    text: replaceIn('machines/rules/leading.ts', 'leaseStartOf(context, event)', 'event.sentMs'),
+  },
+  {
+    id: 'lease-restart',
+    bug: 'A server that restarts with other settings forgets the lease that it has granted.',
+    breaks: ['Confirmed Reads', 'Fresh Reads'],
+    text: replaceIn('machines/rules/grace.ts', 'atMs < context.earlierLeaseEndMs', 'false'),
+    unitTest: 'machines/grace.test.ts',
   },
   {
     id: 'read-refusal',

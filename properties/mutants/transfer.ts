@@ -8,6 +8,12 @@ import { replaceIn } from './sourceReplacement.js';
 
 export const transferMutants: readonly Mutant[] = [
   {
+    id: 'tick-lost',
+    bug: 'A tick that falls due during a transfer is forgotten, even if the transfer fails.',
+    breaks: ['Progress'],
+    text: replaceIn('machines/rules/ticks.ts', 'isTickPostponed: true', 'isTickPostponed: false'),
+  },
+  {
     id: 'B61',
     bug: 'A leader keeps appending during a transfer.',
     breaks: ['Successor Is Ready'],

@@ -8,6 +8,12 @@ import { replaceIn } from './sourceReplacement.js';
 
 export const voteMutants: readonly Mutant[] = [
   {
+    id: 'grace-unbounded',
+    bug: 'A server that was frozen in an entry ignores elections for as long again.',
+    breaks: ['Progress'],
+    text: replaceIn('machines/rules/grace.ts', 'event.atMs + graceMs', 'event.atMs + event.ms'),
+  },
+  {
     id: 'B1',
     bug: 'A vote is sent before it is saved.',
     breaks: ['Durable Votes', 'Election Safety', 'Leader Completeness', 'State Machine Safety'],

@@ -25,12 +25,21 @@ export function arbitraryTime(forMs: number): fc.Arbitrary<number> {
   );
 }
 
-/** All fault kinds except those that `memberChanges.ts` and `snapshotDamage.ts` generate. */
-export type SketchedKind = Exclude<FaultKind, 'change' | 'rejoin' | 'damageSnapshot'>;
+/** The kinds that `memberChanges.ts`, `snapshotDamage.ts` and `criticalMoments.ts` generate. */
+const unsketchedKinds = [
+  'change',
+  'rejoin',
+  'damageSnapshot',
+  'longEntry',
+  'cpuLoad',
+  'reconfigure',
+] as const satisfies readonly FaultKind[];
+
+export type SketchedKind = Exclude<FaultKind, (typeof unsketchedKinds)[number]>;
 
 /** Whether faults of this kind are built from a `FaultSketch`, rather than by another generator. */
 export function isSketchedKind(kind: FaultKind): kind is SketchedKind {
-  return kind !== 'change' && kind !== 'rejoin' && kind !== 'damageSnapshot';
+  return unsketchedKinds.every((other) => other !== kind);
 }
 
 /** Random parameters for building any kind of fault. `kind` indexes the list of enabled kinds. */

@@ -127,7 +127,7 @@ function timeoutNowBlocker(): fc.Arbitrary<Fault> {
 export const forMsDefault = 4_000;
 
 /** The subset of `ScheduleOptions` that applies to schedules built from a fault template. */
-interface TemplateOptions<C> {
+export interface TemplateOptions<C> {
   readonly command?: fc.Arbitrary<C>;
   readonly query?: fc.Arbitrary<unknown>;
   readonly faults?: readonly FaultKind[];
@@ -208,19 +208,27 @@ interface RequestGenerators<C> {
 }
 
 /** Builds a load in which two clients take turns sending the given commands. */
-function commandLoad<C>(startMs: number, everyMs: number, commands: readonly C[]): LoadItem<C>[] {
+export function commandLoad<C>(
+  startMs: number,
+  everyMs: number,
+  commands: readonly C[],
+): LoadItem<C>[] {
   return commands.map((command, n) => ({ at: startMs + n * everyMs, client: n % 2, command }));
 }
 
 /** Spreads the queries over five clients, so that some reach a deposed leader. */
-function readLoad<C>(startMs: number, everyMs: number, queries: readonly unknown[]): LoadItem<C>[] {
+export function readLoad<C>(
+  startMs: number,
+  everyMs: number,
+  queries: readonly unknown[],
+): LoadItem<C>[] {
   return queries.map((query, n) => {
     const item = { at: startMs + n * everyMs, client: n % 5 };
     return query === undefined ? item : { ...item, query };
   });
 }
 
-function arrayOf<T>(
+export function arrayOf<T>(
   element: fc.Arbitrary<T>,
   minLength: number,
   maxLength: number,

@@ -11,6 +11,7 @@ import type { Fault, FaultKind, FaultWindow } from '../../sim/faults/fault.js';
 import { faultRules, survivableKinds } from '../../sim/faults/faults.js';
 import { type LoadItem, type Schedule, sessionClientsFrom } from '../../sim/schedule.js';
 import { permanentFaultMs, quietPeriodMs } from '../laws/quietPeriod.js';
+import { withCriticalMoments } from './criticalMoments.js';
 import { arbitraryChain, type FaultChain } from './faultChains.js';
 import {
   arbitrarySketch,
@@ -140,7 +141,7 @@ export function schedules<C = number>(options: ScheduleOptions<C> = {}): Schedul
     );
   const hasFixedSize = requestedServers !== undefined;
   const withChanges = withMemberChanges(baseSchedules, { faults, hasFixedSize, forMs });
-  return withSnapshotDamage(withChanges, faults);
+  return withCriticalMoments(withSnapshotDamage(withChanges, faults), { ...options, faults });
 }
 
 /** Generates a schedule of random faults, without a template. */

@@ -289,7 +289,7 @@ export const targetedSchedules: Readonly<Record<string, Schedule<number>>> = {
   ),
 
   // An isolated leader is asked to transfer leadership to a server that responded recently.
-  'transferring: timer.heartbeat line 1': threeServerSchedule(1_100, [
+  'transferring: timer.heartbeat line 2': threeServerSchedule(1_100, [
     ...firstServerLeads,
     isolateServer(500, 0, untilEndMs),
     ...repeatedTransfers(600, 1, 1),

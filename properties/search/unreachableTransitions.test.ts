@@ -10,7 +10,6 @@ const leading = (overrides: object = {}) => ({
 const timeoutNow = (term: number) =>
   ({ type: 'TimeoutNowRequest', from: 'b', atMs: 0, term }) as const;
 const proposal = { type: 'ClientRequest', proposals: [], wallMs: 0, atMs: 0 } as const;
-const fragment = { type: 'pieceArrived', from: 'b', atMs: 0 } as const;
 const stored = { type: 'snapshotStored', snapshot: undefined as never, atMs: 0 } as const;
 
 function started(): ScriptedDiskRun {
@@ -46,9 +45,5 @@ describe('Unreachable Lines', () => {
     expect(run.steps('a', {}, stored)).toBeUndefined();
     run.steps('a', leading());
     expect(run.steps('a', {}, stored)).toMatch(/leads/u);
-  });
-
-  it('is violated by a message fragment', () => {
-    expect(started().steps('a', {}, fragment)).toMatch(/a fragment of a message from b/u);
   });
 });

@@ -24,10 +24,6 @@ export const unreachable: Readonly<Record<string, string>> = {
     'A new leader abandons any snapshot that it was receiving, and gets no more events for it.',
   'settled: ChangeMembers line 1':
     'This change only updates addresses, and simulated servers never move.',
-  'follower: pieceArrived line 1':
-    'Only TCP fragments long messages; the simulated network delivers them whole.',
-  'follower: connectionEnded line 1':
-    'Only TCP has connections; the simulated network delivers each message separately.',
 };
 
 /** The invariant that no server takes a transition that is listed as {@link unreachable}. */
@@ -62,10 +58,6 @@ class UnreachableTransitionsWatch implements Watch {
       case 'snapshotStored':
         if (leadership === undefined) return undefined;
         return `${server} leads, but stored a snapshot from another server`;
-      case 'pieceArrived':
-        return `${server} got a fragment of a message from ${event.from}`;
-      case 'connectionEnded':
-        return `${server} lost a connection to ${event.from}, but there are no connections`;
       default:
         return undefined;
     }

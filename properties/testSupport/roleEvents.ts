@@ -53,6 +53,8 @@ function timersAndClients(context: ServerContext): ServerEvent[] {
     { type: 'timer.heartbeat', atMs },
     { type: 'timer.heartbeat', atMs: lateMs },
     { type: 'heartbeatOverdue', atMs: lateMs },
+    { type: 'entryBlocked', ms: 0, atMs },
+    { type: 'tickDue', atMs },
     { type: 'diskChanged', disk: disk === 'ok' ? 'full' : 'ok', atMs },
     { type: 'paceMeasured', syncMs: 0, pauseMs: 0, crowdMs: 0, atMs },
     { type: 'pieceArrived', from: 'S2', atMs },

@@ -51,6 +51,7 @@ export interface ServerSetup {
   readonly term?: number;
   readonly votedFor?: ServerId;
   readonly settings?: Partial<Settings>;
+  readonly earlierLeaseMs?: number;
 }
 
 export type StartServer = (setup?: ServerSetup) => ServerHarness;
@@ -83,6 +84,7 @@ export class ServerHarness {
         entries,
         snapshot: setup.snapshot ?? (base ? snapshotAt(base.index, base.term, voters) : noSnapshot),
         nowMs: 0,
+        earlierLeaseMs: setup.earlierLeaseMs,
       },
       machine,
     );

@@ -59,8 +59,8 @@ export const catalogue: Readonly<Record<string, CatalogueRow>> = {
     inRuns: `long partitions or crashes, with ${randomSettingsNote}`,
   },
   P6: { description: 'a pause, and then a stale clock', kinds: ['pause'] },
-  P7: { description: 'a slow server', kinds: ['slowDisk', 'sluggish'] },
-  P8: { description: 'a stall inside a handler', kinds: ['pause', 'stall'] },
+  P7: { description: 'a slow server', kinds: ['slowDisk', 'sluggish', 'cpuLoad'] },
+  P8: { description: 'a stall inside a handler', kinds: ['pause', 'stall', 'longEntry'] },
   P9: {
     description: 'a different order of simultaneous events',
     notInRuns:
@@ -81,7 +81,7 @@ export const catalogue: Readonly<Record<string, CatalogueRow>> = {
   C4: { description: 'a strobing clock', kinds: ['strobe'] },
   C5: {
     description: 'timers that are late, or equal on several servers',
-    kinds: ['pause', 'impatient'],
+    kinds: ['pause', 'impatient', 'reconfigure'],
   },
 
   D1: { description: 'a crash loses unsynced writes', kinds: ['crash'] },

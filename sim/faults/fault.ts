@@ -89,6 +89,20 @@ export type Fault =
   | { readonly kind: 'sluggish'; readonly server: Target; readonly extraMs: number }
   /** Suspends the process in its next step, after the transition and before its effects. */
   | { readonly kind: 'stall'; readonly server: Target }
+  /** Makes the next entry that the server applies block its process until the fault ends. */
+  | { readonly kind: 'longEntry'; readonly server: Target }
+  /** Makes the server measure `tasks` runnable tasks per processor, which extends its timeouts. */
+  | { readonly kind: 'cpuLoad'; readonly server: Target; readonly tasks: number }
+  /**
+   * Kills the process. When the fault ends, it restarts with other settings, and keeps them. Its
+   * election timeout is then between 1 and 1.5 times `electionTimeoutMs`.
+   */
+  | {
+      readonly kind: 'reconfigure';
+      readonly server: Target;
+      readonly electionTimeoutMs: number;
+      readonly leaseReads: boolean;
+    }
   /** Kills the process while it applies its next command. */
   | { readonly kind: 'outOfMemory'; readonly server: Target }
   /** Adds `extraMs` to every fsync of one server. */

@@ -98,6 +98,20 @@ export const hostFaults = {
     begin: ({ host, mattered }) => host!.stall(mattered),
   },
 
+  longEntry: {
+    ids: ['P8'],
+    expected: 'masked',
+    effectiveWhen: 'the server applied an entry',
+    begin: ({ host, dur, mattered }) => host!.blockInNextEntry(dur, mattered),
+  },
+
+  cpuLoad: {
+    ids: ['P7'],
+    expected: 'masked',
+    effectiveWhen: 'the server measured the load',
+    begin: ({ host, fault, mattered }) => host!.time.addLoad(fault.tasks, mattered),
+  },
+
   outOfMemory: {
     ids: ['P13', 'P2'],
     expected: 'masked',
@@ -173,6 +187,23 @@ export const hostFaults = {
     begin: ({ host, mattered }) => {
       if (host!.actor?.transferLeadership(undefined) === undefined) mattered();
       return noopHeal;
+    },
+  },
+
+  reconfigure: {
+    ids: ['C5'],
+    expected: 'masked',
+    effectiveWhen: runningDescription,
+    begin: ({ host, fault: { electionTimeoutMs, leaseReads }, mattered }) => {
+      const heartbeatMs = Math.floor(Math.min(50, electionTimeoutMs / 4));
+      host!.ownSettings = {
+        heartbeatMs,
+        commitNoticeMs: Math.min(10, heartbeatMs),
+        electionTimeoutMinMs: electionTimeoutMs,
+        electionTimeoutMaxMs: Math.ceil(1.5 * electionTimeoutMs),
+        leaseReads,
+      };
+      return host!.kill(mattered);
     },
   },
 

@@ -72,6 +72,13 @@ const fieldsByKind: { readonly [K in FaultKind]: FieldSchemas<Extract<Fault, { k
   crashAll: { everyMs: delayMs },
   sluggish: { server: target, extraMs: delayMs },
   stall: { server: target },
+  longEntry: { server: target },
+  cpuLoad: { server: target, tasks: { type: 'integer', minimum: 0, maximum: 1_000 } },
+  reconfigure: {
+    server: target,
+    electionTimeoutMs: { type: 'integer', minimum: 10, maximum: 60_000 },
+    leaseReads: { type: 'boolean' },
+  },
   outOfMemory: { server: target },
   slowDisk: { server: target, extraMs: delayMs },
   stallDisk: { server: target },

@@ -147,6 +147,17 @@ export const scheduleSchema: Schema = {
       description: 'The minimum latency of a Raft message, in ms.',
       default: 1,
     },
+    connectionSignals: {
+      type: 'boolean',
+      description: 'Whether servers learn of closed connections, fragments and the time of peers.',
+      default: false,
+    },
+    timersAtMs: {
+      type: 'array',
+      maxItems: 1_000,
+      description: 'The times at which the state machine has timers, which need a tick entry.',
+      items: timeSchema,
+    },
     slowDisksMs: {
       type: 'array',
       maxItems: 7,

@@ -1,16 +1,9 @@
 /** The simulated network, with the production codec. A message takes 1 to 2 ms without faults. */
 
-import { capabilities } from '../../actors/capabilities.js';
-import { Subject } from '../../actors/observing/rxjsImports.js';
-import type {
-  Forwarded,
-  Newcomer,
-  Transport,
-  TransportNotice,
-  TransportOptions,
-} from '../../actors/transport/transport.js';
+import type { Subject } from '../../actors/observing/rxjsImports.js';
+import type { Forwarded, Transport } from '../../actors/transport/transport.js';
 import { ByteReader, ByteWriter } from '../../actors/wire/bytes.js';
-import { decodeMessage, encodeMessage } from '../../actors/wire/wire.js';
+import { decodeMessage, encodeMessage, mayCarryEntries } from '../../actors/wire/wire.js';
 import type { ServerId } from '../../machines/entry.js';
 import type { Message } from '../../machines/messages.js';
 import { draw, purposes } from '../random.js';
@@ -18,129 +11,8 @@ import type { Deviation } from '../schedule.js';
 import type { VirtualClock } from '../time/virtualClock.js';
 import type { ActiveFaults, OutgoingMessage } from './activeFaults.js';
 import { type ConnectionEnd, SimulatedConnection } from './connection.js';
-import { PeerVerifier, type StoreIds } from './peerIdentity.js';
-
-export interface HandshakesOptions {
-  readonly clock: VirtualClock;
-  readonly activeFaults: ActiveFaults;
-  readonly ids: readonly ServerId[];
-  readonly endpoints: readonly (Endpoint | undefined)[];
-}
-
-/** Simulates the transport handshake, which admits or rejects peers and notifies removed ones. */
-export class Handshakes {
-  /**
-   * Whether each server learns its peers' store ids in handshakes and persists them. If false, all
-   * servers use one shared table of store ids.
-   */
-  areTold = false;
-  readonly #options: HandshakesOptions;
-  readonly #sharedStoreIds: StoreIds = new Map();
-
-  constructor(options: HandshakesOptions) {
-    this.#options = options;
-  }
-
-  /** Performs a handshake between the newly opened server `from` and every reachable peer. */
-  dialAll(from: number): void {
-    if (!this.areTold) return;
-    const { clock, activeFaults, ids, endpoints } = this.#options;
-    const local = endpoints[from]!;
-    clock.schedule(2 * latencyMs, () => {
-      for (const [to, remote] of endpoints.entries()) {
-        if (to === from || !local.isOpen || !remote?.isOpen) continue;
-        if (activeFaults.stops(from, to) || activeFaults.stops(to, from)) continue;
-        if (!this.accepts(from, to) || !this.accepts(to, from)) continue;
-        local.hands!.meet(ids[to]!, remote.hands!.storeId);
-        remote.hands!.meet(ids[from]!, local.hands!.storeId);
-      }
-    });
-  }
-
-  handsOf(endpoint: Endpoint, options: TransportOptions): PeerVerifier {
-    if (!this.areTold) return new PeerVerifier(options, this.#sharedStoreIds);
-    const knownStores = new Map(Object.entries(options.knownStores));
-    return new PeerVerifier(options, knownStores, (serverId, storeId) => {
-      const notice = { type: 'metStore', serverId, storeId } as const;
-      endpoint.hear(() => endpoint.notices$.next(notice));
-    });
-  }
-
-  /** Whether server `from` accepts the store id of server `to`. True if `to` is not open yet. */
-  accepts(from: number, to: number): boolean {
-    const { ids, endpoints } = this.#options;
-    const remote = endpoints[to]?.hands;
-    if (remote === undefined) return true;
-    return endpoints[from]!.hands!.accepts(ids[to]!, remote.storeId, remote.configurationIndex);
-  }
-
-  /**
-   * Whether server `to` accepts a handshake from server `from`. If `from` was removed from the
-   * cluster, it is notified of that.
-   */
-  admits(to: number, from: number, storeId: string): boolean {
-    const { ids, endpoints } = this.#options;
-    const verifier = endpoints[to]!.hands!;
-    const configurationIndex = endpoints[from]?.hands?.configurationIndex ?? 0;
-    const isAccepted = verifier.accepts(ids[from]!, storeId, configurationIndex);
-    if (isAccepted) verifier.meet(ids[from]!, storeId);
-    else if (verifier.knowsRemoved(ids[from]!)) this.#notifyRemoved(from, to);
-    return isAccepted;
-  }
-
-  /** Performs one handshake between `from` and the server `to`, which is about to join. */
-  meet(from: number, to: number, done: (error?: Error, newcomer?: Newcomer) => void): void {
-    const { clock, activeFaults, endpoints } = this.#options;
-    const local = endpoints[from]!;
-    clock.schedule(2 * latencyMs, () => {
-      const remote = endpoints[to];
-      const isCut = activeFaults.stops(from, to) || activeFaults.stops(to, from);
-      if (!local.isOpen) return;
-      local.hear(() => {
-        if (isCut || !remote?.isOpen) return done(new Error('it does not answer'));
-        done(undefined, {
-          storeId: remote.hands!.storeId,
-          featureLevel: capabilities.membershipChanges,
-        });
-      });
-    });
-  }
-
-  #notifyRemoved(removed: number, notifier: number): void {
-    const { clock, activeFaults, ids, endpoints } = this.#options;
-    const endpoint = endpoints[removed];
-    clock.schedule(latencyMs, () => {
-      if (endpoint?.isOpen !== true || activeFaults.stops(notifier, removed)) return;
-      endpoint.hear(() => endpoint.notices$.next({ type: 'removed', peer: ids[notifier]! }));
-    });
-  }
-}
-
-export class Endpoint implements ConnectionEnd {
-  readonly messages$ = new Subject<Message>();
-  readonly notices$ = new Subject<TransportNotice>();
-  readonly forwarded$ = new Subject<Forwarded>();
-  readonly clients$ = new Subject<Forwarded>();
-  /** Calls `run` as soon as the process can handle input. */
-  readonly hear: (run: () => void) => void;
-  readonly connections: SimulatedConnection[] = [];
-  isOpen = false;
-  /** Verifies this process's peers in handshakes; undefined until the endpoint opens. */
-  hands: PeerVerifier | undefined;
-
-  constructor(hear: (run: () => void) => void) {
-    this.hear = hear;
-  }
-
-  /** Stops sending and receiving, and breaks the inbound connections. */
-  close(): void {
-    this.isOpen = false;
-    for (const connection of this.connections.splice(0)) connection.end();
-  }
-}
-
-/** Minimum latency, in ms. Up to 1 ms of jitter is added, except to handshakes. */
-const latencyMs = 1;
+import { Endpoint, latencyMs } from './endpoint.js';
+import { Handshakes } from './handshakes.js';
 
 export interface MessageTransit {
   readonly from: number;
@@ -153,7 +25,7 @@ export interface MessageTransit {
 
 interface InFlightMessage extends Omit<MessageTransit, 'message'> {
   readonly bytes: Uint8Array;
-  readonly storeId: string;
+  readonly sender: Endpoint;
   readonly onArrival: readonly (() => void)[];
 }
 
@@ -194,6 +66,8 @@ export class Network {
   readonly #dispatch: (to: number, deliver: () => void) => void;
   /** The minimum latency of a Raft message, in ms. */
   messageLatencyMs = latencyMs;
+  /** Whether servers learn of closed connections and of fragments of messages, as over TCP. */
+  hasSignals = false;
   /** Called for each message that a server sends, even if it is lost. */
   onSend: ((transit: MessageTransit) => void) | undefined;
   /** Called before each delivery. */
@@ -246,16 +120,17 @@ export class Network {
     this.disconnect(server);
     const endpoint = this.#createEndpoint(server);
     this.#endpoints[server] = endpoint;
-    const { messages$, notices$, forwarded$, clients$ } = endpoint;
+    const { messages$, notices$, forwarded$, clients$, pieces$, endings$ } = endpoint;
     return {
       messages$,
       notices$,
       forwarded$,
       clients$,
+      pieces$,
+      endings$,
       open: (options, done) => {
-        endpoint.hands = this.meetings.handsOf(endpoint, options);
         endpoint.isOpen = true;
-        this.meetings.dialAll(server);
+        this.meetings.open(endpoint, options);
         done(undefined);
       },
       send: (to, group, message) => {
@@ -272,10 +147,10 @@ export class Network {
           (endpoint) => endpoint.forwarded$,
         );
       },
-      reach: (reach) => endpoint.hands?.reach(reach),
-      meet: (to, _address, done) => this.meetings.meet(server, this.#ids.indexOf(to), done),
+      reach: (reach) => this.meetings.reach(endpoint, reach),
+      meet: (to, _address, done) => this.meetings.meet(endpoint, this.#ids.indexOf(to), done),
       close: (done) => {
-        endpoint.close();
+        this.#close(endpoint);
         done();
       },
     };
@@ -309,17 +184,34 @@ export class Network {
 
   /** Sends a message from server number `from`, even if that server has crashed in the meantime. */
   send(from: number, to: ServerId, message: Message): void {
-    if (this.#endpoints[from]?.hands !== undefined)
+    if (this.#endpoints[from]?.handshake !== undefined)
       this.#send(from, this.#ids.indexOf(to), message);
   }
 
   /** Closes the endpoint of a server that was killed. */
   disconnect(server: number): void {
-    this.#endpoints[server]?.close();
+    const endpoint = this.#endpoints[server];
+    if (endpoint !== undefined) this.#close(endpoint);
+  }
+
+  #close(endpoint: Endpoint): void {
+    if (endpoint.isOpen && this.hasSignals)
+      for (const to of this.#ids.keys()) this.#signalIn(2 * latencyMs, endpoint, to, 'endings$');
+    endpoint.close();
+  }
+
+  /** Signals a fragment or a closed connection to server `to`, if `sender` is connected to it. */
+  #signalIn(ms: number, sender: Endpoint, to: number, signal: 'pieces$' | 'endings$'): void {
+    this.#clock.schedule(ms, () => {
+      const receiver = this.#endpoints[to];
+      if (!receiver?.isOpen || !receiver.admitted.has(sender)) return;
+      if (this.#activeFaults.stops(sender.number, to)) return;
+      receiver.hear(() => receiver[signal].next(this.#ids[sender.number]!));
+    });
   }
 
   #createEndpoint(server: number): Endpoint {
-    return new Endpoint((run) => this.#dispatch(server, run));
+    return new Endpoint(server, (run) => this.#dispatch(server, run));
   }
 
   /** Connects `dialer` to `server`. The dialer shares the network faults of `colocatedWith`. */
@@ -330,8 +222,10 @@ export class Network {
     requestsOf: (endpoint: Endpoint) => Subject<Forwarded>,
     onEnded?: () => void,
   ): SimulatedConnection {
-    const isRejected = dialer < this.#ids.length && !this.meetings.accepts(dialer, server);
-    const to = (isRejected ? undefined : this.#endpoints[server]) ?? this.#createEndpoint(server);
+    const listener = this.#endpoints[server];
+    const needsHandshake = from instanceof Endpoint && from.isOpen && listener?.isOpen === true;
+    const isRejected = needsHandshake && !this.meetings.connects(from, listener);
+    const to = (isRejected ? undefined : listener) ?? this.#createEndpoint(server);
     const link = dialer * this.#ids.length + server;
     const connectionNumber = (this.#dialCountByLink[link] = (this.#dialCountByLink[link] ?? 0) + 1);
     const requests$ = requestsOf(to);
@@ -378,16 +272,18 @@ export class Network {
     };
     this.#activeFaults.touch(outgoing);
     const sentAt = this.#clock.nowMs;
-    const { storeId } = this.#endpoints[from]!.hands!;
+    const sender = this.#endpoints[from]!;
     this.onSend?.({ from, to, number, message, sentAt });
-    if (outgoing.isLost || this.#activeFaults.stops(from, to) || !this.meetings.accepts(from, to)) {
+    if (outgoing.isLost || this.#activeFaults.stops(from, to)) {
       this.#recordLoss({ from, to, number, message, sentAt });
       return;
     }
     const jitter = draw(this.#seed, purposes.latency, link, number);
     const delayMs = this.messageLatencyMs + (jitter % 16) / 16 + outgoing.extraMs;
     const { tellOnArrival: onArrival, copies } = outgoing;
-    const inFlight = { from, to, number, bytes, sentAt, storeId, onArrival };
+    const inFlight = { from, to, number, bytes, sentAt, sender, onArrival };
+    if (this.hasSignals && mayCarryEntries(bytes))
+      this.#signalIn(delayMs / 2, sender, to, 'pieces$');
     this.#deliverIn(delayMs, inFlight);
     for (const { laterMs, arrived } of copies)
       this.#deliverIn(delayMs + laterMs, { ...inFlight, onArrival: [arrived] });
@@ -417,12 +313,12 @@ export class Network {
   }
 
   #arrive(inFlight: InFlightMessage): void {
-    const { from, to, number, bytes, sentAt, storeId, onArrival } = inFlight;
+    const { from, to, number, bytes, sentAt, sender, onArrival } = inFlight;
     const endpoint = this.#endpoints[to];
     const message = this.#decode(from, bytes);
     if (message === undefined) return;
     const isReachable = endpoint?.isOpen && !this.#activeFaults.stops(from, to);
-    if (!isReachable || !this.meetings.admits(to, from, storeId)) {
+    if (!isReachable || !this.meetings.connects(sender, endpoint)) {
       this.#recordLoss({ from, to, number, message, sentAt });
       return;
     }

@@ -20,13 +20,45 @@ export class LocalTime {
   #rateChangeLocalMs = 0;
   readonly #drifts = new Set<ClockFault>();
   readonly #jumps = new Set<ClockFault>();
+  readonly #loads = new Set<ClockFault>();
+  /** The virtual time at which the step that takes time ends, in ms. */
+  #busyUntilMs = 0;
 
   constructor(clock: VirtualClock) {
     this.#clock = clock;
   }
 
   get monotonicMs(): number {
-    return this.#rateChangeLocalMs + (this.#clock.nowMs - this.#rateChangeVirtualMs) * this.#rate;
+    return this.#rateChangeLocalMs + (this.#virtualMs - this.#rateChangeVirtualMs) * this.#rate;
+  }
+
+  get #virtualMs(): number {
+    return Math.max(this.#clock.nowMs, this.#busyUntilMs);
+  }
+
+  /**
+   * Lets the current step take time: the rest of it runs with the clocks of the virtual time
+   * `endMs`. The caller must pause the process until then.
+   */
+  stayBusyUntil(endMs: number): void {
+    this.#busyUntilMs = Math.max(this.#busyUntilMs, endMs);
+  }
+
+  /** Adds runnable tasks to each processor. Returns a function that removes them. */
+  addLoad(tasks: number, onEffect: () => void): () => void {
+    const load = { amount: () => tasks, mattered: onEffect };
+    this.#loads.add(load);
+    return () => this.#loads.delete(load);
+  }
+
+  /** Returns the number of runnable tasks per processor. */
+  measureLoad(): number {
+    let tasks = 0;
+    for (const { amount, mattered: onEffect } of this.#loads) {
+      tasks += amount();
+      onEffect();
+    }
+    return tasks;
   }
 
   get wallMs(): number {
@@ -65,12 +97,12 @@ export class LocalTime {
   /** Converts a local duration to virtual ms. Rounds up to 1/1,024 ms, so time always advances. */
   toVirtualMs(ms: number): number {
     for (const { amount, mattered: onEffect } of this.#drifts) if (amount() !== 0) onEffect();
-    return Math.ceil((ms / this.#rate) * 1_024) / 1_024;
+    return this.#virtualMs - this.#clock.nowMs + Math.ceil((ms / this.#rate) * 1_024) / 1_024;
   }
 
   #updateRate(): void {
     this.#rateChangeLocalMs = this.monotonicMs;
-    this.#rateChangeVirtualMs = this.#clock.nowMs;
+    this.#rateChangeVirtualMs = this.#virtualMs;
     this.#rate = 1;
     for (const { amount } of this.#drifts) this.#rate *= 1 + amount() / 100;
   }
@@ -111,6 +143,7 @@ export function processClock(
         timer.run = undefined;
       };
     },
+    crowd: () => time.measureLoad(),
     defer: (run) => scheduleIfAlive(turnMs, run),
   };
 }

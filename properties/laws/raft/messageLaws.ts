@@ -38,7 +38,7 @@ class FaithfulMessagesWatch implements Watch {
 }
 
 function isMessage(event: ServerEvent): event is Message {
-  return 'from' in event;
+  return 'term' in event;
 }
 
 /** Formats a message without its payload. Other invariants check the payloads. */
