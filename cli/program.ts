@@ -224,8 +224,8 @@ function addServe(raftchart: Command, actions: Actions): void {
     .option('--protocol-trace <file>', 'append every protocol step to this file, which is slow')
     .option(
       '--election-timeout-ms <ms>',
-      'start an election after 1 to 2 times this long without a leader; 40 to 60000, the same ' +
-        'on all servers; default: 200',
+      'start an election after 1 to 2 times this long without a leader; 40 to 60000; ' +
+        'default: 200',
       electionTimeoutMsValue,
     )
     .addOption(httpOption('default: off'))

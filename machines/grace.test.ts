@@ -28,10 +28,10 @@ export const grace: Cases = {
     expect(s1.receives(requestVote({ term: 2, isTransfer: true })).context.votedFor).toBe('S2');
   },
 
-  'grace lasts for at most ten of the longest election timeouts': (start) => {
+  'grace lasts for at most five of the longest election timeouts': (start) => {
     const s1 = blocked(start(), 18_000);
-    expect(at(3_999, s1).timesOut().role).toBe('follower');
-    expect(at(4_000, s1).timesOut().role).toBe('preCandidate');
+    expect(at(1_999, s1).timesOut().role).toBe('follower');
+    expect(at(2_000, s1).timesOut().role).toBe('preCandidate');
   },
 
   'grace ends with the connection of the leader': (start) => {

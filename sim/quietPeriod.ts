@@ -60,7 +60,9 @@ export function runQuietPeriod<C, R>(run: QuietRun<C, R>, quietMs: number): void
   const initialCommitIndex = highestCommitIndex(hosts);
   const hasProgress = () => highestCommitIndex(hosts) > initialCommitIndex;
   probeUntil(run, quietMs, hasProgress);
-  if (run.isBroken) return;
+  // The servers of a group that has left the shard plan may have stopped meanwhile.
+  const hasStopped = healthyServers.some(({ isRetired }) => isRetired) && !hasQuorum();
+  if (run.isBroken || (hasStopped && !hasProgress())) return;
   const tookMs = hasProgress() ? run.nowMs - startMs : undefined;
   observer.ask(wholeCluster, (watch) => watch.leftAlone?.(tookMs));
   if (run.isBroken) return;

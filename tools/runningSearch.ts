@@ -2,6 +2,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { violationLines } from '../cli/simulator/simulationReport.js';
+import { undecidedLawName } from '../properties/laws/clients/linearizability.js';
 import type {
   ListedSearch,
   ScheduleSearch,
@@ -24,7 +25,7 @@ export interface RunningSearchOptions {
 export class RunningSearch {
   readonly name: string;
   readonly share: number;
-  readonly counts = { runs: 0, faults: 0, operations: 0, failures: 0 };
+  readonly counts = { runs: 0, faults: 0, operations: 0, failures: 0, undecided: 0 };
   readonly sometimes: Record<string, number> = {};
   /** The processor time of the runs, in ms. The caller adds to it. */
   usedMs = 0;
@@ -60,6 +61,7 @@ export class RunningSearch {
     this.counts.operations += this.name === 'store' ? events : history.length;
     for (const [situation, count] of Object.entries(sometimes))
       this.sometimes[situation] = (this.sometimes[situation] ?? 0) + count;
+    if (violations[0]?.law === undecidedLawName) this.counts.undecided++;
     if (violations.length > 0) return this.#saveFailure(search, testCase, violations[0]!);
     this.#cases!.record(testCase, [
       ...situationFeatures(sometimes),

@@ -105,10 +105,15 @@ function printUnexecuted({ unexecuted }: FunctionTotals): void {
 }
 
 function printSummary(searches: readonly RunningSearch[], seed: number, totals: FunctionTotals) {
-  const rows = searches.map(({ name, usedMs, counts: { runs, faults, operations, failures } }) =>
-    [name, (usedMs / 1_000).toFixed(1), runs, faults, operations, failures].map(String),
+  const rows = searches.map(
+    ({ name, usedMs, counts: { runs, faults, operations, failures, undecided } }) =>
+      [name, (usedMs / 1_000).toFixed(1), runs, faults, operations, failures, undecided].map(
+        String,
+      ),
   );
-  const numbers = ['seconds', 'runs', 'faults', 'operations', 'failures'].map(rightColumn);
+  const numbers = ['seconds', 'runs', 'faults', 'operations', 'failures', 'undecided'].map(
+    rightColumn,
+  );
   for (const line of textTable([leftColumn('search'), ...numbers], rows)) console.log(line);
   const { executed, total } = totals;
   const percent = ((100 * executed) / total).toFixed(1);

@@ -38,7 +38,7 @@ export async function replay(file: string, options: ReplayOptions): Promise<void
     for (const line of ['', ...runLines(run)]) console.log(line);
   }
   const violatedLaws = run.violations.map(({ law }) => law);
-  process.exitCode = verdictExitCode(violatedLaws, run);
+  process.exitCode = verdictExitCode(violatedLaws);
 }
 
 export interface PageFilesOptions {

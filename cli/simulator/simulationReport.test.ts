@@ -67,7 +67,7 @@ describe('the transition coverage report', () => {
   });
 });
 
-it('is undecided if more than a few histories were too hard to check', () => {
-  const sometimes = { 'a history was too hard to check': 2 };
-  expect([10, 100].map((runs) => verdictExitCode([], { sometimes, runs }))).toEqual([3, 0]);
+it('is undecided if the check of a single history gave up, and nothing else failed', () => {
+  const undecided = 'Linearizability (undecided)';
+  expect([[], [undecided], [undecided, 'Progress']].map(verdictExitCode)).toEqual([0, 3, 1]);
 });

@@ -9,10 +9,12 @@
  * A restarted server waits likewise until any lease that it may have granted has ended.
  */
 import type { EventOf, RuleResult, ServerContext } from '../context.js';
-import { scaleFactorMax } from './timeouts.js';
+
+/** The longest grace period, in maximum election timeouts. */
+const graceTimeoutsMax = 5;
 
 export function beginGrace(context: ServerContext, event: EventOf<'entryBlocked'>): RuleResult {
-  const graceMs = Math.min(event.ms, scaleFactorMax * context.settings.electionTimeoutMaxMs);
+  const graceMs = Math.min(event.ms, graceTimeoutsMax * context.settings.electionTimeoutMaxMs);
   return { patch: { graceEndMs: Math.max(context.graceEndMs, event.atMs + graceMs) }, effects: [] };
 }
 

@@ -13,7 +13,7 @@ import type { SetTimer } from '../effects.js';
 type TimeoutInputs = Pick<ServerContext, 'settings' | 'pace'>;
 
 /** The maximum factor by which measurements may scale a configured timeout. */
-export const scaleFactorMax = 10;
+const scaleFactorMax = 10;
 
 /** Returns a follower's election timer. Its timeout allows for late heartbeats on a busy host. */
 export function followerTimer({ settings, pace }: TimeoutInputs): SetTimer {

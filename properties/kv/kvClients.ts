@@ -59,8 +59,6 @@ export class KvClients {
   readonly #failoverCounts = new Map<number, number>();
   /** The names of the scripts that have run on any connection. */
   readonly #knownScripts = new Set<string>();
-  /** The number of the process at the other end of each connection. */
-  readonly #processNumbers = new Map<number, number>();
   #connectionCount = 0;
 
   constructor(context: WorkloadContext) {
@@ -83,11 +81,6 @@ export class KvClients {
     if (stallMs !== undefined) connection.socket.stall(stallMs);
     if (abortAfterMs !== undefined)
       clock.schedule(abortAfterMs, () => pendingCount > 0 && close(connection));
-  }
-
-  /** Returns the number of the process to which an operation was sent. */
-  processOf({ connection }: KvOperation): number {
-    return this.#processNumbers.get(connection)!;
   }
 
   failOver(client: number): void {
@@ -170,7 +163,6 @@ export class KvClients {
         isClosedByClient: false,
       };
       this.#connections.set(client, connection);
-      this.#processNumbers.set(connection.number, processes.indexOf(target));
       return connection;
     }
     return undefined;

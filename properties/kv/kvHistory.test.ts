@@ -8,7 +8,7 @@ function verdictOf(rows: readonly Row[], options: Partial<KvCheckOptions> = {}):
     hasSteadyClocks: true,
     settledMs: 5_000,
     lostKeys: new Map(),
-    loggedTokens: new Map(['v1.', 'v2.'].map((token) => [token, undefined])),
+    loggedTokens: new Set(['v1.', 'v2.']),
     ...options,
   }).verdict;
 }
@@ -99,11 +99,11 @@ describe('the check of a Redis history', () => {
     expect(verdictOf(rows('a b'))).toBe('violated');
   });
 
-  it('gives up once its searches together exceed the limit on work', () => {
+  it('gives up once its search exceeds the limit on work', () => {
     const writes = Array.from({ length: 4 }, (_, n): Row => [n, 0, 1, 'INCR n']);
     const rows: Row[] = [...writes, [9, 2, 3, 'GET n', '5']];
     expect(verdictOf(rows)).toBe('violated');
-    expect(verdictOf(rows, { workMax: 100 })).toBe('undecided');
+    expect(verdictOf(rows, { workMax: 5 })).toBe('undecided');
   });
 
   it('forgives only the keys of a lost group, and only after the loss', () => {

@@ -2,6 +2,9 @@
  * Checks the history of Redis clients against a single, sequential store. The whole keyspace is one
  * object, so linearizability of this history is strict serializability of its transactions.
  *
+ * The order of the logs is tried first (`sim/linearizability/witness.ts`). Only if it does not
+ * explain the replies does the general checker search for another order.
+ *
  * Each operation becomes steps of the model:
  * - A command or a transaction is one step. KEYS, SCAN and FLUSHALL are one step for each key.
  * - A blocking command is one step for each key that it tries (`blockingSteps.ts`).
@@ -11,26 +14,26 @@
  * - Pipelined requests on one slot must take effect in their order. The earlier request sets a mark
  *   that the later one needs.
  */
-import { maxOf } from '../../machines/arrays.js';
 import { keySlot } from '../../services/kv/store/keySlot.js';
 import type { Linearization } from '../../sim/analysis/linearization.js';
 import { checkLinearizable } from '../../sim/linearizability/checkLinearizable.js';
 import type { Model } from '../../sim/linearizability/model.js';
 import { linearizationPointsOf, type Operation } from '../../sim/linearizability/operation.js';
 import type { Verdict } from '../../sim/linearizability/verdict.js';
-import { blockingStepsOf } from './blockingSteps.js';
 import {
-  findGuidedOrder,
-  type GuidedStep,
-  independentComponents,
-  replyTimesOf,
-} from './guidedSearch.js';
+  type Commit,
+  firstInvalidStep,
+  orderByWitness,
+  type Witness,
+  type WitnessResult,
+} from '../../sim/linearizability/witness.js';
+import { blockingStepsOf } from './blockingSteps.js';
+import { labelOf } from './keyLabels.js';
 import type { KvOperation } from './kvClients.js';
 import { blockingOf, bodyOf, keysOf, kvCommands, runCommand } from './kvCommands.js';
 import type { Words } from './model/command.js';
 import type { ModelStore } from './model/values.js';
 import { ObservedValues, tokenNamesIn } from './observedValues.js';
-import type { Execution } from './portCalls.js';
 import { isError, type RespValue } from './respClient.js';
 
 export interface KvCheckOptions {
@@ -46,22 +49,17 @@ export interface KvCheckOptions {
   /** Maps each key whose group may have been lost to the time of that loss. */
   readonly lostKeys: ReadonlyMap<string, number>;
   /**
-   * Maps each unique test value ("token") in an applied entry to when it first appeared, if known.
-   * A write never took effect if it has no reply and none of its values is in this map.
+   * The unique test values ("tokens") in the applied entries. A write never took effect if it has
+   * no reply and none of its values is in this set.
    */
-  readonly loggedTokens: ReadonlyMap<string, number | undefined>;
-  /** Estimates when the cluster executed an operation. It only guides the search. */
-  readonly executionOf?: (operation: KvOperation) => Execution | undefined;
+  readonly loggedTokens: ReadonlySet<string>;
+  /** How the logs changed the keys (`keyChanges.ts`). Without it, the checker must search. */
+  readonly commits?: readonly Commit[];
   /**
    * The checker gives up as `undecided` after copying this many entries of model states. The
    * default takes a few seconds to reach.
    */
   readonly workMax?: number;
-  /**
-   * If set, each set of operations that shares no slot with the others is checked separately, with
-   * this limit instead of `workMax`. A hard set then cannot hide a violation in an easy one.
-   */
-  readonly componentWorkMax?: number | undefined;
 }
 
 /**
@@ -70,7 +68,9 @@ export interface KvCheckOptions {
  */
 type State = ReadonlyMap<string, string>;
 
-interface Step extends GuidedStep {
+interface Step {
+  readonly keys: readonly string[];
+  readonly slots: readonly number[];
   readonly index: number;
   readonly isReadOnly: boolean;
   /** The marks (flags in the model's state) that must be set before the step can run. */
@@ -91,12 +91,9 @@ const clockDriftFraction = 0.1;
 const skewErrorMs = 20;
 /** Once the cluster has settled, a key must be gone at most this many ms after it expires. */
 const overdueMs = 1_000;
-/** The most states that one search may visit. A typical history needs a few hundred. */
-const statesMax = 3_000;
-/**
- * Limits the total work of checking one history, counted in entries copied from model states.
- * `statesMax` is not enough: there may be dozens of searches, and a state may try dozens of steps.
- */
+/** The most states that one search may visit. */
+const statesMax = 15_000;
+/** Limits the work of one search, counted in entries copied from model states. */
 const defaultWorkMax = 10_000_000;
 
 class WorkLimitExceeded extends Error {}
@@ -183,23 +180,108 @@ export function checkKvHistory(
     if (explanation !== undefined)
       return { verdict: 'violated', moments: new Map(), stuckAt: [index], explanation };
   }
-  const steps = new StepBuilder(history, keys, options).build();
-  const outputs = steps.map(({ output }) => output);
-  const observed = new ObservedValues(history, outputs);
-  const { workMax, componentWorkMax } = options;
-  if (componentWorkMax === undefined)
-    return linearizationOf(steps, checkWithinBudget(steps, observed, workMax));
-  const results = independentComponents(steps).map((part) =>
-    linearizationOf(
-      part,
-      checkWithinBudget(part, observed, componentWorkMax) ??
-        checkWithinBudget(part, observed, componentWorkMax, searchExhaustively),
-    ),
-  );
+  const builder = new StepBuilder(history, keys, options);
+  const steps = builder.build();
+  const { workMax, commits } = options;
+  const results = independentComponents(steps).map((part): Linearization => {
+    const { order, stuckAt } = commits ? followWitness(part, commits, builder.ttlsMs) : {};
+    if (order !== undefined && stuckAt === undefined)
+      return linearizationOf(part, { verdict: 'linearizable', order });
+    const outputs = steps.map(({ output }) => output);
+    const observed = new ObservedValues(history, outputs);
+    const result = linearizationOf(part, checkWithinBudget(part, observed, workMax));
+    if (result.verdict !== 'undecided' || stuckAt === undefined) return result;
+    const { input, client, called, returned, output } = part[stuckAt]!;
+    const explanation =
+      `${input.toJSON()} of client ${client} from ${called} to ${returned} ms returned ` +
+      `${JSON.stringify(output)}. The order of the logs does not explain that, and the search ` +
+      'for another order gave up.';
+    return { ...result, stuckAt: [input.index], explanation };
+  });
   const withVerdict = (wanted: string) => results.find(({ verdict }) => verdict === wanted);
   const moments = new Map(results.flatMap((result) => [...result.moments]));
   const linearizable = { verdict: 'linearizable', moments, stuckAt: [] } as const;
   return withVerdict('violated') ?? withVerdict('undecided') ?? linearizable;
+}
+
+/** Partitions the steps into independent sets, such that no two sets share a slot. */
+function independentComponents(steps: readonly StepOperation[]): readonly StepOperation[][] {
+  let slotSets: (readonly number[])[] = [];
+  for (const { slots } of steps.map(({ input }) => input)) {
+    const sharesSlot = (set: readonly number[]) => slots.some((slot) => set.includes(slot));
+    const merged = new Set([...slotSets.filter(sharesSlot).flat(), ...slots]);
+    slotSets = [...slotSets.filter((set) => !sharesSlot(set)), [...merged]];
+  }
+  return slotSets.map((set) => steps.filter(({ input }) => set.includes(input.slots[0]!)));
+}
+
+const isWatchMark = (mark: string): boolean => mark.startsWith('watch ');
+
+/** The model for proposing an order. It ignores WATCH, and a step leaves its marks in place. */
+const lenientModel: typeof model = {
+  ...model,
+  step(state, step, output) {
+    if (!step.needs.every((mark) => isWatchMark(mark) || state.has(mark))) return false;
+    return model.step(state, { ...step, needs: [] }, output);
+  },
+};
+
+/** Orders the steps as the logs did. Unless `stuckAt` is set, the order has been verified. */
+function followWitness(
+  steps: readonly StepOperation[],
+  allCommits: readonly Commit[],
+  ttlsMs: ReadonlyMap<string, number>,
+): WitnessResult {
+  const keys = new Set(steps.flatMap(({ input }) => input.keys));
+  const ttlOf = (state: State, key: string) => ttlsMs.get(state.get(`ttl ${key}`) ?? '');
+  const labelIn = (state: State, key: string) => {
+    const store = new Store(new Map(state.has(key) ? [[key, state.get(key)!]] : []));
+    return labelOf(key, (words) => runCommand(store, words), ttlOf(state, key));
+  };
+  const predecessors = new Map<number, readonly number[]>();
+  const witness: Witness<State, Step> = {
+    commits: allCommits
+      .map(({ atMs, changes }) => ({ atMs, changes: changes.filter(({ part }) => keys.has(part)) }))
+      .filter(({ changes }) => changes.length > 0),
+    partsOf: (step) => step.keys,
+    changesOf: (step, before, after) =>
+      [...new Set(step.keys)].flatMap((key) => {
+        if (before.get(key) === after.get(key) && ttlOf(before, key) === ttlOf(after, key))
+          return [];
+        const label = labelIn(after, key);
+        return label === labelIn(before, key) ? [] : { part: key, label };
+      }),
+    predecessors,
+  };
+  for (let passes = 0; ; passes++) {
+    const result = orderByWitness(steps, lenientModel, witness);
+    if (result.stuckAt !== undefined) return result;
+    const stuckAt = firstInvalidStep(steps, model, result.order);
+    if (stuckAt === undefined) return result;
+    const pair = passes < steps.length && watchRepairOf(steps, result.order, stuckAt);
+    if (!pair) return { ...result, stuckAt };
+    predecessors.set(pair.later, [...(predecessors.get(pair.later) ?? []), pair.earlier]);
+  }
+}
+
+/**
+ * Finds the write that has broken a WATCH of the step `exec`. The logs do not show when a WATCH
+ * ran, so it may follow that write. If it had returned by then, the write must follow the EXEC.
+ */
+function watchRepairOf(steps: readonly StepOperation[], order: readonly number[], exec: number) {
+  const marks = steps[exec]!.input.needs.filter(isWatchMark);
+  let [state, nowMs] = [model.initial, 0];
+  for (const index of order.slice(0, order.indexOf(exec))) {
+    const { input, output, called } = steps[index]!;
+    const next = model.step(state, input, output) as State;
+    const mark = marks.find((name) => state.has(name) && !next.has(name));
+    [state, nowMs] = [next, Math.max(nowMs, called)];
+    if (mark === undefined) continue;
+    const watch = steps.findIndex((step) => step.input.grants.includes(mark));
+    const hasReturned = steps[watch]!.returned! < nowMs;
+    return hasReturned ? { earlier: exec, later: index } : { earlier: index, later: watch };
+  }
+  return undefined;
 }
 
 function linearizationOf(
@@ -222,7 +304,6 @@ function checkWithinBudget(
   steps: readonly StepOperation[],
   observed: ObservedValues,
   workMax = defaultWorkMax,
-  search = searchForOrder,
 ): Verdict | undefined {
   let work = 0;
   const step: typeof model.step = (state, input, output) => {
@@ -232,28 +313,18 @@ function checkWithinBudget(
     return next && observed.allows(state, next, output) && next;
   };
   try {
-    return search(steps, { ...model, step });
+    return searchForOrder(steps, { ...model, step });
   } catch (error) {
     if (error instanceof WorkLimitExceeded) return undefined;
     throw error;
   }
 }
 
-function searchExhaustively(steps: readonly StepOperation[], prunedModel: typeof model): Verdict {
-  return checkLinearizable(steps, prunedModel, { states: statesMax });
-}
-
 function searchForOrder(steps: readonly StepOperation[], prunedModel: typeof model): Verdict {
-  const guidedVerdict = (stateLimits: readonly number[]): Verdict | undefined => {
-    const order = findGuidedOrder(steps, prunedModel, stateLimits);
-    return order && { verdict: 'linearizable', order };
-  };
-  // The heuristic search can only find a valid order. Proving a violation takes the full search.
-  const verdict = guidedVerdict([statesMax / 4]) ?? searchExhaustively(steps, prunedModel);
-  if (verdict.verdict === 'undecided') return guidedVerdict([statesMax, 5 * statesMax]) ?? verdict;
+  const verdict = checkLinearizable(steps, prunedModel, { states: statesMax });
   if (verdict.verdict !== 'violated') return verdict;
   // Search again without pruning, so that the explanation names the impossible read, not a write.
-  const unprunedVerdict = checkLinearizable(steps, model, { states: statesMax / 10 });
+  const unprunedVerdict = checkLinearizable(steps, model, { states: statesMax / 50 });
   return unprunedVerdict.verdict === 'violated' ? unprunedVerdict : verdict;
 }
 
@@ -279,11 +350,12 @@ export function slotOfKey(key: string): number {
 }
 
 class StepBuilder {
+  /** The time to live of each command that sets one, by the command's id, in ms. */
+  readonly ttlsMs = new Map<string, number>();
   readonly #history: readonly KvOperation[];
   readonly #keys: readonly string[];
   readonly #options: KvCheckOptions;
   readonly #steps: StepOperation[] = [];
-  readonly #replyTimes: ReturnType<typeof replyTimesOf>;
   /** The latest completed step of each connection on each slot. */
   readonly #latestSteps = new Map<string, StepOperation>();
   /** For each command that set an expiry (by id), the latest time at which it is due, in ms. */
@@ -295,7 +367,6 @@ class StepBuilder {
     this.#history = history;
     this.#keys = keys;
     this.#options = options;
-    this.#replyTimes = replyTimesOf(history);
     const watches = history.flatMap((item) => (item.outcome === 'notDone' ? [] : item.watches));
     const isKept = ({ outcome, commands }: KvOperation) =>
       outcome === 'done' && !keysOf(commands).some((key) => options.lostKeys.has(key));
@@ -317,12 +388,6 @@ class StepBuilder {
   #wasNeverLogged({ outcome, input = '' }: KvOperation): boolean {
     const tokens = outcome === 'unknown' ? tokenNamesIn(input) : [];
     return tokens.length > 0 && !tokens.some((token) => this.#options.loggedTokens.has(token));
-  }
-
-  /** Returns the time by which all of an operation's written values had appeared in a log. */
-  #loggedMsOf({ input = '' }: KvOperation): number | undefined {
-    const times = tokenNamesIn(input).flatMap((name) => this.#options.loggedTokens.get(name) ?? []);
-    return times.length === 0 ? undefined : maxOf(times);
   }
 
   #addWatch(index: number, operation: KvOperation): void {
@@ -385,6 +450,7 @@ class StepBuilder {
     if (ttlMs === undefined) return;
     const { client, called, returned, outcome } = this.#history[index]!;
     const [key, commandId] = [args[0]!, `${index}.${position}`];
+    this.ttlsMs.set(commandId, ttlMs);
     if (outcome === 'done') this.#dueMs.set(commandId, returned! + ttlMs);
     const lifetimeMinMs = this.#options.hasSteadyClocks
       ? ttlMs * (1 - clockDriftFraction) - skewErrorMs
@@ -416,17 +482,7 @@ class StepBuilder {
     if (!isKnown && (changesNothing || kind === 'query')) return undefined;
     // WATCH does not count as read-only, because its position decides which writes invalidate it.
     const isReadOnly = changesNothing || (kind === 'query' && nameOf(operation) !== 'WATCH');
-    const loggedMs = this.#loggedMsOf(operation);
-    const input = {
-      ...newStep(index, keys, run, text ?? operation.input!),
-      isReadOnly,
-      loggedMs,
-      calledMs: called,
-      endedMs: operation.returned ?? Number.POSITIVE_INFINITY,
-      ...this.#replyTimes.get(operation),
-      isDoubtful: outcome !== 'done' && loggedMs === undefined,
-      execution: this.#options.executionOf?.(operation),
-    };
+    const input = { ...newStep(index, keys, run, text ?? operation.input!), isReadOnly };
     const step: StepOperation = isKnown
       ? { client, input, called, returned, output: output!, outcome }
       : { client, input, called, outcome: 'unknown' };
@@ -465,17 +521,7 @@ function normalizedOutputOf({ commands, output }: KvOperation): RespValue | unde
 
 function newStep(index: number, keys: readonly string[], run: Step['run'], text: string): Step {
   const slots = [...new Set(keys.map(slotOfKey))];
-  const traits = {
-    isReadOnly: false,
-    isDoubtful: false,
-    loggedMs: undefined,
-    execution: undefined,
-    calledMs: 0,
-    endedMs: Number.POSITIVE_INFINITY,
-    readyMs: 0,
-    turnMs: 0,
-  };
-  return { index, keys, slots, ...traits, needs: [], grants: [], run, toJSON: () => text };
+  return { index, keys, slots, isReadOnly: false, needs: [], grants: [], run, toJSON: () => text };
 }
 
 function flush(store: Store, key: string): 'OK' {

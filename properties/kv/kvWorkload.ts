@@ -1,4 +1,6 @@
 /** The clients and the operator of a simulated key-value cluster, and the checks on replies. */
+
+import { KvProcess } from '../../services/kv/process/kvProcess.js';
 import type { CommandPort } from '../../services/kv/redis/commandPort.js';
 import { slotCount } from '../../services/kv/store/keySlot.js';
 import type { Linearization } from '../../sim/analysis/linearization.js';
@@ -6,15 +8,17 @@ import { type SiteProcess, sitesOf } from '../../sim/groups/groupPlacement.js';
 import type { AppliedInGroup, GroupsLaw, GroupsWatch } from '../../sim/groups/groupsLaw.js';
 import type { GroupLoadItem, GroupLoss } from '../../sim/groups/groupsSchedule.js';
 import type { Workload, WorkloadContext } from '../../sim/groups/workload.js';
+import { undecidedLaw } from '../laws/clients/linearizability.js';
 import { NewestShardStatuses, statusView } from '../laws/shards/moveLaws.js';
 import { hasPermanentFault } from '../shards/groupSituations.js';
 import { withCoWrittenParts } from '../shards/lostData.js';
 import { Deliveries, isBehindEndlessWait, isEndlessWait } from './delivery.js';
 import { DepartingClients } from './departingClients.js';
+import { KeyChanges } from './keyChanges.js';
 import { backupRequest, KvBackups } from './kvBackups.js';
 import { KvClients, type KvOperation } from './kvClients.js';
 import { blockingOf, isKeyAt, isWrite, keysOf, kvCommands, parseRequest } from './kvCommands.js';
-import { checkKvHistory, type KvCheckOptions, slotOfKey } from './kvHistory.js';
+import { checkKvHistory, slotOfKey } from './kvHistory.js';
 import { KvOperator } from './kvOperator.js';
 import { KvPubSub, pubSubRequest } from './kvPubSub.js';
 import { joinEventFor, type KvSchedule } from './kvSchedules.js';
@@ -25,7 +29,6 @@ import { readAllCommands } from './model/collectionCommands.js';
 import type { Words } from './model/command.js';
 import { groupReadsOf } from './model/streamCommands.js';
 import { tokenNamesIn } from './observedValues.js';
-import { PortCalls } from './portCalls.js';
 import { launchKvProcess } from './simulatedProcess.js';
 import { withTinyStructures } from './tinyStructures.js';
 
@@ -47,7 +50,7 @@ const expiryDelayMs = 1_500;
 
 const decoder = new TextDecoder();
 
-export interface KvWorkloadOptions extends Pick<KvCheckOptions, 'componentWorkMax'> {
+export interface KvWorkloadOptions {
   /** Patches the port of each process, so that some calls of its Redis front end fail. */
   readonly failCalls?: (port: CommandPort, siteProcess: SiteProcess) => void;
 }
@@ -62,18 +65,19 @@ export class KvWorkload implements Workload<Pipeline> {
   readonly #pubSub: KvPubSub;
   readonly #departures: DepartingClients;
   readonly #operator: KvOperator;
-  readonly #portCalls: PortCalls;
+  readonly #keyChanges: KeyChanges;
   readonly #states = new NewestShardStatuses(slotView);
   /**
    * Maps each key whose group may have been lost to the time of that loss. Clients then switch to a
    * replacement key in the same slot, for which the checks tolerate no data loss.
    */
   readonly #lostKeys = new Map<string, number>();
-  readonly #loggedTokens = new Map<string, number | undefined>();
+  readonly #loggedTokens = new Set<string>();
   readonly #appliedIndexes = new Map<string, number>();
   #settledMs = Number.POSITIVE_INFINITY;
   /** The violation, if any, found when the history was checked with pipeline order enforced. */
   #orderViolation: string | undefined;
+  #undecidedReason: string | undefined;
   /** Why the final reads have not succeeded yet. */
   #finalReadProblem: string | undefined;
   /** Describes an undelivered element or an unserved client, as of the latest final reads. */
@@ -86,7 +90,7 @@ export class KvWorkload implements Workload<Pipeline> {
     this.#context = context;
     this.#clients = new KvClients(context);
     this.#operator = new KvOperator(context);
-    this.#portCalls = new PortCalls(context.clock);
+    this.#keyChanges = new KeyChanges(context.clock);
     this.#backups = new KvBackups(context);
     this.#pubSub = new KvPubSub(context);
     this.#departures = new DepartingClients(context);
@@ -98,6 +102,7 @@ export class KvWorkload implements Workload<Pipeline> {
       this.#backups.law,
       this.#pubSub.law,
       this.#departures.law,
+      undecidedLaw(() => this.#undecidedReason),
     ];
     // The groups in the first group's processes join automatically. The operator adds the others.
     const remoteGroups = sitesOf(schedule).slice(1).flat();
@@ -112,13 +117,16 @@ export class KvWorkload implements Workload<Pipeline> {
   }
 
   launch(siteProcess: SiteProcess): void {
-    launchKvProcess(siteProcess, this.#schedule, this.#context, {
-      onSliced: (work) => this.#slicedCounts[`${work} ran in slices`]++,
-      onCommandPort: (port) => {
-        this.#portCalls.observe(port, siteProcess.number);
-        this.#options.failCalls?.(port, siteProcess);
+    launchKvProcess(
+      siteProcess,
+      this.#schedule,
+      this.#context,
+      {
+        onSliced: (work) => this.#slicedCounts[`${work} ran in slices`]++,
+        onCommandPort: (port) => this.#options.failCalls?.(port, siteProcess),
       },
-    });
+      (options, platform) => new KvProcess(options, platform, this.#keyChanges.service),
+    );
   }
 
   within(run: () => void): void {
@@ -129,6 +137,7 @@ export class KvWorkload implements Workload<Pipeline> {
     if (command[0] === backupRequest) return this.#backups.start(client, abortAfterMs);
     if (command[0] === pubSubRequest) return this.#pubSub.start();
     const requests = command.map((request) => this.#withLiveKeys(parseRequest(request)));
+    this.#keyChanges.follow(requests.flat());
     if (requests.length > 0) this.#clients.send(client, requests, { abortAfterMs, stallMs });
   }
 
@@ -137,13 +146,11 @@ export class KvWorkload implements Workload<Pipeline> {
     const isJump = (kind: string) => kind === 'clockJump' || kind === 'strobe';
     return checkKvHistory(this.history, {
       isOrdered,
-      componentWorkMax: this.#options.componentWorkMax,
       hasSteadyClocks: !this.#schedule.windows.some(({ fault }) => isJump(fault.kind)),
       settledMs: this.#settledMs,
       lostKeys: this.#lostKeys,
       loggedTokens: this.#loggedTokens,
-      executionOf: (operation) =>
-        this.#portCalls.executionOf(operation, this.#clients.processOf(operation)),
+      commits: this.#keyChanges.commits,
     });
   }
 
@@ -160,15 +167,14 @@ export class KvWorkload implements Workload<Pipeline> {
     this.#states.record(applied);
     if (index <= (this.#appliedIndexes.get(group) ?? 0)) return;
     this.#appliedIndexes.set(group, index);
-    for (const token of tokenNamesIn(decoder.decode(bytes)))
-      this.#loggedTokens.set(token, this.#loggedTokens.get(token) ?? this.#context.clock.nowMs);
+    for (const token of tokenNamesIn(decoder.decode(bytes))) this.#loggedTokens.add(token);
+    this.#keyChanges.onApplied(applied);
   }
 
   #onLoss(loss: GroupLoss): void {
     // Assume that every write was logged: a surviving server may apply entries we never saw.
     for (const { input = '' } of this.history) {
-      for (const token of tokenNamesIn(input))
-        if (!this.#loggedTokens.has(token)) this.#loggedTokens.set(token, undefined);
+      for (const token of tokenNamesIn(input)) this.#loggedTokens.add(token);
     }
     this.#appliedIndexes.delete(loss.group);
     const keysByWrite = this.history
@@ -179,6 +185,7 @@ export class KvWorkload implements Workload<Pipeline> {
     const lost = withCoWrittenParts(hostedKeys, keysByWrite);
     for (const key of lost)
       if (!this.#lostKeys.has(key)) this.#lostKeys.set(key, this.#context.clock.nowMs);
+    this.#keyChanges.onLoss(loss.group, lost);
     this.#states.forget(loss);
     if (loss.survivor === undefined) this.#operator.change({ type: 'lose', groups: [loss.group] });
   }
@@ -276,7 +283,6 @@ export class KvWorkload implements Workload<Pipeline> {
   #serializabilityLaw(): GroupsLaw {
     const sometimes = {
       'a history was strictly serializable': 0,
-      'a history was too hard to check': 0,
       'list-append transactions across slots were strictly serializable': 0,
       'a recovered group served again': 0,
       'a shards command ended with success': 0,
@@ -296,9 +302,10 @@ export class KvWorkload implements Workload<Pipeline> {
         const ordered = this.linearize();
         if (ordered.verdict === 'violated') {
           this.#orderViolation = ordered.explanation;
-          return this.linearize(false).explanation;
+          const unordered = this.linearize(false);
+          return unordered.verdict === 'violated' ? unordered.explanation : undefined;
         }
-        if (ordered.verdict === 'undecided') sometimes['a history was too hard to check']++;
+        if (ordered.verdict === 'undecided') this.#undecidedReason = ordered.explanation;
         else sometimes['a history was strictly serializable']++;
         const isServing = ({ group }: GroupLoss) =>
           this.#states.all.some(([name, { owned }]) => name === group && owned.length > 0);

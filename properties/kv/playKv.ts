@@ -11,7 +11,7 @@
  * - `kvClients.ts`, `respClient.ts`: the clients, which record the history.
  * - `kvWorkload.ts`: the operator, the final reads, and the invariants on the history.
  * - `kvHistory.ts`: the check for strict serializability and the order of each connection.
- *   It searches for an order, guided by `portCalls.ts`, and gives up on a few histories.
+ *   `keyChanges.ts` gives it the order of the logs.
  * - `listAppends.ts`, `delivery.ts`: the checks of list-append transactions and of pops. They rely
  *   on unique elements, need no search, and decide every history.
  *

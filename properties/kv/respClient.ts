@@ -28,6 +28,11 @@ export function byteLengthOf(text: string): number {
   return length;
 }
 
+/** Returns a value as text, with `<n>` for each run of filler bytes. */
+export function abbreviated(bytes: Uint8Array): string {
+  return decoder.decode(bytes).replaceAll(/~+/gu, (run) => `<${run.length}>`);
+}
+
 export function isError(value: RespValue | undefined): value is { readonly error: string } {
   return typeof value === 'object' && value !== null && 'error' in value;
 }
@@ -79,8 +84,7 @@ export class ReplyParser {
     const start = this.#offset;
     this.#offset += length + 2;
     if (this.#offset > this.#bytes.length) return undefined;
-    const text = decoder.decode(this.#bytes.subarray(start, start + length));
-    return text.replaceAll(/~+/gu, (run) => `<${run.length}>`);
+    return abbreviated(this.#bytes.subarray(start, start + length));
   }
 
   #readArray(length: number): RespValue[] | undefined {

@@ -126,10 +126,11 @@ const busyElection: Moment = ({ at, commands, between, oneOf }) => ({
 });
 
 /** Timers fall due in an idle cluster, around a transfer that may fail. */
-const timerInTransfer: Moment = ({ at, between, oneOf }) => ({
-  timersAtMs: [at - 50, at + between(0, 450), at + 2_000],
+const timerInTransfer: Moment = ({ at, between }) => ({
+  servers: 3,
+  timersAtMs: [at - 50, at + between(0, 400), at + 2_000],
   windows: [
-    faultAt(at, oneOf(100, 500, 500), { kind: 'lossOf', type: 'TimeoutNowRequest', percent: 100 }),
+    faultAt(at, between(300, 900), { kind: 'lossOf', type: 'TimeoutNowRequest', percent: 100 }),
     faultAt(at, 1, { kind: 'transfer', server: 'leader' }),
   ],
   load: [],
@@ -154,7 +155,10 @@ const unequalSettings: Moment = ({ at, commands, queries, between, oneOf }) => {
       ...[0, 1, 2].filter((server) => server !== unchanged).map(restart),
       faultAt(cutMs, 600, { kind: 'isolate', server: 'leader' }),
     ],
-    load: [...commandLoad(cutMs, 20, commands), ...readLoad<never>(cutMs, 11, queries)],
+    load: [
+      ...commandLoad(cutMs, 20, commands),
+      ...readLoad<never>(cutMs, 11, queries).map((read) => ({ ...read, server: 0 })),
+    ],
   };
 };
 

@@ -22,7 +22,10 @@ describe('snapshot damage', () => {
     expect(undamaged.length).toBeGreaterThan(180);
     expect(undamaged.length).toBeLessThan(200);
     for (const { number, ...testCase } of undamaged) {
-      expect(testCase).toEqual(drawn(others, 1, number));
+      const other = drawn(others, 1, number);
+      // The critical moments are drawn after the damage. Only they have connection signals.
+      const isMoment = testCase.schedule.connectionSignals ?? other.schedule.connectionSignals;
+      if (isMoment !== true) expect(testCase).toEqual(other);
     }
   });
 

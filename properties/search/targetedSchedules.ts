@@ -178,6 +178,14 @@ function secondIsElected(silenceMs: number): FaultWindow[] {
   ];
 }
 
+/** An entry blocks every server until 2,300 ms. Their grace periods then last until 4,300 ms. */
+function inGrace(...windows: readonly FaultWindow[]): Schedule<number> {
+  const blocks = [0, 1, 2].map((server) => faultFrom(290, { kind: 'longEntry', server }, 2_010));
+  return threeServerSchedule(4_000, [...firstServerLeads, ...blocks, ...windows], {
+    load: commandsAt(300),
+  });
+}
+
 export const targetedSchedules: Readonly<Record<string, Schedule<number>>> = {
   'follower: TimeoutNowRequest line 2': replayedTransfers,
   'leader: RequestVoteRequest line 3': replayedTransfers,
@@ -294,6 +302,28 @@ export const targetedSchedules: Readonly<Record<string, Schedule<number>>> = {
     isolateServer(500, 0, untilEndMs),
     ...repeatedTransfers(600, 1, 1),
   ]),
+
+  // A leader is cut off in its grace period: while it serves, hands over, or has just taken over.
+  'serving: timer.heartbeat line 1': inGrace(isolateServer(3_300, 0, untilEndMs)),
+  'transferring: timer.heartbeat line 1': inGrace(
+    isolateServer(3_300, 0, untilEndMs),
+    ...repeatedTransfers(3_400, 1, 1),
+  ),
+  'leader: timer.heartbeat line 1': inGrace(
+    ...repeatedTransfers(2_700, 1, 1),
+    faultFrom(2_700, { kind: 'isolate', server: 'elected' }),
+  ),
+  // A timer falls due on the full disk of a leader that has no successor.
+  'leader: tickDue line 1': threeServerSchedule(
+    1_500,
+    [faultFrom(300, { kind: 'fullDisk', server: 0 })],
+    {
+      servers: 1,
+      segmentBytes: 2_048,
+      timersAtMs: [1_200],
+      load: commandsAt(...Array.from({ length: 60 }, (_, n) => 400 + 10 * n)),
+    },
+  ),
 
   // Repeated elections fill a disk that has no space for another segment.
   'candidate: timer.election line 2': threeServerSchedule(

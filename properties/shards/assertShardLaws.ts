@@ -136,15 +136,18 @@ function simulationOf(
       : userModel
         ? listModel(userModel, machine)
         : unshardedModel(stateMachine());
+  let workload: MachineWorkload;
   return {
     schedule,
     seed: testCase.seed,
     stateMachine(server) {
       const { group, execute } = server;
       const isFirst = group === schedule.groups[0];
-      return sharded(stateMachine(server), { group, isFirst, neighbours: { execute } });
+      const instance = stateMachine(server);
+      if (model !== undefined) workload.applied.observe(instance);
+      return sharded(instance, { group, isFirst, neighbours: { execute } });
     },
-    workload: (context) => new MachineWorkload({ machine, model, batching }, context),
+    workload: (context) => (workload = new MachineWorkload({ machine, model, batching }, context)),
     laws: [...perGroupLaws, snapshotSituations],
     groupsLaws: [...moveLaws(view), clusterSituations(view, schedule), ...laws],
   };

@@ -24,7 +24,9 @@ import type { Workload, WorkloadContext } from '../../sim/groups/workload.js';
 import type { Model } from '../../sim/linearizability/model.js';
 import type { Operation } from '../../sim/run.js';
 import { exactClock } from '../../sim/time/exactClock.js';
+import { undecidedLaw } from '../laws/clients/linearizability.js';
 import { NewestShardStatuses, statusView } from '../laws/shards/moveLaws.js';
+import { AppliedCommands } from './appliedCommands.js';
 import type { ClusterFaults } from './clusterFaults.js';
 import { withCoWrittenParts } from './lostData.js';
 import type { MachineRequest } from './machineModel.js';
@@ -63,6 +65,8 @@ interface Client {
 export class MachineWorkload implements Workload<readonly unknown[]> {
   readonly history: MachineOperation[] = [];
   readonly laws: readonly GroupsLaw[];
+  /** Must observe the state machine of each server. Otherwise the check has to search. */
+  readonly applied: AppliedCommands;
   readonly #options: MachineWorkloadOptions;
   readonly #context: WorkloadContext;
   readonly #states: NewestShardStatuses;
@@ -76,8 +80,12 @@ export class MachineWorkload implements Workload<readonly unknown[]> {
   constructor(options: MachineWorkloadOptions, context: WorkloadContext) {
     this.#options = options;
     this.#context = context;
+    this.applied = new AppliedCommands(options.machine, context.clock);
     this.#states = new NewestShardStatuses(statusView(options.machine.shardCount));
-    this.laws = [this.#serializabilityLaw(), this.#decidabilityLaw()];
+    this.laws = [
+      this.#serializabilityLaw(),
+      undecidedLaw(() => (this.#isUndecided ? 'the check gave up' : undefined)),
+    ];
   }
 
   request({ client, command, query, group }: GroupLoadItem<readonly unknown[]>): void {
@@ -119,7 +127,7 @@ export class MachineWorkload implements Workload<readonly unknown[]> {
       const outcome = lostMs.some((ms) => called >= ms) ? 'notDone' : 'unknown';
       return { client, kind, input, called, outcome };
     });
-    return model && linearizationOf(history, model);
+    return model && linearizationOf(history, model, this.applied.witness);
   }
 
   #shardsOf({ commands, queries }: MachineRequest): readonly number[] {
@@ -240,15 +248,6 @@ export class MachineWorkload implements Workload<readonly unknown[]> {
     this.#changePlan({ type: 'lose', groups: [loss.group] }, true);
   }
 
-  #decidabilityLaw(): GroupsLaw {
-    const ended = () => (this.#isUndecided ? 'the check gave up' : undefined);
-    return {
-      name: 'Linearizability (undecided)',
-      sentence: 'The linearizability check finishes within its limits.',
-      watch: () => ({ sometimes: {}, ended }),
-    };
-  }
-
   #serializabilityLaw(): GroupsLaw {
     const sometimes = {
       'a history was strictly serializable': 0,
@@ -266,7 +265,10 @@ export class MachineWorkload implements Workload<readonly unknown[]> {
       sentence: 'One order of all requests explains every result, and respects real time.',
       watch: () => ({
         sometimes: this.#options.model === undefined ? {} : sometimes,
-        appliedIn: (applied) => void this.#states.record(applied),
+        appliedIn: (applied) => {
+          this.#states.record(applied);
+          return void this.applied.onApplied(applied);
+        },
         groupLost: (loss) => this.#onLoss(loss),
         isWaiting: () => this.history.some(({ returned }) => returned === undefined),
         ended,

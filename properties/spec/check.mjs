@@ -7,6 +7,8 @@ import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 
 const stepsPerRun = 250;
+/** A shorter search must reach only the departures, since some cases of raft.qnt are rare. */
+const fullSearchSteps = 200_000;
 const invariants = [
   'electionSafety',
   'leaderAppendOnly',
@@ -15,6 +17,7 @@ const invariants = [
   'stateMachineSafety',
   'commitDurability',
   'linearizableReads',
+  'freshLeaseReads',
 ];
 
 const [steps = '200000', seed = '1', ...extra] = process.argv.slice(2);
@@ -32,8 +35,12 @@ function fail(reason) {
   process.exit(1);
 }
 
+const rulesIn = (file) =>
+  namesIn(file, /(?:outcome\(|rule: )("\w+")/g).map((rule) => `reached(${rule})`);
+const departures = rulesIn('departures.qnt');
 const witnesses = [
-  ...namesIn('raft.qnt', /outcome\(("\w+")/g).map((rule) => `reached(${rule})`),
+  ...rulesIn('raft.qnt'),
+  ...departures,
   ...namesIn('cluster.qnt', /val (witness\w+)/g),
 ];
 const runs = Math.ceil(Number(steps) / stepsPerRun);
@@ -45,7 +52,8 @@ const quint = spawnSync(
     pathOf('quint.cjs'),
     pathOf('node_modules/@informalsystems/quint/dist/src/cli.js'),
     'run',
-    pathOf('cluster.qnt'),
+    pathOf('search.qnt'),
+    '--step=searchStep',
     '--backend=typescript',
     `--max-samples=${runs}`,
     `--max-steps=${stepsPerRun}`,
@@ -76,6 +84,7 @@ const shortest = Number(/min=(\d+)/.exec(quint.stdout)?.[1]) - 1;
 if (shortest !== stepsPerRun) fail(`A run ended after ${shortest} of ${stepsPerRun} steps.`);
 console.log(`The invariants hold over ${runs * stepsPerRun} steps (seed ${seed}).`);
 
-const missing = witnesses.filter((name) => !counts.get(name));
+const required = Number(steps) < fullSearchSteps ? departures : witnesses;
+const missing = required.filter((name) => !counts.get(name));
 if (missing.length > 0) fail(`Not reached: ${missing.join(', ')}`);
-console.log(`All ${witnesses.length} witnesses are reached.`);
+console.log(`All ${required.length} required witnesses are reached.`);

@@ -52,10 +52,9 @@ module cluster {
   pure val PERCENT = 0.to(99)
   pure val DICE = 0.to(999999)
 
-  /// Applies a rule at one server. `inFlight` is the network without a message that was consumed.
-  action perform(id: ServerId, input: Input, inFlight: List[Message]): bool = {
+  /// Gives one server a rule's result. `inFlight` is the network without a consumed message.
+  action adopt(id: ServerId, input: Input, result: Outcome, inFlight: List[Message]): bool = {
     val before = servers.get(id)
-    val result = before.transition(input)
     val s = result.state
     val waiting = if (result.rule == "restart") [] else held.get(id).concat(result.messages)
     val sent = waiting.select(m => s.maySend(m))
@@ -63,8 +62,7 @@ module cluster {
     val newlyCommitted =
       if (s.commitIndex <= committed.last.index) []
       else s.log.between(committed.last.index, s.commitIndex)
-    val startsRead = result.rule == "askReadIndex"
-      or (result.rule == "readIndex" and input == ReadIndex(readFloors.length()))
+    val startsRead = result.rule == "askReadIndex" or input == ReadIndex(readFloors.length())
     all {
       result.allowed,
       servers' = servers.set(id, s),
@@ -85,6 +83,9 @@ module cluster {
       readFloors' = if (startsRead) readFloors.append(committed.last.index) else readFloors,
     }
   }
+
+  action perform(id: ServerId, input: Input, inFlight: List[Message]): bool =
+    adopt(id, input, servers.get(id).transition(input), inFlight)
 
   action act(id: ServerId, input: Input): bool = perform(id, input, network)
 

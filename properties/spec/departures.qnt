@@ -1,8 +1,8 @@
 /// The steps of raftchart that raft.qnt does not allow. docs/internals/protocol.md gives the reason
 /// for each.
 ///
-/// Unlike raft.qnt, this file was written with knowledge of the code, and the random search of
-/// cluster.qnt does not run it. Trace validation counts how often each departure is used.
+/// Unlike raft.qnt, this file was written with knowledge of the code. search.qnt runs it under the
+/// invariants. Trace validation counts how often each departure is used.
 module departures {
   import raft.* from "./raft"
 

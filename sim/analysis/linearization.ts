@@ -2,6 +2,7 @@
 import { checkLinearizable } from '../linearizability/checkLinearizable.js';
 import type { Model } from '../linearizability/model.js';
 import { isDone, linearizationPointsOf } from '../linearizability/operation.js';
+import { firstInvalidStep, orderByWitness, type Witness } from '../linearizability/witness.js';
 import type { Operation } from '../run.js';
 
 export interface Linearization {
@@ -21,7 +22,15 @@ const statesMax = 100_000;
 export function linearizationOf(
   history: readonly Operation[],
   model: Model<any, any, any>,
+  witness?: Witness<any, any>,
 ): Linearization {
+  const proposed = witness && orderByWitness(history, model, witness).order;
+  if (proposed !== undefined && firstInvalidStep(history, model, proposed) === undefined)
+    return {
+      verdict: 'linearizable',
+      moments: linearizationPointsOf(history, proposed),
+      stuckAt: [],
+    };
   // A query without a result cannot affect the verdict.
   const indexes = [...history.keys()].filter(
     (index) => history[index]!.kind === 'command' || isDone(history[index]! as never),

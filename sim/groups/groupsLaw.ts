@@ -10,6 +10,8 @@ export interface AppliedInGroup {
   readonly index: number;
   /** The payload of the entry. */
   readonly bytes?: Uint8Array;
+  /** The timestamp of the entry, in ms since 1970. */
+  readonly stampMs?: number;
   readonly machine: StateMachine<any, any, any, any>;
 }
 

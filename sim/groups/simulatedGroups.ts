@@ -300,9 +300,15 @@ export class SimulatedGroups<C = any, R = any> {
   }
 
   #observeGroup({ name, sentence }: GroupsLaw, watch: GroupsWatch, group: string): Law {
-    const applied: Watch['applied'] = (id, { entry: { index, bytes } }) =>
+    const applied: Watch['applied'] = (id, { entry: { index, bytes, stampMs } }) =>
       index > (this.#lastIndexAtLoss.get(group) ?? 0)
-        ? watch.appliedIn?.({ group, index, bytes, machine: this.#machines.get(`${group} ${id}`)! })
+        ? watch.appliedIn?.({
+            group,
+            index,
+            bytes,
+            stampMs,
+            machine: this.#machines.get(`${group} ${id}`)!,
+          })
         : undefined;
     return {
       name,

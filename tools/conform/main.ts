@@ -28,10 +28,20 @@ function readTrace(file: string): TraceLine[] {
 function main(files: readonly string[]): number {
   if (files.length === 0) throw new Error('usage: npm run conform -- TRACE...');
   const lines = files.flatMap(readTrace);
-  const { rejection, ruleCounts } = validate(loadSpecification('departures.qnt'), lines);
+  const {
+    rejection,
+    ruleCounts,
+    uncheckedReadCount = 0,
+  } = validate(loadSpecification('departures.qnt'), lines);
   if (rejection !== undefined) {
     console.log(describeRejection(rejection));
     return 1;
+  }
+  if (uncheckedReadCount > 0) {
+    throw new Error(
+      `${uncheckedReadCount} reads under a lease cannot be checked, because the lines are not in ` +
+        'the order of time; let all servers append to one file',
+    );
   }
   const used = (file: string) => ruleNamesIn(file).filter((rule) => ruleCounts.has(rule));
   console.log(`The trace conforms: ${lines.length} lines, ${used('raft.qnt').length} rules.`);

@@ -136,7 +136,7 @@ async function main([command, first, second]: readonly string[]): Promise<void> 
     case 'ci':
       checkFixedCases();
       checkCorruptions(60, seed, ['changed field', 'dropped line']);
-      await checkMutants('B1,B36');
+      await checkMutants('B1,B36,lease-unequal');
       return checkReplays(10, seed);
     case 'search': {
       const length = parseCount(first, 100);

@@ -36,8 +36,10 @@ export const inapplicable: Readonly<Record<string, readonly string[]>> = {
     'B55',
     'B60',
     'B72',
+    'grace-unbounded',
+    'tick-lost',
   ],
-  'concerns leases, which need clocks': [
+  'concerns leases, and shows only in a run in which a read is stale': [
     'B13',
     'B38',
     'B39',
@@ -47,6 +49,7 @@ export const inapplicable: Readonly<Record<string, readonly string[]>> = {
     'lease-transferring',
     'lease-told-late',
     'lease-commit',
+    'lease-restart',
   ],
   'concerns the identity of data folders': ['B23', 'B46b', 'B50'],
   'concerns the bytes of a snapshot': [

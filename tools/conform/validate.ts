@@ -8,6 +8,7 @@
 import type { TraceLine } from '../../actors/protocolTrace.js';
 import { type ClusterState, Forbidden, ServerCheck } from './serverCheck.js';
 import type { Prefix, Specification } from './specification.js';
+import { findStaleRead } from './staleReads.js';
 
 export interface Rejection {
   readonly line: TraceLine;
@@ -19,6 +20,8 @@ export interface Validation {
   /** The first line that the specification forbids, if any. */
   readonly rejection: Rejection | undefined;
   readonly ruleCounts: Map<string, number>;
+  /** The reads under a lease that may be stale, because the lines have no common order. */
+  readonly uncheckedReadCount?: number;
 }
 
 interface Cursor {
@@ -50,15 +53,19 @@ export function validate(specification: Specification, lines: readonly TraceLine
       position: 0,
     }));
   };
+  let isInOrder = true;
   for (const line of lines) {
     cursorOf(line).lines.push(line);
     const rejection = advanceAll([...cursors.values()]);
     if (rejection !== undefined) return { rejection, ruleCounts };
+    isInOrder &&= cursorOf(line).position === cursorOf(line).lines.length;
   }
+  if (isInOrder) return { rejection: findStaleRead(lines), ruleCounts };
   const waiting = new Set([...cursors.values()].map((cursor) => cursor.lines[cursor.position]));
   const line = lines.find((candidate) => waiting.has(candidate));
   const problem = 'no server has sent this message';
-  return { rejection: line && { line, problem, allowed: 'a message that was sent' }, ruleCounts };
+  const rejection = line && { line, problem, allowed: 'a message that was sent' };
+  return { rejection, ruleCounts, uncheckedReadCount: ruleCounts.get('readByLease') ?? 0 };
 }
 
 /** Checks lines until every server has none left, or waits for a message. */

@@ -65,19 +65,24 @@ function linearizabilityLaw(verdictOf: VerdictOf): Law {
   };
 }
 
-function decidabilityLaw(verdictOf: VerdictOf): Law {
+/** The name under which a run fails if its history could not be decided. */
+export const undecidedLawName = 'Linearizability (undecided)';
+
+/** Returns the invariant that the history is decided. `reasonOf` says why it is not. */
+export function undecidedLaw(reasonOf: (history: readonly Operation[]) => string | undefined): Law {
   return {
-    name: 'Linearizability (undecided)',
+    name: undecidedLawName,
     sentence: 'The linearizability check finishes within its limits.',
-    watch: () => ({
-      sometimes: {},
-      ended(history) {
-        const verdict = verdictOf(history);
-        if (verdict.verdict !== 'undecided') return undefined;
-        return `the check gave up after ${verdict.states} configurations`;
-      },
-    }),
+    watch: () => ({ sometimes: {}, ended: reasonOf }),
   };
+}
+
+function decidabilityLaw(verdictOf: VerdictOf): Law {
+  return undecidedLaw((history) => {
+    const verdict = verdictOf(history);
+    if (verdict.verdict !== 'undecided') return undefined;
+    return `the check gave up after ${verdict.states} configurations`;
+  });
 }
 
 function isDone({ outcome, returned }: Operation): boolean {

@@ -1,6 +1,6 @@
 /**
  * The searches `kv1` and `kv3`: the key-value search of `raftchart simulate --groups`, with more
- * faults and situations in each run, and less effort for histories that are hard to check.
+ * faults and situations in each run.
  *
  * Parts:
  * - `episodes.ts`: requests and faults that depend on each other.
@@ -32,8 +32,6 @@ export interface DenseKvSchedule extends KvSchedule {
   readonly subscribers?: readonly SubscriberStart[];
 }
 
-/** About as much work as the simulation of a run takes. */
-const componentWorkMax = 400_000;
 /** With these settings, a server that misses a few entries needs a snapshot. */
 const shortLogs = { snapshotAfterEntries: 4, trailingEntriesMax: 0 };
 /** The first client number for episodes. It is a multiple of every group size. */
@@ -111,7 +109,7 @@ export function playDenseKv(testCase: { schedule: DenseKvSchedule; seed: number 
       subscribers.start(context, schedule.subscribers ?? []);
       const failCalls: KvWorkloadOptions['failCalls'] = (port, siteProcess) =>
         injectPortFaults(port, siteProcess, () => context.clock.nowMs < schedule.forMs);
-      const options = { componentWorkMax, ...(schedule.hasPortFaults === true && { failCalls }) };
+      const options = schedule.hasPortFaults === true ? { failCalls } : {};
       return new KvWorkload(schedule, context, options);
     },
     groupsLaws: [...simulation.groupsLaws!, subscribers.law],
