@@ -121,8 +121,12 @@ class Pass<S, I, O> {
   readonly #ineffective: number[] = [];
   /** The changes so far that several operations could make, with the number of those. */
   readonly #ambiguous: { readonly change: Change; readonly count: number }[] = [];
+  /** The changes so far that one of `#ineffective` could have made in place of another. */
+  readonly #contested: { readonly part: string; readonly rival: number; readonly at: number }[] =
+    [];
   /** For each part, the number of the last commit that changes it. */
   readonly #lastCommits = new Map<string, number>();
+  readonly #unexplainedParts = new Set<string>();
   #state: S;
   #commitNumber = -1;
   #hasLearned = false;
@@ -160,8 +164,16 @@ class Pass<S, I, O> {
   /** Changes the guesses after a failure. Returns false if there is nothing else to try. */
   revise(stuckAt: number): boolean {
     if (this.#hasLearned) return true;
-    const { choices } = this.#guesses;
+    const { choices, earliestCommits } = this.#guesses;
     const parts = this.#partsOf(stuckAt);
+    // A change may lack its operation because that one has been used up for an earlier change.
+    const contest = this.#contested.findLast(
+      ({ part }) => parts.includes(part) && this.#unexplainedParts.has(part),
+    );
+    if (contest !== undefined) {
+      earliestCommits.set(contest.rival, contest.at);
+      return true;
+    }
     const latestFirst = this.#ambiguous.toReversed();
     const related = latestFirst.filter(({ change }) => parts.includes(change.part));
     for (const { change, count } of new Set([...related, ...latestFirst])) {
@@ -221,18 +233,22 @@ class Pass<S, I, O> {
     let rest = commit.changes;
     while (rest.length > 0) {
       const next = this.#nextOperation(rest);
+      const change = next?.changes[0] ?? rest[0]!;
+      const early = this.#ineffective.findLast((index) => this.#mayMake(index, change, commit));
       if (next !== undefined) {
+        if (early !== undefined)
+          this.#contested.push({ part: change.part, rival: early, at: this.#commitNumber });
         rest = this.#without(rest, next.changes)!;
         this.#place(next);
         continue;
       }
-      const early = this.#ineffective.findLast((index) => this.#mayMake(index, rest[0]!, commit));
       if (early !== undefined) {
         this.#guesses.earliestCommits.set(early, this.#commitNumber);
         this.#hasLearned = true;
         return early;
       }
       // The change matters only if an operation has seen it, and that one will find no place.
+      this.#unexplainedParts.add(change.part);
       rest = rest.slice(1);
     }
     return undefined;
@@ -250,6 +266,8 @@ class Pass<S, I, O> {
   #nextOperation(changes: readonly Change[]): Candidate<S> | undefined {
     const urgencyOf = ({ index }: Candidate<S>) =>
       Math.min(deadlineOf(this.#history[index]!), Number.MAX_VALUE);
+    const isLogged = (made: Change) => changes.some(({ part }) => part === made.part);
+    const fitOf = ({ changes: made }: Candidate<S>) => (made.every(isLogged) ? made.length : 0);
     for (const change of changes) {
       const candidates = [...this.#pending]
         .filter((index) => this.#partsOf(index).includes(change.part))
@@ -257,7 +275,7 @@ class Pass<S, I, O> {
         .filter(
           (candidate) => this.#without(changes, candidate.changes)?.includes(change) === false,
         )
-        .sort((a, b) => b.changes.length - a.changes.length || urgencyOf(a) - urgencyOf(b));
+        .sort((a, b) => fitOf(b) - fitOf(a) || urgencyOf(a) - urgencyOf(b));
       const count = candidates.length;
       if (count > 1) this.#ambiguous.push({ change, count });
       if (count > 0) return candidates[(this.#guesses.choices.get(change) ?? 0) % count];
