@@ -228,7 +228,7 @@ class Pass<S, I, O> {
         this.#placeIfIneffective(other);
   }
 
-  /** Gives each change of a commit to an operation. Returns one that was placed too early, if any. */
+  /** Gives each change of a commit to an operation. Returns one that was placed too early. */
   #explain(commit: Commit): number | undefined {
     let rest = commit.changes;
     while (rest.length > 0) {

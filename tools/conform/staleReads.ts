@@ -3,9 +3,14 @@
  * cannot show that a read under a lease is fresh, because they have no clocks.
  */
 import type { TraceLine } from '../../actors/protocolTrace.js';
-import type { Rejection } from './validate.js';
 
-export function findStaleRead(lines: readonly TraceLine[]): Rejection | undefined {
+interface StaleRead {
+  readonly line: TraceLine;
+  readonly problem: string;
+  readonly allowed: string;
+}
+
+export function findStaleRead(lines: readonly TraceLine[]): StaleRead | undefined {
   const commitIndexes = new Map<string, number>();
   /** For each read, the highest index that any server had committed when it arrived. */
   const floors = new Map<string, number>();
