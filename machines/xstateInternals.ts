@@ -58,6 +58,11 @@ export function onTransitionsTaken(
   });
 }
 
+/** Returns the transitions that an inspection event reports as taken. */
+export function transitionsTakenIn(event: InspectionEvent): readonly AnyTransitionDefinition[] {
+  return event.type === '@xstate.microstep' ? event._transitions : [];
+}
+
 /** The fields of an active state node that this package reads. */
 export interface ActiveNode {
   readonly id: string;

@@ -278,6 +278,8 @@ describe('time, randomness and I/O', () => {
     'actors/random.ts',
     'actors/reportFailure.ts',
     'actors/wire/utf8.ts',
+    'properties/protocols/virtualGlobals.ts',
+    'properties/warnings.ts',
     'properties/testSupport/actorSearch/messagingMachines.ts', // its steps get log time from `Date`
     'services/replicated/activities/reportActionError.ts',
     'services/replicated/packing/platformBuffer.ts',

@@ -75,6 +75,8 @@ export interface Schedule<C = unknown> {
   readonly connectionSignals?: boolean;
   /** The times at which the state machine has extra timers, in virtual ms. They change nothing. */
   readonly timersAtMs?: readonly number[];
+  /** Multiplies the delay of each message: its latency and what faults add. Default 1. */
+  readonly delayScale?: number;
   /** Extra fsync latency of each server's disk, by server number, in ms. */
   readonly slowDisksMs?: readonly number[];
   /** Size of a log segment, at least 2 KiB. Default 256 KiB. */

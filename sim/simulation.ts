@@ -190,6 +190,7 @@ export class Simulation<C = unknown, R = unknown> {
     network.meetings.areTold = schedule.founders !== undefined;
     network.meetings.carriesTime = network.hasSignals = schedule.connectionSignals === true;
     network.messageLatencyMs = schedule.latencyMs ?? network.messageLatencyMs;
+    network.delayScale = schedule.delayScale ?? 1;
     network.onLoss = ({ from, to, message }) => tracer.lost(ids[from]!, ids[to]!, message.type);
     network.onUnreadable = (from, reason) => observer.unreadable(this.#hosts[from]!, reason);
     const environment = {

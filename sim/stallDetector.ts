@@ -81,7 +81,7 @@ export class StallDetector {
   #hasHealthyMajority(leader: Host<any, any>, context: ServerContext): boolean {
     const { configuration, commitIndex, log } = context;
     const { hosts, activeFaults, schedule } = this.#options;
-    const { slowDisksMs = [], latencyMs = 0, segmentRecordsMax = Infinity } = schedule;
+    const { slowDisksMs = [], latencyMs = 1, segmentRecordsMax = Infinity } = schedule;
     if (log.lastIndex - commitIndex > healthySegmentsMax * segmentRecordsMax) return false;
     const healthy = hosts.filter(
       ({ number, isHealthy, diskFaults, scheduler, actor }) =>
@@ -90,7 +90,8 @@ export class StallDetector {
         actor?.snapshot?.context.disk !== 'full' &&
         !diskFaults.isSlow &&
         !scheduler.isSlow &&
-        Math.max(slowDisksMs[number] ?? 0, latencyMs) <= healthyDelayMsMax &&
+        Math.max(slowDisksMs[number] ?? 0, latencyMs * (schedule.delayScale ?? 1)) <=
+          healthyDelayMsMax &&
         (number === leader.number ||
           (activeFaults.reaches(leader.number, number) &&
             activeFaults.reaches(number, leader.number))),

@@ -17,6 +17,7 @@ try {
   const { runs, events } = assertProtocol({
     ...protocol({ hasBug: values.bug }),
     runs: Number(values.runs),
+    strict: true,
     reportDirectory: 'reports',
   });
   console.log(`${runs} runs with ${events} steps passed`);

@@ -111,7 +111,7 @@ export function searchActors<Ms extends MachinesByName>(
   if (typeof machines?.shardOf !== 'function')
     throw new TypeError('machines must be the result of replicate');
   const release = (machines() as never as Searchable)[attachSearch]({}).release();
-  const coverage = new ChartCoverage(release);
+  const coverage = ChartCoverage.ofRelease(release);
   const schedules = actorSchedules({
     machines,
     release,

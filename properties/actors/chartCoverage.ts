@@ -1,4 +1,4 @@
-/** Records the reached states and transitions of replicated machines and their children. */
+/** Records the reached states and transitions of machines and their children. */
 import type { AnyStateMachine, AnyStateNode, AnyTransitionDefinition } from 'xstate';
 import { hostLogic } from '../../services/replicated/hostedLogic.js';
 import { type MachineRelease, publicNameOf } from '../../services/replicated/machineVersions.js';
@@ -19,10 +19,25 @@ export class ChartCoverage {
   readonly #roots = new Map<string | AnyStateMachine, AnyStateNode>();
   readonly #reached = new Set<unknown>();
   readonly #originals = new Map<AnyStateNode, AnyStateMachine>();
+  readonly #runningCopyOf: (machine: AnyStateMachine) => AnyStateMachine;
 
-  constructor(release: MachineRelease) {
-    for (const [name, { chart }] of release.machines)
-      this.#roots.set(name, this.#add(chart.original, publicNameOf(release, name)));
+  constructor(
+    charts: readonly { id: string; name: string; machine: AnyStateMachine }[],
+    runningCopyOf: (machine: AnyStateMachine) => AnyStateMachine,
+  ) {
+    this.#runningCopyOf = runningCopyOf;
+    for (const { id, name, machine } of charts) this.#roots.set(id, this.#add(machine, name));
+  }
+
+  static ofRelease(release: MachineRelease): ChartCoverage {
+    return new ChartCoverage(
+      [...release.machines].map(([id, { chart }]) => ({
+        id,
+        name: publicNameOf(release, id),
+        machine: chart.original,
+      })),
+      (machine) => (hostLogic(machine) as { readonly machine: AnyStateMachine }).machine,
+    );
   }
 
   get unreached(): Unreached {
@@ -74,7 +89,7 @@ export class ChartCoverage {
   }
 
   #add(original: AnyStateMachine, name: string): AnyStateNode {
-    const { root } = (hostLogic(original) as { readonly machine: AnyStateMachine }).machine;
+    const { root } = this.#runningCopyOf(original);
     if (this.#roots.has(original)) return root;
     this.#roots.set(original, root);
     this.#originals.set(root, original);

@@ -7,8 +7,12 @@
  *
  * Parts:
  * - protocol.ts: what the user writes.
- * - simulatedNode.ts runs one machine, and playProtocol.ts runs one case and checks the properties.
- * - protocolSchedules.ts generates the cases, and recordProtocol.ts records one for the page.
+ * - nodeCluster.ts and simulatedNode.ts run a user's code on the simulator, with the timers and
+ *   random numbers of virtualGlobals.ts. `../ownRaft` shares them.
+ * - machineNode.ts runs one machine, and playProtocol.ts runs one case and checks the properties.
+ * - timeScales.ts measures the machines' delays, from which protocolSchedules.ts generates cases.
+ * - protocolCoverage.ts finds what no run reached.
+ * - runRecorder.ts and reportRun.ts make the report of a failure.
  * - shrinkAcrossSeeds.ts removes faults that the shrinker must keep for one seed.
  *
  * Invariant: a step is atomic, and its saved state is durable before its messages leave.
@@ -16,20 +20,33 @@
  * Limits: machines must be synchronous and deterministic. Disks are not simulated. Liveness is
  * checked only within a bounded time after the faults.
  */
-import { scheduleText } from '../../sim/format/scheduleFormat.js';
-import { reportName } from '../../ui/runPage/failureReport.js';
-import type { PageRun } from '../../ui/runPage/runViewModel.js';
-import { pageHtml } from '../../ui/runPage/toHtml.js';
-import { assertTried, LawBroken, runSearch, type SearchResult } from '../search/assertLaws.js';
-import type { Failure } from '../search/campaign.js';
-import { writeReport } from '../search/nodeFailureReport.js';
-import { playProtocol } from './playProtocol.js';
+import { outlineOf } from '../../services/replicated/listing/describeMachines.js';
+import { protocolPageRun } from '../../ui/runPage/protocolViewModel.js';
+import { assertTried, runSearch, type SearchResult } from '../search/assertLaws.js';
+import type { Case, Failure } from '../search/campaign.js';
+import {
+  namesText,
+  type OptionNames,
+  suggestion,
+  type WarningOptions,
+  Warnings,
+} from '../warnings.js';
+import { ProtocolSimulation, playProtocol } from './playProtocol.js';
 import type { Protocol } from './protocol.js';
-import { type ProtocolScheduleOptions, protocolSchedules } from './protocolSchedules.js';
-import { recordProtocol } from './recordProtocol.js';
+import { ProtocolCoverage, type ProtocolUnreached } from './protocolCoverage.js';
+import {
+  assertScheduleOptions,
+  type ProtocolScheduleOptions,
+  protocolSchedules,
+} from './protocolSchedules.js';
+import { reportRun } from './reportRun.js';
+import { RunRecorder } from './runRecorder.js';
 import { shrinkAcrossSeeds } from './shrinkAcrossSeeds.js';
+import { measureTimeScales } from './timeScales.js';
 
-export interface ProtocolSearch extends Protocol, ProtocolScheduleOptions {
+export interface ProtocolSearch extends Protocol, ProtocolScheduleOptions, WarningOptions {
+  /** The states, transitions and timers that no run needs to reach, each with the reason. */
+  readonly unreachable?: Readonly<Record<string, string>>;
   /** Number of schedules to run (default 1,000). */
   readonly runs?: number;
   /** Random seed (default 1). */
@@ -39,29 +56,108 @@ export interface ProtocolSearch extends Protocol, ProtocolScheduleOptions {
 }
 
 /** `sometimes` has the number of runs in which each situation occurred. */
-export type ProtocolSearchResult = Omit<SearchResult<unknown>, 'transitions'>;
+export type ProtocolSearchResult = Omit<SearchResult<unknown>, 'transitions'> & {
+  /** The states, transitions and timers that no run reached. */
+  readonly unreached: ProtocolUnreached;
+  readonly warnings: readonly string[];
+};
 
-/** The number of events that the message of a failure lists. */
-const listedEventsMax = 20;
+const optionNames: OptionNames<ProtocolSearch> = {
+  nodes: true,
+  always: true,
+  eventually: true,
+  sometimes: true,
+  link: true,
+  faults: true,
+  windowsMax: true,
+  forMs: true,
+  quietMs: true,
+  latencyMs: true,
+  unreachable: true,
+  runs: true,
+  seed: true,
+  reportDirectory: true,
+};
 
 /** Searches for a schedule that violates a property of the protocol, and shrinks the first one. */
 export function searchProtocol(options: ProtocolSearch): ProtocolSearchResult {
   const { runs: runsMax = 1_000, seed = 1 } = options;
   if (!(runsMax >= 1)) throw new RangeError(`runs: ${runsMax} is not a number >= 1`);
-  const { runs, events, faults, sometimes, found } = runSearch<unknown>({
-    runs: runsMax,
-    seed,
-    failuresMax: 1,
-    schedules: protocolSchedules(options),
-    play: (testCase) => playProtocol(options, testCase),
-  });
-  const missed = Object.keys(options.sometimes ?? {}).filter((name) => !(name in sometimes));
-  const smallest = found && withoutRaftOptions(shrinkAcrossSeeds(options, found));
-  return { runs, events, faults, sometimes, missed, found: smallest };
+  const warnings = new Warnings(options, optionNames);
+  assertScheduleOptions(options);
+  for (const message of definitionWarnings(options)) warnings.add(message);
+  warnings.assertNone();
+  const scales = measureTimeScales(options);
+  const livenessMs = options.quietMs ?? Math.ceil(scales.livenessMs);
+  const coverage = new ProtocolCoverage(options);
+  const runOptions = { livenessMs, inspect: coverage.inspect, listeners: coverage };
+  const play = (testCase: Case<unknown>) =>
+    new ProtocolSimulation(options, testCase, runOptions).finish();
+  const schedules = protocolSchedules(options, scales);
+  const {
+    found,
+    transitions: _,
+    ...totals
+  } = runSearch<unknown>({ runs: runsMax, seed, failuresMax: 1, schedules, play });
+  const missed = Object.keys(options.sometimes ?? {}).filter((name) => !(name in totals.sometimes));
+  if (found === undefined) {
+    for (const ms of scales.skippedMs)
+      warnings.add(`a delay of ${ms} ms is too long to search beside the other timers; shorten it`);
+    for (const message of coverageWarnings(options, coverage, totals.faults)) warnings.add(message);
+    warnings.assertNone();
+  }
+  const smallest = found && replayable(options, shrinkAcrossSeeds(play, found), livenessMs);
+  return {
+    ...totals,
+    missed,
+    found: smallest,
+    unreached: coverage.unreached,
+    warnings: warnings.messages,
+  };
+}
+
+function* definitionWarnings({
+  nodes,
+  always,
+  eventually,
+  sometimes,
+}: Protocol): Generator<string> {
+  const fields = ['machine', 'persist'];
+  for (const [id, node] of Object.entries(nodes)) {
+    if (node.machine?.root === undefined) throw new TypeError(`nodes.${id} must be { machine }`);
+    for (const name of Object.keys(node).filter((key) => !fields.includes(key)))
+      yield `the option nodes.${id}.${name} is unknown${suggestion(name, fields)}`;
+  }
+  for (const [name, table] of Object.entries({ always, eventually, sometimes }))
+    if (typeof table === 'function')
+      throw new TypeError(
+        `${name} must name its properties, as in { ${name}: { Name: (nodes) => … } }`,
+      );
+  if (Object.keys({ ...always, ...eventually, ...sometimes }).length === 0)
+    yield 'the protocol has no property, so only exceptions and livelocks are found';
+}
+
+function* coverageWarnings(
+  options: ProtocolSearch,
+  coverage: ProtocolCoverage,
+  faults: SearchResult['faults'],
+): Generator<string> {
+  const { unreachable = {}, nodes } = options;
+  for (const [kind, names] of Object.entries<readonly string[]>({ ...coverage.unreached })) {
+    const unexplained = names.filter((name) => !Object.hasOwn(unreachable, name));
+    if (unexplained.length > 0) yield `no run reached these ${kind}: ${namesText(unexplained)}`;
+  }
+  for (const type of coverage.unknownTypes)
+    yield `no machine has a transition for the message ${type}`;
+  if (Object.keys(nodes).length > 1 && !coverage.hasMessages)
+    yield "no node sent a message; a node must emit { type: 'send', to, message }";
+  const expectsFaults = options.faults?.length !== 0 && options.windowsMax !== 0;
+  if (expectsFaults && Object.values(faults).every(({ mattered }) => mattered === 0))
+    yield 'no fault had an effect in any run';
 }
 
 /**
- * Runs {@link searchProtocol} and returns its result. Throws {@link LawBroken} if a property is
+ * Runs {@link searchProtocol} and returns its result. Throws `LawBroken` if a property is
  * violated, and `NotTried` if a situation in `sometimes` never occurred.
  *
  * @example
@@ -82,6 +178,7 @@ export function searchProtocol(options: ProtocolSearch): ProtocolSearchResult {
  *   nodes: { sender: { machine: sender }, receiver: { machine: receiver } },
  *   eventually: { Delivery: ([, it]) => it.snapshot.matches('reached') },
  *   runs: 10,
+ *   strict: true,
  * });
  * ```
  */
@@ -92,31 +189,28 @@ export function assertProtocol(options: ProtocolSearch): ProtocolSearchResult {
     assertTried(result);
     return result;
   }
-  const run = recordProtocol(options, found.case);
-  const { reportDirectory } = options;
-  if (reportDirectory === undefined) throw new LawBroken(found, lastEvents(run));
-  const name = reportName(found.violation.law, found.case.seed, found.run);
-  const files = new Map([
-    ['schedule.json', scheduleText(found.case)],
-    ['page.html', pageHtml(run)],
-  ]);
-  throw new LawBroken(found, lastEvents(run), writeReport(`${reportDirectory}/${name}`, files));
+  const recorder = new RunRecorder();
+  const run = new ProtocolSimulation(options, found.case, { listeners: recorder }).finish();
+  const film = recorder.filmOf(found.case, Object.keys(options.nodes), run);
+  const charts = Object.values(options.nodes).map(({ machine }) => outlineOf(machine.root));
+  throw reportRun(found, protocolPageRun(film, recorder.messages, charts), options.reportDirectory);
 }
 
-/** Removes the defaults of Raft's options, which the shrinker writes into a schedule. */
-function withoutRaftOptions(failure: Failure<unknown>): Failure<unknown> {
-  const { servers, forMs, quietMs, latencyMs, windows } = failure.case.schedule;
-  const schedule = { servers, forMs, quietMs, latencyMs, windows, load: [], deviations: [] };
-  return { ...failure, case: { ...failure.case, schedule } };
-}
-
-/** Returns a line for each of the last events, except for steps that changed nothing. */
-function lastEvents({ events, lanes }: PageRun): string[] {
-  return events
-    .filter(({ type, summary }) => type !== 'step' || summary !== undefined)
-    .slice(-listedEventsMax)
-    .map(({ at, type, lane, title, summary }) => {
-      const text = type === 'step' ? `${lanes[lane]!.id}: ${title}: ${summary}` : title;
-      return `${at.toFixed(1).padStart(9)}  ${text}`;
-    });
+/**
+ * Returns the failure with a schedule that `playProtocol` replays: with the extended quiet period
+ * if the failure needs it, and without the defaults of Raft's options, which the shrinker adds.
+ */
+function replayable(
+  protocol: Protocol,
+  failure: Failure<unknown>,
+  livenessMs: number,
+): Failure<unknown> {
+  const { settings: _, segmentBytes: __, ...schedule } = failure.case.schedule;
+  const { seed } = failure.case;
+  const isSame =
+    playProtocol(protocol, { schedule, seed }).violations[0]?.at === failure.violation.at;
+  return {
+    ...failure,
+    case: { seed, schedule: isSame ? schedule : { ...schedule, quietMs: livenessMs } },
+  };
 }

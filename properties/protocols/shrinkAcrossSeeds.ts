@@ -1,32 +1,35 @@
 /**
- * Shrinks a protocol's failure further by trying other seeds. With one seed, a fault may be needed
+ * Shrinks a failure further by trying other seeds. With one seed, a fault may be needed
  * only because it shifts the latencies of later messages. Another seed can give the same order of
  * messages without it.
  */
-import type { Failure } from '../search/campaign.js';
+
+import type { Run } from '../../sim/run.js';
+import type { Case, Failure } from '../search/campaign.js';
 import { minimize } from '../search/minimize.js';
-import { playProtocol } from './playProtocol.js';
-import type { Protocol } from './protocol.js';
 
 /** A schedule with this many faults is easy enough to read. */
 const smallFaultCount = 2;
 /** The most runs in which to look for one fault that can be removed. */
 const runsMax = 600;
 
-export function shrinkAcrossSeeds(protocol: Protocol, failure: Failure<unknown>): Failure<unknown> {
+export function shrinkAcrossSeeds(
+  play: (testCase: Case<unknown>) => Run,
+  failure: Failure<unknown>,
+): Failure<unknown> {
   const { schedule } = failure.case;
   const { windows } = schedule;
   if (windows.length <= smallFaultCount) return failure;
   for (let seed = 0; seed < runsMax; seed++) {
     const findViolation = (candidate: typeof schedule) =>
-      playProtocol(protocol, { schedule: candidate, seed }).violations.find(
+      play({ schedule: candidate, seed }).violations.find(
         ({ law }) => law === failure.violation.law,
       );
     const fewer = { ...schedule, windows: windows.toSpliced(seed % windows.length, 1) };
     if (findViolation(fewer) === undefined) continue;
     const smallest = minimize(fewer, findViolation);
     const smaller = { violation: findViolation(smallest)!, case: { schedule: smallest, seed } };
-    return shrinkAcrossSeeds(protocol, { ...failure, ...smaller });
+    return shrinkAcrossSeeds(play, { ...failure, ...smaller });
   }
   return failure;
 }

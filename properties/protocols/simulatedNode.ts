@@ -1,77 +1,83 @@
-/** One node of a protocol: an XState actor with a local clock, a transport and saved state. */
-import { type AnyActor, type AnyMachineSnapshot, createActor } from 'xstate';
+/** A process that runs a user's code, with a local clock, a transport and seeded randomness. */
+import type { AnyEventObject } from 'xstate';
 import type { Cancel, Clock } from '../../actors/time/clock.js';
 import type { Transport, TransportOptions } from '../../actors/transport/transport.js';
 import type { Message } from '../../machines/messages.js';
-import { activeStateNodes, isPromiseLogic } from '../../machines/xstateInternals.js';
-import type { Heal } from '../../sim/faults/heal.js';
+import { type Heal, type OnFaultEffect, reportFaultEffect } from '../../sim/faults/heal.js';
+import type { Deed } from '../../sim/faults/trigger.js';
 import type { Network } from '../../sim/network/network.js';
+import { draw, purposes } from '../../sim/random.js';
 import { LocalTime, processClock } from '../../sim/time/localTime.js';
 import { ProcessScheduler } from '../../sim/time/processScheduler.js';
 import type { VirtualClock } from '../../sim/time/virtualClock.js';
 import type { Tracer } from '../../sim/tracer.js';
-import type { NodeDefinition, NodeInput, NodeView, SendEvent } from './protocol.js';
+import { type VirtualPlatform, withVirtualGlobals } from './virtualGlobals.js';
+
+/** What causes a step: a start, a timer, a call or a message. */
+export interface StepInput {
+  readonly event: string;
+  readonly from?: string;
+}
 
 export interface NodeEnvironment {
   readonly ids: readonly string[];
+  readonly seed: number;
   readonly clock: VirtualClock;
   readonly network: Network;
   readonly tracer: Tracer;
-  /** Called after each step, before its messages leave. `hasWritten`: it saved or sent data. */
-  readonly onStep: (node: SimulatedNode, event: string, hasWritten: boolean) => void;
-  readonly onCrash: (node: SimulatedNode) => void;
+  /** Called after each step, before its messages leave, with the fault triggers that it fired. */
+  onStep(node: SimulatedNode, input: StepInput, triggers: readonly Deed[]): void;
+  onMessage(message: Message): void;
+  onTimer(ms: number): void;
+  onCrash(node: SimulatedNode): void;
 }
 
-/** A node between a start and a crash. */
-interface Incarnation {
-  readonly actor: AnyActor;
-  readonly clock: Clock;
-  readonly transport: Transport;
-  /** The messages of the current step. */
-  readonly outbox: SendEvent[];
-}
+/** The share of its range that a random number keeps during the fault `impatient`. */
+const impatientShare = 1 / 64;
 
-/** Has the members of a `Host` that the faults in `protocolFaultKinds` use. */
-export class SimulatedNode implements NodeView {
+/** Has the members of a `Host` that faults of the network, the process and the clock use. */
+export abstract class SimulatedNode implements VirtualPlatform {
   readonly id: string;
   readonly number: number;
   readonly time: LocalTime;
   readonly scheduler: ProcessScheduler;
+  readonly shortTimerFaults = new Set<OnFaultEffect>();
   isUp = false;
-  snapshot: AnyMachineSnapshot;
-  readonly #environment: NodeEnvironment;
-  readonly #definition: NodeDefinition;
-  /** The running incarnation, or the one that waits for the first start. */
-  #incarnation: Incarnation | undefined;
-  #savedJson: string | undefined;
+  protected readonly environment: NodeEnvironment;
+  /** The messages of the current step. */
+  protected readonly outbox: { readonly to: string; readonly message: AnyEventObject }[] = [];
+  /** The clock of the current or next process. Its timers end with that process. */
+  #clock: Clock;
+  #transport: Transport | undefined;
   #activeCrashCount = 0;
+  #drawCount = 0;
 
-  constructor(environment: NodeEnvironment, number: number, definition: NodeDefinition) {
-    this.#environment = environment;
-    this.#definition = definition;
+  constructor(environment: NodeEnvironment, number: number) {
+    this.environment = environment;
     this.id = environment.ids[number]!;
     this.number = number;
     this.time = new LocalTime(environment.clock);
     this.scheduler = new ProcessScheduler(environment.clock);
-    this.#incarnation = this.#incarnate();
-    this.snapshot = this.#incarnation.actor.getSnapshot();
+    this.#clock = this.#createClock();
   }
 
-  /** The paths of the innermost active states, such as `voting` or `timer.on, lock.held`. */
-  get state(): string {
-    if (this.snapshot.status === 'error') return 'failed';
-    return activeStateNodes(this.snapshot)
-      .filter(({ type }) => type === 'atomic' || type === 'final')
-      .map(({ path }) => path.join('.'))
-      .join(', ');
-  }
+  /** The name of the state, for the run page. */
+  abstract get state(): string;
+  /** The variables whose changes the run page shows. */
+  abstract get variables(): object;
+  /** Starts the user's code from its saved state. */
+  protected abstract boot(): void;
+  protected abstract receive(message: Message): unknown;
+  /** Discards the volatile state. */
+  protected abstract halt(): void;
+  /** Calls `run`, which enters the user's code, and returns the fault triggers that it fired. */
+  protected abstract execute(run: () => unknown, input: StepInput): readonly Deed[];
 
-  /** Starts the machine in its initial state, unless the node is up or a crash keeps it down. */
+  /** Starts the process, unless it is up or a crash keeps it down. */
   start(): void {
     if (this.isUp || this.#activeCrashCount > 0) return;
-    const incarnation = (this.#incarnation ??= this.#incarnate());
-    const { actor, transport } = incarnation;
     this.isUp = true;
+    const transport = (this.#transport = this.environment.network.transport(this.number));
     // A node keeps its identity, so that the network's handshake always admits it.
     const identity: Partial<TransportOptions> = {
       serverId: this.id,
@@ -79,10 +85,8 @@ export class SimulatedNode implements NodeView {
       knownStores: {},
     };
     transport.open(identity as TransportOptions, () => {});
-    transport.messages$.subscribe((message) =>
-      incarnation.clock.defer(() => this.#receive(incarnation, message)),
-    );
-    this.#step(incarnation, { event: 'Restart' }, () => actor.start());
+    transport.messages$.subscribe((message) => this.#deliver(message));
+    this.step({ event: 'Restart' }, () => this.boot());
   }
 
   /** Crashes the node. It starts again when all of its crashes have healed. */
@@ -90,10 +94,13 @@ export class SimulatedNode implements NodeView {
     this.#activeCrashCount++;
     if (this.isUp) {
       onEffect();
-      this.#environment.onCrash(this);
+      this.environment.onCrash(this);
     }
     this.stop();
+    let isHealed = false;
     return () => {
+      if (isHealed) return;
+      isHealed = true;
       this.#activeCrashCount--;
       this.start();
     };
@@ -101,82 +108,66 @@ export class SimulatedNode implements NodeView {
 
   stop(): void {
     this.isUp = false;
-    this.#incarnation?.actor.stop();
-    this.#incarnation = undefined;
+    withVirtualGlobals(this, () => this.halt());
+    this.outbox.length = 0;
+    this.#clock = this.#createClock();
     this.scheduler.dropTasks();
-    this.#environment.network.disconnect(this.number);
+    this.environment.network.disconnect(this.number);
   }
 
-  #incarnate(): Incarnation {
-    const { ids, clock: virtualClock, network } = this.#environment;
-    const clock = processClock(virtualClock, this.time, {
-      isAlive: () => this.#incarnation === incarnation,
+  wallMs(): number {
+    return this.time.wallMs;
+  }
+
+  monotonicMs(): number {
+    return this.time.monotonicMs;
+  }
+
+  random(): number {
+    const bits = draw(this.environment.seed, purposes.server, this.number, ++this.#drawCount);
+    reportFaultEffect(this.shortTimerFaults);
+    return (bits / 2 ** 32) * (this.shortTimerFaults.size > 0 ? impatientShare : 1);
+  }
+
+  setTimer(ms: number, run: () => unknown): Cancel {
+    this.environment.onTimer(ms);
+    return this.#clock.schedule(ms, () =>
+      this.step({ event: `after ${Math.round(ms * 100) / 100} ms` }, run),
+    );
+  }
+
+  /** Takes a step after the current one, unless the process dies first. */
+  protected stepSoon(input: StepInput, run: () => unknown): void {
+    this.#clock.defer(() => this.step(input, run));
+  }
+
+  protected step(input: StepInput, run: () => unknown): void {
+    const { environment } = this;
+    let triggers: readonly Deed[] = [];
+    const takeStep = () => {
+      triggers = withVirtualGlobals(this, () => this.execute(run, input));
+    };
+    environment.tracer.nodeStepped({ server: this.id, ...input }, takeStep, () => this.state);
+    environment.onStep(this, input, triggers);
+    const { codec } = environment.network;
+    for (const { to, message } of this.outbox.splice(0)) {
+      if (to !== this.id) this.#transport!.send(to, 0, message as Message);
+      else this.#deliver(codec.decode(codec.encode(message as Message), to));
+    }
+  }
+
+  #deliver(message: Message): void {
+    this.stepSoon({ event: message.type, from: message.from }, () => {
+      this.environment.onMessage(message);
+      return this.receive(message);
+    });
+  }
+
+  #createClock(): Clock {
+    const clock: Clock = processClock(this.environment.clock, this.time, {
+      isAlive: () => this.#clock === clock,
       wake: (run) => this.scheduler.dispatch('inputs', run),
     });
-    const saved: unknown = this.#savedJson === undefined ? undefined : JSON.parse(this.#savedJson);
-    const input: NodeInput = { id: this.id, nodes: ids, saved };
-    const actor: AnyActor = createActor(this.#definition.machine, {
-      input,
-      clock: {
-        setTimeout: (run: () => void, ms: number) =>
-          clock.schedule(ms, () => this.#step(incarnation, { event: `after ${ms} ms` }, run)),
-        clearTimeout: (cancel: Cancel) => cancel(),
-      },
-    });
-    const transport = network.transport(this.number);
-    const incarnation: Incarnation = { actor, clock, transport, outbox: [] };
-    actor.on('send', (event) => incarnation.outbox.push(event as SendEvent));
-    // The snapshot shows an error. Without this observer, XState would also throw it globally.
-    actor.subscribe({ error: () => {} });
-    return incarnation;
-  }
-
-  #receive(incarnation: Incarnation, message: Message): void {
-    this.#step(incarnation, { event: message.type, from: message.from }, () => {
-      if (this.snapshot.status === 'active') incarnation.actor.send(message);
-    });
-  }
-
-  #step(incarnation: Incarnation, input: { event: string; from?: string }, run: () => void): void {
-    const { tracer, onStep } = this.#environment;
-    const takeStep = () => {
-      run();
-      this.snapshot = incarnation.actor.getSnapshot();
-    };
-    tracer.nodeStepped({ server: this.id, ...input }, takeStep, () => this.state);
-    if (this.snapshot.status === 'error') return onStep(this, input.event, false);
-    this.#assertSynchronous(this.snapshot);
-    const before = this.#savedJson;
-    this.#savedJson = JSON.stringify(this.#definition.persist?.(this.snapshot));
-    onStep(this, input.event, this.#savedJson !== before || incarnation.outbox.length > 0);
-    for (const event of incarnation.outbox.splice(0)) this.#send(incarnation, event);
-  }
-
-  #send(incarnation: Incarnation, { to, message: event }: SendEvent): void {
-    if (typeof event?.type !== 'string')
-      throw new TypeError(`${this.id} emitted "send" without a message that has a type`);
-    const { ids, network } = this.#environment;
-    const message = { ...event, from: this.id } as Message;
-    for (const id of [to].flat()) {
-      if (!ids.includes(id))
-        throw new TypeError(`${this.id} sent ${event.type} to ${id}, which is not a node`);
-      if (id !== this.id) incarnation.transport.send(id, 0, message);
-      else {
-        const copy = network.codec.decode(network.codec.encode(message), id);
-        incarnation.clock.defer(() => this.#receive(incarnation, copy));
-      }
-    }
-  }
-
-  /** A promise never settles within a run, so the search would miss every state behind it. */
-  #assertSynchronous({ children = {} }: Partial<AnyMachineSnapshot>): void {
-    for (const child of Object.values<AnyActor | undefined>(children)) {
-      if (child === undefined) continue;
-      if (isPromiseLogic(child.logic)) {
-        const remedy = 'model the work with `after`, or as another node';
-        throw new TypeError(`${this.id} invokes a promise, which cannot be simulated: ${remedy}`);
-      }
-      this.#assertSynchronous(child.getSnapshot());
-    }
+    return clock;
   }
 }

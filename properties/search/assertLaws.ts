@@ -146,9 +146,14 @@ export class LawBroken extends Error {
 
   /**
    * `diagram` is the run's space-time diagram as text. `report` is the report's folder, or the
-   * error that prevented writing it.
+   * error that prevented writing it. `replay` says how to repeat the run.
    */
-  constructor(found: Found<any>, diagram: readonly string[] = [], report?: string | Error) {
+  constructor(
+    found: Found<any>,
+    diagram: readonly string[] = [],
+    report?: string | Error,
+    replay = scheduleText(found.case),
+  ) {
     const { law, sentence, at, server: serverId, detail } = found.violation;
     const lines = [
       `${law}: ${sentence}`,
@@ -156,7 +161,7 @@ export class LawBroken extends Error {
       ...(diagram.length === 0 ? [] : ['', ...diagram]),
       ...reportLines(report),
       '',
-      scheduleText(found.case).trimEnd(),
+      replay.trimEnd(),
     ];
     super(lines.join('\n'));
     this.name = 'LawBroken';

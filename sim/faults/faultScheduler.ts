@@ -27,6 +27,8 @@ export interface FaultSchedulerOptions<C, R> {
   readonly activeFaults: ActiveFaults;
   readonly network: Network;
   readonly tracer: Tracer;
+  /** Recognizes a vote, if the network carries the messages of another implementation. */
+  readonly isVote?: typeof isVote | undefined;
 }
 
 export class FaultScheduler<C, R> {
@@ -131,9 +133,9 @@ export class FaultScheduler<C, R> {
 
   /** Starts a fault when its trigger fires. The trigger `voter` is detected by the network. */
   #awaitTrigger(trigger: Deed, window: FaultWindow): void {
-    const { network, hosts } = this.#options;
+    const { network, hosts, isVote: matches = isVote } = this.#options;
     if (trigger !== 'voter') this.#awaitingTrigger.push({ trigger, window });
-    else network.onceSent(isVote, (voter) => this.#startWindowSoon(window, hosts[voter]!));
+    else network.onceSent(matches, (voter) => this.#startWindowSoon(window, hosts[voter]!));
   }
 
   #startWindowSoon(window: FaultWindow, host: Host<C, R>): void {

@@ -158,6 +158,13 @@ export const scheduleSchema: Schema = {
       description: 'The times at which the state machine has timers, which need a tick entry.',
       items: timeSchema,
     },
+    delayScale: {
+      type: 'number',
+      minimum: 0.000_001,
+      maximum: 10_000_000,
+      description: 'Multiplies the delay of each message: its latency and what faults add.',
+      default: 1,
+    },
     slowDisksMs: {
       type: 'array',
       maxItems: 7,

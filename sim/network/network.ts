@@ -68,6 +68,8 @@ export class Network {
   messageLatencyMs = latencyMs;
   /** Whether servers learn of closed connections and of fragments of messages, as over TCP. */
   hasSignals = false;
+  /** Multiplies the whole delay of each message. */
+  delayScale = 1;
   /** Called for each message that a server sends, even if it is lost. */
   onSend: ((transit: MessageTransit) => void) | undefined;
   /** Called before each delivery. */
@@ -300,7 +302,7 @@ export class Network {
   }
 
   #deliverIn(delayMs: number, inFlight: InFlightMessage): void {
-    this.#clock.schedule(delayMs, () => this.#arrive(inFlight));
+    this.#clock.schedule(delayMs * this.delayScale, () => this.#arrive(inFlight));
   }
 
   #decode(from: number, bytes: Uint8Array): Message | undefined {

@@ -77,6 +77,13 @@ describe('the check of a protocol', () => {
   });
 });
 
+describe('the check of a minimal Raft', () => {
+  it('reports the runs and scenarios that passed', async () => {
+    const text = await outputOf('ownRaft/check.js', ['--runs', '30']);
+    expect(text).toBe('30 runs and 28 scenarios passed\n');
+  });
+});
+
 describe('the bank', () => {
   it('moves money between accounts of two clusters, or aborts the transfer', async () => {
     const lines = ['ann and zoe have [ 30, 20 ]', 'ann has too little'];

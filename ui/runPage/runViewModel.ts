@@ -93,6 +93,8 @@ export interface PageEvent {
   /** The lane of the server, from 0; -1 if the event has no server. */
   readonly lane: number;
   readonly title: string;
+  /** The contents of the message that arrived or was lost. Set only for a user's nodes. */
+  readonly message?: string;
   /** A summary of what the event changed. Omitted if the event changed nothing. */
   readonly summary?: string;
   /** Whether the event is a milestone: leadership was won or lost, or a fault started or healed. */

@@ -103,7 +103,7 @@ function runStatisticsText({
     `${Math.round(endMs * 1_000) / 1_000} virtual ms`,
     `${events.length} events`,
     `${bands.length} faults`,
-    ...(charts ? [] : [`${bars.length} requests`]),
+    ...(bars.length === 0 ? [] : [`${bars.length} requests`]),
     ...(linearization === undefined || bars.length === 0 ? [] : [verdictTexts[linearization]]),
     `digest ${digest}`,
   ].join(' · ');

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import type { Scenario } from '../raft/scenario.js';
-import { Lab } from './lab.js';
+import { LabCluster } from './labCluster.js';
 import { ScenarioFailed } from './scenarioAssertions.js';
 
-function labOf(overrides: Partial<Scenario> = {}): Lab {
+function labOf(overrides: Partial<Scenario> = {}): LabCluster {
   const scenario: Scenario = { row: 'X', name: 'None', servers: 3, run: () => {}, ...overrides };
-  return new Lab({ scenario, seed: 1, laws: [] });
+  return new LabCluster({ scenario, seed: 1, laws: [] });
 }
 
 describe('the indexes of a lab', () => {

@@ -1,14 +1,147 @@
 /** A port of the test harness of the MIT 6.824 labs. Failed assertions throw `ScenarioFailed`. */
 
 import { maxOf } from '../../../machines/arrays.js';
-import { LabCluster } from './labCluster.js';
+import type { Fault } from '../../../sim/faults/fault.js';
+import type { Heal } from '../../../sim/faults/heal.js';
+import type { NetworkFault } from '../../../sim/network/activeFaults.js';
+import { reorderingNetwork, unreliableNetwork } from './labNetwork.js';
+import type { LabSettings } from './labSettings.js';
+import { LabTime } from './labTime.js';
 import { assertThat, ScenarioFailed } from './scenarioAssertions.js';
 import type { Task } from './task.js';
 
 /** How long a test waits for an election, in ms. This is not the servers' election timeout. */
 export const labElectionTimeoutMs = 1_000;
 
-export class Lab extends LabCluster {
+export interface AcceptedCommand {
+  readonly index: number;
+  readonly term: number;
+}
+
+/** What the servers have applied. An index counts only commands, from 1. */
+export interface AppliedLog {
+  serversAt(index: number): number;
+  commandAt(index: number): unknown;
+  readonly commands: readonly unknown[];
+  /** The number of snapshots that servers have stored. */
+  readonly snapshots: number;
+}
+
+/** `LabCluster` provides raftchart's servers, and `PeerLab` provides those of a user's Raft. */
+export abstract class Lab extends LabTime {
+  abstract readonly servers: number;
+  abstract readonly applied: AppliedLog;
+  /** Whether the scenarios also check what raftchart promises beyond the labs' requirements. */
+  abstract readonly hasTighterChecks: boolean;
+  protected abstract readonly isRequest: (messageType: string) => boolean;
+  readonly #isolations: (Heal | undefined)[] = [];
+  readonly #crashes: (Heal | undefined)[] = [];
+  #healUnreliable: Heal | undefined;
+  #healReordering: Heal | undefined;
+  #healPartition: Heal | undefined;
+  #rpcCount = 0;
+
+  abstract get sent(): { readonly messages: number; readonly bytes: number };
+  abstract isLeader(server: number): boolean;
+  abstract term(server: number): number;
+  abstract start(server: number, command: unknown): AcceptedCommand | undefined;
+  abstract raftStateBytes(server: number): number;
+  protected abstract begin(fault: Fault): Heal;
+  protected abstract addNetworkFault(fault: NetworkFault): Heal;
+
+  /** A subclass calls this once its network exists. */
+  protected setUpNetwork({ unreliable }: LabSettings): void {
+    const touches = ({ type }: { readonly type: string }) => {
+      if (this.isRequest(type)) this.#rpcCount++;
+      return false;
+    };
+    this.addNetworkFault({ touches, mattered: () => {} });
+    if (unreliable === true) this.setUnreliable(true);
+  }
+
+  // ---- Faults
+
+  get numbers(): readonly number[] {
+    return Array.from({ length: this.servers }, (_, number) => number);
+  }
+
+  /** Returns the server `offset` positions after this one, wrapping around. */
+  serverAfter(server: number, offset = 1): number {
+    return (server + offset) % this.servers;
+  }
+
+  isConnected(server: number): boolean {
+    return this.#isolations[server] === undefined && this.#crashes[server] === undefined;
+  }
+
+  isUp(server: number): boolean {
+    return this.#crashes[server] === undefined;
+  }
+
+  disconnect(...servers: readonly number[]): void {
+    for (const server of servers)
+      this.#isolations[server] ??= this.begin({ kind: 'isolate', server });
+  }
+
+  connect(...servers: readonly number[]): void {
+    for (const server of servers) {
+      this.#isolations[server]?.();
+      this.#isolations[server] = undefined;
+    }
+  }
+
+  /** Simulates a power failure of these servers. They may lose writes that were not fsynced. */
+  crash(...servers: readonly number[]): void {
+    for (const server of servers) this.#crashes[server] ??= this.begin({ kind: 'crash', server });
+  }
+
+  /** Restarts those of these servers that are down, and reconnects all of them. */
+  restart(...servers: readonly number[]): void {
+    for (const server of servers) {
+      this.#crashes[server]?.();
+      this.#crashes[server] = undefined;
+      this.connect(server);
+    }
+  }
+
+  /** Partitions `side` from the other servers, replacing any earlier partition. */
+  partition(side: readonly number[]): void {
+    this.heal();
+    this.#healPartition = this.begin({ kind: 'partition', side });
+  }
+
+  heal(): void {
+    this.#healPartition?.();
+    this.#healPartition = undefined;
+  }
+
+  setUnreliable(isUnreliable: boolean): void {
+    this.#healUnreliable?.();
+    this.#healUnreliable = isUnreliable
+      ? this.addNetworkFault(unreliableNetwork(this.seed, this.isRequest))
+      : undefined;
+  }
+
+  setReordering(isReordering: boolean): void {
+    this.#healReordering?.();
+    this.#healReordering = isReordering
+      ? this.addNetworkFault(reorderingNetwork(this.seed, this.isRequest))
+      : undefined;
+  }
+
+  // ---- Requests and checks
+
+  startOrFail(server: number, command: unknown): AcceptedCommand {
+    const started = this.start(server, command);
+    assertThat(started !== undefined, `leader ${server} refused ${String(command)}`);
+    return started;
+  }
+
+  /** The number of requests that servers have sent each other. */
+  get rpcs(): number {
+    return this.#rpcCount;
+  }
+
   /** The connected servers that consider themselves leader. */
   get leaders(): readonly number[] {
     return this.numbers.filter((server) => this.isConnected(server) && this.isLeader(server));

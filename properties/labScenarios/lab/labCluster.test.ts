@@ -3,7 +3,8 @@ import { jsonCodec } from '../../../actors/applying/stateMachine.js';
 import type { Applied } from '../../../actors/serverActor.js';
 import { type EntryKind, proposal } from '../../../machines/entry.js';
 import type { NetworkFault, OutgoingMessage } from '../../../sim/network/activeFaults.js';
-import { AppliedCommands, reorderingNetwork, unreliableNetwork } from './labCluster.js';
+import { AppliedCommands } from './labCluster.js';
+import { reorderingNetwork, unreliableNetwork } from './labNetwork.js';
 
 function applied(index: number, command: unknown, value: unknown, kind: EntryKind = 'command') {
   const entry = { ...proposal(kind, jsonCodec.encode(command)), index, term: 1, stampMs: 0 };

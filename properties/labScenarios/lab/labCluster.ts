@@ -1,6 +1,5 @@
 /**
- * A simulated cluster with the operations that the MIT 6.824 lab tests use to disconnect, crash and
- * restart servers.
+ * The lab harness on a simulated cluster of raftchart's own servers, with their disks.
  *
  * A "lab index" is a position in the log that counts only commands, not other entries such as
  * no-ops and sessions.
@@ -14,18 +13,19 @@ import { parseSnapshotFileName } from '../../../actors/store/wal/walSnapshotName
 import { ByteWriter } from '../../../actors/wire/bytes.js';
 import { type Entry, proposal, type ServerId } from '../../../machines/entry.js';
 import type { server as serverMachine } from '../../../machines/server.js';
+import type { Fault } from '../../../sim/faults/fault.js';
 import type { Heal } from '../../../sim/faults/heal.js';
 import type { Law, Watch } from '../../../sim/law.js';
 import type { NetworkFault } from '../../../sim/network/activeFaults.js';
-import { draw, isWithinPercent } from '../../../sim/random.js';
 import type { Run } from '../../../sim/run.js';
 import { benign } from '../../../sim/schedule.js';
 import type { SimulatedServer } from '../../../sim/simulatedServer.js';
 import { Simulation, type SimulationInternals } from '../../../sim/simulation.js';
 import { VirtualClock } from '../../../sim/time/virtualClock.js';
+import { type AcceptedCommand, Lab } from './lab.js';
+import { hasRequestName } from './labNetwork.js';
 import type { LabSettings } from './labSettings.js';
-import { LabTime } from './labTime.js';
-import { assertThat, ScenarioFailed } from './scenarioAssertions.js';
+import { ScenarioFailed } from './scenarioAssertions.js';
 
 /**
  * Records what the servers have applied, by lab index (a log position that counts only commands).
@@ -144,64 +144,10 @@ function isSameEntry(first: Entry, second: Entry): boolean {
   return hasSameShape && first.bytes.every((byte, offset) => byte === second.bytes[offset]);
 }
 
-const lossPercent = 10;
-const requestDelayMaxMs = 26;
-
-/** Ids for the purposes of this file's random draws. They must differ from those in `random.ts`. */
-const purposes = { loss: 101, lateness: 102, holding: 103, reordering: 104 } as const;
-
-/**
- * Returns a fault that delays each request by up to 26 ms, and drops one in ten requests and
- * responses. On a TCP-like connection the delay is the same, and a drop breaks the connection.
- */
-export function unreliableNetwork(seed: number): NetworkFault {
-  return {
-    touches(message) {
-      const { type, link, number } = message;
-      const delayMs = draw(seed, purposes.lateness, link, number) % (requestDelayMaxMs + 1);
-      const extraMs = isRequest(type) ? delayMs : 0;
-      message.extraMs += extraMs;
-      const isLost = isWithinPercent(lossPercent, draw(seed, purposes.loss, link, number));
-      message.isLost ||= isLost;
-      return isLost || extraMs > 0;
-    },
-    strains(message) {
-      message.extraMs += (message.drawn >>> 4) % (requestDelayMaxMs + 1);
-      message.isBroken ||= isWithinPercent(lossPercent, message.drawn);
-      return true;
-    },
-    mattered: () => {},
-  };
-}
-
-/** Returns a fault that delays two in three responses by 200 to 2,200 ms, mostly at the low end. */
-export function reorderingNetwork(seed: number): NetworkFault {
-  return {
-    touches(message) {
-      const { type, link, number } = message;
-      if (isRequest(type)) return false;
-      if (draw(seed, purposes.holding, link, number) % 900 >= 600) return false;
-      const boundMs = 1 + (draw(seed, purposes.reordering, link, number) % 2_000);
-      message.extraMs += 200 + (draw(seed, purposes.reordering, link, number, 1) % boundMs);
-      return true;
-    },
-    mattered: () => {},
-  };
-}
-
-function isRequest(type: string): boolean {
-  return type.endsWith('Request');
-}
-
 const countingMachine = fromReducer<number, unknown, number>({
   initial: 0,
   apply: (count) => ({ state: count + 1, result: count + 1 }),
 });
-
-export interface AcceptedCommand {
-  readonly index: number;
-  readonly term: number;
-}
 
 export interface LabOptions {
   readonly scenario: LabSettings;
@@ -213,19 +159,15 @@ export interface LabOptions {
   readonly clock?: VirtualClock | undefined;
 }
 
-export class LabCluster extends LabTime {
+export class LabCluster extends Lab {
+  readonly hasTighterChecks = true;
+  protected readonly isRequest = hasRequestName;
   readonly servers: number;
   readonly applied: AppliedCommands;
   readonly surroundings: SimulationInternals;
   readonly simulation: Simulation<any, any>;
   readonly #hosts: readonly SimulatedServer[];
   readonly #codec: Codec;
-  readonly #isolations: (Heal | undefined)[] = [];
-  readonly #crashes: (Heal | undefined)[] = [];
-  #healUnreliable: Heal | undefined;
-  #healReordering: Heal | undefined;
-  #healPartition: Heal | undefined;
-  #rpcCount = 0;
 
   constructor({ scenario, seed, laws, machine, clock = new VirtualClock() }: LabOptions) {
     super(seed, clock);
@@ -244,8 +186,7 @@ export class LabCluster extends LabTime {
     );
     this.#hosts = this.simulation.servers;
     this.surroundings = this.simulation.surroundings;
-    this.#countRpcs();
-    if (scenario.unreliable === true) this.setUnreliable(true);
+    this.setUpNetwork(scenario);
   }
 
   checkLaws(): void {
@@ -254,77 +195,12 @@ export class LabCluster extends LabTime {
     throw new ScenarioFailed(`${violation!.law}: ${violation!.detail}`);
   }
 
-  // ---- Faults
-
-  get numbers(): readonly number[] {
-    return this.#hosts.map(({ number }) => number);
+  protected begin(fault: Fault): Heal {
+    return this.simulation.begin(fault);
   }
 
-  /** Returns the server `offset` positions after this one, wrapping around. */
-  serverAfter(server: number, offset = 1): number {
-    return (server + offset) % this.servers;
-  }
-
-  isConnected(server: number): boolean {
-    return this.#isolations[server] === undefined && this.#crashes[server] === undefined;
-  }
-
-  isUp(server: number): boolean {
-    return this.#crashes[server] === undefined;
-  }
-
-  disconnect(...servers: readonly number[]): void {
-    for (const server of servers)
-      this.#isolations[server] ??= this.simulation.begin({ kind: 'isolate', server });
-  }
-
-  connect(...servers: readonly number[]): void {
-    for (const server of servers) {
-      this.#isolations[server]?.();
-      this.#isolations[server] = undefined;
-    }
-  }
-
-  /** Simulates a power failure of these servers. They may lose writes that were not fsynced. */
-  crash(...servers: readonly number[]): void {
-    for (const server of servers)
-      this.#crashes[server] ??= this.simulation.begin({ kind: 'crash', server });
-  }
-
-  /** Restarts those of these servers that are down, and reconnects all of them. */
-  restart(...servers: readonly number[]): void {
-    for (const server of servers) {
-      this.#crashes[server]?.();
-      this.#crashes[server] = undefined;
-      this.connect(server);
-    }
-  }
-
-  /** Partitions `side` from the other servers, replacing any earlier partition. */
-  partition(side: readonly number[]): void {
-    this.heal();
-    this.#healPartition = this.simulation.begin({ kind: 'partition', side });
-  }
-
-  heal(): void {
-    this.#healPartition?.();
-    this.#healPartition = undefined;
-  }
-
-  setUnreliable(isUnreliable: boolean): void {
-    this.#healUnreliable?.();
-    const { weather: activeFaults } = this.surroundings;
-    this.#healUnreliable = isUnreliable
-      ? activeFaults.add(unreliableNetwork(this.seed))
-      : undefined;
-  }
-
-  setReordering(isReordering: boolean): void {
-    this.#healReordering?.();
-    const { weather: activeFaults } = this.surroundings;
-    this.#healReordering = isReordering
-      ? activeFaults.add(reorderingNetwork(this.seed))
-      : undefined;
+  protected addNetworkFault(fault: NetworkFault): Heal {
+    return this.surroundings.weather.add(fault);
   }
 
   // ---- Queries and requests
@@ -356,17 +232,6 @@ export class LabCluster extends LabTime {
     if ('refusal' in position) return undefined;
     const commandId = { index: position.index, term: position.term };
     return { index: this.#labIndex(actor, position.index), term: position.term };
-  }
-
-  startOrFail(server: number, command: unknown): AcceptedCommand {
-    const started = this.start(server, command);
-    assertThat(started !== undefined, `leader ${server} refused ${String(command)}`);
-    return started;
-  }
-
-  /** The number of requests that servers have sent each other. */
-  get rpcs(): number {
-    return this.#rpcCount;
   }
 
   /** The number of messages and bytes that servers have sent each other, including responses. */
@@ -405,14 +270,6 @@ export class LabCluster extends LabTime {
     return (
       this.applied.commandCountAt(lastApplied) + unappliedCommandCount + logIndex - log.lastIndex
     );
-  }
-
-  #countRpcs(): void {
-    const touches = ({ type }: { readonly type: string }) => {
-      if (isRequest(type)) this.#rpcCount++;
-      return false;
-    };
-    this.surroundings.weather.add({ touches, mattered: () => {} });
   }
 
   /** Schedules a snapshot. It is deferred because the server is still applying an entry. */

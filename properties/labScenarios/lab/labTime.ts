@@ -1,7 +1,7 @@
 /** Provides virtual time, random numbers and concurrent tasks to the MIT 6.824 lab tests. */
 import { draw } from '../../../sim/random.js';
 import type { VirtualClock } from '../../../sim/time/virtualClock.js';
-import { assertThat } from './scenarioAssertions.js';
+import { assertThat, ScenarioFailed } from './scenarioAssertions.js';
 import { startTask, type Task, type TaskHandle } from './task.js';
 
 /** The purpose id of the lab tests' random draws. It keeps them independent of all other draws. */
@@ -69,4 +69,20 @@ export abstract class LabTime {
     this.join([this.spawn(captureResult())], withinMs);
     return result as T;
   }
+}
+
+/** The time limit of a test in the MIT 6.824 labs, here in virtual ms. */
+const durationMaxMs = 120_000;
+
+/** Runs a test, and returns why it failed; undefined if it passed. */
+export function failureOf(run: () => void, lab: LabTime): string | undefined {
+  try {
+    run();
+    lab.sleep(0);
+  } catch (error) {
+    if (error instanceof ScenarioFailed) return error.message;
+    throw error;
+  }
+  if (lab.nowMs <= durationMaxMs) return undefined;
+  return `the test took ${lab.nowMs} virtual ms; the limit is ${durationMaxMs}`;
 }

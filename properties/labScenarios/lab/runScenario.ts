@@ -2,12 +2,8 @@
 import type { server as serverMachine } from '../../../machines/server.js';
 import type { Law } from '../../../sim/law.js';
 import type { Scenario } from '../raft/scenario.js';
-import { Lab } from './lab.js';
-import type { LabTime } from './labTime.js';
-import { ScenarioFailed } from './scenarioAssertions.js';
-
-/** The time limit of a test in the MIT 6.824 labs, here in virtual ms. */
-const durationMaxMs = 120_000;
+import { LabCluster } from './labCluster.js';
+import { failureOf } from './labTime.js';
 
 export interface ScenarioResult {
   readonly seed: number;
@@ -28,20 +24,7 @@ export function playScenario(
   laws: readonly Law[] = [],
   machine?: typeof serverMachine,
 ): ScenarioResult {
-  const lab = new Lab({ scenario, seed, laws, machine });
+  const lab = new LabCluster({ scenario, seed, laws, machine });
   const failure = failureOf(() => scenario.run(lab), lab);
   return { seed, ok: failure === undefined, failure, digest: lab.result().digest };
-}
-
-/** Runs a test, and returns why it failed; undefined if it passed. */
-export function failureOf(run: () => void, lab: LabTime): string | undefined {
-  try {
-    run();
-    lab.sleep(0);
-  } catch (error) {
-    if (error instanceof ScenarioFailed) return error.message;
-    throw error;
-  }
-  if (lab.nowMs <= durationMaxMs) return undefined;
-  return `the test took ${lab.nowMs} virtual ms; the limit is ${durationMaxMs}`;
 }

@@ -7,8 +7,8 @@
 import { jsonCodec } from '../../../actors/applying/stateMachine.js';
 import type { KvInput, KvValue } from '../../../sim/linearizability/kv.js';
 import { CallHistory } from '../lab/callHistory.js';
-import type { Lab } from '../lab/lab.js';
 import { LabClient } from '../lab/labClient.js';
+import type { LabCluster } from '../lab/labCluster.js';
 import { assertThat } from '../lab/scenarioAssertions.js';
 import type { Task } from '../lab/task.js';
 
@@ -29,10 +29,10 @@ export function clerkOf(call: (input: KvInput) => Task<KvValue>): Clerk {
 
 export class Clerks {
   readonly #history: CallHistory;
-  readonly #lab: Lab;
+  readonly #lab: LabCluster;
   #clerkCount = 0;
 
-  constructor(lab: Lab) {
+  constructor(lab: LabCluster) {
     this.#lab = lab;
     this.#history = new CallHistory(lab.clock);
   }

@@ -1,7 +1,8 @@
 /** The key-value store tests of the MIT 6.824 labs, which are scenarios K1 to K22. */
 
 import { kvMachine } from '../lab/kvMachine.js';
-import { type Lab, labElectionTimeoutMs } from '../lab/lab.js';
+import { labElectionTimeoutMs } from '../lab/lab.js';
+import type { LabCluster } from '../lab/labCluster.js';
 import { assertThat } from '../lab/scenarioAssertions.js';
 import type { Task } from '../lab/task.js';
 import { appendTokens, checkTokens, token } from '../lab/tokens.js';
@@ -57,7 +58,7 @@ function roundsScenario(row: string, name: string, options: RoundOptions): Scena
   return scenario(row, name, settings, (lab) => runRounds(lab, options));
 }
 
-function runRounds(lab: Lab, options: RoundOptions): void {
+function runRounds(lab: LabCluster, options: RoundOptions): void {
   const clerks = new Clerks(lab);
   const reader = clerks.clerk();
   const clients = Array.from({ length: options.clients }, () => clerks.clerk());
@@ -76,7 +77,11 @@ function runRounds(lab: Lab, options: RoundOptions): void {
 }
 
 /** Runs one round of calls and faults. Returns how many unique strings each client appended. */
-function playRound(lab: Lab, options: RoundOptions, clients: readonly Clerk[]): readonly number[] {
+function playRound(
+  lab: LabCluster,
+  options: RoundOptions,
+  clients: readonly Clerk[],
+): readonly number[] {
   const appended = clients.map(() => 0);
   const round = { isOver: false };
   const workers = clients.map((clerk, client) =>
@@ -108,7 +113,7 @@ interface ClientState {
 }
 
 function* clientLoop(
-  lab: Lab,
+  lab: LabCluster,
   { clients, randomKeys = false }: RoundOptions,
   { clerk, client, appended, round }: ClientState,
 ): Task {
@@ -135,7 +140,7 @@ function* clientLoop(
 }
 
 /** Partitions the network at random about once a second, until the round is over. */
-function* partitionLoop(lab: Lab, round: { readonly isOver: boolean }): Task {
+function* partitionLoop(lab: LabCluster, round: { readonly isOver: boolean }): Task {
   while (!round.isOver) {
     lab.partition(lab.numbers.filter(() => lab.draw(2) === 0));
     yield labElectionTimeoutMs + lab.draw(200);
@@ -151,7 +156,7 @@ const withSmallLog = { ...threeServers, ...smallLogSettings };
 const speedScenario = scenario('K18', 'Speed', threeServers, runSpeedTest);
 const speedWithSnapshots = scenario('K18B', 'SpeedWithSnapshots', withSmallLog, runSpeedTest);
 
-function runSpeedTest(lab: Lab): void {
+function runSpeedTest(lab: LabCluster): void {
   const clerks = new Clerks(lab);
   const clerk = clerks.clerk();
   clerks.perform(clerk.put('x', ''));
@@ -249,7 +254,7 @@ const snapshotSize = scenario('K22', 'SnapshotSize', withSmallLog, (lab) => {
   clerks.checkHistory();
 });
 
-function trackLargestSnapshot(lab: Lab, largest: { bytes: number }): void {
+function trackLargestSnapshot(lab: LabCluster, largest: { bytes: number }): void {
   lab.checkOneLeader();
   for (const server of lab.numbers) {
     lab.actor(server)!.events$.subscribe((event) => {

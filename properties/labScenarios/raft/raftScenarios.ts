@@ -13,7 +13,7 @@ const snapshotSettings = { servers: 3, snapshotEvery, settings: { trailingEntrie
 const fiveUnreliableServers = { servers: 5, unreliable: true };
 const figure8Iterations = 1_000;
 
-export const raftScenarios: readonly Scenario[] = [
+export const raftScenarios: readonly Scenario<Lab>[] = [
   /** Tests that a leader is elected, and the term then stays the same. (The labs only warn.) */
   scenario('R1', 'InitialElection', { servers: 3 }, (lab) => {
     lab.checkOneLeader();
@@ -165,7 +165,9 @@ export const raftScenarios: readonly Scenario[] = [
     lab.agreeOn(104, 2, true);
     lab.connect(second);
     lab.agreeOn(105, 3, true);
-    const committed = lab.applied.commands;
+    // Without pre-votes, a returning server can depose a leader, whose command is then retried.
+    const { commands } = lab.applied;
+    const committed = lab.hasTighterChecks ? commands : [...new Set(commands)];
     assertThat(committed.join(' ') === '101 103 104 105', `committed: ${committed.join(' ')}`);
   }),
 
@@ -194,9 +196,9 @@ export const raftScenarios: readonly Scenario[] = [
 
   /**
    * Tests that elections, agreement and an idle cluster need few messages. As in the labs, a
-   * request and its response count as one RPC, except in the agreement check, where they count as
-   * two. The labs expect ten heartbeats a second to each follower; our default of twenty is still
-   * within their limit.
+   * request and its response count as one RPC, except in the tighter agreement check, where they
+   * count as two. The labs expect ten heartbeats a second to each follower; our default of twenty
+   * is still within their limit.
    */
   scenario('R13', 'Count', { servers: 3 }, (lab) => {
     lab.checkOneLeader();
@@ -361,10 +363,11 @@ function checkOnlyLeader(lab: Lab): number {
 
 /** Submits 12 commands and checks the message count. Returns false if the term kept changing. */
 function agreeInOneTerm(lab: Lab): boolean {
+  const count = () => (lab.hasTighterChecks ? lab.sent.messages : lab.rpcs);
   for (let attempt = 0; attempt < 5; attempt++) {
     if (attempt > 0) lab.sleep(3 * labElectionTimeoutMs);
     const leader = lab.checkOneLeader();
-    const baseline = lab.sent.messages;
+    const baseline = count();
     const first = lab.start(leader, 1);
     if (first === undefined) continue;
     const commands = Array.from({ length: 11 }, () => lab.draw(2 ** 31));
@@ -379,7 +382,7 @@ function agreeInOneTerm(lab: Lab): boolean {
       assertThat(applied === commands[i], `another command is at ${index}`);
     }
     if (lab.numbers.some((server) => lab.term(server) !== first.term)) continue;
-    const messages = lab.sent.messages - baseline;
+    const messages = count() - baseline;
     assertThat(messages <= (10 + 1 + 3) * 3, `twelve commands took ${messages} messages`);
     return true;
   }
@@ -476,7 +479,7 @@ function* submitLoop(
 type VictimFault = 'none' | 'cut' | 'crash';
 
 function snapshotScenario(row: string, name: string, fault: VictimFault, unreliable = false) {
-  return scenario(row, name, { ...snapshotSettings, unreliable }, (lab) => {
+  return scenario<Lab>(row, name, { ...snapshotSettings, unreliable }, (lab) => {
     agreeOnRandomCommand(lab, 3);
     let leader = lab.checkOneLeader();
     for (let i = 0; i < 30; i++) {

@@ -1,17 +1,18 @@
 /** Defines a scenario: a scripted test, ported from the MIT 6.824 labs. */
 import type { Lab } from '../lab/lab.js';
+import type { LabCluster } from '../lab/labCluster.js';
 import type { LabSettings } from '../lab/labSettings.js';
 
-export interface Scenario extends LabSettings {
-  run(lab: Lab): void;
+export interface Scenario<L extends Lab = LabCluster> extends LabSettings {
+  run(lab: L): void;
 }
 
 /** Creates a scenario from its id (`row`), its name in the labs, its settings and its body. */
-export function scenario(
+export function scenario<L extends Lab = LabCluster>(
   row: string,
   name: string,
   settings: Omit<LabSettings, 'row' | 'name'>,
-  run: Scenario['run'],
-): Scenario {
+  run: Scenario<L>['run'],
+): Scenario<L> {
   return { row, name, ...settings, run };
 }

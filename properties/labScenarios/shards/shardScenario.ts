@@ -1,6 +1,6 @@
 /** Defines and plays a sharding scenario: one test of the MIT labs, as a function. */
 import type { Law } from '../../../sim/law.js';
-import { failureOf } from '../lab/runScenario.js';
+import { failureOf } from '../lab/labTime.js';
 import { ShardLab, type ShardLabSettings } from './lab/shardLab.js';
 
 export interface ShardScenario extends ShardLabSettings {

@@ -30,6 +30,7 @@ export function EventPanels({ navigation }: Props): JSX.Element {
           <a href={`#t=${at}&event=${cursor + 1}`}>link to this event</a>
         </p>
         <h2 class="title">{model.titleOf(cursor)}</h2>
+        {event.message && <p class="mono message">{event.message}</p>}
         {summary && <p>{summary}</p>}
         {type === 'step' && <StepDetails guards={guards} changes={changes} />}
         {bars[operation] && <OperationDetails bar={bars[operation]} />}
@@ -117,7 +118,8 @@ function ServersPanel({ navigation: { model, cursor, cursorMs } }: Props): JSX.E
     const last = model.run.events[model.lastStep(lane, cursor) ?? -1];
     const isUp = spans.some(({ from, to }) => from <= cursorMs && cursorMs <= to);
     if (!isUp || last === undefined) return [id, 'down', '–', '–', '–'];
-    const state = last.role === 'leader' ? <b>{last.state}</b> : last.state;
+    const name = last.state ?? last.role;
+    const state = last.role === 'leader' ? <b>{name}</b> : name;
     return [id, state, last.term, last.lastIndex, last.commitIndex];
   });
   return (

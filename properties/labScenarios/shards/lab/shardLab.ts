@@ -15,8 +15,8 @@ import type { Law } from '../../../../sim/law.js';
 import { draw } from '../../../../sim/random.js';
 import type { Simulation } from '../../../../sim/simulation.js';
 import { VirtualClock } from '../../../../sim/time/virtualClock.js';
-import { Lab } from '../../lab/lab.js';
 import { LabClient } from '../../lab/labClient.js';
+import { LabCluster } from '../../lab/labCluster.js';
 import type { LabSettings } from '../../lab/labSettings.js';
 import { LabTime } from '../../lab/labTime.js';
 import { assertThat } from '../../lab/scenarioAssertions.js';
@@ -78,8 +78,8 @@ export interface ShardLabOptions {
 
 export class ShardLab extends LabTime {
   /** The controller cluster, which stores the assignment of shards to groups. */
-  readonly controller: Lab;
-  readonly groups: readonly Lab[];
+  readonly controller: LabCluster;
+  readonly groups: readonly LabCluster[];
   readonly plan: LabPlan;
   readonly planning: PlannerAdapter;
   #clientCount = 0;
@@ -90,7 +90,7 @@ export class ShardLab extends LabTime {
     const commonSettings = { row, name, servers: serversPerGroup, unreliable };
     const createCluster = (index: number, change: Partial<LabSettings>) => {
       const options = { seed: draw(seed, clusterSeedStream, index, 0), laws, clock: this.clock };
-      return new Lab({ ...options, scenario: { ...commonSettings, ...change } });
+      return new LabCluster({ ...options, scenario: { ...commonSettings, ...change } });
     };
     const logOptions = limit === undefined ? {} : logLimitOptions(limit);
     const simulations = new Map<string, Simulation<any, any>>();
@@ -171,7 +171,7 @@ export class ShardLab extends LabTime {
     return this.#sumOverServers((group, server) => group.raftStateBytes(server));
   }
 
-  #sumOverServers(bytesOf: (group: Lab, server: number) => number): number {
+  #sumOverServers(bytesOf: (group: LabCluster, server: number) => number): number {
     const sizes = this.groups.flatMap((group) =>
       group.numbers.map((server) => bytesOf(group, server)),
     );
@@ -185,7 +185,7 @@ export class ShardLab extends LabTime {
     return digest.toString();
   }
 
-  #clientOf(cluster: Lab): LabClient {
+  #clientOf(cluster: LabCluster): LabClient {
     return new LabClient(cluster, this.#clientCount++, clientLocation);
   }
 }

@@ -1,0 +1,119 @@
+import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { createActor, createMachine } from 'xstate';
+import { parseSchedule } from '../../sim/format/scheduleFormat.js';
+import type { PageRun } from '../../ui/runPage/runViewModel.js';
+import { LawBroken } from '../search/assertLaws.js';
+import { assertRaft, type RaftTestOptions } from './assertRaft.js';
+import { bugs, Raft } from './exampleRaft.fixture.js';
+import { raftchartPeer } from './raftchartPeer.fixture.js';
+import type { RaftHost } from './raftPeer.js';
+
+const example = (bug?: string) => (host: RaftHost) => new Raft(host, bug);
+const changed = (methods: object) => (host: RaftHost) => Object.assign(new Raft(host), methods);
+
+function failureOf(options: RaftTestOptions): LawBroken {
+  try {
+    assertRaft(options);
+  } catch (error) {
+    if (error instanceof LawBroken) return error;
+    throw error;
+  }
+  throw new Error('the test passed');
+}
+
+function temporaryFolder(): string {
+  const folder = mkdtempSync(`${tmpdir()}/own-raft-`);
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  return folder;
+}
+
+it('raftchart passes the search and all scenarios through the adapter', () => {
+  expect(assertRaft({ make: raftchartPeer, runs: 30, strict: true }).scenarios).toHaveLength(28);
+});
+
+describe('a failure', () => {
+  it.each(Object.keys(bugs))('is found and shrunk for the bug %s', (bug) => {
+    const { schedule } = failureOf({ make: example(bug) }).found.case;
+    expect(schedule.windows.length).toBeLessThanOrEqual(7);
+  });
+
+  it('has a page with the messages, and a schedule that only the faulty Raft fails', () => {
+    const make = example('figure8');
+    const { report, found } = failureOf({ make, reportDirectory: temporaryFolder() });
+    expect(found.violation.law).toBe('Leader Completeness');
+    const replay = parseSchedule(readFileSync(`${report}/schedule.json`, 'utf8'), 'schedule');
+    expect(failureOf({ make, replay }).found.violation).toEqual(found.violation);
+    expect(assertRaft({ make: example(), replay }).runs).toBe(1);
+    const html = readFileSync(`${report}/page.html`, 'utf8');
+    const { events, arrows } = JSON.parse(/id="run">(.*)<\/script>/u.exec(html)![1]!) as PageRun;
+    expect(arrows.some(({ isLost }) => isLost)).toBe(true);
+    for (const { title, message } of arrows.map(({ event }) => events[event]!))
+      expect(JSON.parse(message!).type).toBe(title.split(' ')[0]);
+  });
+
+  it('is found from the applied entries alone', () => {
+    const make = changed({ bug: 'figure8', getLog: undefined });
+    expect(failureOf({ make }).found.violation.law).toBe('State Machine Safety');
+  });
+
+  it('of an invariant in a scenario becomes a short schedule', () => {
+    const make = example('forgetsEntries');
+    const { found } = failureOf({ make, runs: 0 });
+    expect(found.case.schedule.windows.length).toBeLessThanOrEqual(7);
+    expect(failureOf({ make, replay: found.case }).found.violation).toEqual(found.violation);
+  });
+
+  it("of a scenario's own assertion names the scenario and the seed", () => {
+    const options = { make: changed({ snapshot() {} }), runs: 0, scenarios: ['SnapshotBasic'] };
+    const { message, report } = failureOf({ ...options, reportDirectory: temporaryFolder() });
+    expect(message).toMatch(/has \d+ bytes[^]*scenarios: \['SnapshotBasic'\], runs: 0, seed: \d/u);
+    expect(readdirSync(report!)).toEqual(['page.html']);
+  });
+});
+
+describe('the adapter', () => {
+  it("runs a statechart's delays in virtual time, and reports its errors", () => {
+    const makeOf = (actions: () => void) => () => {
+      const states = { follower: { after: { 500: { target: 'leader', actions } } }, leader: {} };
+      const actor = createActor(createMachine({ initial: 'follower', states })).start();
+      return {
+        getState: () => ({ term: 1, isLeader: actor.getSnapshot().matches('leader') }),
+        receive() {},
+      };
+    };
+    const violationOf = (actions: () => void) =>
+      failureOf({ make: makeOf(actions), lab: '2A' }).found.violation;
+    expect(violationOf(() => {})).toMatchObject({ law: 'Election Safety', at: 510 });
+    expect(violationOf(() => JSON.parse('')).detail).toContain('SyntaxError');
+  });
+
+  it('needs only elections for lab 2A, and no persister for lab 2B', () => {
+    const make = changed({ start: undefined, snapshot: undefined, persist() {} });
+    expect(assertRaft({ make, lab: '2A', runs: 20, strict: true }).scenarios).toHaveLength(3);
+    expect(assertRaft({ make: changed({ persist() {} }), lab: '2B', runs: 20 }).runs).toBe(20);
+  });
+
+  it.each([
+    [{ make: changed({ receive() {} }) }, 'Progress'],
+    [{ make: changed({ commit() {} }) }, 'Progress'],
+    [{ make: changed({ snapshot: undefined }) }, "no method snapshot; add it, or set lab: '2C'"],
+    [{ make: changed({ receive: async () => {} }) }, 'receive returned a promise'],
+    [{ make: changed({ getState: () => [1, false] }) }, 'getState must return'],
+    [
+      { make: changed({ getLog: undefined }) },
+      'log matching and leader completeness were not checked',
+    ],
+    [{ scenarios: ['Figure9'] }, 'did you mean Figure8?'],
+    [{ runs: 0 }, 'nothing to test'],
+    [{ lab: '3A' }, 'not one of 2A'],
+    [{ run: 5 }, 'did you mean runs?'],
+  ])('gives no empty pass (%#)', (options, message) => {
+    const globals = () => [setTimeout, Date, Math.random];
+    const before = globals();
+    const test = { make: example(), runs: 10, scenarios: [], strict: true, ...options };
+    expect(() => assertRaft(test as never)).toThrow(message);
+    expect(globals()).toEqual(before);
+  });
+});

@@ -1,0 +1,247 @@
+/**
+ * Tests a user's own Raft, through an adapter in the shape of the MIT 6.824 labs.
+ *
+ * A random search runs first, because its failures are short. The scenarios of the labs follow.
+ * Both check the invariants of Figure 3 after every step. The clock, the network, the faults, the
+ * shrinker and the scenarios are those that test raftchart itself.
+ *
+ * Parts:
+ * - raftPeer.ts: what the user writes.
+ * - peerNode.ts runs one server, and peerInvariants.ts checks what it shows.
+ * - peerSchedules.ts generates the cases of the search, and peerCluster.ts runs one.
+ * - peerLab.ts runs a scenario of `../labScenarios`.
+ *
+ * Limits: servers must be synchronous. A step is atomic, so a server that sends a message before it
+ * saves, within one step, is not caught. Membership changes and reads are not tested.
+ */
+import { bootstrapMs } from '../../sim/faults/faultScheduler.js';
+import type { Case } from '../../sim/format/scheduleFormat.js';
+import type { Run } from '../../sim/run.js';
+import { benign, type Schedule } from '../../sim/schedule.js';
+import { ownRaftPageRun } from '../../ui/runPage/protocolViewModel.js';
+import type { Lab } from '../labScenarios/lab/lab.js';
+import { raftScenarios } from '../labScenarios/raft/raftScenarios.js';
+import type { Scenario } from '../labScenarios/raft/scenario.js';
+import { reportRun } from '../protocols/reportRun.js';
+import { type LawBroken, runSearch } from '../search/assertLaws.js';
+import { minimize } from '../search/minimize.js';
+import { type OptionNames, suggestion, type WarningOptions, Warnings } from '../warnings.js';
+import { createPeerCluster, PeerRecorder, peerIds, playPeers } from './peerCluster.js';
+import { PeerLab } from './peerLab.js';
+import { peerFaultKinds, peerSchedules } from './peerSchedules.js';
+import { type LabPart, labParts, type MakePeer, type RaftHost, type RaftPeer } from './raftPeer.js';
+
+/** The options of {@link assertRaft}. */
+export interface RaftTestOptions extends WarningOptions {
+  /** Creates a server, at its first start and after each crash. */
+  readonly make: (host: RaftHost) => RaftPeer;
+  /** The last part to test: 2A elections, 2B the log, 2C persistence, 2D snapshots (default). */
+  readonly lab?: '2A' | '2B' | '2C' | '2D';
+  /** The names of the scenarios to run, such as `Figure8` (default: all up to `lab`). */
+  readonly scenarios?: readonly string[];
+  /** Number of random schedules (default 2,000). 0 skips the search. */
+  readonly runs?: number;
+  /** Random seed (default 1). */
+  readonly seed?: number;
+  /** Runs only this case, such as the schedule of a report. */
+  readonly replay?: Case<unknown>;
+  /** A failure's page and schedule are written below this folder. Node only. */
+  readonly reportDirectory?: string;
+}
+
+export interface RaftTestResult {
+  readonly runs: number;
+  /** The names of the scenarios that passed. */
+  readonly scenarios: readonly string[];
+  /** For each situation, the number of random runs in which it occurred. */
+  readonly sometimes: Readonly<Record<string, number>>;
+  readonly warnings: readonly string[];
+}
+
+type Test = RaftTestOptions & { readonly lab: LabPart; readonly seed: number };
+
+const optionNames: OptionNames<RaftTestOptions> = {
+  make: true,
+  lab: true,
+  scenarios: true,
+  runs: true,
+  seed: true,
+  replay: true,
+  reportDirectory: true,
+};
+
+/** For each part, how many of `raftScenarios` it includes, and what its search must reach. */
+const parts = {
+  '2A': { scenarioCount: 3, situations: ['a second election'] },
+  '2B': { scenarioCount: 13, situations: ['an applied command', 'an entry in getLog'] },
+  '2C': { scenarioCount: 21, situations: [] },
+  '2D': { scenarioCount: 28, situations: ['an applied snapshot'] },
+} as const;
+
+/** The number of seeds among which a failed scenario's shortest failure is chosen. */
+const scenarioSeeds = 8;
+/** Shrinking a scenario replays about this many steps at most. */
+const shrinkStepsMax = 3_000_000;
+
+/**
+ * Tests a Raft implementation with a random search and with the scenarios of the MIT labs 2A to 2D,
+ * in virtual time. Throws `LawBroken` with a shrunk schedule, or a `TypeError` if the
+ * implementation does not fit the adapter.
+ *
+ * @example
+ * ```ts
+ * import { assertRaft, type RaftHost, type RaftPeer } from 'raftchart/properties';
+ *
+ * export function testElections(make: (host: RaftHost) => RaftPeer) {
+ *   assertRaft({ make, lab: '2A', strict: true, reportDirectory: 'reports' });
+ * }
+ * ```
+ */
+export function assertRaft(options: RaftTestOptions): RaftTestResult {
+  const warnings = new Warnings(options, optionNames);
+  const { make, lab = '2D', runs = 2_000, seed = 1, replay } = options;
+  if (typeof make !== 'function')
+    throw new TypeError('make must be a function that creates a server');
+  if (!labParts.includes(lab))
+    throw new RangeError(`lab: ${lab} is not one of ${labParts.join(', ')}`);
+  for (const [name, value] of Object.entries({ runs, seed }))
+    if (!(Number.isInteger(value) && value >= 0))
+      throw new RangeError(`${name}: ${value} is not an integer >= 0`);
+  const test = { ...options, lab, seed };
+  if (replay !== undefined)
+    return {
+      runs: 1,
+      scenarios: [],
+      sometimes: replayCase(test, replay).sometimes,
+      warnings: warnings.messages,
+    };
+  const scenarios = selectScenarios(test);
+  if (runs + scenarios.length === 0)
+    throw new RangeError('there is nothing to test: no run and no scenario');
+  const sometimes = runs > 0 ? search(test, runs, warnings) : {};
+  for (const scenario of scenarios)
+    if (!new PeerLab(make, scenario, seed).play().ok) throw scenarioFailure(test, scenario);
+  warnings.assertNone();
+  return {
+    runs,
+    scenarios: scenarios.map(({ name }) => name),
+    sometimes,
+    warnings: warnings.messages,
+  };
+}
+
+function replayCase(test: Test, testCase: Case<unknown>): Run {
+  const unknown = testCase.schedule.windows.find(
+    ({ fault }) => !peerFaultKinds.includes(fault.kind),
+  );
+  if (unknown !== undefined)
+    throw new TypeError(
+      `replay: the fault ${unknown.fault.kind} is not one of ${peerFaultKinds.join(', ')}`,
+    );
+  const run = playPeers(test.make, test.lab, testCase);
+  if (!run.ok) throw failureOf(test, testCase);
+  return run;
+}
+
+function selectScenarios({ lab, scenarios }: Test): readonly Scenario<Lab>[] {
+  if (scenarios === undefined) return raftScenarios.slice(0, parts[lab].scenarioCount);
+  const names = raftScenarios.map(({ name }) => name);
+  return [scenarios].flat().map((name) => {
+    if (names.includes(name)) return raftScenarios[names.indexOf(name)]!;
+    throw new RangeError(
+      `there is no scenario ${name}${suggestion(name, names) || `; use ${names.join(', ')}`}`,
+    );
+  });
+}
+
+function search(test: Test, runs: number, warnings: Warnings): RaftTestResult['sometimes'] {
+  const { make, lab, seed } = test;
+  const { found, sometimes } = runSearch<unknown>({
+    runs,
+    seed,
+    failuresMax: 1,
+    schedules: peerSchedules(lab, measureElectionMs(make)),
+    play: (testCase) => playPeers(make, lab, testCase),
+  });
+  if (found !== undefined) throw failureOf(test, found.case, found.run);
+  for (const name of labParts.flatMap((part) => (part <= lab ? parts[part].situations : []))) {
+    const effect = name.endsWith('getLog')
+      ? ', so log matching and leader completeness were not checked'
+      : '';
+    if (!(name in sometimes)) warnings.add(`no run had ${name}${effect}`);
+  }
+  return sometimes;
+}
+
+/** Returns the median time of the first election, which is about the election timeout. */
+function measureElectionMs(make: MakePeer): number {
+  const times = [1, 2, 3, 4, 5].flatMap((seed) => {
+    const { cluster, invariants } = createPeerCluster(make, { schedule: benign(3, 0), seed });
+    const hasLeader = () => invariants.leaders.size > 0;
+    const { virtualMs } = cluster.run(() => cluster.runUntil(120_000, hasLeader));
+    return hasLeader() ? virtualMs - bootstrapMs : [];
+  });
+  // A server may campaign as soon as it starts, which says nothing about its timeout.
+  const medianMs = times.sort((a, b) => a - b)[times.length >> 1] ?? 0;
+  return medianMs < 20 ? 300 : medianMs;
+}
+
+/**
+ * Shrinks the failure of a scenario. A violated invariant becomes a minimal schedule. A failed
+ * assertion belongs to its script, so only the seed with the shortest run can be chosen.
+ */
+function scenarioFailure(test: Test, scenario: Scenario<Lab>): LawBroken {
+  const { make, lab } = test;
+  const failures = Array.from(
+    { length: scenarioSeeds },
+    (_, n) => new PeerLab(make, scenario, test.seed + n),
+  )
+    .map((peerLab) => ({ run: peerLab.play(), ...peerLab.recordedCase }))
+    .filter(({ run }) => !run.ok)
+    .sort((a, b) => a.run.events - b.run.events);
+  for (const { run, schedule, seed } of failures) {
+    const findViolation = (candidate: Schedule) =>
+      playPeers(make, lab, { schedule: candidate, seed }).violations.find(
+        ({ law }) => law === run.violations[0]!.law,
+      );
+    const failing = [{ ...schedule, deviations: [] }, schedule].find(findViolation);
+    if (failing === undefined) continue;
+    return failureOf(test, {
+      schedule: minimize(failing, findViolation, shrinkStepsMax / run.events),
+      seed,
+    });
+  }
+  const { seed } = failures[0] ?? test;
+  const replay = `Replay with { scenarios: ['${scenario.name}'], runs: 0, seed: ${seed} }`;
+  const recorder = new PeerRecorder();
+  const run = new PeerLab(make, scenario, seed, recorder).play();
+  return report(test, { schedule: benign(scenario.servers, 0), seed }, run, recorder, {
+    number: 0,
+    replay,
+  });
+}
+
+function failureOf(test: Test, { schedule: shrunk, seed }: Case<unknown>, number = 0): LawBroken {
+  // The shrinker adds the default of this option of raftchart's own servers.
+  const { segmentBytes: _, ...schedule } = shrunk;
+  const recorder = new PeerRecorder();
+  const run = playPeers(test.make, test.lab, { schedule, seed }, recorder);
+  return report(test, { schedule, seed }, run, recorder, { number });
+}
+
+function report(
+  test: Test,
+  testCase: Case<unknown>,
+  run: Run,
+  recorder: PeerRecorder,
+  { number, replay }: { readonly number: number; readonly replay?: string },
+): LawBroken {
+  const [violation] = run.violations;
+  if (violation === undefined)
+    throw new Error(
+      'a run failed, but its replay passed: keep all state inside make, and draw from Math.random',
+    );
+  const film = recorder.filmOf(testCase, peerIds(testCase.schedule.servers), run);
+  const page = ownRaftPageRun(film, recorder.messages);
+  return reportRun({ violation, case: testCase, run: number }, page, test.reportDirectory, replay);
+}

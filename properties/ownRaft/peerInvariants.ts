@@ -1,0 +1,161 @@
+/** Checks Raft's invariants (Figure 3) from what the adapter shows of each server. */
+import { truncate } from '../../sim/analysis/truncate.js';
+import type { ApplyMessage, PeerEntry } from './raftPeer.js';
+
+export const peerLaws = {
+  'Election Safety': 'At most one leader is elected in a term.',
+  'Log Matching': 'Two logs with an entry of the same index and term are identical up to it.',
+  'Leader Completeness': 'A committed entry is in the log of every leader of a later term.',
+  'State Machine Safety': 'No two servers apply different entries at the same index.',
+  'Applied In Order': 'A server applies submitted commands in order, once, and without gaps.',
+  'No Exception': 'No server throws.',
+  Progress: 'After the last fault, the servers elect a leader and apply a new command.',
+} as const;
+
+export type PeerLaw = keyof typeof peerLaws;
+
+/** A server after a step. */
+export interface PeerView {
+  readonly id: string;
+  readonly term: number;
+  readonly lastApplied: number;
+  /** Undefined if the server has no `getLog`. */
+  readonly log: readonly PeerEntry[] | undefined;
+  readonly hasSnapshot: boolean;
+}
+
+interface AppliedEntry {
+  readonly command: unknown;
+  readonly server: string;
+  /** The term of the server that applied the entry first. It was committed in no later term. */
+  readonly term: number;
+  /** The number of commands up to this entry. */
+  readonly commandCount: number;
+}
+
+/** The state of the replicated service is just its index, since every entry is compared anyway. */
+export const snapshotAt = (index: number): string => `the state up to entry ${index}`;
+
+/** Returns the last index of a snapshot of the service, or 0 for any other value. */
+export function indexOfSnapshot(value: unknown): number {
+  return typeof value === 'string'
+    ? Number(/^the state up to entry (\d+)$/u.exec(value)?.[1] ?? 0)
+    : 0;
+}
+
+export class PeerInvariants {
+  /** The applied commands in order, without no-ops. */
+  readonly commands: unknown[] = [];
+  readonly submitted = new Set<unknown>();
+  readonly leaders = new Map<number, string>();
+  readonly fail: (law: PeerLaw, server: string, detail: string) => void;
+  /** The applied entries by index. */
+  readonly #applied: AppliedEntry[] = [];
+  /** The first copy of each entry that any log has held, by index and term. */
+  readonly #entries = new Map<
+    string,
+    { server: string; command: unknown; previousTerm?: number }
+  >();
+
+  constructor(fail: PeerInvariants['fail']) {
+    this.fail = fail;
+  }
+
+  commandCountAt(index: number): number {
+    return this.#applied[index]?.commandCount ?? 0;
+  }
+
+  onElected({ id, term, log, lastApplied, hasSnapshot }: PeerView): void {
+    const rival = this.leaders.get(term) ?? id;
+    if (rival !== id) this.fail('Election Safety', id, `${rival} and ${id} both lead term ${term}`);
+    this.leaders.set(term, id);
+    if (log === undefined || (log.length === 0 && hasSnapshot)) return;
+    const firstIndex = log[0]?.index ?? 1;
+    for (
+      let index = Math.max(firstIndex, hasSnapshot ? lastApplied + 1 : 1);
+      index < this.#applied.length;
+      index++
+    ) {
+      const [applied, entry] = [this.#applied[index]!, log[index - firstIndex]];
+      if (applied.term >= term || (entry !== undefined && entry.command === applied.command))
+        continue;
+      const own = entry === undefined ? 'nothing' : textOf(entry.command);
+      const other = `${applied.server} has applied ${textOf(applied.command)}`;
+      return this.fail(
+        'Leader Completeness',
+        id,
+        `${id} leads term ${term} with ${own} at index ${index}, where ${other}`,
+      );
+    }
+  }
+
+  /** If equal positions have equal commands and equal previous terms, logs match by induction. */
+  onLogged(id: string, { index, term, command }: PeerEntry, previous: PeerEntry | undefined): void {
+    if (previous !== undefined && previous.index !== index - 1)
+      return this.fail(
+        'Log Matching',
+        id,
+        `${id} has entry ${index} after entry ${previous.index}`,
+      );
+    const key = `entry ${index} of term ${term}`;
+    const first = this.#entries.get(key) ?? { server: id, command };
+    this.#entries.set(key, first);
+    if (first.command !== command)
+      this.fail(
+        'Log Matching',
+        id,
+        `${key} is ${textOf(command)} on ${id}, but ${textOf(first.command)} on ${first.server}`,
+      );
+    if (previous === undefined || (first.previousTerm ??= previous.term) === previous.term) return;
+    const terms = `term ${previous.term} on ${id}, but ${first.previousTerm} on ${first.server}`;
+    this.fail('Log Matching', id, `${key} follows ${terms}`);
+  }
+
+  /** Called before the message changes `lastApplied`. */
+  onApplied({ id, term, lastApplied }: PeerView, message: ApplyMessage): void {
+    const { index } = message;
+    if ('snapshot' in message) {
+      const action = `${id} applied a snapshot at index ${index}`;
+      if (index < lastApplied)
+        this.fail('Applied In Order', id, `${action} after entry ${lastApplied}`);
+      if (message.snapshot !== snapshotAt(index))
+        this.fail(
+          'State Machine Safety',
+          id,
+          `${action} that is ${JSON.stringify(message.snapshot)}`,
+        );
+      return;
+    }
+    if (index !== lastApplied + 1)
+      return this.fail(
+        'Applied In Order',
+        id,
+        `${id} applied entry ${index}, but the next is ${lastApplied + 1}`,
+      );
+    const { command } = message;
+    const action = () => `${id} applied ${textOf(command)} at index ${index}`;
+    const first = this.#applied[index];
+    if (first !== undefined) {
+      if (first.command === command) return;
+      return this.fail(
+        'State Machine Safety',
+        id,
+        `${action()}, where ${first.server} applied ${textOf(first.command)}`,
+      );
+    }
+    if (command !== undefined) {
+      if (!this.submitted.has(command))
+        this.fail(
+          'Applied In Order',
+          id,
+          `${action()}, which no client submitted; a no-op has no command`,
+        );
+      this.commands.push(command);
+    }
+    this.#applied[index] = { command, server: id, term, commandCount: this.commands.length };
+  }
+}
+
+export function textOf(command: unknown): string {
+  return command === undefined ? 'a no-op' : truncate(JSON.stringify(command), 40);
+}

@@ -1,0 +1,149 @@
+/** Runs a scenario of the labs on a user's Raft, and records its actions as a schedule. */
+import type { Fault } from '../../sim/faults/fault.js';
+import type { Heal } from '../../sim/faults/heal.js';
+import type { Case } from '../../sim/format/scheduleFormat.js';
+import type { NetworkFault } from '../../sim/network/activeFaults.js';
+import type { Run } from '../../sim/run.js';
+import { benign, type Deviation, type LoadItem } from '../../sim/schedule.js';
+import { type AcceptedCommand, type AppliedLog, Lab } from '../labScenarios/lab/lab.js';
+import { failureOf } from '../labScenarios/lab/labTime.js';
+import { ScenarioFailed } from '../labScenarios/lab/scenarioAssertions.js';
+import type { Scenario } from '../labScenarios/raft/scenario.js';
+import type { NodeListeners } from '../protocols/nodeCluster.js';
+import { allServers, createPeerCluster, type PeerCluster } from './peerCluster.js';
+import type { PeerNode } from './peerNode.js';
+import type { MakePeer } from './raftPeer.js';
+
+/** The time between the recorded actions of one moment, which keeps them in order. */
+const orderingMs = 2 ** -20;
+
+export class PeerLab extends Lab {
+  readonly servers: number;
+  readonly applied: AppliedLog;
+  readonly hasTighterChecks = false;
+  protected readonly isRequest = (type: string) => this.#peers.isRequestByType.get(type) === true;
+  readonly #scenario: Scenario<Lab>;
+  readonly #peers: PeerCluster;
+  readonly #nodes: readonly PeerNode[];
+  readonly #windows: { readonly at: number; readonly fault: Fault; endMs?: number }[] = [];
+  readonly #load: LoadItem[] = [];
+  readonly #deviations = new Map<string, Deviation>();
+  #lastActionMs = 0;
+
+  constructor(
+    make: MakePeer,
+    scenario: Scenario<Lab>,
+    seed: number,
+    listeners?: NodeListeners<PeerNode>,
+  ) {
+    const peers = createPeerCluster(make, { schedule: emptySchedule(scenario), seed }, listeners);
+    super(seed, peers.cluster.clock);
+    const { nodes } = peers.cluster;
+    const { invariants } = peers;
+    this.servers = scenario.servers;
+    this.#scenario = scenario;
+    this.#peers = peers;
+    this.#nodes = nodes;
+    this.applied = {
+      serversAt: (index) =>
+        nodes.filter(({ lastApplied }) => invariants.commandCountAt(lastApplied) >= index).length,
+      commandAt: (index) => invariants.commands[index - 1],
+      commands: invariants.commands,
+      get snapshots() {
+        return nodes.filter(({ hasSnapshot }) => hasSnapshot).length;
+      },
+    };
+    this.setUpNetwork(scenario);
+  }
+
+  /** Runs the scenario. A failed assertion becomes a violation with the scenario's name. */
+  play(): Run {
+    const { cluster } = this.#peers;
+    const { name } = this.#scenario;
+    return cluster.run(() => {
+      const failure = failureOf(() => this.#scenario.run(this), this);
+      if (failure !== undefined)
+        cluster.fail(name, `The lab's test ${name} passes.`, allServers, failure);
+    });
+  }
+
+  /** The faults, requests and message delays so far, as a case that the shrinker can work on. */
+  get recordedCase(): Case<unknown> {
+    const forMs = Math.ceil(this.nowMs) + 1;
+    const windows = this.#windows.map(({ at, fault, endMs = forMs }) => ({
+      at,
+      dur: endMs - at,
+      fault,
+    }));
+    const actions = { windows, load: this.#load, deviations: [...this.#deviations.values()] };
+    return { schedule: { ...emptySchedule(this.#scenario), forMs, ...actions }, seed: this.seed };
+  }
+
+  get sent(): Lab['sent'] {
+    return this.#peers.cluster.network.sent;
+  }
+
+  checkLaws(): void {
+    const { violation } = this.#peers.cluster;
+    if (violation !== undefined) throw new ScenarioFailed(violation.detail);
+  }
+
+  isLeader(server: number): boolean {
+    return this.#nodes[server]!.isLeader;
+  }
+
+  term(server: number): number {
+    return this.#nodes[server]!.term;
+  }
+
+  raftStateBytes(server: number): number {
+    return this.#nodes[server]!.raftStateBytes;
+  }
+
+  start(server: number, command: unknown): AcceptedCommand | undefined {
+    const node = this.#nodes[server]!;
+    const position = node.submit(command);
+    if (position === undefined) return undefined;
+    this.#load.push({ at: this.#actionMs(), client: 0, server, command });
+    // The scenarios count only commands, so the index leaves out no-ops.
+    const appliedIndex = Math.min(node.lastApplied, position.index);
+    const appliedNoOps = appliedIndex - this.#peers.invariants.commandCountAt(appliedIndex);
+    const pendingNoOps = (node.log ?? []).filter(
+      (entry) => entry.index > appliedIndex && entry.command === undefined,
+    );
+    return { ...position, index: position.index - appliedNoOps - pendingNoOps.length };
+  }
+
+  protected begin(fault: Fault): Heal {
+    const number = this.#windows.push({ at: this.#actionMs(), fault }) - 1;
+    const heal = this.#peers.cluster.faults.begin(fault);
+    return () => {
+      this.#windows[number]!.endMs = this.#actionMs();
+      heal();
+    };
+  }
+
+  protected addNetworkFault(fault: NetworkFault): Heal {
+    return this.#peers.cluster.activeFaults.add({
+      ...fault,
+      touches: (outgoing) => {
+        if (fault.touches?.(outgoing) !== true) return false;
+        const { from, to, number: message, isLost, extraMs } = outgoing;
+        const effect = isLost ? { drop: true as const } : { extraMs };
+        this.#deviations.set(`${from} ${to} ${message}`, { from, to, message, ...effect });
+        return true;
+      },
+    });
+  }
+
+  #actionMs(): number {
+    return (this.#lastActionMs = Math.max(this.#lastActionMs, this.nowMs) + orderingMs);
+  }
+}
+
+function emptySchedule({ servers, snapshotEvery }: Scenario<Lab>): Case<unknown>['schedule'] {
+  return {
+    ...benign(servers, 0),
+    ...(snapshotEvery && { settings: { snapshotAfterEntries: snapshotEvery } }),
+  };
+}

@@ -1,0 +1,58 @@
+/** Warnings of the testing functions: the reasons why a test checks less than it seems to. */
+import { nearestName } from '../diagram/nearestName.js';
+
+export interface WarningOptions {
+  /** Whether each warning fails the test (default false). */
+  readonly strict?: boolean;
+  /** Receives, once each, the notes on what could not be tested (default: `console.warn`). */
+  onWarning?(message: string): void;
+}
+
+/** A table with every option of `T`, so that the compiler notices a missing one. */
+export type OptionNames<T> = Readonly<Record<Exclude<keyof T, keyof WarningOptions>, true>>;
+
+export class Warnings {
+  readonly #options: WarningOptions;
+  readonly #messages = new Set<string>();
+
+  /** Warns of each option that is not a key of `known`. A strict test fails at once. */
+  constructor(options: WarningOptions, known: object) {
+    this.#options = options;
+    const names = [...Object.keys(known), 'strict', 'onWarning'];
+    for (const name of Object.keys(options))
+      if (!names.includes(name))
+        this.add(`the option ${name} is unknown${suggestion(name, names)}`);
+    this.assertNone();
+  }
+
+  get messages(): string[] {
+    return [...this.#messages];
+  }
+
+  add(message: string): void {
+    if (this.#messages.has(message)) return;
+    this.#messages.add(message);
+    if (this.#options.onWarning !== undefined) this.#options.onWarning(message);
+    else if (this.#options.strict !== true) console.warn(`raftchart/testing: ${message}`);
+  }
+
+  /** Throws an error that lists the warnings, if there are any and the test is strict. */
+  assertNone(): void {
+    if (this.#options.strict !== true || this.#messages.size === 0) return;
+    throw new Error(['A strict test allows no warnings:', ...this.#messages].join('\n- '));
+  }
+}
+
+/** Returns the end of a message about a misspelt name, or '' if no known name is similar. */
+export function suggestion(name: string, names: readonly string[]): string {
+  const nearest = nearestName(name, names);
+  return nearest === undefined ? '' : `; did you mean ${nearest}?`;
+}
+
+const listedNamesMax = 12;
+
+/** Joins the first few names, and counts the rest. */
+export function namesText(names: readonly string[]): string {
+  const rest = names.length > listedNamesMax ? `; and ${names.length - listedNamesMax} more` : '';
+  return names.slice(0, listedNamesMax).join('; ') + rest;
+}
