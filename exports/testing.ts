@@ -4,6 +4,7 @@
  */
 
 export { toChild } from '../testing/actorTreeModel.js';
+export { type CheckChartOptions, checkChart } from '../testing/checkChart.js';
 export { type DiskUnderTest, diskContract } from '../testing/contracts/diskContract.js';
 export { logStoreContract } from '../testing/contracts/logStoreContract.js';
 export type { LogStoreUnderTest } from '../testing/contracts/logStoreUnderTest.js';
@@ -21,6 +22,7 @@ export {
   type TestCluster,
   type TestClusterOptions,
 } from '../testing/createTestCluster.js';
+export { createTestMachine, createTestModel } from '../testing/createTestModel.js';
 export {
   duplicateRpcs,
   isolateServer,

@@ -48,6 +48,20 @@ export function inertScope(
   return scope as AnyActorScope;
 }
 
+/** Gives a root actor a parent that never runs, so that `sendParent` has a target. Returns it. */
+export function giveIdleParent(actor: AnyActorRef): AnyActorRef {
+  return (internalsOf(actor)._parent = createEmptyActor());
+}
+
+/** Lets the steps of an inert scope register a `systemId` again. No actor releases it there. */
+export function allowRepeatedSystemIds({ system }: AnyActorScope): void {
+  const actors = new Map<string, unknown>();
+  Object.assign(system, {
+    _set: (id: string, actor: unknown) => actors.set(id, actor),
+    get: (id: string) => actors.get(id),
+  });
+}
+
 /** Subscribes to the transitions that each microstep in `scope` takes, including eventless ones. */
 export function onTransitionsTaken(
   { system }: Pick<AnyActorScope, 'system'>,

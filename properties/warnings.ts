@@ -14,6 +14,7 @@ export type OptionNames<T> = Readonly<Record<Exclude<keyof T, keyof WarningOptio
 export class Warnings {
   readonly #options: WarningOptions;
   readonly #messages = new Set<string>();
+  readonly #printed = new Set<string>();
 
   /** Warns of each option that is not a key of `known`. A strict test fails at once. */
   constructor(options: WarningOptions, known: object) {
@@ -29,16 +30,33 @@ export class Warnings {
     return [...this.#messages];
   }
 
+  get isStrict(): boolean {
+    return this.#options.strict === true;
+  }
+
+  /** Returns the warnings of one test of a suite. They are printed once, but fail each test. */
+  forOneTest(): Warnings {
+    const onWarning = (message: string): void => {
+      if (!this.#printed.has(message)) this.#print(message);
+    };
+    return new Warnings({ strict: this.isStrict, onWarning }, {});
+  }
+
   add(message: string): void {
     if (this.#messages.has(message)) return;
     this.#messages.add(message);
+    this.#print(message);
+  }
+
+  #print(message: string): void {
+    this.#printed.add(message);
     if (this.#options.onWarning !== undefined) this.#options.onWarning(message);
-    else if (this.#options.strict !== true) console.warn(`raftchart/testing: ${message}`);
+    else if (!this.isStrict) console.warn(`raftchart/testing: ${message}`);
   }
 
   /** Throws an error that lists the warnings, if there are any and the test is strict. */
   assertNone(): void {
-    if (this.#options.strict !== true || this.#messages.size === 0) return;
+    if (!this.isStrict || this.#messages.size === 0) return;
     throw new Error(['A strict test allows no warnings:', ...this.#messages].join('\n- '));
   }
 }

@@ -18,6 +18,7 @@ import {
 import {
   type BoundAction,
   builtInActionTypes,
+  giveIdleParent,
   HostedSystem,
   hostedActor,
   implementationsOf,
@@ -39,8 +40,9 @@ import {
   withoutTimer,
   withTimer,
 } from './model.js';
+import { ModelPlatform } from './modelPlatform.js';
 
-const toChildType = 'raftchart.toChild';
+export const toChildType = 'raftchart.toChild';
 
 interface ChildEvent extends EventObject {
   readonly child: string;
@@ -70,6 +72,7 @@ export class ActorTreeModel implements Model {
   readonly #machine: AnyStateMachine;
   readonly #input: unknown;
   readonly #names = new TransitionNames();
+  readonly #platform = new ModelPlatform();
 
   constructor(machine: AnyStateMachine, input: unknown) {
     this.#machine = machine;
@@ -103,8 +106,11 @@ export class ActorTreeModel implements Model {
 
   /** Rebuilds the actors by replaying `deliveries`. `clock` is the time before the last of them. */
   #replay(deliveries: readonly Delivery[], clock: ModelClock): TreeState {
-    const tree = new ActorTree(this.#machine, this.#input, this.#names);
-    for (const delivery of deliveries) tree.deliver(delivery, clock);
+    const tree = this.#platform.runStep(0, () => {
+      const rebuilt = new ActorTree(this.#machine, this.#input, this.#names);
+      for (const delivery of deliveries) rebuilt.deliver(delivery, clock);
+      return rebuilt;
+    });
     const [snapshot, ...children] = tree.runningMachines().map((actor) => actor.getSnapshot());
     if (snapshot.status === 'error') throw snapshot.error;
     return { snapshot, children, lines: tree.lines, clock: tree.clock, deliveries, tree };
@@ -152,6 +158,8 @@ class ActorTree implements SystemHost {
   lines: string[] = [];
   clock = initialClock;
   #finished: readonly AnyActorRef[] = [];
+  /** The parent of the root, which is outside the model. */
+  #parent: AnyActorRef | undefined;
   readonly #names: TransitionNames;
   readonly #system = new HostedSystem(this);
   readonly #actors: AnyActorRef[] = [];
@@ -205,6 +213,7 @@ class ActorTree implements SystemHost {
   }
 
   onCreated(actor: AnyActorRef): void {
+    if (this.#actors.length === 0) this.#parent = giveIdleParent(actor);
     this.#actors.push(actor);
     const logic = hostedActor.logicOf(actor);
     if (isMachine(logic)) this.#names.add(logic, `${logic.id} > `);
@@ -226,6 +235,7 @@ class ActorTree implements SystemHost {
   }
 
   schedule({ source, target, event, delay, id }: ScheduledEvent): void {
+    if (target === this.#parent) return;
     const [owner, receiver] = [this.#actors.indexOf(source), this.#actors.indexOf(target)];
     this.clock = withTimer(this.clock, { event, id, delayMs: delay, owner, target: receiver });
   }

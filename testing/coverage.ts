@@ -19,6 +19,8 @@ export interface Coverage {
   readonly untaken: readonly string[];
   /** How many pairs of consecutive steps `testPaths` tested, within `pairStepsMax`. */
   readonly pairs?: { readonly taken: number; readonly total: number };
+  /** What `stepsMax` left out, if anything: the steps, and the paths by kind. Replaces `pairs`. */
+  readonly omitted?: { readonly steps: number; readonly paths: Readonly<Record<string, number>> };
   /** What could not be tested, such as a listed event that no state can receive. */
   readonly warnings?: readonly string[];
 }
@@ -56,14 +58,26 @@ export class CoverageCounter {
 
 /** Formats coverage: a summary line, then one line for each thing that was not tested. */
 export function coverageText(coverage: Omit<Coverage, 'transitions'>): string {
-  const { paths, events, states, isWhole, lines, untaken, pairs, warnings = [] } = coverage;
+  const {
+    paths,
+    events,
+    states,
+    isWhole,
+    lines,
+    untaken,
+    pairs,
+    omitted,
+    warnings = [],
+  } = coverage;
   const total = Object.keys(lines).length;
   const takenText = `${total - untaken.length} of ${total} transitions taken`;
   const suffix = isWhole ? '' : ', and there are more';
   const summary = `${takenText} in ${paths} paths, ${events} events, ${states} states${suffix}`;
+  const kinds = Object.entries(omitted?.paths ?? {}).map(([kind, count]) => `${count} ${kind}`);
   const notes = [
     ...untaken.map((name) => `never taken: ${name}`),
     ...(pairs && pairs.taken < pairs.total ? [`${pairs.taken} of ${pairs.total} pairs taken`] : []),
+    ...(omitted ? [`stepsMax left out ${omitted.steps} steps: ${kinds.join(', ')} paths`] : []),
     ...warnings,
   ];
   return [summary, ...notes.map((note) => `- ${note}`)].join('\n');

@@ -26,6 +26,7 @@ import type { ForwardRequest, Transport } from '../actors/transport/transport.js
 import type { ServerId } from '../machines/entry.js';
 import { roleOf } from '../machines/server.js';
 import { lawsFor } from '../properties/laws/allLaws.js';
+import { type OptionNames, type WarningOptions, Warnings } from '../properties/warnings.js';
 import { VirtualLinks } from '../sim/network/virtualLinks.js';
 import { benign } from '../sim/schedule.js';
 import { leaderOf, type SimulatedServer } from '../sim/simulatedServer.js';
@@ -35,7 +36,7 @@ import { epochMs } from '../sim/time/localTime.js';
 import { IdleSkipping } from './idleSkipping.js';
 import { VirtualTimeDriver } from './virtualTimeDriver.js';
 
-export interface TestClusterOptions<C, R, Q = never, A = never> {
+export interface TestClusterOptions<C, R, Q = never, A = never> extends WarningOptions {
   /** Number of servers, 1 to 7 (default 3). Their ids are `s1`, `s2` and so on. */
   readonly servers?: number;
   /** Number of spare servers that can join later, 0 to 7 (default 0). They get the next ids. */
@@ -98,6 +99,14 @@ export interface TestCluster<C, R, Q = never, A = never> extends Connection<C, R
 const bootstrapMs = 10;
 const defaultTimeoutMs = 10_000;
 
+const optionNames: OptionNames<TestClusterOptions<unknown, unknown>> = {
+  servers: true,
+  newcomers: true,
+  seed: true,
+  stateMachine: true,
+  link: true,
+};
+
 /**
  * Creates a cluster and starts its servers. There is no leader until virtual time advances.
  *
@@ -121,6 +130,7 @@ const defaultTimeoutMs = 10_000;
 export function createTestCluster<C, R, Q = never, A = never>(
   options: TestClusterOptions<C, R, Q, A>,
 ): TestCluster<C, R, Q, A> {
+  new Warnings(options, optionNames).assertNone();
   return new SimulatedCluster(options);
 }
 

@@ -8,6 +8,7 @@
  * report which transitions a step took.
  */
 import type { AnyMachineSnapshot, EventObject } from 'xstate';
+import { withVirtualGlobals } from '../properties/protocols/virtualGlobals.js';
 import { eventsText, messageOf } from './formatState.js';
 import { clockBeforeNextTimer, type Model, type ModelState } from './model.js';
 
@@ -18,6 +19,8 @@ export interface PathStep extends ModelState {
   readonly isTimer?: boolean;
   /** Whether the event is the result of a cancelled actor, which must change nothing. */
   readonly isLate?: boolean;
+  /** For a boundary value, the two listed events between which it lies. */
+  readonly between?: readonly EventObject[] | undefined;
 }
 
 /** A sequence of steps from the initial state. */
@@ -26,10 +29,50 @@ export interface ModelPath {
   readonly steps: readonly PathStep[];
 }
 
+/** A path that shares its prefix with others, so that a deep search needs little memory. */
+export class SearchPath implements ModelPath {
+  readonly initial: ModelState;
+  readonly previous: SearchPath | undefined;
+  readonly last: PathStep | undefined;
+  readonly length: number;
+  #steps: readonly PathStep[] | undefined;
+
+  constructor(initial: ModelState, previous?: SearchPath, last?: PathStep) {
+    this.initial = initial;
+    this.previous = previous;
+    this.last = last;
+    this.length = previous === undefined ? 0 : previous.length + 1;
+  }
+
+  get state(): ModelState {
+    return this.last ?? this.initial;
+  }
+
+  get steps(): readonly PathStep[] {
+    return (this.#steps ??= stepsOf(this));
+  }
+
+  /** Appends a move, taken from the state `before`. An error of the machine names the path. */
+  extendedBy(move: Move, before = this.state): SearchPath {
+    try {
+      return new SearchPath(this.initial, this, takeMove(before, move));
+    } catch (cause) {
+      const events = eventsText([...this.steps.map((step) => step.event), move.eventAt(before)]);
+      throw new Error(`the machine threw after ${events}: ${messageOf(cause)}`, { cause });
+    }
+  }
+}
+
+function stepsOf(end: SearchPath): PathStep[] {
+  const steps: PathStep[] = [];
+  for (let path = end; path.last !== undefined; path = path.previous!) steps.push(path.last);
+  return steps.reverse();
+}
+
 /** One move from an explored state. */
 export interface Edge {
   /** The shortest path that ends with the move. */
-  readonly path: ModelPath;
+  readonly path: SearchPath;
   /** The key of the state that the move leads to. */
   readonly target: string;
 }
@@ -37,6 +80,8 @@ export interface Edge {
 export interface ExploredPaths {
   /** The edges of each explored state, by its key, in the order of `possibleMoves`. */
   readonly graph: ReadonlyMap<string, readonly Edge[]>;
+  /** The shortest path to each explored state, by its key. */
+  readonly shortestPaths: ReadonlyMap<string, SearchPath>;
   readonly states: number;
   /** The test paths. Together they send every event in every state. None is a prefix of another. */
   readonly paths: readonly ModelPath[];
@@ -57,44 +102,48 @@ export function searchKey(state: ModelState, { keyOf }: ExploreModelOptions): st
   return [keyOf(state), ...state.clock.timers.map(({ event }) => event.type)].join(' ');
 }
 
-export function exploreModel(options: ExploreModelOptions): ExploredPaths {
+/** `onState` is called for each state, before the search asks for its events. */
+export function exploreModel(
+  options: ExploreModelOptions,
+  onState?: (state: ModelState) => void,
+): ExploredPaths {
   const { model, events, limit } = options;
   const stateKey = (state: ModelState) => searchKey(state, options);
   const graph = new Map<string, Edge[]>();
-  const initial = model.initialState();
-  const visited = new Set([stateKey(initial)]);
-  const queue: (readonly PathStep[])[] = [[]];
+  const start = new SearchPath(model.initialState());
+  // The map is also the queue, because iteration visits the entries that are added meanwhile.
+  const shortestPaths = new Map([[stateKey(start.state), start]]);
+  const isKnown = (last: PathStep) => shortestPaths.has(stateKey(last));
   const paths: ModelPath[] = [];
   let isTruncated = false;
-  for (let queueIndex = 0; queueIndex < queue.length; queueIndex++) {
-    const steps = queue[queueIndex]!;
-    const moves = possibleMoves(model, steps.at(-1) ?? initial, events);
+  const visit = (prefix: SearchPath, key: string): void => {
+    onState?.(prefix.state);
+    const moves = possibleMoves(model, prefix.state, events);
     const edges: Edge[] = [];
-    graph.set(stateKey(steps.at(-1) ?? initial), edges);
+    graph.set(key, edges);
     for (const move of moves) {
-      const extendedPath = appendStep(steps, initial, move);
-      const isKnown = (last: PathStep) => visited.has(stateKey(last));
-      const target = stateKey(extendedPath.at(-1)!);
-      edges.push({ path: { initial, steps: extendedPath }, target });
-      const repeated = visited.has(target)
+      const extendedPath = prefix.extendedBy(move);
+      const target = stateKey(extendedPath.state);
+      edges.push({ path: extendedPath, target });
+      const repeated = shortestPaths.has(target)
         ? repeatUntilNewState(extendedPath, move, isKnown)
         : undefined;
       const path = repeated ?? extendedPath;
-      const pathEndKey = repeated === undefined ? target : stateKey(repeated.at(-1)!);
-      const isNew = !visited.has(pathEndKey);
-      if (isNew && visited.size < limit) {
-        visited.add(pathEndKey);
-        queue.push(path);
+      const pathEndKey = repeated === undefined ? target : stateKey(repeated.state);
+      const isNew = !shortestPaths.has(pathEndKey);
+      if (isNew && shortestPaths.size < limit) {
+        shortestPaths.set(pathEndKey, path);
         continue;
       }
       if (isNew) isTruncated = true;
-      paths.push({ initial, steps: path });
+      paths.push(path);
     }
     // Add a path only for a state without successors. The path to any other state is a prefix of
     // the paths to its successors.
-    if (moves.length === 0) paths.push({ initial, steps });
-  }
-  return { graph, states: visited.size, paths, isTruncated };
+    if (moves.length === 0) paths.push(prefix);
+  };
+  withVirtualGlobals(undefined, () => shortestPaths.forEach(visit));
+  return { graph, shortestPaths, states: shortestPaths.size, paths, isTruncated };
 }
 
 /** A possible next step: sending an event, or firing the next timer. */
@@ -133,22 +182,22 @@ const repeatsMax = 10_000;
  * undefined if that reaches no new state.
  */
 function repeatUntilNewState(
-  path: readonly PathStep[],
+  path: SearchPath,
   move: Move,
   isKnown: (last: PathStep) => boolean,
-): readonly PathStep[] | undefined {
-  const extendedPath = [...path];
+): SearchPath | undefined {
+  let extendedPath = path;
   for (let repeat = 0; repeat < repeatsMax; repeat++) {
-    const last = extendedPath.at(-1)!;
+    const last = extendedPath.state;
     const [first, ...laterTimers] = last.clock.timers;
     if (first === undefined || laterTimers.length === 0 || last.snapshot.status !== 'active') {
       return undefined;
     }
     const stateAfterWait = { ...last, clock: clockBeforeNextTimer(last.clock) };
-    const next = appendStep([], stateAfterWait, move)[0]!;
+    extendedPath = extendedPath.extendedBy(move, stateAfterWait);
+    const next = extendedPath.last!;
     if (next.clock.nowMs <= last.clock.nowMs) return undefined;
     if (!laterTimers.some((timer) => next.clock.timers.includes(timer))) return undefined;
-    extendedPath.push(next);
     if (!isKnown(next)) return extendedPath;
   }
   return undefined;
@@ -157,7 +206,7 @@ function repeatUntilNewState(
 /** Takes a move that the search did not take. Returns undefined if the machine refuses it. */
 export function tryMove(before: ModelState, move: Move): PathStep | undefined {
   try {
-    return appendStep([], before, move)[0];
+    return takeMove(before, move);
   } catch {
     return undefined;
   }
@@ -167,13 +216,6 @@ export function eventMove(model: Model, event: EventObject): Move {
   return { eventAt: () => event, step: (before) => model.step(before, event) };
 }
 
-function appendStep(steps: readonly PathStep[], initial: ModelState, move: Move): PathStep[] {
-  const before = steps.at(-1) ?? initial;
-  const event = move.eventAt(before);
-  try {
-    return [...steps, { ...move.step(before), event, isTimer: move.isTimer === true }];
-  } catch (cause) {
-    const events = eventsText([...steps.map((step) => step.event), event]);
-    throw new Error(`the machine threw after ${events}: ${messageOf(cause)}`, { cause });
-  }
+function takeMove(before: ModelState, move: Move): PathStep {
+  return { ...move.step(before), event: move.eventAt(before), isTimer: move.isTimer === true };
 }

@@ -274,6 +274,7 @@ describe('generated paths', () => {
     expect(warnings).toEqual([
       'xstate.done.actor.typo was never sent, because no explored state can receive it',
       'the search stopped at 1 states; raise `limit`, or use `abstract`',
+      expect.stringContaining('open: push line 1 was never taken'),
     ]);
   });
 

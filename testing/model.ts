@@ -13,14 +13,17 @@ import type {
 } from 'xstate';
 import {
   activeNodes,
+  allowRepeatedSystemIds,
   type BuiltInActionParams,
   builtInActionTypes,
   type ExecutedAction,
+  giveIdleParent,
   implementationsOf,
   inertScope,
   onTransitionsTaken,
   parseBuiltInEvent,
 } from '../machines/xstateInternals.js';
+import { ModelPlatform } from './modelPlatform.js';
 
 export interface ModelTimer {
   readonly event: EventObject;
@@ -79,6 +82,8 @@ export interface ModelState {
   readonly snapshot: AnyMachineSnapshot;
   readonly lines: readonly string[];
   readonly clock: ModelClock;
+  /** The number of steps that led here, which seeds the random numbers of the next. */
+  readonly stepCount?: number;
   /** The snapshots of the running child machines, if the model runs them. */
   readonly children?: readonly AnyMachineSnapshot[];
   /** The spawned actors that have delivered their result. XState keeps listing them as children. */
@@ -111,6 +116,7 @@ export class MachineModel implements Model {
   readonly #start: ModelStart;
   readonly #scope: AnyActorScope;
   readonly #transitionNames: ReadonlyMap<AnyTransitionDefinition, string>;
+  readonly #platform = new ModelPlatform();
   #takenTransitions: string[] = [];
   #executedActions: ExecutedAction[] = [];
 
@@ -119,6 +125,8 @@ export class MachineModel implements Model {
     this.#start = start;
     this.#transitionNames = transitionNames(machine);
     this.#scope = inertScope(machine, start.input, (action) => this.#executedActions.push(action));
+    giveIdleParent(this.#scope.self);
+    allowRepeatedSystemIds(this.#scope);
     onTransitionsTaken(this.#scope, (lines) => this.#recordTransitions(lines));
   }
 
@@ -129,32 +137,44 @@ export class MachineModel implements Model {
   initialState(): ModelState {
     const { input, from } = this.#start;
     const clock = from === undefined ? initialClock : { nowMs: 0, timers: this.#timersOf(from) };
-    return this.#runStep(clock, () => from ?? this.#machine.getInitialSnapshot(this.#scope, input));
+    return this.#runStep(
+      clock,
+      0,
+      () => from ?? this.#machine.getInitialSnapshot(this.#scope, input),
+    );
   }
 
   canReceive({ snapshot, finished }: ModelState, event: EventObject): boolean {
     return canReceive(event, snapshot, finished);
   }
 
-  step({ snapshot, clock, finished = [] }: ModelState, event: EventObject): ModelState {
-    const next = this.#runStep(clock, () => this.#machine.transition(snapshot, event, this.#scope));
+  step(
+    { snapshot, clock, finished = [], stepCount = 0 }: ModelState,
+    event: EventObject,
+  ): ModelState {
+    const next = this.#runStep(clock, stepCount + 1, () =>
+      this.#machine.transition(snapshot, event, this.#scope),
+    );
     return { ...next, finished: finishedAfter(event, snapshot, finished) };
   }
 
-  fireNextTimer({ snapshot, clock, finished = [] }: ModelState): ModelState {
+  fireNextTimer({ snapshot, clock, finished = [], stepCount = 0 }: ModelState): ModelState {
     const { event } = clock.timers[0]!;
     const after = clockAtNextTimer(clock);
-    const next = this.#runStep(after, () => this.#machine.transition(snapshot, event, this.#scope));
+    const next = this.#runStep(after, stepCount + 1, () =>
+      this.#machine.transition(snapshot, event, this.#scope),
+    );
     return { ...next, finished };
   }
 
-  #runStep(clock: ModelClock, step: () => unknown): ModelState {
+  #runStep(clock: ModelClock, stepCount: number, step: () => unknown): ModelState {
     this.#takenTransitions = [];
     this.#executedActions = [];
-    const snapshot = step() as AnyMachineSnapshot;
+    const snapshot = this.#platform.runStep(stepCount, step) as AnyMachineSnapshot;
     if (snapshot.status === 'error') throw snapshot.error;
     return {
       snapshot,
+      stepCount,
       lines: this.#takenTransitions,
       clock: clockAfter(clock, this.#executedActions),
     };

@@ -2,44 +2,40 @@
  * Generates test paths that send every event in every reachable state of a machine. Each path is
  * replayed on a fresh system, which is compared with the machine after each event.
  */
-import type {
-  AnyMachineSnapshot,
-  AnyStateMachine,
-  EventFromLogic,
-  InputFrom,
-  SnapshotFrom,
-} from 'xstate';
-import { type ChildrenOptions, createModel } from './createModel.js';
-import { type ExploreModelOptions, exploreModel, type ModelPath } from './explore.js';
-import { eventsText, historyText, stateText } from './formatState.js';
-import type { Model, ModelState } from './model.js';
+import type { AnyStateMachine, EventFromLogic } from 'xstate';
+import { withVirtualGlobals } from '../properties/protocols/virtualGlobals.js';
+import { namesText, type OptionNames, Warnings } from '../properties/warnings.js';
+import { adaptSystem, type System } from './adaptSystem.js';
+import { costOf, type PathKind, type TestCase, withinBudget } from './budget.js';
+import { type Coverage, CoverageCounter } from './coverage.js';
+import type { ModelPath } from './explore.js';
+import { eventsText } from './formatState.js';
+import {
+  type ModelSearch,
+  type SearchOptions,
+  searchModel,
+  searchOptionNames,
+} from './modelSearch.js';
 import { pairPaths } from './pairPaths.js';
+import { PathFailed } from './pathFailedError.js';
 import { boundaryPaths, lateResultPaths } from './probePaths.js';
 import { type LateResultOptions, replayPath } from './replay.js';
 import { separatingPaths } from './separatingPaths.js';
-import {
-  type AnySut,
-  type RunOptions,
-  type Sut,
-  type TestEvent,
-  withWarningsOnce,
-} from './systemUnderTest.js';
+import { shrinkFailure } from './shrink.js';
+import { type TestEvent, withWarnings } from './systemUnderTest.js';
 import { hasTimers, movesWithWaits, replayTimed, type TimingOptions } from './timedPaths.js';
 
 export interface PathOptions<
   M extends AnyStateMachine,
   E extends readonly TestEvent<M>[] = readonly EventFromLogic<M>[],
 > extends TimingOptions,
-    ChildrenOptions,
-    LateResultOptions,
-    RunOptions {
-  /** Returns the events to try in a state. The state's timers are tried automatically. */
-  events(snapshot: SnapshotFrom<M>): E;
+    SearchOptions<M, E>,
+    LateResultOptions {
   /**
-   * Maps a state to a key (default: its value and context as JSON). States with the same key count
-   * as one. Use this to make the number of states finite if the context has an unbounded counter.
+   * The budget of all paths together (default: none). Starting a system and each call of `send`
+   * count as one step. The most valuable paths are kept, and the coverage reports the rest.
    */
-  abstract?(snapshot: SnapshotFrom<M>): string;
+  readonly stepsMax?: number;
   /**
    * Selects which paths are generated. With `events` (the default), every event is sent in every
    * state. With `transitions` (alias: `lines`), only enough paths are kept to take each transition
@@ -52,29 +48,38 @@ export interface PathOptions<
    * `cover: 'transitions'`).
    */
   readonly pairStepsMax?: number;
-  /** Maximum number of states to visit (default 500). */
-  readonly limit?: number;
-  /** The machine's input. */
-  readonly input?: InputFrom<M>;
-  /** The state in which the machine and the system start, if not the machine's initial state. */
-  readonly from?: SnapshotFrom<M>;
+  /** The transitions that no path can take, as a map from transition name to the reason. */
+  readonly unreachable?: Readonly<Record<string, string>>;
 }
 
 export interface Path<M extends AnyStateMachine> {
   /** A unique title: the path's events and final state, as in `coin → push: locked`. */
   readonly description: string;
-  /** Replays the path on `sut`. Rejects with {@link PathFailed}. */
-  readonly test: (sut: Sut<M>) => Promise<void>;
+  /**
+   * Replays the path on a system. Rejects with {@link PathFailed}. Pass a function that creates a
+   * fresh system, so that a failure can be shrunk.
+   */
+  readonly test: (sut: System<M> | (() => System<M> | Promise<System<M>>)) => Promise<void>;
 }
 
-const defaultStateLimit = 500;
+export const pathOptionNames: OptionNames<AnyPathOptions> = {
+  ...searchOptionNames,
+  timing: true,
+  toleranceMs: true,
+  lateResults: true,
+  stepsMax: true,
+  cover: true,
+  pairStepsMax: true,
+  unreachable: true,
+};
 
 /** The most characters that a title spends on events, and on the final state. */
 const titleEventsMax = 90;
 const titleStateMax = 40;
 
 /**
- * Returns the paths of a machine, in a form that `it.each` accepts.
+ * Returns the paths of a machine, in a form that `it.each` accepts. The list's `coverage` says what
+ * they cover.
  *
  * @example
  * ```ts
@@ -85,73 +90,116 @@ const titleStateMax = 40;
  *   initial: 'open',
  *   states: { open: { on: { pay: 'paid' } }, paid: {} },
  * });
- * for (const { description, test } of paths(order, { events: () => [{ type: 'pay' }] })) {
+ * for (const { description, test } of paths(order, { strict: true })) {
  *   console.log(description); // pay
- *   await test({ send() {}, check() {} }); // Pass a fresh system under test.
+ *   await test(() => ({ send() {}, check() {} })); // Create a fresh system under test.
  * }
  * ```
  */
 export function paths<M extends AnyStateMachine, const E extends readonly TestEvent<M>[]>(
   machine: M,
-  options: PathOptions<NoInfer<M>, E>,
-): readonly Path<M>[] {
-  const plan = planTests(createModel(machine, options), withWarningsOnce(options).options as never);
-  const titles = new Set<string>();
-  return plan.cases.map((testCase) => {
-    const title = describePath(testCase.path) + (testCase.isSlow ? ', slowly' : '');
-    let description = title;
-    for (let number = 2; titles.has(description); number++) description = `${title} (${number})`;
-    titles.add(description);
-    return { description, test: (sut) => plan.run(testCase, sut as unknown as AnySut) };
+  options: PathOptions<NoInfer<M>, E> = {},
+): readonly Path<M>[] & { readonly coverage: Coverage } {
+  const warnings = new Warnings(options, pathOptionNames);
+  const plan = planTests(machine, options as never, warnings);
+  for (const problem of plan.problems) warnings.add(problem);
+  warnings.assertNone();
+  const titleCounts = new Map<string, number>();
+  const list = plan.cases.map((testCase): Path<M> => {
+    const title = describePath(testCase.path) + (testCase.kind === 'slow' ? ', slowly' : '');
+    const number = (titleCounts.get(title) ?? 0) + 1;
+    titleCounts.set(title, number);
+    const test = async (sut: unknown): Promise<void> => {
+      const own = warnings.forOneTest();
+      await plan.test(testCase, sut, own);
+      own.assertNone();
+    };
+    return { description: number === 1 ? title : `${title} (${number})`, test };
   });
+  const value = { ...plan.coverage, warnings: warnings.messages };
+  return Object.defineProperty(list, 'coverage', { value }) as never;
 }
 
 export type AnyPathOptions = PathOptions<AnyStateMachine>;
 
-/** A path, and whether time passes between its events. */
-export interface TestCase {
-  readonly path: ModelPath;
-  readonly isSlow: boolean;
-}
-
 export interface TestPlan {
-  readonly search: ExploreModelOptions;
-  readonly states: number;
-  readonly isTruncated: boolean;
-  /** The shortest paths that `cover` asks for. */
-  readonly shortest: readonly ModelPath[];
-  /** The longer paths, which cover pairs of steps. */
-  readonly pairs: ReturnType<typeof pairPaths>;
-  /** All tests, with the short ones first, so that the first failure is easy to read. */
+  readonly explored: ModelSearch;
+  /** The selected tests, with the short ones first, so that the first failure is easy to read. */
   readonly cases: readonly TestCase[];
-  run(testCase: TestCase, sut: AnySut): Promise<void>;
+  /** What the selected tests cover. */
+  readonly coverage: Coverage;
+  /** What the search reached. It decides `problems`, so that they do not depend on a budget. */
+  readonly searchCoverage: Coverage;
+  /** The differences between the untaken transitions and the option `unreachable`. */
+  readonly problems: readonly string[];
+  /** Runs a test. If `sut` is a function that creates systems, a failure is shrunk. */
+  test(testCase: TestCase, sut: unknown, warnings: Warnings): Promise<void>;
 }
 
-/** Explores the model, generates its tests, and warns of what they leave out. */
-export function planTests(model: Model, options: AnyPathOptions): TestPlan {
-  const { limit = defaultStateLimit, cover = 'events', pairStepsMax } = options;
-  if (!(Number.isSafeInteger(limit) && limit >= 1)) {
-    throw new RangeError(`limit: ${limit} is not a positive integer`);
-  }
-  if (pairStepsMax !== undefined && !(pairStepsMax >= 0))
-    throw new RangeError(`pairStepsMax: ${pairStepsMax} is not a number of steps`);
-  const listedTypes = new Set<string>();
-  const events = (snapshot: AnyMachineSnapshot) => {
-    options.signal?.throwIfAborted();
-    const listed = options.events(snapshot as never);
-    for (const event of listed) listedTypes.add(nameOf(event));
-    return listed;
-  };
-  const search = { model, events, keyOf: stateKeyFunction(options), limit };
-  const { graph, paths: all, states, isTruncated } = exploreModel(search);
-  for (const { steps } of all) for (const { event } of steps) listedTypes.delete(nameOf(event));
-  for (const type of listedTypes)
-    options.onWarning?.(`${type} was never sent, because no explored state can receive it`);
-  if (isTruncated)
-    options.onWarning?.(
-      `the search stopped at ${limit} states; raise \`limit\`, or use \`abstract\``,
-    );
+/** Explores the machine, generates its tests, and warns of what they leave out. */
+export function planTests(
+  machine: AnyStateMachine,
+  options: AnyPathOptions,
+  warnings: Warnings,
+): TestPlan {
+  const { cover = 'events', pairStepsMax = 0, stepsMax = Number.POSITIVE_INFINITY } = options;
+  for (const [name, steps] of Object.entries({ pairStepsMax, stepsMax }))
+    if (!(steps >= 0)) throw new RangeError(`${name}: ${steps} is not a number of steps`);
+  if (!['events', 'transitions', 'lines'].includes(cover))
+    warnings.add(`cover: '${cover}' is unknown, and counts as 'transitions'`);
+  const explored = searchModel(machine, options, warnings);
+  const { search, states, isTruncated } = explored;
+  const { all, pairs } = withVirtualGlobals(undefined, () => generateCases(explored, options));
+  const cases = withinBudget(all, stepsMax);
+  if (cases.length === 0 && all.length > 0)
+    throw new RangeError(`stepsMax: no path fits into ${stepsMax} steps`);
+  if (cases.length === 0) warnings.add('no path takes a transition, so nothing is tested');
 
+  const coverageOf = (counted: readonly TestCase[]): Coverage => {
+    const counter = new CoverageCounter();
+    for (const { path, kind } of counted)
+      if (kind !== 'slow') counter.addPath([path.initial, ...path.steps]);
+    return counter.result(search.model.lines, states, !isTruncated);
+  };
+  const searchCoverage = { ...coverageOf(all.filter(({ kind }) => kind === 'shortest')), pairs };
+  const coverage = {
+    ...coverageOf(cases),
+    ...(cases === all ? { pairs } : { omitted: omittedOf(all, cases) }),
+  };
+  const cut = coverage.untaken.filter((name) => !searchCoverage.untaken.includes(name));
+  if (cut.length > 0) warnings.add(`stepsMax leaves out these transitions: ${namesText(cut)}`);
+
+  const test: TestPlan['test'] = async (testCase, sut, own) => {
+    const runOptions = withWarnings(options, own);
+    const run = async ({ path, kind }: TestCase): Promise<void> => {
+      if (typeof sut === 'function') options.signal?.throwIfAborted();
+      const system = adaptSystem(machine, typeof sut === 'function' ? await sut() : sut, own);
+      if (kind !== 'slow') await replayPath(path, system, runOptions);
+      else
+        await replayTimed(
+          search.model,
+          movesWithWaits(path.steps, search.keyOf),
+          system,
+          runOptions,
+        );
+    };
+    try {
+      await run(testCase);
+    } catch (error) {
+      if (!(error instanceof PathFailed) || typeof sut !== 'function') throw error;
+      throw await shrinkFailure(testCase.path, error, {
+        search,
+        mayWait: options.timing !== false,
+        run,
+      });
+    }
+  };
+  const problems = coverageProblems(searchCoverage, options.unreachable ?? {});
+  return { explored, cases, coverage, searchCoverage, problems, test };
+}
+
+function generateCases({ search, graph, paths: all }: ModelSearch, options: AnyPathOptions) {
+  const { cover = 'events', pairStepsMax } = options;
   const shortest = cover === 'events' ? all : pathsCoveringTransitions(all);
   const selectedSteps = new Set(shortest.flatMap(({ steps }) => steps));
   const edges = [...graph.values()]
@@ -160,46 +208,50 @@ export function planTests(model: Model, options: AnyPathOptions): TestPlan {
   const stepsMax = pairStepsMax ?? Math.max(stepsIn(shortest), cover === 'events' ? 2_000 : 200);
   const pairs = pairPaths(search, graph, edges, stepsMax);
   const separating = separatingPaths(search, graph, edges, stepsMax - stepsIn(pairs.paths));
-  const quick = (list: readonly ModelPath[]) => list.map((path) => ({ path, isSlow: false }));
-  const slow = (list: readonly ModelPath[]) =>
-    list
-      .filter(({ initial, steps }) => options.timing !== false && hasTimers([initial, ...steps]))
-      .map((path) => ({ path, isSlow: true }));
+  const casesOf = (kind: PathKind, list: readonly ModelPath[]): TestCase[] =>
+    list.map((path) => ({ path, kind }));
+  const isTimed = ({ initial, steps }: ModelPath) =>
+    options.timing !== false && hasTimers([initial, ...steps]);
   const cases = [
-    ...quick(shortest),
-    ...quick(boundaryPaths(search, graph, new Set(edges))),
-    ...quick(lateResultPaths(search, edges, options)),
-    ...slow(shortest),
-    ...quick(separating),
-    ...quick(pairs.paths),
-    ...slow(pairs.paths),
+    ...casesOf('shortest', shortest),
+    ...casesOf('boundary', boundaryPaths(search, graph, new Set(edges))),
+    ...casesOf('late result', lateResultPaths(search, edges, options)),
+    ...casesOf('slow', shortest.filter(isTimed)),
+    ...casesOf('separating', separating),
+    ...casesOf('pair', pairs.paths),
+    ...casesOf('slow', pairs.paths.filter(isTimed)),
   ];
-  const run = async ({ path, isSlow }: TestCase, sut: AnySut): Promise<void> => {
-    if (isSlow) await replayTimed(model, movesWithWaits(path.steps, search.keyOf), sut, options);
-    else await replayPath(path, sut, options);
-  };
-  return { search, states, isTruncated, shortest, pairs, cases, run };
+  return { all: cases, pairs: { taken: pairs.taken, total: pairs.total } };
+}
+
+function omittedOf(all: readonly TestCase[], selected: readonly TestCase[]): Coverage['omitted'] {
+  const kept = new Set(selected);
+  const omitted = { steps: 0, paths: {} as Record<string, number> };
+  for (const testCase of all.filter((item) => !kept.has(item))) {
+    omitted.steps += costOf(testCase);
+    omitted.paths[testCase.kind] = (omitted.paths[testCase.kind] ?? 0) + 1;
+  }
+  return omitted;
+}
+
+function coverageProblems(
+  coverage: Coverage,
+  unreachable: Readonly<Record<string, string>>,
+): string[] {
+  const { lines, untaken } = coverage;
+  return [
+    ...untaken
+      .filter((name) => unreachable[name] === undefined)
+      .map((name) => `${name} was never taken: add events that take it, or list it as unreachable`),
+    ...Object.entries(unreachable).flatMap(([name, reason]) => {
+      if (lines[name] === undefined) return `${name} is listed as unreachable but does not exist`;
+      return lines[name] === 0 ? [] : `${name} was taken but is listed as unreachable: ${reason}`;
+    }),
+  ];
 }
 
 const stepsIn = (list: readonly ModelPath[]): number =>
   list.reduce((sum, { steps }) => sum + steps.length, 0);
-
-/** Names an event in a warning. The events of `toChild` share one type, so it adds the child. */
-function nameOf({ type, child }: { readonly type: string; readonly child?: unknown }): string {
-  return typeof child === 'string' ? `${type} (${child})` : type;
-}
-
-/** Returns the function that decides which states count as one. */
-function stateKeyFunction(options: AnyPathOptions): (state: ModelState) => string {
-  const childText = (child: AnyMachineSnapshot) =>
-    options.abstract === undefined ? stateText(child) : JSON.stringify(child.value);
-  return ({ snapshot, children = [] }) =>
-    [
-      options.abstract?.(snapshot as never) ?? stateText(snapshot),
-      historyText(snapshot),
-      ...children.map((child) => childText(child) + historyText(child)),
-    ].join(' ');
-}
 
 /** Keeps a path only if it takes a transition that no earlier path takes. */
 function pathsCoveringTransitions(candidates: readonly ModelPath[]): readonly ModelPath[] {

@@ -40,11 +40,12 @@ export function boundaryPaths(
         const stepWith = (value: number) =>
           tryMove(stateBefore(path), eventMove(model, { ...low.event, [field]: value }));
         for (const step of bisect(low, high, field, stepWith))
-          if (!listed.includes(step)) found.set(jsonText(step.event), step);
+          if (!listed.includes(step))
+            found.set(jsonText(step.event), { ...step, between: [low.event, high.event] });
       }
     }
     const prefix = path.steps.slice(0, -1);
-    return [...found.values()].map((step) => ({ ...path, steps: [...prefix, step] }));
+    return [...found.values()].map((step) => ({ initial: path.initial, steps: [...prefix, step] }));
   });
 }
 
@@ -113,7 +114,7 @@ export function lateResultPaths(
       const state = steps.at(-1)!;
       return cancelled
         .filter((result) => !isRunning(state, result) && isSafe(state, result))
-        .map((result) => ({ ...path, steps: [...steps, lateStep(state, result)] }));
+        .map((result) => ({ initial: path.initial, steps: [...steps, lateStep(state, result)] }));
     });
   });
 }

@@ -1,14 +1,17 @@
 /** Tests a system against its machine with random event sequences, and shrinks a failing one. */
 import * as fc from 'fast-check';
 import type { AnyStateMachine, EventObject, InputFrom, SnapshotFrom } from 'xstate';
+import { namesText, type OptionNames, Warnings } from '../properties/warnings.js';
+import { adaptSystem, type System } from './adaptSystem.js';
 import { type Coverage, CoverageCounter } from './coverage.js';
 import { type ChildrenOptions, createModel } from './createModel.js';
 import type { PathStep } from './explore.js';
 import { eventsText, stateText } from './formatState.js';
 import type { Model, ModelState } from './model.js';
+import { EventAudit } from './modelSearch.js';
 import { PathFailed } from './pathFailedError.js';
 import { replayPath } from './replay.js';
-import { type RunOptions, type Sut, type TestEvent, withWarningsOnce } from './systemUnderTest.js';
+import { type RunOptions, type TestEvent, withWarnings } from './systemUnderTest.js';
 import { hasTimers, replayTimed, type TimedMove, type TimingOptions } from './timedPaths.js';
 
 export interface PropertyTestOptions<M extends AnyStateMachine>
@@ -18,22 +21,39 @@ export interface PropertyTestOptions<M extends AnyStateMachine>
   /** Generates an event, regardless of the current state. */
   readonly event: fc.Arbitrary<TestEvent<M>>;
   /** Creates a fresh system under test. */
-  sut(): Sut<M> | Promise<Sut<M>>;
+  sut(): System<M> | Promise<System<M>>;
   /** Number of event sequences to try (default 100). */
   readonly runs?: number;
   /** Random seed (default 1). */
   readonly seed?: number;
   /** Maximum length of an event sequence (default 30). */
   readonly eventsMax?: number;
+  /** The transitions that no run needs to take, as a map from transition name to the reason. */
+  readonly unreachable?: Readonly<Record<string, string>>;
   /** The machine's input. */
   readonly input?: InputFrom<M>;
   /** The state in which the machine and the system start, if not the machine's initial state. */
   readonly from?: SnapshotFrom<M>;
 }
 
+const optionNames: OptionNames<PropertyTestOptions<AnyStateMachine>> = {
+  event: true,
+  sut: true,
+  runs: true,
+  seed: true,
+  eventsMax: true,
+  unreachable: true,
+  input: true,
+  from: true,
+  children: true,
+  signal: true,
+  timing: true,
+  toleranceMs: true,
+};
+
 /**
- * Runs the random tests and returns their coverage. Transitions that were never taken are not an
- * error. If the machine arms timers, a second series of runs lets time pass. Rejects with
+ * Runs the random tests and returns their coverage. Transitions that were never taken cause a
+ * warning. If the machine arms timers, a second series of runs lets time pass. Rejects with
  * {@link PropertyFailed}.
  *
  * @example
@@ -64,13 +84,17 @@ export async function propertyTest<M extends AnyStateMachine>(
   machine: M,
   options: PropertyTestOptions<NoInfer<M>>,
 ): Promise<Coverage> {
-  const { event, runs = 100, seed = 1, eventsMax = 30 } = options;
+  const { event, runs = 100, seed = 1, eventsMax = 30, unreachable = {} } = options;
+  const warnings = new Warnings(options, optionNames);
+  if (typeof event?.generate !== 'function')
+    throw new TypeError('event must be a generator of fast-check, such as fc.constantFrom(…)');
   const model = createModel(machine, options);
   const counter = new CoverageCounter();
   const states = new Set<string>();
-  const { options: runOptions, warnings } = withWarningsOnce(options);
+  const runOptions = withWarnings(options, warnings);
+  const audit = new EventAudit(machine, warnings);
   let isTimed = false;
-  const newSut = async () => (await options.sut()) as unknown as Sut<AnyStateMachine>;
+  const newSut = async () => adaptSystem(machine, await options.sut(), warnings);
   const recordPath = (path: readonly ModelState[]): void => {
     isTimed ||= hasTimers(path);
     counter.addPath(path);
@@ -97,6 +121,7 @@ export async function propertyTest<M extends AnyStateMachine>(
     anyEvent,
     (events) => events,
     async (events) => {
+      for (const listed of events) audit.onListed(listed);
       const initial = model.initialState();
       const steps = stepsOf(model, initial, events);
       await replayPath({ initial, steps }, await newSut(), runOptions);
@@ -110,7 +135,11 @@ export async function propertyTest<M extends AnyStateMachine>(
       async (moves) => replayTimed(model, moves, await newSut(), runOptions),
     );
   }
-  return { ...counter.result(model.lines, states.size, true), warnings: [...warnings] };
+  const coverage = counter.result(model.lines, states.size, true);
+  const untaken = coverage.untaken.filter((name) => !Object.hasOwn(unreachable, name));
+  if (untaken.length > 0) warnings.add(`no run took these transitions: ${namesText(untaken)}`);
+  warnings.assertNone();
+  return { ...coverage, warnings: warnings.messages };
 }
 
 /** Generates random steps: an immediate event, an event after a wait, or firing the next timer. */

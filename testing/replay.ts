@@ -1,15 +1,17 @@
 /** Sends a path to a system, and compares the system with the machine after each step. */
 import type { AnyStateMachine, EventObject, InputFrom, SnapshotFrom } from 'xstate';
+import { type OptionNames, Warnings } from '../properties/warnings.js';
+import { adaptSystem, type System } from './adaptSystem.js';
 import { type ChildrenOptions, createModel } from './createModel.js';
 import type { ModelPath, PathStep } from './explore.js';
 import { messageOf } from './formatState.js';
 import { actorEndedBy, type Model, type ModelState } from './model.js';
+import { EventAudit } from './modelSearch.js';
 import { PathFailed } from './pathFailedError.js';
 import {
   type AnySut,
   type RunOptions,
   runAndStop,
-  type Sut,
   type TestEvent,
   waitEvent,
   waitOf,
@@ -45,7 +47,7 @@ export function replayPath(
         sentEvents.push(isWait ? { type: `wait ${afterMs} ms` } : event);
         if (afterMs > 0 && isTimer !== true) entries.push(waitOf(afterMs));
         if (!isWait) entries.push(event);
-        const send = () => sut.send(event as never, { afterMs });
+        const send = () => sut.send(event, { afterMs }, snapshot);
         try {
           await (isWait || isLate === true ? withoutStoppedWarning(event, send) : send());
         } catch (error) {
@@ -71,12 +73,21 @@ export interface TestEventsOptions<M extends AnyStateMachine> extends ChildrenOp
   /** The events to send, as a failure prints them. */
   readonly events: readonly TestEvent<M>[];
   /** Creates the system under test. */
-  sut(): Sut<M> | Promise<Sut<M>>;
+  sut(): System<M> | Promise<System<M>>;
   /** The machine's input. */
   readonly input?: InputFrom<M>;
   /** The state in which the machine and the system start, if not the machine's initial state. */
   readonly from?: SnapshotFrom<M>;
 }
+
+const optionNames: OptionNames<TestEventsOptions<AnyStateMachine>> = {
+  events: true,
+  sut: true,
+  input: true,
+  from: true,
+  children: true,
+  signal: true,
+};
 
 /**
  * Tests one list of events, such as the list that a failure printed. Rejects with
@@ -99,12 +110,16 @@ export async function testEvents<M extends AnyStateMachine>(
   machine: M,
   options: TestEventsOptions<NoInfer<M>>,
 ): Promise<void> {
+  const warnings = new Warnings(options, optionNames);
+  const audit = new EventAudit(machine, warnings);
+  for (const event of options.events) audit.onListed(event);
   const model = createModel(machine, options);
   const initial = model.initialState();
   const steps: PathStep[] = [];
   for (const event of options.events) steps.push(stepOf(model, steps.at(-1) ?? initial, event));
-  const sut = (await options.sut()) as unknown as AnySut;
+  const sut = adaptSystem(machine, await options.sut(), warnings);
   await replayPath({ initial, steps }, sut, { ...options, lateResults: true });
+  warnings.assertNone();
 }
 
 function stepOf(model: Model, state: ModelState, event: EventObject): PathStep {

@@ -46,7 +46,7 @@ export function separatingPaths(
         if (step === undefined) break;
         steps.push(step);
       }
-      paths.push({ ...path, steps });
+      paths.push({ initial: path.initial, steps });
       stepCount += steps.length;
     }
   }

@@ -1,6 +1,13 @@
 /** The system under test (SUT) of a model-based test. */
-import type { AnyStateMachine, EventFromLogic, EventObject, SnapshotFrom } from 'xstate';
+import type {
+  AnyMachineSnapshot,
+  AnyStateMachine,
+  EventFromLogic,
+  EventObject,
+  SnapshotFrom,
+} from 'xstate';
 import { type AfterEventType, afterEventType } from '../machines/xstateInternals.js';
+import type { WarningOptions, Warnings } from '../properties/warnings.js';
 import { messageOf } from './formatState.js';
 
 /**
@@ -36,17 +43,22 @@ export interface Sut<M extends AnyStateMachine> {
   send(event: EventFromLogic<M>, time: { readonly afterMs: number }): unknown;
   /** Compares the system with the machine's current state, and throws if they differ. */
   check(expected: SnapshotFrom<M>): unknown;
+  /** If set, the `meta.test` of each active state is called with this value and the snapshot. */
+  readonly testContext?: unknown;
   /** Called at the end of each path, whether it passed or failed. */
   stop?(): unknown;
 }
 
-export type AnySut = Sut<AnyStateMachine>;
+/** A system as `adaptSystem` presents it. `next` is the machine's state after the event. */
+export interface AnySut extends Omit<Sut<AnyStateMachine>, 'send'> {
+  send(event: EventObject, time: { readonly afterMs: number }, next: AnyMachineSnapshot): unknown;
+  /** Whether the system is known to have no way to let time pass. */
+  readonly lacksClock?: boolean;
+}
 
-export interface RunOptions {
+export interface RunOptions extends WarningOptions {
   /** Ends the test: the current system stops, and the test rejects with the signal's reason. */
   readonly signal?: AbortSignal;
-  /** Receives, once each, the notes on what could not be tested (default: `console.warn`). */
-  onWarning?(message: string): void;
 }
 
 /** Runs one path on `sut`, and then stops it. An error of `stop` never replaces a failure. */
@@ -89,7 +101,7 @@ function abortable(sut: AnySut, signal: AbortSignal): AnySut {
     });
   };
   return {
-    send: (event, time) => call(() => sut.send(event, time)),
+    send: (event, time, next) => call(() => sut.send(event, time, next)),
     check: (expected) => call(() => sut.check(expected)),
   };
 }
@@ -98,16 +110,9 @@ export function isThenable(value: unknown): boolean {
   return typeof (Object(value) as { then?: unknown }).then === 'function';
 }
 
-/** Returns options that pass on each distinct warning once, and collect them in `warnings`. */
-export function withWarningsOnce<T extends RunOptions>(options: T) {
-  const warnings = new Set<string>();
-  const onWarning = (message: string): void => {
-    if (warnings.has(message)) return;
-    warnings.add(message);
-    if (options.onWarning === undefined) console.warn(`raftchart/testing: ${message}`);
-    else options.onWarning(message);
-  };
-  return { options: { ...options, onWarning }, warnings };
+/** Returns the options for replaying a path, which adds its warnings to `warnings`. */
+export function withWarnings<T extends RunOptions>(options: T, warnings: Warnings): T {
+  return { ...options, onWarning: (message: string) => warnings.add(message) };
 }
 
 /** Calls `send` without the warning that XState prints if a finished actor is sent `event`. */

@@ -3,28 +3,33 @@
  * system under test (SUT). Event sequences are derived from the machine and replayed on a fresh
  * SUT, which is compared with the machine's snapshot after every event.
  *
- * There are three entry points:
+ * The entry points are:
  * - `testPaths` (this file) replays all paths and enforces transition coverage.
  * - `paths` (paths.ts) returns the same paths, so that each can be a test of its own.
  * - `propertyTest` (propertyTest.ts) uses random sequences from fast-check and shrinks failures.
+ * - `checkChart` (checkChart.ts) checks the machine alone, without a SUT.
+ * - `createTestModel` (createTestModel.ts) runs a suite that was written for `xstate/graph`.
  *
  * They share these parts:
  * - model.ts steps the machine without side effects, on a model clock.
  * - actorTreeModel.ts does the same for a machine with its child machines.
  * - timedPaths.ts repeats paths with waits, to find deadlines that are early, late or missing.
+ * - modelPlatform.ts makes `Date` and `Math.random` deterministic in a step.
+ * - modelSearch.ts infers events, and configures the search.
  * - explore.ts searches the states breadth first, so that paths are short.
  * - pairPaths.ts continues after each step, to find faults in state that `check` cannot see.
  * - separatingPaths.ts continues until a wrong context would show in the state value.
  * - probePaths.ts tries the boundaries of guards, and late results of cancelled actors.
+ * - budget.ts selects the most valuable paths.
  * - replay.ts sends a path to the system, and shrink.ts shortens a path that failed.
  * - coverage.ts counts transitions.
- * - systemUnderTest.ts is the interface that the user implements.
+ * - systemUnderTest.ts and stateHandlers.ts are the two forms of a SUT; adaptSystem.ts joins them.
  *
  * Invariants:
  * - Every path can be replayed: its snapshots come from stepping the machine along that path.
  * - Timers fire in order of due time, and only a running actor's events change the model.
  * - `testPaths` passes only if each transition is either taken or listed in `unreachable`, not
- *   both.
+ *   both. If `stepsMax` leaves a transition out, that is a warning.
  *
  * Limits: exploration stops at `limit` states, so a machine with an unbounded context needs
  * `abstract`. Only the first state with a given abstraction is explored further. Invoked actors
@@ -35,26 +40,29 @@
  * and the contract suites for the pluggable interfaces (contracts/).
  */
 import type { AnyStateMachine, EventFromLogic, SnapshotFrom } from 'xstate';
-import { type Coverage, CoverageCounter, coverageText } from './coverage.js';
-import { createModel } from './createModel.js';
-import type { ModelPath } from './explore.js';
+import { type OptionNames, Warnings } from '../properties/warnings.js';
+import type { System } from './adaptSystem.js';
+import { type Coverage, coverageText } from './coverage.js';
+import type { ExploredPaths } from './explore.js';
 import { eventsText } from './formatState.js';
-import { PathFailed } from './pathFailedError.js';
-import { type PathOptions, planTests } from './paths.js';
-import { shrinkFailure } from './shrink.js';
-import { type AnySut, type Sut, type TestEvent, withWarningsOnce } from './systemUnderTest.js';
+import { type PathOptions, pathOptionNames, planTests } from './paths.js';
+import type { TestEvent } from './systemUnderTest.js';
 
 export interface TestPathsOptions<
   M extends AnyStateMachine,
   E extends readonly TestEvent<M>[] = readonly EventFromLogic<M>[],
 > extends PathOptions<M, E> {
   /** Creates a fresh system under test. */
-  sut(): Sut<M> | Promise<Sut<M>>;
+  sut(): System<M> | Promise<System<M>>;
   /** A condition that must be true in every reachable state of the machine. */
   invariant?(snapshot: SnapshotFrom<M>): boolean;
-  /** The transitions that no path can take, as a map from transition name to the reason. */
-  readonly unreachable?: Readonly<Record<string, string>>;
 }
+
+const optionNames: OptionNames<TestPathsOptions<AnyStateMachine>> = {
+  ...pathOptionNames,
+  sut: true,
+  invariant: true,
+};
 
 /**
  * Replays all paths sequentially. Rejects with `PathFailed` if the system diverges from its
@@ -71,7 +79,7 @@ export interface TestPathsOptions<
  *   states: { out: { on: { login: 'in' } }, in: { on: { logout: 'out' } } },
  * });
  * const coverage = await testPaths(session, {
- *   events: () => [{ type: 'login' }, { type: 'logout' }],
+ *   strict: true,
  *   sut() {
  *     let isIn = false; // The system under test.
  *     return {
@@ -87,34 +95,15 @@ export async function testPaths<M extends AnyStateMachine, const E extends reado
   machine: M,
   options: TestPathsOptions<NoInfer<M>, E>,
 ): Promise<Coverage> {
-  const model = createModel(machine, options);
-  const { options: planOptions, warnings } = withWarningsOnce(options);
-  const plan = planTests(model, planOptions as never);
-  assertInvariant(plan.shortest, (snapshot) => options.invariant?.(snapshot as never) !== false);
-  const newSut = async () => {
-    options.signal?.throwIfAborted();
-    return (await options.sut()) as unknown as AnySut;
-  };
-  for (const testCase of plan.cases) {
-    try {
-      await plan.run(testCase, await newSut());
-    } catch (error) {
-      if (!(error instanceof PathFailed && plan.pairs.paths.includes(testCase.path))) throw error;
-      throw await shrinkFailure(plan.search, testCase.path, error, async (path) =>
-        plan.run({ ...testCase, path }, await newSut()),
-      );
-    }
-  }
-  const coverageOf = (paths: readonly ModelPath[]): Coverage => {
-    const counter = new CoverageCounter();
-    for (const { initial, steps } of paths) counter.addPath([initial, ...steps]);
-    const { taken, total } = plan.pairs;
-    const counts = counter.result(model.lines, plan.states, !plan.isTruncated);
-    return { ...counts, pairs: { taken, total }, warnings: [...warnings] };
-  };
-  // Only the search decides what is reachable, so that `unreachable` does not depend on a budget.
-  assertCoverage(coverageOf(plan.shortest), options.unreachable ?? {});
-  return coverageOf(plan.cases.filter(({ isSlow }) => !isSlow).map(({ path }) => path));
+  const warnings = new Warnings(options, optionNames);
+  const plan = planTests(machine, options as never, warnings);
+  if (options.invariant !== undefined)
+    await assertInvariant(plan.explored, (snapshot) => options.invariant!(snapshot), warnings);
+  for (const testCase of plan.cases) await plan.test(testCase, () => options.sut(), warnings);
+  if (plan.problems.length > 0)
+    throw new NotAllTaken({ ...plan.searchCoverage, warnings: warnings.messages }, plan.problems);
+  warnings.assertNone();
+  return { ...plan.coverage, warnings: warnings.messages };
 }
 
 /** Thrown if a reachable state violates the `invariant` option. */
@@ -130,27 +119,29 @@ export class NotAllTaken extends Error {
   }
 }
 
-function assertInvariant(paths: readonly ModelPath[], invariant: (snapshot: unknown) => boolean) {
-  for (const { initial, steps } of paths) {
-    [initial, ...steps].forEach(({ snapshot }, index) => {
-      if (invariant(snapshot)) return;
-      const events = eventsText(steps.slice(0, index).map(({ event }) => event));
-      const whenText = index === 0 ? 'at the beginning' : `after ${events}`;
-      throw new InvariantFailed(`the invariant does not hold ${whenText}`);
-    });
+/** Checks every explored state, nearest first, whichever paths are selected for the system. */
+async function assertInvariant(
+  { shortestPaths, graph }: ExploredPaths,
+  invariant: (snapshot: any) => unknown,
+  warnings: Warnings,
+): Promise<void> {
+  const edgePaths = [...graph.values()].flat().map(({ path }) => path);
+  const all = new Set([...shortestPaths.values(), ...edgePaths]);
+  // A path that repeats an event passes through further states.
+  for (const { previous } of all) if (previous !== undefined) all.add(previous);
+  const results = new Set<unknown>();
+  for (const path of [...all].sort((a, b) => a.length - b.length)) {
+    const result = await invariant(path.state.snapshot);
+    results.add(result ? true : result);
+    if (result !== false) continue;
+    const events = eventsText(path.steps.map(({ event }) => event));
+    throw new InvariantFailed(
+      `the invariant does not hold ${events === '' ? 'at the beginning' : `after ${events}`}`,
+    );
   }
-}
-
-function assertCoverage(coverage: Coverage, unreachable: Readonly<Record<string, string>>): void {
-  const { lines, untaken } = coverage;
-  const problems = [
-    ...untaken
-      .filter((name) => unreachable[name] === undefined)
-      .map((name) => `${name} was never taken: add events that take it, or list it as unreachable`),
-    ...Object.entries(unreachable).flatMap(([name, reason]) => {
-      if (lines[name] === undefined) return `${name} is listed as unreachable but does not exist`;
-      return lines[name] === 0 ? [] : `${name} was taken but is listed as unreachable: ${reason}`;
-    }),
-  ];
-  if (problems.length > 0) throw new NotAllTaken(coverage, problems);
+  // An invariant that only asserts returns undefined in every state.
+  if (results.size === 1) results.delete(undefined);
+  results.delete(true);
+  for (const result of results)
+    warnings.add(`\`invariant\` returned ${String(result) || "''"}, but only false fails the test`);
 }

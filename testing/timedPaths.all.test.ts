@@ -127,7 +127,8 @@ describe.each(Object.entries(generators))('%s', (_, generate) => {
         check: correct.check,
       };
     };
-    const onWarning = (message: string) => expect(message).toContain('deadlines were not tested');
+    const onWarning = (message: string) =>
+      expect(message).toMatch(/deadlines were not tested|no run took .*\.after\./u);
     await generate(sut, { onWarning });
   });
 

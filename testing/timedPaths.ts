@@ -41,6 +41,9 @@ export interface TimedMove {
 /** The most timers that fire after a path's last move. A periodic timer would never end. */
 const finalTimersMax = 4;
 
+/** Returns the most calls of `send` on a timed path that passes. Each wait takes two. */
+export const timedSendsMax = (moveCount: number): number => 3 * (moveCount + finalTimersMax);
+
 /** How often a wait is doubled before the system counts as ignoring waits. */
 const doublingsMax = 8;
 
@@ -52,6 +55,12 @@ export function replayTimed(
   options: TimingOptions & RunOptions,
 ): Promise<readonly ModelState[]> {
   return runAndStop(system, options, async (sut) => {
+    if (system.lacksClock === true) {
+      options.onWarning?.(
+        'deadlines were not tested; add `wait` beside `events`, or set `timing: false`',
+      );
+      return [model.initialState()];
+    }
     const replay = new TimedReplay(model, sut, options.toleranceMs);
     try {
       await replay.run(moves);
@@ -231,7 +240,7 @@ class TimedReplay {
   }
 
   #send(event: EventObject, afterMs: number): unknown {
-    const send = () => this.#sut.send(event as never, { afterMs });
+    const send = () => this.#sut.send(event, { afterMs }, this.#state.snapshot);
     return this.#detectAsync(event === waitEvent ? withoutStoppedWarning(event, send) : send());
   }
 

@@ -12,7 +12,7 @@ import { activeNodes, parseBuiltInEvent } from '../../machines/xstateInternals.j
 import { historyText, stateText } from '../../testing/formatState.js';
 import { canReceive, MachineModel, type Model, type ModelState } from '../../testing/model.js';
 import { paths } from '../../testing/paths.js';
-import { type AnySut, waitEvent } from '../../testing/systemUnderTest.js';
+import { type Sut, waitEvent } from '../../testing/systemUnderTest.js';
 import { amountMax, type Chart, machineOf } from './charts.js';
 import type { View } from './mutate.js';
 
@@ -27,7 +27,7 @@ export interface Step {
 export type Suite = readonly (readonly Step[])[];
 
 /** Runs a machine as a program: an XState actor whose timers fire by themselves. */
-export function programOf(machine: AnyStateMachine, view: View): AnySut {
+export function programOf(machine: AnyStateMachine, view: View): Sut<AnyStateMachine> {
   const clock = new SimulatedClock();
   const actor = createActor(machine, { clock });
   actor.subscribe({ error: () => {} });

@@ -12,8 +12,9 @@
  * Limits: an invariant does not see states between the steps of one log entry. Shrinking removes
  * events and faults, but does not simplify generated values. No group is lost.
  */
-import type * as fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { InstanceViews } from '../../services/replicated/instanceViews.js';
+import { publicNameOf } from '../../services/replicated/machineVersions.js';
 import type {
   ActorCommand,
   MachinesByName,
@@ -32,12 +33,14 @@ import {
   simulateGroups,
 } from '../../sim/groups/simulatedGroups.js';
 import type { Run } from '../../sim/run.js';
+import { eventDescriptorsIn, isDescribed } from '../eventDescriptors.js';
 import { moveLaws, statusView } from '../laws/shards/moveLaws.js';
 import { perGroupLaws } from '../laws/shards/perGroupLaws.js';
 import { brokenLaw, runSearch, type Search, type SearchResult } from '../search/assertLaws.js';
 import type { Case } from '../search/campaign.js';
 import { snapshotSituations } from '../shards/groupSituations.js';
 import { MachineWorkload } from '../shards/machineWorkload.js';
+import { type OptionNames, Warnings } from '../warnings.js';
 import { type ActivityModel, ActivitySimulator } from './activitySimulator.js';
 import { actorSchedules } from './actorSchedules.js';
 import { ChartCoverage, type Unreached } from './chartCoverage.js';
@@ -78,7 +81,10 @@ export interface PlayedSearch<Ms extends MachinesByName> {
 
 export interface ActorSearch<Ms extends MachinesByName>
   extends PlayedSearch<Ms>,
-    Pick<Search, 'seed' | 'failuresMax' | 'shrinkRunsMax' | 'reportDirectory'> {
+    Pick<
+      Search,
+      'seed' | 'failuresMax' | 'shrinkRunsMax' | 'reportDirectory' | 'strict' | 'onWarning'
+    > {
   /** Generates the events that clients send, each with the machine and key of its instance. */
   readonly command: fc.Arbitrary<ActorCommand<Ms>>;
   /** The number of groups, 1 to 9 (default 1). With several, instances move between them. */
@@ -99,11 +105,35 @@ const defaultSettleMs = 15_000;
 /** The time that an activity's outcome gets to enter the log, in virtual ms. */
 const outcomeDelayMs = 100;
 
+const optionNames: OptionNames<ActorSearch<MachinesByName>> = {
+  runs: true,
+  seed: true,
+  failuresMax: true,
+  shrinkRunsMax: true,
+  reportDirectory: true,
+  servers: true,
+  faults: true,
+  command: true,
+  laws: true,
+  machines: true,
+  activities: true,
+  invariants: true,
+  eventually: true,
+  settleMs: true,
+  mayFail: true,
+  wrap: true,
+  groups: true,
+};
+
 /** Searches for a schedule in which replicated actors violate an invariant. */
 export function searchActors<Ms extends MachinesByName>(
   search: ActorSearch<Ms>,
 ): ActorSearchResult {
   const { machines, command, groups = 1, servers, faults, settleMs = defaultSettleMs } = search;
+  const warnings = new Warnings(search, optionNames);
+  for (const name of ['invariants', 'eventually'] as const)
+    if (typeof search[name] === 'function')
+      warnings.add(`\`${name}\` is ignored, because it is a function and not { Name: function }`);
   if (!Number.isInteger(groups) || groups < 1 || groups > 9)
     throw new RangeError(`groups: ${groups} is not a whole number from 1 to 9`);
   if (!(settleMs >= 1_000 && settleMs <= 100_000))
@@ -112,6 +142,26 @@ export function searchActors<Ms extends MachinesByName>(
     throw new TypeError('machines must be the result of replicate');
   const release = (machines() as never as Searchable)[attachSearch]({}).release();
   const coverage = ChartCoverage.ofRelease(release);
+  const roots = new Map(
+    [...release.machines].map(([id, { chart }]) => [
+      publicNameOf(release, id),
+      chart.original.root,
+    ]),
+  );
+  for (const { machine, event } of fc.sample(command as fc.Arbitrary<any>, {
+    seed: 1,
+    numRuns: 200,
+  })) {
+    const root = roots.get(machine);
+    if (
+      root &&
+      typeof event?.type === 'string' &&
+      !event.type.startsWith('@') &&
+      !isDescribed(event.type, eventDescriptorsIn(root))
+    )
+      warnings.add(`${machine} has no transition for the event ${event.type}`);
+  }
+  warnings.assertNone();
   const schedules = actorSchedules({
     machines,
     release,

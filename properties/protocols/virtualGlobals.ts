@@ -13,6 +13,8 @@ export interface VirtualPlatform {
   random(): number;
   /** Without this method, timers stay real. */
   setTimer?(ms: number, run: () => unknown): Cancel;
+  /** Whether a clock or a random source that a test has mocked keeps the values of its mock. */
+  readonly keepsMocks?: boolean;
 }
 
 type AnyFunction = (...args: any[]) => unknown;
@@ -71,10 +73,13 @@ class VirtualTimer {
 }
 
 const reader =
-  (read: (platform: VirtualPlatform) => unknown) =>
+  (isMock: boolean, read: (platform: VirtualPlatform) => unknown) =>
   (real: AnyFunction): AnyFunction =>
   () =>
-    current === undefined ? real() : read(current);
+    current === undefined || (isMock && current.keepsMocks === true) ? real() : read(current);
+
+const isNative = (holder: object, name: string): boolean =>
+  String(Reflect.get(holder, name)).includes('[native code]');
 
 const timerSetter =
   (kind: 'timeout' | 'interval' | 'immediate') =>
@@ -95,7 +100,9 @@ function randomUuid(platform: VirtualPlatform): string {
 }
 
 function virtualDate(real: DateConstructor): DateConstructor {
-  const now = () => (current === undefined ? real.now() : Math.floor(current.wallMs()));
+  const now = reader(!isNative(real, 'now'), (platform) => Math.floor(platform.wallMs()))(() =>
+    real.now(),
+  );
   const date: DateConstructor = new Proxy(real, {
     construct: (_, args, target) =>
       Reflect.construct(real, args.length === 0 ? [now()] : args, target === date ? real : target),
@@ -120,29 +127,23 @@ function install(): () => void {
     replace(globalThis, name, timerSetter('immediate'));
   for (const name of ['clearTimeout', 'clearInterval', 'clearImmediate'])
     replace(globalThis, name, timerClearer);
+  const { performance = {}, crypto = {} } = globalThis;
+  const hasFakeClock = !isNative(Date, 'now') || Object.hasOwn(performance, 'now');
+  replace(
+    performance,
+    'now',
+    reader(hasFakeClock, (platform) => platform.monotonicMs()),
+  );
   replace(globalThis, 'Date', () => virtualDate(Date));
   replace(
-    globalThis.performance,
-    'now',
-    reader((platform) => platform.monotonicMs()),
+    Math,
+    'random',
+    reader(!isNative(Math, 'random'), (platform) => platform.random()),
   );
-  // A test that has mocked a random source expects the values of its mock.
-  if (!isMocked(Math, 'random'))
-    replace(
-      Math,
-      'random',
-      reader((platform) => platform.random()),
-    );
-  if (!isMocked(globalThis.crypto, 'randomUUID'))
-    replace(globalThis.crypto, 'randomUUID', reader(randomUuid));
+  replace(crypto, 'randomUUID', reader(Object.hasOwn(crypto, 'randomUUID'), randomUuid));
   isInstalled = true;
   return () => {
     isInstalled = false;
     for (const undo of undos) undo();
   };
-}
-
-function isMocked(holder: any, name: 'random' | 'randomUUID'): boolean {
-  if (name === 'randomUUID') return Object.hasOwn(holder ?? {}, name);
-  return !String(holder[name]).includes('[native code]');
 }

@@ -40,6 +40,7 @@ import { spaceTime } from '../../sim/spaceTimeDiagram.js';
 import { failureReport, type ReportOptions, reportName } from '../../ui/runPage/failureReport.js';
 import { rejectingAsyncActivities } from '../actors/asyncActivities.js';
 import { allLaws, lawsFor } from '../laws/allLaws.js';
+import { type OptionNames, type WarningOptions, Warnings } from '../warnings.js';
 import {
   type Campaign,
   type CampaignOptions,
@@ -54,7 +55,7 @@ import { recordCase } from './recordCase.js';
 import { type ScheduleOptions, schedules } from './schedules.js';
 import { TransitionCounter, type Transitions } from './transitionCounter.js';
 
-export interface Search<C = number, R = unknown> extends ScheduleOptions<C> {
+export interface Search<C = number, R = unknown> extends ScheduleOptions<C>, WarningOptions {
   /** The state machine to replicate (default: a running sum). Requires `command`. */
   readonly stateMachine?: MakeStateMachine<C, R, any, any>;
   /** A sequential specification of the state machine, for the linearizability check. */
@@ -112,8 +113,34 @@ export interface SearchResult<C = number> {
   readonly transitions: Transitions | undefined;
 }
 
+const optionNames: OptionNames<Search> = {
+  runs: true,
+  seed: true,
+  failuresMax: true,
+  shrinkRunsMax: true,
+  reportDirectory: true,
+  servers: true,
+  faults: true,
+  command: true,
+  laws: true,
+  forMs: true,
+  windowsMax: true,
+  loadMax: true,
+  query: true,
+  stateMachine: true,
+  model: true,
+  machine: true,
+  reportFutures: true,
+  countsTransitions: true,
+};
+
 /** Searches for a schedule that violates an invariant. */
 export function search<C = number, R = unknown>(options: Search<C, R> = {}): SearchResult<C> {
+  const warnings = new Warnings(options, optionNames);
+  if (options.laws?.length === 0) warnings.add('`laws` is empty, so no invariant is checked');
+  if (options.model !== undefined && options.laws?.every(({ name }) => name !== 'Linearizability'))
+    warnings.add('`model` is not checked, because `laws` replaces the default; use lawsFor(model)');
+  warnings.assertNone();
   const counter = options.countsTransitions === true ? new TransitionCounter() : undefined;
   return runSearch({
     ...options,
@@ -126,6 +153,8 @@ export function search<C = number, R = unknown>(options: Search<C, R> = {}): Sea
 /** Runs a campaign (a series of simulations) to its end, or until it has `failuresMax` failures. */
 export function runSearch<C>(options: CampaignOptions<C>): SearchResult<C> {
   const { failuresMax = 3 } = options;
+  if (!((options.runs ?? 1) > 0))
+    throw new RangeError(`runs: ${options.runs} is not a number >= 1`);
   const steps = campaign(options);
   let result: Campaign<C> | undefined;
   for (const partialResult of steps) {
@@ -195,6 +224,7 @@ function reportLines(report: string | Error | undefined): string[] {
  *   command: fc.nat(9),
  *   model: reducerModel(sum),
  *   laws: allLaws,
+ *   strict: true,
  *   runs: 2, // Use hundreds in a real test.
  * });
  * ```

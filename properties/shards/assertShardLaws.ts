@@ -22,13 +22,17 @@ import { moveLaws, statusView } from '../laws/shards/moveLaws.js';
 import { perGroupLaws } from '../laws/shards/perGroupLaws.js';
 import { brokenLaw, runSearch, type Search, type SearchResult } from '../search/assertLaws.js';
 import type { Case } from '../search/campaign.js';
+import { type OptionNames, Warnings } from '../warnings.js';
 import { clusterFaults, draftTime } from './clusterFaults.js';
 import { clusterSituations, snapshotSituations } from './groupSituations.js';
 import { listModel, unshardedModel } from './machineModel.js';
 import { MachineWorkload, operatorLoad } from './machineWorkload.js';
 
 export interface ShardSearch<C, R = unknown, Q = never, A = never>
-  extends Pick<Search, 'seed' | 'failuresMax' | 'shrinkRunsMax' | 'reportDirectory'> {
+  extends Pick<
+    Search,
+    'seed' | 'failuresMax' | 'shrinkRunsMax' | 'reportDirectory' | 'strict' | 'onWarning'
+  > {
   /**
    * Creates the state machine under test, which is then wrapped with `sharded`. Its commands and
    * results must be JSON, and it must not define `refusal`. `server` is undefined if no server will
@@ -68,10 +72,29 @@ const clientCount = 5;
 /** How many commands are sampled to find the shards in use. Generated moves prefer those shards. */
 const busyShardsMax = 64;
 
+const optionNames: OptionNames<AnySearch> = {
+  runs: true,
+  seed: true,
+  failuresMax: true,
+  shrinkRunsMax: true,
+  reportDirectory: true,
+  servers: true,
+  faults: true,
+  command: true,
+  laws: true,
+  stateMachine: true,
+  query: true,
+  model: true,
+  transactions: true,
+  batching: true,
+  groups: true,
+};
+
 /** Searches for a schedule in which a sharded state machine violates an invariant. */
 export function searchShards<C, R, Q = never, A = never>(
   search: ShardSearch<C, R, Q, A>,
 ): SearchResult<readonly unknown[]> {
+  new Warnings(search, optionNames).assertNone();
   return runSearch({ ...search, runs: search.runs ?? 100, ...shardCampaign(search as AnySearch) });
 }
 

@@ -1,5 +1,6 @@
 /** The contract tests that any `Shardable` state machine must pass, in any test runner. */
 import type { AppliedEntry } from '../../actors/applying/stateMachine.js';
+import { type WarningOptions, Warnings } from '../../properties/warnings.js';
 import type { Shardable, ShardPiece } from '../../services/sharding/shardable/shardable.js';
 import type { Shards } from '../../services/sharding/shardable/shardRanges.js';
 import { check } from './contractHelpers.js';
@@ -8,7 +9,7 @@ import { type ContractTests, type Runner, registerTests } from './runner.js';
 type ShardableMachine = Shardable<any, any, any, any>;
 
 /** A shardable state machine, with a sample command and query for each shard. */
-export interface ShardableUnderTest<C = any, Q = any> {
+export interface ShardableUnderTest<C = any, Q = any> extends WarningOptions {
   /** Creates an empty state machine. */
   readonly make: () => Shardable<C, any, Q, any>;
   /** Returns a command that stores data in `shard` only. */
@@ -49,6 +50,12 @@ const tests: ContractTests<ShardableUnderTest> = {
     const machine = populatedMachine(test);
     const [first, second, third] = sampleShards(machine);
     const resultBefore = queryResult(test, machine, third!);
+    const warnings = new Warnings(test, { make: true, write: true, read: true });
+    if (resultBefore === queryResult(test, test.make(), third!))
+      warnings.add(
+        '`read` gives the same JSON before and after `write`, so lost data goes unnoticed',
+      );
+    warnings.assertNone();
     machine.drop({ first: first!, last: second! });
     for (const shard of [first!, second!]) {
       const isEmpty = queryResult(test, machine, shard) === queryResult(test, test.make(), shard);

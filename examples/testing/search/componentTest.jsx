@@ -32,6 +32,6 @@ async function sut() {
   };
 }
 
-const result = testPaths(searchChart, { events, sut, lateResults: true });
+const result = testPaths(searchChart, { events, sut, lateResults: true, strict: true });
 const text = await result.then(coverageText, String);
 document.body.appendChild(document.createElement('pre')).textContent = text;

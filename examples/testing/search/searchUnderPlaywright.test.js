@@ -68,8 +68,13 @@ async function openSearch() {
 }
 
 // Steps in a browser are slow, so pairs of steps get a small budget.
-for (const path of paths(searchChart, { events, lateResults: true, pairStepsMax: 20 }))
-  void test(`the page, after ${path.description}`, async () => path.test(await openSearch()));
+for (const path of paths(searchChart, {
+  events,
+  lateResults: true,
+  pairStepsMax: 20,
+  strict: true,
+}))
+  void test(`the page, after ${path.description}`, () => path.test(openSearch));
 
 void test('the component follows its chart', async () => {
   await page.goto(`${url}componentTest.html`);

@@ -1,0 +1,225 @@
+/**
+ * Explicit-state model checking of a chart with its context, without a program. An invariant must
+ * hold in every reachable state (AG p in CTL), and a goal must stay reachable from each (AG EF p).
+ *
+ * Invariant: without `abstract`, a counterexample is real, even if the search is incomplete. A
+ * state whose successors are not all known therefore counts as able to reach every goal.
+ */
+import type { AnyStateMachine, EventFromLogic, EventObject, SnapshotFrom } from 'xstate';
+import { activeStateNodes } from '../machines/xstateInternals.js';
+import { namesText, type OptionNames, Warnings } from '../properties/warnings.js';
+import { CoverageCounter } from './coverage.js';
+import type { SearchPath } from './explore.js';
+import { eventsText, messageOf } from './formatState.js';
+import {
+  type ModelSearch,
+  type SearchOptions,
+  searchModel,
+  searchOptionNames,
+} from './modelSearch.js';
+import { type TestEvent, waitOf } from './systemUnderTest.js';
+
+type Conditions<M extends AnyStateMachine> = Readonly<
+  Record<string, (snapshot: SnapshotFrom<M>) => boolean>
+>;
+
+/** The options of {@link checkChart}. */
+export interface CheckChartOptions<
+  M extends AnyStateMachine,
+  E extends readonly TestEvent<M>[] = readonly EventFromLogic<M>[],
+> extends SearchOptions<M, E> {
+  /** Conditions by name. Each must be true in every reachable state. */
+  readonly invariants?: Conditions<M>;
+  /** Goals by name. From every reachable state, some events must lead to each of them. */
+  readonly canReach?: Conditions<M>;
+  /** Maximum number of states to visit (default 10,000, or 500 with `children`). */
+  readonly limit?: number;
+  /** The transitions that cannot be taken, as a map from transition name to the reason. */
+  readonly unreachable?: Readonly<Record<string, string>>;
+}
+
+export interface Counterexample<M extends AnyStateMachine> {
+  /** The name of the invariant that is false, or of the goal that is out of reach. */
+  readonly property: string;
+  readonly message: string;
+  /** The events from the initial state, in the form that `testEvents` replays. */
+  readonly events: readonly EventObject[];
+  readonly snapshot: SnapshotFrom<M>;
+  /** How often the events take each transition, for `withCoverage`. */
+  readonly transitions: Readonly<Record<string, number>>;
+  /** The ids of the states in which the events end, for `withActive`. */
+  readonly active: readonly string[];
+}
+
+export interface ChartVerdict<M extends AnyStateMachine> {
+  /** True if the search was complete and found no counterexample. */
+  readonly ok: boolean;
+  /** Whether the search visited every state that the events can reach. `warnings` says why not. */
+  readonly isComplete: boolean;
+  readonly states: number;
+  /** The shortest counterexample of any property. */
+  readonly counterexample: Counterexample<M> | undefined;
+  readonly warnings: readonly string[];
+}
+
+const optionNames: OptionNames<CheckChartOptions<AnyStateMachine>> = {
+  ...searchOptionNames,
+  invariants: true,
+  canReach: true,
+  unreachable: true,
+};
+
+/**
+ * Checks invariants, and goals that must always stay reachable, in every state of a machine.
+ * Returns a counterexample instead of throwing, so assert on `ok`.
+ *
+ * @example
+ * ```ts
+ * import { checkChart } from 'raftchart/testing';
+ * import { createMachine } from 'xstate';
+ *
+ * const order = createMachine({
+ *   initial: 'open',
+ *   states: { open: { on: { pay: 'paid', hold: 'held' } }, held: {}, paid: {} },
+ * });
+ * const { counterexample } = checkChart(order, {
+ *   canReach: { Paid: (snapshot) => snapshot.matches('paid') },
+ *   strict: true,
+ * });
+ * console.log(counterexample?.message); // Paid is out of reach after hold
+ * ```
+ */
+export function checkChart<M extends AnyStateMachine, const E extends readonly TestEvent<M>[]>(
+  machine: M,
+  options: CheckChartOptions<NoInfer<M>, E>,
+): ChartVerdict<M> {
+  const warnings = new Warnings(options, optionNames);
+  const {
+    invariants = {},
+    canReach = {},
+    unreachable = {},
+    limit = options.children === true ? 500 : 10_000,
+  } = options;
+  if (
+    typeof invariants !== 'object' ||
+    typeof canReach !== 'object' ||
+    Object.keys({ ...invariants, ...canReach }).length === 0
+  )
+    throw new TypeError('name a condition, as in { invariants: { Name: (snapshot) => … } }');
+  const explored = searchModel(machine, { ...options, limit } as never, warnings);
+  const { graph, shortestPaths, isTruncated, lacksEvents, search, states } = explored;
+  // Under an abstraction, an edge can end in another state than the one that stands for its key.
+  const arrivals = [...shortestPaths]
+    .map(([target, path]) => ({ target, path }))
+    .concat([...graph.values()].flat());
+  const racing = arrivals.filter(({ path }) => startsRace(path)).map(({ target }) => target);
+  if (racing.length > 0)
+    warnings.add(
+      'a timer can start while another runs, and not every order of their expiry was tried',
+    );
+  const uncertain = lacksEvents
+    ? [...graph.keys()]
+    : [...racing, ...arrivals.map(({ target }) => target).filter((key) => !graph.has(key))];
+  const open = uncertain.filter((key) => shortestPaths.get(key)?.state.snapshot.status !== 'done');
+
+  const failures = [
+    ...Object.entries(invariants).flatMap(([property, condition]) =>
+      arrivals
+        .filter(({ path }) => !holds(property, condition, path))
+        .map(({ path }) => ({ property, path, problem: 'does not hold' })),
+    ),
+    ...Object.entries(canReach).flatMap(([property, condition]) => {
+      const goals = arrivals
+        .filter(({ path }) => holds(property, condition, path))
+        .map(({ target }) => target);
+      const hopeful = statesThatReach(graph, [...goals, ...open]);
+      return [...shortestPaths]
+        .filter(([key]) => !hopeful.has(key))
+        .map(([, path]) => ({ property, path, problem: 'is out of reach' }));
+    }),
+  ];
+  const [failure] = failures.sort((a, b) => a.path.length - b.path.length);
+  const taken = new Set(arrivals.flatMap(({ path }) => path.state.lines));
+  const untaken = search.model.lines.filter(
+    (name) => !taken.has(name) && !Object.hasOwn(unreachable, name),
+  );
+  if (untaken.length > 0) warnings.add(`these transitions were never taken: ${namesText(untaken)}`);
+  if (failure === undefined) warnings.assertNone();
+  const isComplete = !isTruncated && !lacksEvents && racing.length === 0;
+  return {
+    ok: isComplete && failure === undefined,
+    isComplete,
+    states,
+    counterexample: failure && counterexampleOf(failure, search.model.lines),
+    warnings: warnings.messages,
+  };
+}
+
+function whenText({ steps }: SearchPath): string {
+  return steps.length === 0
+    ? 'at the beginning'
+    : `after ${eventsText(steps.map(({ event }) => event))}`;
+}
+
+function holds(name: string, condition: (snapshot: any) => unknown, path: SearchPath): boolean {
+  let result: unknown;
+  try {
+    result = condition(path.state.snapshot);
+  } catch (cause) {
+    throw new Error(`${name} threw ${whenText(path)}: ${messageOf(cause)}`, { cause });
+  }
+  if (typeof result === 'boolean') return result;
+  throw new TypeError(
+    `${name} must return a boolean, but returned ${String(result)} ${whenText(path)}`,
+  );
+}
+
+/** Whether the last step starts a timer beside an older one. Their order then depends on time. */
+function startsRace({ state, previous }: SearchPath): boolean {
+  const { timers } = state.clock;
+  const kept = timers.filter((timer) => previous?.state.clock.timers.includes(timer));
+  return kept.length > 0 && kept.length < timers.length;
+}
+
+/** Returns the keys of the states from which one of `goals` can be reached. */
+function statesThatReach(
+  graph: ModelSearch['graph'],
+  goals: readonly string[],
+): ReadonlySet<string> {
+  const sources = new Map<string, string[]>();
+  for (const [key, edges] of graph) {
+    for (const { target } of edges) {
+      if (!sources.has(target)) sources.set(target, []);
+      sources.get(target)!.push(key);
+    }
+  }
+  const reaching = new Set(goals);
+  for (const key of reaching) for (const source of sources.get(key) ?? []) reaching.add(source);
+  return reaching;
+}
+
+function counterexampleOf(
+  { property, path, problem }: { property: string; path: SearchPath; problem: string },
+  transitionNames: readonly string[],
+): Counterexample<any> {
+  const {
+    initial,
+    steps,
+    state: { snapshot },
+  } = path;
+  const counter = new CoverageCounter();
+  counter.addPath([initial, ...steps]);
+  return {
+    property,
+    message: `${property} ${problem} ${whenText(path)}`,
+    events: steps.flatMap(({ event, clock, isTimer }, index) => {
+      const afterMs = clock.nowMs - (steps[index - 1] ?? initial).clock.nowMs;
+      return afterMs > 0 && isTimer !== true ? [waitOf(afterMs), event] : [event];
+    }),
+    snapshot,
+    transitions: counter.result(transitionNames, 0, true).transitions,
+    active: activeStateNodes(snapshot)
+      .filter(({ type }) => type === 'atomic' || type === 'final')
+      .map(({ id }) => id),
+  };
+}
