@@ -242,9 +242,12 @@ export class PeerNode extends SimulatedNode implements PeerView {
     const to = this.environment.ids[number];
     if (typeof to !== 'string')
       throw new AdapterError(`send: ${JSON.stringify(number)} is not one of peers`);
-    const type = message?.type;
-    if (typeof type !== 'string') throw new AdapterError('send: a message needs a string type');
+    if (typeof message?.type !== 'string')
+      throw new AdapterError('send: a message needs a string type');
     const { isRequestByType } = this.#context;
+    // Some implementations give a response the type of its request.
+    const { event, from } = this.#input;
+    const type = from === to && event === message.type ? `${event} reply` : message.type;
     if (!isRequestByType.has(type)) isRequestByType.set(type, this.#isRequest(type, to));
     this.outbox.push({ to, message: { type, json: JSON.stringify(message) } });
   }
