@@ -141,8 +141,8 @@ export function createTestModel<M extends AnyStateMachine>(
   });
   for (const name of pathGetters) {
     const getPaths = model[name].bind(model) as (...args: unknown[]) => TestPath<any, any>[];
-    model[name] = (...args: unknown[]) => {
-      const found = platform.runStep(0, () => getPaths(...args));
+    model[name] = (source: unknown, pathOptions?: unknown) => {
+      const found = platform.runStep(0, () => getPaths(source, pathOptions));
       if (found.length === 0) warnings.add('no path was found, so nothing is tested');
       warnings.assertNone();
       return found.map(extend);

@@ -138,7 +138,7 @@ describe('a test of paths', () => {
 });
 
 describe('a strict test of a cluster', () => {
-  it.each([search, searchShards, searchActors, createTestCluster])(
+  it.each<(options: never) => unknown>([search, searchShards, searchActors, createTestCluster])(
     'rejects a misspelt option (%#)',
     (run) => {
       expect(() => run({ strict: true, sead: 1 } as never)).toThrow('did you mean seed?');

@@ -1,4 +1,4 @@
-/** Turns a user's options into a search of a model: which events to try, and which states differ. */
+/** Turns the options into a search of a model: which events to try, and which states differ. */
 import type {
   AnyMachineSnapshot,
   AnyStateMachine,
