@@ -144,6 +144,14 @@ export {
 export { actorAdmin } from './services/replicated/admin/createActorAdmin.js';
 export type { HistoryOptions } from './services/replicated/admin/historyRecorder.js';
 export type { ActorConnection } from './services/replicated/changes/followChanges.js';
+export type {
+  CompactedEvent,
+  ExecuteOptions,
+  ExecuteResult,
+  RejectedEvent,
+  ReplicatedLogic,
+  StartResult,
+} from './services/replicated/client/replicatedLogic.js';
 export type { InstanceCounts } from './services/replicated/listing/listInstances.js';
 export type { Migrate, OldChild, OldInstance } from './services/replicated/machineVersions.js';
 export {
@@ -159,14 +167,7 @@ export {
   type ReplicateOptions,
   replicate,
 } from './services/replicated/replicate.js';
-export type {
-  CompactedEvent,
-  ExecuteOptions,
-  ExecuteResult,
-  RejectedEvent,
-  ReplicatedLogic,
-  StartResult,
-} from './services/replicated/replicatedLogic.js';
+export { now, random } from './services/replicated/sandbox/stepContext.js';
 export {
   type InstanceOf,
   type LogicWithInput,
@@ -176,13 +177,13 @@ export {
   type StrictReplicated,
   typedSendToInstance,
 } from './services/replicated/strictTypes.js';
-export { NotReplicable } from './services/replicated/validation/notReplicable.js';
-export { now, random } from './services/replicated/validation/stepContext.js';
 export {
   type FitReport,
   findUnfitInstances,
   type UnfitInstance,
-} from './services/replicated/versions/findUnfitInstances.js';
+} from './services/replicated/upgrades/findUnfitInstances.js';
+export { NotReplicable } from './services/replicated/validation/notReplicable.js';
+export { boundMembers } from './services/sharding/shardable/delegateMembers.js';
 export type { ShardHolder } from './services/sharding/shardable/shardable.js';
 export {
   type Shardable,

@@ -10,7 +10,7 @@ export interface FailedInstance {
   readonly stack?: string;
 }
 
-/** Trouble that fails no instance. Only the leader emits these events. */
+/** Trouble that fails no instance. Only a server that runs the machines emits these events. */
 export type InstanceWarning =
   /** An attempt of an activity threw. Without `retryInMs` it was the last. */
   | (FailedInstance & {
@@ -21,6 +21,13 @@ export type InstanceWarning =
     })
   /** A machine threw on an event or a message, which therefore had no effect. */
   | (FailedInstance & { readonly type: 'eventRejected'; readonly eventType: string })
+  /**
+   * A step was stopped at its time limit, so a library that it used may be in an invalid state.
+   * Unless the server loads fresh code (`isReloading`), the process should be restarted.
+   */
+  | { readonly type: 'stepInterrupted'; readonly isReloading: boolean; readonly error?: string }
+  /** This server's machines cannot take the instances over, so the server is not ready. */
+  | { readonly type: 'machinesUnfit'; readonly reason: string }
   /** Timers wait to fire, and the earliest was due `ms` ago. */
   | { readonly type: 'timersLate'; readonly ms: number }
   /** `count` messages between instances wait for delivery, the oldest for `ms`. */

@@ -184,10 +184,7 @@ export class ServerActor {
       stateMachine,
       clock,
       lowestFeatureLevel: () => this.lowestFeatureLevel(),
-      pollVersions: (done) => {
-        const own = () => [this.id, this.#versions()] as const;
-        pollVersions({ transport, clock, term: this.term, peerIds: this.#peerIds(), own }, done);
-      },
+      pollVersions: (done) => this.#pollVersions(done),
       propose: (proposal, settle) => this.#proposeAfterPause(proposal, settle),
     });
     stateMachine.whenFailed?.((failed) =>
@@ -758,12 +755,27 @@ export class ServerActor {
     this.#entriesToAppend = [];
   }
 
+  #pollVersions(done: Parameters<typeof pollVersions>[1]): void {
+    const [{ transport }, { clock }] = [this.#options, this.#time];
+    const own = () => [this.id, this.#versions()] as const;
+    pollVersions({ transport, clock, term: this.term, peerIds: this.#peerIds(), own }, done);
+  }
+
   #createLogAhead(): LogAhead<Uint8Array> {
     const entryAt = (index: number) =>
       this.#context!.log.entryAt(index) ?? this.#entriesToAppend[index - this.lastIndex - 1];
     return {
       clock: this.#time.clock,
       commitIndex: () => this.commitIndex,
+      term: () => this.term,
+      hasPeers: () => this.#peerIds().length > 0,
+      pollVersions: (done) => this.#pollVersions(done),
+      handOver: (to) => {
+        if (!this.isLeader || this.#context!.leadership!.transfer !== undefined) return false;
+        // A gate may call this, and no event may reach the statechart while entries are applied.
+        this.#time.clock.defer(() => this.#isStopped || this.transferLeadership(to));
+        return true;
+      },
       entryAt,
       callsAt: (index) => ({ commands: [this.#applier.commandOf(entryAt(index)!)] }),
       decisionAt: (index) => {

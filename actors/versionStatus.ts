@@ -9,14 +9,20 @@ export interface ServerVersions {
   readonly deployed: number;
   /** The oldest version whose code this server needs to run, or to replay its log. */
   readonly oldestNeeded: number;
+  /** @internal The hashes of the sets of charts whose code this server has. */
+  readonly chartSets?: readonly string[];
 }
 
 /** The versions of replicated machines, and the progress of an upgrade. */
 export interface VersionStatus extends ServerVersions {
   /** Whether every member can do without `before`. Only a leader that has `before` reports it. */
   readonly canRemoveBefore?: boolean;
-  /** Why the automatic upgrade is refused. Only the leader reports it. */
+  /** Why this server's machines cannot take over, or why its automatic upgrade is refused. */
   readonly blockedBy?: string;
+  /** @internal Why the server must not count as ready, so that a rolling restart waits for it. */
+  readonly notReady?: string;
+  /** @internal Whether a restart would run the machines on past entries. */
+  readonly needsOldCode?: boolean;
   /** One sentence for the operator: the active version, and what happens or may be done next. */
   readonly summary: string;
 }

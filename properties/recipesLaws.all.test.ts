@@ -7,7 +7,7 @@ import { type MapContext, map } from '../services/replicated/recipes/map.js';
 import { type QueueContext, queue } from '../services/replicated/recipes/queue.js';
 import { lock, type SemaphoreContext } from '../services/replicated/recipes/semaphore.js';
 import { replicate } from '../services/replicated/replicate.js';
-import { now } from '../services/replicated/validation/stepContext.js';
+import { now } from '../services/replicated/sandbox/stepContext.js';
 import {
   type ShardsContext,
   shards,

@@ -5,11 +5,11 @@ import { assign, emit, raise, setup } from 'xstate';
 import type { Applied } from '../actors/serverActor.js';
 import type { ServerId } from '../machines/entry.js';
 import { replicate } from '../services/replicated/replicate.js';
+import { now, random } from '../services/replicated/sandbox/stepContext.js';
 import type {
   InstanceCommand,
   InstanceResult,
 } from '../services/replicated/state/instanceCommand.js';
-import { now, random } from '../services/replicated/validation/stepContext.js';
 import type { Law, Watch } from '../sim/law.js';
 import { lawsFor } from './laws/allLaws.js';
 import { assertLaws } from './search/assertLaws.js';

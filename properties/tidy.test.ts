@@ -284,7 +284,6 @@ describe('time, randomness and I/O', () => {
     'services/replicated/activities/reportActionError.ts',
     'services/replicated/packing/platformBuffer.ts',
     'services/replicated/sandbox/nondeterminismGuards.ts',
-    'services/replicated/timeouts/interrupter.ts',
     'services/replicated/web/platform.ts',
   ]);
 

@@ -32,7 +32,7 @@ it('has model-based tests for every shipped machine', () => {
     'machines/xstateInternals.ts', // copies machines that are defined elsewhere
     'services/loading/charts/nodeXstateFacade.ts', // creates the user's machines
     'services/machineServer/dev/devStore.ts', // a stand-in for a removed machine, without states
-    'services/machineServer/dev/skeleton.ts', // copies the states of the user's machines
+    'services/replicated/upgrades/skeleton.ts', // copies the states of the user's machines
     'services/replicated/activities/runLogic.ts', // a stand-in parent without states
   ]);
 });

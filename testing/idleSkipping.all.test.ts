@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { assign, createActor, createMachine } from 'xstate';
 import { replicate } from '../services/replicated/replicate.js';
-import { now } from '../services/replicated/validation/stepContext.js';
+import { now } from '../services/replicated/sandbox/stepContext.js';
 import { createTestCluster } from './createTestCluster.js';
 
 const dayMs = 86_400_000;

@@ -19,8 +19,8 @@ import {
   type ReplicateOptions,
   replicate,
 } from '../services/replicated/replicate.js';
+import { now } from '../services/replicated/sandbox/stepContext.js';
 import { InstancesLog } from '../services/replicated/testSupport/instancesLog.fixture.js';
-import { now } from '../services/replicated/validation/stepContext.js';
 import { createTestCluster } from './createTestCluster.js';
 
 function start<Ms extends MachinesByName>(charts: Ms, options: ReplicateOptions<Ms> = {}) {

@@ -5,8 +5,9 @@
  * limit ended its work. The leader then writes a decision into a later entry, and every server
  * waits for that decision before it applies the earlier one.
  */
-import { type ProposedEntry, proposal } from '../../machines/entry.js';
+import { type ProposedEntry, proposal, type ServerId } from '../../machines/entry.js';
 import type { Clock } from '../time/clock.js';
+import type { VersionsByServer } from '../versionStatus.js';
 
 /** The position and the timestamp of a log entry. */
 export interface UpcomingEntry {
@@ -20,11 +21,23 @@ export interface UpcomingCalls<C> {
   readonly commands: readonly (C | undefined)[];
   /** Whether the calls end early once the state machine reports that it is over its budget. */
   readonly isDivisible?: boolean;
+  /** Whether a wrapper will reject the command, so that it makes none of these calls. */
+  readonly isRejected?: boolean;
+  /** Whether the entry may change the state in other ways, so that later guesses are poor. */
+  readonly isBarrier?: boolean;
 }
 
 export interface LogAhead<C> {
   readonly clock: Clock;
   commitIndex(): number;
+  /** The server's current term. */
+  term(): number;
+  /** Whether the group has other members. */
+  hasPeers(): boolean;
+  /** Asks all members for their versions. Calls `done` once, asynchronously. */
+  pollVersions(done: (versions: VersionsByServer) => void): void;
+  /** Asks this leader to transfer its leadership. Returns false if a transfer is under way. */
+  handOver(to: ServerId): boolean;
   /** Returns an entry, which may be uncommitted. Returns undefined beyond the end of the log. */
   entryAt(index: number): UpcomingEntry | undefined;
   /**

@@ -1,7 +1,7 @@
 /** `raftchart actors check`: tries a module's machines on a backup or a running cluster. */
 import { RaftError } from '../../actors/raftError.js';
 import type { ActiveStates } from '../../services/operations/admin/actorAdmin.js';
-import { findUnfitInstances } from '../../services/replicated/versions/findUnfitInstances.js';
+import { findUnfitInstances } from '../../services/replicated/upgrades/findUnfitInstances.js';
 import { badInput, CliError } from '../cliError.js';
 import { openInput } from '../cluster/backup/streams.js';
 import { loadMachinesModule } from '../machines/machinesModule.js';

@@ -7,12 +7,15 @@ import { testWorkspace } from './processes.fixture.js';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 
-export function projectWith(files: Readonly<Record<string, string>>): TempWorkspace {
+export function projectWith(
+  files: Readonly<Record<string, string>>,
+  packages: readonly string[] = [],
+): TempWorkspace {
   const workspace = testWorkspace();
   const modules = path.join(workspace.folder, 'node_modules');
   mkdirSync(modules);
   symlinkSync(root, path.join(modules, 'raftchart'));
-  for (const name of ['xstate', 'vite'])
+  for (const name of ['xstate', 'vite', ...packages])
     symlinkSync(path.join(root, 'node_modules', name), path.join(modules, name));
   save(workspace, { 'package.json': '{ "type": "module" }', ...files });
   return workspace;

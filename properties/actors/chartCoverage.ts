@@ -1,6 +1,6 @@
 /** Records the reached states and transitions of machines and their children. */
 import type { AnyStateMachine, AnyStateNode, AnyTransitionDefinition } from 'xstate';
-import { hostLogic } from '../../services/replicated/hostedLogic.js';
+import { hostLogic } from '../../services/replicated/evaluation/hostedLogic.js';
 import { type MachineRelease, publicNameOf } from '../../services/replicated/machineVersions.js';
 import { childLogicsOf, isMachine } from '../../services/replicated/packing/childLogic.js';
 

@@ -82,7 +82,7 @@ export const replicatedMutants: readonly Mutant[] = [
     'upgrade-restarts-timer',
     'An upgrade counts a changed delay from the upgrade, not from the entry into the state.',
     [timers],
-    ['instanceUpgrade.ts', 'Math.min(nowMs, timer.dueMs - delayMs)', 'nowMs'],
+    ['upgrades/adaptInstance.ts', 'Math.min(nowMs, timer.dueMs - delayMs)', 'nowMs'],
   ),
   mutant(
     'arrivals-not-upgraded',

@@ -1,5 +1,5 @@
 /** The interrupter of a simulated server. Machines call `burn` in place of real computation. */
-import type { Interrupter } from '../../services/replicated/timeouts/interrupter.js';
+import type { Interrupter } from '../../services/replicated/sandbox/interrupter.js';
 
 export interface SimulatedInterrupterOptions {
   /** The processor time that this server needs for 1 ms of work, in ms. Default: 1. */
@@ -20,55 +20,51 @@ export function burn(ms: number): void {
 }
 
 export class SimulatedInterrupter implements Interrupter {
-  runCount = 0;
-  /** The number of runs that had a timeout. */
-  timeoutCount = 0;
+  stepCount = 0;
   interruptionCount = 0;
   readonly #options: SimulatedInterrupterOptions;
   #nowMs = 0;
-  #usedMs = 0;
   #readingCount = 0;
-  #deadlineMs = Number.POSITIVE_INFINITY;
+  /** The processor time that the current step has left, in ms. Negative once it is interrupted. */
+  #remainingMs = 0;
 
   constructor(options: SimulatedInterrupterOptions = {}) {
     this.#options = options;
   }
 
-  run(work: () => void, timeoutMs: number): boolean {
-    this.runCount++;
-    if (Number.isFinite(timeoutMs)) this.timeoutCount++;
-    this.#deadlineMs = this.#nowMs + timeoutMs;
+  run(work: () => void): boolean {
+    this.#remainingMs = 0;
     // oxlint-disable-next-line typescript/no-this-alias -- `burn` needs the current server
     running = this;
     try {
       work();
-      return true;
     } catch (error) {
       if (error !== interruption) throw error;
-      this.interruptionCount++;
-      return false;
     } finally {
       running = undefined;
-      this.#deadlineMs = Number.POSITIVE_INFINITY;
     }
+    if (this.#remainingMs < 0) this.interruptionCount++;
+    return this.#remainingMs >= 0;
+  }
+
+  beginStep(limitMs: number): void {
+    this.stepCount++;
+    this.#remainingMs = limitMs;
+  }
+
+  endStep(): void {
+    if (this.#remainingMs < 0) throw interruption;
   }
 
   nowMs(): number {
     if (++this.#readingCount % (this.#options.stallEvery ?? Number.NaN) === 0) this.#nowMs += 300;
-    if (this.#nowMs >= this.#deadlineMs) throw interruption;
     return this.#nowMs;
   }
 
-  usedMs(): number {
-    return this.#usedMs;
-  }
-
   use(ms: number): void {
-    const { slowness = 1 } = this.#options;
-    const usedMs = Math.max(0, Math.min(ms * slowness, this.#deadlineMs - this.#nowMs));
-    this.#usedMs += usedMs;
-    this.#nowMs =
-      usedMs < ms * slowness ? Math.max(this.#nowMs, this.#deadlineMs) : this.#nowMs + usedMs;
-    if (this.#nowMs >= this.#deadlineMs) throw interruption;
+    const usedMs = ms * (this.#options.slowness ?? 1);
+    this.#nowMs += Math.max(0, Math.min(usedMs, this.#remainingMs));
+    this.#remainingMs -= usedMs;
+    this.endStep();
   }
 }

@@ -84,6 +84,7 @@ function isUtf16(file: string): boolean {
 /** Returns a loader hook module that yields `loadResult` for `href`, and delegates other URLs. */
 function hookFor(href: string, loadResult: object): string {
   const program = `export const load = (url, context, next) =>
-    url === ${JSON.stringify(href)} ? ${JSON.stringify(loadResult)} : next(url, context);`;
+    url.split('?')[0] === ${JSON.stringify(href)}
+      ? ${JSON.stringify(loadResult)} : next(url, context);`;
   return `data:text/javascript,${encodeURIComponent(program)}`;
 }

@@ -33,7 +33,7 @@
  */
 import type { ActorConnection } from '../replicated/changes/followChanges.js';
 import { replicate } from '../replicated/replicate.js';
-import type { ReplicatedLogic } from '../replicated/replicatedLogic.js';
+import type { ReplicatedLogic } from '../replicated/client/replicatedLogic.js';
 import { type Job, job } from './job/job.js';
 import { type Board, board } from './job/jobQueue.js';
 

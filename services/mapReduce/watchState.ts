@@ -1,6 +1,6 @@
 /** Subscribes to the state of a replicated MapReduce job, or of the job board that lists jobs. */
 import { type AnyStateMachine, createActor, type SnapshotFrom } from 'xstate';
-import type { ReplicatedLogic } from '../replicated/replicatedLogic.js';
+import type { ReplicatedLogic } from '../replicated/client/replicatedLogic.js';
 
 /**
  * Calls `onSnapshot` with the current state and after each change. Calls `onError` if the actor

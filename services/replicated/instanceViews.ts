@@ -8,13 +8,14 @@ import {
   type Releases,
 } from './machineVersions.js';
 import { type PackedState, parseState } from './packing/packedState.js';
+import type { Interrupter } from './sandbox/interrupter.js';
+import type { StepContext } from './sandbox/stepContext.js';
+import { MigrationTimeout, withinTimeLimit } from './sandbox/timeLimit.js';
 import { actorSystemRules } from './semanticsVersions.js';
 import type { Instance } from './state/instance.js';
 import type { InstanceView, ReleaseTag } from './state/instanceCommand.js';
 import { InstanceStore } from './state/instanceStore.js';
-import type { Interrupter } from './timeouts/interrupter.js';
-import { MigrationTimeout, withinTimeLimit } from './timeouts/timeLimit.js';
-import type { StepContext } from './validation/stepContext.js';
+import type { Catalog } from './state/storedCharts.js';
 
 export class InstanceViews {
   readonly watchers = new Watchers();
@@ -27,9 +28,11 @@ export class InstanceViews {
 
   /** Whether an entry is being applied. Its results must not depend on this server's speed. */
   isInEntry = false;
+  /** Whether this is the leader's view, whose results go into the log. */
+  isEvaluating = false;
   readonly #interrupter: Interrupter | undefined;
   /** The instances whose migration has timed out here, so that no read or check repeats it. */
-  readonly #timeouts = new WeakMap<Instance, { release: MachineRelease; error: Error }>();
+  readonly #timeouts = new WeakMap<Instance, { version: number; error: Error }>();
 
   constructor(releases: Releases, isSimulated: boolean, interrupter: Interrupter | undefined) {
     this.#interrupter = interrupter;
@@ -47,11 +50,30 @@ export class InstanceViews {
   }
 
   /**
-   * Returns the version of the machines that the log uses, or `fallbackVersion` if it has none yet.
-   * Throws if this server lacks the code of that version.
+   * Returns this server's code for the log's version, or for `fallbackVersion` if the log has none.
+   * Below feature level 6, throws if this server lacks that version.
    */
   release(fallbackVersion = this.#releases.newest.version): MachineRelease {
-    return this.#releases.get(this.#store.release || fallbackVersion);
+    const { release, logsResults } = this.#store;
+    if (logsResults) return this.#releases.codeFor(release);
+    return this.#releases.get(release || fallbackVersion);
+  }
+
+  /** Returns the names of the machines that the log uses. It is the same on every server. */
+  catalog(fallbackVersion?: number): Catalog {
+    return this.#store.charts ?? this.release(fallbackVersion);
+  }
+
+  /** Returns the tag for an instance's state, which has its own version unless it is migrated. */
+  tagOf(instance: Instance | undefined): ReleaseTag {
+    const isStale = instance !== undefined && instance.release < this.#store.release;
+    return isStale && !this.#migratesReads ? { release: instance.release } : this.releaseTag;
+  }
+
+  /** With logged results, no result of an entry may depend on the server's own code. */
+  get #migratesReads(): boolean {
+    const { logsResults, release } = this.#store;
+    return !logsResults || (!this.isInEntry && this.release().version === release);
   }
 
   /** The tag that is added to responses. It says which version of the machines the log uses. */
@@ -64,35 +86,38 @@ export class InstanceViews {
     return {
       version: instance.version,
       snapshot: this.#migratedState(instance),
-      ...this.releaseTag,
+      ...this.tagOf(instance),
     };
   }
 
   /** Whether states that were produced by machine version `version` need migrating before use. */
   needsMigration(version: number): boolean {
-    return version < this.#store.release && migrationsFrom(this.release(), version).length > 0;
+    if (version >= this.#store.release || !this.#migratesReads) return false;
+    return migrationsFrom(this.release(), version).length > 0;
   }
 
   updateOf(address: string): InstanceUpdate {
     const instance = this.#store.get(address);
     const state = instance === undefined ? undefined : this.stateOf(instance);
     const version = instance?.version ?? this.#store.version;
-    return { version, state, emitted: [], ...this.releaseTag };
+    return { version, state, emitted: [], ...this.tagOf(instance) };
   }
 
   protected stepContext(logTimeMs: number, seed: number): StepContext {
     const { onTransitions } = this;
-    return { at: logTimeMs, seed, isSimulated: this.#isSimulated, onTransitions };
+    const runsOnce = this.isInEntry ? this.isEvaluating : this.#store.logsResults;
+    return { at: logTimeMs, seed, isSimulated: this.#isSimulated, runsOnce, onTransitions };
   }
 
   /** Runs the code of `release` for a read or a check of an instance, within its time limit. */
   protected runCheck<T>(release: MachineRelease, instance: Instance, compute: () => T): T {
     const known = this.#timeouts.get(instance);
-    if (known?.release === release) throw known.error;
+    if (known?.version === release.version) throw known.error;
     try {
       return withinTimeLimit(this.#interrupter, release.stepTimeoutMs, compute);
     } catch (error) {
-      if (error instanceof MigrationTimeout) this.#timeouts.set(instance, { release, error });
+      if (error instanceof MigrationTimeout)
+        this.#timeouts.set(instance, { version: release.version, error });
       throw error;
     }
   }

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { assign, createMachine, emit, enqueueActions, raise, setup } from 'xstate';
 import { limits } from './sandbox/limits.js';
+import { now, random } from './sandbox/stepContext.js';
 import { InstancesLog as Log } from './testSupport/instancesLog.fixture.js';
-import { now, random } from './validation/stepContext.js';
 
 const counter = setup({
   types: { context: {} as { n: number; list: number[] } },

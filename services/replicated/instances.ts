@@ -16,7 +16,7 @@ import {
   CannotApply,
   type IncrementalRestore,
 } from '../../actors/applying/stateMachine.js';
-import { supports } from '../../actors/capabilities.js';
+import { capabilities, supports } from '../../actors/capabilities.js';
 import type { FailedInstance, Failures, InstanceWarning } from '../../actors/failedActors.js';
 import type { Clock } from '../../actors/time/clock.js';
 import type { VersionStatus } from '../../actors/versionStatus.js';
@@ -34,6 +34,7 @@ import {
 } from './activities/activityClaims.js';
 import { ActivityRunner } from './activities/activityRunner.js';
 import {
+  type Decision,
   type OperatorCommand,
   parseSystemCommand,
   type SystemCommand,
@@ -41,7 +42,9 @@ import {
 import { Diagnostics } from './admin/diagnostics.js';
 import { dropDisabledHistories } from './admin/historyRecorder.js';
 import { type InspectQuery, inspect } from './admin/inspectQueries.js';
-import { applyRepair, type RepairReply } from './admin/repairs.js';
+import { EntryGates, isDecisionKind } from './applying/entryGates.js';
+import { InstanceSteps, type InstanceStepsOptions } from './applying/instanceSteps.js';
+import { applyRepair } from './applying/repairs.js';
 import { ChangeFeed, validateAfter } from './changes/changeFeed.js';
 import {
   type InstanceUpdate,
@@ -49,18 +52,20 @@ import {
   localInstances,
   type Watchable,
 } from './changes/watchable.js';
-import { assertSameDigest, DigestProposer, RecentDigests } from './divergenceDetection.js';
 import { describeFailure, listFailures, UnhandledActivityError } from './failure.js';
-import type { Draft } from './instanceDraft.js';
-import { InstanceSteps, type InstanceStepsOptions } from './instanceSteps.js';
-import { InstancesSnapshotReader, writeInstancesSnapshot } from './instancesSnapshot.js';
 import type { InstanceViews } from './instanceViews.js';
+import { assertSameDigest, DigestProposer, RecentDigests } from './legacy/divergenceDetection.js';
+import { historyError } from './legacy/hashSeals.js';
 import { describeMachines } from './listing/describeMachines.js';
+import type { RepairReply } from './listing/instanceSummary.js';
 import { type ScanQuery, scanInstances } from './listing/scanInstances.js';
 import { publicNameOf } from './machineVersions.js';
 import { OutboxSender, type RouteCommand } from './messages/outboxSender.js';
 import { withBufferPaths, withBuffers } from './packing/bufferPaths.js';
 import { setExactClasses } from './packing/pack.js';
+import type { Fork, RehearsedEntry } from './results/rehearsal.js';
+import { RehearsalStore } from './results/rehearsalStore.js';
+import type { Interrupter } from './sandbox/interrupter.js';
 import { limits } from './sandbox/limits.js';
 import { attachSearch, type SearchHooks } from './searchHooks.js';
 import {
@@ -78,7 +83,7 @@ import {
   lastShardThatFits,
   measureShards,
 } from './sharding/shardTransfer.js';
-import { type Stored, storedKindOf, toStored } from './state/commandCodec.js';
+import { type Stored, toStored } from './state/commandCodec.js';
 import { describeInstanceCommand } from './state/describeCommand.js';
 import { addressOf, firesAtMs, formatDigest, type Instance } from './state/instance.js';
 import {
@@ -90,20 +95,19 @@ import {
   type InstanceView,
   resolveAddress,
 } from './state/instanceCommand.js';
+import { InstancesSnapshotReader, writeInstancesSnapshot } from './state/instancesSnapshot.js';
 import { shardCount } from './state/shardMapping.js';
-import type { Delivery, LeaderAction } from './stepResult.js';
-import type { EntryRecord, Fork } from './timeouts/rehearsal.js';
-import { RehearsalStore } from './timeouts/rehearsalStore.js';
-import { historyError, stateHashOf } from './timeouts/seals.js';
-import { type StepRunner, StepWatchdog } from './timeouts/stepWatchdog.js';
-import type { UpgradeQuery } from './upgrade.js';
-import type { Upgrader } from './upgrader.js';
-import { Rollout, serverStatus } from './versions/rollout.js';
-import { VersionUse } from './versions/versionUse.js';
+import type { Activation, ChartSet } from './state/storedCharts.js';
+import type { Delivery, Draft, LeaderAction } from './stepResult.js';
+import type { StepRunner } from './stepRunner.js';
+import { Deployment, hasCodeFor } from './upgrades/deployment.js';
+import type { UpgradeQuery } from './upgrades/requestUpgrade.js';
+import { Rollout, serverStatus } from './upgrades/rollout.js';
+import { chartSetOf } from './upgrades/skeleton.js';
+import { VersionUse } from './upgrades/versionUse.js';
 
 type ActionErrorListener = (error: unknown, address: string) => void;
 
-/** Options for hosting instances. They must be identical on every server. */
 export interface InstancesOptions extends InstanceStepsOptions {
   /** How often the servers compare their state digests while the state is changing, in ms. */
   readonly compareEveryMs: number;
@@ -127,11 +131,6 @@ type InstancesStateMachine = Shardable<
   InstanceView | InstanceChanges | undefined
 >;
 
-/** The system commands that run none of the machines' code, apart from due timers and upgrades. */
-const kindsWithoutSteps = new Set<unknown>(['check', 'claim', 'delivered', 'stable']);
-/** The leader's decisions on other entries. They change nothing, so they need no decision. */
-const decisionKinds = new Set<unknown>(['seal', 'verdict']);
-
 export class Instances implements InstancesStateMachine, Watchable, HasMachineOverviews {
   readonly shardCount = shardCount;
   readonly #options: InstancesOptions;
@@ -154,7 +153,11 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
   #route: RouteCommand | undefined;
   /** The work of the commands since the last tick, with which a transaction's entry begins. */
   #workSinceTick = 0;
-  readonly #watchdog: StepWatchdog;
+  /** Both are undefined unless the state machine can read ahead in its log. */
+  #gates: EntryGates | undefined;
+  #deployment: Deployment | undefined;
+  /** The charts of stored instances, if the log does not record them. Set it before the start. */
+  assumedCharts: ChartSet | undefined;
   #clock: Clock | undefined;
   /** The copy of this state machine that rehearses entries. */
   #understudy: Instances | undefined;
@@ -162,22 +165,10 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
 
   /** `runStep` is given for the copy that rehearses. */
   constructor(options: InstancesOptions, runStep?: StepRunner) {
-    this.#options = options;
-    this.#watchdog = new StepWatchdog({
-      interrupter: options.interrupter,
-      getStepTimeoutMs: () => {
-        const { release } = this.#steps.store;
-        const { releases } = options;
-        return (releases.has(release) ? releases.get(release) : releases.newest).stepTimeoutMs;
-      },
-      rewriteHistoryBeforeMs: options.rewriteHistoryBeforeMs,
-      needsRealState: (command) => storedKindOf(command) === 'upgrade',
-      getStore: () => this.#steps.store,
-      mayStep: (command, logTimeMs) => this.#mayStep(command, logTimeMs),
-      fork: () => this.#fork(),
-    });
+    const interrupter = options.interrupter && this.#withReports(options.interrupter);
+    this.#options = { ...options, interrupter };
     this.#steps = new InstanceSteps(
-      options,
+      this.#options,
       {
         onFailure: (instance, error) => this.#reportFailure(instance, error),
         onRejection: (address, event, error) =>
@@ -188,14 +179,35 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
             options.onActionError?.(error, address),
           ),
       },
-      runStep ?? this.#watchdog.runStep,
+      runStep ?? this.#runStep,
     );
     this.#changeFeed = new ChangeFeed(this.#steps);
   }
 
+  readonly #runStep: StepRunner = (step, compute) =>
+    this.#gates === undefined ? compute() : this.#gates.runStep(step, compute);
+
+  /** An interruption may leave a library half way through a change, so the code is suspect. */
+  #withReports(interrupter: Interrupter): Interrupter {
+    const run: Interrupter['run'] = (work, limitMsMax) => {
+      if (interrupter.run(work, limitMsMax)) return true;
+      const [{ releases }, { onWarning }] = [this.#options, this.#diagnostics];
+      const type = 'stepInterrupted';
+      releases.reload(({ message }) => onWarning({ type, isReloading: false, error: message }));
+      onWarning({ type, isReloading: releases.isReloading });
+      return false;
+    };
+    return {
+      run,
+      beginStep: (limitMs) => interrupter.beginStep(limitMs),
+      endStep: () => interrupter.endStep(),
+      nowMs: () => interrupter.nowMs(),
+    };
+  }
+
   apply(stored: InstanceCommand | Stored<SystemCommand>, entry: AppliedEntry): InstanceResult {
     const hasExactClasses = supports(this.#steps.store.rules, 'exactClasses');
-    this.#watchdog.beginCall(stored);
+    this.#gates?.beginCall(stored);
     setExactClasses(hasExactClasses);
     try {
       return this.#apply(hasExactClasses ? withBuffers(stored) : stored, entry);
@@ -213,8 +225,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
       if (systemCommand === undefined) {
         return this.#steps.send(command as InstanceCommand, index, logTimeMs);
       }
-      if (systemCommand.kind === 'seal' || systemCommand.kind === 'verdict')
-        return { index } as InstanceResult;
+      if (isDecision(systemCommand)) return this.#applyDecision(systemCommand, index);
       if (systemCommand.kind === 'send' || systemCommand.kind === 'batch') {
         const steps = this.#steps;
         if (!steps.store.hasActorSystems)
@@ -233,14 +244,32 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
       this.#finishEntry();
       this.#workSinceTick += this.#steps.store.work;
       this.#digests.record(index, this.#steps.store.digest);
-      if (!this.#steps.store.isBounded) this.#leaderTasks?.checks.schedule();
+      if (!this.#hasSeals) this.#leaderTasks?.checks.schedule();
     }
+  }
+
+  /** Whether seals verify each entry. Otherwise the servers compare digests now and then. */
+  get #hasSeals(): boolean {
+    return this.#gates !== undefined && this.#steps.store.isBounded;
+  }
+
+  #applyDecision({ kind }: Decision, index: number): InstanceResult {
+    const { store } = this.#steps;
+    if (!isDecisionKind(kind, store)) throw new Error(`${kind}: ${earlierReleaseReason}`);
+    if (kind === 'results' && this.#gates === undefined && !store.isRehearsal) {
+      const problem =
+        'the log holds the results of steps, but a wrapper hides it from the machines';
+      const remedy = 'build the wrapper on `boundMembers(stateMachine)`';
+      throw new CannotApply('RAFT_VERSION', `${problem}: ${remedy}`);
+    }
+    return { index } as InstanceResult;
   }
 
   #finishEntry(): void {
     this.#steps.messages.finishEntry();
     this.#steps.isInEntry = false;
     this.#versionUse.update(this.#steps.store, this.#lastIndex);
+    this.#deployment?.reconcile();
     this.#leaderTasks?.runner.reconcile();
     this.#leaderTasks?.outboxSender.reconcile();
     if (this.#leaderTasks) this.#diagnostics.checkOutbox(this.#steps.store, this.#steps.logTimeMs);
@@ -274,7 +303,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
   tick(logTimeMs: number, index = this.#lastIndex): void {
     this.#lastIndex = index;
     this.#workSinceTick = 0;
-    this.#watchdog.beginCall(undefined);
+    this.#gates?.beginCall(undefined);
     this.#steps.beginEntry();
     setExactClasses(supports(this.#steps.store.rules, 'exactClasses'));
     try {
@@ -288,6 +317,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
   }
 
   dueMs(): number | undefined {
+    if (this.#deployment?.lacksCode === true) return undefined;
     if (this.#steps.upgrader.isAdapting) return 0;
     const earliest = this.#steps.store.earliestTimer();
     return earliest && firesAtMs(earliest.timer);
@@ -307,12 +337,14 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
     return new InstancesSnapshotReader(this.#options.releases, (store) => {
       this.#digests.clear();
       this.#differsAfter = 0;
-      this.#watchdog.reset();
+      this.#gates?.onOtherChange();
       this.#versionUse.reset(store);
       if (this.#servesShard !== undefined) store.setServed(this.#servesShard);
       this.#steps.upgrader.rescan();
       this.#steps.install(store);
       dropDisabledHistories(store, this.#options.history);
+      this.#deployment?.onEntry(0);
+      this.#deployment?.reconcile();
     });
   }
 
@@ -324,16 +356,18 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
     };
   }
 
-  /** See {@link Upgrader.convert}. */
-  convert(change: Parameters<Upgrader['convert']>[0]): ReturnType<Upgrader['convert']> {
-    return this.#steps.upgrader.convert(change);
+  /** How this server's machines relate to those of the log, once the server has started. */
+  deployment(): Pick<Deployment, 'lacksCode' | 'unfit'> | undefined {
+    return this.#deployment;
   }
 
   describeCommand(command: unknown): string {
     return describeInstanceCommand(command);
   }
 
-  [attachSearch]({ standIn, onTransitions }: SearchHooks): InstanceViews {
+  [attachSearch](hooks?: SearchHooks): InstanceViews {
+    if (hooks === undefined) return this.#steps;
+    const { standIn, onTransitions } = hooks;
     this.#standIn = standIn;
     this.#steps.onTransitions = onTransitions;
     return this.#steps;
@@ -347,14 +381,16 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
     const deployed = this.#options.releases.newest.version;
     const active = this.#steps.store.release;
     const oldestNeeded = this.#versionUse.oldestAfter(snapshotIndex);
-    const own = { active, deployed, oldestNeeded };
-    return this.#leaderTasks?.rollout.status(own) ?? serverStatus(own);
+    const chartSets = this.#options.releases.all().map((release) => chartSetOf(release).id);
+    const own = { active, deployed, oldestNeeded, chartSets };
+    const status = this.#leaderTasks?.rollout.status(own) ?? serverStatus(own);
+    if (active === 0 || this.#deployment === undefined) return status;
+    return this.#deployment.describe(status, this.#versionUse.replaysWithCode(snapshotIndex));
   }
 
   snapshotNeed(snapshotIndex: number): 'due' | 'unsafe' | undefined {
     // Without seals, a replayed state is verified only at the end of the replay.
-    if (this.#differsAfter > 0 || (this.#isReplaying && !this.#steps.store.isBounded))
-      return 'unsafe';
+    if (this.#differsAfter > 0 || (this.#isReplaying && !this.#hasSeals)) return 'unsafe';
     return this.#versionUse.needsSnapshot(snapshotIndex) ? 'due' : undefined;
   }
 
@@ -381,8 +417,12 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
     return this.#diagnostics.statistics(this.#steps.store, nowMs, runningCount);
   }
 
+  get #rulesMax(): number {
+    return this.#gates === undefined ? capabilities.boundedSteps : newestRules;
+  }
+
   elected(level: number): Stored<SystemCommand> | undefined {
-    const command = rulesUpgradeCommand(this.#steps.store, level);
+    const command = rulesUpgradeCommand(this.#steps.store, Math.min(level, this.#rulesMax));
     return command && toStored(command);
   }
 
@@ -404,6 +444,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
       onAttemptEnded: (attempt) => this.#diagnostics.reportAttempt(attempt),
       standIn: this.#standIn,
       logicOf: (name, source) => this.#steps.release().machines.get(name)?.activityLogic(source),
+      hasCode: () => this.#deployment?.lacksCode !== true,
       getLogTimeMs: () => this.#steps.logTimeMs,
     });
     const outboxSender = new OutboxSender(
@@ -417,9 +458,11 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
     const check = (query: UpgradeQuery) => this.#steps.upgrader.check(query);
     const rollout = new Rollout({ leaderContext, releases, getStore, check });
     this.#leaderTasks = { leaderContext, runner, outboxSender, checks, rollout };
-    const cancel = adoptNewestRules(leaderContext, getStore);
+    const cancel = adoptNewestRules(leaderContext, getStore, this.#rulesMax);
+    const stopDeploying = this.#deployment?.lead(() => leaderContext.propose({ kind: 'flush' }));
     return () => {
       cancel();
+      stopDeploying?.();
       this.#leaderTasks = undefined;
       runner.stop();
       outboxSender.stop();
@@ -440,15 +483,38 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
     }
   }
 
-  // ---- step timeouts
+  // ---- logged results
 
-  lookAhead(log: LogAhead<InstanceCommand | Stored<SystemCommand>>): EntryGate {
-    this.#clock = log.clock;
-    this.#watchdog.attach(log as LogAhead<unknown>);
+  lookAhead(log: LogAhead<any>): EntryGate {
+    const { releases, interrupter, rewriteHistoryBeforeMs } = this.#options;
+    const { upgrader, watchers } = this.#steps;
+    const host = { log, releases, getStore: () => this.#steps.store };
+    const deployment = new Deployment({
+      ...host,
+      upgrader,
+      assumedCharts: this.assumedCharts,
+      onUnfit: (reason) => this.#diagnostics.onWarning({ type: 'machinesUnfit', reason }),
+    });
+    const gates = new EntryGates({
+      ...host,
+      interrupter,
+      rewriteHistoryBeforeMs,
+      fork: (activation) => this.#fork(activation),
+      hasCodeFor: (store) => hasCodeFor(store, releases),
+      plan: () => deployment.plan(),
+      activate: (activation, { stampMs }) => {
+        const { release, version } = this.#steps.store;
+        deployment.beforeActivation(stampMs);
+        upgrader.activate(activation);
+        if (release !== 0 && release !== activation.release) watchers.recent.reset(version);
+      },
+    });
+    [this.#clock, this.#gates, this.#deployment] = [log.clock, gates, deployment];
     return (index) => {
       // No seal may record a state that a digest in the log contradicts.
       if (this.#steps.store.isBounded) this.#assertReplayMatches();
-      return this.#watchdog.admit(index);
+      deployment.onEntry(index);
+      return gates.admit(index);
     };
   }
 
@@ -459,22 +525,16 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
     throw historyError(problem, this.#clock?.wallMs() ?? this.#steps.logTimeMs);
   }
 
-  #mayStep(command: unknown, logTimeMs: number): boolean {
-    const { store } = this.#steps;
-    const kind = storedKindOf(command);
-    if (decisionKinds.has(kind)) return false;
-    if (store.hasDueTimer(logTimeMs) || store.upgradedFrom > 0) return true;
-    return command !== undefined && !kindsWithoutSteps.has(kind);
-  }
-
-  #fork(): Fork {
-    const copy = (this.#understudy ??= new Instances(this.#options, this.#watchdog.runStep));
+  #fork(activation: Activation | undefined): Fork {
+    const copy = (this.#understudy ??= new Instances(this.#options, this.#runStep));
+    copy.#steps.isEvaluating = this.#steps.store.logsResults;
     // As in a replay, the copy reports no failure.
     copy.#isReplaying = true;
     copy.#steps.onTransitions = this.#steps.onTransitions;
     copy.#steps.install(new RehearsalStore(this.#steps.store));
     copy.#steps.upgrader.continueFrom(this.#steps.upgrader);
-    const apply = ({ entry: { index, term, stampMs }, calls }: EntryRecord) => {
+    if (activation !== undefined) copy.#steps.upgrader.activate(activation);
+    const apply = ({ entry: { index, term, stampMs }, calls }: RehearsedEntry) => {
       const entry = { index, term, at: stampMs, random: () => 0 };
       for (const command of calls.commands) {
         try {
@@ -487,7 +547,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
         if (calls.isDivisible === true && copy.isOverBudget()) return;
       }
     };
-    return { apply, stateHash: () => stateHashOf(copy.#steps.store) };
+    return { apply, store: copy.#steps.store };
   }
 
   // ---- sharding
@@ -501,10 +561,11 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
   }
 
   whenServing(serves: (shard: number) => boolean): void {
-    this.#watchdog.discard();
+    this.#gates?.onOtherChange();
     this.#servesShard = serves;
     this.#steps.store.setServed(serves);
     this.#steps.upgrader.rescan();
+    this.#deployment?.reconcile();
     this.#leaderTasks?.runner.reconcile();
     this.#leaderTasks?.outboxSender.reconcile();
   }
@@ -532,7 +593,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
   }
 
   take(chunk: Uint8Array, index: number): void {
-    this.#watchdog.discard();
+    this.#gates?.onOtherChange();
     const { store, watchers } = this.#steps;
     const { release } = store;
     const arrival = importShards(store, chunk, index);
@@ -543,7 +604,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
   }
 
   drop(shards: Shards): void {
-    this.#watchdog.discard();
+    this.#gates?.onOtherChange();
     dropShards(this.#steps.store, shards);
     this.#steps.upgrader.rescan();
   }
@@ -559,7 +620,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
     const address = this.#addressOf({ machine, key });
     listener(this.#steps.updateOf(address));
     return this.#steps.watchers.follow(address, -1, (update) => {
-      const taggedUpdate = { ...update(), ...this.#steps.releaseTag };
+      const taggedUpdate = { ...update(), ...this.#steps.tagOf(this.#steps.store.get(address)) };
       listener(this.#isReplaying ? withoutEvents(taggedUpdate) : taggedUpdate);
     });
   }
@@ -575,13 +636,17 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
   }
 
   #addressOf(query: InstanceQuery): string {
-    const { machine, key } = resolveAddress(query, this.#steps.release().machines);
+    const steps = this.#steps;
+    // During a deploy, a read may name a machine that only this server has.
+    const isOwn = !steps.isInEntry && steps.release().machines.has(query.machine);
+    const catalog = isOwn ? steps.release() : steps.catalog();
+    const { machine, key } = resolveAddress(query, catalog.machines);
     return addressOf(machine.name, key);
   }
 
   /** Applies a system command, and returns the fields of its result other than `index`. */
   #applySystemCommand(
-    command: Exclude<SystemCommand, { readonly kind: 'send' | 'batch' | 'seal' | 'verdict' }>,
+    command: Exclude<SystemCommand, Decision | { readonly kind: 'send' | 'batch' }>,
     entry: AppliedEntry,
   ): Partial<InstanceView> | RepairReply | undefined {
     const { index, at: logTimeMs } = entry;
@@ -604,7 +669,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
         this.#steps.relay(command.address, command.delivery, index);
         return undefined;
       case 'deliver':
-        this.#steps.store.release = this.#steps.release(command.release ?? 1).version;
+        this.#steps.store.release ||= this.#steps.catalog(command.release ?? 1).version;
         if (this.#steps.messages.accept(command.messages).length === command.messages.length)
           return undefined;
         // The sending group then resends them all, and those that were applied are skipped.
@@ -689,6 +754,11 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
     if (isNewer) this.#steps.watchers.recent.reset(store.version);
     this.#steps.upgrader.sweep();
   }
+}
+
+function isDecision(command: SystemCommand): command is Decision {
+  const { kind } = command;
+  return kind === 'results' || kind === 'notice' || kind === 'seal' || kind === 'verdict';
 }
 
 /** Removes the emitted and rejected events from a replayed change; they were delivered before. */

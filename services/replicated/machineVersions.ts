@@ -1,11 +1,12 @@
 /**
  * Holds the versions of the machines that a server can run. The log determines which version
- * applies to an entry, on every server and at every replay. A server that lacks that version stops.
+ * applies to an entry.
  */
 import type { StateValue } from 'xstate';
 import { CannotApply } from '../../actors/applying/stateMachine.js';
 import { supports } from '../../actors/capabilities.js';
-import type { HostedMachine } from './hostedMachine.js';
+import { maxOf } from '../../machines/arrays.js';
+import type { HostedMachine } from './evaluation/hostedMachine.js';
 import { type Extension, pack, unpack } from './packing/pack.js';
 import { withActors } from './packing/packExtensions.js';
 import {
@@ -15,9 +16,9 @@ import {
   parseState,
 } from './packing/packedState.js';
 import { inSandbox } from './runInSandbox.js';
+import type { StepContext } from './sandbox/stepContext.js';
 import { actorSystemRules, newestRules } from './semanticsVersions.js';
 import { type Instance, parseAddress } from './state/instance.js';
-import type { StepContext } from './validation/stepContext.js';
 
 /** The state of an instance that was written by an earlier version of the machines. */
 export interface OldInstance {
@@ -53,10 +54,10 @@ export interface OldChild {
 }
 
 /**
- * Converts an instance of version `from` to this version. The function must be deterministic. After
- * an upgrade, every server runs it once for each instance, and also to read an instance that is not
- * converted yet. A client runs it while the cluster uses an older version than the client does. An
- * instance that skips versions first passes through their `migrate`, as far as `before` has them.
+ * Converts an instance of version `from` to this version. After an upgrade, the leader runs it for
+ * each instance, and stores the result. It also runs in checks, to read an instance that is not
+ * converted yet, and in a client whose version is newer than the cluster's. An instance that skips
+ * versions first passes through their `migrate`, as far as `before` has them.
  */
 export type Migrate = (old: OldInstance, from: number) => OldInstance;
 
@@ -86,19 +87,21 @@ export interface MachineRelease extends Migrations {
   readonly autoUpgrade?: boolean | undefined;
 }
 
+type Names = Pick<Migrations, 'storedNames'>;
+
 /** Returns the name under which the instances of a machine are stored. */
-export function storedNameOf({ storedNames }: Migrations, name: string): string {
+export function storedNameOf({ storedNames }: Names, name: string): string {
   return storedNames?.get(name) ?? name;
 }
 
 /** The inverse of {@link storedNameOf}. */
-export function publicNameOf({ storedNames }: Migrations, storedName: string): string {
+export function publicNameOf({ storedNames }: Names, storedName: string): string {
   for (const [name, stored] of storedNames ?? []) if (stored === storedName) return name;
   return storedName;
 }
 
 /** Like `parseAddress`, but returns the name that the machine has in the code of `release`. */
-export function publicAddressOf(release: Migrations, address: string) {
+export function publicAddressOf(release: Names, address: string) {
   const { machine, key } = parseAddress(address);
   return { machine: publicNameOf(release, machine), key };
 }
@@ -114,13 +117,52 @@ export function migrationsFrom(
 }
 
 export class Releases {
-  readonly newest: MachineRelease;
-  readonly #byVersion: ReadonlyMap<number, MachineRelease>;
+  /** Set by the development server, which runs its newest machines at any version of the log. */
+  isDevelopment = false;
+  /** Set by a host that can load the machines afresh. Calls `done` once, asynchronously. */
+  loadFresh: ((done: (fresh: Releases | Error) => void) => void) | undefined;
+  #isReloading = false;
+  #newest: MachineRelease;
+  #byVersion: ReadonlyMap<number, MachineRelease>;
 
   /** `releases` must have at least one version of the machines, and be sorted newest first. */
   constructor(releases: readonly MachineRelease[]) {
-    this.newest = releases[0]!;
+    this.#newest = releases[0]!;
     this.#byVersion = new Map(releases.map((release) => [release.version, release]));
+  }
+
+  get newest(): MachineRelease {
+    return this.#newest;
+  }
+
+  /** Whether the code is suspect after an interruption, and is about to be replaced. */
+  get isReloading(): boolean {
+    return this.#isReloading;
+  }
+
+  get hasTimeLimit(): boolean {
+    return this.all().some(({ stepTimeoutMs }) => Number.isFinite(stepTimeoutMs));
+  }
+
+  /** The time limit of a step that may run the code of several versions, in ms. */
+  get upgradeTimeoutMs(): number {
+    return maxOf(this.all().map(({ stepTimeoutMs }) => stepTimeoutMs));
+  }
+
+  /** Replaces the code for all groups of the process, if the host can load it afresh. */
+  reload(onError: (error: Error) => void): void {
+    if (this.loadFresh === undefined || this.#isReloading) return;
+    this.#isReloading = true;
+    this.loadFresh((fresh) => {
+      this.#isReloading = false;
+      if (fresh instanceof Error) return onError(fresh);
+      [this.#newest, this.#byVersion] = [fresh.#newest, fresh.#byVersion];
+    });
+  }
+
+  /** Returns the machines that this server would run on a log at this version. */
+  codeFor(version: number): MachineRelease {
+    return (this.isDevelopment ? undefined : this.#byVersion.get(version)) ?? this.#newest;
   }
 
   all(): readonly MachineRelease[] {

@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest';
 import { assign, createActor, createMachine, setup, waitFor } from 'xstate';
 import { createCluster } from '../../actors/cluster.js';
 import { replicate } from './replicate.js';
+import { now } from './sandbox/stepContext.js';
 import { NotReplicable } from './validation/notReplicable.js';
-import { now } from './validation/stepContext.js';
 
 const turnstile = setup({
   types: {

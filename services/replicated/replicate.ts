@@ -2,43 +2,36 @@
  * Replicated actors: state machine replication for XState statecharts.
  *
  * `replicate()` turns a set of machines into one Raft state machine that hosts an instance per
- * machine and key. Events go through the log, and every server steps the instance with them. An
- * instance is stored as JSON and is unpacked for each step, so a step that throws has no effect.
+ * machine and key. Events go through the log. The leader steps the instance with them, and logs the
+ * result, which every server applies. An instance is stored as JSON and is unpacked for each step,
+ * so a step that throws has no effect.
  * Programs use an instance through ordinary XState actor logic, on a server or at a remote client.
  *
- * Parts:
- * - `instances.ts`: the Raft state machine. `instanceSteps.ts` applies events and timers,
- *   `hostedMachine.ts` and `actorSystem.ts` run XState, and `instancesSnapshot.ts` defines the
- *   snapshot format.
- * - `replicatedLogic.ts`: the actor logic, which sends events and follows changes. `sendQueue.ts`
- *   and `eventBatcher.ts` let events share log entries.
- * - `changes/`: change feeds. Local actors subscribe directly; remote actors long-poll.
- * - `activities/`: side effects. The leader claims an activity through the log, runs it, and
- *   proposes its outcome. The claim's log index is the fencing token.
- * - `messages/`: messages between instances, through an outbox. `listing/`: lists and counts.
- * - `admin/`: what an operator sees and repairs: descriptions, histories, pauses, diagnostics.
+ * The path of an event, through `instances.ts`, which is the Raft state machine:
+ * 1. `client/`: the actor logic, which sends events in shared entries and follows changes.
+ * 2. `evaluation/`: on the leader, XState computes the step. `sandbox/` gives it log time and a
+ *    time limit, and `validation/` has checked the machine up front.
+ * 3. `results/`: the leader logs the result in a seal, and every server waits for that seal.
+ * 4. `applying/`: every server stores the result in `state/`. `packing/` encodes values as JSON.
+ * 5. `changes/` notifies watchers, `messages/` delivers messages to other instances, and
+ *    `activities/` runs side effects, which the leader claims through the log.
+ *
+ * Beside that path:
+ * - `upgrades/`: deploys and versions of the machines.
+ * - `listing/`: lists and counts. `admin/`: descriptions, histories, pauses and diagnostics.
  * - `sharding/`: the data of a shard, which moves between groups with `sharded`.
- * - `machineVersions.ts`, `upgrade.ts`, `upgrader.ts`, `versions/`: versions of the machines.
- *   `semanticsVersions.ts`: versions of this package's own step semantics.
- * - `timeouts/`: rehearses entries before they are applied. The leader records their results and
- *   their timeouts in the log.
- * - `failure.ts`: instances that failed and wait for `retry` or `forget`.
- * - `validation/`, `sandbox/`, `divergenceDetection.ts`: three defences against nondeterminism.
- *   Machines are checked up front, the platform's clock and randomness give log time and seeded
- *   values during a step, and servers compare state digests.
- * - `state/`: the instances in memory. `packing/`: the JSON encoding of values.
+ * - `legacy/`: what only the entries of earlier releases need (`semanticsVersions.ts`).
  *
  * Invariants:
- * - The state is a deterministic function of the log. `now()` and `random()` derive from the entry.
+ * - The state is a deterministic function of the log, whatever code a server has.
  * - A timer fires at most once, by log time, and before any later event for its instance.
  * - An activity may run more than once, but only the outcome under its latest claim is applied.
  * - A message is applied once, and in order with the others between the same two instances.
  * - An actor sees changes in log order and at most once. A gap is reported as `@compacted`.
- * - The log records each entry's result. A server whose machines give another one stops first.
- * - The log determines the version of the machines. A server that lacks it stops.
+ * - Only a server with the charts that the log records runs steps and activities.
  *
  * Limits: all instances are in memory, and a state may be up to 1 MiB of JSON. Steps share the
- * parts of a large one (`largeStates.ts`). `sandbox/limits.ts` has the other bounds.
+ * parts of a large one (`evaluation/largeStates.ts`). `sandbox/limits.ts` has the other bounds.
  */
 
 import type { AnyStateMachine, EventFromLogic, InputFrom, SnapshotFrom } from 'xstate';
@@ -54,7 +47,8 @@ import {
   validateHistory,
 } from './admin/historyRecorder.js';
 import type { ActorConnection } from './changes/followChanges.js';
-import { HostedMachine } from './hostedMachine.js';
+import { type ReplicatedLogic, replicatedLogic } from './client/replicatedLogic.js';
+import { HostedMachine } from './evaluation/hostedMachine.js';
 import { Instances } from './instances.js';
 import { countInstances, type InstanceCounts, listInstances } from './listing/listInstances.js';
 import { type InstanceFilter, listLimitMax, validateFilter } from './listing/scanInstances.js';
@@ -67,17 +61,17 @@ import {
   storedNameOf,
 } from './machineVersions.js';
 import { NotPackable } from './packing/pack.js';
-import { type ReplicatedLogic, replicatedLogic } from './replicatedLogic.js';
+import type { Interrupter } from './sandbox/interrupter.js';
 import { limits } from './sandbox/limits.js';
+import { systemInterrupter } from './sandbox/nodeInterrupter.js';
 import { NotDeterministic } from './sandbox/nondeterminismGuards.js';
+import { now } from './sandbox/stepContext.js';
 import { versionsMax } from './semanticsVersions.js';
 import { shardOf, shardsOfRequest } from './sharding/shardsOfRequest.js';
 import { type InstanceResult, type InstanceView, resolveAddress } from './state/instanceCommand.js';
 import { shardCount } from './state/shardMapping.js';
-import { type Interrupter, systemInterrupter } from './timeouts/interrupter.js';
-import { upgrade as upgradeLog } from './upgrade.js';
+import { upgrade as upgradeLog } from './upgrades/requestUpgrade.js';
 import { type Finding, NotReplicable } from './validation/notReplicable.js';
-import { now } from './validation/stepContext.js';
 import { validateMachine } from './validation/validateMachine.js';
 
 export type MachinesByName = Readonly<Record<string, AnyStateMachine>>;
@@ -106,19 +100,22 @@ export interface ReplicateOptions<Ms extends MachinesByName> {
    * `fromObservable` as activities, at least once, and plain function actions at most once.
    */
   readonly effects?: 'leader';
-  /** Detects nondeterminism by running the first step of each kind twice. Default: true. */
+  /**
+   * Where every server must run the machines, as during an upgrade of raftchart: detects
+   * nondeterminism by running the first step of each kind twice. Default: true.
+   */
   readonly traps?: boolean;
-  /** The version of these machines. Increment it whenever their behaviour changes. Default: 1. */
+  /** The version of the stored states. Raise it to run `migrate`. It cannot fall. Default: 1. */
   readonly version?: number;
   /**
-   * The previous version of the machines. Keep it while a log may hold entries written for it. With
-   * both versions, servers can be redeployed one by one before the upgrade. `status().versions`
-   * says when it can be removed.
+   * The previous version of the machines. With it, the servers keep running that version until
+   * `upgrade` or `autoUpgrade` switches the log, so the deploy can be rolled back until then.
+   * Without it, the log switches once a majority has the new code.
    */
   readonly before?: Replicated<any>;
   /**
-   * Makes the leader upgrade to this version by itself, once every server of its group has the code
-   * and every instance can follow. Default: false.
+   * With `before`: makes the leader upgrade to this version by itself, once every server of its
+   * group has the code and every instance can follow. Default: false.
    */
   readonly autoUpgrade?: boolean;
   /** For each renamed machine, its first name, under which its instances remain stored. */
@@ -131,8 +128,8 @@ export interface ReplicateOptions<Ms extends MachinesByName> {
    */
   readonly compareEveryMs?: number;
   /**
-   * The last resort for machines that cannot reproduce their past results, in ms since 1970. Older
-   * entries are replayed without a check, so acknowledged states may change and activities repeat.
+   * The last resort after RAFT_DIVERGED, in ms since 1970. Older entries are replayed without a
+   * check, so acknowledged states may change and activities repeat.
    */
   readonly rewriteHistoryBeforeMs?: number;
   /**
@@ -176,7 +173,7 @@ export interface InstancePage<Ms extends MachinesByName, Name extends keyof Ms =
   readonly cursor: string | undefined;
 }
 
-/** Creates the Raft state machine. All servers must use the same machines and options. */
+/** Creates the Raft state machine. */
 export interface Replicated<Ms extends MachinesByName> {
   (
     id?: ServerId,
@@ -214,8 +211,8 @@ export interface Replicated<Ms extends MachinesByName> {
     key: string,
   ): ReplicatedLogic<Ms[K]>;
   /**
-   * Switches the log to this version of the machines. Deploy the code to every server first. A
-   * server that lacks the code stops with RAFT_VERSION and must be restarted with the new code. The
+   * Switches the log to this version of the machines. Deploy the code to every server first, since
+   * a server that lacks it cannot lead afterwards. The
    * call does nothing if the log is already at this version. It rejects if the log is at a later
    * version. If instances are in states that this version lacks, it rejects with RAFT_VERSION and
    * reports how many there are.
@@ -233,11 +230,12 @@ export interface Definition {
   readonly releases: Releases;
 }
 
-const definitions = new WeakMap<Replicated<any>, Definition>();
+/** The symbol is registered, because a command may load a module that has its own raftchart. */
+const definitionKey = Symbol.for('raftchart.definition');
 
 /** Returns what `replicated` was made from. Throws unless it is a result of `replicate`. */
 export function definitionOf(replicated: Replicated<any>): Definition {
-  const definition = definitions.get(replicated);
+  const definition = Reflect.get(Object(replicated), definitionKey) as Definition | undefined;
   if (definition === undefined) throw new TypeError('expected the result of replicate()');
   return definition;
 }
@@ -357,8 +355,8 @@ export function replicate<Ms extends MachinesByName>(
     ...sharding,
   };
   const replicated = Object.assign(create, members) as unknown as Replicated<Ms>;
-  definitions.set(replicated, { machines, options, releases });
-  return replicated;
+  const definition: Definition = { machines, options, releases };
+  return Object.defineProperty(replicated, definitionKey, { value: definition });
 }
 
 function createRelease<Ms extends MachinesByName>(
@@ -433,7 +431,7 @@ export const interrupterOption = Symbol('how steps are interrupted');
 /** Creates a throwaway instance, to find errors that would prevent every instance from starting. */
 function dryRun(hosted: HostedMachine, rootId: string): Finding[] {
   try {
-    hosted.begin('a key', { at: now(), seed: 0 });
+    hosted.begin('a key', { at: now(), seed: 0, runsOnce: true });
   } catch (error) {
     // Ignore other errors: they may come from the dummy key, or from input that is missing here.
     if (!(error instanceof NotPackable || error instanceof NotDeterministic)) return [];

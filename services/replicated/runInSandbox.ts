@@ -1,4 +1,4 @@
-/** Runs a replicated machine's code with a clock and random numbers derived from the log entry. */
+/** Runs a replicated machine's code with the time of its log entry. */
 import { resetPacking } from './packing/pack.js';
 import {
   areTrapsEnabled,
@@ -7,8 +7,8 @@ import {
   withLogTime,
   withTraps,
 } from './sandbox/nondeterminismGuards.js';
+import { resetStepContext, type StepContext, withStepContext } from './sandbox/stepContext.js';
 import { earlierReleaseReason } from './state/instanceCommand.js';
-import { resetStepContext, type StepContext, withStepContext } from './validation/stepContext.js';
 
 /**
  * The error text for a feature that needs newer step semantics than the log uses. Clients retry if
@@ -37,9 +37,16 @@ export function saveSandboxState(): () => void {
 }
 
 export function inSandbox<T>({ context, salt, traps, isSystem }: SandboxOptions, run: () => T): T {
-  const { at, seed, isSimulated } = context;
+  const { at, seed, isSimulated, runsOnce } = context;
   if (isSystem || !areTrapsEnabled(traps, isSimulated)) {
-    return withStepContext(context, () => withLogTime({ at, seed, salt }, isSystem, run));
+    const source = {
+      at,
+      seed,
+      salt,
+      runsOnce,
+      isRandom: runsOnce === true && isSimulated !== true,
+    };
+    return withStepContext(context, () => withLogTime(source, isSystem, run));
   }
   try {
     return withStepContext(context, () => withTraps(run));

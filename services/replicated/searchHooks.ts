@@ -1,7 +1,7 @@
 /** The interface through which a search observes instances and simulates their activities. */
 import type { RunOptions } from './activities/activityRun.js';
 import type { InstanceViews } from './instanceViews.js';
-import type { StepContext } from './validation/stepContext.js';
+import type { StepContext } from './sandbox/stepContext.js';
 
 export type SearchHooks = Pick<RunOptions, 'standIn'> & Pick<StepContext, 'onTransitions'>;
 
@@ -10,5 +10,5 @@ export const attachSearch: unique symbol = Symbol('attaches a search');
 
 export interface Searchable {
   /** Call it before the server starts. Returns read access to the server's instances. */
-  [attachSearch](hooks: SearchHooks): InstanceViews;
+  [attachSearch](hooks?: SearchHooks): InstanceViews;
 }

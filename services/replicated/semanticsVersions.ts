@@ -13,6 +13,8 @@
  * 5. The time of a step, the work of an entry and the interrupted attempts of an activity are
  *    bounded. A step that finds the outbox full waits, instead of failing its instance. An entry
  *    is applied only once the log holds a seal of its result.
+ * 6. Only the leader runs the machines. The log holds the results of their steps, and the structure
+ *    of their charts. A state machine that cannot read ahead in its log stays at version 5.
  *
  * Commands and snapshots encode the rules in the version number of the machines, above any valid
  * version. A server of the first release therefore stops with RAFT_VERSION and asks for newer code.
@@ -27,10 +29,16 @@ import type { InstanceStore } from './state/instanceStore.js';
 /** The first version of the step semantics in which an instance is a system of actors. */
 export const actorSystemRules: number = capabilities.actorSystems;
 
-export const newestRules: number = capabilities.boundedSteps;
+export const newestRules: number = capabilities.loggedResults;
 
 /** All versions of the step semantics. Each has the number of the feature level that added it. */
-const allRules = [capabilities.basics, capabilities.failedInstances, actorSystemRules, newestRules];
+const allRules = [
+  capabilities.basics,
+  capabilities.failedInstances,
+  actorSystemRules,
+  capabilities.boundedSteps,
+  newestRules,
+];
 
 /** Every version number of the machines must be below this value. */
 export const versionsMax = 10 ** 15;
@@ -71,12 +79,14 @@ export function rulesUpgradeCommand(
 export function adoptNewestRules(
   leaderContext: LeaderContext<SystemCommand>,
   getInstanceStore: () => InstanceStore,
+  rulesMax: number,
 ): () => void {
   let cancel = () => {};
   const schedulePoll = (pollCount: number) => {
-    if (leaderContext.level === undefined || getInstanceStore().rules >= newestRules) return;
+    if (leaderContext.level === undefined || getInstanceStore().rules >= rulesMax) return;
     cancel = leaderContext.clock.schedule(backoffMs('featureLevel', pollCount), () => {
-      const command = rulesUpgradeCommand(getInstanceStore(), leaderContext.level!());
+      const level = Math.min(rulesMax, leaderContext.level!());
+      const command = rulesUpgradeCommand(getInstanceStore(), level);
       if (command !== undefined) leaderContext.propose(command);
       // A proposal gets the longest interval to take effect.
       schedulePoll(command === undefined ? pollCount + 1 : Number.POSITIVE_INFINITY);

@@ -4,7 +4,7 @@ import { type Packed, pack, unpack } from './packing/pack.js';
 import { withActors } from './packing/packExtensions.js';
 import { type PackedState, sessionIdOf } from './packing/packedState.js';
 import { limits } from './sandbox/limits.js';
-import type { Activity, Timer } from './state/instance.js';
+import type { Activity, Instance, Timer } from './state/instance.js';
 
 /** An event for one actor of an instance. It is JSON, so it can be stored and proposed. */
 export interface Delivery {
@@ -36,6 +36,26 @@ export interface StepResult {
   readonly started: readonly StartedActivity[];
   readonly effects: readonly LeaderAction[];
   readonly activityEvents: readonly ActivityEvent[];
+}
+
+/** The fields of an instance that a step reads. A draft has them too, so steps can be chained. */
+export type DraftBase = Omit<Instance, 'version' | 'digest'>;
+
+export interface Draft extends DraftBase {
+  readonly state: PackedState;
+  /** The initial state, if the draft both creates the instance and applies an event. */
+  readonly initialState?: PackedState;
+  readonly lastNumber: number;
+  /** Whether the step changed the instance or emitted events. If not, the draft is not stored. */
+  readonly isChanged: boolean;
+  /** Whether the event triggered a transition in the receiving actor, even a targetless one. */
+  readonly handled: boolean;
+  /** The events that the root actor emitted, and the messages sent to other instances. */
+  readonly emitted: readonly EventObject[];
+  readonly effects: readonly LeaderAction[];
+  readonly activityEvents: readonly ActivityEvent[];
+  /** The instance that a rehearsal has made of this draft. Storing it again saves its digest. */
+  rehearsed?: Instance | undefined;
 }
 
 export type TimerCommand =

@@ -13,6 +13,7 @@ import type {
   StateValueFrom,
 } from 'xstate';
 import type { ActorConnection } from './changes/followChanges.js';
+import type { ExecuteOptions, ReplicatedLogic, StartResult } from './client/replicatedLogic.js';
 import type { InstanceCounts } from './listing/listInstances.js';
 import type { OldInstance } from './machineVersions.js';
 import { type Computed, type MessageOptions, sendToInstance } from './messages/sendToInstance.js';
@@ -24,7 +25,6 @@ import {
   type ReplicateOptions,
   replicate,
 } from './replicate.js';
-import type { ExecuteOptions, ReplicatedLogic, StartResult } from './replicatedLogic.js';
 
 /** The paths of the states in a state value, such as `paying` and `paying.card`. */
 type StatePath<Value> = string extends Value

@@ -4,7 +4,7 @@
  */
 import { expect } from 'vitest';
 import type { AnyMachineSnapshot, AnyStateMachine, EventObject, SnapshotFrom } from 'xstate';
-import { HostedMachine } from '../../services/replicated/hostedMachine.js';
+import { HostedMachine } from '../../services/replicated/evaluation/hostedMachine.js';
 import { packSnapshot, resolveSnapshot } from '../../services/replicated/packing/packedState.js';
 import type { Sut } from '../systemUnderTest.js';
 

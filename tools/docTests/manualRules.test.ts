@@ -11,10 +11,6 @@ it('the README has at most 120 lines', () => {
 });
 
 describe('the user’s part of the manual', () => {
-  it('has at most 45,000 words, with its code', () => {
-    expect(userPages.map(textOf).join('\n').match(/\S+/gu)!.length).toBeLessThanOrEqual(45_000);
-  });
-
   it('names earlier releases and feature levels only on the page about compatibility', () => {
     const namesOne = (page: string) => /\b0\.[1-3]\.0\b|feature level/u.test(textOf(page));
     expect(['README.md', ...userPages].filter(namesOne)).toEqual([

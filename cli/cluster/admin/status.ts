@@ -100,15 +100,21 @@ function formatStatus({ json }: StatusOptions, view: ClusterView): string[] {
   return [...groupsTable(view), ...versions];
 }
 
-/** Returns the leader's line on the versions of replicated machines, if the group runs any. */
+/** Returns the lines on replicated machines: the leader's, and those of servers that lag. */
 export function versionLines(
   servers: readonly Pick<ReportResult, 'report'>[],
   group?: string,
 ): string[] {
   const summary = leaderReport(servers)?.versions?.summary;
   if (summary === undefined) return [];
-  // The summary may quote keys and error messages, which must not control the terminal.
-  return [`machines${group === undefined ? '' : ` of ${group}`}: ${oneLine(summary, 2_000)}`];
+  const subject = `machines${group === undefined ? '' : ` of ${group}`}`;
+  const others = servers.flatMap(({ report }) => {
+    const { needsOldCode, blockedBy, summary: own } = report?.versions ?? {};
+    const isNotable = (needsOldCode === true || blockedBy !== undefined) && own !== summary;
+    return isNotable ? `${subject} on ${report!.id}: ${own}` : [];
+  });
+  // A summary may quote keys and error messages, which must not control the terminal.
+  return [`${subject}: ${summary}`, ...others].map((line) => oneLine(line, 2_000));
 }
 
 type Cell = string | number | null | undefined;

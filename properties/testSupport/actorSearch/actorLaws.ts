@@ -1,5 +1,6 @@
 /** The invariants of replicated actors, for the machines of `messagingMachines.ts`. */
 import { maxOf } from '../../../machines/arrays.js';
+import type { Instances } from '../../../services/replicated/instances.js';
 import {
   firesAtMs,
   type Instance,
@@ -16,16 +17,19 @@ import type { MachineRequest } from '../../shards/machineModel.js';
 import { hazardLaw } from './hazards.js';
 import {
   type ChildContext,
+  editedDelayMs,
   invocationOf,
+  type PeerContext,
   type PeerVersion,
   peerVersions,
 } from './messagingMachines.js';
-import type { Peer, PeerObserver } from './peerObserver.js';
+import { hasEdit, type Peer, type PeerObserver } from './peerObserver.js';
 import { repairLaw } from './repairs.js';
 import { watchLaw } from './watchers.js';
 
 export const actorLawNames = {
   events: 'Events Apply Once',
+  results: 'Acknowledged States Never Change',
   messages: 'Messages Arrive Once and in Order',
   timers: 'Timers Match the Chart',
   activities: 'Activities Keep Their Identity',
@@ -40,7 +44,7 @@ export function actorLaws(
   observer: PeerObserver,
   attempts: readonly ActivityAttempt[],
 ): readonly GroupsLaw[] {
-  const laws = [eventLaw, messageLaw, timerLaw, activityLaw, progressLaw];
+  const laws = [eventLaw, resultLaw, messageLaw, timerLaw, activityLaw, progressLaw];
   return [...laws, hazardLaw, repairLaw, watchLaw].map((law) => law(observer, attempts));
 }
 
@@ -80,6 +84,35 @@ function eventLaw(observer: PeerObserver): GroupsLaw {
         sometimes['a move took several chunks'] = observer.partialChunks;
         return firstProblem(observer.changes, ([peer]) => checkJobs(peer));
       },
+      ended: (history) => firstProblem(history, checkOperation),
+    }),
+  };
+}
+
+function resultLaw(observer: PeerObserver): GroupsLaw {
+  const sometimes = { 'a deploy adapted an instance': 0, 'a rollback adapted an instance': 0 };
+  const checkPrefix = (key: string, { jobs }: PeerContext) => {
+    const current = observer.peers.get(key)?.context.jobs.slice(0, jobs.length) ?? [];
+    const [before, after] = [jobs, current].map((list) => JSON.stringify(list));
+    return before === after ? undefined : `the jobs of ${key} were ${before}, and are ${after}`;
+  };
+  const checkChange = ([peer, previous = peer]: PeerObserver['changes'][number]) => {
+    if (peer.isEdited !== previous.isEdited)
+      sometimes[`a ${peer.isEdited ? 'deploy' : 'rollback'} adapted an instance`]++;
+    return checkPrefix(peer.key, previous.context);
+  };
+  const checkOperation = ({ input, output }: Operation) => {
+    const { machine, key } = (input as MachineRequest).commands![0] as SendCommand;
+    const context = (output as readonly SendResult[] | undefined)?.[0]?.snapshot?.context;
+    return machine === 'peer' && context ? checkPrefix(key, context as never) : undefined;
+  };
+  return {
+    name: actorLawNames.results,
+    sentence:
+      'What a step has stored stays, although another evaluation would give another result.',
+    watch: () => ({
+      sometimes,
+      appliedIn: () => firstProblem(observer.changes, checkChange),
       ended: (history) => firstProblem(history, checkOperation),
     }),
   };
@@ -164,13 +197,13 @@ function timerLaw(observer: PeerObserver): GroupsLaw {
     const name = `${peer.key} ${timer.enteredMs}`;
     // With clock skew between groups, the upgrade's timestamp can precede the state's entry time.
     startsMs.set(name, Math.min(startsMs.get(name) ?? timer.enteredMs, upgradeMs));
-    return startsMs.get(name)! + timer.delayMs;
+    return startsMs.get(name)! + timer.delayMs + (peer.isEdited ? editedDelayMs : 0);
   };
   const check = ([peer, previous = peer]: PeerObserver['changes'][number]) => {
     countSituations(peer, previous);
     const { key, release, timers, group } = peer;
     const nowMs = observer.logTimesMs.get(group)!;
-    const isUpgraded = release > previous.release;
+    const isUpgraded = release > previous.release || peer.isEdited !== previous.isEdited;
     const actual = timers.map(({ dueMs }) => dueMs).join();
     const expected = String(deadlineOf(peer, isUpgraded ? nowMs : undefined) ?? '');
     if (actual !== expected)
@@ -186,13 +219,17 @@ function timerLaw(observer: PeerObserver): GroupsLaw {
   const findUnscheduled = ({ machine }: AppliedInGroup) =>
     firstProblem(observer.servedKeys, (key) => {
       const [timer] = liveTimersOf(observer.peers.get(key) as Instance | undefined);
+      // A server without the active code leaves the timers to another leader.
+      if ((machine as unknown as Instances).deployment()?.lacksCode === true) return undefined;
       const isLate = timer !== undefined && (machine.dueMs!() ?? Infinity) > firesAtMs(timer);
       return isLate ? `no tick is due when the timer of ${key} expires` : undefined;
     });
   const findOutdated = () =>
-    firstProblem(observer.peers.values(), ({ key, release, group }) =>
-      release < observer.releases.get(group)! ? `${key} is still at version ${release}` : undefined,
-    );
+    firstProblem(observer.peers.values(), ({ key, release, group, isEdited }) => {
+      if (release < observer.releases.get(group)!) return `${key} is still at version ${release}`;
+      const isGroupEdited = hasEdit(observer.charts.get(group)?.machines.get('peer'));
+      return isEdited === isGroupEdited ? undefined : `${key} still follows other charts`;
+    });
   return {
     name: actorLawNames.timers,
     sentence: 'An instance has exactly the timers that its version of the chart prescribes.',

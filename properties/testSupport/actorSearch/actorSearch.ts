@@ -16,6 +16,9 @@
  * the leaders upgrade by themselves, and skip a version. In half of the runs, every record of a
  * move gets a chunk of its own.
  *
+ * In most runs, each start of a server deploys a random edition of the code, so that every crash is
+ * a part of a deploy or of a rollback. The other runs begin at feature level 5.
+ *
  * Limits: no group is lost, because its instances would be lost with it. The clients use the router
  * of `ShardedClient` and raw commands, because the simulator cannot run the promises of `actor`.
  */
@@ -28,6 +31,7 @@ import { shardCount } from '../../../services/replicated/state/shardMapping.js';
 import { boundMembers } from '../../../services/sharding/shardable/delegateMembers.js';
 import type { Shardable } from '../../../services/sharding/shardable/shardable.js';
 import type { GroupLoadItem, GroupsSchedule } from '../../../sim/groups/groupsSchedule.js';
+import { serverRandom } from '../../../sim/random.js';
 import type { Run } from '../../../sim/run.js';
 import { activityFaults } from '../../actors/actorSchedules.js';
 import { type PlayedSearch, playActors } from '../../actors/assertActorLaws.js';
@@ -37,7 +41,13 @@ import { operatorLoad } from '../../shards/machineWorkload.js';
 import { SimulatedInterrupter } from '../simulatedInterrupter.js';
 import { actorLaws } from './actorLaws.js';
 import { hazardCommand, hazardCostsMs, withTightLimits } from './hazards.js';
-import { idleKeys, peerActivities, peerKeys, peerMachines } from './messagingMachines.js';
+import {
+  editionCount,
+  idleKeys,
+  peerActivities,
+  peerKeys,
+  peerMachines,
+} from './messagingMachines.js';
 import { PeerObserver } from './peerObserver.js';
 import { repairCommands, withResumes } from './repairs.js';
 
@@ -207,8 +217,11 @@ function play(testCase: Case<Requests>): Run {
   const isChunked = seed % 2 !== 0 || upgradeAtChunk !== undefined;
   const chunkBytesMax = isChunked ? 1 : Number.POSITIVE_INFINITY;
   const latestDeliveries = new Map<unknown, unknown>();
+  const random = serverRandom(seed, 0);
+  const editionOf = () => random.integer(editionCount, 'edition');
+  const isOld = Math.abs(seed % 11) < 2;
   const search: PlayedSearch<any> = {
-    machines: peerMachines(createInterrupter, seed % 7 === 0),
+    machines: peerMachines(createInterrupter, seed % 7 === 0, isOld ? undefined : editionOf),
     activities: peerActivities,
     mayFail: true,
     wrap(machine, { group, id, execute }) {
@@ -227,5 +240,10 @@ function play(testCase: Case<Requests>): Run {
     },
     laws: ({ attempts }) => actorLaws(observer, attempts),
   };
-  return playActors(search, testCase);
+  if (!isOld) return playActors(search, testCase);
+  const oldPeers = {
+    featureLevel: 5,
+    untilMs: random.integer(testCase.schedule.forMs + 1, 'level'),
+  };
+  return playActors(search, { ...testCase, schedule: { ...testCase.schedule, oldPeers } });
 }

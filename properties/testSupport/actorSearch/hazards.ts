@@ -17,8 +17,8 @@ import type { MachineRequest } from '../../shards/machineModel.js';
 import { burn } from '../simulatedInterrupter.js';
 
 /**
- * The cost of a hazard's step, in ms. Servers are up to 1.4 times slower, and the first step of a
- * kind runs twice, so those in the middle end on some servers and time out on others.
+ * The cost of a hazard's step, in ms. Servers are up to 1.4 times slower, so those in the middle
+ * end on some servers and time out on others.
  */
 export const hazardCostsMs = [0, 40, 150, 300, 450, 550, 1e12] as const;
 

@@ -16,7 +16,7 @@ import {
 } from 'xstate';
 import type { RaftError } from '../../../actors/raftError.js';
 import { replicate } from '../../../services/replicated/replicate.js';
-import { now } from '../../../services/replicated/validation/stepContext.js';
+import { now } from '../../../services/replicated/sandbox/stepContext.js';
 import {
   type ClientScenario,
   check,

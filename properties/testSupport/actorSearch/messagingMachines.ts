@@ -2,7 +2,8 @@
  * Defines the replicated machines that `actorSearch.ts` tests, in three versions. A peer does one
  * job for each `work` event: it waits for a deadline, then invokes a child, which waits too and
  * then runs an activity. Peers send each other numbered messages, called notes. Each version has
- * different delays, and version 2 renames a state that has a timer.
+ * different delays, and version 2 renames a state that has a timer. Each version also has
+ * editions, which are edits without a new version.
  */
 import * as fc from 'fast-check';
 import { type AnyStateMachine, assign, createMachine, sendParent } from 'xstate';
@@ -14,7 +15,7 @@ import {
   type Replicated,
   replicate,
 } from '../../../services/replicated/replicate.js';
-import type { Interrupter } from '../../../services/replicated/timeouts/interrupter.js';
+import type { Interrupter } from '../../../services/replicated/sandbox/interrupter.js';
 import type { ActivityModel } from '../../actors/activitySimulator.js';
 import { burn } from '../simulatedInterrupter.js';
 import { hazardMachine as hazard } from './hazards.js';
@@ -31,6 +32,16 @@ export const peerVersions = {
   3: { timedState: 'pausing', peerDelayMs: 240, childDelayMs: 20 },
 } as const;
 
+/** Edition 1 adds a transition. Edition 2 adds a state, and this many ms to each delay. */
+export const editionCount = 3;
+export const editedDelayMs = 35;
+export const addedState = 'archived';
+
+const delayIn = (edition: number, ms: number): number => (edition === 2 ? ms + editedDelayMs : ms);
+
+/** Differs in every evaluation of a step, as a random id does. Each run starts it over. */
+let lastMark = 0;
+
 export type PeerVersion = keyof typeof peerVersions;
 
 /** Asks a peer to do a job. The peer sends a message along `route` at each of its three stages. */
@@ -38,6 +49,8 @@ export interface WorkEvent {
   readonly type: 'work';
   readonly job: string;
   readonly route: readonly string[];
+  /** Added by the step that takes the job. */
+  readonly mark?: number;
 }
 
 export interface PeerContext {
@@ -78,7 +91,7 @@ const pay = activity(() => Promise.reject(new Error('the search replaces this fu
   interruptionsMax: 1_000,
 });
 
-function createChild(version: PeerVersion): AnyStateMachine {
+function createChild(version: PeerVersion, edition: number): AnyStateMachine {
   return createMachine(
     {
       context: ({ input }: { readonly input: unknown }): ChildContext => ({
@@ -87,7 +100,7 @@ function createChild(version: PeerVersion): AnyStateMachine {
       }),
       initial: 'preparing',
       states: {
-        preparing: { after: { [peerVersions[version].childDelayMs]: 'paying' } },
+        preparing: { after: { [delayIn(edition, peerVersions[version].childDelayMs)]: 'paying' } },
         paying: {
           entry: sendParent({ type: 'paying' }),
           invoke: {
@@ -120,7 +133,11 @@ function sendNote(routeOf: (args: PeerArgs) => readonly string[]): any[] {
   ];
 }
 
-function createPeer(version: PeerVersion): AnyStateMachine {
+function createPeer(
+  version: PeerVersion,
+  edition: number,
+  isDeterministic: boolean,
+): AnyStateMachine {
   const { timedState, peerDelayMs } = peerVersions[version];
   const update = (change: (args: PeerArgs) => Partial<PeerContext>): any =>
     assign((args: PeerArgs) => {
@@ -146,9 +163,12 @@ function createPeer(version: PeerVersion): AnyStateMachine {
       }),
       initial: 'idle',
       on: {
+        ...(edition === 1 && { ping: {} }),
         work: {
           actions: [
-            update(({ context, event }) => ({ jobs: [...context.jobs, event] })),
+            update(({ context, event }) => ({
+              jobs: [...context.jobs, isDeterministic ? event : { ...event, mark: ++lastMark }],
+            })),
             ...passNote,
           ],
         },
@@ -159,6 +179,7 @@ function createPeer(version: PeerVersion): AnyStateMachine {
         paying: { actions: update(({ context }) => ({ announced: context.announced + 1 })) },
       },
       states: {
+        ...(edition === 2 && { [addedState]: {} }),
         idle: {
           always: {
             guard: ({ context }) => context.tokens.length < context.jobs.length,
@@ -167,7 +188,7 @@ function createPeer(version: PeerVersion): AnyStateMachine {
         },
         [timedState]: {
           entry: update(() => ({ enteredMs: Date.now() })),
-          after: { [peerDelayMs]: { target: 'working', actions: noteOnJob } },
+          after: { [delayIn(edition, peerDelayMs)]: { target: 'working', actions: noteOnJob } },
         },
         working: {
           invoke: {
@@ -185,11 +206,16 @@ function createPeer(version: PeerVersion): AnyStateMachine {
         },
       },
     },
-    { actors: { child: createChild(version) } },
+    { actors: { child: createChild(version, edition) } },
   );
 }
 
-const charts = { 1: createPeer(1), 2: createPeer(2), 3: createPeer(3) };
+const charts = new Map<string, AnyStateMachine>();
+
+function peerChart(...args: Parameters<typeof createPeer>): AnyStateMachine {
+  if (!charts.has(args.join())) charts.set(args.join(), createPeer(args[0], args[1], args[2]));
+  return charts.get(args.join())!;
+}
 
 const migrate: Migrate = (old) =>
   old.value === peerVersions[1].timedState ? { ...old, value: peerVersions[2].timedState } : old;
@@ -200,22 +226,32 @@ export const peerActivities: Readonly<Record<string, ActivityModel>> = {
   hang: { delayMs: fc.constant(Number.POSITIVE_INFINITY) },
 };
 
-/** Returns all three versions. */
+/**
+ * Returns all three versions. With `editionOf`, each start of a server gets the edition that this
+ * function returns, and steps differ between evaluations.
+ */
 export function peerMachines(
   createInterrupter: (id: string) => Interrupter,
   autoUpgrade = false,
+  editionOf?: () => number,
 ): Replicated<any> {
-  const options = {
-    compareEveryMs: 200,
-    [interrupterOption]: createInterrupter,
+  const options = { compareEveryMs: 200, [interrupterOption]: createInterrupter };
+  const create = (edition: number): Replicated<any> => {
+    const machinesOf = (version: PeerVersion) => ({
+      peer: peerChart(version, edition, !editionOf),
+      hazard,
+    });
+    const first = replicate(machinesOf(1), options);
+    const second = replicate(machinesOf(2), { ...options, version: 2, before: first, migrate });
+    const last = { version: 3, before: second, migrate, autoUpgrade };
+    return replicate(machinesOf(3), { ...options, ...last });
   };
-  const first = replicate({ peer: charts[1], hazard }, options);
-  const second = replicate(
-    { peer: charts[2], hazard },
-    { ...options, version: 2, before: first, migrate },
-  );
-  return replicate(
-    { peer: charts[3], hazard },
-    { ...options, version: 3, before: second, migrate, autoUpgrade },
-  );
+  const editions = [create(0)];
+  lastMark = 0;
+  return new Proxy(editions[0]!, {
+    apply(_, __, [id, surroundings]) {
+      const edition = id === undefined ? 0 : (editionOf?.() ?? 0);
+      return (editions[edition] ??= create(edition))(id, surroundings);
+    },
+  });
 }

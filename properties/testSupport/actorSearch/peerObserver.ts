@@ -1,16 +1,19 @@
 /** Records the instances that the invariants of replicated actors check. */
 import type { HistoryEntry } from '../../../services/operations/admin/actorAdmin.js';
-import { parseInstanceLine } from '../../../services/replicated/instancesSnapshot.js';
 import { type PackedState, parseState } from '../../../services/replicated/packing/packedState.js';
+import { attachSearch, type Searchable } from '../../../services/replicated/searchHooks.js';
 import { shardOf } from '../../../services/replicated/sharding/shardsOfRequest.js';
 import type { Instance } from '../../../services/replicated/state/instance.js';
 import type { InstanceChanges } from '../../../services/replicated/state/instanceCommand.js';
+import type { InstanceStore } from '../../../services/replicated/state/instanceStore.js';
+import { instanceLine } from '../../../services/replicated/state/instancesSnapshot.js';
+import type { StoredChart, StoredCharts } from '../../../services/replicated/state/storedCharts.js';
 import { boundMembers } from '../../../services/sharding/shardable/delegateMembers.js';
 import type { Shardable } from '../../../services/sharding/shardable/shardable.js';
 import { rangeContaining } from '../../../services/sharding/shardable/shardRanges.js';
 import type { ShardedStateMachine } from '../../../services/sharding/shards/sharded.js';
 import type { AppliedInGroup } from '../../../sim/groups/groupsLaw.js';
-import { idleKeys, type PeerContext, peerKeys } from './messagingMachines.js';
+import { addedState, idleKeys, type PeerContext, peerKeys } from './messagingMachines.js';
 
 type AnyShardable = Shardable<any, any, any, any>;
 
@@ -21,20 +24,23 @@ export interface Peer extends Omit<Instance, 'digest'> {
   readonly state: PackedState;
   readonly context: PeerContext;
   readonly history: readonly HistoryEntry[];
+  /** Whether the peer follows the edition with the longer delays. */
+  readonly isEdited: boolean;
 }
 
 /** The accessors that the observer adds to a server's state machine. */
 interface Inspectable {
   readonly inspect: {
-    /** Exports a peer as a shard move would. Returns the header line and the instance's line. */
-    linesOf(key: string): readonly [header: string, instance: string | undefined];
+    store(): InstanceStore;
     historyOf(key: string): readonly HistoryEntry[];
     changesOf(key: string, after: number | undefined): InstanceChanges;
     logTimeMs(): number;
   };
 }
 
-const decoder = new TextDecoder();
+export function hasEdit(chart: StoredChart | undefined): boolean {
+  return chart !== undefined && addedState in Reflect.get(chart.skeleton.config, 'states');
+}
 
 export class PeerObserver {
   readonly peers = new Map<string, Peer>();
@@ -42,6 +48,8 @@ export class PeerObserver {
   readonly logTimesMs = new Map<string, number>();
   /** The version of the machines in each group's log. */
   readonly releases = new Map<string, number>();
+  /** The charts in each group's log. */
+  readonly charts = new Map<string, StoredCharts | undefined>();
   /** The number of chunks that shard moves have sent, not counting the last chunk of each move. */
   partialChunks = 0;
   /** The peers that changed in the latest call of `record`, each with its previous state. */
@@ -62,6 +70,7 @@ export class PeerObserver {
     onPartialChunk: () => void,
   ): AnyShardable & Inspectable {
     let logTimeMs = 0;
+    const views = (machine as unknown as Searchable)[attachSearch]();
     return {
       ...boundMembers(machine),
       apply(command, entry) {
@@ -84,13 +93,7 @@ export class PeerObserver {
         historyOf: (key) =>
           machine.query!({ inspect: 'history', machine: 'peer', key }).inspected.entries,
         changesOf: (key, after) => machine.query!({ watch: true, machine: 'peer', key, after }),
-        linesOf(key) {
-          const shard = shardOf('peer', key);
-          // A chunk always holds at least one record. Here that is the shard's only peer.
-          const { piece } = machine.give({ first: shard, last: shard }, undefined, 1);
-          const [header, line] = decoder.decode(piece).split('\n');
-          return [header!, line?.startsWith('[') === true ? line : undefined];
-        },
+        store: () => views.store,
       },
     };
   }
@@ -115,13 +118,16 @@ export class PeerObserver {
       return rangeContaining(owned, shard) && !rangeContaining(open, shard);
     });
     this.changes = this.servedKeys.flatMap((key) => {
-      const [header, line] = inspect.linesOf(key);
-      this.releases.set(group, (JSON.parse(header) as Pick<Instance, 'release'>).release);
-      if (line === undefined || `${group} ${line}` === this.#lines.get(key)) return [];
-      const instance = parseInstanceLine(line);
+      const { release, charts } = inspect.store();
+      const instance = inspect.store().get(`peer/${key}`);
+      const line = instance && instanceLine(instance);
+      this.releases.set(group, release);
+      this.charts.set(group, charts);
+      if (instance === undefined || `${group} ${line}` === this.#lines.get(key)) return [];
       const state = parseState(instance.text);
       const context = state.context as unknown as PeerContext;
-      const peer = { ...instance, key, group, state, context, history: inspect.historyOf(key) };
+      const [history, isEdited] = [inspect.historyOf(key), hasEdit(charts?.chartOf(instance))];
+      const peer = { ...instance, key, group, state, context, history, isEdited };
       const previous = this.peers.get(key);
       this.#lines.set(key, `${group} ${line}`);
       this.peers.set(key, peer);

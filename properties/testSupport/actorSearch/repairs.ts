@@ -75,7 +75,10 @@ export function repairLaw(observer: PeerObserver): GroupsLaw {
     if (previous.activities[0]?.claim !== undefined) sometimes['a pause aborted an attempt']++;
     if (peer.activities[0]?.claim !== undefined) return `${key} runs an activity while paused`;
     // A resume that ends early applies some messages, and an upgrade migrates the state.
-    const mayChange = previous.pause?.inbox.length !== 0 || peer.release !== previous.release;
+    const mayChange =
+      previous.pause?.inbox.length !== 0 ||
+      peer.release !== previous.release ||
+      peer.isEdited !== previous.isEdited;
     const isSamePause =
       previous.pause?.atMs === pause.atMs && pause.atMs < observer.logTimesMs.get(group)!;
     if (mayChange || !isSamePause) return undefined;

@@ -1,4 +1,4 @@
-/** The folder of a development server: its log, and the skeleton of the machines that wrote it. */
+/** The folder of a development server: its log, and a file that marks the folder as such. */
 import { existsSync } from 'node:fs';
 import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -7,51 +7,42 @@ import { StoreLocked } from '../../../actors/store/disk.js';
 import { directoryStore } from '../../../actors/store/nodeDirectoryStore.js';
 import { systemClock } from '../../../actors/time/clock.js';
 import { writeAtomically } from '../../operations/backup/nodeBackupFile.js';
-import { definitionOf, type Replicated } from '../../replicated/replicate.js';
-import type { UnfitInstance } from '../../replicated/versions/findUnfitInstances.js';
-import { convert, type DevPlatform, devIdentity } from './devStore.js';
-import { type Skeleton, skeletonOf } from './skeleton.js';
+import type { ChartSet, ChartSkeleton } from '../../replicated/state/storedCharts.js';
+import { storedChartOf } from '../../replicated/upgrades/skeleton.js';
+import { type DevPlatform, devIdentity } from './devStore.js';
 
-const names = { log: 'log', skeleton: 'charts.json' } as const;
+/** The marker's content. Below feature level 6 it holds the charts, which the log then lacks. */
+interface Marker {
+  readonly version?: number;
+  readonly machines?: Readonly<Record<string, ChartSkeleton>>;
+}
+
+const names = { log: 'log', marker: 'charts.json' } as const;
 
 export function platformOf(folder: string): DevPlatform {
   return { clock: systemClock(), createStore: () => directoryStore(join(folder, names.log)) };
 }
 
-/** Creates the folder, or adapts its instances to `machines`. Resolves with the forgotten ones. */
-export async function prepareFolder(
-  folder: string,
-  machines: Replicated<any>,
-  mayForget: boolean,
-): Promise<readonly UnfitInstance[]> {
-  const platform = platformOf(folder);
-  const file = join(folder, names.skeleton);
-  const text = JSON.stringify(skeletonOf(definitionOf(machines).releases.newest));
-  const writeSkeleton = () => writeAtomically(file, [new TextEncoder().encode(text)]);
+/** Creates the folder if needed. Resolves with the charts in its marker, if that has any. */
+export async function prepareFolder(folder: string): Promise<ChartSet | undefined> {
+  const file = join(folder, names.marker);
   if (!existsSync(file)) {
     await mkdir(folder, { recursive: true });
     if ((await readdir(folder)).some((name) => !name.startsWith('.')))
       throw new Error(`${folder} holds something other than a development server; choose another`);
     await writeFile(join(folder, '.gitignore'), '*\n', { flag: 'wx' }).catch(() => {});
-    await writeSkeleton();
+    await writeAtomically(file, [new TextEncoder().encode('{}')]);
   }
-  if (!existsSync(join(folder, names.log, 'identity'))) {
-    await bootstrapServer({ ...devIdentity, store: platform.createStore() });
-    await writeSkeleton();
-  }
-  const stored = await readFile(file, 'utf8');
-  if (stored === text) return [];
-  const forgotten = await convert(machines, JSON.parse(stored) as Skeleton, {
-    ...platform,
-    mayForget,
-  });
-  await writeSkeleton();
-  return forgotten;
+  if (!existsSync(join(folder, names.log, 'identity')))
+    await bootstrapServer({ ...devIdentity, store: platformOf(folder).createStore() });
+  const { version, machines = {} } = JSON.parse(await readFile(file, 'utf8')) as Marker;
+  const charts = Object.entries(machines).map(([name, chart]) => storedChartOf(name, name, chart));
+  return version === undefined ? undefined : { id: names.marker, version, charts };
 }
 
 /** Deletes all instances. Leaves any other folder alone, and rejects while a server runs on it. */
 export async function resetFolder(folder: string): Promise<void> {
-  if (!existsSync(join(folder, names.skeleton))) return;
+  if (!existsSync(join(folder, names.marker))) return;
   const store = platformOf(folder).createStore();
   const error = await new Promise<Error | undefined>((resolve) => store.open(resolve));
   if (error instanceof StoreLocked) throw error;

@@ -125,7 +125,7 @@ describe('devServer', () => {
     }
   });
 
-  it('lets no edit rewrite the steps that a crash has left after the snapshot', async () => {
+  it('lets no edit rewrite the steps that a crash has left in the log', async () => {
     const [load, loadCopy] = [developer(), developer()];
     const byOne = replicate({ counter: counterBy(1) });
     const counter = byOne.actor(await load(byOne), 'counter', 'a');
@@ -133,8 +133,8 @@ describe('devServer', () => {
     // A copy of a running server's files is what a crash leaves.
     const filter = (file: string) => !/lock|\.sock$|\.snap|snapshot/u.test(path.basename(file));
     cpSync(load.folder, loadCopy.folder, { recursive: true, filter });
-    await expect(loadCopy(replicate({ counter: counterBy(10) }))).rejects.toThrow('undo the edit');
-    const snapshot = await byOne.actor(await loadCopy(byOne), 'counter', 'a').read();
+    const byTen = replicate({ counter: counterBy(10) });
+    const snapshot = await byOne.actor(await loadCopy(byTen), 'counter', 'a').read();
     expect(snapshot.context.count).toBe(1);
   });
 

@@ -108,13 +108,11 @@ class ReloadingServer implements DevServer {
 
   async #open(machines: Replicated<any>, options: DevServerOptions): Promise<void> {
     const { port = 7300, access, onUnfit } = options;
-    const forgotten = await prepareFolder(this.#folder, machines, onUnfit === 'forget').catch(
-      this.#explain,
-    );
-    if (forgotten.length > 0) console.error(unfitText(forgotten, 'were forgotten'));
-    const store = new DevStore(machines, platformOf(this.#folder));
+    const assumedCharts = await prepareFolder(this.#folder);
+    const store = new DevStore(machines, platformOf(this.#folder), assumedCharts);
     const { server } = store;
-    await store.start().catch(this.#explain);
+    const forgotten = await store.start(onUnfit === 'forget').catch(this.#explain);
+    if (forgotten.length > 0) console.error(unfitText(forgotten, 'were forgotten'));
     logProblems(server);
     this.#store = store;
     this.#trapSignals('on');
@@ -137,7 +135,7 @@ class ReloadingServer implements DevServer {
 
   readonly #explain = (cause: RaftError): never => {
     if (cause.code !== 'RAFT_DIVERGED') throw cause;
-    const problem = 'the server did not stop cleanly, and the edit changes its last steps';
+    const problem = 'the edit changes steps that an earlier release of raftchart has logged';
     const remedy = `undo the edit for one start, or delete ${this.#folder}`;
     // The rest of the cause is advice for production.
     const message = `${problem}: ${remedy} (${cause.message.split('. ', 1)[0]})`;
@@ -149,7 +147,7 @@ class ReloadingServer implements DevServer {
     [this.#store, this.#http] = [undefined, undefined];
     await http?.close();
     await Promise.allSettled(this.#commands);
-    await store?.stop();
+    await store?.server.stop();
   }
 
   #trapSignals(mode: 'on' | 'off'): void {

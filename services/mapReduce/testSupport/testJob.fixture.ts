@@ -1,6 +1,6 @@
 /** A test harness that runs one job statechart on a simulated clock. */
 import { createActor, SimulatedClock, type SnapshotFrom } from 'xstate';
-import { withStepContext } from '../../replicated/validation/stepContext.js';
+import { withStepContext } from '../../replicated/sandbox/stepContext.js';
 import { job } from '../job/job.js';
 import type { JobEvent } from '../job/jobContext.js';
 import type { JobPlan } from '../job/jobPlan.js';

@@ -202,6 +202,8 @@ export interface InstanceDump {
   readonly release: number;
   readonly upgradedFrom?: number | undefined;
   readonly rules: number;
+  /** @internal The structure of the charts that the instances follow. */
+  readonly charts?: unknown;
   readonly lastNumber: number;
   readonly atMs: number;
   readonly cursor?: string;

@@ -5,6 +5,7 @@
 import type { FailedInstance } from '../../../actors/failedActors.js';
 import type { RaftEvent } from '../../../actors/observing/raftEvents.js';
 import type { Status } from '../../../actors/observing/status.js';
+import { oneLine } from '../../../actors/sanitizeText.js';
 import type { LogLevel, LogRecord } from './logger.js';
 
 /** Minimum interval between two lines of the same kind, in ms. */
@@ -173,6 +174,13 @@ function logLineOf(event: RaftEvent): string | undefined {
       const next = event.retryInMs === undefined ? 'the last' : `retry in ${event.retryInMs} ms`;
       return instanceLine(event, `failed attempt ${event.attempt} of ${event.activity} (${next})`);
     }
+    case 'stepInterrupted': {
+      if (event.isReloading) return 'interrupted a step, and loads the machines afresh';
+      const cause = event.error === undefined ? '' : ` (${oneLine(event.error)})`;
+      return `interrupted a step, and keeps its code${cause}; restart this process soon`;
+    }
+    case 'machinesUnfit':
+      return `is not ready, because its machines cannot take over: ${oneLine(event.reason, 2_000)}`;
     case 'timersLate':
       return `timers of instances fire ${event.ms} ms late; more are due than the group can run`;
     case 'messagesWaiting': {

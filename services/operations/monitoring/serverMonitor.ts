@@ -100,7 +100,8 @@ export class ServerMonitor {
     for (const subscription of this.#subscriptions) subscription.unsubscribe();
   }
 
-  #whyNotReady({ id, role, leaderId, members, lastApplied, disk }: Status): string | undefined {
+  #whyNotReady(status: Status): string | undefined {
+    const { id, role, leaderId, members, lastApplied, disk, versions } = status;
     const actor = this.#actor;
     if (actor.isStopped) return this.#stopReason;
     const context = actor.snapshot?.context;
@@ -118,6 +119,7 @@ export class ServerMonitor {
     } else if (atMs - context.leaderContactMs > followerTimer(context).maxMs) {
       return `does not hear from the leader, ${leaderId}`;
     }
+    if (versions?.notReady !== undefined) return versions.notReady;
     const hasCaughtUp = this.#catchUp.hasCaughtUp(atMs);
     if (hasCaughtUp && role !== 'leader') return undefined;
     if (lastApplied < this.#knownCommitIndex && !hasCaughtUp)

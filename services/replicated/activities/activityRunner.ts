@@ -20,6 +20,8 @@ export type { ActivityOutcome } from './activityRun.js';
 export interface RunnerOptions extends RunOptions {
   /** Returns an activity's logic, or undefined if the active machine version lacks it. */
   readonly logicOf: (machine: string, source: string) => AnyActorLogic | undefined;
+  /** Whether this server has the code of the active machines. Otherwise it starts nothing. */
+  readonly hasCode: () => boolean;
   readonly getLogTimeMs: () => number;
 }
 
@@ -56,6 +58,7 @@ export class ActivityRunner {
 
   /** Aborts unneeded activities, and claims new ones. Called after each applied log entry. */
   reconcile(): void {
+    if (!this.#options.hasCode()) return;
     const store = this.#options.getStore();
     const changedNumbers = store.activities.takeChanges();
     if (changedNumbers === undefined || this.#isStopped) return;

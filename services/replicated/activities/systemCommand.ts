@@ -19,6 +19,7 @@ import {
   type NumberedMessage,
   type Watermark,
 } from '../state/outbox.js';
+import type { Activation } from '../state/storedCharts.js';
 import type { Delivery } from '../stepResult.js';
 
 export type SystemCommand =
@@ -54,13 +55,35 @@ export type SystemCommand =
       /** The store's change counter at the time of the compatibility check, if one was run. */
       readonly since?: number;
     }
-  | VerdictCommand
+  | Decision
   | RepairCommand
-  | SealCommand
   | OperatorCommand;
 
+/** The leader's decision on the entry `index`, or on `entries` from there. It changes nothing. */
+export type Decision = ResultsCommand | NoticeCommand | SealCommand | VerdictCommand;
+
+/** A seal with the results of steps; see `results/resultGate.ts`. It needs feature level 6. */
+export interface ResultsCommand {
+  readonly kind: 'results';
+  /** The index of the first entry, whose key is that of the leader's real state. */
+  readonly index: number;
+  /** Lets the leader recognize the rehearsal that has produced the seal. */
+  readonly run: number;
+  readonly entries: readonly (readonly [key: string, steps: readonly unknown[]])[];
+  /** The charts that become active before the first entry. */
+  readonly activation?: Activation;
+  readonly wasSlow?: true;
+}
+
+/** Announces steps that may be slow; see `results/slowSteps.ts`. It needs feature level 6. */
+export interface NoticeCommand {
+  readonly kind: 'notice';
+  readonly index: number;
+  readonly silenceMs: number;
+}
+
 /**
- * The leader's decision that a step has timed out (`timeouts/stepWatchdog.ts`). It needs level 5.
+ * The leader's decision that a step has timed out at feature level 5 (`legacy/hashSealGate.ts`).
  */
 export interface VerdictCommand {
   readonly kind: 'verdict';
@@ -71,7 +94,7 @@ export interface VerdictCommand {
   readonly timeoutMs: number;
 }
 
-/** The results of earlier entries; see `timeouts/seals.ts`. It needs feature level 5. */
+/** The hashes of the results of entries, at feature level 5; see `legacy/hashSeals.ts`. */
 export interface SealCommand {
   readonly kind: 'seal';
   /** The index of the first entry, and the hash of the leader's real state before it. */
@@ -171,6 +194,11 @@ const parsers: {
       ? command
       : undefined,
   flush: (command) => command,
+  results: (command) =>
+    isCount(command.index) && Array.isArray(command.entries) && command.entries.every(Array.isArray)
+      ? command
+      : undefined,
+  notice: (command) => (isCount(command.index) && isCount(command.silenceMs) ? command : undefined),
   verdict: (command) =>
     [command.index, command.step, command.timeoutMs].every(isCount) ? command : undefined,
   seal: (command) =>

@@ -29,7 +29,7 @@ import {
 } from '../../operations/admin/actorAdmin.js';
 import type { RepairCommand } from '../activities/systemCommand.js';
 import { type ActorConnection, groupsOf } from '../changes/followChanges.js';
-import { obstacleOf } from '../listing/instanceSummary.js';
+import { missingReason, obstacleOf, type RepairReply } from '../listing/instanceSummary.js';
 import {
   countStates,
   listInstances,
@@ -51,7 +51,6 @@ import {
   pageFields,
 } from './adminRequests.js';
 import { describedMessagesMax, type InspectQuery, type InspectReplies } from './inspectQueries.js';
-import { missingReason, type RepairReply } from './repairs.js';
 
 /**
  * Returns the administration interface of the replicated machines behind a server, a cluster or a

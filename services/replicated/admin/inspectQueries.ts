@@ -10,7 +10,6 @@ import type {
   WaitingMessage,
 } from '../../operations/admin/actorAdmin.js';
 import type { MachineOverview } from '../../operations/monitoring/machineOverview.js';
-import { instanceLine } from '../instancesSnapshot.js';
 import type { InstanceViews } from '../instanceViews.js';
 import { outlineOf } from '../listing/describeMachines.js';
 import { clipEvent, summaryOf } from '../listing/instanceSummary.js';
@@ -18,6 +17,7 @@ import { publicNameOf } from '../machineVersions.js';
 import type { Packed } from '../packing/pack.js';
 import { type PackedActor, packError, unpackError } from '../packing/packedState.js';
 import { type Activity, addressOf, type Instance, parseAddress } from '../state/instance.js';
+import { instanceLine } from '../state/instancesSnapshot.js';
 import { type Message, sentAtMs } from '../state/outbox.js';
 import type { Diagnostics } from './diagnostics.js';
 import { parseHistory } from './historyRecorder.js';
@@ -87,8 +87,9 @@ function dump({ store, logTimeMs: atMs }: InstanceViews, firstPage: number): Ins
     page = next;
   }
   const { release, upgradedFrom, rules, lastNumber } = store;
+  const charts = store.charts && { charts: store.charts.packed };
   const cursor = page === undefined ? {} : { cursor: String(page) };
-  return { lines, release, upgradedFrom, rules, lastNumber, atMs, ...cursor };
+  return { lines, release, upgradedFrom, rules, lastNumber, atMs, ...charts, ...cursor };
 }
 
 function describe(
@@ -113,7 +114,7 @@ function describe(
   const error = reason ?? state.error;
   return {
     ...summaryOf(instance, state),
-    machineVersion: source.release().version,
+    machineVersion: source.catalog().version,
     context: state.context,
     ...(state.output !== undefined && { output: state.output }),
     ...(error !== undefined && {

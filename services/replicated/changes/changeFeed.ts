@@ -117,10 +117,9 @@ export class ChangeFeed {
   }
 
   #currentState(address: string): InstanceChanges {
-    const { store, releaseTag } = this.#source;
-    const { version } = store;
-    const { state } = this.#source.updateOf(address);
+    const { version } = this.#source.store;
+    const { state, release } = this.#source.updateOf(address);
     const snapshot = state === undefined ? {} : { snapshot: state };
-    return { version, compacted: true, ...snapshot, ...releaseTag };
+    return { version, compacted: true, ...snapshot, ...(release !== undefined && { release }) };
   }
 }

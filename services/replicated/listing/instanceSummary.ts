@@ -62,6 +62,16 @@ export function matchesFilter(summary: InstanceSummary, filter: AdminFilter): bo
   return state === undefined || matchesState(state as StateValue, summary.value as StateValue);
 }
 
+export interface RepairReply {
+  readonly outcome: 'done' | 'skipped' | 'rejected';
+  readonly reason?: string;
+  readonly value?: InstanceSummary['value'];
+  /** The number of messages that a `resume` has left to the next one. */
+  readonly remaining?: number;
+}
+
+export const missingReason = 'it does not exist';
+
 /** Returns why a repair does not apply to an instance, or undefined if it does. */
 export function obstacleOf(
   operation: RepairOperation,

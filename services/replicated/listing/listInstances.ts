@@ -52,7 +52,7 @@ export async function listInstances(
     next = lowestCursor(results);
     const listedStates = results
       .flatMap(({ instances, release = 1 }) =>
-        instances.map((state) => ({ ...state, release }) as ListedState),
+        instances.map((state) => ({ release, ...state }) as ListedState),
       )
       .filter(({ address }) => next === undefined || address <= next)
       .sort((a, b) => (a.address < b.address ? -1 : 1));

@@ -41,7 +41,7 @@ export interface StateCount {
   readonly count: number;
 }
 
-interface ScannedInstance {
+interface ScannedInstance extends ReleaseTag {
   readonly address: string;
   readonly snapshot?: PackedState;
   readonly summary?: InstanceSummary;
@@ -198,7 +198,11 @@ class Scan {
       else if (this.#query.isSummary === true) {
         this.instances.push({ address, summary: summaryOf(instance, match as PackedState) });
       } else {
-        this.instances.push({ address, snapshot: source.stateOf(instance) });
+        this.instances.push({
+          address,
+          snapshot: source.stateOf(instance),
+          ...source.tagOf(instance),
+        });
         length += instance.text.length;
       }
     }

@@ -2,7 +2,7 @@
 import type { EventObject } from 'xstate';
 import { supports } from '../../../actors/capabilities.js';
 import { holdMessage } from '../admin/pausing.js';
-import { type MachineRelease, publicAddressOf, storedNameOf } from '../machineVersions.js';
+import { publicAddressOf, storedNameOf } from '../machineVersions.js';
 import { type Packed, pack } from '../packing/pack.js';
 import { describeEvent } from '../packing/packedState.js';
 import { addressOf } from '../state/instance.js';
@@ -19,11 +19,10 @@ import {
   watermarksOf,
 } from '../state/outbox.js';
 import { shardOfAddress } from '../state/shardMapping.js';
+import type { Catalog } from '../state/storedCharts.js';
 import type { Delivery } from '../stepResult.js';
+import { Backpressure } from '../stepRunner.js';
 import { type MessageEvent, messageType, type UndeliveredEvent } from './sendToInstance.js';
-
-/** Thrown for a step that cannot be stored until a temporary shortage ends. It has no effect. */
-export class Backpressure extends Error {}
 
 export const outboxFullReason =
   'too many messages wait for delivery to other instances; try again later';
@@ -34,7 +33,7 @@ export type ReceiveFailure = UndeliveredEvent<'unhandled'>['reason'] | 'backpres
 export interface MessageReceivers {
   readonly store: InstanceStore;
   readonly logTimeMs: number;
-  release(): MachineRelease;
+  catalog(): Catalog;
   /** Applies a message's event, with the outbox counting as full at `outboxLengthMax`. */
   receive(address: string, event: Packed, outboxLengthMax: number): ReceiveFailure | undefined;
   /** Applies a bounce like the event of a timer: the instance fails if its machine throws. */
@@ -85,15 +84,15 @@ export class MessageDelivery {
    * Queues a step's messages. Throws, with no effect, if one is invalid, or if the outbox has
    * reached `lengthMax` and has no reserve for one of them.
    */
-  send(from: string, events: readonly MessageEvent[], release: MachineRelease, lengthMax: number) {
+  send(from: string, events: readonly MessageEvent[], catalog: Catalog, lengthMax: number) {
     const { eventLengthMax, outboxLengthMax } = messageLimits;
     const { store } = this.#receivers;
     if (!store.isBounded && store.outbox.length >= outboxLengthMax)
       throw new Error(outboxFullReason);
     const messages = events.map((sent) => {
       const { machine, key } = resolveAddress(
-        { machine: storedNameOf(release, sent.machine), key: sent.key },
-        release.machines,
+        { machine: storedNameOf(catalog, sent.machine), key: sent.key },
+        catalog.machines,
       );
       const event = pack(sent.event, 'the event of a message');
       unpackEvent({ event });
@@ -239,7 +238,7 @@ export class MessageDelivery {
   /** Returns a message. A bounce is not returned, but goes to its receiver once more. */
   returnToSender(message: Message, reason: UndeliveredEvent<'unhandled'>['reason']): void {
     const { from, to, event, senders, isBounce } = message;
-    const receiver = publicAddressOf(this.#receivers.release(), to);
+    const receiver = publicAddressOf(this.#receivers.catalog(), to);
     const fields = { type: '@undelivered', ...receiver, reason };
     const bounce = isBounce
       ? { from: to, to, event }

@@ -1,6 +1,6 @@
 /** The client of a lock or semaphore: waits for a permit, then keeps renewing its lease. */
 import type { SnapshotFrom } from 'xstate';
-import type { ReplicatedLogic } from '../replicatedLogic.js';
+import type { ReplicatedLogic } from '../client/replicatedLogic.js';
 import { Lease, type LeaseOptions, type LeaseTimes, validateLeaseTimes } from './lease.js';
 import { type OwnerOptions, RecipeClient } from './recipeClient.js';
 import type { Holder, Semaphore } from './semaphore.js';

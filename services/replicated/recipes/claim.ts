@@ -7,7 +7,7 @@
  */
 
 import { minOf } from '../../../machines/arrays.js';
-import { now } from '../validation/stepContext.js';
+import { now } from '../sandbox/stepContext.js';
 
 /** A client's lease on a resource, such as a lock. It expires unless the client renews it. */
 export interface Claim {

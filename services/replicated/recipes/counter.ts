@@ -1,6 +1,6 @@
 /** A replicated counter. Each addition is applied exactly once, so it can generate unique ids. */
 import { assign, setup } from 'xstate';
-import type { ReplicatedLogic } from '../replicatedLogic.js';
+import type { ReplicatedLogic } from '../client/replicatedLogic.js';
 
 /** The counter machine: one integer, exact up to 2^53 - 1. */
 export const counter = setup({

@@ -8,7 +8,7 @@
  * of one job never overlap.
  */
 import { assign, setup } from 'xstate';
-import { now } from '../validation/stepContext.js';
+import { now } from '../sandbox/stepContext.js';
 import { type Claim, createClaim, extendClaim, msUntilFirstExpiry, validateName } from './claim.js';
 
 /** The execution of a cron job that is in progress, with the lease of the client that runs it. */

@@ -7,7 +7,7 @@
 import type { ShardConnection } from '../../sharding/shards/moveShards.js';
 import type { shards } from '../../sharding/shards/planning/shardController.js';
 import { jsonShardCodec, type ShardCodec } from '../../sharding/shards/shardCodec.js';
-import type { ReplicatedLogic } from '../replicatedLogic.js';
+import type { ReplicatedLogic } from '../client/replicatedLogic.js';
 import { type OwnerOptions, RecipeClient } from './recipeClient.js';
 
 export interface FollowShardsOptions<C> extends OwnerOptions {

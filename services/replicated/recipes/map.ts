@@ -4,7 +4,7 @@
  */
 import { assign, setup } from 'xstate';
 import { RaftError } from '../../../actors/raftError.js';
-import type { ReplicatedLogic } from '../replicatedLogic.js';
+import type { ReplicatedLogic } from '../client/replicatedLogic.js';
 
 /** A value and its version: the sequence number of the write that stored it. */
 export interface MapEntry<V = unknown> {

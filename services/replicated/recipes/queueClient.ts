@@ -1,5 +1,5 @@
 /** The client of a queue: pushes items, and takes them one at a time under a lease. */
-import type { ReplicatedLogic } from '../replicatedLogic.js';
+import type { ReplicatedLogic } from '../client/replicatedLogic.js';
 import { Lease, type LeaseOptions, type LeaseTimes, validateLeaseTimes } from './lease.js';
 import type { Queue, TakenItem } from './queue.js';
 import { type OwnerOptions, RecipeClient } from './recipeClient.js';

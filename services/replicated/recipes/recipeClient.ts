@@ -6,7 +6,7 @@ import { RaftError } from '../../../actors/raftError.js';
 import { type Random, systemRandom } from '../../../actors/random.js';
 import { type Clock, systemClock } from '../../../actors/time/clock.js';
 import { backoffMs, type RetryPolicy, sleep } from '../../../actors/time/retry.js';
-import type { ReplicatedLogic } from '../replicatedLogic.js';
+import type { ReplicatedLogic } from '../client/replicatedLogic.js';
 
 export interface OwnerOptions {
   /** Cancels the operation, which rejects with the signal's reason. */

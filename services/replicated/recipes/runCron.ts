@@ -1,6 +1,6 @@
 /** The cron client. Every server runs it, and competes for each scheduled run of a job. */
 import type { SnapshotFrom } from 'xstate';
-import type { ReplicatedLogic } from '../replicatedLogic.js';
+import type { ReplicatedLogic } from '../client/replicatedLogic.js';
 import type { Cron, CronContext, CronRun } from './cron.js';
 import { Lease, type LeaseTimes, validateLeaseTimes } from './lease.js';
 import { type OwnerOptions, RecipeClient } from './recipeClient.js';

@@ -3,7 +3,7 @@
 import type { ShardsEvent } from '../../sharding/shards/planning/nextConfiguration.js';
 import type { shards } from '../../sharding/shards/planning/shardController.js';
 import type { ShardConfiguration, ShardGroups } from '../../sharding/shards/shardConfiguration.js';
-import type { ReplicatedLogic } from '../replicatedLogic.js';
+import type { ReplicatedLogic } from '../client/replicatedLogic.js';
 
 /** The client of the shard controller. Its methods reject with a `RaftError`. */
 export interface ShardController {

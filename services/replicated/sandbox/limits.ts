@@ -14,8 +14,12 @@ export const limits = {
   stableAttemptMs: 60_000,
   delayMsMax: 1_000 * 365 * 24 * 60 * 60 * 1_000,
   bigintDigitsMax: 10_000,
-  /** The default for the processor time of one step, in ms; see `timeouts/stepWatchdog.ts`. */
+  /** The default for the processor time of one step, in ms; see `nodeInterrupter.ts`. */
   stepTimeoutMs: 500,
+  /** Maximum size of what one step changes, emits and sends, in bytes of JSON. */
+  resultBytesMax: 10 * 1024 * 1024,
+  /** The size of results after which the steps of a log entry wait, in bytes of JSON. */
+  resultBytesPerEntryMax: 4 * 1024 * 1024,
   /** Maximum number of transitions that one event may trigger. */
   microstepsMax: 1_000,
   /** Maximum number of instances. A JavaScript Map holds at most 16 million entries. */

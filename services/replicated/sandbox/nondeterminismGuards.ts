@@ -2,7 +2,8 @@
  * Replaces the platform's clock, randomness and time zone, which differ between servers. The
  * replacements are installed for one step of a replicated machine, and then the originals return.
  *
- * - `withLogTime`: the replacements give log time, seeded random values and UTC.
+ * - `withLogTime`: the replacements give log time and UTC. Random values are seeded only if the
+ *   step must be reproducible, because a library may keep them in a pool for later use.
  * - `withTraps`: the replacements (traps) throw an error that names a deterministic alternative.
  *   Versions 1 and 2 of the step semantics use them in development.
  */
@@ -218,22 +219,30 @@ function replacementsFor(holder: unknown, byName: GlobalObject): Replacement[] {
 
 interface SandboxedStep {
   readonly at: number;
-  readonly bits: SeededBits;
+  /** Undefined if the step gets real random values. */
+  readonly bits: SeededBits | undefined;
   readonly isUtc: boolean;
   undoUtc: (() => void) | undefined;
+}
+
+interface StepSource extends SeedSource {
+  readonly isRandom?: boolean;
+  /** Whether the step is not part of an entry that every server evaluates. */
+  readonly runsOnce?: boolean | undefined;
 }
 
 let currentStep: SandboxedStep | undefined;
 
 /**
  * Runs `step` with the clock frozen at `source.at`, and with random values that derive from
- * `source`. With `isUtc`, the time zone is UTC and the default locale of dates is en-US.
+ * `source` unless it `isRandom`. With `isUtc`, the time zone is UTC and the default locale of
+ * dates is en-US.
  */
-export function withLogTime<T>(source: SeedSource, isUtc: boolean, step: () => T): T {
+export function withLogTime<T>(source: StepSource, isUtc: boolean, step: () => T): T {
   const outerStep = currentStep;
   const context: SandboxedStep = {
     at: source.at,
-    bits: new SeededBits(source),
+    bits: source.isRandom === true ? undefined : new SeededBits(source),
     isUtc,
     undoUtc: undefined,
   };
@@ -248,11 +257,16 @@ export function withLogTime<T>(source: SeedSource, isUtc: boolean, step: () => T
   const { hrtime: savedHrtime, uptime: savedUptime } = processObject;
   currentStep = context;
   platform['Date'] = logTimeDate;
-  Math.random = seededRandom;
   if (isUtc) Intl.DateTimeFormat = utcDateTimeFormat;
-  clock['now'] = nowMs;
-  cryptoHolder['getRandomValues'] = getRandomValues;
-  cryptoHolder['randomUUID'] = randomUUID;
+  clock['now'] = performanceNow;
+  if (context.bits !== undefined) {
+    Math.random = seededRandom;
+    cryptoHolder['getRandomValues'] = getRandomValues;
+    cryptoHolder['randomUUID'] = randomUUID;
+  }
+  // Earlier releases left `Temporal` alone, and their entries must keep their results.
+  const hasTemporal = temporalNow.length > 0 && source.runsOnce === true;
+  const undoTemporal = hasTemporal ? replace(temporalNow) : undefined;
   processObject['hrtime'] = hrtime;
   processObject['uptime'] = uptime;
   try {
@@ -260,6 +274,7 @@ export function withLogTime<T>(source: SeedSource, isUtc: boolean, step: () => T
   } finally {
     currentStep = outerStep;
     context.undoUtc?.();
+    undoTemporal?.();
     platform['Date'] = date;
     Math.random = random;
     Intl.DateTimeFormat = DateTimeFormat;
@@ -320,9 +335,19 @@ function switchToUtc(): void {
 
 // Code may keep a reference to a replacement function after the step, for example a module that
 // loads during the step. Outside a step, the replacement therefore falls back to the original.
-const realRandom = Math.random;
+function duringSteps<F extends (...args: any[]) => unknown>(
+  holder: unknown,
+  name: string,
+  substitute: F,
+  applies = (): boolean => currentStep !== undefined,
+): F {
+  const original = (holder as Record<string, F> | undefined)?.[name];
+  return ((...args) => (applies() ? substitute : original!).apply(holder, args)) as F;
+}
+
+const isSeeded = (): boolean => currentStep?.bits !== undefined;
 const nowMs = (): number => currentStep?.at ?? RealDate.now();
-const randomWord = (): number => currentStep?.bits.next() ?? Math.floor(realRandom() * 2 ** 32);
+const randomWord = (): number => currentStep!.bits!.next();
 
 const logTimeDate: DateConstructor = new Proxy(RealDate, {
   apply: () => createDate(nowMs()).toString(),
@@ -354,27 +379,49 @@ function parseDate(value: unknown): number {
   return RealDate.parse(/\dT\d/iu.test(text) ? `${text}Z` : `${text} UTC`);
 }
 
-function hrtime([seconds, nanoseconds] = [0, 0]): [number, number] {
-  const elapsedNs = hrtime.bigint() - BigInt(seconds) * 1_000_000_000n - BigInt(nanoseconds);
+function logHrtime([seconds, nanoseconds] = [0, 0]): [number, number] {
+  const elapsedNs = nowNs() - BigInt(seconds) * 1_000_000_000n - BigInt(nanoseconds);
   return [Number(elapsedNs / 1_000_000_000n), Number(elapsedNs % 1_000_000_000n)];
 }
-hrtime.bigint = (): bigint => BigInt(Math.floor(nowMs())) * 1_000_000n;
 
-function getRandomValues<View extends ArrayBufferView>(view: View): View {
+const nowNs = (): bigint => BigInt(Math.floor(nowMs())) * 1_000_000n;
+
+function seededValues<View extends ArrayBufferView>(view: View): View {
   const bytes = new Uint8Array(view.buffer, view.byteOffset, view.byteLength);
   for (let index = 0; index < bytes.length; index++) bytes[index] = randomWord() >>> 24;
   return view;
 }
 
 /** Returns a version 4 UUID (RFC 9562). */
-function randomUUID(): string {
+function seededUuid(): string {
   return 'xxxxxxxx-xxxx-4xxx-vxxx-xxxxxxxxxxxx'.replaceAll(/[xv]/gu, (digit) =>
     (digit === 'x' ? randomWord() >>> 28 : 8 + (randomWord() >>> 30)).toString(16),
   );
 }
 
-const seededRandom = (): number => ((randomWord() >>> 11) * 2 ** 32 + randomWord()) / 2 ** 53;
-const uptime = (): number => nowMs() / 1_000;
+const seededNumber = (): number => ((randomWord() >>> 11) * 2 ** 32 + randomWord()) / 2 ** 53;
+const seededRandom = duringSteps(Math, 'random', seededNumber, isSeeded);
+const getRandomValues = duringSteps(cryptoObject, 'getRandomValues', seededValues, isSeeded);
+const randomUUID = duringSteps(cryptoObject, 'randomUUID', seededUuid, isSeeded);
+const performanceNow = duringSteps(performanceObject, 'now', nowMs);
+const uptime = duringSteps(processObject, 'uptime', () => nowMs() / 1_000);
+const hrtime = Object.assign(duringSteps(processObject, 'hrtime', logHrtime), {
+  bigint: duringSteps(processObject['hrtime'], 'bigint', nowNs),
+});
+
+const temporal = platform['Temporal'] as any;
+const instant = () => temporal.Instant.fromEpochMilliseconds(Math.floor(nowMs()));
+const zoned = (zone: unknown = 'UTC') => instant().toZonedDateTimeISO(zone);
+const temporalNow = replacementsFor(temporal?.Now, {
+  instant,
+  timeZoneId: () => 'UTC',
+  zonedDateTimeISO: zoned,
+  plainDateTimeISO: (zone: unknown) => zoned(zone).toPlainDateTime(),
+  plainDateISO: (zone: unknown) => zoned(zone).toPlainDate(),
+  plainTimeISO: (zone: unknown) => zoned(zone).toPlainTime(),
+}).map(({ holder, name, substitute }) => {
+  return { holder, name, substitute: duringSteps(holder, name, substitute as () => unknown) };
+});
 
 type DateMethod = (this: Date, first?: unknown, second?: unknown) => unknown;
 const realDateMethods = RealDate.prototype as unknown as Readonly<Record<string, DateMethod>>;
@@ -407,12 +454,24 @@ function withDefaultUtc(options: unknown): Intl.DateTimeFormatOptions {
 
 const RealDateTimeFormat = Intl.DateTimeFormat;
 
+/** Creates a formatter that uses UTC during any step. A cache may keep it for use outside steps. */
 function createDateTimeFormat([locales, options]: unknown[]): Intl.DateTimeFormat {
-  const formatter = new RealDateTimeFormat((locales as string) ?? 'en-US', withDefaultUtc(options));
-  for (const name of ['format', 'formatToParts'] as const) {
-    const format = formatter[name].bind(formatter);
-    Object.defineProperty(formatter, name, { value: (date = nowMs()) => format(date) });
-  }
+  const formatter = new RealDateTimeFormat(
+    locales as string,
+    options as Intl.DateTimeFormatOptions,
+  );
+  const utc = new RealDateTimeFormat((locales as string) ?? 'en-US', withDefaultUtc(options));
+  const { locale } = formatter.resolvedOptions();
+  const substitutes: Readonly<Record<string, (...args: any[]) => unknown>> = {
+    format: (date = nowMs()) => utc.format(date),
+    formatToParts: (date = nowMs()) => utc.formatToParts(date),
+    formatRange: (from, to) => utc.formatRange(from, to),
+    formatRangeToParts: (from, to) => utc.formatRangeToParts(from, to),
+    // Libraries ask once for the default locale, and keep it for the whole program.
+    resolvedOptions: () => ({ ...utc.resolvedOptions(), ...(!isSeeded() && { locale }) }),
+  };
+  for (const [name, substitute] of Object.entries(substitutes))
+    Object.defineProperty(formatter, name, { value: duringSteps(formatter, name, substitute) });
   return formatter;
 }
 
@@ -424,6 +483,7 @@ const utcDateMethods = replacementsFor(
 const replacedGlobals = [
   ...traps,
   ...utcDateMethods,
+  ...temporalNow,
   ...replacementsFor(platform, { structuredClone: undefined }),
   ...replacementsFor(Intl, { DateTimeFormat: undefined }),
 ];

@@ -8,16 +8,23 @@
  */
 
 import { jsonCodec } from '../../../actors/applying/stateMachine.js';
+import { capabilities } from '../../../actors/capabilities.js';
 import { decoder, encoder } from '../../../actors/wire/utf8.js';
 import { minOf } from '../../../machines/arrays.js';
 import type { ShardPiece } from '../../sharding/shardable/shardable.js';
 import type { Shards } from '../../sharding/shardable/shardRanges.js';
 import { withoutClaim } from '../activities/activityClaims.js';
 import type { ShardArrival } from '../changes/changeRing.js';
-import { instanceLine, parseInstanceLine, restoreRecord } from '../instancesSnapshot.js';
 import type { Activity, Instance, Timer } from '../state/instance.js';
 import type { InstanceStore } from '../state/instanceStore.js';
+import { instanceLine, parseInstanceLine, restoreRecord } from '../state/instancesSnapshot.js';
 import { shardOfAddress } from '../state/shardMapping.js';
+import {
+  type PackedCharts,
+  type StoredChart,
+  StoredCharts,
+  unknownLayout,
+} from '../state/storedCharts.js';
 
 interface ChunkHeader {
   readonly shards: Shards;
@@ -29,6 +36,8 @@ interface ChunkHeader {
   readonly release: number;
   readonly rules: number;
   readonly upgradedFrom: number;
+  /** The source's charts. Of the earlier ones, only those that the chunk's instances follow. */
+  readonly charts?: PackedCharts | undefined;
 }
 
 /** A position in an export: a section, and how many of its lines were sent in earlier chunks. */
@@ -53,16 +62,27 @@ export function exportShards(
     version,
     lastNumber,
     release,
-    rules,
+    // Each group switches to logged results by itself, once all its own servers can.
+    rules: Math.min(rules, capabilities.boundedSteps),
     upgradedFrom,
   };
   const header = { ...counters, lastMessage: outbox.lastNumber, token: lastIndex + tokenOffset };
-  const lines = [JSON.stringify(header satisfies ChunkHeader)];
-  const chunk = () => encoder.encode(lines.join('\n'));
+  const lines: string[] = [];
+  const used = new Set<StoredChart | undefined>();
+  const chunk = () => {
+    const packed = store.charts?.packed;
+    const charts = packed && { ...packed, earlier: packed.earlier.filter((it) => used.has(it)) };
+    const headerLine = JSON.stringify({ ...header, charts } satisfies ChunkHeader);
+    return encoder.encode([headerLine, ...lines].join('\n'));
+  };
+  const lineOf = (instance: Instance): string => {
+    used.add(store.charts?.chartOf(instance));
+    return instanceLine(instance);
+  };
   const [firstSection, skippedLines] =
     from === undefined ? [0, 0] : (jsonCodec.decode(from) as Cursor);
   let length = 0;
-  for (const [section, linesOf] of sectionsOf(store, shards).entries()) {
+  for (const [section, linesOf] of sectionsOf(store, shards, lineOf).entries()) {
     if (section < firstSection) continue;
     let offset = -1;
     for (const line of linesOf()) {
@@ -75,15 +95,18 @@ export function exportShards(
   return { piece: chunk() };
 }
 
-function sectionsOf(store: InstanceStore, { first, last }: Shards): Section[] {
+function sectionsOf(
+  store: InstanceStore,
+  { first, last }: Shards,
+  lineOf: (instance: Instance) => string,
+): Section[] {
   const isIncluded = (shard: number) => first <= shard && shard <= last;
   const records = (name: string, values: readonly unknown[]) =>
     values.map((value) => () => JSON.stringify({ [name]: value }));
   const sections: Section[] = [];
   for (let shard = first; shard <= last; shard++) {
     sections.push(function* () {
-      for (const instance of store.table.instancesOfShard(shard))
-        yield () => instanceLine(instance);
+      for (const instance of store.table.instancesOfShard(shard)) yield () => lineOf(instance);
     });
     // Sort the messages by number, because their order in the outbox may change between chunks.
     sections.push(() => {
@@ -138,7 +161,10 @@ export function importShards(
 ): Omit<ShardArrival, 'version'> {
   const [headerLine, ...lines] = decoder.decode(chunk).split('\n');
   const header = JSON.parse(headerLine!) as ChunkHeader;
+  const source = header.charts && new StoredCharts(header.charts);
+  adoptCharts(store, header);
   adoptCounters(store, header, index);
+  const { charts } = store;
   const sourceVersions = new Map<string, number>();
   for (const line of lines) {
     if (line.startsWith('{')) {
@@ -147,9 +173,21 @@ export function importShards(
     }
     const instance = parseInstanceLine(line);
     sourceVersions.set(instance.address, instance.version);
-    store.change(renumberInstance(instance, store.lastNumber));
+    const layout = charts?.fieldFor(instance.address, source?.layoutOf(instance) ?? unknownLayout);
+    const stored = store.change(renumberInstance({ ...instance, layout }, store.lastNumber));
+    if (charts && (!charts.hasActiveLayout(stored) || stored.failure?.refusedBy !== undefined))
+      store.upgradedFrom ||= store.release;
   }
   return { shards: header.shards, sourceVersions };
+}
+
+/** Remembers the source's charts. They become active if their version is newer. */
+function adoptCharts(store: InstanceStore, { charts, release }: ChunkHeader): void {
+  if (charts === undefined || !store.logsResults) return;
+  const own = store.charts ?? StoredCharts.first(charts.active, store.instanceCount === 0);
+  const active = release > store.release ? charts.active : own.packed.active;
+  if (store.charts === undefined && store.instanceCount > 0) store.upgradedFrom ||= store.release;
+  store.charts = own.with(active, [...charts.earlier, ...charts.active.charts]);
 }
 
 function adoptCounters(store: InstanceStore, source: ChunkHeader, index: number): void {
@@ -169,7 +207,9 @@ function adoptCounters(store: InstanceStore, source: ChunkHeader, index: number)
     source.release,
   ].filter((version) => version > 0 && version < release);
   store.release = release;
-  store.upgradedFrom = olderVersions.length === 0 ? 0 : minOf(olderVersions);
+  // With stored charts, instances are also adapted within one version.
+  const ongoing = store.charts === undefined ? 0 : store.upgradedFrom;
+  store.upgradedFrom = olderVersions.length === 0 ? ongoing : minOf(olderVersions);
 }
 
 /** Renumbers an instance's timers and activities from `previousNumber + 1`, and unclaims them. */

@@ -64,6 +64,8 @@ export interface Activity {
 export interface InstanceFailure {
   /** If the instance failed in an upgrade, the machine version that could not adapt it. */
   readonly refusedBy?: number | undefined;
+  /** From feature level 6 on, also the id of the charts that could not adapt it. */
+  readonly refusedByCharts?: string | undefined;
   /** Set if that version's migration has timed out. Reads then show the stored state. */
   readonly hasTimedOut?: true | undefined;
   /** The event on which the machine threw; absent if an activity failed. */
@@ -122,6 +124,8 @@ export interface Instance {
   readonly pause?: Pause | undefined;
   /** The version of the machines that produced the state. */
   readonly release: number;
+  /** The layout of the chart that the instance follows; see `storedCharts.ts`. */
+  readonly layout?: string | undefined;
   readonly digest: StateDigest;
 }
 
@@ -208,18 +212,24 @@ export function createInstance(
   const { address, version, text, timers, activities, failure, reason, pause, release } = fields;
   const hashedText = text.endsWith(largeMark) ? wordHashOf(text) : text;
   const digest = digestOf(header, hashedText);
-  const instance = { address, version, text, timers, activities, release, digest };
+  const { layout } = fields;
+  const instance =
+    layout === undefined
+      ? { address, version, text, timers, activities, release, digest }
+      : { address, version, text, timers, activities, release, digest, layout };
   if (pause !== undefined) return { ...instance, pause, ...(failure && { failure, reason }) };
   return failure === undefined ? instance : { ...instance, failure, reason };
 }
 
 export function serializeHeader(instance: Omit<Instance, 'digest' | 'text'>): string {
-  const { address, version, timers, activities, failure, pause, release } = instance;
-  if (release === 1 && timers.length + activities.length === 0 && !failure && !pause) {
+  const { address, version, timers, activities, failure, pause, release, layout } = instance;
+  const isOriginal = release === 1 && layout === undefined;
+  if (isOriginal && timers.length + activities.length === 0 && !failure && !pause) {
     return `[${JSON.stringify(address)},${version}]`;
   }
   const metadata = {
     ...(release === 1 ? {} : { release }),
+    ...(layout === undefined ? {} : { layout }),
     ...(timers.length === 0 ? {} : { timers }),
     ...(activities.length === 0 ? {} : { activities }),
     ...(failure === undefined ? {} : { failure }),

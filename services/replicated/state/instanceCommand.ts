@@ -82,6 +82,11 @@ export interface SendResult extends ReleaseTag {
 /** The error text for a command that is rejected because some server is too old to apply it. */
 export const earlierReleaseReason = 'a server of the cluster runs an earlier release of raftchart';
 
+/** The error text for a step while no server that can lead has machines that fit the instances. */
+export const noCodeReason =
+  'the machines of the leader do not fit the instances, as `raftchart status` explains; ' +
+  'try again later';
+
 /** The error text that tells a user why the cluster has not reached feature level 4. */
 export const level4MissingReason =
   'the cluster reaches that level once every server has connected with raftchart 0.3 or ' +

@@ -31,6 +31,7 @@ import {
   shardCount,
   shardOfAddress,
 } from './shardMapping.js';
+import type { StoredCharts } from './storedCharts.js';
 
 interface Page {
   /** The copy-on-write generation that owns this page. Later generations copy it before writing. */
@@ -246,6 +247,7 @@ export interface StoreCounters {
   readonly release: number;
   readonly rules: number;
   readonly upgradedFrom?: number | undefined;
+  readonly charts?: StoredCharts | undefined;
   readonly tokenOffset?: number | undefined;
   /** The sequence number of the latest message that was added to the outbox. */
   readonly lastMessage?: number | undefined;
@@ -299,6 +301,8 @@ export class InstanceStore {
   release: number;
   /** The version of the step semantics; see `semanticsVersions.ts`. */
   rules: number;
+  /** The structure of the charts. Undefined until the first step at feature level 6. */
+  charts: StoredCharts | undefined;
   /** The addresses of failed instances, in the order in which this server saw them fail. */
   readonly failed = new Set<string>();
   /** The work of the current log entry; see `limits.workPerEntryMax`. Snapshots omit it. */
@@ -324,6 +328,7 @@ export class InstanceStore {
     this.#lastNumber = lastNumber;
     this.release = release;
     this.rules = rules;
+    this.charts = counters.charts;
   }
 
   /** Whether the log may use the commands and fields of feature level 4. */
@@ -334,6 +339,11 @@ export class InstanceStore {
   /** Whether the log uses version 5 of the step semantics, which bounds the cost of an entry. */
   get isBounded(): boolean {
     return supports(this.rules, 'boundedSteps');
+  }
+
+  /** Whether only the leader runs the machines, and the log holds the results of their steps. */
+  get logsResults(): boolean {
+    return supports(this.rules, 'loggedResults');
   }
 
   /** Whether the current log entry must leave its remaining optional steps to later entries. */
@@ -425,10 +435,21 @@ export class InstanceStore {
    * instance that was made of the same draft before.
    */
   change(next: NextInstance, version = this.reserveVersion(), known?: Instance): Instance {
-    const { address, text, timers, activities, failure, reason, pause, release } = next;
+    const { address, text, timers, activities, failure, reason, pause, release, layout } = next;
     this.work += workOf(next);
     this.#lastNumber = next.lastNumber;
-    const fields = { address, version, text, timers, activities, failure, reason, pause, release };
+    const fields = {
+      address,
+      version,
+      text,
+      timers,
+      activities,
+      failure,
+      reason,
+      pause,
+      release,
+      layout,
+    };
     const isKnown =
       known?.version === version && known.release === release && known.pause === pause;
     const instance = isKnown ? known : createInstance(fields);
@@ -465,6 +486,7 @@ export class InstanceStore {
       lastNumber: this.#lastNumber,
       release: this.release,
       rules: this.rules,
+      charts: this.charts,
       upgradedFrom: this.upgradedFrom,
       tokenOffset: this.tokenOffset,
       lastMessage: this.outbox.lastNumber,

@@ -46,6 +46,10 @@ export class Receipts {
     if (base !== undefined) this.#bytes = base.#bytes;
   }
 
+  get bytes(): number {
+    return this.#bytes;
+  }
+
   get(address: string, id: string): Receipt | undefined {
     const receipt = this.#byKey.get(keyOf(address, id)) ?? this.#base?.get(address, id);
     return receipt === undefined || this.#droppedFromBase.has(receipt) ? undefined : receipt;

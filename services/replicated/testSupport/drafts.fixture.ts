@@ -1,20 +1,19 @@
 /** Runs one instance through its drafts, without a cluster. Only JSON is kept between steps. */
 import type { AnyStateMachine, EventObject } from 'xstate';
-import { HostedMachine } from '../hostedMachine.js';
+import { HostedMachine } from '../evaluation/hostedMachine.js';
 import {
   beginDraft,
-  type Draft,
-  type DraftBase,
   type DraftOptions,
   removeTimer,
   stepDraft,
-} from '../instanceDraft.js';
+} from '../evaluation/instanceDraft.js';
 import type { MachineRelease, Migrate } from '../machineVersions.js';
 import { pack } from '../packing/pack.js';
 import { withErrors } from '../packing/packExtensions.js';
 import { parseState, resolveSnapshot } from '../packing/packedState.js';
 import { newestRules } from '../semanticsVersions.js';
 import type { Activity, Timer } from '../state/instance.js';
+import type { Draft, DraftBase } from '../stepResult.js';
 import { activityDelivery, type Delivery } from '../stepResult.js';
 
 export function releaseOf(

@@ -9,7 +9,7 @@ import type { InstanceUpdate } from '../changes/watchable.js';
 import { Instances } from '../instances.js';
 import { replicate } from '../replicate.js';
 import { attachSearch } from '../searchHooks.js';
-import { encodeRelease, newestRules } from '../semanticsVersions.js';
+import { newestRules } from '../semanticsVersions.js';
 import { type Stored } from '../state/commandCodec.js';
 import type { InstanceResult } from '../state/instanceCommand.js';
 
@@ -48,9 +48,9 @@ export class InstancesLog {
     return this.instances.apply(command as never, entry);
   }
 
-  /** Moves the log to the newest rules. */
+  /** Moves the log to the newest rules that work without reading ahead in a log. */
   adoptNewestRules(): this {
-    this.apply({ duty: 'upgrade', release: encodeRelease({ release: 0, rules: newestRules }) });
+    this.apply(this.instances.elected(newestRules)!);
     return this;
   }
 

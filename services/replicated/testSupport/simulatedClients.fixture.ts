@@ -14,9 +14,9 @@ import type { Law } from '../../../sim/law.js';
 import { benign } from '../../../sim/schedule.js';
 import { Simulation } from '../../../sim/simulation.js';
 import { LocalTime } from '../../../sim/time/localTime.js';
-import { HostedMachine } from '../hostedMachine.js';
+import { type ReplicatedLogic, replicatedLogic } from '../client/replicatedLogic.js';
+import { HostedMachine } from '../evaluation/hostedMachine.js';
 import { replicate } from '../replicate.js';
-import { type ReplicatedLogic, replicatedLogic } from '../replicatedLogic.js';
 
 interface ClusterOptions {
   readonly seed?: number;

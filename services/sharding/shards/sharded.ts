@@ -359,8 +359,12 @@ class Sharded<C, R, Q, A> {
     const [command] = calls.commands;
     if (command === undefined) return calls;
     try {
-      if (this.#codec.readOrder(command) !== undefined) return { commands: [undefined] };
-      return this.#transactions.callsOf(command) ?? calls;
+      if (this.#codec.readOrder(command) !== undefined)
+        return { commands: [undefined], isBarrier: true };
+      const transactionCalls = this.#transactions.callsOf(command);
+      if (transactionCalls !== undefined || this.#servesAllShards) return transactionCalls ?? calls;
+      const redirect = this.#redirectFor(this.#machine.shardsOf(command), false);
+      return redirect === undefined ? calls : { ...calls, isRejected: true };
     } catch {
       // The command is malformed, and `apply` rejects it.
       return { commands: [undefined] };

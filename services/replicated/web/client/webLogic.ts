@@ -12,8 +12,7 @@ import type {
 import type { CallOptions } from '../../../../actors/client/asyncClient.js';
 import type { RaftError } from '../../../../actors/raftError.js';
 import type { Cancel } from '../../../../actors/time/clock.js';
-import { withClusterTime } from '../../clusterTime.js';
-import { copyJson, type Packed, pack, unpack } from '../../packing/pack.js';
+import { withClusterTime } from '../../client/clusterTime.js';
 import {
   type ActorSelf,
   failureUpdate,
@@ -21,8 +20,9 @@ import {
   type ProxyUpdate,
   reportRejection,
   withoutError,
-} from '../../proxyLogic.js';
-import type { CompactedEvent, RejectedEvent } from '../../replicatedLogic.js';
+} from '../../client/proxyLogic.js';
+import type { CompactedEvent, RejectedEvent } from '../../client/replicatedLogic.js';
+import { copyJson, type Packed, pack, unpack } from '../../packing/pack.js';
 import { type Address, idOf, type VisibleChange, type VisibleState } from '../protocol.js';
 import type { HttpChannel } from './httpChannel.js';
 import { type SendQueue, timeoutMsMax } from './sendQueue.js';

@@ -5,11 +5,11 @@ import { RaftError } from '../../../../actors/raftError.js';
 import type { Clock } from '../../../../actors/time/clock.js';
 import { type WebRequest } from '../../../operations/http/httpExchange.js';
 import type { ActorConnection } from '../../changes/followChanges.js';
+import type { ReplicatedLogic } from '../../client/replicatedLogic.js';
 import { withBufferPaths } from '../../packing/bufferPaths.js';
 import { type Packed, pack } from '../../packing/pack.js';
 import type { PackedState } from '../../packing/packedState.js';
 import type { Replicated } from '../../replicate.js';
-import type { ReplicatedLogic } from '../../replicatedLogic.js';
 import { toStored } from '../../state/commandCodec.js';
 import {
   isUnsupported,

@@ -1,0 +1,19 @@
+/** Makes `snapshot.can` evaluate guards with the cluster's time instead of the client's. */
+import type { AnyMachineSnapshot, EventObject } from 'xstate';
+import { withLogTime } from '../sandbox/nondeterminismGuards.js';
+import { withStepContext } from '../sandbox/stepContext.js';
+
+/**
+ * Returns a copy of a snapshot whose `can` method evaluates guards at the time `clusterNowMs()`. A
+ * guard that uses random numbers may still decide differently in the real step.
+ */
+export function withClusterTime<S extends AnyMachineSnapshot>(
+  snapshot: S,
+  clusterNowMs: () => number,
+): S {
+  const can = (event: EventObject): boolean => {
+    const source = { at: clusterNowMs(), seed: 0, salt: '', runsOnce: true, isRandom: true };
+    return withStepContext(source, () => withLogTime(source, true, () => snapshot.can(event)));
+  };
+  return { ...snapshot, can };
+}

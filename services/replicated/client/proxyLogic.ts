@@ -1,0 +1,140 @@
+/**
+ * Implements a local XState actor that is a proxy for a replicated instance. The actor shows the
+ * snapshots that a `ProxyPort` delivers, and sends its events through that port. Servers and
+ * browsers both use this code.
+ */
+import type { AnyActorScope, AnyMachineSnapshot, EventObject } from 'xstate';
+import { observersOf } from '../../../machines/xstateInternals.js';
+import type { Unsubscribe } from '../changes/watchable.js';
+
+export type ActorSelf = AnyActorScope['self'];
+
+export interface ProxyUpdate {
+  readonly emitted: readonly EventObject[];
+  /** Returns the actor's next snapshot. The actor ends unless its status is *active*. */
+  snapshot(before: AnyMachineSnapshot): AnyMachineSnapshot;
+}
+
+export interface ProxyPort {
+  /** Subscribes to the instance's updates. Called each time a proxy actor starts. */
+  follow(self: ActorSelf, onUpdate: (update: ProxyUpdate) => void): Unsubscribe;
+  /** Sends an event. The port passes a later rejection to `reportRejection`. May throw. */
+  send(self: ActorSelf, event: EventObject): void;
+  /**
+   * Called before the actor ends with the snapshot `last`. Returns false if the actor has no
+   * pending events. Otherwise calls `done` once all of them have been applied or rejected.
+   */
+  drain(self: ActorSelf, last: AnyMachineSnapshot, done: () => void): boolean;
+}
+
+/** Events that the proxy sends to itself. The prefix keeps them apart from the user's events. */
+type InternalEvent =
+  | { readonly type: 'xstate.replicated.updated'; readonly update: ProxyUpdate }
+  | { readonly type: 'xstate.replicated.refused'; readonly rejection: EventObject }
+  | { readonly type: 'xstate.replicated.ended'; readonly snapshot: AnyMachineSnapshot }
+  | { readonly type: 'xstate.stop' };
+
+/** Implements `start` and `transition` of an actor logic, for any number of actors. */
+export class ProxyActors {
+  readonly #port: ProxyPort;
+  /** The subscription of each actor. React restarts an actor when its component remounts. */
+  readonly #subscriptions = new WeakMap<ActorSelf, Unsubscribe>();
+
+  constructor(port: ProxyPort) {
+    this.#port = port;
+  }
+
+  start(self: ActorSelf): void {
+    this.#unsubscribe(self);
+    const onUpdate = (update: ProxyUpdate) =>
+      self.send({ type: 'xstate.replicated.updated', update } as never);
+    this.#subscriptions.set(self, this.#port.follow(self, onUpdate));
+  }
+
+  transition(
+    snapshot: AnyMachineSnapshot,
+    event: EventObject,
+    scope: AnyActorScope,
+  ): AnyMachineSnapshot {
+    const internalEvent = event as InternalEvent;
+    switch (internalEvent.type) {
+      case 'xstate.replicated.updated': {
+        for (const emitted of internalEvent.update.emitted) emitLater(scope, emitted);
+        const nextSnapshot = internalEvent.update.snapshot(snapshot);
+        return nextSnapshot.status === 'active'
+          ? nextSnapshot
+          : this.#end(snapshot, nextSnapshot, scope.self);
+      }
+      case 'xstate.replicated.refused':
+        emitLater(scope, internalEvent.rejection);
+        return snapshot;
+      case 'xstate.replicated.ended':
+        return lastSnapshot(internalEvent.snapshot, scope.self);
+      case 'xstate.stop':
+        this.#unsubscribe(scope.self);
+        return { ...snapshot, status: 'stopped' } as never;
+      default:
+        try {
+          this.#port.send(scope.self, event);
+        } catch (error) {
+          reportRejection(scope.self, event, error);
+        }
+        return snapshot;
+    }
+  }
+
+  /**
+   * Ends the actor with the snapshot `last`, once all its events have been applied or rejected. It
+   * cannot end sooner, because XState removes an ended actor's listeners for `@rejected`.
+   */
+  #end(before: AnyMachineSnapshot, last: AnyMachineSnapshot, self: ActorSelf): AnyMachineSnapshot {
+    this.#unsubscribe(self);
+    const end = () => sendIfActive(self, { type: 'xstate.replicated.ended', snapshot: last });
+    return this.#port.drain(self, last, end) ? before : lastSnapshot(last, self);
+  }
+
+  #unsubscribe(self: ActorSelf): void {
+    this.#subscriptions.get(self)?.();
+    this.#subscriptions.delete(self);
+  }
+}
+
+export function failureUpdate(error: unknown): ProxyUpdate {
+  return { emitted: [], snapshot: (before) => ({ ...before, status: 'error', error }) as never };
+}
+
+/** Makes the actor emit `@rejected`, unless it has stopped and so has no listeners. */
+export function reportRejection(self: ActorSelf, event: EventObject, error: unknown): void {
+  const rejection = { type: '@rejected', event, error };
+  sendIfActive(self, { type: 'xstate.replicated.refused', rejection });
+}
+
+/**
+ * Turns an error snapshot into an active snapshot, because the instance may have been retried since
+ * the snapshot was taken. If the instance is still failed, the subscription reports the failure
+ * once the actor's observers are attached.
+ */
+export function withoutError<S extends object>(snapshot: S): S {
+  const { status } = snapshot as { readonly status?: string };
+  return status === 'error' ? { ...snapshot, status: 'active', error: undefined } : snapshot;
+}
+
+function sendIfActive(self: ActorSelf, event: InternalEvent): void {
+  if (self.getSnapshot().status === 'active') self.send(event as never);
+}
+
+function emitLater(scope: AnyActorScope, event: EventObject): void {
+  scope.defer(() => scope.emit(event as never));
+}
+
+/**
+ * Returns the actor's final snapshot, `last`. If it is an error snapshot, first gives every
+ * observer a no-op error handler. XState rethrows unobserved errors globally, so a deliberately
+ * stopped connection or a failed instance would otherwise crash every process that watches it.
+ */
+function lastSnapshot(last: AnyMachineSnapshot, self: ActorSelf): AnyMachineSnapshot {
+  if (last.status !== 'error') return last;
+  self.subscribe({ error: () => {} });
+  for (const observer of observersOf(self)) observer.error ??= () => {};
+  return last;
+}

@@ -1,0 +1,527 @@
+/**
+ * The client side of a replicated instance: XState actor logic that acts as its proxy.
+ *
+ * The actor's snapshots are the latest known states of the instance. `send` queues an event
+ * (`sendQueue.ts`) and returns nothing: a rejection is emitted as `{ type: '@rejected', event,
+ * error }`. An actor ends only after all its events have been applied or rejected.
+ *
+ * Changes and emitted events arrive in log order and at most once, whether the connection is a
+ * server, an in-process cluster or a remote client. A client that loses its server resumes from the
+ * same position at another. Entries that a local server replays at startup deliver states but no
+ * events.
+ *
+ * An actor skips to the latest state, and emits `{ type: '@compacted' }` in place of the missed
+ * events, if its server installs a snapshot, restarts, or has dropped the changes (it keeps 10,000
+ * changes or 16 MiB, across all instances). Actors fail with RAFT_STOPPED when their connection
+ * stops, and with the instance's error when the instance fails.
+ */
+
+import type {
+  ActorLogic,
+  AnyActor,
+  AnyActorScope,
+  AnyEventObject,
+  AnyMachineSnapshot,
+  AnyStateMachine,
+  EmittedFrom,
+  EventFromLogic,
+  EventObject,
+  InputFrom,
+  Snapshot,
+  SnapshotFrom,
+} from 'xstate';
+import type { CallOptions } from '../../../actors/client/asyncClient.js';
+import { RaftError } from '../../../actors/raftError.js';
+import type { ReadOptions } from '../../../actors/server.js';
+import type { Clock } from '../../../actors/time/clock.js';
+import { backoffMs, sleep } from '../../../actors/time/retry.js';
+import { historyStateIds } from '../../../machines/xstateInternals.js';
+import type { OperatorCommand } from '../activities/systemCommand.js';
+import {
+  type ActorConnection,
+  localStateOf,
+  type Subscriber,
+  subscribeToInstance,
+} from '../changes/followChanges.js';
+import type { InstanceUpdate, Unsubscribe } from '../changes/watchable.js';
+import type { HostedMachine } from '../evaluation/hostedMachine.js';
+import { type Migrations, migrateState, migrationsFrom } from '../machineVersions.js';
+import { copyJson, type Packed, pack } from '../packing/pack.js';
+import {
+  type PackedState,
+  packedChildrenOf,
+  resolveSnapshot,
+  unpackError,
+  withChildViews,
+} from '../packing/packedState.js';
+import { systemInterrupter } from '../sandbox/nodeInterrupter.js';
+import { withinTimeLimit } from '../sandbox/timeLimit.js';
+import { toStored } from '../state/commandCodec.js';
+import { addressOf } from '../state/instance.js';
+import {
+  type InstanceResult,
+  instanceEndedMessage,
+  isRejection,
+  isUnsupported,
+  level4MissingReason,
+  type ReleaseTag,
+  type SendCommand,
+  type SendResult,
+} from '../state/instanceCommand.js';
+import { withClusterTime } from './clusterTime.js';
+import { batcherOf, type EventBatcher } from './eventBatcher.js';
+import {
+  type ActorSelf,
+  failureUpdate,
+  ProxyActors,
+  type ProxyUpdate,
+  reportRejection,
+  withoutError,
+} from './proxyLogic.js';
+import { type EventBatch, rethrowRejection, SendQueue, toRejectionError } from './sendQueue.js';
+
+export interface ExecuteOptions extends CallOptions {
+  /**
+   * An idempotency key of 1 to 256 characters. A call that repeats an id is not applied again, and
+   * gets the outcome of the first call, unless that was `notDone`. Ids belong to one instance. They
+   * are kept for 24 hours, but for only ten minutes while a group has more than about 100,000.
+   */
+  readonly id?: string | undefined;
+}
+
+export interface ExecuteResult<M extends AnyStateMachine> {
+  /** The log index of the event. */
+  readonly index: number;
+  readonly snapshot: SnapshotFrom<M>;
+  /** Whether the event triggered a transition. Can be undefined during an upgrade. */
+  readonly handled: boolean | undefined;
+}
+
+export interface StartResult<M extends AnyStateMachine> {
+  readonly index: number;
+  readonly snapshot: SnapshotFrom<M>;
+  /** False if the instance existed already. The input was then ignored. */
+  readonly created: boolean;
+}
+
+/** The events that a machine emits: its declared ones, or any event if it declares none. */
+type EmittedBy<M extends AnyStateMachine> =
+  EventObject extends EmittedFrom<M> ? AnyEventObject : EmittedFrom<M>;
+
+export interface ReplicatedLogic<M extends AnyStateMachine>
+  extends ActorLogic<
+    SnapshotFrom<M>,
+    EventFromLogic<M>,
+    InputFrom<M> | undefined,
+    any,
+    EmittedBy<M> | RejectedEvent | CompactedEvent
+  > {
+  /** Creates the instance with this input, unless it already exists. */
+  // oxlint-disable-next-line typescript/no-misused-promises -- XState calls the other signature
+  start(options?: { readonly input?: InputFrom<M> } & ExecuteOptions): Promise<StartResult<M>>;
+  /** Called by XState when an actor starts. */
+  // oxlint-disable-next-line typescript/no-misused-promises -- see above
+  start(snapshot: SnapshotFrom<M>, scope: any): void;
+  /**
+   * Sends an event and resolves with the resulting state. Rejects with a `RaftError`:
+   * RAFT_APPLY_THREW if the machine throws or the instance is final.
+   */
+  execute(event: EventFromLogic<M>, options?: ExecuteOptions): Promise<ExecuteResult<M>>;
+  /**
+   * Resumes a failed instance: redelivers the event on which its machine threw, or reruns the
+   * failed activity. Rejects with RAFT_APPLY_THREW, and has no effect, if the instance fails again
+   * or had not failed.
+   */
+  retry(
+    options?: CallOptions,
+  ): Promise<{ readonly index: number; readonly snapshot: SnapshotFrom<M> }>;
+  /**
+   * Removes the instance in any state, with its timers and activities. The next event for its key
+   * creates a new one.
+   */
+  forget(options?: CallOptions): Promise<void>;
+  /**
+   * Reads the instance, linearizably unless the consistency is *local*. Returns the initial state
+   * if the instance does not exist. To start an actor at the current state, pass the result to
+   * `createActor` as the `snapshot` option.
+   */
+  read(options?: ReadOptions): Promise<SnapshotFrom<M>>;
+  /** Like `read`, but resolves with undefined if the instance does not exist. */
+  find(options?: ReadOptions): Promise<SnapshotFrom<M> | undefined>;
+  /** Converts a state from a raw command, query or watch to a snapshot, migrating it if needed. */
+  resolve(state: PackedState, tag?: ReleaseTag): SnapshotFrom<M>;
+  /** Whether the instance has been created and has not been removed. */
+  exists(options?: ReadOptions): Promise<boolean>;
+}
+
+export interface ReplicatedLogicOptions {
+  readonly connection: ActorConnection;
+  readonly hosted: Pick<HostedMachine, 'name' | 'begin'>;
+  /** The user's original machine. */
+  readonly machine: AnyStateMachine;
+  readonly key: string;
+  /** The version of the machines that this process has, with its migration function. */
+  readonly release: Migrations;
+  /** The clock to use. Default: the connection's clock, or else the system clock. */
+  readonly clock?: Clock;
+}
+
+/** Creates the actor logic for one instance. Any number of actors may share it. */
+export function replicatedLogic<M extends AnyStateMachine>(
+  options: ReplicatedLogicOptions,
+): ReplicatedLogic<M> {
+  return new InstanceProxy(options).logic() as unknown as ReplicatedLogic<M>;
+}
+
+/**
+ * How long a command waits for feature level 4, and how often it is retried meanwhile, in ms. A new
+ * cluster reaches that level when its last server has connected.
+ */
+const featureLevelWaitMs = 5_000;
+
+class InstanceProxy {
+  readonly #options: ReplicatedLogicOptions;
+  readonly #clock: Clock;
+  readonly #batcher: EventBatcher;
+  readonly #sendQueues = new WeakMap<ActorSelf, SendQueue>();
+  /** How far the cluster's time was ahead of the local clock in the latest response, in ms. */
+  #clockOffsetMs = 0;
+  /** The instance's version after the last `retry` or `forget`. Older updates are ignored. */
+  #versionMin = 0;
+
+  constructor(options: ReplicatedLogicOptions) {
+    this.#options = options;
+    this.#batcher = batcherOf(options.connection);
+    this.#clock = options.clock ?? this.#batcher.clock;
+  }
+
+  logic() {
+    const { machine } = this.#options;
+    const actors = new ProxyActors({
+      follow: (self, onUpdate) => this.#follow(self, onUpdate),
+      send: (self, event) => this.#sendQueueOf(self).send(event),
+      drain: (self, last, done) => this.#drain(self, last, done),
+    });
+    return {
+      config: machine.config,
+      implementations: machine.implementations,
+      transition: actors.transition.bind(actors),
+      getInitialSnapshot: (_: unknown, input: unknown) => this.#initialSnapshot(input),
+      // XState calls `start` with a snapshot and a scope. Users call it with options.
+      start: (options?: object, scope?: AnyActorScope) =>
+        scope?.self === undefined ? this.#begin(options) : actors.start(scope.self),
+      getPersistedSnapshot: (snapshot: AnyMachineSnapshot) => toPersistedSnapshot(snapshot),
+      // A snapshot from `read` is already resolved; a persisted one must be unpacked.
+      restoreSnapshot: (state: object) =>
+        withoutError('machine' in state ? state : this.#resolve(fromPersistedSnapshot(state))),
+      execute: (event: EventObject, options?: ExecuteOptions) => this.#execute(event, options),
+      retry: async (callOptions?: CallOptions) => {
+        const result = await this.#executeOperatorCommand('retry', callOptions);
+        return { index: result.index, snapshot: this.#resolveServerState(result.snapshot, result) };
+      },
+      forget: async (callOptions?: CallOptions) => {
+        await this.#executeOperatorCommand('forget', callOptions);
+      },
+      read: async (options?: ReadOptions) =>
+        (await this.#find(options)) ?? this.#snapshotBeforeStart(undefined),
+      resolve: (state: PackedState, tag: ReleaseTag = {}) => this.#resolveServerState(state, tag),
+      find: (options?: ReadOptions) => this.#find(options),
+      exists: async (options?: ReadOptions) => (await this.#query(options)) !== undefined,
+    };
+  }
+
+  #query(options?: ReadOptions) {
+    this.#batcher.flush();
+    return this.#options.connection.query(this.#instanceQuery() as never, options);
+  }
+
+  async #find(options?: ReadOptions): Promise<AnyMachineSnapshot | undefined> {
+    const view = await this.#query(options);
+    return view && this.#resolveServerState(view.snapshot, view);
+  }
+
+  async #begin({ input, ...options }: { readonly input?: unknown } & ExecuteOptions = {}) {
+    const start = input === undefined ? {} : { input: pack(input, 'input') };
+    const result = await this.#executeWhenSupported({ events: [], start }, options);
+    const { index, created = false } = result;
+    return { index, snapshot: this.#snapshotAfter(result), created };
+  }
+
+  async #execute(event: EventObject, options?: ExecuteOptions) {
+    const packed = pack(event, 'event');
+    if (options?.id === undefined) {
+      const result = await this.#executeEvent(packed, options);
+      return {
+        index: result.index,
+        snapshot: this.#snapshotAfter(result),
+        handled: result.handled,
+      };
+    }
+    const result = await this.#executeWhenSupported({ events: [packed] }, options);
+    // `outcomes` is empty if this idempotency key was first used for a `start` call.
+    const [outcome = { handled: false }] = result.outcomes;
+    if ('error' in outcome) throw toRejectionError(outcome);
+    return { index: result.index, snapshot: this.#snapshotAfter(result), ...outcome };
+  }
+
+  #snapshotAfter(result: InstanceResult | SendResult): AnyMachineSnapshot {
+    if (result.snapshot === undefined) return this.#snapshotBeforeStart(undefined);
+    return this.#resolveServerState(result.snapshot, result);
+  }
+
+  #toProxyUpdate(update: InstanceUpdate): ProxyUpdate {
+    const { state, emitted, rejected, isCompacted } = update;
+    return {
+      emitted: [
+        ...(isCompacted === true ? [{ type: '@compacted' }] : []),
+        ...emitted,
+        ...(rejected === undefined ? [] : [{ ...rejected, type: '@rejected' }]),
+      ],
+      snapshot: (before) =>
+        state === undefined
+          ? this.#removedSnapshot(before)
+          : this.#resolveServerState(state, update),
+    };
+  }
+
+  /** Called when an actor ends. Rejects its queued events, and waits for those in flight. */
+  #drain(self: ActorSelf, last: AnyMachineSnapshot, done: () => void): boolean {
+    const queue = this.#sendQueues.get(self);
+    if (queue === undefined || queue.isIdle) return false;
+    const { hosted, key } = this.#options;
+    const {
+      error = toRejectionError({ error: instanceEndedMessage(addressOf(hosted.name, key)) }),
+    } = last;
+    queue.close(error as Error, done);
+    return true;
+  }
+
+  /** Builds the last snapshot for an instance that was removed before its final state was seen. */
+  #removedSnapshot(before: AnyMachineSnapshot): AnyMachineSnapshot {
+    const { hosted, key } = this.#options;
+    const error = new Error(
+      `${hosted.name}/${key} was removed before this actor saw its final state`,
+    );
+    return { ...before, status: 'error', error } as never;
+  }
+
+  #sendQueueOf(self: ActorSelf): SendQueue {
+    let queue = this.#sendQueues.get(self);
+    if (queue !== undefined) return queue;
+    // The queue ignores the states in responses, as the subscription delivers states in order.
+    queue = new SendQueue({
+      address: addressOf(this.#options.hosted.name, this.#options.key),
+      execute: (batch) => this.#executeQueued(batch),
+      onRejected: (event, error) => reportRejection(self, event, error),
+    });
+    this.#sendQueues.set(self, queue);
+    return queue;
+  }
+
+  #executeQueued(batch: EventBatch): Promise<Partial<SendResult>> {
+    if (batch.start !== undefined) return this.#executeWhenSupported(batch, {});
+    return batch.events.length > 1
+      ? this.#executeBatch(batch)
+      : this.#executeEvent(batch.events[0]!);
+  }
+
+  #executeEvent(event: Packed, options?: CallOptions): Promise<InstanceResult> {
+    const { hosted, key, release } = this.#options;
+    const command = { machine: hosted.name, key, event: event as never, release: release.version };
+    const execute = () => this.#batcher.executeEvent(command, options);
+    return execute().then(this.#updateClockOffset, (error) =>
+      this.#retryUntilSupported(error, execute, options),
+    );
+  }
+
+  #executeBatch(batch: EventBatch, { id, ...options }: ExecuteOptions = {}): Promise<SendResult> {
+    const command: SendCommand = {
+      kind: 'send',
+      ...this.#instanceQuery(),
+      ...batch,
+      ...(id === undefined ? {} : { id }),
+      release: this.#options.release.version,
+    };
+    return this.#batcher
+      .executeUnbatched<SendResult>(toStored(command), options)
+      .then(this.#updateClockOffset, rethrowRejection);
+  }
+
+  #executeWhenSupported(batch: EventBatch, options: ExecuteOptions): Promise<SendResult> {
+    const execute = () => this.#executeBatch(batch, options);
+    return execute().catch((error) => this.#retryUntilSupported(error, execute, options));
+  }
+
+  /** Retries until a timeout while the cluster lacks feature level 4. Rethrows other errors. */
+  async #retryUntilSupported<R>(error: unknown, execute: () => Promise<R>, options?: CallOptions) {
+    const deadlineMs = this.#clock.monotonicMs() + (options?.timeoutMs ?? featureLevelWaitMs);
+    let cause = error;
+    while (isUnsupported(cause) && this.#clock.monotonicMs() < deadlineMs) {
+      await sleep(this.#clock, backoffMs('proposal'));
+      try {
+        return await execute();
+      } catch (nextError) {
+        cause = nextError;
+      }
+    }
+    // Explain the error if the cluster lacks the `send` command. Other errors are clear.
+    if (!isRejection(cause, 'noSendCommand')) rethrowRejection(cause);
+    const reason = `input and ids need feature level 4: ${level4MissingReason}`;
+    throw new RaftError('RAFT_VERSION', 'notDone', reason, { cause });
+  }
+
+  readonly #updateClockOffset = <R extends { readonly at?: number }>(result: R): R => {
+    if (result.at !== undefined) this.#clockOffsetMs = result.at - this.#clock.wallMs();
+    return result;
+  };
+
+  async #executeOperatorCommand(
+    kind: OperatorCommand['kind'],
+    callOptions?: CallOptions,
+  ): Promise<InstanceResult> {
+    const command = toStored({ kind, ...this.#instanceQuery() });
+    const result = await this.#batcher.executeUnbatched<InstanceResult>(command, callOptions);
+    this.#versionMin = result.version;
+    return result;
+  }
+
+  #follow(self: ActorSelf, onUpdate: (update: ProxyUpdate) => void): Unsubscribe {
+    const { connection } = this.#options;
+    const subscriber: Subscriber = {
+      onUpdate: (update) => {
+        // Ignore older updates: a lagging server may still report a failure that `retry` or
+        // `forget` has already resolved.
+        if (update.version >= this.#versionMin) onUpdate(this.#toProxyUpdate(update));
+      },
+      onStopped: (error) => onUpdate(failureUpdate(error)),
+    };
+    const cancel = subscribeToInstance(connection, this.#instanceQuery(), this.#clock, subscriber);
+    const { input } = (self as AnyActor).options;
+    if (input === undefined) return cancel;
+    try {
+      this.#sendQueueOf(self).start(copyJson(pack(input, 'input')));
+    } catch (error) {
+      subscriber.onStopped(error as RaftError);
+    }
+    return cancel;
+  }
+
+  #instanceQuery() {
+    const { hosted, key } = this.#options;
+    return { machine: hosted.name, key };
+  }
+
+  #initialSnapshot(input: unknown): AnyMachineSnapshot {
+    const localState = localStateOf(this.#options.connection, this.#instanceQuery());
+    return localState?.state === undefined
+      ? this.#snapshotBeforeStart(input)
+      : withoutError(this.#resolveServerState(localState.state, localState));
+  }
+
+  /** Returns the initial state. Its context is empty if computing it would require input. */
+  #snapshotBeforeStart(input: unknown): AnyMachineSnapshot {
+    const { hosted, key } = this.#options;
+    const givenInput = input === undefined ? undefined : { value: input };
+    try {
+      return this.#resolve(hosted.begin(key, this.#stepContext(), givenInput).state);
+    } catch (error) {
+      if (input !== undefined) throw error;
+      return this.#resolve({ status: 'active', value: {}, context: {} });
+    }
+  }
+
+  #clusterNowMs(): number {
+    return this.#clock.wallMs() + this.#clockOffsetMs;
+  }
+
+  #stepContext() {
+    return { at: this.#clusterNowMs(), seed: 0, runsOnce: true };
+  }
+
+  /** Converts a server's state to a snapshot, migrating it if the server's machine is older. */
+  #resolveServerState(state: PackedState, { release: from = 1 }: ReleaseTag): AnyMachineSnapshot {
+    const { hosted, key, release } = this.#options;
+    if (migrationsFrom(release, from).length === 0) return this.#resolve(state);
+    const versionedState = { address: addressOf(hosted.name, key), state, from };
+    const { stepTimeoutMs = Number.POSITIVE_INFINITY } = release;
+    const migrate = () => migrateState(release, versionedState, this.#stepContext());
+    return this.#resolve(withinTimeLimit(systemInterrupter(), stepTimeoutMs, migrate));
+  }
+
+  #resolve(state: PackedState): AnyMachineSnapshot {
+    const { machine, hosted, key, release } = this.#options;
+    try {
+      const snapshot = withClusterTime(resolveSnapshot(machine, state), () => this.#clusterNowMs());
+      if (state.status !== 'error') return snapshot;
+      return { ...snapshot, error: unpackError(snapshot.error) } as never;
+    } catch (cause) {
+      const { version } = release;
+      const subject = `${hosted.name}/${key} is in a state that version ${version} of the machines`;
+      const message = `${subject} does not have: ${(cause as Error).message}`;
+      throw new RaftError('RAFT_VERSION', 'done', message, { cause });
+    }
+  }
+}
+
+/** Emitted when the actor has missed changes and skipped to the instance's latest state. */
+export interface CompactedEvent {
+  readonly type: '@compacted';
+}
+
+/**
+ * Emitted when an event is rejected. Only the actor that sent the event emits it. If the event came
+ * from a timer or an activity, all actors of the instance emit it.
+ */
+export interface RejectedEvent {
+  readonly type: '@rejected';
+  readonly event: EventObject;
+  readonly error: Error;
+}
+
+interface PersistedSnapshot extends Omit<PackedState, 'context' | 'output' | 'history'> {
+  readonly context: unknown;
+  readonly output: unknown;
+  readonly children: object;
+  readonly historyValue: Readonly<Record<string, readonly { readonly id: string }[]>>;
+}
+
+/**
+ * Implements `getPersistedSnapshot` in XState's format, so `createActor` accepts the result with
+ * either the replicated logic or the plain machine. Its `toJSON` packs the context losslessly.
+ */
+function toPersistedSnapshot(snapshot: AnyMachineSnapshot): Snapshot<unknown> {
+  const { status, value, context, output } = snapshot;
+  const { error } = snapshot as { readonly error?: unknown };
+  const history = Object.entries(historyStateIds(snapshot));
+  const fields = {
+    status,
+    value: value as Packed,
+    context: context as unknown,
+    output: output as unknown,
+    error: (error instanceof Error ? error.message : error) as Packed,
+    children: {},
+    ...packedChildrenOf(snapshot),
+    historyValue: Object.fromEntries(
+      history.map(([id, states]) => [id, states.map((stateId) => ({ id: stateId }))]),
+    ),
+  } satisfies PersistedSnapshot;
+  const toJSON = () => ({ ...fields, ...packedValues(fields) });
+  return Object.defineProperty(fields, 'toJSON', { value: toJSON }) as unknown as Snapshot<unknown>;
+}
+
+/** Also accepts snapshots that were parsed from JSON or written by release 0.1.0. */
+function fromPersistedSnapshot(state: object): PackedState {
+  const { children: _, historyValue, ...rest } = state as PersistedSnapshot;
+  if (historyValue === undefined) return state as PackedState;
+  const history = historyStateIds({ historyValue });
+  // A snapshot that still has `toJSON` was never serialized, so its values must be encoded now.
+  const values = Object.hasOwn(state, 'toJSON') ? packedValues(rest) : rest;
+  return { ...rest, ...values, history } as PackedState;
+}
+
+function packedValues({ context, output }: Pick<PersistedSnapshot, 'context' | 'output'>) {
+  const packed = { context: pack(context, 'context', withChildViews) };
+  return output === undefined
+    ? packed
+    : { ...packed, output: pack(output, 'output', withChildViews) };
+}

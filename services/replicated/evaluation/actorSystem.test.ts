@@ -1,0 +1,203 @@
+import { describe, expect, it } from 'vitest';
+import {
+  assign,
+  createActor,
+  createMachine,
+  emit,
+  enqueueActions,
+  fromCallback,
+  fromPromise,
+  sendParent,
+  sendTo,
+  spawnChild,
+  stopChild,
+} from 'xstate';
+import { createTestCluster } from '../../../testing/createTestCluster.js';
+import { activity } from '../activities/activity.js';
+import { withClusterTime } from '../client/clusterTime.js';
+import { replicate } from '../replicate.js';
+import { type Delivery, unpackActivityInput } from '../stepResult.js';
+import { DraftedInstance, releaseOf } from '../testSupport/drafts.fixture.js';
+import { HostedMachine } from './hostedMachine.js';
+
+const machineOf = (config: object, actors: object = {}) =>
+  createMachine(config as never, { actors } as never);
+const instanceOf = (config: object, actors?: object, rules?: number) =>
+  new DraftedInstance(releaseOf(machineOf(config, actors)), rules);
+const go = { type: 'go' };
+
+it('children, with their timers and activities, survive the loss of the leader', async () => {
+  let chargeCount = 0;
+  const charge = fromPromise(async () => ++chargeCount);
+  const parcel = machineOf(
+    {
+      context: ({ input }: any) => input,
+      initial: 'packing',
+      states: {
+        packing: { after: { 5000: 'charging' } },
+        charging: {
+          invoke: { src: 'charge', onDone: 'there' },
+          exit: sendParent({ type: 'paid' }),
+        },
+        there: { type: 'final' },
+      },
+      output: ({ context }: any) => context.sku,
+    },
+    { charge },
+  );
+  const onDone = { target: 'over', actions: assign({ sku: ({ event }: any) => event.output }) };
+  const shipping = {
+    invoke: { id: 'parcel', src: 'parcel', input: { sku: 'tea' }, onDone },
+    on: { paid: { actions: assign({ isPaid: true }) } },
+  };
+  const order = machineOf({ initial: 'shipping', states: { shipping, over: {} } }, { parcel });
+  const machines = replicate({ order }, { effects: 'leader' });
+  const cluster = createTestCluster({ seed: 1, stateMachine: machines });
+  const logic = machines.actor(cluster, 'order', '7');
+  const { snapshot } = await cluster.settled(logic.execute(go));
+  expect(snapshot.children['parcel']!.getSnapshot().matches('packing')).toBe(true);
+  cluster.crash(cluster.leader()!);
+  await cluster.advance(10_000);
+  expect((await cluster.settled(logic.read())).context).toEqual({ sku: 'tea', isPaid: true });
+  expect(chargeCount).toBe(1);
+});
+
+describe('a step is refused if', () => {
+  const echo = machineOf({ on: { go: { actions: sendParent(go) } } });
+  const nesting: Record<string, unknown> = {};
+  nesting['self'] = machineOf({ entry: spawnChild('self', { id: 'inner' }) }, nesting);
+  const stranger = createActor(echo);
+  const keeping = machineOf({ context: () => ({ run: () => 1 }) });
+  const many = enqueueActions(({ enqueue }: any) => {
+    for (let n = 0; n <= 1_000; n++) enqueue.spawnChild('echo', { id: `${n}` });
+  });
+
+  it.each<[string, unknown, string]>([
+    ['actors send each other events forever', sendTo('echo', go), 'more than 10000 events'],
+    ['children nest forever', spawnChild('self', { id: 'c' }), 'nested more than 64 deep'],
+    ['it spawns too many children', many, 'more than 1000 children'],
+    ['it sends to a foreign actor', sendTo(stranger, go), 'not an actor of this instance'],
+    [
+      'a context of a child is not data',
+      spawnChild('keeping', { id: 'c' }),
+      'child c: context.run',
+    ],
+    [
+      'it spawns logic that has no name',
+      assign(({ spawn }: any) => ({ ref: spawn(machineOf({})) })),
+      'list it in setup({ actors })',
+    ],
+    [
+      'it emits a reference',
+      emit(({ self }) => ({ type: 'here', self })),
+      'an actor reference cannot leave its instance',
+    ],
+  ])('%s, and the next step works', (_, actions, message) => {
+    const on = { go: { actions }, count: { actions: assign({ n: 1 }) } };
+    const actors = { echo, keeping, ...nesting };
+    const instance = instanceOf({ invoke: { id: 'echo', src: 'echo' }, on }, actors);
+    expect(() => instance.send(go)).toThrow(message);
+    expect(instance.send({ type: 'count' }).state.context).toEqual({ n: 1 });
+  });
+
+  it.each([
+    ['a plain function', enqueueActions(({ enqueue }) => enqueue(() => {}))],
+    ['a promise', assign(({ spawn }: any) => ({ ref: spawn('work') }))],
+  ])('it runs %s without the effects option, even in a child with onError', (_, entry) => {
+    const child = machineOf({ entry }, { work: fromPromise(async () => 1) });
+    const machine = machineOf({ invoke: { src: child, onError: {} } });
+    const hosted = new HostedMachine({ name: 'm', machine, input: () => ({}), traps: true });
+    expect(() => hosted.begin('k', { at: 0, seed: 0 })).toThrow("effects: 'leader'");
+  });
+});
+
+describe('the state of an instance', () => {
+  it('gives children without an id one that is never used again, and drops ended children', () => {
+    const spawn = assign(({ spawn }: any) => ({ ref: spawn('child') }));
+    const stop = [stopChild(({ context }: any) => context.ref), assign({ ref: null })];
+    const on = { go: { actions: spawn }, stop: { actions: stop } };
+    const instance = instanceOf({ on }, { child: machineOf({}) });
+    const ids = [1, 2].map(() => {
+      instance.send(go);
+      const { id } = instance.snapshot.context.ref;
+      expect(instance.send({ type: 'stop' }).state.actors).toBeUndefined();
+      return id;
+    });
+    expect(ids).toEqual(['x:1', 'x:2']);
+  });
+
+  it('keeps an error with its class, data and cause', () => {
+    const cause = Object.assign(new Error('inner'), { status: 409, socket: new WeakMap() });
+    const actions = assign({ error: () => new TypeError('outer', { cause }) });
+    const instance = instanceOf({ on: { go: { actions } } });
+    instance.send(go);
+    const { error } = instance.snapshot.context;
+    expect(error).toBeInstanceOf(TypeError);
+    expect([error.message, error.cause.message, { ...error.cause }]).toEqual([
+      'outer',
+      'inner',
+      { status: 409 },
+    ]);
+  });
+
+  it('continues an activity that began under rules 2', () => {
+    const invoke = { src: activity(async () => 1), onDone: '.over' };
+    const config = { initial: 'busy', states: { busy: {}, over: {} }, invoke };
+    const instance = instanceOf({ ...config, on: { go: { actions: assign({ n: 1 }) } } }, {}, 2);
+    const { number } = instance.stored.activities[0]!;
+    instance.rules = 4;
+    expect(instance.send(go).activities).toMatchObject([{ number, actor: 1 }]);
+    expect(instance.report(instance.stored.activities[0]!, 'done').state.value).toBe('over');
+  });
+});
+
+it.each([2, 4])('under rules %i, a step tells whether a transition took the event', (rules) => {
+  const on = { quiet: {}, guarded: { guard: () => false }, go: { actions: assign({ n: 1 }) } };
+  const instance = instanceOf({ on }, {}, rules);
+  const types = ['quiet', 'guarded', 'go', 'unknown'];
+  expect(types.map((type) => instance.send({ type }).handled)).toEqual([true, false, true, false]);
+});
+
+it('what plain actions and activities send through references becomes a delivery', () => {
+  const sent: Delivery[] = [];
+  const send = (delivery: Delivery) => sent.push(delivery);
+  const instance = instanceOf(
+    {
+      context: ({ spawn }: any) => ({ ref: spawn('child') }),
+      invoke: { src: fromCallback(() => {}), input: ({ self }: any) => ({ parent: self }) },
+      entry: ({ context }: any) => context.ref.send(go),
+    },
+    { child: machineOf({ on: { go: { actions: assign({ n: 1 }) } } }) },
+  );
+  const { effects, activities } = instance.draft;
+  for (const effect of effects) effect(send);
+  (unpackActivityInput(activities[0]!.input, send) as any).parent.send(go);
+  expect(sent).toEqual([{ event: go, to: 1 }, { event: go }]);
+  instance.deliver(sent[0]!);
+  expect(instance.snapshot.context.ref.getSnapshot().context).toEqual({ n: 1 });
+});
+
+it('the initial context and the first event of one entry draw different values', () => {
+  const draw = () => [crypto.randomUUID(), Math.random()];
+  const machine = machineOf({
+    context: () => ({ first: draw() }),
+    on: { go: { actions: assign({ second: draw }) } },
+  });
+  const hosted = new HostedMachine({ name: 'm', machine, input: () => ({}), traps: undefined });
+  const stepContext = { at: 5, seed: 1 };
+  const run = () =>
+    hosted.step(hosted.begin('', stepContext).state, go, stepContext)!.state.context;
+  const { first, second } = run() as { first: unknown[]; second: unknown[] };
+  expect(new Set([...first, ...second]).size).toBe(4);
+  expect(run()).toEqual({ first, second });
+});
+
+it('can() evaluates guards at the time of the cluster', () => {
+  const { snapshot } = instanceOf({
+    on: { go: { guard: () => Date.now() < 500, actions: assign({}) } },
+  });
+  expect([499, 500].map((ms) => withClusterTime(snapshot, () => ms).can(go))).toEqual([
+    true,
+    false,
+  ]);
+});

@@ -1,0 +1,80 @@
+/**
+ * Keeps slow steps from deposing one leader after another.
+ *
+ * A leader is silent while it runs a step, and cannot know beforehand that the step is slow. So the
+ * first slow step may cause an election. After an election, and for a while after a slow step, slow
+ * steps are expected: the leader warns its followers before it runs steps, and they tolerate its
+ * silence for a bounded time. That costs round trips, and delays a failover by that time at most.
+ */
+import type { UpcomingEntry } from '../../../actors/applying/logAhead.js';
+import { limits } from '../sandbox/limits.js';
+import type { GateHost, Rehearsal } from './rehearsal.js';
+
+/** A rehearsal that takes longer is slow, in ms. It is half of the default election timeout. */
+const slowMs = 100;
+/** How long slow steps are expected after one, and after an election, in ms of log time. */
+const afterSlowStepMs = 60_000;
+const afterElectionMs = 3_000;
+/** The tolerated silence, as a multiple of a step's limit. It doubles with each lost leader. */
+const silenceFactor = 4;
+const doublingsMax = 4;
+
+export class SlowSteps {
+  readonly #host: GateHost;
+  #term = 0;
+  #expectedUntilMs = Number.NEGATIVE_INFINITY;
+  /** What the follower is waiting for, and until when in monotonic ms. */
+  #wait: { readonly index: number; readonly term: number; readonly untilMs: number } | undefined;
+
+  constructor(host: GateHost) {
+    this.#host = host;
+  }
+
+  /** Call it for each entry that is about to be applied. */
+  onEntry({ term, stampMs }: UpcomingEntry): void {
+    if (term === this.#term) return;
+    this.#term = term;
+    if (this.#host.getStore().version > 0) this.#expect(stampMs + afterElectionMs);
+  }
+
+  onSlowEntry({ stampMs }: UpcomingEntry): void {
+    this.#expect(stampMs + afterSlowStepMs);
+  }
+
+  /** Call it after a rehearsal that began with `entry`. Returns whether it was slow. */
+  onRehearsed({ elapsedMs, running }: Rehearsal, entry: UpcomingEntry): boolean {
+    if (elapsedMs < slowMs && running === undefined) return false;
+    this.onSlowEntry(entry);
+    this.#host.log.excusePause();
+    return true;
+  }
+
+  areExpected({ term, stampMs }: UpcomingEntry): boolean {
+    const { log, interrupter } = this.#host;
+    const isLikely = stampMs < this.#expectedUntilMs || term < log.term();
+    return isLikely && interrupter !== undefined && log.hasPeers();
+  }
+
+  /** Returns how long the leader may be silent while it runs the steps of an entry, in ms. */
+  silenceMsFor({ term }: UpcomingEntry): number {
+    const { log, releases } = this.#host;
+    const { upgradeTimeoutMs: ms } = releases;
+    const limitMs = Math.max(limits.stepTimeoutMs, Number.isFinite(ms) ? ms : 0);
+    return (
+      silenceFactor * limitMs * 2 ** Math.min(doublingsMax, Math.max(0, log.term() - term - 1))
+    );
+  }
+
+  /** On a follower: excuses the leader for `ms` from the first call with this `index`. */
+  tolerate(index: number, ms: number): void {
+    const { log } = this.#host;
+    const [nowMs, term] = [log.clock.monotonicMs(), log.term()];
+    if (this.#wait?.index !== index || this.#wait.term !== term)
+      this.#wait = { index, term, untilMs: nowMs + ms };
+    if (nowMs < this.#wait.untilMs) log.excusePause();
+  }
+
+  #expect(untilMs: number): void {
+    this.#expectedUntilMs = Math.max(this.#expectedUntilMs, untilMs);
+  }
+}

@@ -1,0 +1,93 @@
+/** Deterministic time and randomness for replicated machines, derived from the log entry. */
+
+import { systemRandom } from '../../../actors/random.js';
+import { systemClock } from '../../../actors/time/clock.js';
+
+/** The time and the random seed that a replicated machine sees while it processes one event. */
+export interface StepContext {
+  /** Log time, in ms since the Unix epoch. */
+  readonly at: number;
+  readonly seed: number;
+  /** True in the simulator, where the checks for nondeterminism are enabled by default. */
+  readonly isSimulated?: boolean;
+  /**
+   * Whether no other server and no replay must reproduce the result. Outside the simulator, such a
+   * step gets real random values.
+   */
+  readonly runsOnce?: boolean;
+  /** Called with the transitions of each microstep. The search measures coverage with it. */
+  readonly onTransitions?: ((transitions: readonly unknown[]) => void) | undefined;
+}
+
+const clock = systemClock();
+const platformRandom = systemRandom();
+const twoTo32 = 2 ** 32;
+
+let currentContext: StepContext | undefined;
+let drawCount = 0;
+
+/**
+ * Returns the time in ms since the Unix epoch: the timestamp of the log entry during a step of a
+ * replicated machine, and the system time elsewhere.
+ *
+ * @example
+ * ```ts
+ * import { now, random, replicate } from 'raftchart';
+ * import { createMachine } from 'xstate';
+ *
+ * const ticket = createMachine({ context: () => ({ boughtAtMs: now(), wins: random() < 0.1 }) });
+ * export const machines = replicate({ ticket });
+ * ```
+ */
+export function now(): number {
+  return currentContext === undefined ? clock.wallMs() : currentContext.at;
+}
+
+/**
+ * Returns a number in [0, 1). During a step of a replicated machine, the number derives from the
+ * log entry, the instance and the count of earlier calls. It can therefore be predicted from the
+ * log. Outside a step, the number comes from the platform's randomness.
+ */
+export function random(): number {
+  if (currentContext === undefined) return platformRandom.integer(twoTo32, 'random') / twoTo32;
+  let x = (currentContext.seed + Math.imul(++drawCount, 0xc2b2ae35)) >>> 0;
+  x = Math.imul(x ^ (x >>> 16), 0x21f0aaad);
+  x = Math.imul(x ^ (x >>> 15), 0x735a2d97);
+  return ((x ^ (x >>> 15)) >>> 0) / twoTo32;
+}
+
+export function withStepContext<T>(context: StepContext, step: () => T): T {
+  const outerContext = currentContext;
+  const outerDrawCount = drawCount;
+  currentContext = context;
+  drawCount = 0;
+  try {
+    return step();
+  } finally {
+    currentContext = outerContext;
+    drawCount = outerDrawCount;
+  }
+}
+
+export function reportTransitions(transitions: readonly unknown[]): void {
+  currentContext?.onTransitions?.(transitions);
+}
+
+/** Ends a step that was interrupted. */
+export function resetStepContext(): void {
+  currentContext = undefined;
+  drawCount = 0;
+}
+
+/**
+ * Derives a step's random seed from the instance's address. `stepNumber` is the log index of the
+ * event, or the negated number of the timer or activity that caused the step.
+ */
+export function seedOf(stepNumber: number, address: string): number {
+  let seed =
+    Math.imul(stepNumber | 0, 0x9e3779b1) ^ Math.imul((stepNumber / twoTo32) | 0, 0x85ebca6b);
+  for (let index = 0; index < address.length; index++) {
+    seed = Math.imul(seed ^ address.charCodeAt(index), 0x01000193);
+  }
+  return seed >>> 0;
+}

@@ -1,0 +1,330 @@
+/**
+ * The snapshot format of instances. Servers that have applied the same entries write the same
+ * bytes, apart from the error messages of failed instances. A snapshot is written in chunks of
+ * about 64 KiB, and consists of UTF-8 lines:
+ *
+ * - a header: `{"format":"raftchart instances","formatVersion":1,"version":…,"lastNumber":…,
+ *   "release":…,"size":…}`, where `release` also encodes the rules (`semanticsVersions.ts`)
+ *   From feature level 6 on, the format version is 2, and the header has the field `charts`.
+ * - one line per instance: its address, version and metadata as JSON, a tab, and its state as JSON
+ * - from feature level 4 on, one line per receipt, waiting message and message watermark, as an
+ *   object with that one field
+ * - from feature level 5 on, one such line per history, which depends on the option `history`
+ * - a trailer: `{"digest":"…"}`, the digest of all instances
+ */
+
+import type { IncrementalRestore } from '../../../actors/applying/stateMachine.js';
+import { supports } from '../../../actors/capabilities.js';
+import { encoder } from '../../../actors/wire/utf8.js';
+import type { Releases } from '../machineVersions.js';
+import type { Packed } from '../packing/pack.js';
+import { decodeRelease, encodeRelease } from '../semanticsVersions.js';
+import { isStoredHistory } from './histories.js';
+import {
+  type Activity,
+  createInstance,
+  emptyList,
+  formatDigest,
+  type Instance,
+  isCount,
+  parseAddress,
+  serializeHeader,
+  type Timer,
+} from './instance.js';
+import { type FrozenInstanceStore, InstanceStore, type StoreCounters } from './instanceStore.js';
+import { isNumberedMessage, isWatermark } from './outbox.js';
+import type { Receipt } from './receipts.js';
+import { type PackedCharts, StoredCharts } from './storedCharts.js';
+
+const format = 'raftchart instances';
+const formatVersionMax = 2;
+const chunkLength = 64 * 1024;
+/** The maximum length of a line. It is high because timers' events can be as large as commands. */
+const lineBytesMax = 512 * 1024 * 1024;
+
+/** Serializes the instances lazily, in chunks. An instance is never split across chunks. */
+export function writeInstancesSnapshot(view: FrozenInstanceStore): Iterable<Uint8Array> {
+  return { [Symbol.iterator]: () => snapshotChunks(view) };
+}
+
+function* snapshotChunks(view: FrozenInstanceStore): Generator<Uint8Array> {
+  let chunk = '';
+  for (const line of snapshotLines(view)) {
+    chunk += line;
+    if (chunk.length < chunkLength) continue;
+    yield encoder.encode(chunk);
+    chunk = '';
+  }
+  yield encoder.encode(chunk);
+}
+
+function* snapshotLines(store: FrozenInstanceStore): Generator<string> {
+  const { table, version, lastNumber } = store;
+  const { size } = table;
+  const release = encodeRelease(store);
+  const formatVersion = supports(store.rules, 'loggedResults') ? 2 : 1;
+  const charts = store.charts?.packed;
+  const header = { format, formatVersion, version, lastNumber, release, size, charts };
+  const counters = optionalCounters.flatMap((name) => (store[name] ? [[name, store[name]]] : []));
+  yield `${JSON.stringify({ ...header, ...Object.fromEntries(counters) })}\n`;
+  for (const instance of table.instances()) yield `${instanceLine(instance)}\n`;
+  for (const receipt of store.receipts) yield `${JSON.stringify({ receipt })}\n`;
+  for (const message of store.messages) yield `${JSON.stringify({ message })}\n`;
+  for (const watermark of store.watermarks) yield `${JSON.stringify({ watermark })}\n`;
+  for (const history of store.histories) yield `${JSON.stringify({ history })}\n`;
+  yield `${JSON.stringify({ digest: formatDigest(table.digest) })}\n`;
+}
+
+/** The counters that are left out of the snapshot header if they are 0. */
+const optionalCounters = ['upgradedFrom', 'tokenOffset', 'lastMessage'] as const;
+
+export function instanceLine(instance: Instance): string {
+  return `${linePrefix(instance)}\t${instance.text}`;
+}
+
+export function parseInstanceLine(line: string): Omit<Instance, 'digest'> {
+  const tab = line.indexOf('\t');
+  return parseInstance(line.slice(0, tab), line.slice(tab + 1));
+}
+
+/** Restores a receipt, message, watermark or history. Returns false for any other line. */
+export function restoreRecord(store: InstanceStore, record: object): boolean {
+  const { receipt, message, watermark, history } = record as Readonly<Record<string, unknown>>;
+  if (isReceipt(receipt)) store.receipts.add(receipt);
+  else if (isNumberedMessage(message)) store.outbox.restore(message);
+  else if (isWatermark(watermark)) store.outbox.restoreWatermark(watermark);
+  else if (isStoredHistory(history)) store.histories.set(history[0], history[1]);
+  else return false;
+  return true;
+}
+
+function isReceipt(value: unknown): value is Receipt {
+  const { address, id, at, outcomes } = Object(value) as Partial<Receipt>;
+  return (
+    [address, id].every((text) => typeof text === 'string') &&
+    isCount(at) &&
+    Array.isArray(outcomes)
+  );
+}
+
+/** Returns the part of an instance's line before the tab: its header and any failure reason. */
+function linePrefix(instance: Instance): string {
+  const header = serializeHeader(instance);
+  if (instance.reason === undefined) return header;
+  return `${header.slice(0, -1)},${JSON.stringify(instance.reason)}]`;
+}
+
+interface SnapshotHeader extends Omit<StoreCounters, 'rules' | 'charts'> {
+  readonly charts?: PackedCharts;
+  readonly format: unknown;
+  readonly formatVersion: unknown;
+  readonly size: number;
+}
+
+export class UnreadableSnapshot extends Error {
+  constructor(reason: string) {
+    super(`The snapshot of the instances cannot be read: ${reason}.`);
+    this.name = 'UnreadableInstances';
+  }
+}
+
+/** Restores a snapshot from chunks of any size. After an error, every call throws that error. */
+export class InstancesSnapshotReader implements IncrementalRestore {
+  readonly #releases: Releases | undefined;
+  readonly #onRestored: (store: InstanceStore) => void;
+  readonly #lines = new LineReader(lineBytesMax, (line) => this.#readLine(line));
+  #header: SnapshotHeader | undefined;
+  #store = new InstanceStore();
+  #isComplete = false;
+  #error: Error | undefined;
+
+  /**
+   * `onRestored` receives the instances once the whole snapshot is verified. Without `releases`,
+   * they may belong to any machine.
+   */
+  constructor(releases: Releases | undefined, onRestored: (store: InstanceStore) => void) {
+    this.#releases = releases;
+    this.#onRestored = onRestored;
+  }
+
+  push(chunk: Uint8Array): void {
+    this.#withStickyError(() => this.#lines.push(chunk));
+  }
+
+  finish(): void {
+    this.#withStickyError(() => {
+      if (!this.#isComplete || this.#lines.hasPartialLine)
+        throw new UnreadableSnapshot('its end is missing');
+    });
+    this.#error = new Error('The restore is finished.');
+    this.#onRestored(this.#store);
+  }
+
+  #withStickyError(step: () => void): void {
+    if (this.#error !== undefined) throw this.#error;
+    try {
+      step();
+    } catch (error) {
+      this.#error = error as Error;
+      throw error;
+    }
+  }
+
+  #readLine(line: string): void {
+    if (this.#isComplete) throw new UnreadableSnapshot('data follows its end');
+    if (this.#header === undefined) return this.#readHeader(line);
+    const tab = line.indexOf('\t');
+    if (tab < 0) {
+      const record = parseObject(line);
+      if (!restoreRecord(this.#store, record)) this.#readTrailer(record);
+      return;
+    }
+    const header = line.slice(0, tab);
+    const fields = parseInstance(header, line.slice(tab + 1));
+    const { machine: name } = parseAddress(fields.address);
+    // An instance that an upgrade could not take over may belong to a removed machine.
+    const isUnknown = !this.#store.logsResults && this.#releases?.hasMachine(name) === false;
+    if (isUnknown && fields.failure?.refusedBy === undefined) {
+      const remedy = 'which this server does not replicate; add the machine';
+      throw new UnreadableSnapshot(`it has instances of ${name}, ${remedy}`);
+    }
+    // Without a reason or a long payload, the stored header is the one that the digest covers.
+    const isHashed = fields.failure === undefined && !header.includes('"payloadDigest"');
+    this.#store.put(createInstance(fields, isHashed ? header : undefined));
+  }
+
+  #readHeader(line: string): void {
+    const header = parseObject(line) as SnapshotHeader;
+    if (header.format !== format) throw new UnreadableSnapshot('it is not a snapshot of instances');
+    if (header.formatVersion !== 1 && header.formatVersion !== formatVersionMax) {
+      const versions = `${String(header.formatVersion)}, and this release reads 1 and 2`;
+      throw new UnreadableSnapshot(`its format is ${versions}; use a newer release`);
+    }
+    const { version, lastNumber, release, size } = header;
+    const optionalValues = optionalCounters.map((name) => header[name] ?? 0);
+    if (![version, lastNumber, release, size, ...optionalValues].every(isCount)) {
+      throw new UnreadableSnapshot('its header has an invalid count');
+    }
+    this.#header = header;
+    const charts = header.charts && new StoredCharts(header.charts);
+    this.#store = new InstanceStore({ ...header, ...decodeRelease(release), charts });
+  }
+
+  #readTrailer({ digest }: { readonly digest?: unknown }): void {
+    const { size } = this.#header!;
+    const instances = this.#store.instanceCount;
+    if (instances !== size) {
+      throw new UnreadableSnapshot(`it has ${instances} instances where ${size} were written`);
+    }
+    const actualDigest = formatDigest(this.#store.digest);
+    if (actualDigest !== digest) {
+      throw new UnreadableSnapshot(
+        `its state digest is ${actualDigest}, and ${String(digest)} was written`,
+      );
+    }
+    this.#isComplete = true;
+  }
+}
+
+/** `json` is the header of the instance. */
+function parseInstance(json: string, text: string): Omit<Instance, 'digest'> {
+  const header = parseObject(json);
+  const [address, version, metadata = {}, reason] = Array.isArray(header)
+    ? (header as unknown[])
+    : [];
+  const {
+    release = 1,
+    timers = emptyList,
+    activities = emptyList,
+    failure,
+    pause,
+    layout,
+  } = metadata as Partial<Instance>;
+  const isInstance = typeof address === 'string' && isCount(version) && isCount(release);
+  const hasFailed = failure !== undefined;
+  if (
+    !isInstance ||
+    !hasTimersAndActivities({ timers, activities }) ||
+    (hasFailed && !hasTimersAndActivities(failure)) ||
+    (pause !== undefined && !Array.isArray(pause?.inbox))
+  ) {
+    throw new UnreadableSnapshot(`${json.slice(0, 60)} is not a valid instance`);
+  }
+  const fields = { address, version, text, release, timers, activities, pause, layout };
+  return hasFailed ? { ...fields, failure, reason: reason as Packed } : fields;
+}
+
+function hasTimersAndActivities(value: unknown): boolean {
+  const { timers, activities } = Object(value) as Partial<Instance>;
+  const areTimers = Array.isArray(timers) && timers.every(isTimer);
+  return areTimers && Array.isArray(activities) && activities.every(isActivity);
+}
+
+function parseObject(json: string): object {
+  try {
+    return Object(JSON.parse(json)) as object;
+  } catch {
+    throw new UnreadableSnapshot(`${json.slice(0, 60)} is not valid JSON`);
+  }
+}
+
+function isTimer(value: unknown): value is Timer {
+  const { dueMs, number, id } = Object(value) as Partial<Timer>;
+  return isCount(dueMs) && isCount(number) && (id === undefined || typeof id === 'string');
+}
+
+function isActivity(value: unknown): value is Activity {
+  const { id, source, number, claim } = Object(value) as Partial<Activity>;
+  const isClaimValid = claim === undefined || (isCount(claim.term) && isCount(claim.token));
+  return typeof id === 'string' && typeof source === 'string' && isCount(number) && isClaimValid;
+}
+
+const newline = 10;
+/** Rejects invalid UTF-8, and keeps a leading U+FEFF, which the decoder drops by default. */
+const decoderOptions = { fatal: true, ignoreBOM: true };
+
+export class LineReader {
+  readonly #lineBytesMax: number;
+  readonly #onLine: (line: string) => void;
+  readonly #decoder = new TextDecoder('utf-8', decoderOptions);
+  #partialLine: Uint8Array[] = [];
+  #partialLineBytes = 0;
+
+  constructor(lineBytesMax: number, onLine: (line: string) => void) {
+    this.#lineBytesMax = lineBytesMax;
+    this.#onLine = onLine;
+  }
+
+  get hasPartialLine(): boolean {
+    return this.#partialLineBytes > 0;
+  }
+
+  /** Calls `onLine` for each completed line. Throws if a line is too long or not UTF-8. */
+  push(chunk: Uint8Array): void {
+    let from = 0;
+    for (let end = chunk.indexOf(newline); end >= 0; end = chunk.indexOf(newline, from)) {
+      this.#onLine(this.#decoder.decode(this.#completeLine(chunk.subarray(from, end))));
+      from = end + 1;
+    }
+    if (from === chunk.length) return;
+    const part = chunk.slice(from);
+    this.#partialLineBytes += part.length;
+    if (this.#partialLineBytes > this.#lineBytesMax) {
+      throw new RangeError(`a line of more than ${this.#lineBytesMax} bytes`);
+    }
+    this.#partialLine.push(part);
+  }
+
+  #completeLine(last: Uint8Array): Uint8Array {
+    if (this.#partialLineBytes === 0) return last;
+    const line = new Uint8Array(this.#partialLineBytes + last.length);
+    let offset = 0;
+    for (const part of [...this.#partialLine, last]) {
+      line.set(part, offset);
+      offset += part.length;
+    }
+    this.#partialLine = [];
+    this.#partialLineBytes = 0;
+    return line;
+  }
+}

@@ -1,0 +1,382 @@
+import * as fc from 'fast-check';
+import { describe, expect, it } from 'vitest';
+import { type AnyStateMachine, assign, createMachine, raise, sendTo, spawnChild } from 'xstate';
+import { activeStateNodes } from '../../../machines/xstateInternals.js';
+import { slow } from '../../../properties/testSupport/sampling.js';
+import { activity } from '../activities/activity.js';
+import type { Migrate } from '../machineVersions.js';
+import { DraftedInstance, releaseOf } from '../testSupport/drafts.fixture.js';
+import { buildMachine, chartFamily, eventTypes } from '../testSupport/randomCharts.fixture.js';
+import { upgradeDraft } from './adaptInstance.js';
+
+const work = activity(() => new Promise(() => {}));
+
+function chart(states: object, implementations: object = {}, root: object = {}): AnyStateMachine {
+  const config = { id: 'm', initial: Object.keys(states)[0], states: { ...states, over: {} } };
+  const actors = { charge: work, refund: work, ...(implementations as { actors?: object }).actors };
+  return createMachine({ ...config, ...root } as never, { ...implementations, actors } as never);
+}
+
+/** Begins an instance at time 1,000, and lets time pass until 5,000. */
+function running(machine: AnyStateMachine, rules?: number): DraftedInstance {
+  const instance = new DraftedInstance(releaseOf(machine), rules);
+  while ((instance.nextTimer?.dueMs ?? Number.POSITIVE_INFINITY) <= 5_000) instance.fireNextTimer();
+  instance.nowMs = 5_000;
+  return instance;
+}
+
+function upgrade(instance: DraftedInstance, machine: AnyStateMachine, migrate?: Migrate) {
+  const change = { previous: instance.release, release: releaseOf(machine, 2, migrate) };
+  instance.rules = 4;
+  const draft = instance.store(upgradeDraft(change, instance.stored, instance.options()));
+  instance.release = change.release;
+  return draft;
+}
+
+const moveTo =
+  (value: unknown): Migrate =>
+  (old) => ({ ...old, value: value as never });
+const deadlines = ({ stored }: DraftedInstance) =>
+  Object.fromEntries(
+    stored.timers.map(({ id, dueMs }) => [id?.replace('xstate.after.', ''), dueMs]),
+  );
+
+describe.each([2, 4])('the timers of an instance from rules %i', (rules) => {
+  const waiting = (after: object, name = 'open') => ({ [name]: { after } });
+  const named = (limit: unknown) => chart(waiting({ limit: 'over' }), { delays: { limit } });
+  const tenSeconds = chart(waiting({ 10000: 'over' }));
+  const reminding = chart(waiting({ 1000: {}, 10000: 'over' }));
+  const inner = { active: { initial: 'open', states: waiting({ 10000: '#m.over' }) } };
+
+  it.each<[string, AnyStateMachine, AnyStateMachine, object, Migrate?]>([
+    ['a longer delay', tenSeconds, chart(waiting({ 20000: 'over' })), { '20000.m.open': 21_000 }],
+    ['a shorter delay', tenSeconds, chart(waiting({ 100: 'over' })), { '100.m.open': 1_100 }],
+    ['a removed delay', tenSeconds, chart({ open: {} }), {}],
+    ['a first delay', chart({ open: {} }), tenSeconds, { '10000.m.open': 15_000 }],
+    ['a named number', named(10_000), named(20_000), { 'limit.m.open': 21_000 }],
+    ['a named function', named(() => 10_000), named(() => 20_000), { 'limit.m.open': 21_000 }],
+    [
+      'a delay that needs its event',
+      named(({ event }: any) => event.type.length * 1_000),
+      named(({ event }: any) => event.type.length * 2_000),
+      { 'limit.m.open': 12_000 },
+    ],
+    ['a reminder that has fired', reminding, reminding, { '10000.m.open': 11_000 }],
+    [
+      'a reminder that has fired, with an earlier delay',
+      reminding,
+      chart(waiting({ 2000: {}, 10000: 'over' })),
+      { '10000.m.open': 11_000 },
+    ],
+    [
+      'a reminder that becomes a deadline',
+      reminding,
+      chart(waiting({ 1000: 'over' })),
+      { '1000.m.open': 2_000 },
+    ],
+    [
+      'a new id of the machine',
+      tenSeconds,
+      chart(waiting({ 10000: 'over' }), {}, { id: 'n' }),
+      { '10000.n.open': 11_000 },
+    ],
+    [
+      'a renamed state',
+      tenSeconds,
+      chart(waiting({ 10000: 'over' }, 'waiting')),
+      { '10000.m.waiting': 11_000 },
+      moveTo('waiting'),
+    ],
+    [
+      'a nested state',
+      tenSeconds,
+      chart(inner),
+      { '10000.m.active.open': 11_000 },
+      moveTo('active'),
+    ],
+    [
+      'a move to a state that existed',
+      chart({ ...waiting({ 10000: 'over' }), ...waiting({ 500: 'over' }, 'review') }),
+      chart(waiting({ 500: 'over' }, 'review')),
+      { '500.m.review': 5_500 },
+      moveTo('review'),
+    ],
+  ])('match the new chart after %s', (_, before, after, expected, migrate) => {
+    const instance = running(before, rules);
+    upgrade(instance, after, migrate);
+    expect(deadlines(instance)).toEqual(expected);
+    while (instance.nextTimer !== undefined) instance.fireNextTimer();
+    expect(instance.snapshot.value === 'over').toBe(Object.keys(expected).length > 0);
+  });
+
+  it('keep a delayed raise, unless the new chart has forgotten its event', () => {
+    const entry = raise({ type: 'expire' }, { delay: 9_000, id: 'x' });
+    const instance = running(chart({ open: { entry, on: { expire: 'over' } } }), rules);
+    expect(() => upgrade(instance, chart({ open: { on: { lapse: 'over' } } }))).toThrow(
+      'a timer will send expire, which the new chart does not handle',
+    );
+    upgrade(instance, chart({ open: { on: { expire: 'over' } } }));
+    expect(deadlines(instance)).toEqual({ x: 10_000 });
+  });
+});
+
+describe.each([2, 4])('the activities of an instance from rules %i', (rules) => {
+  const paying = (invoke: object, name = 'paying') =>
+    chart({ [name]: { invoke: { onDone: 'over', ...invoke } } }, {}, { context: { cents: 5 } });
+
+  it.each<[string, object, AnyStateMachine, Migrate?]>([
+    ['a renamed state', { src: 'charge' }, paying({ src: 'charge' }, 'busy'), moveTo('busy')],
+    ['a renamed state, inline', { src: work }, paying({ src: work }, 'busy'), moveTo('busy')],
+    ['a new id', { src: 'charge', id: 'a' }, paying({ src: 'charge', id: 'b' })],
+    [
+      'a new name that migrate gives',
+      { src: 'charge', id: 'a' },
+      paying({ src: 'refund', id: 'a' }),
+      (old) => ({ ...old, children: { a: { ...old.children!['a']!, src: 'refund' } } }),
+    ],
+  ])('continue after %s', (_, invoke, after, migrate) => {
+    const instance = running(paying(invoke), rules);
+    const { number } = instance.stored.activities[0]!;
+    upgrade(instance, after, migrate);
+    const [continued] = instance.stored.activities;
+    expect(instance.stored.activities.map((one) => one.number)).toEqual([number]);
+    expect(instance.release.machines.get('m')!.activityLogic(continued!.source)).toBe(work);
+    instance.report(continued!, 'done');
+    expect(instance.snapshot.value).toBe('over');
+  });
+
+  it('are stopped and started as the new chart says', () => {
+    const removed = running(paying({ src: 'charge' }), rules);
+    expect(upgrade(removed, chart({ paying: {} })).activities).toEqual([]);
+    const added = running(chart({ paying: {} }, {}, { context: { cents: 7 } }), rules);
+    const input = ({ context }: any) => context.cents;
+    expect(upgrade(added, paying({ src: 'charge', input })).activities).toMatchObject([
+      { input: 7 },
+    ]);
+  });
+
+  it('do not run again once they have finished', () => {
+    const machine = paying({ src: 'charge', onDone: {} });
+    const instance = running(machine, rules);
+    instance.report(instance.stored.activities[0]!, 'done');
+    expect(upgrade(instance, machine).activities).toEqual([]);
+  });
+
+  it('refuse the upgrade if the new chart replaces them, unless migrate removes them', () => {
+    const instance = running(paying({ src: 'charge' }), rules);
+    const refunding = paying({ src: 'refund' });
+    expect(() => upgrade(instance, refunding)).toThrow(
+      'invokes refund while 0.m.paying runs charge',
+    );
+    const { activities } = upgrade(instance, refunding, (old) => ({ ...old, children: {} }));
+    expect(activities).toMatchObject([{ source: 'refund' }]);
+  });
+
+  it('refuse the upgrade if the input of a new one needs the event', () => {
+    const needsEvent = paying({ src: 'charge', input: ({ event }: any) => event.cents });
+    expect(() => upgrade(running(chart({ paying: {} }), rules), needsEvent)).toThrow(
+      'an upgrade has no event',
+    );
+  });
+});
+
+describe('a child', () => {
+  const parcel = (name: string, delay: number) =>
+    createMachine({
+      id: 'parcel',
+      context: { sku: 'tea' },
+      initial: name,
+      states: { [name]: { after: { [delay]: 'there' } }, there: { type: 'final' } },
+    } as never);
+  const shipping = (child: AnyStateMachine) =>
+    chart(
+      { shipping: { invoke: { id: 'p', src: 'parcel', onDone: 'over' } } },
+      { actors: { parcel: child } },
+    );
+
+  it('is migrated, and its timers follow its new chart', () => {
+    const instance = running(shipping(parcel('packing', 10_000)));
+    const after = shipping(parcel('driving', 20_000));
+    expect(() => upgrade(instance, after)).toThrow('the child p is in "packing", which its new');
+    upgrade(instance, after, (old) => {
+      const child = old.children!['p']!;
+      return { ...old, children: { p: { ...child, value: 'driving', context: { n: 1 } } } };
+    });
+    expect(instance.snapshot.children['p'].getSnapshot().context).toEqual({ n: 1 });
+    expect(deadlines(instance)).toEqual({ '20000.parcel.driving': 21_000 });
+    instance.fireNextTimer();
+    expect(instance.snapshot.value).toBe('over');
+  });
+
+  it('that was spawned keeps its references through migrate, and needs its logic', () => {
+    const actors = { parcel: createMachine({ on: { sign: { actions: assign({ n: 1 }) } } }) };
+    const entry = assign({ ref: ({ spawn }: any) => spawn('parcel') });
+    const on = { sign: { actions: sendTo(({ context }: any) => context.moved, { type: 'sign' }) } };
+    const instance = running(chart({ open: { entry } }, { actors }));
+    expect(() => upgrade(instance, chart({ open: {} }))).toThrow('the new chart lacks parcel');
+    upgrade(instance, chart({ open: { on } }, { actors }), (old) => ({
+      ...old,
+      context: { moved: old.context.ref },
+    }));
+    instance.send({ type: 'sign' });
+    expect(instance.snapshot.context.moved.getSnapshot().context).toEqual({ n: 1 });
+  });
+
+  it('that migrate removes loses its timers', () => {
+    const actors = { parcel: parcel('packing', 10_000) };
+    const instance = running(
+      chart({ open: { entry: spawnChild('parcel', { id: 'p' }) } }, { actors }),
+    );
+    const { timers, state } = upgrade(instance, chart({ open: {} }), (old) => ({
+      ...old,
+      children: {},
+    }));
+    expect([timers, state.actors]).toEqual([[], undefined]);
+  });
+});
+
+describe('over random pairs of charts', () => {
+  const world = () => ({ running: new Map(), effects: [] });
+  const steps = fc.array(fc.constantFrom(...eventTypes, 'timer'), { maxLength: 5 });
+
+  function runUntilUpgrade(machine: AnyStateMachine, types: readonly string[]) {
+    try {
+      const instance = new DraftedInstance(releaseOf(machine));
+      for (const type of types) {
+        if (type !== 'timer') instance.send({ type });
+        else if (instance.nextTimer !== undefined) instance.fireNextTimer();
+      }
+      return instance.snapshot.status === 'active' ? instance : undefined;
+    } catch {
+      // The chart throws on purpose.
+      return undefined;
+    }
+  }
+
+  /** Compares the timers and children of an actor with what its active states declare. */
+  function expectMatch(instance: DraftedInstance, snapshot: any, number: number): void {
+    const nodes = activeStateNodes(snapshot);
+    const { timers, activities } = instance.stored;
+    const armed = timers.flatMap(({ id, actor = 0 }) =>
+      actor === number && id?.startsWith('xstate.after.') ? id : [],
+    );
+    const declared = nodes.flatMap((node) => node.after.map((t) => t.eventType));
+    expect(declared).toEqual(expect.arrayContaining(armed));
+    for (const node of nodes) {
+      // These delays are only in new charts, and the deadlines cannot have passed.
+      for (const { delay, eventType, target } of node.after) {
+        if (delay === newDelayMs && target !== undefined) expect(armed).toContain(eventType);
+      }
+      for (const { id, src } of node.invoke) expect(snapshot.children[id]?.src).toBe(src);
+    }
+    const invoked = nodes.flatMap((node) => node.invoke.map(({ id }) => id));
+    const { actors = [] } = instance.draft.state;
+    for (const [id, child] of Object.entries<any>(snapshot.children)) {
+      if (id.startsWith('i')) expect(invoked).toContain(id);
+      const actor = actors.find((one) => `x:${one.number}` === child.sessionId)!;
+      const running = activities.find((one) => one.actor === actor.number);
+      if (actor.hasEnded === true) expect(running).toBeUndefined();
+      else if (actor.state !== undefined) expectMatch(instance, child.getSnapshot(), actor.number);
+      else if (child.getSnapshot().context?.length === undefined) expect(running?.id).toBe(id);
+    }
+  }
+
+  const newDelayMs = 5_000;
+
+  /** Mixes two charts of the same shape: each state takes its timer and invocation from either. */
+  function mutate(value: any, donor: any, choices: Iterator<number>): any {
+    if (Array.isArray(value)) return value.map((one, i) => mutate(one, donor?.[i], choices));
+    if (value?.states === undefined) return value;
+    const states = value.states.map((state: any, index: number) => {
+      const other = donor?.states?.[index] ?? {};
+      const edits = [
+        { after: other.after },
+        { after: [newDelayMs, { to: 0, reenter: true, actions: [] }] },
+        { invoke: other.invoke },
+        { invoke: undefined },
+      ];
+      const inner = mutate(state.inner, other.inner, choices);
+      return { ...state, inner, ...edits[choices.next().value ?? 9] };
+    });
+    return { ...value, states };
+  }
+
+  it('every timer and invocation matches the new chart, or the upgrade is refused', slow, () => {
+    const outcomes = new Set<string>();
+    const choices = fc.array(fc.nat(5), { minLength: 24, maxLength: 24 });
+    const charts = [chartFamily, chartFamily, choices] as const;
+    const property = fc.property(
+      ...charts,
+      steps,
+      fc.boolean(),
+      (family, donor, edits, types, renames) => {
+        const instance = runUntilUpgrade(buildMachine(family, world()), types);
+        if (instance === undefined) return;
+        const before = instance.stored;
+        const next = mutate(family, donor, edits.values());
+        const rename = (value: unknown) => JSON.parse(JSON.stringify(value).replaceAll('"s', '"t'));
+        const migrate = (old: any): any => ({
+          ...old,
+          ...(old.value && { value: rename(old.value), history: undefined }),
+          children: Object.fromEntries(
+            Object.entries(old.children ?? {}).map(([id, child]) => [id, migrate(child)]),
+          ),
+        });
+        try {
+          const machine = buildMachine(next, world(), 0, renames ? 't' : 's');
+          upgrade(instance, machine, renames ? migrate : undefined);
+        } catch (error) {
+          // `thrown` comes from a chart, and XState refuses a `systemId` that is taken.
+          expect((error as Error).message).toMatch(/`migrate`|^thrown$|system ID|Unable to send/u);
+          outcomes.add('refused');
+          return;
+        }
+        if (instance.snapshot.status !== 'active') return;
+        expectMatch(instance, instance.snapshot, 0);
+        const hosted = instance.release.machines.get('m')!;
+        for (const { source, number } of instance.stored.activities) {
+          expect(hosted.activityLogic(source)).toBeDefined();
+          outcomes.add(
+            before.activities.some((one) => one.number === number) ? 'continued' : 'started',
+          );
+        }
+        for (const { id, number, actor } of instance.stored.timers) {
+          const old = before.timers.find((one) => one.number === number);
+          if (old?.id !== id)
+            outcomes.add(`${old ? 're-armed' : 'armed'}${actor ? ' in a child' : ''}`);
+        }
+      },
+    );
+    fc.assert(property, { seed: 1, numRuns: 50 });
+    expect([...outcomes].sort()).toEqual([
+      'armed',
+      'armed in a child',
+      'continued',
+      're-armed',
+      're-armed in a child',
+      'refused',
+      'started',
+    ]);
+  });
+
+  it('an upgrade to the same chart changes nothing', () => {
+    const property = fc.property(chartFamily, steps, (family, types) => {
+      const instance = runUntilUpgrade(buildMachine(family, world()), types);
+      if (instance === undefined) return;
+      const describeInstance = () => ({
+        timers: instance.stored.timers.toSorted((a, b) => a.number - b.number),
+        activities: instance.stored.activities,
+        root: [
+          instance.snapshot.value,
+          instance.draft.state.context,
+          instance.draft.state.childIds,
+        ],
+        running: instance.draft.state.actors?.filter(({ hasEnded }) => hasEnded !== true) ?? [],
+      });
+      const before = describeInstance();
+      upgrade(instance, buildMachine(family, world()));
+      expect(describeInstance()).toEqual(before);
+    });
+    fc.assert(property, { seed: 1, numRuns: 10 });
+  });
+});

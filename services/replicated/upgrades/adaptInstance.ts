@@ -1,0 +1,626 @@
+/**
+ * Adapts one instance to a new version of its machine: migrates its state, and makes the timers and
+ * invocations of all its actors match the new charts. If that is not possible, it throws, and the
+ * upgrade is rejected. No entry or exit actions run.
+ *
+ * - An `after` is due at the time when its state was entered plus the new delay. If the entry time
+ *   cannot be derived from a timer, the delay counts from the upgrade. An `after` that has already
+ *   fired does not fire again, unless the instance would otherwise be stuck in that state.
+ * - A delayed `raise` or `sendTo` keeps its deadline. The new chart must still handle its event.
+ * - An invocation that exists in both charts keeps running, even if its id changes. An invocation
+ *   that the new chart lacks is stopped, and one that it adds is started.
+ */
+import type { AnyActorRef, AnyMachineSnapshot, AnyStateNode, EventObject } from 'xstate';
+import {
+  activeStateNodes,
+  afterEventType,
+  defaultInvokeId,
+  implementationsOf,
+  isInline,
+  parseBuiltInEvent,
+  transitionsByEvent,
+} from '../../../machines/xstateInternals.js';
+import { type NewInvocation, withActivityActors } from '../evaluation/actorSystem.js';
+import {
+  activitySource,
+  childLogic,
+  type HostedChart,
+  type HostedLogic,
+} from '../evaluation/hostedLogic.js';
+import type { HostedMachine } from '../evaluation/hostedMachine.js';
+import { applyStep, type DraftOptions } from '../evaluation/instanceDraft.js';
+import { endActor, type MachineRelease, migrateState } from '../machineVersions.js';
+import { copyJson, type Packed } from '../packing/pack.js';
+import {
+  type PackedActor,
+  type PackedMachineState,
+  type PackedState,
+  parseState,
+  resolveSnapshot,
+  snapshotTemplateOf,
+  stringifyState,
+} from '../packing/packedState.js';
+import { inSandbox } from '../runInSandbox.js';
+import { actorSystemRules } from '../semanticsVersions.js';
+import { type Activity, parseAddress, type Timer } from '../state/instance.js';
+import type { Draft, DraftBase } from '../stepResult.js';
+import { timerDelayMs } from '../stepResult.js';
+import { MissingState } from '../stepRunner.js';
+
+export interface ReleaseChange {
+  /** The old version of the machines, which started the instance's timers and invocations. */
+  readonly previous: MachineRelease;
+  readonly release: MachineRelease;
+}
+
+/** Returns the machine of an instance in a new version. Throws if that version has removed it. */
+export function hostedMachineOf(release: MachineRelease, address: string): HostedMachine {
+  const { machine } = parseAddress(address);
+  const hosted = release.machines.get(machine);
+  if (hosted !== undefined) return hosted;
+  const remedy = 'let its instances end, forget them, or name it in `storedAs`';
+  throw new Error(`the new version lacks the machine ${machine}; ${remedy}`);
+}
+
+/** Returns an instance's state under the new machine version. A failed instance stays failed. */
+export function upgradeDraft(change: ReleaseChange, base: DraftBase, options: DraftOptions): Draft {
+  hostedMachineOf(change.release, base.address);
+  const { failure, reason } = base;
+  if (failure === undefined) return new InstanceUpgrade(change, base, options).draft();
+  // If an `after` timer caused the failure, the upgrade may rename its event. So treat the failed
+  // event as a pending timer, with the number 0.
+  const { event, to } = failure;
+  const type = (event as EventObject | undefined)?.type ?? '';
+  const redelivery: Timer = { id: type, dueMs: options.stepContext.at, number: 0, event, to };
+  const timers = failure.timers.concat(event === undefined ? [] : { ...redelivery, actor: to });
+  const resumedBase = { ...base, timers, activities: failure.activities };
+  const upgrade = new InstanceUpgrade(change, resumedBase, options);
+  const draft = upgrade.draft();
+  const failedEvent = draft.timers.find(({ number }) => number === 0)?.event ?? event;
+  const state = { ...draft.state, status: 'error' } as const;
+  return {
+    ...draft,
+    state,
+    text: stringifyState(state),
+    timers: [],
+    activities: [],
+    failure: {
+      ...failure,
+      refusedBy: undefined,
+      refusedByCharts: undefined,
+      hasTimedOut: undefined,
+      ...(failedEvent === undefined ? {} : { event: upgrade.renameOutcome(failedEvent) }),
+      timers: draft.timers.filter(({ number }) => number !== 0),
+      activities: draft.activities,
+    },
+    reason,
+  };
+}
+
+type InvokeDefinition = AnyStateNode['invoke'][number];
+
+interface Invocation {
+  readonly node: AnyStateNode;
+  readonly definition: InvokeDefinition;
+}
+
+/** The state of one machine actor, under either the old or the new version of its machine. */
+interface ActorVersion {
+  readonly chart: HostedChart;
+  readonly state: PackedMachineState;
+  readonly nodes: readonly AnyStateNode[];
+}
+
+interface ActorChange {
+  readonly number: number;
+  readonly before: ActorVersion;
+  readonly after: ActorVersion;
+  /** Maps each active state of the new chart to its counterpart in the old chart. */
+  readonly matches: ReadonlyMap<AnyStateNode, AnyStateNode>;
+}
+
+class InstanceUpgrade {
+  readonly #change: ReleaseChange;
+  readonly #base: DraftBase;
+  readonly #options: DraftOptions;
+  readonly #machineName: string;
+  readonly #key: string;
+  readonly #oldState: PackedState;
+  #root: PackedState;
+  readonly #actors: Map<number, PackedActor>;
+  /** The logic of each actor, before and after the upgrade. */
+  readonly #logics = new Map<number, readonly [HostedLogic | undefined, HostedLogic | undefined]>();
+  readonly #activities: readonly Activity[];
+  #timers: readonly Timer[];
+  #lastNumber: number;
+  readonly #newInvocations: NewInvocation[] = [];
+  /** Maps the old id of each invocation in the root actor to its new id. */
+  readonly #rootIds = new Map<string, string>();
+
+  constructor(change: ReleaseChange, base: DraftBase, options: DraftOptions) {
+    const { address, release: from, timers } = base;
+    const { machine, key } = parseAddress(address);
+    this.#change = change;
+    this.#base = base;
+    this.#options = options;
+    this.#machineName = machine;
+    this.#key = key;
+    this.#timers = timers;
+    this.#lastNumber = options.lastNumber;
+    const readStored = () => withActivityActors({ ...base, key, state: parseState(base.text) });
+    // Each migration gets its own copy, because `migrate` may mutate its argument.
+    const rules = Math.max(options.rules, actorSystemRules);
+    const migrateTo = (release: MachineRelease) =>
+      migrateState(
+        release,
+        { address, state: readStored().state, from },
+        options.stepContext,
+        rules,
+      );
+    this.#activities = readStored().activities;
+    const failedInUpgrade = base.failure?.refusedBy !== undefined;
+    this.#oldState = failedInUpgrade ? readStored().state : migrateTo(change.previous);
+    this.#root = migrateTo(change.release);
+    if (base.failure !== undefined) this.#root = { ...this.#root, status: 'active' };
+    this.#actors = new Map(this.#root.actors?.map((actor) => [actor.number, actor]));
+  }
+
+  draft(): Draft {
+    const { previous, release } = this.#change;
+    const hosted = release.machines.get(this.#machineName)!;
+    if (!hosted.hasState(this.#root)) throw new MissingState();
+    const isFinal = snapshotTemplateOf(hosted.chart.machine, this.#root.value).status === 'done';
+    if (isFinal || this.#root.status !== 'active') return this.#finalDraft();
+    // Drop the timer that removes a finished instance, as `migrate` may have made it active.
+    this.#timers = this.#timers.filter(({ event }) => event !== undefined);
+    this.#logics.set(0, [previous.machines.get(this.#machineName)?.chart, hosted.chart]);
+    this.#adaptMachine(0);
+    // Parents have lower numbers, so each child was already renamed or stopped by its parent.
+    for (const number of this.#actors.keys()) this.#adaptChild(this.#actors.get(number)!);
+    const isRunning = (number = 0) => number === 0 || this.#isRunning(number);
+    const timers = this.#timers.filter(({ actor }) => isRunning(actor));
+    const activities = this.#activities
+      .filter(({ actor }) => isRunning(actor))
+      .map((activity) => this.#adaptActivity(activity));
+    const { actors: _, ...root } = this.#root;
+    const state = this.#actors.size === 0 ? root : { ...root, actors: [...this.#actors.values()] };
+    const options = { ...this.#options, lastNumber: this.#lastNumber };
+    const base = { ...this.#base, timers, activities };
+    const stepBase = { key: this.#key, state, timers, activities };
+    const result = hosted.invoke(stepBase, this.#newInvocations, options.stepContext);
+    if (result.state.status === 'error') throw new Error('a new invocation fails at its start');
+    return applyStep(base, result, release, options);
+  }
+
+  #finalDraft(): Draft {
+    const state = this.#root.status === 'active' ? { ...this.#root, status: 'done' } : this.#root;
+    const noEffects = { emitted: [], timers: [], kept: [], started: [], effects: [] };
+    const result = { state, isChanged: true, handled: false, activityEvents: [], ...noEffects };
+    const draft = applyStep(this.#base, result as never, this.#change.release, this.#options);
+    if (!this.#timers.some(({ event }) => event === undefined)) return draft;
+    return { ...draft, timers: this.#timers, lastNumber: this.#options.lastNumber };
+  }
+
+  /** Updates the actor id in an activity's outcome event that step semantics 1 or 2 has stored. */
+  renameOutcome(event: Packed): Packed {
+    const { type, actorId } = event as { readonly type: string; readonly actorId?: string };
+    const id = actorId === undefined ? undefined : this.#rootIds.get(actorId);
+    if (id === undefined || parseBuiltInEvent(type)?.isOfActor !== true) return event;
+    return { ...(event as object), type: type.slice(0, -actorId!.length) + id, actorId: id };
+  }
+
+  #isRunning(number: number): boolean {
+    const actor = this.#actors.get(number);
+    return actor !== undefined && actor.hasEnded !== true;
+  }
+
+  #adaptChild({ number, parent, id, src }: PackedActor): void {
+    const [oldParent, newParent] = this.#logics.get(parent)!;
+    const oldSrc = this.#oldState.actors?.find((actor) => actor.number === number)?.src ?? src;
+    const [oldLogic, logic] = [childLogic(oldParent, oldSrc), childLogic(newParent, src)];
+    this.#logics.set(number, [oldLogic, logic]);
+    if (!this.#isRunning(number)) return;
+    if (
+      logic === undefined ||
+      (oldLogic !== undefined && stateFormatOf(logic) !== stateFormatOf(oldLogic))
+    ) {
+      const problem = logic === undefined ? 'lacks' : 'has another kind of logic for';
+      throw new Error(
+        `the new chart ${problem} ${src}, which the child ${id} runs; ${childRemedy}`,
+      );
+    }
+    if (logic.kind === 'machine') this.#adaptMachine(number);
+  }
+
+  #adaptActivity(activity: Activity): Activity {
+    const pathOf = (number: number): string[] => {
+      const actor = this.#actors.get(number);
+      return actor === undefined ? [] : [...pathOf(actor.parent), actor.src];
+    };
+    const { id } = this.#actors.get(activity.actor!)!;
+    return { ...activity, id, source: activitySource(pathOf(activity.actor!)) };
+  }
+
+  #adaptMachine(number: number): void {
+    const [oldChart, chart] = this.#logics.get(number) as [HostedChart | undefined, HostedChart];
+    const actor = this.#actors.get(number);
+    const state = actor?.state ?? this.#root;
+    const oldState =
+      this.#oldState.actors?.find((candidate) => candidate.number === number)?.state ??
+      this.#oldState;
+    const template = tryTemplate(chart, state);
+    if (template?.status !== 'active') {
+      const problem = template === undefined ? 'which its new chart lacks' : 'which is final';
+      const subject = `the child ${actor!.id} is in ${JSON.stringify(state.value)}`;
+      throw new Error(`${subject}, ${problem}; keep that state, or \`migrate\` the child`);
+    }
+    const oldTemplate = oldChart && tryTemplate(oldChart, oldState);
+    const wasActive = oldTemplate !== undefined && oldTemplate.status === 'active';
+    const oldNodes = wasActive ? activeStateNodes(oldTemplate) : [];
+    const nodes = activeStateNodes(template);
+    const change: ActorChange = {
+      number,
+      before: { chart: oldChart ?? chart, state: oldState, nodes: oldNodes },
+      after: { chart, state, nodes },
+      matches: matchStates(oldNodes, nodes),
+    };
+    this.#adaptAfterTimers(change);
+    this.#assertEventsHandled(change);
+    const childIds = this.#adaptInvocations(change);
+    const { childIds: _, ...rest } = state;
+    const adapted = { ...rest, value: template.value, ...(childIds.length > 0 && { childIds }) };
+    if (actor === undefined) this.#root = adapted;
+    else this.#actors.set(number, { ...actor, state: adapted });
+  }
+
+  // ---- timers
+
+  #adaptAfterTimers(change: ActorChange): void {
+    const isAfterTimer = ({ id, event, actor = 0, to = 0 }: Timer) =>
+      actor === change.number &&
+      to === actor &&
+      id !== undefined &&
+      parseBuiltInEvent((event as unknown as EventObject).type)?.kind === 'after';
+    const pending = new Map(this.#timers.filter(isAfterTimer).map((timer) => [timer.id!, timer]));
+    const timers = change.after.nodes.flatMap((node) => this.#afterTimersOf(node, change, pending));
+    this.#timers = this.#timers.filter((timer) => !isAfterTimer(timer)).concat(timers);
+  }
+
+  #afterTimersOf(
+    node: AnyStateNode,
+    change: ActorChange,
+    pending: ReadonlyMap<string, Timer>,
+  ): readonly Timer[] {
+    const { number, before, after } = change;
+    const nowMs = this.#options.stepContext.at;
+    const oldNode = change.matches.get(node);
+    const oldDelays = oldNode === undefined ? [] : delaysOf(oldNode);
+    const timerOf = (delay: Delay) => oldNode && pending.get(afterEventType(oldNode.id, delay));
+    const enteredMs = oldDelays
+      .map((delay) => this.#armedMs(timerOf(delay), delay, number, before))
+      .find((ms) => ms !== undefined);
+    const delays = delaysOf(node);
+    const firedDelays = oldDelays.filter((delay) => timerOf(delay) === undefined);
+    let unmatchedFiredCount = firedDelays.filter((delay) => !delays.includes(delay)).length;
+    // Reuse the old timers for changed delays, because `upgradeDraft` finds a timer by its number.
+    const unmatchedTimers = oldDelays.flatMap((candidate) =>
+      delays.includes(candidate) ? [] : (timerOf(candidate) ?? []),
+    );
+    return delays.flatMap((delay): Timer[] => {
+      const type = afterEventType(node.id, delay);
+      const startMs = enteredMs ?? nowMs;
+      const delayMs = this.#delayMs(delay, number, after, startMs);
+      const keptTimer = oldDelays.includes(delay) ? timerOf(delay) : undefined;
+      if (keptTimer !== undefined) {
+        const oldDelayMs = this.#delayMs(delay, number, before, startMs);
+        // A skeleton has no functions, so it cannot tell whether a computed delay has changed.
+        const isComputed =
+          implementationOf(delay, before) === undefined &&
+          typeof implementationOf(delay, after) === 'function';
+        const keepsDeadline =
+          isComputed || delayMs === undefined || delayMs === oldDelayMs || enteredMs === undefined;
+        const dueMs = keepsDeadline ? keptTimer.dueMs : startMs + delayMs;
+        return [{ ...keptTimer, id: type, event: { type }, dueMs }];
+      }
+      const transitions = node.after.filter((transition) => transition.eventType === type);
+      const isDueInFuture = enteredMs !== undefined && enteredMs + (delayMs ?? 0) > nowMs;
+      if (!isDueInFuture && !alwaysExits(node, transitions)) {
+        const isTargetless = transitions.every(({ target }) => target === undefined);
+        if (firedDelays.includes(delay) || (isTargetless && unmatchedFiredCount-- > 0)) return [];
+      }
+      if (delayMs === undefined) {
+        const problem = `the new delay ${delay} of ${node.id} cannot be computed without an event`;
+        throw new Error(`${problem}; compute it from the context`);
+      }
+      const actor = number === 0 ? {} : { actor: number, to: number };
+      const armedField = typeof delay === 'string' ? { armedMs: startMs } : {};
+      const timerNumber = unmatchedTimers.shift()?.number ?? ++this.#lastNumber;
+      const dueMs = startMs + delayMs;
+      return [{ id: type, dueMs, number: timerNumber, event: { type }, ...actor, ...armedField }];
+    });
+  }
+
+  #armedMs(timer: Timer | undefined, delay: Delay, number: number, version: ActorVersion) {
+    if (timer === undefined || timer.number === 0) return undefined;
+    if (timer.armedMs !== undefined) return timer.armedMs;
+    const nowMs = this.#options.stepContext.at;
+    const delayMs = this.#delayMs(delay, number, version, nowMs);
+    return delayMs === undefined ? undefined : Math.min(nowMs, timer.dueMs - delayMs);
+  }
+
+  /** Computes a delay as of the time `atMs`. Returns undefined if it throws or reads the event. */
+  #delayMs(delay: Delay, number: number, version: ActorVersion, atMs: number): number | undefined {
+    if (typeof delay === 'number') return timerDelayMs(delay);
+    const { machine } = version.chart;
+    const implementation = implementationOf(delay, version);
+    if (implementation === undefined) return undefined;
+    if (typeof implementation !== 'function') return timerDelayMs(implementation as number);
+    const context = { ...this.#options.stepContext, at: atMs };
+    const salt = `delay ${this.#base.address} ${number}`;
+    try {
+      return inSandbox({ context, salt, traps: undefined, isSystem: true }, () => {
+        const snapshot = resolveSnapshot(machine, copyJson(version.state));
+        return timerDelayMs(implementation({ context: snapshot.context, event: unavailableEvent }));
+      });
+    } catch {
+      return undefined;
+    }
+  }
+
+  /** Throws if a delayed event is pending for this actor, and only the old chart handles it. */
+  #assertEventsHandled({ number, before, after }: ActorChange): void {
+    for (const { event, to = 0, actor = 0 } of this.#timers) {
+      const { type } = event as unknown as EventObject;
+      if (to !== number || parseBuiltInEvent(type) !== undefined) continue;
+      if (actor !== 0 && !this.#isRunning(actor)) continue;
+      if (
+        !handlesEvent(before.chart.machine.root, type) ||
+        handlesEvent(after.chart.machine.root, type)
+      )
+        continue;
+      throw new Error(
+        `a timer will send ${type}, which the new chart does not handle; keep a transition for it`,
+      );
+    }
+  }
+
+  // ---- invocations
+
+  /**
+   * Renames or stops an actor's invoked children to match the new chart, and records the children
+   * to start. Returns the remaining children.
+   */
+  #adaptInvocations({ number, before, after, matches }: ActorChange) {
+    const children = new Map(after.state.childIds);
+    const oldChildIds = new Set(before.state.childIds?.map(([id]) => id));
+    const childOf = ({ definition }: Invocation) =>
+      this.#actors.get(children.get(definition.id) ?? 0);
+    // Skip the children that `migrate` has removed.
+    const oldInvocations = invocationsIn(before.nodes).filter(
+      ({ definition: { id } }) => children.has(id) || !oldChildIds.has(id),
+    );
+    const srcOf = (old: Invocation) => childOf(old)?.src ?? (old.definition.src as string);
+    const newInvocations = invocationsIn(after.nodes);
+    const pairs = pairInvocations(oldInvocations, newInvocations, srcOf, matches);
+    const keptInvocations = new Set(pairs.values());
+    const addedInvocations = newInvocations.filter((invocation) => !pairs.has(invocation));
+    const renames = new Map<string, string | undefined>();
+    for (const old of oldInvocations.filter((invocation) => !keptInvocations.has(invocation))) {
+      const child = childOf(old);
+      if (child === undefined) continue;
+      const replacement = addedInvocations.find(({ node }) => matches.get(node) === old.node);
+      if (replacement !== undefined && child.hasEnded !== true)
+        throw replacedChildError(child, replacement);
+      endActor(this.#actors, child.number);
+      renames.set(child.id, undefined);
+    }
+    for (const [{ definition }, old] of pairs) {
+      if (number === 0) this.#rootIds.set(old.definition.id, definition.id);
+      const child = childOf(old);
+      if (child === undefined) continue;
+      const { id, src, systemId, isSynced } = describeInvocation(definition);
+      const isReregistered = child.hasEnded !== true && systemId !== old.definition.systemId;
+      const linkFields = { isSynced: isSynced || undefined, ...(isReregistered && { systemId }) };
+      this.#actors.set(child.number, { ...child, id, src, ...linkFields });
+      renames.set(child.id, id);
+    }
+    for (const { definition } of addedInvocations) {
+      const input = (snapshot: AnyMachineSnapshot, self: AnyActorRef) =>
+        inputOf(definition, snapshot, self);
+      this.#newInvocations.push({ parent: number, ...describeInvocation(definition), input });
+    }
+    return [...children].flatMap(([oldId, child]) => {
+      const id = renames.has(oldId) ? renames.get(oldId) : oldId;
+      return id === undefined ? [] : [[id, child] as const];
+    });
+  }
+}
+
+const childRemedy = 'keep it, or change or remove the child in `migrate`';
+
+function replacedChildError({ id, src }: PackedActor, { node, definition }: Invocation): Error {
+  const label = (source: unknown) => (isInline(source) ? 'inline logic' : source);
+  const [newSource, oldSource] = [String(label(definition.src)), String(label(src))];
+  const problem = `${node.id} invokes ${newSource} while ${id} runs ${oldSource}`;
+  return new Error(`${problem}; wait for its end, or change or remove the child in \`migrate\``);
+}
+
+function pairInvocations(
+  oldInvocations: readonly Invocation[],
+  newInvocations: readonly Invocation[],
+  srcOf: (old: Invocation) => string,
+  matches: ReadonlyMap<AnyStateNode, AnyStateNode>,
+): ReadonlyMap<Invocation, Invocation> {
+  type MatchRule = (old: Invocation, next: Invocation) => boolean;
+  const hasSameName: MatchRule = (old, { definition }) =>
+    !isInline(definition.src) && srcOf(old) === definition.src;
+  const areInline: MatchRule = (old, next) => isInline(srcOf(old)) && isInline(next.definition.src);
+  const isInSameState: MatchRule = (old, next) => matches.get(next.node) === old.node;
+  const hasSameId: MatchRule = (old, next) =>
+    hasOwnId(old) && old.definition.id === next.definition.id;
+  const isInNewState: MatchRule = (old, next) =>
+    !hasStateId(old.node.machine.root, next.node.id) || matches.has(next.node);
+  const matchRules: readonly MatchRule[] = [
+    (old, next) =>
+      hasSameId(old, next) &&
+      (hasSameName(old, next) || areInline(old, next)) &&
+      isInNewState(old, next),
+    (old, next) => isInSameState(old, next) && hasSameName(old, next),
+    // Inline logic has no name, so only its position can identify it.
+    (old, next) =>
+      isInSameState(old, next) &&
+      areInline(old, next) &&
+      inlineCount(old.node) === inlineCount(next.node),
+    // The invocation was moved to another active state.
+    (old, next) => hasSameName(old, next) && isInNewState(old, next),
+  ];
+  return matchByRules(oldInvocations, newInvocations, matchRules);
+}
+
+/** Maps new items to old items, one rule after another. Each item is matched at most once. */
+function matchByRules<T>(
+  oldItems: readonly T[],
+  newItems: readonly T[],
+  rules: readonly ((old: T, next: T) => boolean)[],
+  matches = new Map<T, T>(),
+): ReadonlyMap<T, T> {
+  const unmatched = new Set(oldItems);
+  for (const isMatch of rules) {
+    for (const next of newItems) {
+      if (matches.has(next)) continue;
+      const old = [...unmatched].find((candidate) => isMatch(candidate, next));
+      if (old === undefined) continue;
+      matches.set(next, old);
+      unmatched.delete(old);
+    }
+  }
+  return matches;
+}
+
+function invocationsIn(nodes: readonly AnyStateNode[]): readonly Invocation[] {
+  return nodes.flatMap((node) => node.invoke.map((definition) => ({ node, definition })));
+}
+
+function hasOwnId({ node, definition }: Invocation): boolean {
+  return definition.id !== defaultInvokeId(node.id, node.invoke.indexOf(definition));
+}
+
+function inlineCount(node: AnyStateNode): number {
+  return node.invoke.filter(({ src }) => isInline(src)).length;
+}
+
+function hasStateId(node: AnyStateNode, id: string): boolean {
+  return node.id === id || Object.values(node.states).some((child) => hasStateId(child, id));
+}
+
+function describeInvocation({ id, src, systemId, onSnapshot }: InvokeDefinition) {
+  return { id, src: src as string, systemId, isSynced: Boolean(onSnapshot) };
+}
+
+function inputOf(
+  { id, input }: InvokeDefinition,
+  { context }: AnyMachineSnapshot,
+  self: AnyActorRef,
+) {
+  if (typeof input !== 'function') return input;
+  try {
+    return input({ context, event: unavailableEvent, self }) as unknown;
+  } catch (cause) {
+    const problem = `the input of the new invocation ${id} cannot be computed`;
+    throw new Error(`${problem} (${(cause as Error).message}); compute it from the context`, {
+      cause,
+    });
+  }
+}
+
+/** Stands in for the event that caused a state's entry, which is not stored. Reading it throws. */
+const unavailableEvent = new Proxy(
+  {},
+  {
+    get(): never {
+      throw new Error('an upgrade has no event');
+    },
+  },
+);
+
+/** Returns the storage format of a logic's state. The kinds `effect` and `activity` share one. */
+function stateFormatOf({ kind }: HostedLogic): string {
+  return kind === 'effect' ? 'activity' : kind;
+}
+
+function tryTemplate({ machine }: HostedChart, state: PackedMachineState) {
+  try {
+    for (const id of Object.values(state.history ?? {}).flat()) machine.getStateNodeById(id);
+    return snapshotTemplateOf(machine, state.value);
+  } catch {
+    return undefined;
+  }
+}
+
+type Delay = number | string;
+
+function implementationOf(delay: Delay, { chart }: ActorVersion) {
+  return implementationsOf(chart.machine).delays[delay];
+}
+
+function delaysOf(node: AnyStateNode): readonly Delay[] {
+  return [...new Set(node.after.map(({ delay }) => delay as Delay))];
+}
+
+/** Whether one of these transitions is always taken, and each of them exits or re-enters `node`. */
+function alwaysExits(node: AnyStateNode, transitions: AnyStateNode['after']): boolean {
+  const isOutside = (target: AnyStateNode | undefined): boolean =>
+    target === undefined || (target !== node && isOutside(target.parent));
+  const exitsState = ({ target, reenter }: (typeof transitions)[number]) =>
+    target !== undefined && (reenter || target.every(isOutside));
+  return transitions.some(({ guard }) => guard === undefined) && transitions.every(exitsState);
+}
+
+/** Whether any state of a chart has a transition for this event type. */
+function handlesEvent(node: AnyStateNode, type: string): boolean {
+  const matches = (descriptor: string) =>
+    descriptor === type ||
+    descriptor === '*' ||
+    (descriptor.endsWith('.*') && `${type}.`.startsWith(descriptor.slice(0, -1)));
+  if ([...transitionsByEvent(node).keys()].some(matches)) return true;
+  return Object.values(node.states).some((child) => handlesEvent(child, type));
+}
+
+/**
+ * Maps the active states of the new chart to those of the old chart. States are matched by id, or
+ * else by name. A state that the old chart lacks entirely is assumed to be renamed, and matches the
+ * old state in the same position. Any other state counts as newly entered. Both lists must be in
+ * the order in which the chart defines the states.
+ */
+function matchStates(
+  oldNodes: readonly AnyStateNode[],
+  newNodes: readonly AnyStateNode[],
+): ReadonlyMap<AnyStateNode, AnyStateNode> {
+  const matches = new Map<AnyStateNode, AnyStateNode>();
+  const isSibling = (old: AnyStateNode, node: AnyStateNode) =>
+    node.parent !== undefined &&
+    old.parent !== undefined &&
+    matches.get(node.parent) === old.parent;
+  const isNew = (node: AnyStateNode) => !hasPath(oldNodes[0]!, node.path);
+  const rules: readonly ((old: AnyStateNode, node: AnyStateNode) => boolean)[] = [
+    (old, node) => old.parent === undefined && node.parent === undefined,
+    (old, node) => old.id === node.id || (old.key === node.key && isSibling(old, node)),
+    // Match the remaining states by name, in case they were moved or their parent was renamed.
+    (old, node) => old.key === node.key && isNew(node) && !isAmbiguous(node, newNodes),
+    (old, node) => old.key === node.key && isSibling(old, node),
+    (old, node) =>
+      isSibling(old, node) &&
+      (old.key === node.key || !Object.hasOwn(old.parent!.states, node.key)),
+  ];
+  return matchByRules(oldNodes, newNodes, rules, matches);
+}
+
+function hasPath(root: AnyStateNode, path: readonly string[]): boolean {
+  let node: AnyStateNode | undefined = root;
+  for (const key of path) node = node?.states[key];
+  return node !== undefined;
+}
+
+function isAmbiguous(node: AnyStateNode, nodes: readonly AnyStateNode[]): boolean {
+  return nodes.some((other) => other !== node && other.key === node.key);
+}

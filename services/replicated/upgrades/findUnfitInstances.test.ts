@@ -1,0 +1,83 @@
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { createMachine } from 'xstate';
+import { createCluster } from '../../../actors/cluster.js';
+import { backup } from '../../operations/backup/backup.js';
+import { actorAdmin } from '../admin/createActorAdmin.js';
+import type { Migrate } from '../machineVersions.js';
+import { replicate } from '../replicate.js';
+import { findUnfitInstances } from './findUnfitInstances.js';
+
+const order = createMachine({
+  initial: 'open',
+  states: { open: { on: { pack: 'packing' } }, packing: {} },
+});
+const simpler = createMachine({ initial: 'open', states: { open: {} } });
+const before = replicate({ order, quote: order });
+const start = () => createCluster({ servers: 1, stateMachine: before });
+let cluster: Awaited<ReturnType<typeof start>>;
+
+beforeAll(async () => {
+  cluster = await start();
+  await before.actor(cluster, 'order', 'a').start();
+  await before.actor(cluster, 'order', 'b').execute({ type: 'pack' });
+  await before.actor(cluster, 'quote', 'c').start();
+});
+afterAll(() => cluster.stop());
+
+const endless: Migrate = (old) => {
+  while (old.key === 'b');
+  return old;
+};
+
+it('lists each instance that could not follow, with the reason', async () => {
+  const machines = replicate({ order: simpler }, { version: 2, before });
+  expect(await findUnfitInstances(machines, backup(cluster))).toEqual({
+    version: 1,
+    instanceCount: 3,
+    unfit: [
+      { machine: 'order', key: 'b', state: 'packing', reason: 'the new chart lacks this state' },
+      {
+        machine: 'quote',
+        key: 'c',
+        state: 'open',
+        reason: expect.stringContaining('lacks the machine'),
+      },
+    ],
+  });
+});
+
+it('reads a running cluster in pages', async () => {
+  const large = createMachine({ context: { text: 'x'.repeat(200_000) } });
+  const first = replicate({ large });
+  const other = await createCluster({ servers: 1, stateMachine: first });
+  try {
+    const keys = ['a', 'b', 'c', 'd', 'e', 'f', 'g'];
+    for (const key of keys) await first.actor(other, 'large', key).start();
+    expect((await actorAdmin(other).dump()).cursor).toBeDefined();
+    const machines = replicate({ order }, { version: 2, before: first });
+    const { unfit } = await findUnfitInstances(machines, actorAdmin(other));
+    expect(unfit.map(({ key }) => key)).toEqual(keys);
+  } finally {
+    await other.stop();
+  }
+});
+
+it('finds none if the instances are migrated', async () => {
+  const migrate: Migrate = (old) => ({ ...old, value: 'open' });
+  const machines = replicate({ order: simpler, quote: simpler }, { version: 2, before, migrate });
+  expect((await findUnfitInstances(machines, backup(cluster))).unfit).toEqual([]);
+});
+
+it('needs no earlier code, because the data has its charts', async () => {
+  const machines = replicate({ order, quote: order }, { version: 2 });
+  const report = await findUnfitInstances(machines, backup(cluster));
+  expect(report).toEqual({ version: 1, instanceCount: 3, unfit: [] });
+});
+
+it('ends an endless `migrate`, as does a read', async () => {
+  const options = { version: 2, before, migrate: endless, stepTimeoutMs: 100 };
+  const machines = replicate({ order, quote: order }, options);
+  const { unfit } = await findUnfitInstances(machines, backup(cluster));
+  expect(unfit).toMatchObject([{ key: 'b', reason: expect.stringContaining('timed out') }]);
+  await expect(machines.actor(cluster, 'order', 'b').read()).rejects.toThrow('timed out');
+});

@@ -1,0 +1,163 @@
+/** Tries new machines on copies of instances, from a backup or a cluster. It changes nothing. */
+import type { StateValue } from 'xstate';
+import { RaftError } from '../../../actors/raftError.js';
+import type { ActorAdmin, InstanceDump } from '../../operations/admin/actorAdmin.js';
+import { BackupDecoder } from '../../operations/backup/backupFormat.js';
+import { ShardedRestore } from '../../sharding/shards/shardedSnapshot.js';
+import { type MachineRelease, publicAddressOf, type Releases } from '../machineVersions.js';
+import { parseState } from '../packing/packedState.js';
+import { definitionOf, type Replicated } from '../replicate.js';
+import { systemInterrupter } from '../sandbox/nodeInterrupter.js';
+import { MigrationTimeout, withinTimeLimit } from '../sandbox/timeLimit.js';
+import type { Instance } from '../state/instance.js';
+import type { InstanceStore, StoreCounters } from '../state/instanceStore.js';
+import { InstancesSnapshotReader, parseInstanceLine } from '../state/instancesSnapshot.js';
+import { type PackedCharts, StoredCharts } from '../state/storedCharts.js';
+import { upgradeDraft } from './adaptInstance.js';
+import { previousReleaseOf } from './skeleton.js';
+import { isLeftBehind, reasonOf } from './upgrader.js';
+
+/** An instance that new machines could not take over. */
+export interface UnfitInstance {
+  readonly machine: string;
+  readonly key: string;
+  readonly state: StateValue;
+  readonly reason: string;
+}
+
+/** The result of {@link findUnfitInstances}. */
+export interface FitReport {
+  /** The version of the machines that the data uses. If groups differ, the lowest. */
+  readonly version: number;
+  /** The number of instances that were tried. The check ends after three migrations time out. */
+  readonly instanceCount: number;
+  /** The instances that could not follow, ordered by machine and key. */
+  readonly unfit: readonly UnfitInstance[];
+}
+
+/**
+ * Adapts each instance to `machines`, as an upgrade would, and reports those that could not follow.
+ * `source` is the bytes of a backup, or the result of `actorAdmin`. Rejects with RAFT_VERSION if
+ * the data has a newer version, or comes from an earlier release and `machines` lack its version.
+ *
+ * @example
+ * const { unfit } = await findUnfitInstances(machines, actorAdmin(server));
+ */
+export async function findUnfitInstances(
+  machines: Replicated<any>,
+  source: AsyncIterable<Uint8Array> | Iterable<Uint8Array> | ActorAdmin,
+): Promise<FitReport> {
+  const check = new FitCheck(definitionOf(machines).releases);
+  if (!('dump' in source)) {
+    const { stores, createdMs } = await readBackup(source);
+    for (const store of stores)
+      check.add({ ...store.counters, atMs: createdMs }, store.table.instances());
+    return check.report();
+  }
+  let cursor: string | undefined;
+  do {
+    const dump = await source.dump(cursor === undefined ? {} : { cursor });
+    const charts =
+      dump.charts === undefined ? undefined : new StoredCharts(dump.charts as PackedCharts);
+    check.add({ ...dump, charts }, dump.lines.map(parseInstanceLine));
+    cursor = dump.cursor;
+  } while (cursor !== undefined);
+  return check.report();
+}
+
+async function readBackup(chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>) {
+  const stores: InstanceStore[] = [];
+  const restores = new Map<number, ShardedRestore>();
+  const beginRestore = () =>
+    new InstancesSnapshotReader(undefined, (store) => void stores.push(store));
+  const decoder = new BackupDecoder((group, chunk) => {
+    if (!restores.has(group))
+      restores.set(group, new ShardedRestore({ restore: () => {}, beginRestore }, () => {}));
+    restores.get(group)!.push(chunk);
+  });
+  for await (const chunk of chunks) decoder.push(chunk);
+  const { createdMs } = decoder.finish();
+  for (const restore of restores.values()) restore.finish();
+  return { stores, createdMs };
+}
+
+type GroupState = Omit<InstanceDump, 'lines' | 'cursor' | 'charts'> & Pick<StoreCounters, 'charts'>;
+type StoredInstance = Omit<Instance, 'digest'>;
+
+const timeoutsMax = 3;
+
+class FitCheck {
+  readonly #releases: Releases;
+  /** An instance in a moving shard can be in two groups. */
+  readonly #addresses = new Set<string>();
+  readonly #unfit = new Map<string, UnfitInstance>();
+  #version: number;
+  #timeoutCount = 0;
+
+  constructor(releases: Releases) {
+    this.#releases = releases;
+    this.#version = releases.newest.version;
+  }
+
+  add(group: GroupState, instances: Iterable<StoredInstance>): void {
+    if (group.release === 0) return;
+    // Stored charts stand in for the code of earlier versions.
+    if (group.charts === undefined) this.#assertHasVersion(group.upgradedFrom || group.release);
+    if (group.charts === undefined || group.release > this.#releases.newest.version)
+      this.#assertHasVersion(group.release);
+    this.#version = Math.min(this.#version, group.release);
+    for (const instance of instances) {
+      if (this.#timeoutCount >= timeoutsMax) return;
+      this.#addresses.add(instance.address);
+      const previous = previousReleaseOf(instance, group, this.#releases);
+      this.#tryAdapting(instance, previous, group);
+    }
+  }
+
+  report(): FitReport {
+    const unfit = [...this.#unfit.keys()].sort().map((address) => this.#unfit.get(address)!);
+    return { version: this.#version, instanceCount: this.#addresses.size, unfit };
+  }
+
+  #assertHasVersion(version: number): void {
+    if (this.#releases.has(version)) return;
+    const { version: newest } = this.#releases.newest;
+    const remedy = version > newest ? 'they need a higher `version`' : 'they need it as `before`';
+    const problem = `the data is at version ${version}, and the machines are version ${newest}`;
+    throw new RaftError('RAFT_VERSION', 'notDone', `${problem}: ${remedy}`);
+  }
+
+  #tryAdapting(instance: StoredInstance, previous: MachineRelease, group: GroupState): void {
+    const release = this.#releases.newest;
+    if (isLeftBehind(instance, release)) return;
+    const { atMs: at, rules, lastNumber } = group;
+    const { finalKeptMs, stepTimeoutMs } = release;
+    const options = {
+      stepContext: { at, seed: 0, runsOnce: true },
+      rules,
+      lastNumber,
+      finalKeptMs,
+    };
+    try {
+      withinTimeLimit(systemInterrupter(), stepTimeoutMs, () =>
+        upgradeDraft({ previous, release }, instance, options),
+      );
+    } catch (error) {
+      if (error instanceof MigrationTimeout) this.#timeoutCount++;
+      this.#unfit.set(instance.address, describeUnfit(release, instance, error));
+    }
+  }
+}
+
+/** Describes an instance whose adaptation to `release` has thrown `error`. */
+export function describeUnfit(
+  release: MachineRelease,
+  { address, text }: StoredInstance,
+  error: unknown,
+): UnfitInstance {
+  return {
+    ...publicAddressOf(release, address),
+    state: parseState(text).value as StateValue,
+    reason: reasonOf(error) ?? 'the new chart lacks this state',
+  };
+}

@@ -1,0 +1,103 @@
+/**
+ * Checks in the background whether the instances fit a server's machines, while other charts are
+ * active. The first pass tries all instances, and each later pass those that have changed.
+ */
+import type { Clock } from '../../../actors/time/clock.js';
+import { MigrationTimeout } from '../sandbox/timeLimit.js';
+import type { Instance } from '../state/instance.js';
+import type { InstanceStore } from '../state/instanceStore.js';
+
+export interface FitCheckHost {
+  readonly clock: Clock;
+  readonly store: InstanceStore;
+  /** Throws if the instance cannot be adapted. Returns false if there was nothing to try. */
+  tryInstance(instance: Instance): boolean;
+  /** Whether the result is still needed. */
+  isNeeded(): boolean;
+  onPassEnded(): void;
+}
+
+export type Obstacle = readonly [instance: Instance, error: unknown];
+
+/** The work of one slice, in instances that are read. Trying one costs `tryCost`. */
+const sliceWorkMax = 10_000;
+const tryCost = 100;
+/** The pause between two passes: at least this many ms, and 1 ms for each 200 instances. */
+const pauseMsMin = 100;
+
+export class FitCheck {
+  readonly store: InstanceStore;
+  /** Whether some pass has found that all instances fit. */
+  hasPassed = false;
+  readonly #host: FitCheckHost;
+  readonly #unfit = new Map<string, Obstacle>();
+  /** The store's version at the start of the latest complete pass; -1 before the first. */
+  #checkedVersion = -1;
+  #isRunning = false;
+  #cancelPause: (() => void) | undefined;
+  #hasTimedOut = false;
+
+  constructor(host: FitCheckHost) {
+    this.#host = host;
+    this.store = host.store;
+  }
+
+  get hasResult(): boolean {
+    return this.#checkedVersion >= 0;
+  }
+
+  get isCurrent(): boolean {
+    return this.#checkedVersion === this.store.version || this.#hasTimedOut;
+  }
+
+  get unfit(): ReadonlyMap<string, Obstacle> {
+    return this.#unfit;
+  }
+
+  /** Schedules a pass if instances have changed. An urgent pass starts without a pause. */
+  update(isUrgent: boolean): void {
+    if (this.isCurrent || this.#isRunning || (this.#cancelPause && !isUrgent)) return;
+    this.#cancelPause?.();
+    const hasPause = this.hasResult && !isUrgent;
+    this.#isRunning = !hasPause;
+    const pauseMs = hasPause ? Math.max(pauseMsMin, Math.ceil(this.store.instanceCount / 200)) : 0;
+    this.#cancelPause = this.#host.clock.schedule(pauseMs, () => {
+      this.#cancelPause = undefined;
+      this.#isRunning = true;
+      this.#checkFrom(0, this.store.version);
+    });
+  }
+
+  #checkFrom(firstPage: number, version: number): void {
+    if (!this.#host.isNeeded()) return void (this.#isRunning = false);
+    let page: number | undefined = firstPage;
+    for (let work = 0; page !== undefined && work < sliceWorkMax && !this.#hasTimedOut; ) {
+      const { instances, next } = this.store.table.pagesFrom(page, 1);
+      for (const instance of instances)
+        work += instance.version > this.#checkedVersion && this.#check(instance) ? tryCost : 1;
+      page = next;
+    }
+    if (page !== undefined && !this.#hasTimedOut)
+      return this.#host.clock.defer(() => this.#checkFrom(page, version));
+    for (const address of this.#unfit.keys())
+      if (this.store.get(address) === undefined) this.#unfit.delete(address);
+    this.#checkedVersion = version;
+    this.#isRunning = false;
+    this.hasPassed ||= this.#unfit.size === 0;
+    this.#host.onPassEnded();
+    this.update(false);
+  }
+
+  #check(instance: Instance): boolean {
+    // All other migrations may take as long, so a timeout ends the check for this code.
+    if (this.#hasTimedOut) return false;
+    this.#unfit.delete(instance.address);
+    try {
+      return this.#host.tryInstance(instance);
+    } catch (error) {
+      this.#hasTimedOut = error instanceof MigrationTimeout;
+      this.#unfit.set(instance.address, [instance, error]);
+      return true;
+    }
+  }
+}

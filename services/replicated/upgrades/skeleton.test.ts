@@ -1,0 +1,36 @@
+import { expect, it } from 'vitest';
+import { assign, createMachine } from 'xstate';
+import { definitionOf, replicate } from '../replicate.js';
+import { StoredCharts } from '../state/storedCharts.js';
+import { chartSetOf, previousReleaseOf } from './skeleton.js';
+
+function releasesWith({ open = {}, driving = {}, waitMs = 500 } = {}) {
+  const parcel = createMachine({ initial: 'driving', states: { driving } });
+  const states = {
+    open: { after: { wait: 'sent' }, on: { send: 'sent' }, ...open },
+    sent: { invoke: { id: 'box', src: 'parcel' } },
+  };
+  const implementations = { actors: { parcel }, delays: { wait: waitMs } };
+  const order = createMachine({ initial: 'open', states } as never, implementations as never);
+  return definitionOf(replicate({ order })).releases;
+}
+
+const original = chartSetOf(releasesWith().newest);
+
+it.each([
+  ['an action', { open: { entry: assign({}) } }, false, false],
+  ['a transition', { open: { on: { send: 'open' } } }, true, false],
+  ['a named delay', { waitMs: 600 }, true, true],
+  ['a timer of a child', { driving: { after: { 5: {} } } }, true, true],
+])('an edit of %s changes the id and the layout as needed', (_, edit, isNoticed, isAdapted) => {
+  const { id, charts } = chartSetOf(releasesWith(edit).newest);
+  expect(id !== original.id).toBe(isNoticed);
+  expect(charts[0]!.layout !== original.charts[0]!.layout).toBe(isAdapted);
+});
+
+it('a stored chart stands in for its code, with its states, delays, events and children', () => {
+  const charts = StoredCharts.first(JSON.parse(JSON.stringify(original)), true);
+  const instance = { address: 'order/1', release: 1 } as never;
+  const standIn = previousReleaseOf(instance, { release: 1, charts }, releasesWith({ waitMs: 9 }));
+  expect(chartSetOf(standIn).charts).toEqual(original.charts);
+});

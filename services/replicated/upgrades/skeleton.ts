@@ -1,0 +1,163 @@
+/**
+ * Converts machines to their skeletons and back. A skeleton has the states, delays, invocations and
+ * event types of a chart, as JSON and without any code. That is all that an upgrade reads of the
+ * previous machines, so a skeleton from the log can stand in for code that a deploy has replaced.
+ */
+import {
+  type AnyActorLogic,
+  type AnyStateMachine,
+  type AnyStateNode,
+  createMachine,
+  fromPromise,
+  fromTransition,
+} from 'xstate';
+import {
+  implementationsOf,
+  parseBuiltInEvent,
+  transitionsByEvent,
+} from '../../../machines/xstateInternals.js';
+import { HostedMachine } from '../evaluation/hostedMachine.js';
+import { type MachineRelease, publicNameOf, type Releases } from '../machineVersions.js';
+import { childLogicsOf, isMachine } from '../packing/childLogic.js';
+import { digestOf, formatDigest, type Instance, parseAddress } from '../state/instance.js';
+import type { StoreCounters } from '../state/instanceStore.js';
+import type { ChartSet, ChartSkeleton, StoredChart } from '../state/storedCharts.js';
+import { logicKindOf } from '../validation/validateMachine.js';
+
+const setsByRelease = new WeakMap<MachineRelease, ChartSet>();
+const standIns = new WeakMap<StoredChart, ReadonlyMap<string, HostedMachine>>();
+
+const hashOf = (value: unknown): string => formatDigest(digestOf(JSON.stringify(value), ''));
+
+export function chartSetOf(release: MachineRelease): ChartSet {
+  let set = setsByRelease.get(release);
+  if (set !== undefined) return set;
+  const transitions: unknown[] = [];
+  const charts = [...release.machines].map(([name, { chart }]) =>
+    storedChartOf(name, publicNameOf(release, name), skeletonOf(chart.original, [], transitions)),
+  );
+  const { version } = release;
+  set = { id: hashOf([version, charts, transitions]), version, charts };
+  setsByRelease.set(release, set);
+  return set;
+}
+
+export function storedChartOf(
+  name: string,
+  publicName: string,
+  skeleton: ChartSkeleton,
+): StoredChart {
+  const layoutOf = ({ config, delays, actors }: ChartSkeleton): unknown => [
+    config,
+    delays,
+    Object.entries(actors).map(([src, it]) => [src, typeof it === 'object' ? layoutOf(it) : it]),
+  ];
+  return { name, publicName, layout: hashOf(layoutOf(skeleton)), skeleton };
+}
+
+/** Also adds a description of each transition to `transitions`. */
+function skeletonOf(
+  machine: AnyStateMachine,
+  ancestors: readonly AnyActorLogic[],
+  transitions: unknown[],
+): ChartSkeleton {
+  const path = [...ancestors, machine];
+  const events = new Set<string>();
+  const configOf = (node: AnyStateNode): object => {
+    const { id, type, config, after, invoke, states, always = [] } = node;
+    for (const [event, list] of [...transitionsByEvent(node), ['', always] as const]) {
+      if (event !== '' && parseBuiltInEvent(event) === undefined) events.add(event);
+      for (const { target } of list) transitions.push([id, event, target?.map((it) => it.id)]);
+    }
+    const children = Object.entries<AnyStateNode>(states);
+    const { initial } = config as { readonly initial?: string | { readonly target: string } };
+    return {
+      id,
+      type,
+      initial: typeof initial === 'object' ? initial.target : initial,
+      after: Object.fromEntries(after.map(({ delay }) => [delay, {}])),
+      invoke: invoke.map(({ id: name, src, systemId, onSnapshot }) => {
+        return { id: name, src, systemId, onSnapshot: onSnapshot && {} };
+      }),
+      states: Object.fromEntries(children.map(([key, child]) => [key, configOf(child)])),
+    };
+  };
+  const actors = [...childLogicsOf(machine)].flatMap(
+    ([name, logic]): [string, ChartSkeleton['actors'][string]][] => {
+      if (logic === undefined) return [];
+      if (path.includes(logic)) return [[name, path.indexOf(logic)]];
+      if (isMachine(logic)) return [[name, skeletonOf(logic, path, transitions)]];
+      return [[name, logicKindOf(logic) === 'reducer' ? 'reducer' : 'activity']];
+    },
+  );
+  const delays = Object.entries(implementationsOf(machine).delays).filter(([, ms]) =>
+    Number.isFinite(ms),
+  );
+  return {
+    config: configOf(machine.root),
+    actors: Object.fromEntries(actors),
+    delays: Object.fromEntries(delays) as Record<string, number>,
+    events: [...events],
+  };
+}
+
+/**
+ * Returns the machines under which an instance last ran: their code if this server has it, and
+ * otherwise a stand-in that must not run any step.
+ */
+export function previousReleaseOf(
+  instance: Omit<Instance, 'digest'>,
+  { upgradedFrom, release, charts }: Pick<StoreCounters, 'upgradedFrom' | 'release' | 'charts'>,
+  releases: Releases,
+): MachineRelease {
+  // The state of the instance may be even older than this version.
+  const version = Math.max(instance.release, upgradedFrom || release);
+  if (charts === undefined) return releases.get(version);
+  const code = releases.has(version) ? releases.get(version) : releases.newest;
+  const stored = charts.chartOf(instance);
+  const { machine } = parseAddress(instance.address);
+  const own = chartSetOf(code).charts.find(({ name }) => name === machine);
+  if (code.version === version && (stored === undefined || isSameChart(stored, own))) return code;
+  const machines = stored === undefined ? code.machines : standInFor(stored);
+  return { ...code, version, machines, migrate: undefined, earlier: undefined };
+}
+
+/** Whether two charts have the same layout, and handle the same events. */
+export function isSameChart(chart: StoredChart, other: StoredChart | undefined): boolean {
+  return chart.layout === other?.layout && textOf(chart) === textOf(other);
+}
+
+const texts = new WeakMap<StoredChart, string>();
+
+function textOf(chart: StoredChart): string {
+  if (!texts.has(chart)) texts.set(chart, hashOf(chart.skeleton));
+  return texts.get(chart)!;
+}
+
+function standInFor(chart: StoredChart): ReadonlyMap<string, HostedMachine> {
+  if (!standIns.has(chart)) {
+    const { name, skeleton } = chart;
+    const machine = machineOf(skeleton, []);
+    const hosted = new HostedMachine({ name, machine, input: () => undefined, traps: false });
+    standIns.set(chart, new Map([[name, hosted]]));
+  }
+  return standIns.get(chart)!;
+}
+
+function machineOf(
+  skeleton: ChartSkeleton,
+  ancestors: readonly AnyStateMachine[],
+): AnyStateMachine {
+  const { config, delays = {}, events = [] } = skeleton;
+  const on = Object.fromEntries(events.map((type) => [type, {}]));
+  // The children are added afterwards, because a machine may invoke itself.
+  const actors: Record<string, AnyActorLogic> = {};
+  const machine = createMachine({ ...config, on }, { actors, delays });
+  const path = [...ancestors, machine];
+  for (const [name, logic] of Object.entries(skeleton.actors)) {
+    if (logic === 'reducer') actors[name] = fromTransition((state) => state, undefined);
+    else if (logic === 'activity') actors[name] = fromPromise(async () => {});
+    else actors[name] = typeof logic === 'number' ? path[logic]! : machineOf(logic, path);
+  }
+  return machine;
+}
