@@ -230,12 +230,13 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
         const steps = this.#steps;
         if (!steps.store.hasActorSystems)
           throw new Error(`${systemCommand.kind}: ${earlierReleaseReason}`);
-        return (
-          systemCommand.kind === 'send'
-            ? steps.sendAll(systemCommand, index, logTimeMs)
-            : steps.sendBatch(systemCommand, index, logTimeMs)
-        ) as InstanceResult;
+        if (systemCommand.kind === 'batch')
+          return steps.sendBatch(systemCommand, index, logTimeMs) as never;
+        const result = steps.sendAll(systemCommand, index, logTimeMs);
+        return (steps.store.logsResults ? { ...result, isBatchable: true } : result) as never;
       }
+      if (systemCommand.kind === 'settleAll' && !this.#steps.store.logsResults)
+        throw new Error(`${systemCommand.kind}: ${earlierReleaseReason}`);
       // An earlier release rejects this command before it fires any timer.
       if (systemCommand.kind === 'repair' && !supports(this.#steps.store.rules, 'actorRepairs'))
         throw new Error(`${systemCommand.operation}: ${earlierReleaseReason}, or is down`);
@@ -536,6 +537,8 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
     if (activation !== undefined) copy.#steps.upgrader.activate(activation);
     const apply = ({ entry: { index, term, stampMs }, calls }: RehearsedEntry) => {
       const entry = { index, term, at: stampMs, random: () => 0 };
+      const runner = copy.#steps.isEvaluating ? this.#leaderTasks?.runner : undefined;
+      copy.#steps.claiming = runner && { entry, reserve: (it) => runner.reserve(it, term) };
       for (const command of calls.commands) {
         try {
           if (command === undefined) copy.tick(stampMs, index);
@@ -687,6 +690,9 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
         return undefined;
       case 'settle':
         this.#steps.settle(command, logTimeMs);
+        return undefined;
+      case 'settleAll':
+        this.#steps.settleAll(command.outcomes, logTimeMs);
         return undefined;
       case 'check':
         this.#lacksDigest = false;

@@ -36,7 +36,7 @@ export function findClaimedActivity(
   return store.isServed(pending.instance.address) ? pending : undefined;
 }
 
-type ClaimEntry = Pick<AppliedEntry, 'term' | 'index' | 'at'>;
+export type ClaimEntry = Pick<AppliedEntry, 'term' | 'index' | 'at'>;
 
 /** An instance whose activities are being claimed. */
 interface ClaimedInstance {
@@ -86,9 +86,16 @@ export function claimActivities(
   return claims.map(([address, activity]) => ({ instance: store.get(address)!, activity }));
 }
 
-function withClaim(
+/** An activity that a step has invoked. Its instance may not be stored yet. */
+export interface InvokedActivity {
+  readonly instance: Pick<Instance, 'address'>;
+  readonly activity: Activity;
+}
+
+/** Returns the activity with a claim by the leader that has appended the entry. */
+export function withClaim(
   store: InstanceStore,
-  pending: PendingActivity,
+  pending: InvokedActivity,
   { term, index, at }: ClaimEntry,
   wasLost: boolean,
 ): Activity {

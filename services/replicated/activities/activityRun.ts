@@ -44,6 +44,8 @@ export interface RunOptions {
   readonly onAttemptEnded: (attempt: EndedAttempt) => void;
   readonly leaderContext: LeaderContext<SystemCommand>;
   readonly getStore: () => InstanceStore;
+  /** Proposes an outcome or a report, and calls `onSettled` once it is applied or lost. */
+  readonly propose: (command: SystemCommand, onSettled: () => void) => void;
   /** Set by a search. Returns whether it takes over the attempt, which otherwise runs as usual. */
   readonly standIn?: ((attempt: OfferedAttempt) => boolean) | undefined;
 }
@@ -274,9 +276,9 @@ export class ActivityRun {
   #proposeNext(): void {
     const command = this.#isProposing || this.#isStopped ? undefined : this.#nextCommand();
     if (command === undefined) return;
-    const { leaderContext, getStore } = this.#options;
+    const { leaderContext, getStore, propose } = this.#options;
     this.#isProposing = true;
-    leaderContext.propose(command, () => {
+    propose(command, () => {
       if (this.#isStopped) return;
       // Read the store to see whether the command took effect. The activity is not found there
       // while its shard is migrating.

@@ -1,6 +1,7 @@
 /**
- * Schedules activities on the leader. The runner proposes a claim for each pending activity, and
- * starts a run (`activityRun.ts`) once the claim is applied.
+ * Schedules activities on the leader. The runner starts a run (`activityRun.ts`) once its claim on
+ * an activity is applied. If a slot is free, the step that invokes the activity includes the claim
+ * (`reserve`). Otherwise the runner proposes a claim when the activity's turn has come.
  *
  * Each activity of each machine has a lane: a queue with its own concurrency limit. Activities that
  * hang therefore delay only their own lane.
@@ -12,12 +13,17 @@ import { backoffMs } from '../../../actors/time/retry.js';
 import { limits } from '../sandbox/limits.js';
 import { parseAddress } from '../state/instance.js';
 import { activityDefinitionOf } from './activity.js';
-import { findPendingActivity, type PendingActivity } from './activityClaims.js';
+import {
+  findPendingActivity,
+  type InvokedActivity,
+  type PendingActivity,
+} from './activityClaims.js';
 import { ActivityRun, type RunOptions } from './activityRun.js';
+import { OutcomeBatcher } from './outcomeBatcher.js';
 
 export type { ActivityOutcome } from './activityRun.js';
 
-export interface RunnerOptions extends RunOptions {
+export interface RunnerOptions extends Omit<RunOptions, 'propose'> {
   /** Returns an activity's logic, or undefined if the active machine version lacks it. */
   readonly logicOf: (machine: string, source: string) => AnyActorLogic | undefined;
   /** Whether this server has the code of the active machines. Otherwise it starts nothing. */
@@ -30,6 +36,8 @@ interface Lane {
   /** The activities that are waiting for a free concurrency slot, oldest first. */
   readonly waiting: Set<Task>;
   readonly active: Set<Task>;
+  /** The numbers of the activities that rehearsed steps have claimed, oldest first. */
+  readonly reserved: Set<number>;
 }
 
 interface Task {
@@ -44,14 +52,20 @@ const claimsPerCommandMax = 256;
 const inboxLengthMax = 1_000;
 
 export class ActivityRunner {
-  readonly #options: RunnerOptions;
+  readonly #options: RunnerOptions & RunOptions;
+  readonly #outcomes: OutcomeBatcher;
   readonly #lanes = new Map<string | AnyActorLogic, Lane>();
   readonly #tasks = new Map<number, Task>();
   #isClaiming = false;
   #isStopped = false;
 
   constructor(options: RunnerOptions) {
-    this.#options = options;
+    this.#outcomes = new OutcomeBatcher(options.leaderContext);
+    const propose: RunOptions['propose'] = (command, onSettled) =>
+      command.kind === 'settle' && options.getStore().logsResults
+        ? this.#outcomes.propose(command, onSettled)
+        : options.leaderContext.propose(command, onSettled);
+    this.#options = { ...options, propose };
     options.getStore().activities.trackChanges();
     this.reconcile();
   }
@@ -71,9 +85,32 @@ export class ActivityRunner {
         if (pending !== undefined && isClaimCurrent) continue;
         this.#remove(task, 'the activity was cancelled or has moved to another group');
       }
-      if (pending !== undefined) this.#add(pending);
+      if (pending === undefined) continue;
+      const { active, concurrency } = this.#add(pending).lane;
+      if (this.#isClaimed(pending) && active.size + 1 <= concurrency) this.start(pending);
     }
     this.#proposeClaims();
+  }
+
+  /**
+   * Returns whether a step of an entry from `term` should claim the activity that it invokes. The
+   * step may be discarded, or the slot taken meanwhile, so `concurrency` is checked again later.
+   */
+  reserve(invoked: InvokedActivity, term: number): boolean {
+    const { leaderContext, hasCode, getStore } = this.#options;
+    if (term !== leaderContext.term || !hasCode()) return false;
+    const { waiting, active, reserved, concurrency } = this.#laneOf(invoked);
+    for (const number of reserved) {
+      if (number > getStore().lastNumber) break;
+      reserved.delete(number);
+    }
+    if (waiting.size > 0 || active.size + reserved.size + 1 > concurrency) return false;
+    reserved.add(invoked.activity.number);
+    return true;
+  }
+
+  #isClaimed({ activity }: PendingActivity): boolean {
+    return activity.claim?.term === this.#options.leaderContext.term;
   }
 
   /** Starts an activity once this leader's claim on it has been applied. */
@@ -104,6 +141,7 @@ export class ActivityRunner {
   /** Aborts all running activities. Called when this server loses leadership. */
   stop(): void {
     this.#isStopped = true;
+    this.#outcomes.clear();
     this.#options.getStore().activities.stopTracking();
     for (const task of this.#tasks.values()) this.#remove(task, 'this server lost leadership');
   }
@@ -134,11 +172,11 @@ export class ActivityRunner {
     task.run?.stop(reason);
   }
 
-  #logicOf({ instance, activity }: PendingActivity): AnyActorLogic | undefined {
+  #logicOf({ instance, activity }: InvokedActivity): AnyActorLogic | undefined {
     return this.#options.logicOf(parseAddress(instance.address).machine, activity.source);
   }
 
-  #laneOf(pending: PendingActivity): Lane {
+  #laneOf(pending: InvokedActivity): Lane {
     const logic = this.#logicOf(pending);
     const definition = activityDefinitionOf(logic);
     const { machine } = parseAddress(pending.instance.address);
@@ -148,7 +186,12 @@ export class ActivityRunner {
     const defaultConcurrency =
       definition === undefined ? Number.POSITIVE_INFINITY : limits.activitiesAtOnceMax;
     const concurrency = definition?.concurrency ?? defaultConcurrency;
-    const lane = this.#lanes.get(key) ?? { concurrency, waiting: new Set(), active: new Set() };
+    const lane = this.#lanes.get(key) ?? {
+      concurrency,
+      waiting: new Set(),
+      active: new Set(),
+      reserved: new Set(),
+    };
     this.#lanes.set(key, lane);
     return lane;
   }
@@ -163,7 +206,9 @@ export class ActivityRunner {
         if (active.size + 1 > activeMax) break;
         waiting.delete(task);
         active.add(task);
-        tasks.push(task);
+        const pending = findPendingActivity(this.#options.getStore(), task.number);
+        if (pending !== undefined && this.#isClaimed(pending)) this.start(pending);
+        else tasks.push(task);
       }
     }
     if (tasks.length === 0) return;

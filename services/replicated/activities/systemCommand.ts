@@ -27,6 +27,8 @@ export type SystemCommand =
   /** Resets an activity's count of interrupted attempts. It needs feature level 5. */
   | { readonly kind: 'stable'; readonly number: number; readonly token: number }
   | SettleCommand
+  /** Carries several outcomes. Those beyond the entry's budget are skipped. It needs level 6. */
+  | { readonly kind: 'settleAll'; readonly outcomes: readonly SettleCommand[] }
   | ReportCommand
   | SendCommand
   | BatchCommand
@@ -173,6 +175,12 @@ const parsers: {
   claim: (command) =>
     Array.isArray(command.numbers) && command.numbers.every(isCount) ? command : undefined,
   settle: (command) => (isCount(command.number) && isCount(command.token) ? command : undefined),
+  settleAll: (command) =>
+    Array.isArray(command.outcomes) &&
+    command.outcomes.length <= commandLimits.eventsMax &&
+    command.outcomes.every((outcome) => parsers.settle(Object(outcome)))
+      ? command
+      : undefined,
   stable: (command) => (isCount(command.number) && isCount(command.token) ? command : undefined),
   report: (command) =>
     [command.number, command.token, command.after].every(isCount) && Array.isArray(command.reports)

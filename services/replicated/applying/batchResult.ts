@@ -1,5 +1,5 @@
 /** Builds the result of a batch together with its JSON, so that no state is serialized twice. */
-import { rawJson } from '../../../actors/wire/rawJson.js';
+import { rawJson, stringifyWithRawJson } from '../../../actors/wire/rawJson.js';
 import type { BatchResult, InstanceResult } from '../state/instanceCommand.js';
 
 type Outcome = BatchResult['results'][number];
@@ -20,7 +20,7 @@ export class BatchResultBuilder {
     if (this.#results.push(result) > 1) this.#json += ',';
     this.#json +=
       stateText === undefined
-        ? JSON.stringify(result)
+        ? stringifyWithRawJson(result)
         : jsonOf(result as InstanceResult, stateText);
   }
 

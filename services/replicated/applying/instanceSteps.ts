@@ -7,11 +7,18 @@ import { supports } from '../../../actors/capabilities.js';
 import { asError } from '../../../actors/raftError.js';
 import type { HistoryCause } from '../../operations/admin/actorAdmin.js';
 import {
+  type ClaimEntry,
   findClaimedActivity,
+  type InvokedActivity,
   replaceActivity,
   scheduleRetry,
+  withClaim,
 } from '../activities/activityClaims.js';
-import type { ReportCommand, SettleCommand } from '../activities/systemCommand.js';
+import {
+  parseSystemCommand,
+  type ReportCommand,
+  type SettleCommand,
+} from '../activities/systemCommand.js';
 import { type HistoryByMachine, HistoryRecorder } from '../admin/historyRecorder.js';
 import { holdDelivery } from '../admin/pausing.js';
 import type { Change } from '../changes/changeRing.js';
@@ -40,6 +47,7 @@ import { describeEvent, parseState } from '../packing/packedState.js';
 import type { Interrupter } from '../sandbox/interrupter.js';
 import { limits } from '../sandbox/limits.js';
 import { seedOf } from '../sandbox/stepContext.js';
+import { storedKindOf } from '../state/commandCodec.js';
 import {
   type Activity,
   addressOf,
@@ -107,6 +115,8 @@ export class InstanceSteps extends InstanceViews {
   readonly upgrader: Upgrader;
   /** Undefined if no machine keeps a history. */
   readonly history: HistoryRecorder | undefined;
+  /** In the leader's rehearsal: the current entry, and whether a step should claim an activity. */
+  claiming: { readonly entry: ClaimEntry; reserve(invoked: InvokedActivity): boolean } | undefined;
   readonly #releases: Releases;
   readonly #listener: StepListener;
   readonly #largeStates = new LargeStates();
@@ -167,7 +177,15 @@ export class InstanceSteps extends InstanceViews {
     for (const command of commands) {
       if (length >= commandLimits.batchResultLengthMax || this.store.isOverBudget) break;
       try {
-        const draft = this.#applyCommand(command, index, logTimeMs);
+        if (this.store.logsResults && storedKindOf(command) === 'send') {
+          const send = parseSystemCommand(command) as SendCommand;
+          if (send.events.length > 1) throw new Error('a batch takes one event for each command');
+          const result = this.sendAll(send, index, logTimeMs);
+          batch?.add(result, undefined);
+          length += this.store.get(addressOf(send.machine, send.key))?.text.length ?? 0;
+          continue;
+        }
+        const draft = this.#applyCommand(command as InstanceCommand, index, logTimeMs);
         const result = this.#resultOf(draft, index);
         batch?.add(result, draft.isChanged ? draft.text : undefined);
         length += draft.text.length;
@@ -455,6 +473,18 @@ export class InstanceSteps extends InstanceViews {
     this.#applyInternalEvent({ ...instance, activities }, delivery, source);
   }
 
+  /** Applies outcomes within the entry's budget. The leader proposes the others again. */
+  settleAll(outcomes: readonly SettleCommand[], logTimeMs: number): void {
+    for (const outcome of outcomes) {
+      if (this.store.isOverBudget) return;
+      try {
+        this.settle(outcome, logTimeMs);
+      } catch (thrown) {
+        if (!this.#mustWait(thrown)) throw thrown;
+      }
+    }
+  }
+
   /** Applies the events that a running activity has sent, in order. Stops if the activity ends. */
   report(command: ReportCommand): void {
     const { store } = this;
@@ -681,7 +711,21 @@ export class InstanceSteps extends InstanceViews {
     const { stepContext, lastNumber } = options;
     const { address } = base;
     const step = { address, event: delivery.event, seed: stepContext.seed, base, lastNumber };
-    return this.#run(step, () => stepDraft(release, base, delivery, options));
+    return this.#run(step, () =>
+      this.#withClaims(stepDraft(release, base, delivery, options), step),
+    );
+  }
+
+  /** Claims the activities that a step has invoked. The claims are part of its logged result. */
+  #withClaims(draft: Draft, { lastNumber }: Step): Draft {
+    const { claiming } = this;
+    if (claiming === undefined || draft.lastNumber === lastNumber) return draft;
+    const activities = draft.activities.map((activity) => {
+      const invoked = { instance: draft, activity };
+      const isClaimed = activity.number > lastNumber && claiming.reserve(invoked);
+      return isClaimed ? withClaim(this.store, invoked, claiming.entry, false) : activity;
+    });
+    return { ...draft, activities };
   }
 
   #run<T>(step: Step, compute: () => T): T {
@@ -728,7 +772,9 @@ export class InstanceSteps extends InstanceViews {
       const { stepContext, lastNumber } = options;
       const base = { address, text: '', timers: [], activities: [], release: this.store.release };
       const step = { address, event: initEvent, seed: stepContext.seed, base, lastNumber };
-      return this.#run(step, () => beginDraft(this.release(), address, input, options));
+      return this.#run(step, () =>
+        this.#withClaims(beginDraft(this.release(), address, input, options), step),
+      );
     } catch (cause) {
       if (input !== undefined || !(cause instanceof TypeError)) throw cause;
       const remedy = 'if the machine needs input, call start({ input }) first';

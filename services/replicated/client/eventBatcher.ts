@@ -1,6 +1,6 @@
 /**
- * Lets concurrent events for different instances share a log entry. An entry costs a session
- * record, a frame and a result on every server, which is more than a small step costs.
+ * Lets concurrent events and starts for different instances share a log entry. An entry costs a
+ * session record, a frame and a result on every server, which is more than a small step costs.
  *
  * An event is sent at once if the connection is idle. Otherwise it joins the batch of the current
  * event-loop tick. A batch has at most one event for each instance, so the events of one instance
@@ -12,19 +12,25 @@ import { RaftError } from '../../../actors/raftError.js';
 import { type Clock, systemClock } from '../../../actors/time/clock.js';
 import type { ActorConnection } from '../changes/followChanges.js';
 import { withBufferPaths } from '../packing/bufferPaths.js';
-import { toStored } from '../state/commandCodec.js';
+import { type Stored, toStored } from '../state/commandCodec.js';
 import { addressOf } from '../state/instance.js';
-import type { BatchResult, InstanceCommand, InstanceResult } from '../state/instanceCommand.js';
+import type {
+  BatchResult,
+  InstanceCommand,
+  InstanceResult,
+  SendCommand,
+  SendResult,
+} from '../state/instanceCommand.js';
 import { toRejectionError } from './sendQueue.js';
 
 interface Call {
-  readonly command: InstanceCommand;
-  readonly resolve: (result: InstanceResult) => void;
+  readonly command: InstanceCommand | Stored<SendCommand>;
+  readonly resolve: (result: any) => void;
   readonly reject: (error: unknown) => void;
 }
 
 const callsMax = 64;
-/** An event whose JSON is longer than this is not batched, but gets its own log entry. */
+/** A command whose JSON is longer than this is not batched, but gets its own log entry. */
 const eventLengthMax = 4_096;
 
 const batchers = new WeakMap<ActorConnection, EventBatcher>();
@@ -44,6 +50,8 @@ export class EventBatcher {
   readonly #isBuiltInConnection: boolean;
   /** Whether the cluster is known to support batches, which require feature level 4. */
   #supportsBatches = false;
+  /** Whether a batch may also hold starts and events with ids, which requires feature level 6. */
+  #supportsBatchedSends = false;
   #inFlightCount = 0;
   #calls: Call[] = [];
   readonly #addresses = new Set<string>();
@@ -62,10 +70,18 @@ export class EventBatcher {
   }
 
   executeEvent(command: InstanceCommand, options?: CallOptions): Promise<InstanceResult> {
+    return this.#submit(command, this.#supportsBatches, options);
+  }
+
+  executeSend(command: SendCommand, options?: CallOptions): Promise<SendResult> {
+    const isBatchable = this.#supportsBatchedSends && command.events.length <= 1;
+    return this.#submit(toStored(command), isBatchable, options);
+  }
+
+  #submit<R>(command: Call['command'], isBatchable: boolean, options?: CallOptions): Promise<R> {
     if (!this.#isBuiltInConnection || options?.signal !== undefined)
       return this.executeUnbatched(command, options);
-    const json =
-      this.#supportsBatches && this.#inFlightCount > 0 ? JSON.stringify(command.event) : undefined;
+    const json = isBatchable && this.#inFlightCount > 0 ? JSON.stringify(command) : undefined;
     if (json === undefined || json.length > eventLengthMax) {
       this.flush();
       return this.#execute(command, options?.timeoutMs);
@@ -77,7 +93,7 @@ export class EventBatcher {
     this.#addresses.add(address);
     this.#scheduleFlush();
     // Copy the event, because the caller may mutate it while it waits.
-    const copy = { ...command, event: JSON.parse(json) as InstanceCommand['event'] };
+    const copy = JSON.parse(json) as Call['command'];
     return new Promise((resolve, reject) => this.#calls.push({ command: copy, resolve, reject }));
   }
 
@@ -125,12 +141,13 @@ export class EventBatcher {
     }
   }
 
-  async #execute<R extends { readonly at?: number }>(command: object, timeoutMs?: number) {
+  async #execute<R>(command: object, timeoutMs?: number): Promise<R> {
     this.#inFlightCount++;
     try {
       const stored = withBufferPaths(command) as never;
-      const result: R = await this.#connection.execute(stored, { timeoutMs });
+      const result: R & Partial<SendResult> = await this.#connection.execute(stored, { timeoutMs });
       this.#supportsBatches ||= result.at !== undefined;
+      this.#supportsBatchedSends ||= result.isBatchable === true;
       return result;
     } finally {
       this.#inFlightCount--;

@@ -343,7 +343,7 @@ class InstanceProxy {
       release: this.#options.release.version,
     };
     return this.#batcher
-      .executeUnbatched<SendResult>(toStored(command), options)
+      .executeSend(command, options)
       .then(this.#updateClockOffset, rethrowRejection);
   }
 

@@ -3,6 +3,7 @@ import type { EventObject } from 'xstate';
 import { type Packed, unpack } from '../packing/pack.js';
 import type { PackedState } from '../packing/packedState.js';
 import { limits } from '../sandbox/limits.js';
+import type { Stored } from './commandCodec.js';
 
 /** Sends an event to the instance of `machine` with this key. */
 export interface InstanceCommand {
@@ -41,7 +42,8 @@ export interface SendCommand {
 /** Carries events for several instances. It needs feature level 4. */
 export interface BatchCommand {
   readonly kind: 'batch';
-  readonly commands: readonly InstanceCommand[];
+  /** A `send` needs feature level 6, and has at most one event. */
+  readonly commands: readonly (InstanceCommand | Stored<SendCommand>)[];
 }
 
 export interface BatchResult {
@@ -51,7 +53,7 @@ export interface BatchResult {
    * One result per command, in order. If the results or the work get too large, the remaining
    * commands are not applied.
    */
-  readonly results: readonly (InstanceResult | { readonly error: string })[];
+  readonly results: readonly (InstanceResult | SendResult | { readonly error: string })[];
 }
 
 export const commandLimits = {
@@ -77,6 +79,8 @@ export interface SendResult extends ReleaseTag {
   readonly created?: true;
   /** Set if a command with this id was applied before. */
   readonly duplicate?: true;
+  /** Tells the client that the cluster accepts such commands in a batch. */
+  readonly isBatchable?: true;
 }
 
 /** The error text for a command that is rejected because some server is too old to apply it. */

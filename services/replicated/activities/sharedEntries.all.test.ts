@@ -1,0 +1,94 @@
+import { expect, it } from 'vitest';
+import { assign, createMachine } from 'xstate';
+import { isDecision } from '../../../actors/applying/logAhead.js';
+import { replicate } from '../replicate.js';
+import { atLevel } from '../testSupport/atLevel.fixture.js';
+import { Deployment } from '../testSupport/deployment.fixture.js';
+import { type ActivityCall, type ActivityOptions, activity } from './activity.js';
+import type { OfferedAttempt } from './activityRun.js';
+
+const keys = Array.from({ length: 40 }, (_, n) => `k${n}`);
+
+/** Starts three servers with a workflow of three activities, which take 50 ms each. */
+async function start(options: ActivityOptions = {}, level = 6) {
+  const src = activity(() => Promise.resolve(), options);
+  const stage = (onDone: string) => ({ invoke: { src, onDone } });
+  const flow = createMachine({
+    initial: 'a',
+    states: { a: stage('b'), b: stage('c'), c: stage('end'), end: { type: 'final' } },
+  });
+  const counter = createMachine({
+    context: { count: 0 },
+    on: { add: { actions: assign({ count: ({ context }) => context.count + 1 }) } },
+  });
+  const machines = replicate({ flow, counter });
+  const calls: ActivityCall[] = [];
+  const running: OfferedAttempt['done'][] = [];
+  const counts = { commands: 0, seals: 0, writes: 0, runningMax: 0 };
+  const standIn = ({ call, done, clock }: OfferedAttempt): boolean => {
+    calls.push(call);
+    counts.runningMax = Math.max(counts.runningMax, running.push(done));
+    if (running.length > 1) return true;
+    clock.schedule(50, () => {
+      for (const end of running.splice(0)) end({ output: 1 });
+    });
+    return true;
+  };
+  const deployment = new Deployment(atLevel(level, machines), 3, 1, { standIn });
+  const actor = (name: 'flow' | 'counter', key: string) =>
+    machines.actor(deployment.connection, name, key);
+  await deployment.wait(1_000);
+  await deployment.settle(actor('counter', 'first').start());
+  const leader = deployment.cluster.simulation.servers.find((server) => server.actor!.isLeader)!;
+  leader.actor!.steps$.subscribe(({ effects }) => {
+    for (const effect of effects) {
+      if (effect.type !== 'persist') continue;
+      counts.writes++;
+      for (const entry of effect.entries) counts[isDecision(entry) ? 'seals' : 'commands']++;
+    }
+  });
+  const runFlows = async (flowKeys: readonly string[]): Promise<void> => {
+    await deployment.settle(Promise.all(flowKeys.map((key) => actor('flow', key).start())));
+    await deployment.wait(1_500);
+    const reads = Promise.all(flowKeys.map((key) => actor('flow', key).read()));
+    for (const { status } of await deployment.settle(reads)) expect(status).toBe('done');
+    expect(deployment.violations).toEqual([]);
+  };
+  return { deployment, actor, calls, counts, runFlows };
+}
+
+it('a workflow of three activities takes four commits, with rising tokens', async () => {
+  const { calls, counts, runFlows } = await start();
+  await runFlows(['k']);
+  expect(counts).toMatchObject({ commands: 4, seals: 4, writes: 4 });
+  expect(calls.map(({ attempt }) => attempt)).toEqual([1, 1, 1]);
+  expect(calls.map(({ token }) => token - calls[0]!.token)).toEqual([0, 2, 4]);
+  expect(new Set(calls.map(({ id }) => id)).size).toBe(3);
+});
+
+it('concurrent starts share an entry, and so do concurrent outcomes', async () => {
+  const { calls, counts, runFlows } = await start();
+  await runFlows(keys);
+  // An idle connection sends the first start at once.
+  expect([counts.commands, calls.length]).toEqual([5, 3 * keys.length]);
+});
+
+it('a step claims no more activities than `concurrency` allows', async () => {
+  const { calls, counts, runFlows } = await start({ concurrency: 2 });
+  await runFlows(keys.slice(0, 6));
+  expect([counts.runningMax, calls.length]).toEqual([2, 18]);
+});
+
+it.each([
+  [6, 2],
+  [5, keys.length],
+])('at level %i, events with ids take %i entries, and count once', async (level, commands) => {
+  const { deployment, actor, counts } = await start({}, level);
+  const add = (key: string) => actor('counter', key).execute({ type: 'add' }, { id: 'once' });
+  const first = await deployment.settle(Promise.all(keys.map(add)));
+  expect(counts.commands).toBe(commands);
+  const second = await deployment.settle(Promise.all(keys.map(add)));
+  expect(second.map(({ index, snapshot }) => [index, snapshot.context])).toEqual(
+    first.map(({ index }) => [index, { count: 1 }]),
+  );
+});
