@@ -47,6 +47,19 @@ export {
   type JoinOptions,
   joinServer,
 } from './bootstrap.js';
+
+import { changedXstateInternal } from '../machines/xstateSelfTest.js';
+import { UnsupportedXstate } from './xstateVersion.js';
+
+// This runs on import, because programs open their data before they create a server.
+const changedInternal = changedXstateInternal();
+if (changedInternal !== undefined) {
+  const remedy = 'install xstate@5.33, or a newer raftchart';
+  throw new UnsupportedXstate(
+    ` with known internals, but these differ (${changedInternal}); ${remedy}`,
+  );
+}
+
 export type { ChangeOptions } from './membership/changeMembers.js';
 export type { RaftEvent } from './observing/raftEvents.js';
 

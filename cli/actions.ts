@@ -43,6 +43,7 @@ export const actions = {
   runWorkers: lazy(async () => (await import('./mapReduce/mapReduceWorker.js')).mapReduceWorker),
   runFilter: lazy(async () => (await import('./mapReduce/mapReduceStream.js')).mapReduceStream),
   diagram: lazy(async () => (await import('./diagram/drawDiagrams.js')).drawDiagrams),
+  lint: lazy(async () => (await import('./diagram/lint.js')).lint),
 };
 
 export type Actions = typeof actions;

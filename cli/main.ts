@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs';
 import process from 'node:process';
 import { CommanderError } from 'commander';
+import { UnsupportedXstate } from '../actors/xstateVersion.js';
 import { addErrorLocation } from '../services/loading/nodeErrorLocation.js';
 import { type Actions, actions } from './actions.js';
 import { CliError } from './cliError.js';
@@ -9,19 +10,17 @@ import { program } from './program.js';
 
 const exitCodes = { failed: 1, badUsage: 2 } as const;
 
-const diagram: Actions['diagram'] = async (machines, options) => {
-  await actions.diagram(machines, options).catch(reportError);
-  // Exit explicitly: the user's module may have started timers or sockets that keep the process
-  // alive.
-  process.exit();
-};
-
-const serve: Actions['serve'] = async (options) => {
-  if (options.machines === undefined) return actions.serve(options);
-  await actions.serve(options).catch(reportError);
-  // As above. The empty write lets a pipe take the last lines first.
+/** Exits after a command, because a user's module may have started timers or sockets. */
+async function exitAfter(command: Promise<void>): Promise<void> {
+  await command.catch(reportError);
+  // The empty writes let a pipe take the last lines first.
   process.stdout.write('', () => process.stderr.write('', () => process.exit()));
-};
+}
+
+const diagram: Actions['diagram'] = (args, options) => exitAfter(actions.diagram(args, options));
+const lint: Actions['lint'] = (args, options) => exitAfter(actions.lint(args, options));
+const serve: Actions['serve'] = (options) =>
+  options.machines === undefined ? actions.serve(options) : exitAfter(actions.serve(options));
 
 /** Reads the version from package.json, relative to this module's build in dist/cli. */
 function readVersion(): string {
@@ -53,6 +52,7 @@ function reportError(error: unknown): void {
  */
 function asCliError(error: unknown): CliError | undefined {
   if (error instanceof CliError) return error;
+  if (error instanceof UnsupportedXstate) return new CliError(error.message);
   const userError = addErrorLocation(error);
   return userError === error ? undefined : new CliError((userError as Error).message);
 }
@@ -72,7 +72,7 @@ function main(): void {
       reportError(new CliError('exiting early: a module awaits a promise that never settles'));
     isFinished = true;
   });
-  const raftchart = program(readVersion(), { ...actions, diagram, serve });
+  const raftchart = program(readVersion(), { ...actions, diagram, lint, serve });
   const commandFinished = raftchart.parseAsync().catch(reportError);
   void commandFinished.finally(() => {
     isFinished = true;

@@ -29,7 +29,7 @@ import type { InitOptions } from './cluster/serve/init.js';
 import type { ServeOptions } from './cluster/serve/serve.js';
 import { addShardsCommands } from './cluster/shards/shardsCommands.js';
 import type { StartOptions } from './cluster/start/startCluster.js';
-import { addDiagram } from './diagram/diagramCommand.js';
+import { addDiagram, addLint } from './diagram/diagramCommand.js';
 import { environmentHelp, unknownVariableWarnings, useEnvironment } from './environment.js';
 import { addDev } from './machines/devCommand.js';
 import { addMapReduce } from './mapReduce/mapReduceCommands.js';
@@ -102,6 +102,7 @@ export function program(version: string, actions: Actions): Command {
   addSimulatorCommands(raftchart, actions);
   addMapReduce(raftchart, actions);
   addDiagram(raftchart, actions);
+  addLint(raftchart, actions);
   return useEnvironment(raftchart);
 }
 

@@ -15,12 +15,14 @@
  *   `layeredLayout.ts` places them with ELK's layered algorithm, `compactLayout.ts` does so state
  *   by state, and `rowLayout.ts` in one row for an overview. `chooseLayout.ts` picks the detail
  *   and layout that fit a screen, and `svg.ts` renders the result.
+ * - `chartDiff.ts` compares two charts, and `lint/` finds the faults of one.
  * - `page/` puts the SVG into an HTML page, with a script to explore it.
  *
  * Invariants:
  * - Output is deterministic: the same chart gives the same bytes.
  * - Only the overview and the lower levels of detail omit anything. What a format cannot express is
  *   written as text.
+ * - A conditional transition is never shown without its guard, or the mark `[…]`.
  * - Names are escaped for each format. An SVG loads no font, script or image.
  *
  * Limits: no function of the machine is called. An inline guard appears as a short form of its
@@ -33,9 +35,11 @@ import type { AnyStateMachine, AnyStateNode } from 'xstate';
 import {
   implementationsOf,
   invokedSources,
+  majorVersionOf,
   type TransitionDefinition,
   transitionsByEvent,
 } from '../machines/xstateInternals.js';
+import { withCode } from './hiddenCode.js';
 import {
   actionName,
   conditionOf,
@@ -163,6 +167,9 @@ export interface ChartOptions {
  * ```
  */
 export function chartOf(machine: AnyStateMachine, options?: ChartOptions): Chart {
+  const version = majorVersionOf(machine);
+  if (version !== 5)
+    throw new TypeError(`chartOf needs a machine of XState 5, not of XState ${version}`);
   return stateOf(machine.root, options?.children === true ? [machine] : undefined);
 }
 
@@ -185,8 +192,8 @@ function stateOf(node: AnyStateNode, invokers: readonly AnyStateMachine[] | unde
     tags: node.tags,
     meta: optionalText(node.meta),
     output: optionalText(node.output),
-    entry: actionNames(node.entry),
-    exit: actionNames(node.exit),
+    entry: actionNames(node, node.entry),
+    exit: actionNames(node, node.exit),
     invokes: node.invoke.map((invoke, i) => invocationOf(node.id, invoke, i)),
     initial: initialOf(node),
     transitions: [node.always ?? [], ...transitionsByEvent(node).values()].flatMap((candidates) =>
@@ -248,7 +255,7 @@ function transitionsOf(
   candidates: readonly TransitionDefinition[],
 ): readonly ChartTransition[] {
   const rivals = new Map<string, unknown[]>();
-  const firstUnguarded = candidates.findIndex(({ guard }) => guard === undefined);
+  const firstUnguarded = candidates.findIndex(({ guard }) => !guard);
   const stateName = countStates(node.machine.root, node.key) > 1 ? node.id : node.key;
   return candidates.map((transition, i) => ({
     line: `${stateName}: ${transition.eventType || 'always'} line ${i + 1}`,
@@ -272,8 +279,9 @@ function transitionOf(
   // A compound state that targets itself re-enters its initial child, even without `reenter`.
   const staysInOwnState =
     node.type === 'atomic' && !transition.reenter && targets.every((target) => target === node);
-  const condition =
-    transition.guard === undefined ? undefined : conditionOf(transition.guard, rivals);
+  const { guard } = transition;
+  const { guards } = implementationsOf(node.machine);
+  const condition = guard ? withCode(conditionOf(guard, rivals), guard, guards) : undefined;
   return {
     event: eventName(transition.eventType, node.id, (id) => actorName(node, id)),
     trigger: triggerOf(transition.eventType),
@@ -281,7 +289,7 @@ function transitionOf(
     delay: transition.delay,
     guard: condition && conditionText(condition),
     condition,
-    rules: actionNames(transition.actions),
+    rules: actionNames(node, transition.actions),
     targets: targets.map(({ id }) => id),
     isInternal: targets.length === 0 || staysInOwnState,
     isForbidden: targets.length === 0 && transition.actions.length === 0,
@@ -309,7 +317,8 @@ function initialOf(node: AnyStateNode): ChartBeginning | undefined {
   }
   if (node.type !== 'compound') return undefined;
   const { actions, target } = node.initial;
-  return { rules: actionNames(actions), targets: target.map(({ id }) => id) };
+  if (target.length === 0) return undefined;
+  return { rules: actionNames(node, actions), targets: target.map(({ id }) => id) };
 }
 
 function historyOf({ history }: AnyStateNode): 'shallow' | 'deep' {
@@ -329,8 +338,13 @@ function historyDefaultTargets(node: AnyStateNode, parent: AnyStateNode): readon
   return targetNode === undefined ? [] : [targetNode.id];
 }
 
-function actionNames(actions: readonly unknown[]): readonly string[] {
-  return actions.flatMap((action) => actionName(action) ?? []);
+function actionNames({ machine }: AnyStateNode, actions: readonly unknown[]): readonly string[] {
+  const shown = actions.filter((action) => actionName(action) !== undefined);
+  return withCode(
+    shown.map((action) => actionName(action)!),
+    shown,
+    implementationsOf(machine).actions,
+  );
 }
 
 function optionalText(value: unknown): string | undefined {

@@ -7,6 +7,7 @@
  * Transitions are matched by state, event and targets.
  */
 import type { Change, Chart, ChartState, ChartTransition } from './chart.js';
+import { codeOf } from './hiddenCode.js';
 
 export const changeSigns: Readonly<Record<Change, string>> = {
   added: '+',
@@ -175,6 +176,9 @@ function stateFields(state: ChartState, targetsText: (ids?: readonly string[]) =
     'initial actions': initial?.rules.join(', '),
     entry: state.entry.join(', '),
     exit: state.exit.join(', '),
+    'entry code': codeOf(state.entry),
+    'exit code': codeOf(state.exit),
+    'initial actions code': codeOf(initial?.rules),
     invoke: state.invokes.map(({ name }) => name).join(', '),
     tags: state.tags.join(', '),
     description,
@@ -186,12 +190,40 @@ function stateFields(state: ChartState, targetsText: (ids?: readonly string[]) =
 function transitionFields(transition: ChartTransition): Fields {
   const { guard, rules, reenters, isInternal, description, meta } = transition;
   const kind = isInternal ? 'internal' : 'external';
-  return { guard, actions: rules.join(', '), kind: reenters ? 'reenter' : kind, description, meta };
+  return {
+    guard,
+    actions: rules.join(', '),
+    kind: reenters ? 'reenter' : kind,
+    description,
+    meta,
+    'guard code': codeOf(transition.condition),
+    'actions code': codeOf(rules),
+  };
 }
 
 /** Describes each field that differs by its old value, since the chart shows the new one. */
 function editsOf(before: Fields, after: Fields): string[] {
+  const differs = (name: string) => (before[name] || '') !== (after[name] || '');
   return Object.keys(after)
-    .filter((name) => (before[name] || '') !== (after[name] || ''))
-    .map((name) => `${name} was ${before[name] || 'none'}`);
+    .filter(differs)
+    .flatMap((name) => {
+      const [was, is] = [before[name], after[name]];
+      if (!name.endsWith(' code')) return `${name} was ${was || 'none'}`;
+      // Code is mentioned only if its label hides the change.
+      if (was === undefined || is === undefined || differs(name.replace(/ code$/u, ''))) return [];
+      return `${name} was ${excerptOf(was, is)}, is ${excerptOf(is, was)}`;
+    });
+}
+
+/** Returns the words of a text around its first difference from another text. */
+function excerptOf(text: string, other: string): string {
+  const wordsOf = (code: string) => code.split(/(?<=[ ,;&|])/u);
+  const [words, others] = [wordsOf(text), wordsOf(other)];
+  const first = words.findIndex((word, i) => word !== others[i]);
+  const start = Math.max(0, (first < 0 ? words.length : first) - 2);
+  const excerpt = words
+    .slice(start, start + 4)
+    .join('')
+    .trim();
+  return `${start > 0 ? '…' : ''}${excerpt}${start + 4 < words.length ? '…' : ''}`;
 }

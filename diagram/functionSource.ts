@@ -18,17 +18,26 @@ const importNamespace = String.raw`(?:__vi\w+_import_\d+__|_[a-zA-Z]\w*|\w+_\d+|
 const importedCall = new RegExp(String.raw`\(0, ?${importNamespace}\.([\w$]+)\)(?=\()`, 'gu');
 const importedValue = /(?<![\w$.])__vi\w+_import_\d+__\./gu;
 
+/** The loader of charts starts each function that it rewrites with the original source. */
+const originalSource = /void "raftchart-source:([^"]*)"/u;
+
+/** Returns a function's source on one line, without comments. */
+export function sourceOf(inlineFunction: object): string {
+  const text = Function.prototype.toString.call(inlineFunction);
+  const [, encoded] = originalSource.exec(text) ?? [];
+  return (encoded === undefined ? text : decodeURIComponent(encoded))
+    .replace(stringsAndGaps, (_gap, literal?: string) => literal ?? ' ')
+    .replace(importedCall, '$1')
+    .replace(importedValue, '');
+}
+
 /**
  * Returns a function's body on one line: `context.level > 9` for `({ context }) => context.level >
  * 9`. A body that only returns a value is reduced to that value, with `…` for any declarations
  * before it. Returns undefined for a native or bound function.
  */
 function bodyOf(inlineFunction: object): string | undefined {
-  const source = Function.prototype.toString
-    .call(inlineFunction)
-    .replace(stringsAndGaps, (_gap, literal?: string) => literal ?? ' ')
-    .replace(importedCall, '$1')
-    .replace(importedValue, '');
+  const source = sourceOf(inlineFunction);
   const body = source.slice(bodyStart(source)).trim();
   const statements = /^\{ ?(.*?);? ?\}$/su.exec(body)?.[1] ?? body;
   if (statements === '' || statements === '[native code]') return undefined;

@@ -7,6 +7,7 @@ import {
   type BuiltInFunction,
   builtInActionTypes,
   defaultInvokeId,
+  guardOperator,
   isInline,
   parseBuiltInEvent,
 } from '../machines/xstateInternals.js';
@@ -33,7 +34,7 @@ export function eventName(
   if (about === stateId) return kind;
   if (kind !== 'after') return `${kind} ${actorName(about)}`;
   const delay = about.endsWith(`.${stateId}`) ? about.slice(0, -stateId.length - 1) : about;
-  return `after ${delayText(/^\d+$/.test(delay) ? Number(delay) : delay)}`;
+  return `after ${delayText(/^\d+(?:\.\d+)?$/.test(delay) ? Number(delay) : delay)}`;
 }
 
 /** A guard as an expression tree: a named guard, a state test, or a combination. */
@@ -51,14 +52,15 @@ export type GuardCondition =
  */
 export function conditionOf(guard: unknown, rivals: Map<string, unknown[]>): GuardCondition {
   if (typeof guard === 'string') return { name: guard };
-  const { name, guards, stateValue } = guard as BuiltInFunction;
+  const { guards, stateValue } = guard as BuiltInFunction;
   if (stateValue !== undefined) {
     return { in: typeof stateValue === 'string' ? stateValue : formatValue(stateValue) };
   }
-  if (guards === undefined) return simpleConditionOf(guard, rivals);
+  if (guards === undefined || typeof guard !== 'function') return simpleConditionOf(guard, rivals);
   const parts = guards.map((part) => conditionOf(part, rivals));
-  if (name === 'not') return { not: parts[0]! };
-  return name === 'or' ? { or: parts } : { and: parts };
+  const operator = guardOperator(guard);
+  if (operator === 'not') return { not: parts[0]! };
+  return operator === 'or' ? { or: parts } : { and: parts };
 }
 
 function simpleConditionOf(guard: unknown, rivals: Map<string, unknown[]>): GuardCondition {
@@ -200,6 +202,8 @@ export function parseCancel(name: string): string | undefined {
 
 /** Formats a delay: a number as `100 ms`, and a named delay as its name. */
 function delayText(delay: unknown): string {
+  // A failed computation, such as `Number(undefined)`, leaves one of these as the key of `after`.
+  if (/^(?:NaN|undefined|null|\[object Object\])$/u.test(String(delay))) return computedPlaceholder;
   if (typeof delay === 'number') return `${delay} ms`;
   return typeof delay === 'string' ? delay : computedPlaceholder;
 }

@@ -1,7 +1,7 @@
 /**
  * All access to undocumented XState internals is confined to this file. An incompatible XState
  * release fails `xstateInternals.test.ts`, or the tests in `services/replicated` that compare
- * hosted actors with XState's.
+ * hosted actors with XState's. In an application, `xstateSelfTest.ts` detects it.
  */
 import {
   type AnyActorLogic,
@@ -222,10 +222,35 @@ export interface BuiltInFunction {
   readonly params?: unknown;
   readonly assignment?: unknown;
   readonly input?: unknown;
-  /** The operands of `and`, `or` and `not`. The function's name identifies the operator. */
+  /** The operands of `and`, `or` and `not`. */
   readonly guards?: readonly unknown[];
   /** The argument of `stateIn`. */
   readonly stateValue?: unknown;
+}
+
+/** Identifies `and`, `or` and `not` by their results, because bundlers rename functions. */
+export function guardOperator(guard: unknown): 'and' | 'or' | 'not' {
+  const { check } = guard as { readonly check: (...args: readonly object[]) => boolean };
+  if (check({}, {}, { guards: [() => false] })) return 'not';
+  return check({}, {}, { guards: [() => false, () => true] }) ? 'or' : 'and';
+}
+
+/** Returns the arguments of a built-in action or guard, or undefined for any other function. */
+export function builtInArguments(value: object): readonly unknown[] | undefined {
+  if (!('resolve' in value || 'check' in value)) return undefined;
+  const machinery = ['type', 'check', 'resolve', 'retryResolve', 'execute'];
+  return Object.entries(value).flatMap(([key, item]) => (machinery.includes(key) ? [] : [item]));
+}
+
+/** Returns the major version of the XState that created a machine. */
+export function majorVersionOf(machine: object): 4 | 5 | 6 {
+  if (!('root' in machine)) return 4;
+  return 'implementations' in machine ? 5 : 6;
+}
+
+/** Makes a compound state start in none of its children, which only XState 4 allows. */
+export function removeInitialState(node: AnyStateNode): void {
+  Object.defineProperty(node, 'initial', { value: { ...node.initial, target: [] } });
 }
 
 export function isBuiltInAction(action: unknown): boolean {

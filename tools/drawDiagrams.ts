@@ -8,9 +8,10 @@ import path from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { builtInCharts } from '../cli/diagram/builtInCharts.js';
-import { computeLayout } from '../diagram/drawing/layeredLayout.js';
+import { computeLayout, layeredLayout } from '../diagram/drawing/layeredLayout.js';
 import type { PackedLayout } from '../diagram/drawing/packedLayout.js';
-import { toOverviewSvg, toSvg } from '../diagram/drawing/toSvg.js';
+import { svgOf } from '../diagram/drawing/svg.js';
+import { toOverviewSvg } from '../diagram/drawing/toSvg.js';
 import { withCoverage } from '../diagram/withCoverage.js';
 
 /** Charts that get no picture. The whole server is too large, so each role is drawn separately. */
@@ -23,7 +24,10 @@ export async function drawDiagrams(): Promise<ReadonlyMap<string, string>> {
   const pictures = new Map<string, string>();
   for (const [name, { chart, title, isOverview }] of Object.entries(builtInCharts)) {
     if (skippedCharts.has(name)) continue;
-    const svg = isOverview ? toOverviewSvg(chart, { title }) : await toSvg(chart, { title });
+    // `toSvg` would choose another layout for a chart that has changed since the build.
+    const svg = isOverview
+      ? toOverviewSvg(chart, { title })
+      : svgOf(await layeredLayout(chart), title);
     pictures.set(`${name}.svg`, svg);
   }
   return pictures;

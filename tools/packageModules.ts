@@ -12,9 +12,14 @@ import path from 'node:path';
 import { type ChunkingContext, type Plugin, rolldown } from 'rolldown';
 import { builtInApps } from '../services/mapReduce/tasks/nodeLoadApp.js';
 
+const xstateCheck = 'services/loading/checkXstateExports.js';
+
 /** Modules that the package starts or loads by path, besides the entry points of `exports`. */
 const programs = [
   'cli/main.js',
+  xstateCheck,
+  // The check must not share a chunk with code that uses XState.
+  'actors/xstateVersion.js',
   'services/mapReduce/node/nodeTaskProgram.js',
   ...builtInApps.map((app) => `services/mapReduce/apps/${app}.js`),
 ];
@@ -29,7 +34,7 @@ export async function packageModules(modules: string): Promise<ReadonlyMap<strin
     preserveEntrySignatures: 'allow-extension',
     tsconfig: false,
     external: (name) => !name.startsWith('.') && !path.isAbsolute(name),
-    plugins: [keepLocations(modules)],
+    plugins: [keepLocations(modules), checkXstateFirst()],
     checks: { pluginTimings: false },
     onLog(level, log, handle) {
       handle(level === 'warn' ? 'error' : level, log);
@@ -135,5 +140,25 @@ function keepLocations(modules: string): Plugin {
     },
     renderChunk: (code, { fileName }) =>
       code.replaceAll('package-file:', '../'.repeat(fileName.split('/').length - 1) || './'),
+  };
+}
+
+/**
+ * Makes each chunk run `xstateCheck` before it uses XState. Node rejects the import of a missing
+ * name before any code runs, so named imports become reads of the namespace.
+ */
+function checkXstateFirst(): Plugin {
+  return {
+    name: 'check-xstate-first',
+    renderChunk: (code, { fileName }) =>
+      code.replace(/^import \{ (.*) \} from "xstate";$/mu, (_, names: string) => {
+        const root = '../'.repeat(fileName.split('/').length - 1) || './';
+        const constants = names.split(', ').map((specifier) => {
+          const [name, local = name] = specifier.split(' as ');
+          return `const ${local} = xstateExports.${name};`;
+        });
+        const imports = `import "${root}${xstateCheck}";\nimport * as xstateExports from "xstate";`;
+        return [imports, ...constants].join('\n');
+      }),
   };
 }

@@ -1,8 +1,10 @@
-/** Declares the `diagram` command, its options and its help text. */
+/** Declares the `diagram` and `lint` commands, their options and their help texts. */
 import { type Command, InvalidArgumentError, Option } from 'commander';
+import { lintRules } from '../../diagram/lint/lintRules.js';
 import type { Actions } from '../actions.js';
 import type { DiagramOptions } from './diagram.js';
 import { builtInChartNames, diagramFormats } from './diagramNames.js';
+import type { LintOptions } from './lint.js';
 
 const helpText = `
 Examples:
@@ -26,6 +28,31 @@ export function addDiagram(raftchart: Command, actions: Actions): void {
     .option('--allow-side-effects', sideEffectsHelp)
     .addHelpText('after', helpText)
     .action((machines: string[], options: DiagramOptions) => actions.diagram(machines, options));
+}
+
+const lintHelpText = `
+Rules:
+${Object.entries(lintRules)
+  .map(([rule, text]) => `  ${rule.padEnd(21)}${text}`)
+  .join('\n')}
+
+A comment "// raftchart-ignore RULE" in or above a finding's line accepts it.
+The exit code is 1 for findings, and 2 if a machine could not be checked.`;
+
+export function addLint(raftchart: Command, actions: Actions): void {
+  raftchart
+    .command('lint <files...>')
+    .description('check the XState machines of files or patterns for common faults')
+    .option('--json', 'print the report as JSON')
+    .option('--ignore <rule[:state]>', 'accept these findings; can be repeated', parseIgnored)
+    .option('--allow-side-effects', sideEffectsHelp)
+    .addHelpText('after', lintHelpText)
+    .action((files: string[], options: LintOptions) => actions.lint(files, options));
+}
+
+function parseIgnored(text: string, earlier: readonly string[] = []): readonly string[] {
+  if (Object.hasOwn(lintRules, text.split(':', 1)[0]!)) return [...earlier, text];
+  throw new InvalidArgumentError(`The rules are ${Object.keys(lintRules).join(', ')}.`);
 }
 
 /** Adds the options that describe one diagram, which a marked block in Markdown also takes. */

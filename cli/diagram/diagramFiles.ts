@@ -118,8 +118,10 @@ async function sourcesOf(
     return [{ stem: stemOf(name), load: () => source }];
   }
   if (isOneOfMany && existsSync(file) && !isMachineFile(file, loading)) return [];
-  // Node's loader would find only the exported machines.
-  const found = await machinesIn(file, { ...loading, triesNode: false });
+  const found = await machinesIn(file, {
+    ...loading,
+    triesNode: loading.triesNode && !isOneOfMany,
+  });
   // A machine that the file only passes on is drawn with the file that creates it.
   const own = found.machines.filter(({ isOwn }) => isOwn);
   const machines = own.length > 0 || isOneOfMany ? own : found.machines;

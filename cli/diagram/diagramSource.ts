@@ -1,7 +1,8 @@
 /** Resolves an argument of `raftchart diagram`: a built-in chart, or machines from a file. */
 import { existsSync, statSync } from 'node:fs';
 import path from 'node:path';
-import { type ChartOptions, chartOf } from '../../diagram/chart.js';
+import { type AnyStateMachine, type ChartOptions, chartOf } from '../../diagram/chart.js';
+import { withCodeOf } from '../../diagram/hiddenCode.js';
 import { nearestName } from '../../diagram/nearestName.js';
 import {
   definesMachine,
@@ -24,6 +25,14 @@ const blockedNotesMax = 10;
 /** A chart to draw. Only the built-in charts have a title. */
 export interface DiagramSource extends Omit<BuiltInChart, 'title'> {
   readonly title?: string | undefined;
+  readonly origin?: MachineOrigin;
+}
+
+/** The machine behind a chart, and the file that it was loaded from. */
+export interface MachineOrigin {
+  readonly machine: AnyStateMachine;
+  readonly file: string;
+  readonly name: string;
 }
 
 /** How a run of the command reads its sources. */
@@ -31,6 +40,8 @@ export interface Loading extends SearchOptions {
   /** Whether Node may import a module that the search fails on. Node reads a module only once. */
   readonly triesNode: boolean;
   readonly allowSideEffects?: boolean | undefined;
+  /** Whether to leave out the remarks about placeholders. */
+  readonly isBrief?: boolean;
   /** Prints a remark for the user. */
   readonly note: (text: string) => void;
 }
@@ -88,7 +99,7 @@ export async function machinesIn(
   );
   if (blocked.size > blockedNotesMax)
     note(`${file}: blocked ${blocked.size - blockedNotesMax} more operations`);
-  if (found.machines.length === 0) return found;
+  if (found.machines.length === 0 || loading.isBrief) return found;
   if (found.replaced.length > 0) note(`${file}: placeholders replace ${found.replaced.join(', ')}`);
   for (const error of found.errors) note(`${file}: a statement was skipped: ${error}`);
   return found;
@@ -102,7 +113,12 @@ async function searchFile(file: string, loading: Loading, name?: string): Promis
   const isDone = hasWanted(found) && (name !== undefined || !lacksExport);
   if (isDone || !loading.triesNode || found.exportNames.length === 0) return found;
   const imported = await importMachines(file);
-  return imported !== undefined && hasWanted(imported) ? imported : found;
+  if (imported === undefined || !hasWanted(imported)) return found;
+  // Node sees only the exported machines.
+  const others = found.machines.filter(
+    ({ names }) => !imported.machines.some((other) => names.includes(other.names[0]!)),
+  );
+  return { ...imported, machines: [...imported.machines, ...others] };
 }
 
 function loadError(file: string, cause: unknown): CliError {
@@ -115,16 +131,20 @@ export function sourceOf(found: FoundMachine, file: string, options: ChartOption
   if (problem !== undefined) throw badInput(`${file}#${names[0]} cannot be drawn: ${problem}`);
   const chart = chartOf(machine!, options);
   // Built-in actions, such as `raise`, keep their arguments out of the checked configuration.
-  return { chart: withoutAnyMarks(chart), isSimulated: false };
+  return {
+    chart: withoutAnyMarks(chart),
+    isSimulated: false,
+    origin: { machine: machine!, file, name: names[0]! },
+  };
 }
 
 function withoutAnyMarks<T>(value: T): T {
   if (typeof value === 'string') return withoutMarks(value) as T;
-  if (Array.isArray(value)) return value.map(withoutAnyMarks) as T;
   if (typeof value !== 'object' || value === null) return value;
-  return Object.fromEntries(
-    Object.entries(value).map(([key, item]) => [key, withoutAnyMarks(item)]),
-  ) as T;
+  const copy = Array.isArray(value)
+    ? value.map(withoutAnyMarks)
+    : Object.fromEntries(Object.entries(value).map(([key, item]) => [key, withoutAnyMarks(item)]));
+  return withCodeOf(value, copy) as T;
 }
 
 function unknownNameError(source: string): CliError {

@@ -238,6 +238,57 @@ describe('other definitions', () => {
   });
 });
 
+describe('a chart is true or refused', () => {
+  const withState = (state: string, before = '') =>
+    `${imports}${before}\nexport default createMachine({ initial: 'a', states: { a: ${state} } });`;
+
+  it('for a parent without an initial state, by the installed XState 4', async () => {
+    write({
+      'package.json': '{ "dependencies": { "xstate": "catalog:" } }',
+      'node_modules/xstate/package.json': '{ "version": "4.38.3" }',
+      'm.mjs': withState("{ states: { x: {} }, on: { go: { cond: { type: 'has', n: 2 } } } }"),
+    });
+    expect((await chartAt('m.mjs')).states[0]!.initial).toBeUndefined();
+    expect(await run([at('m.mjs')], { out: at('m.mmd') })).toBe(0);
+    expect(textOf('m.mmd')).toMatch(/go \[has.*2/u);
+  });
+
+  it('for XState 6, by its version or by its transitions', async () => {
+    write({
+      'new/package.json': '{ "dependencies": { "xstate": "6.0.0-alpha.52" } }',
+      'new/m.ts': door,
+      'm.ts': withState("{ on: { go: () => ({ target: 'a' }) } }"),
+    });
+    for (const file of ['new/m.ts', 'm.ts'])
+      await expect(chartAt(file)).rejects.toThrow('XState 6');
+  });
+
+  it('for delays that cannot be computed, and for a guard from a factory', async () => {
+    const after = "{ [Number(window.a)]: 'a', [2 * process.env.NO_DELAY]: { guard: over(1) } }";
+    const over = 'const over = (n) => ({ context }) => context.x > n && !context.y;';
+    write({ 'm.ts': withState(`{ after: ${after} }`, over) });
+    expect(await arrowsOf('m.ts')).toEqual([
+      'a after Number(window.a) a',
+      'a after 2 * process.env.NO_DELAY [x > n && !y]',
+    ]);
+  });
+
+  it('in a diff of code that the label hides, which may also have moved', async () => {
+    const version = (limit: number) =>
+      withState(
+        '{ always: { guard: isBig } }',
+        `function isBig(a) { if (a > ${limit}) return a; }`,
+      );
+    write({ 'old.ts': version(100), 'moved.ts': `\n${version(100)}`, 'new.ts': version(900) });
+    for (const file of ['moved.ts', 'new.ts'])
+      await run(['diff', at('old.ts'), at(file)], { out: at('diff.mmd') });
+    expect(notes).toEqual([
+      'the two charts do not differ',
+      expect.stringMatching(/guard code was .*a > 100.*, is .*a > 900/u),
+    ]);
+  });
+});
+
 describe('a pattern', () => {
   const draw = (options: Partial<DiagramOptions> = {}) =>
     run([at('src/**/*.ts')], { format: 'mermaid', out: at('charts'), ...options });

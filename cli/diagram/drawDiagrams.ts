@@ -7,9 +7,7 @@
  */
 import { statSync } from 'node:fs';
 import path from 'node:path';
-import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { oneLine } from '../../actors/sanitizeText.js';
 import { readSource } from '../../services/loading/charts/nodeModuleRunner.js';
 import { badInput, CliError } from '../cliError.js';
 import {
@@ -37,10 +35,10 @@ import {
   writeOutput,
 } from './diagramOutput.js';
 import { type DiagramSource, diagramSource, type Loading } from './diagramSource.js';
+import { print, printNote, withModuleOutput } from './diagramTerminal.js';
 
 /** The poll interval of `--watch`, in ms. Polling also works on mounted and network folders. */
 const watchIntervalMs = 300;
-const noteCharsMax = 1000;
 
 /** Where the command's text goes, and what ends `--watch`. */
 export interface DiagramTerminal {
@@ -48,37 +46,16 @@ export interface DiagramTerminal {
   readonly signal?: AbortSignal;
 }
 
-const standardError: DiagramTerminal = {
-  note: (text) => void process.stderr.write(`raftchart: ${oneLine(text, noteCharsMax)}\n`),
-};
-
 /** Runs the command, and resolves once the output is written. */
 export async function drawDiagrams(
   args: readonly string[],
   options: DiagramOptions,
-  terminal: DiagramTerminal = standardError,
+  terminal: DiagramTerminal = { note: printNote },
 ): Promise<void> {
-  const { stdout, stderr } = process;
-  const original = Reflect.get(stdout, 'write');
-  // What a user's module prints must stay out of the diagram.
-  stdout.write = stderr.write.bind(stderr);
-  // A module's own start-up may fail long after its machines exist.
-  const ignore = () => {};
-  process.on('unhandledRejection', ignore);
-  let printed: Output | undefined;
-  try {
-    if (options.watch) return await watch(args, options, terminal);
-    printed = await drawOnce(args, options, { ...terminal, read: readSource, triesNode: true });
-  } finally {
-    // Node reports a rejection only after the current callbacks.
-    await sleep(0);
-    process.off('unhandledRejection', ignore);
-    stdout.write = original;
-  }
-  if (printed === undefined) return;
-  const content = await contentOf(printed);
-  // Ignore write errors: the program that reads the output may have closed the pipe.
-  await new Promise<void>((resolve) => stdout.write(content, () => resolve()));
+  if (options.watch) return withModuleOutput(() => watch(args, options, terminal));
+  const loading = { ...terminal, read: readSource, triesNode: true };
+  const printed = await withModuleOutput(() => drawOnce(args, options, loading));
+  if (printed !== undefined) await print(await contentOf(printed));
 }
 
 /** Writes or checks the files. Returns the diagram for standard output, if there is one. */

@@ -42,7 +42,10 @@ export function toScxml(source: Chart): string {
     version: '1.0',
     datamodel: 'ecmascript',
     name: chart.name,
-    initial: scxmlIdList(hasRootElement ? [chart.id] : chart.initial!.targets, context),
+    initial: scxmlIdList(
+      hasRootElement ? [chart.id] : (chart.initial?.targets ?? [chart.states[0]!.id]),
+      context,
+    ),
   };
   const childLines = hasRootElement
     ? stateElement(chart, context)
@@ -81,7 +84,7 @@ function stateElement(state: ChartState, context: WriteContext): readonly string
   const attributes = {
     id: name,
     ...(type === 'history' ? { type: state.history } : {}),
-    ...(type === 'compound' && !hasActions ? { initial: targets } : {}),
+    ...(type === 'compound' && initial && !hasActions ? { initial: targets } : {}),
     'raftchart:id': name === id ? undefined : id,
     'raftchart:name': id.endsWith(state.name) ? undefined : state.name,
     'raftchart:description': state.description,

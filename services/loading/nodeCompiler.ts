@@ -53,6 +53,11 @@ export function compilerFor(file: string): Compiler {
   };
   const candidatesOf = pathsMatcherAt(path.dirname(file));
   const fileOf = (specifier: string): string | undefined => {
+    // Most imports name a source file, for which jiti would first try many slow ways that fail.
+    const start = /^\.\.?\//u.test(specifier) ? path.resolve(file, '..', specifier) : specifier;
+    const sources = path.isAbsolute(start) ? ['.js', '.ts', '.tsx'].map((end) => start + end) : [];
+    const source = sources.find((name) => existsSync(name));
+    if (source !== undefined) return source;
     const url = jiti.esmResolve(specifier, { try: true });
     return url?.startsWith('file:') ? fileURLToPath(url) : undefined;
   };

@@ -6,6 +6,8 @@ import { isPlaceholder, unknownIn, withoutMarks } from './placeholder.js';
 
 export type Config = Readonly<Record<string, unknown>>;
 
+export const versionsText = 'only XState 4 and 5 are supported';
+
 /** Values that nest deeper, such as circular ones in `meta`, are not copied. */
 const depthMax = 8;
 
@@ -43,6 +45,8 @@ function checkedState(state: unknown, keys: readonly string[]): Config {
   const checkTransitions = (transitions: unknown): void => {
     for (const transition of [transitions].flat()) {
       assertKnown(transition, 'a target');
+      if (typeof transition === 'function')
+        throw new Error(`a transition of ${place} is a function, as in XState 6; ${versionsText}`);
       if (!isRecord(transition)) continue;
       assertKnown(transition['target'], 'a target');
       assertKnown(transition['event'], 'an event');

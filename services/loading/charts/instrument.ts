@@ -5,10 +5,12 @@
  * - guards each top-level statement, so that one failure does not stop the rest;
  * - routes operators and branches through {@link Hooks}, so that a placeholder is never mistaken
  *   for `true`;
+ * - records the lines of object literals;
  * - reports the result of each call of `createMachine`, and adds a function that evaluates the call
  *   alone, with the statements that it needs (a program slice).
  *
  * Functions that XState would call later stay unchanged, because diagrams show their source.
+ * Every other function carries its original source, which `diagram/functionSource.ts` reads.
  */
 import { parameterReason } from './placeholder.js';
 
@@ -28,6 +30,11 @@ export interface Hooks {
   /** Returns the result of `run`, or a placeholder named `name` if it throws. */
   attempt(run: () => unknown, name: string, line: number, isStructural: boolean): unknown;
   unknown(name: string, reason: string): unknown;
+  /** Returns a computed key of `after`, or its source text if the value is unknown. */
+  delay(value: unknown, text: string): unknown;
+  /** Records the line of an object literal and of its keys, given as JSON. Returns the object. */
+  literal(value: object, place: string): object;
+  runsActors(): boolean;
   created(site: number, value: unknown): unknown;
   slices(slices: readonly (() => Promise<void>)[]): void;
 }
@@ -70,12 +77,12 @@ interface Node {
   readonly name?: string;
   readonly operator?: string;
   readonly exportKind?: string;
-  readonly value?: unknown;
+  value?: unknown;
   readonly optional?: boolean;
   readonly computed?: boolean;
   readonly properties?: readonly Node[];
   readonly id?: Node | null;
-  readonly key?: Node;
+  key?: Node;
   readonly callee?: Node;
   readonly arguments?: readonly Node[];
   readonly expressions?: readonly Node[];
@@ -194,6 +201,10 @@ class Instrumenter {
     if (/^TS(?:EnumDeclaration|Type\w+(?<!Assertion)|Interface\w+)$/u.test(node.type)) return node;
     const isFunction = functionPattern.test(node.type);
     const staysUnchanged = isCallback || (isFunction && this.#isCallback(node, ancestors[0]));
+    const isSite = this.#isSite(node);
+    const context =
+      isSite && node.arguments![0]?.properties?.find(({ key }) => key?.name === 'context');
+    const keyText = node.computed && node.key && this.#textOf(node.key);
     const path = [node, ...ancestors];
     const fields = node as unknown as Record<string, Node | (Node | null)[] | null | undefined>;
     for (const key of this.#babel.types.VISITOR_KEYS[node.type] ?? []) {
@@ -203,13 +214,40 @@ class Instrumenter {
         for (const [i, item] of child.entries()) child[i] = item && visit(item);
       } else if (child) fields[key] = visit(child);
     }
-    if (this.#isSite(node)) return this.#reported(node, ancestors);
+    if (
+      context &&
+      context.value &&
+      /^(?:create)?Machine$/u.test(nameOf(node.callee!.property ?? node.callee))
+    )
+      this.#skipContext(context);
+    if (isSite) return this.#reported(node, ancestors);
     if (
       node.type === 'AwaitExpression' &&
       !ancestors.some(({ type }) => functionPattern.test(type))
     )
       return this.#unknown(this.#textOf(node), 'it needs a top-level await');
-    return staysUnchanged ? node : this.#withUnknowns(node);
+    if (staysUnchanged) return node;
+    if (keyText && ancestors[1]?.key?.name === 'after')
+      node.key = hookCall('delay', node.key!, keyText.replaceAll(/\s+/gu, ' '));
+    if (isFunction && node.body) this.#keepSource(node);
+    return node.type === 'ObjectExpression' ? withLines(node) : this.#withUnknowns(node);
+  }
+
+  /** No chart depends on its context, whose initial value may need much of the application. */
+  #skipContext(property: Node): void {
+    const unknown = this.#unknown('the context', 'it is not computed for a chart');
+    const parts = { value: property.value, unknown };
+    property.value = this.#expression('HOOKS.runsActors() ? %%value%% : %%unknown%%', parts);
+  }
+
+  #keepSource(node: Node): void {
+    const value = `raftchart-source:${encodeURIComponent(this.#textOf(node))}`;
+    const argument = { type: 'StringLiteral', value };
+    const expression = { type: 'UnaryExpression', operator: 'void', prefix: true, argument };
+    const body = node.body as Node;
+    if (body.type === 'BlockStatement')
+      (body.body as Node[]).unshift({ type: 'ExpressionStatement', expression } as Node);
+    else node.body = { type: 'SequenceExpression', expressions: [expression, body] };
   }
 
   #isSite({ type, callee, arguments: [config] = [] }: Node): boolean {
@@ -420,6 +458,24 @@ class Instrumenter {
   #statement(code: string, parts: object): Node {
     return build(this.#babel.template.statement, code, parts);
   }
+}
+
+function withLines(literal: Node): Node {
+  const keyLines = literal.properties!.flatMap(({ key, computed, loc }) =>
+    key && !computed ? [[nameOf(key), loc?.start.line]] : [],
+  );
+  return hookCall('literal', literal, JSON.stringify([literal.loc?.start.line, keyLines]));
+}
+
+/** Builds a call of a hook. A template would be too slow for every object of a module. */
+function hookCall(name: keyof Hooks, argument: Node, value: string): Node {
+  const object = { type: 'Identifier', name: hooksName };
+  const callee = { type: 'MemberExpression', object, property: { type: 'Identifier', name } };
+  return {
+    type: 'CallExpression',
+    callee,
+    arguments: [argument, { type: 'StringLiteral', value }],
+  };
 }
 
 /** Parsed templates, by their code. */

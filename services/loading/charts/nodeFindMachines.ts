@@ -2,6 +2,7 @@
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type { AnyStateMachine } from 'xstate';
+import { majorVersionOf } from '../../../machines/xstateInternals.js';
 import { isRecord } from './checkedConfig.js';
 import { type LoadedModule, ModuleRunner, messageOf } from './nodeModuleRunner.js';
 import { isRestricted, unrestricted } from './nodeRestriction.js';
@@ -76,7 +77,7 @@ export async function findMachines(
 ): Promise<FoundMachines> {
   // Reading a file from an earlier revision starts git.
   const readFreely = (name: string) => unrestricted(() => read(name));
-  if (isJson(file)) return machinesOfJson(JSON.parse(readFreely(file)));
+  if (isJson(file)) return machinesOfJson(file, readFreely(file));
   const runner = new ModuleRunner(readFreely, factories);
   const module = runner.run(file);
   const exports = exportsOf(module);
@@ -180,11 +181,12 @@ async function ownMachines(
 
 /** Returns undefined for a value that is no machine, such as one of another library. */
 function outcomeOf(value: unknown, isCreated: boolean): Outcome | undefined {
-  if (isMachine(value)) return { machine: value };
+  if (isMachine(value))
+    return majorVersionOf(value) === 5 ? { machine: value } : fromConfig(value.config, 6);
   const unknown = unknownIn(value);
   if (unknown === undefined) {
     const isXstate4 = isRecord(value) && value['__xstatenode'] === true;
-    return isXstate4 ? fromConfig(value['config'], true) : undefined;
+    return isXstate4 ? fromConfig(value['config'], 4) : undefined;
   }
   const { name, reason } = unknown;
   if (reason.startsWith(rejectionPrefix) && (isCreated || name.startsWith('a machine')))
@@ -208,17 +210,19 @@ function isConfig(value: unknown): boolean {
   return value['initial'] !== undefined || value['type'] === 'parallel';
 }
 
-function fromConfig(config: unknown, isVersion4 = false): Outcome {
+function fromConfig(config: unknown, version = 5): Outcome {
   try {
-    return { machine: machineOf(config, {}, isVersion4) };
+    return { machine: machineOf(config, {}, version) };
   } catch (error) {
     return { problem: messageOf(error) };
   }
 }
 
-function machinesOfJson(config: unknown): FoundMachines {
-  if (!isConfig(config))
+function machinesOfJson(file: string, text: string): FoundMachines {
+  if (!isConfig(JSON.parse(text)))
     throw new Error('it is not the configuration of a machine, which has "initial" and "states"');
+  // Running the text as a module records the lines of its states.
+  const config = new ModuleRunner(() => `module.exports = ${text}`, []).run(file).exports;
   const found = { names: ['default'], isExported: true, isOwn: true, ...fromConfig(config) };
   return { machines: [found], exportNames: ['default'], replaced: [], errors: [] };
 }

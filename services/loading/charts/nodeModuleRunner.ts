@@ -16,6 +16,7 @@ import { type Hooks, hooksName, instrumentPlugin, type Link, ModuleFacts } from 
 import { isRestricted } from './nodeRestriction.js';
 import { xstateFacade } from './nodeXstateFacade.js';
 import { isPlaceholder, placeholder, unknownIn, withoutMarks } from './placeholder.js';
+import { recordLiteral } from './sourceLocations.js';
 
 type Exports = Record<string, unknown>;
 
@@ -206,6 +207,13 @@ export class ModuleRunner {
         }
       },
       unknown: placeholder,
+      runsActors: () => !isRestricted(),
+      delay: (value, text) => (value === undefined || Number.isNaN(value) ? text : value),
+      literal(value, place) {
+        const [line, keyLines] = JSON.parse(place) as [number, [string, number][]];
+        recordLiteral(value, { file, line, keyLines: new Map(keyLines) });
+        return value;
+      },
       created(site, value) {
         module.created[site]!.push(value);
         return value;

@@ -5,10 +5,15 @@
 import { existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import * as xstate from 'xstate';
-import { implementationsOf } from '../../../machines/xstateInternals.js';
-import { checkedConfig, withNames } from './checkedConfig.js';
+import {
+  implementationsOf,
+  majorVersionOf,
+  removeInitialState,
+} from '../../../machines/xstateInternals.js';
+import { checkedConfig, versionsText, withNames } from './checkedConfig.js';
 import { unlessRestricted } from './nodeRestriction.js';
 import { isPlaceholder, placeholder, withoutMarks } from './placeholder.js';
+import { recordOriginal } from './sourceLocations.js';
 import { fromXstate4, looksLikeXstate4 } from './xstate4.js';
 
 type Values = Readonly<Record<string, unknown>>;
@@ -20,24 +25,31 @@ export const rejectionPrefix = 'a machine was rejected: ';
 export function machineOf(
   config: unknown,
   implementations: Values = {},
-  isVersion4 = false,
+  version = 5,
 ): xstate.AnyStateMachine {
+  if (version > 5) throw new Error(`it is written for XState ${version}; ${versionsText}`);
   const checked = checkedConfig(config);
-  const converted = isVersion4 || looksLikeXstate4(checked) ? fromXstate4(checked) : checked;
+  const converted = version < 5 || looksLikeXstate4(checked) ? fromXstate4(checked) : checked;
   const actors = Object.entries(implementations['actors'] ?? implementations['services'] ?? {});
   const { context } = (config ?? {}) as Values;
   const machine = xstate.createMachine({ ...converted, context } as never, {
     ...implementations,
-    actors: Object.fromEntries(actors.filter(([, logic]) => !isPlaceholder(logic))),
+    // An empty object stands for logic of an unknown kind.
+    actors: Object.fromEntries(
+      actors.map(([name, logic]) => [name, isPlaceholder(logic) ? {} : logic]),
+    ),
   });
-  // XState checks the initial states only when it first needs them.
-  const visit = (node: xstate.AnyStateNode): unknown => [
-    node.initial,
-    Object.values(node.states).map(visit),
-  ];
+  recordOriginal(machine.config, config);
+  const visit = (node: xstate.AnyStateNode): void => {
+    // XState checks an initial state only when it is first read.
+    if (node.initial && 'lacksInitial' in node.config) removeInitialState(node);
+    for (const child of Object.values(node.states)) visit(child);
+  };
   visit(machine.root);
-  const itself = { value: () => machine };
-  return Object.defineProperties(machine, { withConfig: itself, withContext: itself });
+  return Object.defineProperties(machine, {
+    withContext: { value: () => machine },
+    withConfig: { value: () => machine },
+  });
 }
 
 /** Returns a machine that the facade did not create, translated if it was written for XState 4. */
@@ -45,15 +57,15 @@ export function adoptedMachine(
   machine: xstate.AnyStateMachine,
   file: string,
 ): xstate.AnyStateMachine {
-  const isVersion4 = usesXstate4(path.dirname(file));
-  return machineOf(machine.config, implementationsOf(machine), isVersion4);
+  const version = majorVersionOf(machine) > 5 ? 6 : xstateVersionAt(path.dirname(file));
+  return machineOf(machine.config, implementationsOf(machine), version);
 }
 
 export function xstateFacade(importer: string): Values {
-  const isVersion4 = usesXstate4(path.dirname(importer));
-  const create = (config: unknown, implementations?: Values, isOld = isVersion4): unknown => {
+  const ownVersion = xstateVersionAt(path.dirname(importer));
+  const create = (config: unknown, implementations?: Values, version = ownVersion): unknown => {
     try {
-      return machineOf(config, implementations, isOld);
+      return machineOf(config, implementations, version);
     } catch (error) {
       const message = withoutMarks((error as Error).message).replaceAll(/\s+/gu, ' ');
       return placeholder('a machine', rejectionPrefix + message);
@@ -61,8 +73,8 @@ export function xstateFacade(importer: string): Values {
   };
   const setup = (implementations: Values = {}): Values => ({
     ...xstate.setup({}),
-    createMachine: (config: unknown) => create(config, implementations, false),
-    extend: () => setup(implementations),
+    createMachine: (config: unknown) => create(config, implementations, Math.max(5, ownVersion)),
+    extend: (more: Values) => setup(merged(implementations, more)),
   });
   const withNamedArguments = (creator: unknown) => (a: unknown, b: unknown) =>
     (creator as (a: unknown, b: unknown) => unknown)(withNames(a), withNames(b));
@@ -95,24 +107,38 @@ export function xstateFacade(importer: string): Values {
     stateIn: withNamedArguments(xstate.stateIn),
     setup,
     createMachine: (config: unknown, implementations?: Values) => create(config, implementations),
-    Machine: (config: unknown, implementations?: Values) => create(config, implementations, true),
+    Machine: (config: unknown, implementations?: Values) => create(config, implementations, 4),
     createModel: (initialContext: unknown) => ({
       initialContext,
       events: placeholder('events', 'the event creators of a model do not run for a diagram'),
       assign: actions.assign,
       reset: () => 'reset',
-      createMachine: (config: unknown, options?: Values) => create(config, options, true),
+      createMachine: (config: unknown, options?: Values) => create(config, options, 4),
     }),
     createActor,
     interpret: createActor,
   };
 }
 
-/** Whether the nearest package.json that depends on XState asks for version 4. */
-function usesXstate4(folder: string): boolean {
-  const file = path.join(folder, 'package.json');
-  const text = existsSync(file) ? readFileSync(file, 'utf8') : '';
-  const [, major] = /"xstate"\s*:\s*"[\^~=]?(\d+)/u.exec(text) ?? [];
-  if (major !== undefined) return major === '4';
-  return path.dirname(folder) !== folder && usesXstate4(path.dirname(folder));
+function merged(implementations: Values, more: Values): Values {
+  const kinds = ['actions', 'actors', 'delays', 'guards'];
+  return Object.fromEntries(
+    kinds.map((kind) => [
+      kind,
+      { ...(implementations[kind] as Values), ...(more[kind] as Values) },
+    ]),
+  );
+}
+
+/** Returns the major version of XState that the nearest project asks for, or has installed. */
+function xstateVersionAt(folder: string): number {
+  const numberIn = (name: string, pattern: RegExp) => {
+    const file = path.join(folder, name);
+    return existsSync(file) ? pattern.exec(readFileSync(file, 'utf8'))?.[1] : undefined;
+  };
+  const major =
+    numberIn('package.json', /"xstate"\s*:\s*"[\^~=]?(\d+)[^"|]*"/u) ??
+    numberIn('node_modules/xstate/package.json', /"version"\s*:\s*"(\d+)/u);
+  if (major !== undefined) return Number(major);
+  return path.dirname(folder) === folder ? 5 : xstateVersionAt(path.dirname(folder));
 }

@@ -20,6 +20,7 @@ export function looksLikeXstate4(state: Config): boolean {
   );
 }
 
+/** XState 5 requires an initial state, so a parent without one gets one, and `lacksInitial`. */
 export function fromXstate4(state: Config, isRoot = true): Config {
   const { on, after, always, onDone, invoke, states, activities, data, ...rest } = state;
   const convert = (transitions: unknown) =>
@@ -53,6 +54,10 @@ export function fromXstate4(state: Config, isRoot = true): Config {
     ...rest,
     id: rest['id'] ?? (isRoot ? rest['key'] : undefined),
     ...(rest['parallel'] === true && { type: 'parallel' }),
+    ...(children.length > 0 &&
+      !rest['initial'] &&
+      !rest['parallel'] &&
+      rest['type'] !== 'parallel' && { initial: children[0]![0], lacksInitial: true }),
     entry: rest['entry'] ?? rest['onEntry'],
     exit: rest['exit'] ?? rest['onExit'],
     output: data,
@@ -72,7 +77,10 @@ function transitionOf(transition: unknown, isRoot: boolean): Config {
   // JavaScript names an inline function after its key, which would hide the guard's source.
   if (typeof cond === 'function' && cond.name === 'cond')
     Object.defineProperty(cond, 'name', { value: '' });
-  const guards = [...listOf(cond), ...listOf(inState).map((value) => stateIn(value as never))];
+  const guards = [
+    ...listOf(cond).map(withParams),
+    ...listOf(inState).map((value) => stateIn(value as never)),
+  ];
   // In XState 4, a transition re-enters its state unless a target starts with a dot.
   const isInternal = internal ?? (targets.length === 0 || targets.some((name) => name[0] === '.'));
   return {
@@ -84,6 +92,13 @@ function transitionOf(transition: unknown, isRoot: boolean): Config {
     ...(guards.length > 0 && { guard: guards.length > 1 ? and(guards as never) : guards[0] }),
     reenter: isInternal === false && !isRoot,
   };
+}
+
+/** In XState 4, the parameters of a guard stand beside its type. */
+function withParams(guard: unknown): unknown {
+  if (!isRecord(guard)) return guard;
+  const { type, ...params } = guard;
+  return Object.keys(params).length === 0 ? guard : { type, params };
 }
 
 /** XState 4 also names an actor with an object, as in `{ type: 'load' }`. */

@@ -1,0 +1,68 @@
+import { spawnSync } from 'node:child_process';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import process from 'node:process';
+import { afterAll, describe, expect, it } from 'vitest';
+import { mainPath } from '../testSupport/commandRun.fixture.js';
+
+const folder = mkdtempSync(path.join(tmpdir(), 'raftchart-lint-'));
+afterAll(() => rmSync(folder, { recursive: true, force: true }));
+
+const files = {
+  'paying.ts': `export const paying = {
+    invoke: { src: 'charge', onDone: 'paid' },
+    on: { cancel: [
+      { target: 'paid' },
+      { target: 'paid', guard: 'isLate' },
+    ] },
+  };`,
+  'order.ts': `import { createMachine } from 'xstate';
+    import { paying } from './paying';
+    console.log('loading');
+    const order = () => createMachine({ initial: 'paying', states: {
+      paying,
+      // raftchart-ignore dead-end: the page stays open
+      paid: {},
+      old: {}, // raftchart-ignore unreachable-state
+      ['lo' + 'st']: {},
+    } });`,
+  'door.json': '{ "initial": "a",\n"states": { "a": { "type": "final" },\n"b": {} } }',
+  'unknown.js': 'createMachine({ states: window.states });',
+};
+for (const [name, text] of Object.entries(files)) writeFileSync(path.join(folder, name), text);
+
+const lint = (...args: readonly string[]) =>
+  spawnSync(process.execPath, [mainPath, 'lint', ...args], { cwd: folder, encoding: 'utf8' });
+
+describe('raftchart lint', () => {
+  it('names the file and line of each finding that no comment accepts', () => {
+    const { status, stdout, stderr } = lint('*.{ts,json}');
+    expect(stdout.replaceAll(/: .*\(/gu, ' (').split('\n')).toEqual([
+      'door.json:3 (unreachable-state)',
+      'paying.ts:5 (shadowed-transition)',
+      'paying.ts:2 (unhandled-error)',
+      'order.ts:9 (unreachable-state)',
+      '',
+    ]);
+    expect([status, stderr]).toEqual([1, expect.stringContaining('findings: 4, accepted: 2')]);
+  });
+
+  it('prints JSON, and exits with 0 if --ignore accepts every finding', () => {
+    const { status, stdout } = lint('door.json', '--json', '--ignore', 'unreachable-state:b');
+    const accepted = [{ file: 'door.json', line: 3, state: 'b', rule: 'unreachable-state' }];
+    expect([status, JSON.parse(stdout)]).toMatchObject([
+      0,
+      { machines: 1, findings: [], accepted },
+    ]);
+  });
+
+  it.each([
+    ['door.json unknown.js', 'cannot be checked'],
+    ['pay*.ts', 'no file calls createMachine'],
+    ['door.json --ignore deadend', 'The rules are'],
+  ])('exits with 2 for %s', (args, message) => {
+    const { status, stderr } = lint(...args.split(' '));
+    expect([status, stderr]).toEqual([2, expect.stringContaining(message)]);
+  });
+});

@@ -1,0 +1,112 @@
+/** `raftchart lint`: finds machines as `raftchart diagram` does, and prints their faults. */
+import path from 'node:path';
+import { oneLine } from '../../actors/sanitizeText.js';
+import { lintMachine } from '../../diagram/lint/lintMachine.js';
+import type { LintRule } from '../../diagram/lint/lintRules.js';
+import { readSource } from '../../services/loading/charts/nodeModuleRunner.js';
+import { restricted } from '../../services/loading/charts/nodeRestriction.js';
+import { withoutMarks } from '../../services/loading/charts/placeholder.js';
+import { locationIn } from '../../services/loading/charts/sourceLocations.js';
+import { badInput, CliError } from '../cliError.js';
+import { expandPatterns, isPattern, noMachineError, sourcesOfAll } from './diagramFiles.js';
+import type { MachineOrigin } from './diagramSource.js';
+import { print, printNote, withModuleOutput } from './diagramTerminal.js';
+
+export interface LintOptions {
+  readonly json?: boolean;
+  /** The accepted findings, each as `RULE` or `RULE:STATE`. */
+  readonly ignore?: readonly string[];
+  readonly allowSideEffects?: boolean;
+}
+
+interface LocatedFinding {
+  readonly file: string;
+  readonly line: number;
+  readonly machine: string;
+  readonly state: string;
+  readonly rule: LintRule;
+  readonly message: string;
+}
+
+interface LintReport {
+  /** The number of machines that were checked. */
+  readonly machines: number;
+  readonly findings: readonly LocatedFinding[];
+  readonly accepted: readonly LocatedFinding[];
+  /** Why files or machines could not be checked. */
+  readonly errors: readonly string[];
+}
+
+const lineCharsMax = 1000;
+
+/** Rejects with exit code 1 if there are findings, and with 2 if something was not checked. */
+export async function lint(args: readonly string[], options: LintOptions): Promise<void> {
+  const report = await withModuleOutput(() => lintReport(args, options));
+  const { machines, findings, accepted, errors } = report;
+  const lines = findings.map(({ file, line, state, message, rule }) =>
+    oneLine(`${file}:${line}: ${state}: ${message} (${rule})`, lineCharsMax),
+  );
+  await print([...(options.json ? [JSON.stringify(report, undefined, 2)] : lines), ''].join('\n'));
+  for (const error of errors) printNote(error);
+  const summary = `machines: ${machines}, findings: ${lines.length}, accepted: ${accepted.length}`;
+  if (errors.length > 0) throw badInput(`${summary}, not checked: ${errors.length}`);
+  if (findings.length > 0) throw new CliError(summary);
+  printNote(summary);
+}
+
+export async function lintReport(
+  args: readonly string[],
+  { ignore = [], allowSideEffects }: LintOptions,
+): Promise<LintReport> {
+  const errors: string[] = [];
+  const onError = (error: unknown): [] => {
+    if (!(error instanceof CliError)) throw error;
+    errors.push(error.message.replace(' cannot be drawn: ', ' cannot be checked: '));
+    return [];
+  };
+  const files = expandPatterns(args);
+  const selection = { base: '.', isOneOfMany: args.length > 1 || args.some(isPattern) };
+  const loading = { read: readSource, note: printNote, triesNode: true, allowSideEffects, onError };
+  const sources = await sourcesOfAll(files, selection, {}, { ...loading, isBrief: true });
+  if (sources.length + errors.length === 0) throw noMachineError(args, files.length);
+  const origins = sources.flatMap(({ stem, load }) => {
+    try {
+      return load().origin ?? onError(badInput(`${stem}: name a file or a pattern`));
+    } catch (error) {
+      return onError(error);
+    }
+  });
+  // Recognizing promise logic calls the transition function of the user's actors.
+  const all = await restricted(
+    async () => origins.flatMap(findingsOf),
+    () => {},
+  );
+  // The machines of one factory have the same findings.
+  const unique = [
+    ...new Map(all.map((item) => [JSON.stringify({ ...item, machine: '' }), item])).values(),
+  ];
+  const accepted = unique.filter(
+    (item) =>
+      ignore.includes(item.rule) ||
+      ignore.includes(`${item.rule}:${item.state}`) ||
+      hasIgnoreComment(item),
+  );
+  const findings = unique.filter((item) => !accepted.includes(item));
+  return { machines: origins.length, findings, accepted, errors };
+}
+
+function findingsOf(origin: MachineOrigin): readonly LocatedFinding[] {
+  return lintMachine(origin.machine).map(({ keys, state, rule, message }) => {
+    const { file, line } = locationIn(origin.machine.config, keys) ?? { ...origin, line: 1 };
+    const place = { file: path.relative('.', file), line, machine: origin.name };
+    return { ...place, state, rule, message: withoutMarks(message) };
+  });
+}
+
+/** Looks for `raftchart-ignore RULE` in the finding's line, and in a comment line just above it. */
+function hasIgnoreComment({ file, line, rule }: LocatedFinding): boolean {
+  const lines = readSource(file).split(/\r\n|[\n\r\p{Zl}\p{Zp}]/u);
+  const above = /^\s*\/[/*].*/u.exec(lines[line - 2] ?? '')?.[0];
+  const comment = new RegExp(String.raw`/[/*]+\s*raftchart-ignore[\s,a-z-]*\b${rule}\b`, 'u');
+  return [above, lines[line - 1]].some((text) => comment.test(text ?? ''));
+}

@@ -1,0 +1,64 @@
+/** Tests the built package beside an XState that it cannot run on. */
+import { spawnSync } from 'node:child_process';
+import fs from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import process from 'node:process';
+import { afterAll, expect, it } from 'vitest';
+import { supportedXstate } from '../actors/xstateVersion.js';
+import { mainPath } from './testSupport/commandRun.fixture.js';
+
+const project = path.resolve(mainPath, '../../..');
+const folder = fs.mkdtempSync(path.join(tmpdir(), 'raftchart-xstate-'));
+afterAll(() => fs.rmSync(folder, { recursive: true, force: true }));
+const at = (name: string) => path.join(folder, name);
+const copy = (name: string) => fs.cpSync(path.join(project, name), at(name), { recursive: true });
+const node = (...args: readonly string[]) =>
+  spawnSync(process.execPath, args, { cwd: folder, encoding: 'utf8' });
+
+for (const name of ['dist', 'package.json', 'node_modules/xstate']) copy(name);
+const manifest = JSON.parse(fs.readFileSync(at('package.json'), 'utf8'));
+for (const name of Object.keys(manifest.dependencies))
+  fs.symlinkSync(path.join(project, 'node_modules', name), at(`node_modules/${name}`), 'junction');
+
+it('the message names the range of the peer dependency', () => {
+  expect(supportedXstate).toBe(manifest.peerDependencies.xstate);
+});
+
+it.each(['_nodes', '_processingStatus', '_transitions', 'xstate.after.'])(
+  'an XState 5 that has renamed %s is refused before a data folder exists',
+  (internal) => {
+    const dist = 'node_modules/xstate/dist';
+    for (const name of fs.readdirSync(at(dist)).filter((file) => file.endsWith('.cjs.js'))) {
+      const text = fs.readFileSync(path.join(project, dist, name), 'utf8');
+      fs.writeFileSync(at(`${dist}/${name}`), text.replaceAll(internal, `new${internal}`));
+    }
+    const { status, stderr } = node(
+      'dist/cli/main.js',
+      'init',
+      '--id',
+      's1',
+      '--data',
+      'data',
+      '--servers',
+      's1=127.0.0.1:1',
+    );
+    expect(stderr).toMatch(/^raftchart: found XState 5\.\d+\.\d+, .*internals.*\n$/u);
+    expect([status, fs.existsSync(at('data'))]).toEqual([1, false]);
+  },
+);
+
+it('every entry point names both versions beside another major version', () => {
+  fs.writeFileSync(at('node_modules/xstate/package.json'), '{ "version": "4.38.3" }');
+  fs.writeFileSync(at('node_modules/xstate/index.js'), 'exports.createMachine = () => {};');
+  const entries = Object.keys(manifest.exports).filter((name) => !name.endsWith('.json'));
+  const program = `for (const name of ${JSON.stringify(entries)})
+    await import(name.replace('.', 'raftchart')).catch(({ message }) => console.log(message));`;
+  const { stdout } = node('--input-type=module', '-e', program);
+  expect(
+    stdout
+      .trim()
+      .split('\n')
+      .map((line) => line.split(';')[0]),
+  ).toEqual(entries.map(() => `found XState 4.38.3, and raftchart needs ${supportedXstate}`));
+});

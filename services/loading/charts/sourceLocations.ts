@@ -1,0 +1,43 @@
+/** Remembers where the objects of a machine's configuration were written. */
+
+export interface SourceLocation {
+  readonly file: string;
+  readonly line: number;
+}
+
+interface Literal extends SourceLocation {
+  readonly keyLines: ReadonlyMap<string, number>;
+}
+
+const literals = new WeakMap<object, Literal>();
+const originals = new WeakMap<object, unknown>();
+
+export function recordLiteral(value: object, literal: Literal): void {
+  literals.set(value, literal);
+}
+
+/** Records the user's configuration, of which `config` is a checked or translated copy. */
+export function recordOriginal(config: object, original: unknown): void {
+  originals.set(config, original);
+}
+
+/**
+ * Returns the location of the value at a path of keys in a configuration, or else of the innermost
+ * known value around it. The index 0 also selects a single value that stands for a list.
+ */
+export function locationIn(
+  config: object,
+  keys: readonly (string | number)[],
+): SourceLocation | undefined {
+  let value = Object(originals.get(config) ?? config) as object;
+  let location: SourceLocation | undefined = literals.get(value);
+  for (const key of keys) {
+    if (key === 0 && !Array.isArray(value)) continue;
+    const parent = literals.get(value);
+    const line = parent?.keyLines.get(String(key));
+    value = Object(Reflect.get(value, key)) as object;
+    location =
+      line === undefined ? (literals.get(value) ?? location) : { file: parent!.file, line };
+  }
+  return location;
+}
