@@ -6,6 +6,7 @@ import path from 'node:path';
 import process from 'node:process';
 import { afterAll, expect, it } from 'vitest';
 import { supportedXstate } from '../actors/xstateVersion.js';
+import { freePorts } from './freePorts.js';
 import { mainPath } from './testSupport/commandRun.fixture.js';
 
 const project = path.resolve(mainPath, '../../..');
@@ -13,8 +14,10 @@ const folder = fs.mkdtempSync(path.join(tmpdir(), 'raftchart-xstate-'));
 afterAll(() => fs.rmSync(folder, { recursive: true, force: true }));
 const at = (name: string) => path.join(folder, name);
 const copy = (name: string) => fs.cpSync(path.join(project, name), at(name), { recursive: true });
+/** Ends a server that has started although it should not. */
+const hangMs = 120_000;
 const node = (...args: readonly string[]) =>
-  spawnSync(process.execPath, args, { cwd: folder, encoding: 'utf8' });
+  spawnSync(process.execPath, args, { cwd: folder, encoding: 'utf8', timeout: hangMs });
 
 for (const name of ['dist', 'package.json', 'node_modules/xstate']) copy(name);
 const manifest = JSON.parse(fs.readFileSync(at('package.json'), 'utf8'));
@@ -27,22 +30,15 @@ it('the message names the range of the peer dependency', () => {
 
 it.each(['_nodes', '_processingStatus', '_transitions', 'xstate.after.'])(
   'an XState 5 that has renamed %s is refused before a data folder exists',
-  (internal) => {
+  async (internal) => {
     const dist = 'node_modules/xstate/dist';
     for (const name of fs.readdirSync(at(dist)).filter((file) => file.endsWith('.cjs.js'))) {
       const text = fs.readFileSync(path.join(project, dist, name), 'utf8');
       fs.writeFileSync(at(`${dist}/${name}`), text.replaceAll(internal, `new${internal}`));
     }
-    const { status, stderr } = node(
-      'dist/cli/main.js',
-      'init',
-      '--id',
-      's1',
-      '--data',
-      'data',
-      '--servers',
-      's1=127.0.0.1:1',
-    );
+    const [raft, redis] = (await freePorts(2)).map((port) => `127.0.0.1:${port}`);
+    const serve = `serve --bootstrap --id s1 --data data --servers s1=${raft} --redis ${redis}`;
+    const { status, stderr } = node('dist/cli/main.js', ...serve.split(' '));
     expect(stderr).toMatch(/^raftchart: found XState 5\.\d+\.\d+, .*internals.*\n$/u);
     expect([status, fs.existsSync(at('data'))]).toEqual([1, false]);
   },

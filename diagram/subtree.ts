@@ -1,11 +1,14 @@
 /** Reduces a large chart to its upper levels, or to one state and its descendants. */
 import { type Chart, type ChartState, type ChartTransition, statesOf } from './chart.js';
+import { uniqueNames } from './descriptions.js';
+import { conditionText, type GuardCondition } from './names.js';
 import { asFinalState, retargeter } from './topLevelState.js';
 import { findState } from './withActive.js';
 
 /**
  * Returns the chart with only `depth` levels of states; 1 keeps the top-level states. A state whose
- * children are hidden shows their count, and inherits their transitions to other states.
+ * children are hidden shows their count, and inherits their transitions to other states, each
+ * with the guard `in CHILD`.
  */
 export function withDepth(chart: Chart, depth: number): Chart {
   if (!(Number.isInteger(depth) && depth >= 1))
@@ -16,6 +19,7 @@ export function withDepth(chart: Chart, depth: number): Chart {
     else for (const { id } of statesOf(state)) visibleIdById.set(id, state.id);
   };
   collectHiddenStates(chart, 0);
+  const names = uniqueNames(chart);
   const retarget = retargeter(visibleIdById);
   const truncateState = (state: ChartState): ChartState => {
     const retargeted = { ...state, transitions: state.transitions.map(retarget) };
@@ -25,7 +29,9 @@ export function withDepth(chart: Chart, depth: number): Chart {
     }
     const hiddenDescendants = statesOf(state).slice(1);
     const exitTransitions = hiddenDescendants
-      .flatMap(({ transitions }) => transitions.map(retarget))
+      .flatMap(({ id, transitions }) =>
+        transitions.map((item) => onlyIn(names.get(id)!, retarget(item))),
+      )
       .filter(({ targets }) => targets.some((id) => id !== state.id));
     const transitions = groupedByEvent([...exitTransitions, ...retargeted.transitions]);
     const hiddenStates = hiddenDescendants.length;
@@ -63,6 +69,13 @@ export function subtreeOf(chart: Chart, name: string): Chart {
     initial: { rules: [], targets: [subtree.id] },
     states: [subtree, ...exitTargets.map(asFinalState)],
   };
+}
+
+/** Adds the condition that a hidden state is active. It has a name, as the state is not there. */
+function onlyIn(name: string, { isFallback, ...transition }: ChartTransition): ChartTransition {
+  const isActive: GuardCondition = { name: `in ${name}${isFallback ? ', else' : ''}` };
+  const condition = transition.condition ? { and: [isActive, transition.condition] } : isActive;
+  return { ...transition, condition, guard: conditionText(condition) };
 }
 
 function groupedByEvent(transitions: readonly ChartTransition[]): readonly ChartTransition[] {

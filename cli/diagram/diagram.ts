@@ -4,6 +4,8 @@ import path from 'node:path';
 import process from 'node:process';
 import { type Chart, statesOf } from '../../diagram/chart.js';
 import type { LayoutOptions } from '../../diagram/drawing/chooseLayout.js';
+import { fitsScreen, splitChart } from '../../diagram/drawing/splitChart.js';
+import { svgOf } from '../../diagram/drawing/svg.js';
 import type { Theme } from '../../diagram/drawing/theme.js';
 import { type PictureOptions, toOverviewSvg, toSvg } from '../../diagram/drawing/toSvg.js';
 import { toDot } from '../../diagram/formats/toDot.js';
@@ -23,6 +25,7 @@ import type { Schema } from '../../sim/format/schema.js';
 import { badInput, throwAsCliError } from '../cliError.js';
 import { inputJson, inputName, inputText, parseInput } from '../inputFile.js';
 import type { CampaignResult } from '../simulator/simulationReport.js';
+import { fileNameOf } from './diagramFiles.js';
 import type { DiagramFormat } from './diagramNames.js';
 import type { DiagramSource } from './diagramSource.js';
 
@@ -44,6 +47,8 @@ export interface DiagramOptions extends LayoutOptions {
   readonly theme: Theme;
   /** The output file, or the folder for several diagrams. Default: standard output. */
   readonly out?: string;
+  /** Whether to draw an overview, and further pictures that each fit on one screen. */
+  readonly split?: boolean;
   /** Whether to compare the output files with what would be written, instead of writing. */
   readonly check?: boolean;
   /** Whether to draw again whenever a source changes. */
@@ -105,14 +110,43 @@ export async function renderDiagram(
   const { role, detail, direction } = options;
   if (source.isOverview && format !== 'svg' && format !== 'png')
     throw badInput('overview: available only as --format svg or png; use server for other formats');
-  // An image cannot follow the reader's color scheme.
-  const theme = format === 'png' && options.theme === 'auto' ? 'light' : options.theme;
+  const theme = themeOf(format, options);
   const chart = transformedChart(source, options);
   const write = writers[format === 'png' ? 'svg' : format];
   const title = role === undefined ? source.title : `${chart.name}: ${role}`;
   return Promise.resolve(write(chart, { ...source, title }, { theme, detail, direction })).catch(
     throwAsCliError,
   );
+}
+
+/** One picture of `--split`. */
+export interface RenderedPart {
+  /** What the name of its file has before the extension, such as `.paying.card`. */
+  readonly suffix: string;
+  readonly text: string;
+  readonly fitsScreen: boolean;
+}
+
+export async function renderParts(
+  source: DiagramSource,
+  format: DiagramFormat,
+  options: DiagramOptions,
+): Promise<readonly RenderedPart[]> {
+  const chart = transformedChart(source, options);
+  const parts = await splitChart(chart, options).catch(throwAsCliError);
+  const used = new Set<string>();
+  return parts.map(({ path: names, drawing }) => {
+    let suffix = names.map((name) => `.${fileNameOf(name)}`).join('');
+    while (used.has(suffix.toLowerCase())) suffix += '_';
+    used.add(suffix.toLowerCase());
+    const text = svgOf(drawing, [chart.name, ...names].join('.'), themeOf(format, options));
+    return { suffix, text, fitsScreen: fitsScreen(drawing) };
+  });
+}
+
+/** An image cannot follow the reader's color scheme. */
+function themeOf(format: DiagramFormat, { theme }: DiagramOptions): Theme {
+  return format === 'png' && theme === 'auto' ? 'light' : theme;
 }
 
 function transformedChart(source: DiagramSource, options: DiagramOptions): Chart {

@@ -23,6 +23,7 @@ export function addDiagram(raftchart: Command, actions: Actions): void {
     .command('diagram <machine...>')
     .description('draw XState machines from files, or a statechart of raftchart');
   withDrawingOptions(command)
+    .option('--split', 'draw an overview, and large states in further files of one screen each')
     .option('--check', 'write nothing, and fail if an output file is stale')
     .addOption(new Option('--watch', 'draw again whenever a source changes').conflicts('check'))
     .option('--allow-side-effects', sideEffectsHelp)

@@ -112,7 +112,7 @@ async function sourcesOf(
   if (isBuiltInChart(argument)) return [{ stem: argument, load: () => builtInCharts[argument] }];
   const { file, name } = splitSource(argument);
   const stem = path.relative(base, file).replace(/\.[^./\\]+$/u, '');
-  const stemOf = (suffix: string) => `${stem}.${suffix.replaceAll(/[^\p{L}\p{N}_-]+/gu, '_')}`;
+  const stemOf = (suffix: string) => `${stem}.${fileNameOf(suffix)}`;
   if (name !== undefined) {
     const source = await diagramSource(argument, options, loading);
     return [{ stem: stemOf(name), load: () => source }];
@@ -134,6 +134,10 @@ async function sourcesOf(
         ? machine.names[0]
         : undefined,
   }));
+}
+
+export function fileNameOf(name: string): string {
+  return name.replaceAll(/[^\p{L}\p{N}_-]+/gu, '_');
 }
 
 export function noMachineError(args: readonly string[], fileCount: number): Error {

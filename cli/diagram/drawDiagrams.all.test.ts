@@ -384,6 +384,18 @@ describe('a pattern', () => {
   });
 });
 
+it('--split writes a file for each large state, which --check compares', async () => {
+  const steps = Array.from({ length: 60 }, (_, i) => [`a rather long name of the step ${i}`, {}]);
+  const part = { initial: steps[0]![0], states: Object.fromEntries(steps) };
+  write({ 'm.json': JSON.stringify({ initial: 'a/b', states: { 'a/b': part } }) });
+  const options = { split: true, out: at('charts') };
+  expect(await run([at('*.json')], options)).toBe(0);
+  expect(readdirSync(at('charts'))).toEqual(expect.arrayContaining(['m.svg', 'm.a_b.svg']));
+  rmSync(at('charts/m.a_b.svg'));
+  expect(await run([at('*.json')], { ...options, check: true })).toBe(1);
+  expect(await run([at('m.json')], { split: true })).toBe(2);
+});
+
 describe('a PNG', () => {
   it('is an image, and is stale only if the chart has changed', async () => {
     const out = at('lock.png');

@@ -16,6 +16,7 @@ import {
   formatOf,
   hasFormatExtension,
   renderDiagram,
+  renderParts,
 } from './diagram.js';
 import { diffSource } from './diagramDiff.js';
 import {
@@ -123,15 +124,25 @@ async function outputsOf(
   const [first = '', ...others] = args;
   const isOneOfMany = others.length > 0 || isPattern(first);
   const isFolder = first !== 'diff' && namesFolder(options);
-  const render = async (source: DiagramSource, file?: string): Promise<Output> => {
+  const render = async (source: DiagramSource, file?: string): Promise<Output[]> => {
     const format = options.format ?? formatOf(file);
-    return { file, text: await renderDiagram(source, format, options), isPng: format === 'png' };
+    const isPng = format === 'png';
+    if (!options.split)
+      return [{ file, text: await renderDiagram(source, format, options), isPng }];
+    if (file === undefined || !(isPng || format === 'svg'))
+      throw badInput('--split writes several svg or png files; name one, or a folder, with --out');
+    const { dir, name, ext } = path.parse(file);
+    return (await renderParts(source, format, options)).map(({ suffix, text, fitsScreen }) => {
+      const partFile = path.join(dir, name + suffix + ext);
+      if (!fitsScreen) loading.note(`${partFile} is larger than a screen`);
+      return { file: partFile, text, isPng };
+    });
   };
   if (first === 'diff' || !(isOneOfMany || isFolder || isMarkdown(first))) {
     const source = await (first === 'diff'
       ? diffSource(others, options, loading)
       : diagramSource(first, options, loading));
-    return { outputs: [await render(source, out)], isSingle: true };
+    return { outputs: await render(source, out), isSingle: !options.split };
   }
 
   const collect = (error: unknown): [] => {
@@ -158,13 +169,14 @@ async function outputsOf(
     throw badInput(`there are ${sources.length} machines; name a folder with --out`);
   const extension = extensionOf(options.format ?? 'svg');
   const draw = async ({ stem, load }: NamedSource): Promise<Output[]> => {
-    if (folder === undefined) return [await render(load(), out)];
+    if (folder === undefined) return render(load(), out);
     const file = path.join(folder, stem + extension);
     if (files.some((source) => path.resolve(source) === path.resolve(file)))
       throw badInput(`${file}: the diagram would replace a source; name another folder with --out`);
-    if (outputs.some((other) => other.file === file))
+    const drawn = await render(load(), file);
+    if (outputs.some((other) => drawn.some((output) => output.file === other.file)))
       throw badInput(`${file}: two machines have this name; draw them into separate folders`);
-    return [{ ...(await render(load(), file)), createsFolder: true }];
+    return drawn.map((output) => ({ ...output, createsFolder: true }));
   };
   for (const source of sources) outputs = [...outputs, ...(await draw(source).catch(collect))];
   // A pattern names all machines, so any other diagram in its folder has lost its machine.

@@ -24,8 +24,8 @@ const till = chartOf(createMachine({ id: 'till', initial: 'open', states } as ne
 
 describe('the detail of a picture', () => {
   it.each([
-    ['states', ['open', 'paid'], []],
-    ['events', ['open on pay', 'paid'], ['pay [1: isFree] pay [2: hasCard] skip']],
+    ['states', ['open', 'paid'], ['[…]']],
+    ['events', ['open on pay […]', 'paid'], ['pay [1: isFree] pay [2: hasCard] skip']],
     [
       'actions',
       ['open entry greet pay [else] complain', 'paid'],
@@ -33,7 +33,10 @@ describe('the detail of a picture', () => {
     ],
     [
       'full',
-      ['open entry greet pay [isFree] → paid [hasCard] charge → paid complain skip → paid', 'paid'],
+      [
+        'open entry greet pay [isFree] → paid [hasCard] charge → paid [else] complain skip → paid',
+        'paid',
+      ],
       ['pay [isFree] pay [hasCard] skip'],
     ],
   ] as const)('%s decides what boxes and arrows show', async (detail, boxes, labels) => {
@@ -53,7 +56,7 @@ describe('the detail of a picture', () => {
     expect(labelsOf(drawing)).toEqual([
       'pay [1: isFree] (3) pay [2: hasCard] (never) skip (never)',
     ]);
-    expect(boxesOf(drawing)[0]).toBe('open on pay never taken pay');
+    expect(boxesOf(drawing)[0]).toBe('open on pay […] never taken pay […]');
   });
 
   it('must be known', async () => {

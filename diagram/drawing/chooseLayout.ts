@@ -4,7 +4,7 @@
  */
 import { type Chart, statesOf } from '../chart.js';
 import { showsChanges } from '../chartDiff.js';
-import { compactLayout } from './compactLayout.js';
+import { compactLayout, thoroughEdgesMax } from './compactLayout.js';
 import { contentOf, type Detail, type Direction, hasDetails } from './detail.js';
 import { type Drawing, labelSize, readableScaleMin, screen, screenScale } from './drawing.js';
 import { edgesOf } from './edges.js';
@@ -44,7 +44,7 @@ export async function chooseLayout(
   // The differences between two versions may lie in any detail.
   if (!hasDetails(chart) || showsChanges(statesOf(chart)))
     return bestLayout(chart, 'actions', fixedDirection);
-  if (canFitScreen(chart)) {
+  if (screenShareOf(chart, 'actions') <= densityMax) {
     const drawing = await bestLayout(chart, 'actions', fixedDirection);
     if (screenScale(drawing) >= readableScaleMin) return drawing;
   }
@@ -52,15 +52,15 @@ export async function chooseLayout(
   return { ...(await bestLayout(chart, 'events', fixedDirection)), caption };
 }
 
-/** Whether the boxes and labels of `actions` are small enough that a layout is worth its time. */
-function canFitScreen(chart: Chart): boolean {
-  const content = contentOf(chart, 'actions');
+/** Returns the share of a screen that the boxes and labels fill at the smallest readable scale. */
+export function screenShareOf(chart: Chart, detail: Detail): number {
+  const content = contentOf(chart, detail === 'full' ? 'actions' : detail);
   const sizes = [
     ...statesOf(chart).map((state) => content.cardOf(state)),
     ...edgesOf(chart).map((edge) => labelSize(content.labelOf(edge))),
   ];
   const area = sizes.reduce((sum, { width, height }) => sum + width * height, 0);
-  return area * readableScaleMin ** 2 <= densityMax * screen.width * screen.height;
+  return (area * readableScaleMin ** 2) / (screen.width * screen.height);
 }
 
 function assertOneOf(option: string, value: string, choices: readonly string[]): void {
@@ -78,7 +78,9 @@ async function bestLayout(
   const statesMax = layeredStatesMax[detail === 'full' ? 'withTables' : 'withoutTables'];
   const directions: readonly Direction[] = direction ? [direction] : ['down', 'right'];
   let best: Drawing | undefined;
-  for (const candidate of statesOf(chart).length - 1 > statesMax ? [] : directions) {
+  const isLarge =
+    statesOf(chart).length - 1 > statesMax || edgesOf(chart).length > thoroughEdgesMax.chart;
+  for (const candidate of isLarge ? [] : directions) {
     const drawing = await layeredLayout(chart, true, { content, direction: candidate });
     if (screenScale(drawing) >= 1) return drawing;
     if (best === undefined || screenScale(drawing) > screenScale(best)) best = drawing;

@@ -10,6 +10,7 @@
 import type { ElkNode } from 'elkjs/lib/elk-api.js';
 import { type Chart, type ChartState, statesOf } from '../chart.js';
 import { hasFrame, notesOf, uniqueNames } from '../descriptions.js';
+import type { Direction } from './detail.js';
 import {
   type Box,
   type Card,
@@ -54,6 +55,16 @@ const gridChildrenMin = 4;
 /** Folded layers are tried only for a state with at least this many children. */
 const foldedChildrenMin = 7;
 
+/**
+ * The time of a layout grows quickly with its edges. A chart with more edges than this tries few
+ * arrangements for each state, and only a folded one for a state with more edges than this.
+ */
+export const thoroughEdgesMax = { chart: 60, state: 30 } as const;
+const quickOptions: ElkOptions = {
+  'elk.layered.thoroughness': '1',
+  'elk.layered.crossingMinimization.greedySwitch.type': 'OFF',
+};
+
 const baseOptions: ElkOptions = {
   'elk.algorithm': 'layered',
   'elk.edgeRouting': 'ORTHOGONAL',
@@ -88,6 +99,9 @@ class CompactLayout {
   /** For each state id, the path of states from the root down to that state. */
   readonly #paths = new Map<string, readonly ChartState[]>();
   readonly #edgesByParent = new Map<string, EdgeToPlace[]>();
+  /** The positions of shared edges among those of their parent, by their ends and style. */
+  readonly #sharedEdges = new Map<string, number>();
+  readonly #isQuick: boolean;
 
   constructor(chart: Chart, options: ArrangeOptions) {
     this.#chart = chart;
@@ -108,7 +122,9 @@ class CompactLayout {
         if (to !== undefined) this.#edgesByParent.get(parent.id)!.push({ ...edge, to, lines });
       }
     }
-    for (const edge of edgesOf(chart)) this.#addEdge(edge);
+    const edges = edgesOf(chart);
+    for (const edge of edges) this.#addEdge(edge);
+    this.#isQuick = options.effort !== 'thorough' && edges.length > thoroughEdgesMax.chart;
   }
 
   /** Returns a few arrangements of a state, the best one first. */
@@ -123,14 +139,18 @@ class CompactLayout {
     const edges = this.#edgesByParent.get(state.id)!;
     const choices = childChoices(options).map((children) => partsOf(state, children, edges));
     const shapes: Shape[] = [];
-    for (const parts of state.states.length > layeredChildrenMax ? [] : choices)
+    const isLayered = this.#options.effort !== 'rows' && state.states.length <= layeredChildrenMax;
+    if (isLayered && this.#isQuick)
+      for (const content of await this.#quickLayers(state, choices[0]!, edges))
+        shapes.push(addFrame(content));
+    for (const parts of isLayered && !this.#isQuick ? choices : [])
       for (const elkOptions of elkOptionsToTry(state, this.#options.direction))
         shapes.push(addFrame(await arrangeInLayers(parts, edges, elkOptions)));
     const isRoot = state === this.#chart;
     const fitsScreen = () => shapes.some((shape) => screenScale(shape) >= readableScaleMin);
     const isCompact = isRoot ? fitsScreen() : shapes.some((shape) => aspectDeviation(shape) < 1);
     // Folded layers run both ways, so they cannot follow a given direction.
-    if (!isCompact && this.#options.direction === undefined) {
+    if (!isCompact && isLayered && !this.#isQuick && this.#options.direction === undefined) {
       for (const direction of elkOptionsToTry(state, undefined))
         for (const parts of choices.slice(0, 2))
           for (const layerCount of layerCountsToTry(state))
@@ -140,13 +160,39 @@ class CompactLayout {
     const isAcceptable = isRoot ? isWellProportioned : (shape: Shape) => aspectDeviation(shape) < 1;
     // Rows have no direction, so with a given direction they are only the last resort.
     const needsRows = this.#options.direction ? shapes.length === 0 : !shapes.some(isAcceptable);
-    if (state.states.length >= gridChildrenMin && needsRows) {
+    if ((state.states.length >= gridChildrenMin || !isLayered) && needsRows) {
       for (const parts of choices)
         for (const content of arrangeInGrids(parts, edges)) shapes.push(addFrame(content));
     }
     const sorted = shapes.toSorted((a, b) => costOf(a, isRoot) - costOf(b, isRoot));
     const [wide, tall] = [(s: Shape) => s.width > s.height, (s: Shape) => s.width <= s.height];
     return [sorted[0]!, sorted.find(wide) ?? sorted[0]!, sorted.find(tall) ?? sorted[0]!];
+  }
+
+  /** Arranges a state's children in the ways that most often turn out best. */
+  async #quickLayers(
+    state: ChartState,
+    parts: Parts,
+    edges: readonly EdgeToPlace[],
+  ): Promise<readonly Shape[]> {
+    const { direction } = this.#options;
+    const isBusy = edges.length > thoroughEdgesMax.state;
+    const layerCount = isBusy && direction === undefined ? layerCountsToTry(state)[0] : undefined;
+    const shapes: Shape[] = [];
+    const directions: readonly Direction[] = direction
+      ? [direction]
+      : layerCount
+        ? ['right']
+        : ['down', 'right'];
+    for (const candidate of directions) {
+      for (const options of elkOptionsToTry(state, candidate))
+        shapes.push(
+          await arrangeInLayers(parts, edges, { ...options, ...quickOptions }, layerCount),
+        );
+      if (state.type === 'parallel' || shapes.some(({ width, height }) => width > 0.7 * height))
+        break;
+    }
+    return shapes;
   }
 
   /** Assigns an edge to the innermost state that contains both of its ends. */
@@ -163,7 +209,13 @@ class CompactLayout {
     ];
     const ends = { from: from ?? connectorId(parent), to: to ?? connectorId(parent) };
     const style = { isMain: false, isNeverTaken: isNeverTaken(edge), change: changeOf(edge) };
-    this.#edgesByParent.get(parent.id)!.push({ ...ends, lines, ...style });
+    const edges = this.#edgesByParent.get(parent.id)!;
+    const key = JSON.stringify([ends, style]);
+    // Labels that start with `from X` can share an arrow.
+    const isFromInside = from !== undefined && from !== edge.from;
+    const index = (isFromInside ? this.#sharedEdges.get(key) : undefined) ?? edges.length;
+    if (isFromInside) this.#sharedEdges.set(key, index);
+    edges[index] = { ...ends, lines: [...(edges[index]?.lines ?? []), ...lines], ...style };
   }
 
   /** Returns the id of the child of `parent` that is or contains the state `id`. */

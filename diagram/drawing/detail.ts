@@ -15,7 +15,7 @@ import { type TextLine, type TextSpan, wrap } from './textLayout.js';
 
 /**
  * How much a picture shows:
- * - `states`: states and unlabelled arrows
+ * - `states`: states and arrows, with `[…]` on an arrow that has a guard
  * - `events`: also events, guards and invoked actors
  * - `actions`: everything, with each transition once, as an arrow or as a row in its state
  * - `full`: everything, with a table of all transitions in each state, beside the arrows
@@ -34,6 +34,8 @@ export interface Content {
 /** The numbers of characters at which labels and the lines of a box wrap. */
 const labelLengthMax = { events: 22, actions: 38 } as const;
 const lineLengthMax = 40;
+/** Stands for guards that a level of detail leaves out. */
+const guardMark = '[…]';
 
 /** Returns the content of a picture in which each transition appears at most once. */
 export function contentOf(chart: Chart, detail: Exclude<Detail, 'full'>): Content {
@@ -54,7 +56,8 @@ export function contentOf(chart: Chart, detail: Exclude<Detail, 'full'>): Conten
       return cardOf(withoutDetails(state), nameOf, { lengthMax, lines });
     },
     labelOf({ from, transitions }) {
-      if (detail === 'states') return [];
+      if (detail === 'states')
+        return transitions.some(isConditional) ? [[{ text: guardMark, tone: 'guard' }]] : [];
       const groups = new Map<string, readonly [events: Set<string>, suffix: TextLine]>();
       for (const transition of transitions) {
         const suffix = suffixOf(transition, guards.get(transition), detail === 'actions');
@@ -108,8 +111,11 @@ function numberedGuards({ transitions }: ChartState) {
 }
 
 /** Omits the actor's name from `done` and `error` if the state's box leaves no doubt about it. */
-function shortEvent({ invokes, states }: ChartState, { event, trigger }: ChartTransition): string {
-  const isPlain = invokes.length === 1 && states.length === 0;
+function shortEvent(
+  { invokes, states, hiddenStates }: ChartState,
+  { event, trigger }: ChartTransition,
+): string {
+  const isPlain = invokes.length === 1 && states.length === 0 && !hiddenStates;
   return isPlain && event === `${trigger} ${invokes[0]!.actor}` ? trigger : event;
 }
 
@@ -135,9 +141,12 @@ function countSpan(taken: number | true): TextSpan {
 
 /** Lists a state's actors, and the events that it handles without a change of state. */
 function summaryLines({ invokes }: ChartState, internal: readonly ChartTransition[]): TextLine[] {
-  const eventsOf = (transitions: readonly ChartTransition[]) => [
-    ...new Set(transitions.map(({ event }) => event)),
-  ];
+  const eventsOf = (transitions: readonly ChartTransition[]) =>
+    [...new Set(transitions.map(({ event }) => event))].map((event) =>
+      transitions.some((item) => item.event === event && isConditional(item))
+        ? `${event} ${guardMark}`
+        : event,
+    );
   const lists = [
     ['invoke', invokes.map(({ actor }) => actor), 'rule'],
     ['on', eventsOf(internal.filter((transition) => !isIgnored(transition))), 'event'],
@@ -151,7 +160,11 @@ function summaryLines({ invokes }: ChartState, internal: readonly ChartTransitio
 
 /** Whether a transition makes its state ignore an event under all conditions. */
 function isIgnored(transition: ChartTransition): boolean {
-  return transition.isForbidden && guardTextOf(transition) === undefined;
+  return transition.isForbidden && !isConditional(transition);
+}
+
+function isConditional(transition: ChartTransition): boolean {
+  return guardTextOf(transition) !== undefined;
 }
 
 function withoutDetails(state: ChartState): ChartState {

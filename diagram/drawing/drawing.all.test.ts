@@ -125,13 +125,15 @@ function layoutProblems({ states, edges, width, height }: Drawing): readonly str
       const isAround = isInside(box, placed.box) && !overlap(box, cardArea(placed));
       if (!isAround && overlap(box, placed.box)) problems.push(`${name} is over ${state.id}`);
     }
-    for (const edge of edges) {
+    for (const edge of edges.filter(({ label }) => label !== box)) {
       if (segmentsOf(edge.route).some((segment) => overlap(segment, shrunk(box)))) {
         problems.push(`${edge.from} > ${edge.to} runs through ${name}`);
       }
     }
   }
-  for (const { from, to, route } of edges) {
+  for (const { from, to, route, lines, label } of edges) {
+    const isNear = segmentsOf(route).some((segment) => overlap(segment, shrunk(label, -12)));
+    if (lines.length > 0 && !isNear) problems.push(`label ${from} > ${to} is far from its arrow`);
     for (const { state, box } of states) {
       const isEnd = statesOf(state).some(({ id }) => id === from || id === to);
       const crosses = segmentsOf(route).some((segment) => overlap(segment, shrunk(box)));
@@ -179,8 +181,8 @@ function segmentsOf(route: readonly Point[]): readonly Box[] {
   });
 }
 
-function shrunk({ x, y, width, height }: Box): Box {
-  return { x: x + 1, y: y + 1, width: width - 2, height: height - 2 };
+function shrunk({ x, y, width, height }: Box, by = 1): Box {
+  return { x: x + by, y: y + by, width: width - 2 * by, height: height - 2 * by };
 }
 
 function overlap(a: Box, b: Box): boolean {

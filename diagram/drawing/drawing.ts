@@ -42,7 +42,7 @@ export interface PlacedState {
    * - `state`: a leaf state
    * - `around`: a state with children
    * - `end`: a final or history state
-   * - `connector`: a small box that represents the enclosing state
+   * - `connector`: a small box that represents the enclosing state, or a state of another picture
    */
   readonly kind: 'step' | 'state' | 'around' | 'end' | 'connector';
   /** Whether the state is a region, which means a child of a parallel state. */
@@ -60,7 +60,7 @@ export interface PlacedEdge {
   readonly route: readonly Point[];
   readonly label: Box;
   readonly lines: readonly TextLine[];
-  /** Whether the edge is emphasized. Such edges lead from a state to its next sibling. */
+  /** Whether the edge leads to the next sibling. Layouts keep such edges straight. */
   readonly isMain: boolean;
   /** True if there is coverage data and none of the edge's transitions was taken. */
   readonly isNeverTaken: boolean;
@@ -77,6 +77,9 @@ export interface Drawing extends Size {
   /** A line of text below the drawing, which its size does not include. */
   readonly caption?: string;
 }
+
+/** The id of a box that stands for a state of another picture starts with this text. */
+export const outsideIdPrefix = 'outside: ';
 
 /** The font sizes of state names and of other text, and the height of a line. */
 export const nameFontSize = 16;

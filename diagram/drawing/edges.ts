@@ -48,9 +48,9 @@ export function topLevelEdgesOf(chart: Chart): readonly Edge[] {
 }
 
 /**
- * Returns the edges to emphasize, which lead from each state to its next sibling in source order.
- * If a state has no such edge, the edges from its descendants to that sibling are emphasized
- * instead. At most one emphasized edge leaves each state.
+ * Returns the edges to keep straight: from each state to its next sibling in source order.
+ * If a state has no such edge, the edges from its descendants to that sibling are taken
+ * instead. At most one such edge leaves each state.
  */
 export function mainEdges(chart: Chart, edges: readonly Edge[]): ReadonlySet<Edge> {
   const mainEdgeBySource = new Map<string, Edge>();

@@ -14,6 +14,7 @@ import {
   type Drawing,
   labelLengthMax,
   labelSize,
+  outsideIdPrefix,
   type PlacedEdge,
   type PlacedState,
   type Point,
@@ -35,7 +36,7 @@ export const dotSize = 10;
 const dotIdPrefix = 'start of ';
 export const margin = 14;
 /**
- * A sort offset that puts states off the main path (the emphasized edges) after their siblings on
+ * A sort offset that puts states off the main path (the straight edges) after their siblings on
  * that path. It must exceed the number of states in any chart.
  */
 const offPathOffset = 1e6;
@@ -84,6 +85,8 @@ export interface ArrangeOptions {
   /** The content of boxes and labels. Default: a table in each state. */
   readonly content?: Content | undefined;
   readonly direction?: Direction | undefined;
+  /** Makes a compact layout try every arrangement, or only rows. Default: by the chart's size. */
+  readonly effort?: 'thorough' | 'rows';
 }
 
 /**
@@ -182,7 +185,7 @@ function layoutInputOf(
 
 /**
  * Returns the ELK options that order a state's children from the left. Children on the main path
- * (the emphasized edges) come first. Apart from that, the children keep their source order.
+ * (the straight edges) come first. Apart from that, the children keep their source order.
  */
 function siblingOptionsOf(state: ChartState, edges: readonly EdgeToPlace[]) {
   const regions = regionsOf(state);
@@ -277,10 +280,13 @@ function startBelowCard(
 
 /** Returns the regions of a parallel state, without history states; empty for other states. */
 export function regionsOf({ type, states }: ChartState): readonly ChartState[] {
-  return type === 'parallel' ? states.filter((child) => child.type !== 'history') : [];
+  return type === 'parallel'
+    ? states.filter((child) => child.type !== 'history' && !child.id.startsWith(outsideIdPrefix))
+    : [];
 }
 
-export function kindOf({ states, type }: ChartState): PlacedState['kind'] {
+export function kindOf({ id, states, type }: ChartState): PlacedState['kind'] {
+  if (id.startsWith(outsideIdPrefix)) return 'connector';
   if (type === 'final' || type === 'history') return 'end';
   return states.length > 0 ? 'around' : 'state';
 }
@@ -300,7 +306,7 @@ function edgesToPlace(
 ): readonly EdgeToPlace[] {
   const idsInSourceOrder = statesOf(chart).map(({ id }) => id);
   const allEdges = edgesOf(chart);
-  const emphasizedEdges = mainEdges(chart, allEdges);
+  const straightEdges = mainEdges(chart, allEdges);
   const sorted = [...allEdges].sort(
     (a, b) => idsInSourceOrder.indexOf(a.to) - idsInSourceOrder.indexOf(b.to),
   );
@@ -308,7 +314,7 @@ function edgesToPlace(
     from: edge.from,
     to: edge.to,
     lines: linesOf(edge),
-    isMain: emphasizedEdges.has(edge),
+    isMain: straightEdges.has(edge),
     isNeverTaken: isNeverTaken(edge),
     change: changeOf(edge),
   }));
@@ -331,7 +337,10 @@ export function elkEdgeOf(
   const label = {
     text: ' ', // ELK skips a label without text
     ...labelSize(lines),
-    layoutOptions: { 'elk.edgeLabels.placement': 'CENTER' },
+    layoutOptions: {
+      'elk.edgeLabels.placement': 'CENTER',
+      'elk.edgeLabels.inline': `${from !== to}`,
+    },
   };
   const labels = lines.length === 0 ? [] : [label];
   const straightnessOptions = main

@@ -4,6 +4,7 @@ import { maxOf } from '../../machines/arrays.js';
 import type { ChartState, ChartTransition } from '../chart.js';
 import {
   descriptionLines,
+  guardTextOf,
   notesOf,
   propertiesOf,
   takenCountText,
@@ -184,7 +185,8 @@ function rowsOf(
   nameOf: (id: string) => string,
 ): readonly TransitionRow[] {
   return transitions.map((transition, index): TransitionRow => {
-    const { event, guard, taken } = transition;
+    const { event, taken } = transition;
+    const guard = guardTextOf(transition);
     const isFirstOfEvent = transitions[index - 1]?.event !== event;
     const cells = [
       taken === undefined

@@ -20,6 +20,7 @@ import { charactersWidth } from './textLayout.js';
 import { styleOf, type Theme } from './theme.js';
 
 const cornerRadius = 9;
+const labelPadding = 2.5;
 const arrowheadLength = 9;
 /** The corner radius of final states. A larger radius would clip their text. */
 const finalStateRadius = 16;
@@ -164,9 +165,8 @@ function svgOfTable({ x, y, width }: Box, { neverTaken, rulers }: Card): readonl
   ];
 }
 
-function svgOfEdge({ route, isMain, isNeverTaken, change }: PlacedEdge): readonly string[] {
-  const modifiers =
-    (isMain ? ' main' : '') + (isNeverTaken ? ' untaken' : '') + (change ? ` ${change}` : '');
+function svgOfEdge({ route, isNeverTaken, change }: PlacedEdge): readonly string[] {
+  const modifiers = (isNeverTaken ? ' untaken' : '') + (change ? ` ${change}` : '');
   const tip = route.at(-1)!;
   const base = pointTowards(tip, route.at(-2)!, arrowheadLength);
   const halfWidthOffset = { x: (base.y - tip.y) / 2.4, y: (tip.x - base.x) / 2.4 };
@@ -182,14 +182,44 @@ function svgOfEdge({ route, isMain, isNeverTaken, change }: PlacedEdge): readonl
   ];
 }
 
-function svgOfLabel({ lines, label, isMain, change }: PlacedEdge): readonly string[] {
+/** Draws a label in a frame that lies on its arrow, or is tied to it by a short line. */
+function svgOfLabel({ lines, label, route, change }: PlacedEdge): readonly string[] {
+  if (lines.length === 0) return [];
   const x = label.x + label.width / 2;
   const texts = lines.map((line, i) => {
     const y = label.y + i * lineHeight + 12.5;
     return svgOfText({ line, x, y, fontSize: textFontSize, anchor: 'middle' });
   });
-  const modifiers = (isMain ? ' main' : '') + (change ? ` ${change}` : '');
-  return texts.length === 0 ? [] : [`<g class="label${modifiers}">`, ...texts, '</g>'];
+  const frame = { ...label, x: label.x - labelPadding, width: label.width + 2 * labelPadding };
+  const [start, end] = tieOf(frame, route);
+  const tie = [
+    `<path class="tie" d="M${formatPoint(start)}L${formatPoint(end)}"/>`,
+    `<circle class="knot" ${numericAttributes({ cx: end.x, cy: end.y, r: 2.5 })}/>`,
+  ];
+  return [
+    `<g class="label${change ? ` ${change}` : ''}">`,
+    `<rect class="tag" ${numericAttributes({ ...frame, rx: 4 })}/>`,
+    ...(halfDistance(start, end) > 0 ? tie : []),
+    ...texts,
+    '</g>',
+  ];
+}
+
+/** Returns the nearest points of a box and of a route whose segments are parallel to the axes. */
+function tieOf(box: Box, route: readonly Point[]): readonly [Point, Point] {
+  const between = (value: number, a: number, b: number) =>
+    Math.max(Math.min(a, b), Math.min(Math.max(a, b), value));
+  const clamp = ({ x, y }: Point, a: Point, b: Point) => ({
+    x: between(x, a.x, b.x),
+    y: between(y, a.y, b.y),
+  });
+  const corner = { x: box.x + box.width, y: box.y + box.height };
+  const centre = { x: box.x + box.width / 2, y: box.y + box.height / 2 };
+  return route
+    .slice(1)
+    .map((end, i) => clamp(centre, route[i]!, end))
+    .map((point) => [clamp(point, box, corner), point] as const)
+    .reduce((a, b) => (halfDistance(b[0], b[1]) < halfDistance(a[0], a[1]) ? b : a));
 }
 
 function svgOfText({ line, x, y, fontSize, anchor }: PlacedLine): string {

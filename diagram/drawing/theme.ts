@@ -84,7 +84,7 @@ const changeColours = {
 export function styleOf(theme: Theme, showsChanges = false): string {
   const rulesOf = (scheme: 'light' | 'dark') => {
     const palette = scheme === 'dark' ? darkPalette : lightPalette;
-    return [coloursOf(palette), ...(showsChanges ? changeRules(scheme, palette) : [])].join('\n');
+    return [coloursOf(palette), ...(showsChanges ? changeRules(scheme) : [])].join('\n');
   };
   const baseRules = [
     `text{font-family:${monospaceFonts}}`,
@@ -92,9 +92,8 @@ export function styleOf(theme: Theme, showsChanges = false): string {
     `.name+.hint{font-size:${textFontSize}px}`,
     '.event{font-weight:600}',
     '.label .event{font-weight:400}',
-    '.label.main .event{font-weight:600}',
     '.edge{fill:none;stroke-width:1.3}',
-    '.edge.main{stroke-width:2.6}',
+    '.tag{stroke-width:.6}',
     '.step{stroke-width:1.6}',
     '.active{stroke-width:2.6}',
     '.edge.untaken{stroke-dasharray:6 5}',
@@ -108,11 +107,8 @@ export function styleOf(theme: Theme, showsChanges = false): string {
   return [baseRules, rulesOf('light'), ...darkModeRules].join('\n');
 }
 
-function changeRules(scheme: 'light' | 'dark', { edge }: ChartPalette): readonly string[] {
+function changeRules(scheme: 'light' | 'dark'): readonly string[] {
   return [
-    // Only the changes are emphasized.
-    `.edge.main{stroke:${edge};stroke-width:1.3}`,
-    `.head.main{fill:${edge}}`,
     ...Object.entries(changeColours[scheme]).flatMap(([change, [line, fill]]) => [
       `rect.${change}{stroke:${line};fill:${fill};stroke-width:2}`,
       `.edge.${change}{stroke:${line};stroke-width:2.2}`,
@@ -134,10 +130,9 @@ function coloursOf(palette: ChartPalette): string {
     `.end{fill:${palette.final};stroke:${palette.border}}`,
     `.step{fill:${palette.overviewState};stroke:${palette.mainEdge}}`,
     `.ruler{stroke:${palette.ruler}}`,
-    `.edge{stroke:${palette.edge}}`,
-    `.head,.dot{fill:${palette.edge}}`,
-    `.edge.main{stroke:${palette.mainEdge}}`,
-    `.head.main{fill:${palette.mainEdge}}`,
+    `.edge,.tie{stroke:${palette.edge}}`,
+    `.head,.dot,.knot{fill:${palette.edge}}`,
+    `.tag{fill:${palette.final};stroke:${palette.edge}}`,
     `.edge.untaken{stroke:${palette.neverEdge}}`,
     `.head.untaken{fill:${palette.neverEdge}}`,
     `.gap{fill:${palette.neverTaken}}`,

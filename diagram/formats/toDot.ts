@@ -4,7 +4,7 @@
  */
 import { type Chart, type ChartState, statesOf } from '../chart.js';
 import { stateLines, titleOf, transitionTexts } from '../descriptions.js';
-import { edgesOf, isNeverTaken, mainEdges } from '../drawing/edges.js';
+import { edgesOf, isNeverTaken } from '../drawing/edges.js';
 import { entityStart, withoutControlChars } from '../escaping.js';
 
 const font = 'fontname="Helvetica,Arial,sans-serif"';
@@ -14,7 +14,6 @@ const activeFill = 'fillcolor="#fff3c4", penwidth=2.6';
 export function toDot(chart: Chart): string {
   const statesById = new Map(statesOf(chart).map((state) => [state.id, state]));
   const edges = edgesOf(chart);
-  const emphasizedEdges = mainEdges(chart, edges);
   return [
     `digraph ${quoted(chart.id)} {`,
     `  graph [compound=true, newrank=true, ${font}, fontsize=12, style=rounded, color="#8592a6"]`,
@@ -23,10 +22,7 @@ export function toDot(chart: Chart): string {
     ...declarationLines(chart).map((line) => `  ${line}`),
     ...statesOf(chart).flatMap((state) => initialEdgesOf(state, statesById)),
     ...edges.flatMap((edge) => {
-      const style = [
-        ...(emphasizedEdges.has(edge) ? ['color="#4338ca", penwidth=2'] : []),
-        ...(isNeverTaken(edge) ? ['color="#c2410c", style=dashed'] : []),
-      ];
+      const style = isNeverTaken(edge) ? ['color="#c2410c", style=dashed'] : [];
       const label = transitionTexts(edge.transitions).flatMap((text) => text.split('\n'));
       return arrowLines(statesById.get(edge.from)!, statesById.get(edge.to)!, label, style);
     }),

@@ -2,7 +2,7 @@
  * The compiler for user modules that Node cannot load by itself: TypeScript with enums, TSX,
  * imports without extensions and `tsconfig` paths. It is jiti, which is loaded on first use.
  */
-import { existsSync } from 'node:fs';
+import { existsSync, readdirSync, statSync } from 'node:fs';
 import { createRequire, isBuiltin } from 'node:module';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -53,10 +53,8 @@ export function compilerFor(file: string): Compiler {
   };
   const candidatesOf = pathsMatcherAt(path.dirname(file));
   const fileOf = (specifier: string): string | undefined => {
-    // Most imports name a source file, for which jiti would first try many slow ways that fail.
-    const start = /^\.\.?\//u.test(specifier) ? path.resolve(file, '..', specifier) : specifier;
-    const sources = path.isAbsolute(start) ? ['.js', '.ts', '.tsx'].map((end) => start + end) : [];
-    const source = sources.find((name) => existsSync(name));
+    if (isMissing(specifier, file)) return undefined;
+    const source = sourceFileOf(specifier, file);
     if (source !== undefined) return source;
     const url = jiti.esmResolve(specifier, { try: true });
     return url?.startsWith('file:') ? fileURLToPath(url) : undefined;
@@ -85,6 +83,26 @@ export function compilerFor(file: string): Compiler {
     resolve: (specifier) => aliasOf(specifier) ?? fileOf(specifier),
     transform: (options) => jiti.transform(options),
   };
+}
+
+function pathOf(specifier: string, importer: string): string | undefined {
+  const isPath = specifier.startsWith('.') || path.isAbsolute(specifier);
+  return isPath ? path.resolve(importer, '..', specifier) : undefined;
+}
+
+/** A shortcut for the usual import, for which jiti first tries many ways that fail. */
+function sourceFileOf(specifier: string, importer: string): string | undefined {
+  const start = /[./]$/u.test(specifier) ? undefined : pathOf(specifier, importer);
+  return start && ['.js', '.ts', '.tsx'].map((end) => start + end).find((name) => existsSync(name));
+}
+
+/** Whether nothing on the disk resembles an import. jiti needs about 10 ms to find that out. */
+function isMissing(specifier: string, importer: string): boolean {
+  const start = pathOf(specifier, importer);
+  if (start === undefined) return false;
+  const { dir, name } = path.parse(start);
+  if (!existsSync(dir) || !statSync(dir).isDirectory()) return true;
+  return !readdirSync(dir).some((entry) => entry.toLowerCase().startsWith(name.toLowerCase()));
 }
 
 /** Returns the expression that names a module, if the node imports one. */
