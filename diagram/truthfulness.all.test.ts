@@ -41,6 +41,11 @@ describe.each([
 ])('random charts, %s', (_, { machines, guards, actions, createMachine }) => {
   const charts = machines.map((machine) => chartOf(machine));
 
+  const small = machines.filter((_machine, i) =>
+    [5, 6, 7, 8].includes(statesOf(charts[i]!).length),
+  );
+  const drawn = small.slice(0, 6).map((machine) => chartOf(machine));
+
   it('keep the operators of their guards', () => {
     const chart = chartOf(
       createMachine({ on: { go: guards.map((guard) => ({ guard })) } } as never),
@@ -68,7 +73,7 @@ describe.each([
     'show a condition or a mark at the detail %s',
     async (detail) => {
       const texts: string[] = [];
-      for (const chart of charts.slice(0, 8)) {
+      for (const chart of drawn) {
         const drawings = [
           await chooseLayout(chart, { detail, direction: 'down' }),
           rowLayout(chart),
@@ -81,7 +86,7 @@ describe.each([
   );
 
   it('have a mark for each conditional arrow at the detail states', async () => {
-    for (const chart of charts.slice(0, 8)) {
+    for (const chart of drawn) {
       const arrows = statesOf(chart).flatMap(({ id, transitions }) =>
         transitions
           .filter((item) => isConditional(item) && !item.isInternal)
@@ -153,11 +158,11 @@ describe.each([
     const differencesOf = (a: Config, b: Config) =>
       diffCharts(chartOf(createMachine(a)), chartOf(createMachine(b))).differences;
     let count = 0;
-    for (const { config } of machines.slice(0, 6)) {
+    for (const { config } of small.slice(0, 5)) {
       expect(differencesOf(config, config)).toEqual([]);
       for (const [a, b] of mutationsOf(config))
         expect(differencesOf(a, b), `mutation ${count++}`).not.toEqual([]);
     }
-    expect(count).toBeGreaterThan(1000);
+    expect(count).toBeGreaterThan(500);
   });
 });

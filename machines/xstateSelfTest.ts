@@ -20,6 +20,8 @@ import {
   withContext,
 } from './xstateInternals.js';
 
+export const selfTestActorId = 'raftchart.selfTest';
+
 /** Runs a small machine. Returns a description of the first difference, or undefined. */
 export function changedXstateInternal(): string | undefined {
   try {
@@ -52,7 +54,7 @@ function runChecks(): Readonly<Record<string, boolean>> {
     cancel() {},
     cancelAll() {},
   });
-  const actor = system.createRoot(machine, 'm', undefined);
+  const actor = system.createRoot(machine, selfTestActorId, undefined);
   hostedActor.intercept(
     actor,
     (action) => seen.add(action.type) && action,

@@ -164,7 +164,10 @@ class CompactLayout {
       for (const parts of choices)
         for (const content of arrangeInGrids(parts, edges)) shapes.push(addFrame(content));
     }
-    const sorted = shapes.toSorted((a, b) => costOf(a, isRoot) - costOf(b, isRoot));
+    const isTooLarge = (shape: Shape) => Number(isRoot && screenScale(shape) < readableScaleMin);
+    const sorted = shapes.toSorted(
+      (a, b) => isTooLarge(a) - isTooLarge(b) || costOf(a, isRoot) - costOf(b, isRoot),
+    );
     const [wide, tall] = [(s: Shape) => s.width > s.height, (s: Shape) => s.width <= s.height];
     return [sorted[0]!, sorted.find(wide) ?? sorted[0]!, sorted.find(tall) ?? sorted[0]!];
   }

@@ -1,9 +1,17 @@
 import { expect, it } from 'vitest';
+import { createMachine } from 'xstate';
 import { chartOf, statesOf } from '../chart.js';
-import { star, wristwatch } from '../testSupport/largeCharts.fixture.js';
+import { wristwatch } from '../testSupport/largeCharts.fixture.js';
 import { fitsScreen, splitChart } from './splitChart.js';
 
-it.each([wristwatch, star].map((machine) => chartOf(machine)))(
+const names = Array.from({ length: 50 }, (_, i) => `aStateWithARatherLongName${i}`);
+const menu = {
+  on: Object.fromEntries(names.map((target, i) => [`open${i}`, { target, guard: 'isOk' }])),
+};
+const leaves = Object.fromEntries(names.map((name) => [name, { on: { back: 'menu' } }]));
+const flat = createMachine({ id: 'flat', initial: 'menu', states: { menu, ...leaves } });
+
+it.each([wristwatch, flat].map((machine) => chartOf(machine)))(
   'the parts of $id each fit a screen, and together have every state and transition',
   async (chart) => {
     const parts = await splitChart(chart, {});

@@ -161,7 +161,7 @@ class Splitter {
         owners.has(id) ? this.#names.get(id)! : [],
       );
       const event =
-        names.length === 0 ? transition.event : `${transition.event} → ${names.join(', ')}`;
+        names.length === 0 ? transition.event : `${transition.event} (to ${names.join(', ')})`;
       return { ...retarget(transition), event };
     };
     return mapTransitions({ ...parent, states }, withTargetName, retarget);
@@ -254,10 +254,11 @@ function summariesOf(
   return [...targets].map((id) => {
     const group = transitions.filter((transition) => transition.targets.includes(id));
     const { isFallback: _isFallback, taken: _taken, change: _change, ...first } = group[0]!;
+    const isOneEvent = group.length === 1 && first.trigger === 'event';
     return {
       ...first,
       type: `exits to ${id}`,
-      event: `${group.length === 1 && first.trigger === 'event' ? first.event : group.length} from inside`,
+      event: `${isOneEvent ? first.event : group.length} (from inside)`,
       guard: group.some((item) => guardTextOf(item) !== undefined)
         ? computedPlaceholder
         : undefined,

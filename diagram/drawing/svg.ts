@@ -218,6 +218,7 @@ function tieOf(box: Box, route: readonly Point[]): readonly [Point, Point] {
   return route
     .slice(1)
     .map((end, i) => clamp(centre, route[i]!, end))
+    .sort((a, b) => halfDistance(a, centre) - halfDistance(b, centre))
     .map((point) => [clamp(point, box, corner), point] as const)
     .reduce((a, b) => (halfDistance(b[0], b[1]) < halfDistance(a[0], a[1]) ? b : a));
 }

@@ -86,10 +86,10 @@ describe('the overview of a chart', () => {
     expect(textsOf(toOverviewSvg(chartOf(server)))).not.toContain('campaigning');
   });
 
-  it('emphasizes the edge from each state to the next', () => {
+  it('draws all edges alike, and ties each label to its edge', () => {
     const svg = toOverviewSvg(chartOf(server));
-    expect(svg.match(/class="edge main"/g)).toHaveLength(3);
-    expect(svg.match(/class="edge"/g)).toHaveLength(7);
+    expect(svg.match(/class="tie"/g)).toHaveLength(9);
+    expect(svg.match(/class="edge"/g)).toHaveLength(10);
   });
 
   it('lists the transitions of the root below the row', () => {

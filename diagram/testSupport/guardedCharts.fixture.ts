@@ -22,7 +22,7 @@ const guards: readonly unknown[] = [
 const actions: readonly unknown[] = ['a', assign({ n: 1 }), assign({ n: 2 }), () => 1, () => 2];
 
 let isGuarded = false;
-const machines = randomMachines(40, {
+const machines = randomMachines(60, {
   names: ['a', 'b', 'c', 'd'],
   guardOf: (pick) => ((isGuarded = pick([true, true, false])) ? pick(guards) : undefined),
   eventOf: (serial) => (isGuarded ? `if${serial}` : `go${serial}`),

@@ -239,7 +239,10 @@ export class ModuleRunner {
         return replace(source.startsWith('.') ? 'does not exist' : 'is not installed');
       if (file.endsWith('.json')) return JSON.parse(this.#read(file));
       if (!modulePattern.test(file)) return replace('is not JavaScript');
-      const isPackage = file.split(path.sep).includes('node_modules') && file.endsWith('js');
+      // A link to a checkout of this package leads out of node_modules.
+      const isOwn = /^raftchart(?:\/|$)/u.test(source);
+      const isPackage =
+        (isOwn || file.split(path.sep).includes('node_modules')) && file.endsWith('js');
       return isPackage ? createRequire(importer)(file) : this.#load(file).exports;
     } catch (error) {
       return replace(`cannot be loaded: ${messageOf(error)}`);

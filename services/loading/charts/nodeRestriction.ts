@@ -14,6 +14,7 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import fs from 'node:fs';
 import Module, { createRequire, isBuiltin, syncBuiltinESMExports } from 'node:module';
 import process from 'node:process';
+import { selfTestActorId } from '../../../machines/xstateSelfTest.js';
 import { placeholder, withoutMarks } from './placeholder.js';
 
 /** Gets the description of a blocked operation, such as `fs.rmSync(stock.db)`. */
@@ -195,7 +196,11 @@ function blockActors(): void {
     const prototype = (exports?.Actor ?? exports?.Interpreter)?.prototype;
     if (prototype?.start === undefined || patched.has(prototype)) return;
     patched.add(prototype);
-    prototype.start = unlessRestricted(prototype.start, 'starting an actor', returnsThis);
+    prototype.start = unlessRestricted(prototype.start, 'starting an actor', {
+      ...returnsThis,
+      // The application's own copy of this package tests XState when it is imported.
+      allows: (_, actor) => (actor as { readonly id: string }).id === selfTestActorId,
+    });
   };
   for (const module of Object.values(require.cache)) patch(module!);
   const load = Reflect.get(Module.prototype, 'load') as () => void;
