@@ -14,6 +14,11 @@ concurrency:
 
 jobs:
   checks:
+    name: ${{ matrix.step }}
+    strategy:
+      fail-fast: false
+      matrix:
+        step: [check, test, slow-tests, specification, docs, runtimes, package, mutants]
     runs-on: ubuntu-latest
     timeout-minutes: 90
     # .ci/run installs Debian's packages, and only as root. Debian 12 also has the Redis 7.0 with
@@ -39,4 +44,4 @@ jobs:
         with:
           init-shell: none
           generate-run-shell: false
-      - run: .ci/run
+      - run: .ci/run ${{ matrix.step }}

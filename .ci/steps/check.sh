@@ -1,0 +1,13 @@
+# Types, lint, format and workflows.
+step 'npm run check'
+npm run check
+
+step 'the workflows for GitHub are valid'
+export PATH=$PATH:$scratch/actionlint/bin
+command -v actionlint >/dev/null ||
+  micromamba create -y -q -p "$scratch/actionlint" -c conda-forge actionlint >/dev/null 2>&1 || true
+if command -v actionlint >/dev/null; then
+  actionlint
+else
+  echo 'actionlint is not available: continuing without it'
+fi
