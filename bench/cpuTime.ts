@@ -10,6 +10,22 @@ export function processCpuSeconds(pids: readonly number[]): number {
   return pids.reduce((sum, pid) => sum + secondsOf(pid), 0);
 }
 
+/** Returns the CPU time of these processes and of their children, running or ended, in seconds. */
+export function treeCpuSeconds(pids: readonly number[]): number {
+  let ticks = 0;
+  for (const pid of readdirSync('/proc').map(Number).filter(Boolean)) {
+    try {
+      const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
+      const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ', 15).map(Number);
+      if (pids.includes(pid) || pids.includes(fields[1]!))
+        ticks += fields.slice(11).reduce((sum, count) => sum + count);
+    } catch {
+      // The process has ended.
+    }
+  }
+  return ticks / ticksPerSecond;
+}
+
 /** Like {@link processCpuSeconds}, but precise to nanoseconds, and without threads that ended. */
 export function preciseCpuSeconds(pids: readonly number[]): number {
   const files = pids.flatMap((pid) =>

@@ -27,5 +27,5 @@ export function formatNumber(value: number): string {
 }
 
 function align(cell: string, width: number): string {
-  return /^[<>≥]?[\d.-]/.test(cell) ? cell.padStart(width) : cell.padEnd(width);
+  return /^[<>≥≤]?[\d.-]/.test(cell) ? cell.padStart(width) : cell.padEnd(width);
 }

@@ -6,7 +6,7 @@ import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type * as XState from 'xstate';
-import { createTurnstile } from './eventLoad.js';
+import { createTurnstile } from './charts.js';
 
 export interface LargeStateOptions {
   readonly task: keyof typeof tasks;

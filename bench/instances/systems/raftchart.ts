@@ -1,0 +1,81 @@
+/** Runs `raftchart serve --machines` with its defaults, and connects a native client. */
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { createActor, toPromise } from 'xstate';
+import type { ManagedProcess } from '../../../cli/managedProcess.js';
+import type { ListOptions } from '../../../services/replicated/replicate.js';
+import { ClusterLayout } from '../../harness/clusterLayout.js';
+import { makeBenchFolder, spawnLogged } from '../../harness/processes.js';
+import { range, type System, untilSuccess } from './system.js';
+
+export interface RaftchartOptions {
+  /** The built checkout of the release to run. */
+  readonly checkout: string;
+  readonly serverCount: number;
+  readonly history?: false;
+}
+
+export interface Raftchart extends System {
+  /** Starts the servers again after `kill`. */
+  restart(): void;
+  count(filter: ListOptions): Promise<number>;
+  setAlarm(key: string, dueMs: number): Promise<unknown>;
+  /** Returns how late each alarm has started its activity, in ms. */
+  lateness(): Promise<number[]>;
+}
+
+const machinesPath = fileURLToPath(new URL('raftchartMachines.js', import.meta.url));
+
+export async function startRaftchart(options: RaftchartOptions): Promise<Raftchart> {
+  const { checkout, serverCount, history } = options;
+  process.env['BENCH_CHECKOUT'] = checkout;
+  process.env['BENCH_OPTIONS'] = JSON.stringify({ history });
+  const { machines, importFromBuild } = await import('./raftchartMachines.js');
+  const [folder, layout] = [makeBenchFolder(), await ClusterLayout.reserve(serverCount)];
+  const processes: ManagedProcess[] = [];
+  const serve = (flags: readonly string[]): void => {
+    const command = [process.execPath, join(checkout, 'dist/cli/main.js'), 'serve', ...flags];
+    command.push(`--machines=${machinesPath}`, `--servers=${layout.members.join()}`);
+    for (const n of range(serverCount)) {
+      const commandLine = [...command, ...layout.serverArgs(n, folder)];
+      processes[n] = spawnLogged(commandLine, join(folder, `${n}.log`));
+    }
+  };
+  serve(['--bootstrap']);
+  const { createClient } = await importFromBuild('index.js');
+  const { tcpClientPort } = await importFromBuild('exports/node.js');
+  const poller = layout.poller(1_000);
+  // Connect to the leader, as the client of PostgreSQL connects to the primary.
+  const { id: leaderId } = await untilSuccess(processes, () => poller.converged());
+  const leader = layout.raftAddresses[layout.servers.findIndex(({ id }) => id === leaderId)];
+  const servers = [...new Set([leader, ...layout.raftAddresses])];
+  const client = createClient({ port: tcpClientPort({ cluster: 'main', servers }) });
+  const actor = (machine: string, key: string): any => machines.actor(client, machine, key);
+  const count: Raftchart['count'] = async (filter) => (await machines.count(client, filter)).total;
+  // A start succeeds once the cluster has reached its feature level.
+  await untilSuccess(processes, () => actor('turnstile', 'probe').start());
+  await actor('turnstile', 'probe').forget();
+  return {
+    processes,
+    send: async (key, event, id) =>
+      (await actor('turnstile', key).execute(event, { id })).snapshot.context,
+    read: async (key) => (await actor('turnstile', key).read()).context,
+    runWorkflow: (key) => toPromise(createActor(actor('workflow', key), { input: {} }).start()),
+    countFinishedWorkflows: () => count({ machine: 'workflow', status: 'done' }),
+    kill: () => Promise.all(processes.map((child) => child.kill())),
+    restart: () => serve([]),
+    count,
+    setAlarm: (key, dueMs) => actor('alarm', key).start({ input: { dueMs } }),
+    async lateness() {
+      const delays: number[] = [];
+      let cursor: string | undefined;
+      do {
+        const filter = { machine: 'alarm', state: 'rung', limit: 1_000, cursor };
+        const page = await machines.list(client, filter);
+        for (const { snapshot } of page.instances) delays.push(snapshot.context.lateMs);
+        ({ cursor } = page);
+      } while (cursor !== undefined);
+      return delays;
+    },
+  };
+}

@@ -1,0 +1,54 @@
+/** The interface of a system under test, and what the systems share. */
+import { createRequire } from 'node:module';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import type { ManagedProcess } from '../../../cli/managedProcess.js';
+import { sleep } from '../../../cli/polling.js';
+import type { Turn, TurnstileContext } from '../charts.js';
+
+export interface System {
+  readonly processes: readonly ManagedProcess[];
+  /** Sends an event to a turnstile. Only raftchart is given an `id`. */
+  send(key: string, event: Turn, id?: string): Promise<TurnstileContext>;
+  read(key: string): Promise<TurnstileContext>;
+  /** Runs a workflow, and resolves with its output. */
+  runWorkflow(key: string): Promise<number>;
+  countFinishedWorkflows(): Promise<number>;
+  /** Ends all processes as a crash would. */
+  kill(): Promise<unknown>;
+}
+
+export const thisCheckout = fileURLToPath(new URL('../../../..', import.meta.url));
+
+/** The folder of the rivals' packages, which the ordinary `npm ci` does not install. */
+export const rivalsFolder = 'bench/instances/rivals';
+export const requireRival = createRequire(join(thisCheckout, rivalsFolder, 'package.json'));
+
+/** Returns the path of a rival's module or file, or undefined if it is not installed. */
+export function findRival(name: string): string | undefined {
+  try {
+    return requireRival.resolve(name);
+  } catch {
+    return undefined;
+  }
+}
+
+export function range(length: number): number[] {
+  return Array.from({ length }, (_, index) => index);
+}
+
+/** Repeats `attempt` until it succeeds. Rejects after ten minutes, or if a process has exited. */
+export async function untilSuccess<T>(
+  processes: readonly ManagedProcess[],
+  attempt: () => Promise<T>,
+  pauseMs = 100,
+): Promise<T> {
+  for (const endMs = Date.now() + 600_000; ; await sleep(pauseMs)) {
+    try {
+      return await attempt();
+    } catch (error) {
+      for (const child of processes) child.assertRunning();
+      if (Date.now() > endMs) throw error;
+    }
+  }
+}
