@@ -66,6 +66,7 @@ import { type Rpc, RpcStreams } from './observing/rpcs.js';
 import { type Observable, Subject } from './observing/rxjsImports.js';
 import { membersStatusOf, type Status, statusOf } from './observing/status.js';
 import type { EntryOutcome, SettleCallback } from './outcome.js';
+import { GroupCommit } from './pending/groupCommit.js';
 import { IndexWaiters } from './pending/indexWaiters.js';
 import { LeaderReads } from './pending/leaderReads.js';
 import { PendingProposals } from './pending/pendingProposals.js';
@@ -109,6 +110,8 @@ export class ServerActor {
   readonly id: ServerId;
   /** Pauses requests from clients and from the state machine while a backup captures the state. */
   readonly pause: WritePause;
+  /** Holds proposals, before they reach `pause`, while the leader's decision is in flight. */
+  readonly groupCommit: GroupCommit;
   /** The clock of request timeouts, which stands still during a long entry. */
   readonly requestClock: RequestClock;
   /** Set by the live view: receives the URL of a member's view, and returns this process's. */
@@ -161,6 +164,7 @@ export class ServerActor {
     const { clock } = time;
     this.#time = time;
     this.pause = new WritePause(clock);
+    this.groupCommit = new GroupCommit(clock, this.#settings.heartbeatMs);
     this.#rpcs = new RpcStreams(options.id, () => clock.monotonicMs());
     this.#admission = new AdmissionControl(options.id, this.#settings.uncommittedBytesMax);
     this.requestClock = new RequestClock(clock);
@@ -185,7 +189,7 @@ export class ServerActor {
       clock,
       lowestFeatureLevel: () => this.lowestFeatureLevel(),
       pollVersions: (done) => this.#pollVersions(done),
-      propose: (proposal, settle) => this.#proposeAfterPause(proposal, settle),
+      propose: (proposal, settle) => this.#proposeInGroup(proposal, settle),
     });
     stateMachine.whenFailed?.((failed) =>
       clock.defer(() => this.#emit({ type: 'instanceFailed', ...failed })),
@@ -381,6 +385,16 @@ export class ServerActor {
     this.pause.hold(() => {
       const result = this.propose(proposal, settle);
       if ('reason' in result) settle({ type: 'notDone', reason: result.reason });
+    });
+    return true;
+  }
+
+  /** Like `#proposeAfterPause`, but first waits for the next group commit. */
+  #proposeInGroup(proposal: ProposedEntry, settle: SettleCallback): boolean {
+    if (!this.groupCommit.isHolding) return this.#proposeAfterPause(proposal, settle);
+    this.groupCommit.hold(() => {
+      if (!this.#proposeAfterPause(proposal, settle))
+        settle({ type: 'notDone', reason: `server ${this.id} has rejected the proposal` });
     });
     return true;
   }
@@ -639,6 +653,7 @@ export class ServerActor {
     this.#reads.onLeadershipLost(`server ${this.id} is no longer the leader`, this.commitIndex);
     this.#leaderHooks.stopLeading();
     this.#snapshots.onLeadershipLost();
+    this.groupCommit.release();
     this.pause.endAll();
   }
 
@@ -789,7 +804,7 @@ export class ServerActor {
       decide: (command) => {
         if (!this.isLeader || this.#context!.leadership!.transfer !== undefined) return;
         if (this.#mailbox.pendingProposals.some(isDecision)) return;
-        this.#mailbox.propose(decisionEntry(command));
+        this.groupCommit.onDecision(this.#mailbox.propose(decisionEntry(command)));
         this.#admission.onProposed(command.length);
         this.#mailbox.flushSoon();
       },
@@ -807,6 +822,7 @@ export class ServerActor {
   }
 
   #runLeaderTasks(): void {
+    this.groupCommit.onApplied(this.lastApplied);
     this.#reads.scheduleTick();
     const { currentTerm } = this.#context!;
     if (this.#applier.lastAppliedTerm === currentTerm) this.#leaderHooks.startLeading(currentTerm);
@@ -874,6 +890,7 @@ export class ServerActor {
     this.#members.stop(reason);
     this.#leaderHooks.stopLeading();
     this.#proposals.abandon(reason);
+    this.groupCommit.release();
     this.pause.endAll();
     this.#emitStatus();
   }

@@ -16,7 +16,10 @@ export function treeCpuSeconds(pids: readonly number[]): number {
   for (const pid of readdirSync('/proc').map(Number).filter(Boolean)) {
     try {
       const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
-      const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ', 15).map(Number);
+      const fields = stat
+        .slice(stat.lastIndexOf(')') + 2)
+        .split(' ', 15)
+        .map(Number);
       if (pids.includes(pid) || pids.includes(fields[1]!))
         ticks += fields.slice(11).reduce((sum, count) => sum + count);
     } catch {

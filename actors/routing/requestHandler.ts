@@ -74,24 +74,27 @@ export class RequestHandler {
   }
 
   /**
-   * Handles a request. For a query, it responds with only the read index, not the result. `wasHeld`
-   * is set for a request that has already waited for the end of a write pause.
+   * Handles a request. For a query, it responds with only the read index, not the result. `waitedFor`
+   * says what a request has already waited for: a group commit, or then a write pause.
    */
-  handle(request: ForwardRequest, respond: Respond, wasHeld = false): void {
+  handle(request: ForwardRequest, respond: Respond, waitedFor?: 'group' | 'pause'): void {
     const { kind } = request;
-    const { pause } = this.#options.actor;
+    const { pause, groupCommit } = this.#options.actor;
     if (kind === 'watch') this.#watches.add(request.bytes, respond);
     else if (kind === 'members') this.#reportMembers(request, respond);
     else if (kind === 'backup' || kind === 'pause') this.#backups.handle(request, respond);
-    else if (pause.isHolding && !wasHeld) this.#hold(request, respond);
+    else if (groupCommit.isHolding && waitedFor === undefined && kind !== 'query')
+      this.#hold(request, respond, 'group');
+    else if (pause.isHolding && waitedFor !== 'pause') this.#hold(request, respond, 'pause');
     else if (kind === 'query') this.#confirmRead(respond);
     else if (kind === 'changeMembers') this.#changeMembers(request.bytes, respond);
     else this.#propose(kind, request, respond);
   }
 
-  /** Waits for the end of a pause. In `handle`, this closure would cost every request a scope. */
-  #hold(request: ForwardRequest, respond: Respond): void {
-    this.#options.actor.pause.hold(() => this.handle(request, respond, true));
+  /** Makes a request wait. In `handle`, this closure would cost every request a scope. */
+  #hold(request: ForwardRequest, respond: Respond, reason: 'group' | 'pause'): void {
+    const { pause, groupCommit } = this.#options.actor;
+    (reason === 'group' ? groupCommit : pause).hold(() => this.handle(request, respond, reason));
   }
 
   /** Serves a forwarded request. Rejects one sent in another term, as it may be out of order. */

@@ -15,6 +15,7 @@
  *
  * A snapshot is due after `snapshotAfterEntries` applied entries, or after `snapshotAfterBytes` of
  * entries but no fewer bytes than the previous snapshot has, which bounds write amplification.
+ * A state machine whose replay is expensive lowers that bound with `replayCostFactor`.
  * After a failure, the next automatic attempt waits for one second. The state machine can also ask
  * for a snapshot, so that no replay needs an old version of its code.
  *
@@ -158,10 +159,11 @@ export class Snapshots {
     // Retry by a timer, because no further entry may be applied.
     if (need === 'due') this.#cancelRetry ??= scheduleRetry(clock, 'progress', this.#retry);
     const { entries, bytes } = applier.appliedSinceSnapshot;
+    const bytesMin = this.#snapshotBytes / (stateMachine.replayCostFactor?.() ?? 1);
     const isDue =
       need === 'due' ||
       entries >= settings.snapshotAfterEntries ||
-      bytes >= Math.max(settings.snapshotAfterBytes, this.#snapshotBytes);
+      bytes >= Math.max(settings.snapshotAfterBytes, bytesMin);
     if (isDue && !this.isBusy && clock.monotonicMs() >= this.#retryAtMs) this.take();
   }
 

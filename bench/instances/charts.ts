@@ -50,7 +50,12 @@ export function createWorkflow(src: xstate.AnyActorLogic): xstate.AnyStateMachin
   return setup({ actors: { increment: src } }).createMachine({
     context: { count: 0 },
     initial: 'a',
-    states: { a: stage('a', 'b'), b: stage('b', 'c'), c: stage('c', 'end'), end: { type: 'final' } },
+    states: {
+      a: stage('a', 'b'),
+      b: stage('b', 'c'),
+      c: stage('c', 'end'),
+      end: { type: 'final' },
+    },
     output: ({ context }: any) => context.count,
   } as never);
 }

@@ -18,7 +18,12 @@ type SystemName = 'raftchart' | 'no history' | '0.4.0' | 'PostgreSQL' | 'Restate
 type Clients = ReadonlyMap<SystemName, ClientProcess>;
 
 /** raftchart runs every load, beside the `others`. */
-type Load = readonly [operation: Operation, inFlight: number, warmUpRounds: number, others: readonly SystemName[]];
+type Load = readonly [
+  operation: Operation,
+  inFlight: number,
+  warmUpRounds: number,
+  others: readonly SystemName[],
+];
 
 const rivals = ['PostgreSQL', 'Restate'] as const;
 const loads = {
@@ -57,7 +62,8 @@ async function availableSystems(print: Print): Promise<Map<SystemName, SystemOpt
   const systems = new Map<SystemName, SystemOptions>();
   systems.set('raftchart', own).set('no history', { ...own, history: false });
   const install = `run npm install in ${rivalsFolder}`;
-  if (hasRelease('0.4.0')) systems.set('0.4.0', { ...own, checkout: (await buildRelease('0.4.0')).folder });
+  if (hasRelease('0.4.0'))
+    systems.set('0.4.0', { ...own, checkout: (await buildRelease('0.4.0')).folder });
   else print('Skipped 0.4.0: this checkout lacks its commit.');
   if (hasPostgres()) systems.set('PostgreSQL', 'PostgreSQL');
   else print(`Skipped PostgreSQL: install the package postgresql, and ${install}.`);
@@ -68,19 +74,35 @@ async function availableSystems(print: Print): Promise<Map<SystemName, SystemOpt
 
 async function compare(print: Print, clients: Clients, roundMs: number): Promise<boolean> {
   const results = new Map<string, Map<SystemName, Round[]>>();
-  for (const [name, load] of Object.entries(loads)) results.set(name, await measure(clients, load, roundMs));
+  for (const [name, load] of Object.entries(loads))
+    results.set(name, await measure(clients, load, roundMs));
   for (const client of clients.values()) await client.call('verify');
   const figureOf = (load: string, system: SystemName, field: keyof Round): number =>
-    median(results.get(load)!.get(system)?.map((round) => round[field]) ?? [Number.NaN]);
+    median(
+      results
+        .get(load)!
+        .get(system)
+        ?.map((round) => round[field]) ?? [Number.NaN],
+    );
   const fields = Object.keys(columns) as (keyof Round)[];
   const rows = [...results].flatMap(([load, bySystem]) =>
-    [...bySystem.keys()].map((system) => [load, system, ...fields.map((field) => formatNumber(figureOf(load, system, field)))]),
+    [...bySystem.keys()].map((system) => [
+      load,
+      system,
+      ...fields.map((field) => formatNumber(figureOf(load, system, field))),
+    ]),
   );
-  for (const line of tableLines(['load', 'system', ...Object.values(columns)], rows)) print(`  ${line}`);
+  for (const line of tableLines(['load', 'system', ...Object.values(columns)], rows))
+    print(`  ${line}`);
 
-  const timers = (await measureTimers(print, clients, 'raftchart')) / (await measureTimers(print, clients, '0.4.0'));
+  const timers =
+    (await measureTimers(print, clients, 'raftchart')) /
+    (await measureTimers(print, clients, '0.4.0'));
   const ratio = (load: LoadName, field: keyof Round, other: SystemName, otherLoad = load) =>
-    [`${load}: ${columns[field]}, over ${other}`, figureOf(load, 'raftchart', field) / figureOf(otherLoad, other, field)] as const;
+    [
+      `${load}: ${columns[field]}, over ${other}`,
+      figureOf(load, 'raftchart', field) / figureOf(otherLoad, other, field),
+    ] as const;
   return printTargets(print, [
     [...ratio('events', 'perSecond', 'PostgreSQL'), '≥', 5],
     [...ratio('events with ids', 'perSecond', 'PostgreSQL', 'events'), '≥', 5],
@@ -94,14 +116,20 @@ async function compare(print: Print, clients: Clients, roundMs: number): Promise
   ]);
 }
 
-async function measure(clients: Clients, load: Load, roundMs: number): Promise<Map<SystemName, Round[]>> {
+async function measure(
+  clients: Clients,
+  load: Load,
+  roundMs: number,
+): Promise<Map<SystemName, Round[]>> {
   const [operation, inFlight, warmUpRounds, others] = load;
   const names = ['raftchart' as const, ...others].filter((name) => clients.has(name));
-  const runFor = (name: SystemName, ms: number) => clients.get(name)!.call('round', operation, inFlight, ms);
+  const runFor = (name: SystemName, ms: number) =>
+    clients.get(name)!.call('round', operation, inFlight, ms);
   for (const name of names) await runFor(name, warmUpRounds * roundMs);
   const rounds = new Map(names.map((name) => [name, [] as Round[]]));
   for (let round = 0; round < roundCount; round++) {
-    for (const name of round % 2 === 0 ? names : names.toReversed()) rounds.get(name)!.push(await runFor(name, roundMs));
+    for (const name of round % 2 === 0 ? names : names.toReversed())
+      rounds.get(name)!.push(await runFor(name, roundMs));
   }
   return rounds;
 }

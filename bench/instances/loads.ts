@@ -140,7 +140,12 @@ export class Loads {
     const restartSeconds = (performance.now() - startMs) / 1_000;
     assert.equal(await system.count({ machine: 'turnstile' }), count);
     const restartedBytes = residentBytes(system.processes[0]!.pid!);
-    return { loadedBytes, restartedBytes, restartSeconds, restartCpuSeconds: this.#usage().servers };
+    return {
+      loadedBytes,
+      restartedBytes,
+      restartSeconds,
+      restartCpuSeconds: this.#usage().servers,
+    };
   }
 
   async #run(operation: Operation): Promise<void> {

@@ -395,6 +395,10 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
     return this.#versionUse.needsSnapshot(snapshotIndex) ? 'due' : undefined;
   }
 
+  replayCostFactor(): number {
+    return 4;
+  }
+
   machineOverviews(): readonly MachineOverview[] {
     return describeMachines(this.#steps);
   }

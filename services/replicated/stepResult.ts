@@ -5,6 +5,7 @@ import { withActors } from './packing/packExtensions.js';
 import { type PackedState, sessionIdOf } from './packing/packedState.js';
 import { limits } from './sandbox/limits.js';
 import type { Activity, Instance, Timer } from './state/instance.js';
+import type { StateHead } from './state/stateText.js';
 
 /** An event for one actor of an instance. It is JSON, so it can be stored and proposed. */
 export interface Delivery {
@@ -42,9 +43,9 @@ export interface StepResult {
 export type DraftBase = Omit<Instance, 'version' | 'digest'>;
 
 export interface Draft extends DraftBase {
-  readonly state: PackedState;
+  readonly state: StateHead;
   /** The initial state, if the draft both creates the instance and applies an event. */
-  readonly initialState?: PackedState;
+  readonly initialState?: StateHead;
   readonly lastNumber: number;
   /** Whether the step changed the instance or emitted events. If not, the draft is not stored. */
   readonly isChanged: boolean;
@@ -56,6 +57,11 @@ export interface Draft extends DraftBase {
   readonly activityEvents: readonly ActivityEvent[];
   /** The instance that a rehearsal has made of this draft. Storing it again saves its digest. */
   rehearsed?: Instance | undefined;
+}
+
+/** A draft on the server that has run the step. */
+export interface ComputedDraft extends Draft {
+  readonly state: PackedState;
 }
 
 export type TimerCommand =

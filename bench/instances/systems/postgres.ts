@@ -40,12 +40,21 @@ function handOver(folder: string): string[] {
 export async function startPostgres(): Promise<System> {
   const [folder, ports] = [makeBenchFolder(), await freePorts(3)];
   const prefix = handOver(folder);
-  const commandFor = (name: string, n: number): string[] => [...prefix, programPath(name), '-D', join(folder, `p${n}`)];
-  const runTool = ([program, ...args]: readonly string[]) => execFileSync(program!, args, { cwd: folder });
+  const commandFor = (name: string, n: number): string[] => [
+    ...prefix,
+    programPath(name),
+    '-D',
+    join(folder, `p${n}`),
+  ];
+  const runTool = ([program, ...args]: readonly string[]) =>
+    execFileSync(program!, args, { cwd: folder });
   const serve = (n: number): ManagedProcess => {
     const address = ['-h', '127.0.0.1', '-p', String(ports[n]), '-k', ''];
     const quorum = ['-c', 'synchronous_standby_names=ANY 1 (*)'];
-    return spawnLogged([...commandFor('postgres', n), ...address, ...quorum], join(folder, `${n}.log`));
+    return spawnLogged(
+      [...commandFor('postgres', n), ...address, ...quorum],
+      join(folder, `${n}.log`),
+    );
   };
   runTool([...commandFor('initdb', 0), '-U', 'bench', '-A', 'trust', '-E', 'UTF8']);
   const processes = [serve(0)];
@@ -91,7 +100,8 @@ export async function startPostgres(): Promise<System> {
       }
       return state.context.count;
     },
-    countFinishedWorkflows: () => select("select count(*)::int from actors where state->>'value' = 'end'"),
+    countFinishedWorkflows: () =>
+      select("select count(*)::int from actors where state->>'value' = 'end'"),
     // Unlike SIGKILL, this signal also ends the children and releases the shared memory.
     kill: () => Promise.all(processes.map((child) => child.kill('SIGQUIT'))),
   };

@@ -20,4 +20,7 @@ const alarm = createAlarm(
   activity(({ input }: ActivityCall<number>) => Promise.resolve(Date.now() - input)),
 );
 
-export const machines: Replicated<any> = replicate({ turnstile, workflow, alarm }, JSON.parse(options!));
+export const machines: Replicated<any> = replicate(
+  { turnstile, workflow, alarm },
+  JSON.parse(options!),
+);

@@ -55,7 +55,9 @@ metadata-client.addresses = ${JSON.stringify(nodes.map((port) => `http://127.0.0
     writeFileSync(path, configurationOf(n));
     return spawnLogged([serverPath!, '--no-logo', '--config-file', path], `${path}.log`, env);
   });
-  processes.push(spawnLogged([process.execPath, servicePath, servicePort], join(folder, 'service.log'), env));
+  processes.push(
+    spawnLogged([process.execPath, servicePath, servicePort], join(folder, 'service.log'), env),
+  );
   const deployment = { uri: `http://127.0.0.1:${servicePort}` };
   await untilSuccess(processes, () => post(admin[0]!, '/deployments', deployment));
   for (const port of ingress)
@@ -69,7 +71,8 @@ metadata-client.addresses = ${JSON.stringify(nodes.map((port) => `http://127.0.0
     send: async (key, event) => (await call(`turnstile/${key}/send`, event)).context,
     read: async (key) => (await call(`turnstile/${key}/read`)).context,
     runWorkflow: (key) => call(`flow/${key}/run`),
-    countFinishedWorkflows: async () => Number((await post(admin[0]!, '/query', { query })).rows[0].n),
+    countFinishedWorkflows: async () =>
+      Number((await post(admin[0]!, '/query', { query })).rows[0].n),
     kill: () => Promise.all(processes.map((child) => child.kill())),
   };
 }

@@ -1,17 +1,12 @@
 /** Records the steps of instances in their histories, as the option `history` prescribes. */
 import { supports } from '../../../actors/capabilities.js';
 import type { AdminEvent, HistoryCause, HistoryEntry } from '../../operations/admin/actorAdmin.js';
-import {
-  clipEvent,
-  shortMessageOf,
-  statusAndValueOf,
-  wholeEventJson,
-} from '../listing/instanceSummary.js';
+import { clipEvent, shortMessageOf, wholeEventJson } from '../listing/instanceSummary.js';
 import type { Packed } from '../packing/pack.js';
-import type { PackedState } from '../packing/packedState.js';
 import { historyLimits } from '../state/histories.js';
 import { parseAddress } from '../state/instance.js';
 import type { InstanceStore } from '../state/instanceStore.js';
+import { headOf, type StateHead } from '../state/stateText.js';
 import { activityEventTypes } from '../stepResult.js';
 
 export interface HistoryOptions {
@@ -27,9 +22,15 @@ export type HistoryByMachine = Readonly<Record<string, HistoryOptions | false | 
 export interface RecordedStep extends Pick<HistoryEntry, 'activity' | 'attempt'> {
   readonly event?: Packed | undefined;
   /** The state after the step. Default: the stored state of the instance. */
-  readonly state?: Pick<PackedState, 'status' | 'value'>;
+  readonly state?: StateHead;
   readonly isIgnored?: boolean;
   readonly error?: { readonly message: string };
+}
+
+interface RecordedLine extends Pick<HistoryEntry, 'atMs' | 'cause'> {
+  readonly state: StateHead;
+  readonly event: string | undefined;
+  readonly line: string;
 }
 
 interface HistorySource {
@@ -56,6 +57,8 @@ export function validateHistory(history: HistoryByMachine, names: readonly strin
 export class HistoryRecorder {
   readonly #source: HistorySource;
   readonly #options: ReadonlyMap<string, HistoryOptions | false | undefined>;
+  /** Equal steps of one log entry, such as those of timers that are due together, share a line. */
+  #last: RecordedLine | undefined;
 
   constructor(source: HistorySource, options: HistoryByMachine) {
     this.#source = source;
@@ -69,20 +72,27 @@ export class HistoryRecorder {
     const options = this.#optionsOf(address);
     if (options === false) return;
     const { entries = historyLimits.entriesDefault, payloads = true } = options;
-    const { status, value } = step.state ?? statusAndValueOf(store.get(address)!);
+    const state = step.state ?? headOf(store.get(address)!.text);
     const { histories } = store;
     if (cause === 'attempt')
       histories.set(address, withoutLastAttempt(histories.get(address) ?? '', step.activity!));
+    const event = step.event ? eventJson(step.event, payloads) : undefined;
+    const isPlain = step.activity === undefined && !step.isIgnored && step.error === undefined;
+    const last = isPlain ? this.#last : undefined;
+    const isSame =
+      last?.atMs === atMs && last.cause === cause && last.state === state && last.event === event;
+    if (isSame) return histories.append(address, last.line, entries);
     // The JSON of a `HistoryEntry`. This is several times faster than `JSON.stringify`, and `join`
     // gives one string, where a concatenation would keep all its parts in memory.
     const line = [
       `{"cause":"${cause}"${fieldJson('activity', step.activity)},"atMs":${atMs}`,
-      step.event ? `,"event":${eventJson(step.event, payloads)}` : '',
-      `,"value":${JSON.stringify(value)},"status":"${status}"`,
+      event === undefined ? '' : `,"event":${event}`,
+      `,"value":${JSON.stringify(state.value)},"status":"${state.status}"`,
       fieldJson('isIgnored', step.isIgnored || undefined),
       fieldJson('error', step.error && shortMessageOf(step.error)),
       `${fieldJson('attempt', step.attempt)}}\n`,
     ].join('');
+    if (isPlain) this.#last = { atMs, cause, state, event, line };
     histories.append(address, line, entries);
   }
 

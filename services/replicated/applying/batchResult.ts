@@ -1,39 +1,47 @@
-/** Builds the result of a batch together with its JSON, so that no state is serialized twice. */
-import { rawJson, stringifyWithRawJson } from '../../../actors/wire/rawJson.js';
-import type { BatchResult, InstanceResult } from '../state/instanceCommand.js';
-
-type Outcome = BatchResult['results'][number];
+/** Builds the result of a batch as JSON from the stored states, so that no server parses them. */
+import { rawJson } from '../../../actors/wire/rawJson.js';
+import type { BatchResult } from '../state/instanceCommand.js';
+import type { StoreCounters } from '../state/instanceStore.js';
+import type { Draft } from '../stepResult.js';
 
 export class BatchResultBuilder {
-  readonly #index: number;
-  readonly #logTimeMs: number;
-  readonly #results: Outcome[] = [];
+  readonly #fields: Pick<BatchResult, 'index' | 'at'>;
+  readonly #indexJson: string;
+  readonly #atJson: string;
   #json = '';
 
-  constructor(index: number, logTimeMs: number) {
-    this.#index = index;
-    this.#logTimeMs = logTimeMs;
+  constructor(index: number, at: number) {
+    this.#fields = { index, at };
+    this.#indexJson = `{"index":${index}`;
+    this.#atJson = `,"at":${at}`;
   }
 
-  /** `stateText` is the stored text of the result's snapshot, if the event has produced one. */
-  add(result: Outcome, stateText: string | undefined): void {
-    if (this.#results.push(result) > 1) this.#json += ',';
-    this.#json +=
-      stateText === undefined
-        ? stringifyWithRawJson(result)
-        : jsonOf(result as InstanceResult, stateText);
+  /** If `stateText` is given, it becomes the result's snapshot. */
+  add(result: BatchResult['results'][number], stateText?: string): void {
+    const json = JSON.stringify(result);
+    this.#append(
+      stateText === undefined ? json : `${json.slice(0, -1)}${snapshotJson(stateText)}}`,
+    );
+  }
+
+  /** Adds the `InstanceResult` of the event that has made the store's latest change. */
+  addChange({ text, handled }: Draft, { version, release }: StoreCounters): void {
+    const end = release > 1 ? `,"release":${release}}` : '}';
+    const view = `,"version":${version}${snapshotJson(text)}`;
+    this.#append(`${this.#indexJson}${view}${this.#atJson},"handled":${handled}${end}`);
   }
 
   finish(): BatchResult {
-    const fields = { index: this.#index, at: this.#logTimeMs, results: this.#results };
-    const json = `{"index":${fields.index},"at":${fields.at},"results":[${this.#json}]}`;
-    return rawJson<BatchResult>(json, Object.keys(fields), fields);
+    const json = `${this.#indexJson}${this.#atJson},"results":[${this.#json}]}`;
+    return rawJson<BatchResult>(json, ['index', 'at', 'results'], this.#fields);
+  }
+
+  #append(json: string): void {
+    this.#json += this.#json === '' ? json : `,${json}`;
   }
 }
 
-function jsonOf({ index, version, at, handled, release }: InstanceResult, text: string): string {
-  const end = release === undefined ? '}' : `,"release":${release}}`;
+function snapshotJson(text: string): string {
   // The text of a large state ends in a space.
-  const view = `"version":${version},"snapshot":${text.trimEnd()}`;
-  return `{"index":${index},${view},"at":${at},"handled":${handled}${end}`;
+  return `,"snapshot":${text.trimEnd()}`;
 }

@@ -43,7 +43,7 @@ import {
   type Rejection,
 } from '../messages/messageDelivery.js';
 import { copyPacked, type Packed, unpack } from '../packing/pack.js';
-import { describeEvent, parseState } from '../packing/packedState.js';
+import { describeEvent, type PackedState, parseState } from '../packing/packedState.js';
 import type { Interrupter } from '../sandbox/interrupter.js';
 import { limits } from '../sandbox/limits.js';
 import { seedOf } from '../sandbox/stepContext.js';
@@ -71,6 +71,7 @@ import {
 import { workOf } from '../state/instanceStore.js';
 import { messageLimits } from '../state/outbox.js';
 import { finalOutcomesOf, truncateErrors } from '../state/receipts.js';
+import { resultStateOf } from '../state/stateText.js';
 import type { Draft, DraftBase } from '../stepResult.js';
 import { activityDelivery, type Delivery } from '../stepResult.js';
 import {
@@ -167,7 +168,13 @@ export class InstanceSteps extends InstanceViews {
 
   /** Applies an event, creating the instance if needed. An event that throws has no effect. */
   send(command: InstanceCommand, index: number, logTimeMs: number): InstanceResult {
-    return this.#resultOf(this.#applyCommand(command, index, logTimeMs), index);
+    const draft = this.#applyCommand(command, index, logTimeMs);
+    return this.#isResultUnused ? ({ index } as InstanceResult) : this.#resultOf(draft, index);
+  }
+
+  /** Below feature level 6, building a result may run a migration, and so cannot be skipped. */
+  get #isResultUnused(): boolean {
+    return this.store.isRehearsal && this.store.logsResults;
   }
 
   /** Applies events for several instances. Each is accepted or rejected on its own. */
@@ -180,19 +187,23 @@ export class InstanceSteps extends InstanceViews {
         if (this.store.logsResults && storedKindOf(command) === 'send') {
           const send = parseSystemCommand(command) as SendCommand;
           if (send.events.length > 1) throw new Error('a batch takes one event for each command');
-          const result = this.sendAll(send, index, logTimeMs);
-          batch?.add(result, undefined);
-          length += this.store.get(addressOf(send.machine, send.key))?.text.length ?? 0;
+          const result = this.sendAll(send, index, logTimeMs, true);
+          const text = this.store.get(addressOf(send.machine, send.key))?.text;
+          batch?.add(result, result.snapshot === undefined ? text : undefined);
+          length += text?.length ?? 0;
           continue;
         }
         const draft = this.#applyCommand(command as InstanceCommand, index, logTimeMs);
-        const result = this.#resultOf(draft, index);
-        batch?.add(result, draft.isChanged ? draft.text : undefined);
+        if (draft.isChanged) batch?.addChange(draft, this.store);
+        else if (!this.#isResultUnused) {
+          const result = this.#resultOf(draft, index);
+          batch?.add(result);
+        }
         length += draft.text.length;
       } catch (thrown) {
         if (thrown instanceof CannotApply) throw thrown;
         const error = asError(thrown).message;
-        batch?.add({ error }, undefined);
+        batch?.add({ error });
       }
     }
     return batch?.finish() ?? { index, at: logTimeMs, results: [] };
@@ -217,9 +228,9 @@ export class InstanceSteps extends InstanceViews {
 
   /**
    * Applies a list of events to one instance, unless the command's id marks it as a duplicate. Has
-   * no effect if it throws.
+   * no effect if it throws. With `omitsState`, the result may lack a state that equals the stored one.
    */
-  sendAll(command: SendCommand, index: number, logTimeMs: number): SendResult {
+  sendAll(command: SendCommand, index: number, logTimeMs: number, omitsState = false): SendResult {
     const address = this.#prepareForEvent(command, logTimeMs);
     const { store } = this;
     const { id, start, events } = command;
@@ -278,10 +289,22 @@ export class InstanceSteps extends InstanceViews {
     const created = isCreated || receipt?.created === true ? { created: true as const } : {};
     if (id !== undefined) {
       const kept = supports(store.rules, 'finalOutcomes') ? finalOutcomesOf(outcomes) : outcomes;
-      const partial = kept.length < outcomes.length && { isPartial: true as const };
-      const fields = { address, id, at: logTimeMs, index, outcomes: truncateErrors(kept) };
-      if (!partial || isCreated || kept.length > (receipt?.outcomes.length ?? 0))
-        store.receipts.add({ ...fields, ...created, ...partial });
+      const isPartial = kept.length < outcomes.length;
+      const fields = {
+        address,
+        id,
+        at: logTimeMs,
+        index,
+        outcomes: truncateErrors(kept),
+        ...created,
+      };
+      if (!isPartial || isCreated || kept.length > (receipt?.outcomes.length ?? 0))
+        store.receipts.add(isPartial ? { ...fields, isPartial } : fields);
+    }
+    const instance = omitsState ? store.get(address) : undefined;
+    if (instance !== undefined && instance.reason === undefined) {
+      const { version } = instance;
+      return { index, outcomes, at: logTimeMs, version, ...created, ...this.tagOf(instance) };
     }
     return { index, outcomes, ...created, ...this.#currentView(address, draft) };
   }
@@ -303,7 +326,7 @@ export class InstanceSteps extends InstanceViews {
     const instance = this.store.get(address);
     const isCurrent = draft?.isChanged === true && draft.text === instance?.text;
     const { version, state } = isCurrent
-      ? { version: instance.version, state: draft.state }
+      ? { version: instance.version, state: wholeStateOf(draft) }
       : this.updateOf(address);
     return {
       at: this.logTimeMs,
@@ -313,9 +336,10 @@ export class InstanceSteps extends InstanceViews {
     };
   }
 
-  #viewAfter({ address, isChanged, state }: Draft): InstanceView {
+  #viewAfter(draft: Draft): InstanceView {
     const { version, release } = this.store;
-    if (!isChanged) return this.viewOf(this.store.get(address)!);
+    if (!draft.isChanged) return this.viewOf(this.store.get(draft.address)!);
+    const state = wholeStateOf(draft);
     return release > 1 ? { version, snapshot: state, release } : { version, snapshot: state };
   }
 
@@ -875,6 +899,10 @@ export class InstanceSteps extends InstanceViews {
     const { version } = instance;
     this.#notify({ address, version, previous, text, emitted });
   }
+}
+
+function wholeStateOf({ state, text }: Draft): PackedState {
+  return 'context' in state ? (state as PackedState) : resultStateOf(text);
 }
 
 function byDeadline(a: Timer, b: Timer): number {

@@ -2,9 +2,9 @@
  * Lets concurrent events and starts for different instances share a log entry. An entry costs a
  * session record, a frame and a result on every server, which is more than a small step costs.
  *
- * An event is sent at once if the connection is idle. Otherwise it joins the batch of the current
- * event-loop tick. A batch has at most one event for each instance, so the events of one instance
- * keep their order and have distinct log indexes.
+ * An event is sent at once if the connection is idle and its last response was not a batch.
+ * Otherwise it joins the batch of the current event-loop tick. A batch has at most one event for
+ * each instance, so the events of one instance keep their order and have distinct log indexes.
  */
 
 import type { CallOptions } from '../../../actors/client/asyncClient.js';
@@ -53,6 +53,8 @@ export class EventBatcher {
   /** Whether a batch may also hold starts and events with ids, which requires feature level 6. */
   #supportsBatchedSends = false;
   #inFlightCount = 0;
+  /** Whether the latest response was that of a batch, whose callers may all send again. */
+  #expectsCalls = false;
   #calls: Call[] = [];
   readonly #addresses = new Set<string>();
   #timeoutMs: number | undefined;
@@ -81,7 +83,10 @@ export class EventBatcher {
   #submit<R>(command: Call['command'], isBatchable: boolean, options?: CallOptions): Promise<R> {
     if (!this.#isBuiltInConnection || options?.signal !== undefined)
       return this.executeUnbatched(command, options);
-    const json = isBatchable && this.#inFlightCount > 0 ? JSON.stringify(command) : undefined;
+    const json =
+      isBatchable && (this.#inFlightCount > 0 || this.#expectsCalls)
+        ? JSON.stringify(command)
+        : undefined;
     if (json === undefined || json.length > eventLengthMax) {
       this.flush();
       return this.#execute(command, options?.timeoutMs);
@@ -148,6 +153,7 @@ export class EventBatcher {
       const result: R & Partial<SendResult> = await this.#connection.execute(stored, { timeoutMs });
       this.#supportsBatches ||= result.at !== undefined;
       this.#supportsBatchedSends ||= result.isBatchable === true;
+      this.#expectsCalls = 'results' in result;
       return result;
     } finally {
       this.#inFlightCount--;

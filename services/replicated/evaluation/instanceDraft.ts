@@ -14,12 +14,20 @@ import {
   type Activity,
   emptyList,
   largeStateLengthMin,
+  markedLengthMin,
   parseAddress,
   payloadDigestOf,
   type Timer,
   withLargeMark,
 } from '../state/instance.js';
-import type { Delivery, Draft, DraftBase, StepResult, TimerCommand } from '../stepResult.js';
+import type {
+  ComputedDraft,
+  Delivery,
+  Draft,
+  DraftBase,
+  StepResult,
+  TimerCommand,
+} from '../stepResult.js';
 import { type EncodedResult, type LargeStates } from './largeStates.js';
 
 export interface DraftOptions {
@@ -39,7 +47,7 @@ export function beginDraft(
   address: string,
   input: { readonly value: unknown } | undefined,
   options: DraftOptions,
-): Draft {
+): ComputedDraft {
   const { machine, key } = parseAddress(address);
   const { stepContext, rules } = options;
   const result = release.machines.get(machine)!.begin(key, stepContext, input, rules);
@@ -57,7 +65,7 @@ export function stepDraft(
   base: DraftBase,
   delivery: Delivery,
   options: DraftOptions,
-): Draft {
+): ComputedDraft {
   const { stepContext, rules, largeStates } = options;
   const { address, text } = base;
   const step = (state: PackedState) => stepState(release, base, state, delivery, options);
@@ -110,7 +118,7 @@ export function applyStep(
   result: EncodedResult,
   release: MachineRelease,
   options: DraftOptions,
-): Draft {
+): ComputedDraft {
   const { state, isChanged, handled, emitted, effects, activityEvents } = result;
   const { timers, activities, lastNumber } = nextWork(base, result, options);
   return {
@@ -132,7 +140,8 @@ export function applyStep(
 
 function textOf({ state, text }: EncodedResult, { rules }: DraftOptions): string {
   if (!supports(rules, 'largeStates')) return stringifyState(state);
-  return stringifyState(state, text ?? withLargeMark(JSON.stringify(state)));
+  const lengthMin = supports(rules, 'loggedResults') ? markedLengthMin : largeStateLengthMin;
+  return stringifyState(state, text ?? withLargeMark(JSON.stringify(state), lengthMin));
 }
 
 type PendingWork = Pick<Draft, 'timers' | 'activities' | 'lastNumber'>;

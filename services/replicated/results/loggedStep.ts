@@ -3,14 +3,12 @@
  * instance before the step, a JSON value, or an error.
  */
 import type { EventObject } from 'xstate';
-import { rawJson } from '../../../actors/wire/rawJson.js';
 import { encoder } from '../../../actors/wire/utf8.js';
 import { UnhandledActivityError } from '../failure.js';
 import { type Packed, pack, unpack } from '../packing/pack.js';
-import { type PackedState, parseState } from '../packing/packedState.js';
 import { limits } from '../sandbox/limits.js';
 import { type Activity, emptyList, type Timer } from '../state/instance.js';
-import { labelOf } from '../state/instanceIndex.js';
+import { headOf } from '../state/stateText.js';
 import type { Draft } from '../stepResult.js';
 import { Backpressure, MissingState, type Step, StepTimeout } from '../stepRunner.js';
 import { applyPatch, createPatch, type TextPatch } from './textPatch.js';
@@ -56,16 +54,13 @@ export interface StepOutcome {
 /** The leader's outcome of a step, which equals what the other servers decode from `logged`. */
 export interface RecordedStep extends StepOutcome {
   readonly logged: LoggedStep;
-  /** An upper bound on the size of `logged` in the log. */
+  /** The size of `logged` in the log. */
   readonly bytes: number;
 }
 
+const nonAscii = /[^ -~]/u;
 const checkCount = 2 ** 11;
 const messageLengthMax = 16 * 1024;
-/** A longer state is parsed only if a field besides its status and value is read. */
-const parsedLengthMax = 1_024;
-const stateFields =
-  'status value context output error history order childIds actors lastActor'.split(' ');
 
 const tagOf = ({ seed }: Step): number => 4 * (seed % checkCount);
 
@@ -83,7 +78,7 @@ export function recordStep(step: Step, { hasThrown, value }: StepOutcome): Recor
     const other = hasThrown ? { error: encodeError(value) } : { value };
     logged = draft === undefined ? [tagOf(step), emptyList, other] : encodeDraft(step, draft);
     const json = JSON.stringify(logged);
-    bytes = json.length < 256 ? 3 * json.length : encoder.encode(json).length;
+    bytes = nonAscii.test(json) ? encoder.encode(json).length : json.length;
     if (bytes > limits.resultBytesMax)
       throw new Error(`a step produced ${bytes} bytes; the limit is ${limits.resultBytesMax}`);
     // The machine may still change the objects that it has passed to a timer or an activity.
@@ -129,7 +124,7 @@ export function decodeStep(step: Step, logged: LoggedStep, own?: Draft): StepOut
     release: base.release,
     failure: details.failure,
     reason: details.reason,
-    state: stateOf(text),
+    state: headOf(text),
     lastNumber: details.lastNumber ?? step.lastNumber,
     isChanged,
     handled: (tag & 1) !== 0,
@@ -139,11 +134,6 @@ export function decodeStep(step: Step, logged: LoggedStep, own?: Draft): StepOut
     rehearsed: undefined,
   };
   return { hasThrown: false, value: draft };
-}
-
-function stateOf(text: string): PackedState {
-  if (text.length <= parsedLengthMax) return parseState(text);
-  return rawJson(text.trimEnd(), stateFields, parseState(`${labelOf(text)}}`));
 }
 
 function isSameList<T>(items: readonly T[], before: readonly T[]): boolean {

@@ -67,6 +67,7 @@ export class Rehearsal {
   /** The end of the slice. It begins with the first step that has no record yet. */
   #endMs = Number.POSITIVE_INFINITY;
   #isOver = false;
+  #lastStepStartMs = Number.POSITIVE_INFINITY;
 
   /** Each step may use `limitFactor` times its usual processor time. */
   constructor(host: GateHost, fork: Fork, limitFactor = 1) {
@@ -79,6 +80,11 @@ export class Rehearsal {
 
   get elapsedMs(): number {
     return this.#nowMs() - this.#startMs;
+  }
+
+  /** The time since the last step began. A slow step ends the slice, and so is the last one. */
+  get lastStepMs(): number {
+    return this.#nowMs() - this.#lastStepStartMs;
   }
 
   /**
@@ -117,6 +123,7 @@ export class Rehearsal {
       step.event === upgradeEvent
         ? releases.upgradeTimeoutMs
         : releases.codeFor(this.fork.store.release).stepTimeoutMs;
+    this.#lastStepStartMs = nowMs;
     this.running = { step, limitMs };
     // The rehearsal is over unless the step returns.
     this.#isOver = true;

@@ -10,7 +10,7 @@ import type { UpcomingEntry } from '../../../actors/applying/logAhead.js';
 import { limits } from '../sandbox/limits.js';
 import type { GateHost, Rehearsal } from './rehearsal.js';
 
-/** A rehearsal that takes longer is slow, in ms. It is half of the default election timeout. */
+/** A step that takes longer is slow, in ms. It is half of the default election timeout. */
 const slowMs = 100;
 /** How long slow steps are expected after one, and after an election, in ms of log time. */
 const afterSlowStepMs = 60_000;
@@ -41,11 +41,13 @@ export class SlowSteps {
     this.#expect(stampMs + afterSlowStepMs);
   }
 
-  /** Call it after a rehearsal that began with `entry`. Returns whether it was slow. */
-  onRehearsed({ elapsedMs, running }: Rehearsal, entry: UpcomingEntry): boolean {
+  /** Call it after a rehearsal that began with `entry`. Returns whether a step was slow. */
+  onRehearsed({ elapsedMs, lastStepMs, running }: Rehearsal, entry: UpcomingEntry): boolean {
     if (elapsedMs < slowMs && running === undefined) return false;
-    this.onSlowEntry(entry);
     this.#host.log.excusePause();
+    // Other delays, such as the start of the watchdog thread, say nothing about later steps.
+    if (lastStepMs < slowMs && running === undefined) return false;
+    this.onSlowEntry(entry);
     return true;
   }
 

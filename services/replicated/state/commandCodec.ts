@@ -20,8 +20,12 @@ export function storedKindOf(request: unknown): unknown {
 
 /** The inverse of {@link toStored}, without validation. Returns undefined for any other request. */
 export function fromStored(request: unknown): { readonly kind: unknown } | undefined {
-  const stored = Object(request) as { readonly duty?: unknown };
+  const stored = Object(request) as Readonly<Record<string, unknown>>;
   if (stored.duty === undefined) return undefined;
-  const { duty: kind, ...fields } = stored;
-  return { ...fields, kind };
+  // A loop is several times faster than a rest pattern.
+  const command: { kind: unknown; [name: string]: unknown } = { kind: stored.duty };
+  for (const name in stored) {
+    if (name !== 'duty' && name !== 'kind' && name !== '__proto__') command[name] = stored[name];
+  }
+  return command;
 }

@@ -2,7 +2,7 @@
  * Stores the recent steps of each instance. Histories are part of snapshots and move with their
  * shard, but no step reads them and no digest covers them. So servers may keep different lengths.
  */
-import { pageIndexOf, pagesPerShard } from './shardMapping.js';
+import { pageCount, pageIndexOf, pagesPerShard } from './shardMapping.js';
 
 /** An instance's address, and its entries as lines of JSON, oldest first. */
 export type StoredHistory = readonly [address: string, lines: string];
@@ -23,15 +23,15 @@ const overheadLength = 100;
  * A history in memory: one text as it was restored, or a list of lines once it has been extended.
  * Extending a list copies no text.
  */
-type Lines = string | readonly string[];
+type Lines = string | string[];
 
 type Page = Map<string, Lines>;
 
 export class Histories {
-  /** The histories by page of the instance table. Each map is in the order of the last change. */
+  /** The histories by page of the instance table. Old ones are dropped in a map's order. */
   readonly #pages: (Page | undefined)[] = [];
-  /** The pages that no snapshot can be reading. Any other page is copied before a write. */
-  readonly #ownPages = new Set<number>();
+  /** Marks the pages that no snapshot can be reading. Any other page is copied before a write. */
+  readonly #isOwnPage = new Uint8Array(pageCount);
   #length = 0;
 
   /** The approximate memory of all histories, in bytes. */
@@ -54,6 +54,13 @@ export class Histories {
   append(address: string, line: string, countMax: number): void {
     const page = this.#writablePage(address);
     const before = page.get(address);
+    const isFull = typeof before === 'object' && before.length === countMax;
+    // The order of the last change matters only near the limit, and is expensive to keep.
+    if (isFull && 2 * this.#length < historyLimits.totalLengthMax) {
+      this.#length += line.length - before.shift()!.length;
+      before.push(line);
+      return;
+    }
     const lines = typeof before === 'string' ? (before.match(/[^\n]*\n/gu) ?? []) : (before ?? []);
     const droppedCount = Math.max(0, lines.length + 1 - countMax);
     let addedLength = line.length + (page.delete(address) ? 0 : overheadLength);
@@ -74,7 +81,7 @@ export class Histories {
   /** Returns an immutable view, without copying any history. */
   freeze(): Iterable<StoredHistory> {
     const pages = this.#pages.slice();
-    this.#ownPages.clear();
+    this.#isOwnPage.fill(0);
     return { [Symbol.iterator]: () => historiesOf(pages) };
   }
 
@@ -98,9 +105,11 @@ export class Histories {
 
   #writablePage(address: string): Page {
     const index = pageIndexOf(address);
-    if (this.#ownPages.has(index)) return this.#pages[index]!;
-    this.#ownPages.add(index);
-    return (this.#pages[index] = new Map(this.#pages[index]));
+    if (this.#isOwnPage[index] === 1) return this.#pages[index]!;
+    this.#isOwnPage[index] = 1;
+    const page: Page = new Map();
+    for (const [other, lines] of this.#pages[index] ?? []) page.set(other, lines.slice());
+    return (this.#pages[index] = page);
   }
 }
 

@@ -227,15 +227,16 @@ export function serializeHeader(instance: Omit<Instance, 'digest' | 'text'>): st
   if (isOriginal && timers.length + activities.length === 0 && !failure && !pause) {
     return `[${JSON.stringify(address)},${version}]`;
   }
+  // JSON omits the fields that are undefined.
   const metadata = {
-    ...(release === 1 ? {} : { release }),
-    ...(layout === undefined ? {} : { layout }),
-    ...(timers.length === 0 ? {} : { timers }),
-    ...(activities.length === 0 ? {} : { activities }),
-    ...(failure === undefined ? {} : { failure }),
-    ...(pause === undefined ? {} : { pause }),
+    release: release === 1 ? undefined : release,
+    layout,
+    timers: timers.length === 0 ? undefined : timers,
+    activities: activities.length === 0 ? undefined : activities,
+    failure,
+    pause,
   };
-  const metadataJson = Object.keys(metadata).length === 0 ? '' : `,${JSON.stringify(metadata)}`;
+  const metadataJson = `,${JSON.stringify(metadata)}`;
   return `[${JSON.stringify(address)},${version}${metadataJson}]`;
 }
 
@@ -269,8 +270,11 @@ export const largeStateLengthMin = 16 * 1024;
 /** Ends a text whose digest uses {@link wordHashOf}. Earlier releases hash every character. */
 const largeMark = ' ';
 
-export function withLargeMark(json: string): string {
-  return json.length < largeStateLengthMin ? json : json + largeMark;
+/** From feature level 6 on, a text of this length gets the mark. */
+export const markedLengthMin = 768;
+
+export function withLargeMark(json: string, lengthMin = largeStateLengthMin): string {
+  return json.length < lengthMin ? json : json + largeMark;
 }
 
 const hashedBytes = new Uint8Array(largeStateLengthMin);

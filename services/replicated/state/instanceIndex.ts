@@ -162,11 +162,16 @@ export class InstanceIndex {
   }
 }
 
+/** Matches the label of a top-level state, and the comma after it. */
+const simpleLabel = /\{"status":"\w+","value":"[^"\\]*",/uy;
+
 /**
  * Returns the start of a state's JSON, up to the end of its fields `status` and `value`. Those are
  * the first two, so the context need not be parsed. Appending `}` makes the label valid JSON.
  */
 export function labelOf(text: string): string {
+  simpleLabel.lastIndex = 0;
+  if (simpleLabel.test(text)) return text.slice(0, simpleLabel.lastIndex - 1);
   let depth = 0;
   let commas = 0;
   let isInString = false;

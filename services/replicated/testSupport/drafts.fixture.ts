@@ -13,7 +13,7 @@ import { withErrors } from '../packing/packExtensions.js';
 import { parseState, resolveSnapshot } from '../packing/packedState.js';
 import { newestRules } from '../semanticsVersions.js';
 import type { Activity, Timer } from '../state/instance.js';
-import type { Draft, DraftBase } from '../stepResult.js';
+import type { ComputedDraft, DraftBase } from '../stepResult.js';
 import { activityDelivery, type Delivery } from '../stepResult.js';
 
 export function releaseOf(
@@ -32,7 +32,7 @@ export class DraftedInstance {
   nowMs = 1_000;
   stored!: DraftBase;
   /** The draft of the latest step. */
-  draft!: Draft;
+  draft!: ComputedDraft;
   #lastNumber = 0;
   #stepCount = 0;
 
@@ -56,7 +56,7 @@ export class DraftedInstance {
     return { stepContext, rules: this.rules, finalKeptMs: 1e9, lastNumber: this.#lastNumber };
   }
 
-  store(draft: Draft): Draft {
+  store(draft: ComputedDraft): ComputedDraft {
     const { address, text, timers, activities, release } = draft;
     this.stored = JSON.parse(JSON.stringify({ address, text, timers, activities, release }));
     this.#lastNumber = draft.lastNumber;
@@ -65,22 +65,26 @@ export class DraftedInstance {
   }
 
   // oxlint-disable-next-line typescript/no-unnecessary-type-parameters -- allows any payload
-  send<Event extends EventObject>(event: Event): Draft {
+  send<Event extends EventObject>(event: Event): ComputedDraft {
     return this.deliver({ event: pack(event, 'event') });
   }
 
-  deliver(delivery: Delivery, base = this.stored): Draft {
+  deliver(delivery: Delivery, base = this.stored): ComputedDraft {
     return this.store(stepDraft(this.release, base, delivery, this.options()));
   }
 
-  fireNextTimer(): Draft {
+  fireNextTimer(): ComputedDraft {
     const timer = this.nextTimer!;
     this.nowMs = Math.max(this.nowMs, timer.dueMs);
     const timers = removeTimer(this.stored.timers, timer);
     return this.deliver({ event: timer.event!, to: timer.to }, { ...this.stored, timers });
   }
 
-  report(activity: Activity, kind: Parameters<typeof activityDelivery>[1], value?: unknown): Draft {
+  report(
+    activity: Activity,
+    kind: Parameters<typeof activityDelivery>[1],
+    value?: unknown,
+  ): ComputedDraft {
     const hasEnded = kind === 'done' || kind === 'error';
     const activities = this.stored.activities.filter((other) => !hasEnded || other !== activity);
     const delivery = activityDelivery(activity, kind, pack(value, 'value', withErrors));

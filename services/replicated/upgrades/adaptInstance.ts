@@ -43,7 +43,7 @@ import {
 import { inSandbox } from '../runInSandbox.js';
 import { actorSystemRules } from '../semanticsVersions.js';
 import { type Activity, parseAddress, type Timer } from '../state/instance.js';
-import type { Draft, DraftBase } from '../stepResult.js';
+import type { ComputedDraft, DraftBase } from '../stepResult.js';
 import { timerDelayMs } from '../stepResult.js';
 import { MissingState } from '../stepRunner.js';
 
@@ -63,7 +63,11 @@ export function hostedMachineOf(release: MachineRelease, address: string): Hoste
 }
 
 /** Returns an instance's state under the new machine version. A failed instance stays failed. */
-export function upgradeDraft(change: ReleaseChange, base: DraftBase, options: DraftOptions): Draft {
+export function upgradeDraft(
+  change: ReleaseChange,
+  base: DraftBase,
+  options: DraftOptions,
+): ComputedDraft {
   hostedMachineOf(change.release, base.address);
   const { failure, reason } = base;
   if (failure === undefined) return new InstanceUpgrade(change, base, options).draft();
@@ -165,7 +169,7 @@ class InstanceUpgrade {
     this.#actors = new Map(this.#root.actors?.map((actor) => [actor.number, actor]));
   }
 
-  draft(): Draft {
+  draft(): ComputedDraft {
     const { previous, release } = this.#change;
     const hosted = release.machines.get(this.#machineName)!;
     if (!hosted.hasState(this.#root)) throw new MissingState();
@@ -192,7 +196,7 @@ class InstanceUpgrade {
     return applyStep(base, result, release, options);
   }
 
-  #finalDraft(): Draft {
+  #finalDraft(): ComputedDraft {
     const state = this.#root.status === 'active' ? { ...this.#root, status: 'done' } : this.#root;
     const noEffects = { emitted: [], timers: [], kept: [], started: [], effects: [] };
     const result = { state, isChanged: true, handled: false, activityEvents: [], ...noEffects };
