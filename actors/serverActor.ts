@@ -141,6 +141,8 @@ export class ServerActor {
   /** The state machine's listener of `LogAhead.beforeAppend`, and the entries that it may read. */
   #appendListener: ((nextIndex: number) => void) | undefined;
   #entriesToAppend: readonly Entry[] = [];
+  /** Whether such a state machine has proposed an entry whose commit followers may not know of. */
+  #isCommitUnannounced = false;
   #isApplying = false;
   #isBlockUnreported = false;
   #isApplyDeferred = false;
@@ -391,6 +393,7 @@ export class ServerActor {
 
   /** Like `#proposeAfterPause`, but first waits for the next group commit. */
   #proposeInGroup(proposal: ProposedEntry, settle: SettleCallback): boolean {
+    this.#isCommitUnannounced = this.#appendListener !== undefined;
     if (!this.groupCommit.isHolding) return this.#proposeAfterPause(proposal, settle);
     this.groupCommit.hold(() => {
       if (!this.#proposeAfterPause(proposal, settle))
@@ -823,9 +826,21 @@ export class ServerActor {
 
   #runLeaderTasks(): void {
     this.groupCommit.onApplied(this.lastApplied);
+    if (this.#isCommitUnannounced) this.#announceCommitIfIdle();
     this.#reads.scheduleTick();
     const { currentTerm } = this.#context!;
     if (this.#applier.lastAppliedTerm === currentTerm) this.#leaderHooks.startLeading(currentTerm);
+  }
+
+  /** Sends an early heartbeat unless entries follow, since watchers may wait at a follower. */
+  #announceCommitIfIdle(): void {
+    const [{ lastIndex }, { clock }] = [this, this.#time];
+    if (this.lastApplied < lastIndex || this.groupCommit.isHolding) return;
+    this.#isCommitUnannounced = false;
+    clock.schedule(announceDelayMs, () => {
+      if (this.isLeader && this.lastIndex === lastIndex)
+        this.#mailbox.post({ type: 'heartbeatOverdue', atMs: clock.monotonicMs() });
+    });
   }
 
   readonly #onEntryApplied = (entry: Entry, outcome: EntryOutcome): void => {
@@ -910,6 +925,9 @@ function isSuperseded(effect: Effect, effects: readonly Effect[]): boolean {
     (later) => later.type === 'persist' && later.isVote && later.number > effect.number,
   );
 }
+
+/** How long a leader waits for a further entry that would carry its commit index, in ms. */
+const announceDelayMs = 2;
 
 /** A leader has stalled if it commits none of its entries for this many ms. */
 const commitStallMs = 5_000;

@@ -99,7 +99,7 @@ export interface StateMachine<C, R, Q = never, A = never> {
    * for old code, and `unsafe` if the state has not been verified yet.
    */
   snapshotNeed?(snapshotIndex: number): 'due' | 'unsafe' | undefined;
-  /** @internal How much more a byte of log costs at a restart than one of a snapshot. Default: 1. */
+  /** @internal The cost of replaying a byte of log, relative to restoring one. Default: 1. */
   replayCostFactor?(): number;
   /**
    * Registers a listener for failed instances. Called once, before the first apply. The state

@@ -74,8 +74,8 @@ export class RequestHandler {
   }
 
   /**
-   * Handles a request. For a query, it responds with only the read index, not the result. `waitedFor`
-   * says what a request has already waited for: a group commit, or then a write pause.
+   * Handles a request. For a query, it responds with only the read index, not the result.
+   * `waitedFor` says what a request has waited for: a group commit, or then a write pause.
    */
   handle(request: ForwardRequest, respond: Respond, waitedFor?: 'group' | 'pause'): void {
     const { kind } = request;

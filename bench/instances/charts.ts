@@ -57,7 +57,7 @@ export function createWorkflow(src: xstate.AnyActorLogic): xstate.AnyStateMachin
       end: { type: 'final' },
     },
     output: ({ context }: any) => context.count,
-  } as never);
+  } as never) as unknown as xstate.AnyStateMachine;
 }
 
 /** Creates a machine that invokes `src` at the time `input.dueMs`, and stores its result. */

@@ -48,8 +48,7 @@ export async function startRaftchart(options: RaftchartOptions): Promise<Raftcha
   // Connect to the leader, as the client of PostgreSQL connects to the primary.
   const { id: leaderId } = await untilSuccess(processes, () => poller.converged());
   const leader = layout.raftAddresses[layout.servers.findIndex(({ id }) => id === leaderId)];
-  const servers = [...new Set([leader, ...layout.raftAddresses])];
-  const client = createClient({ port: tcpClientPort({ cluster: 'main', servers }) });
+  const client = createClient({ port: tcpClientPort({ cluster: 'main', servers: [leader] }) });
   const actor = (machine: string, key: string): any => machines.actor(client, machine, key);
   const count: Raftchart['count'] = async (filter) => (await machines.count(client, filter)).total;
   // A start succeeds once the cluster has reached its feature level.

@@ -6,6 +6,7 @@ import { text } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
 import { freePorts } from '../../../cli/freePorts.js';
 import { makeBenchFolder, spawnLogged } from '../../harness/processes.js';
+import { median } from '../../percentile.js';
 import { findRival, range, type System, untilSuccess } from './system.js';
 
 const serverPath = findRival(`@restatedev/restate-server-linux-${process.arch}/bin/restate-server`);
@@ -26,6 +27,19 @@ async function post(port: number, path: string, body: unknown = null): Promise<a
   const reply = await text(response);
   if (response.statusCode! >= 300) throw new Error(`${path}: ${reply}`);
   return JSON.parse(reply);
+}
+
+/** Returns the ingress that responds soonest, so that no call takes a needless hop. */
+async function fastestOf(ports: readonly number[]): Promise<number> {
+  const candidates = ports.map((port) => ({ port, latencies: [] as number[] }));
+  for (let round = 0; round < 30; round++) {
+    for (const { port, latencies } of candidates) {
+      const startMs = performance.now();
+      await post(port, '/restate/call/turnstile/probe/read');
+      latencies.push(performance.now() - startMs);
+    }
+  }
+  return candidates.toSorted((a, b) => median(a.latencies) - median(b.latencies))[0]!.port;
 }
 
 export async function startRestate(): Promise<System> {
@@ -62,7 +76,8 @@ metadata-client.addresses = ${JSON.stringify(nodes.map((port) => `http://127.0.0
   await untilSuccess(processes, () => post(admin[0]!, '/deployments', deployment));
   for (const port of ingress)
     await untilSuccess(processes, () => post(port, '/restate/call/turnstile/probe/read'));
-  const call = (path: string, body?: object) => post(ingress[0]!, `/restate/call/${path}`, body);
+  const nearest = await fastestOf(ingress);
+  const call = (path: string, body?: object) => post(nearest, `/restate/call/${path}`, body);
   const query =
     'select count(*) n from sys_invocation ' +
     "where target_service_name = 'flow' and status = 'completed'";

@@ -16,7 +16,7 @@ export class OutcomeBatcher {
     this.#leaderContext = leaderContext;
   }
 
-  /** Calls `onSettled` once the entry is applied or lost. The entry may have skipped the outcome. */
+  /** Calls `onSettled` once the entry is applied or lost. It may have skipped the outcome. */
   propose(outcome: SettleCommand, onSettled: () => void): void {
     if (this.#outcomes.push(outcome) === 1) this.#leaderContext.clock.defer(() => this.flush());
     this.#listeners.push(onSettled);

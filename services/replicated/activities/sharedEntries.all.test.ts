@@ -54,7 +54,7 @@ async function start(options: ActivityOptions = {}, level = 6) {
     for (const { status } of await deployment.settle(reads)) expect(status).toBe('done');
     expect(deployment.violations).toEqual([]);
   };
-  return { deployment, actor, calls, counts, runFlows };
+  return { deployment, machines, actor, calls, counts, runFlows };
 }
 
 it('a workflow of three activities takes four commits, with rising tokens', async () => {
@@ -71,6 +71,18 @@ it('concurrent starts share an entry, and so do concurrent outcomes', async () =
   await runFlows(keys);
   // An idle connection sends the first start at once.
   expect([counts.commands, calls.length]).toEqual([5, 3 * keys.length]);
+});
+
+it('the events of many clients share writes while a seal is in flight', async () => {
+  const { deployment, machines, counts } = await start();
+  const logics = keys
+    .slice(0, 12)
+    .map((key) => machines.actor(deployment.cluster.program().client, 'counter', key));
+  await deployment.settle(Promise.all(logics.map((logic) => logic.start())));
+  Object.assign(counts, { commands: 0, seals: 0, writes: 0 });
+  await deployment.settle(Promise.all(logics.map((logic) => logic.execute({ type: 'add' }))));
+  expect(counts).toMatchObject({ commands: 12, writes: counts.seals });
+  expect(counts.writes).toBeLessThanOrEqual(4);
 });
 
 it('a step claims no more activities than `concurrency` allows', async () => {

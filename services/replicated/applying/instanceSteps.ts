@@ -228,7 +228,7 @@ export class InstanceSteps extends InstanceViews {
 
   /**
    * Applies a list of events to one instance, unless the command's id marks it as a duplicate. Has
-   * no effect if it throws. With `omitsState`, the result may lack a state that equals the stored one.
+   * no effect if it throws. With `omitsState`, the result may leave out the stored state.
    */
   sendAll(command: SendCommand, index: number, logTimeMs: number, omitsState = false): SendResult {
     const address = this.#prepareForEvent(command, logTimeMs);

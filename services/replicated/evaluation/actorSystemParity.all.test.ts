@@ -3,7 +3,7 @@ import * as fc from 'fast-check';
 import { expect, it, vi } from 'vitest';
 import { type AnyActorRef, createActor } from 'xstate';
 import { limits } from '../sandbox/limits.js';
-import type { Draft } from '../stepResult.js';
+import type { ComputedDraft } from '../stepResult.js';
 import { DraftedInstance, releaseOf } from '../testSupport/drafts.fixture.js';
 import {
   buildMachine,
@@ -87,7 +87,7 @@ it('random charts with children behave as under createActor', async () => {
     let instance!: DraftedInstance;
 
     /** Runs the hosted side of a step, and compares. Returns whether the root is still active. */
-    const compare = (step: () => Draft): boolean => {
+    const compare = (step: () => ComputedDraft): boolean => {
       const expected = plain.getSnapshot();
       if (expected.status === 'error') {
         expect(step).toThrow((expected.error as Error).message);
@@ -170,7 +170,7 @@ it('random charts with children behave as under createActor', async () => {
   ]);
 });
 
-function featuresOf({ state, timers, activities, activityEvents }: Draft): string[] {
+function featuresOf({ state, timers, activities, activityEvents }: ComputedDraft): string[] {
   const { actors = [] } = state;
   const features = {
     'a grandchild': actors.some(({ parent }) => parent > 0),
