@@ -67,6 +67,8 @@ export const capabilities = {
 
   /** Replicated actors: only the leader runs machines, and the log holds results and charts. */
   loggedResults: 6,
+  /** A client can cancel a watch at its server. */
+  watchCancellation: 6,
 } as const;
 
 export type Capability = keyof typeof capabilities;

@@ -15,6 +15,8 @@ export type { TcpOptions } from '../actors/transport/tcp/nodeTcpOptions.js';
 export { tcpTransport } from '../actors/transport/tcp/nodeTcpTransport.js';
 export { type TlsOptions, type TlsSource, tlsFiles } from '../actors/transport/tcp/nodeTls.js';
 export type { ListenerTlsOptions } from '../actors/transport/tcp/nodeTlsFiles.js';
+export type { MachinesClient } from '../services/machineServer/client/machinesClient.js';
+export { type ConnectOptions, connect } from '../services/machineServer/client/nodeConnect.js';
 export {
   type DevServer,
   type DevServerOptions,

@@ -26,7 +26,7 @@ describe('a client’s watch', () => {
     const { calls, outcomes, ask: addWatch } = scriptedWatches();
     addWatch();
     const noSession = { sessionId: 0, sequence: 0, firstUnacknowledged: 0 };
-    expect(calls.map(({ request: sent }) => sent)).toEqual([
+    expect(calls.map(({ request: sent }) => sent)).toMatchObject([
       { kind: 'watch', ...noSession, bytes },
     ]);
     calls[0]!.answer(done);

@@ -4,13 +4,15 @@ import type { CallOutcome } from '../../machines/client/clientContext.js';
 import type { Cancel, Clock } from '../time/clock.js';
 import { scheduleRetry } from '../time/retry.js';
 import type { ForwardAnswer } from '../transport/transport.js';
+import { withCancellation } from '../transport/watchCancellation.js';
 import type { OutcomeCallback, RequestPort } from './sessionClient.js';
 
 interface PendingWatch {
   readonly bytes: Uint8Array;
   readonly done: OutcomeCallback;
   retryCount: number;
-  cancelRetry: Cancel | undefined;
+  /** Cancels the request in flight, or the wait before its retry. */
+  cancel: Cancel | undefined;
 }
 
 export class WatchRequests {
@@ -26,7 +28,7 @@ export class WatchRequests {
 
   /** Starts a watch and returns a cancel function. Unless cancelled, calls `done` exactly once. */
   add(bytes: Uint8Array, done: OutcomeCallback): Cancel {
-    const watch: PendingWatch = { bytes, done, retryCount: 0, cancelRetry: undefined };
+    const watch: PendingWatch = { bytes, done, retryCount: 0, cancel: undefined };
     if (this.#isStopped) {
       done(stoppedOutcome);
       return () => {};
@@ -43,24 +45,26 @@ export class WatchRequests {
   }
 
   #send(watch: PendingWatch): void {
-    const request = { kind: 'watch', ...noSession, bytes: watch.bytes } as const;
+    const request = withCancellation(
+      { kind: 'watch', ...noSession, bytes: watch.bytes },
+      (cancel) => {
+        if (this.#watches.has(watch)) watch.cancel = cancel;
+        else cancel();
+      },
+    );
     this.#port.request(request, (response) => this.#onResponse(watch, response));
   }
 
   #onResponse(watch: PendingWatch, response: ForwardAnswer): void {
     if (!this.#watches.has(watch)) return;
+    watch.cancel = undefined;
     if (response.type === 'done' || response.type === 'threw') return this.#finish(watch, response);
-    watch.cancelRetry = scheduleRetry(
-      this.#clock,
-      'watch',
-      () => this.#send(watch),
-      watch.retryCount++,
-    );
+    watch.cancel = scheduleRetry(this.#clock, 'watch', () => this.#send(watch), watch.retryCount++);
   }
 
   #finish(watch: PendingWatch, outcome?: CallOutcome): void {
     if (!this.#watches.delete(watch)) return;
-    watch.cancelRetry?.();
+    watch.cancel?.();
     if (outcome !== undefined) watch.done(outcome);
   }
 }

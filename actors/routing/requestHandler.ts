@@ -26,6 +26,7 @@ import type {
   ForwardRequest,
   Transport,
 } from '../transport/transport.js';
+import { whenCancelled } from '../transport/watchCancellation.js';
 import { decoder } from '../wire/utf8.js';
 import { BackupRequests } from './backupRequests.js';
 import { forwardedResultBytesMax, type QueryEvaluator, type Respond } from './queryEvaluator.js';
@@ -80,7 +81,7 @@ export class RequestHandler {
   handle(request: ForwardRequest, respond: Respond, waitedFor?: 'group' | 'pause'): void {
     const { kind } = request;
     const { pause, groupCommit } = this.#options.actor;
-    if (kind === 'watch') this.#watches.add(request.bytes, respond);
+    if (kind === 'watch') this.#watch(request, respond);
     else if (kind === 'members') this.#reportMembers(request, respond);
     else if (kind === 'backup' || kind === 'pause') this.#backups.handle(request, respond);
     else if (groupCommit.isHolding && waitedFor === undefined && kind !== 'query')
@@ -89,6 +90,15 @@ export class RequestHandler {
     else if (kind === 'query') this.#confirmRead(respond);
     else if (kind === 'changeMembers') this.#changeMembers(request.bytes, respond);
     else this.#propose(kind, request, respond);
+  }
+
+  #watch(request: ForwardRequest, respond: Respond): void {
+    let isPending = true;
+    const cancel = this.#watches.add(request.bytes, (response) => {
+      isPending = false;
+      respond(response);
+    });
+    if (isPending) whenCancelled(request, cancel);
   }
 
   /** Makes a request wait. In `handle`, this closure would cost every request a scope. */

@@ -74,6 +74,30 @@ export function encodeForwardRequest(
   if (includesPayload) writer.bytes(request.bytes);
 }
 
+/** The wire code of the frame that cancels a watch. The frame has no response of its own. */
+const cancellationCode = 26;
+
+export function encodeWatchCancellation(writer: ByteWriter, id: number): void {
+  writer.u8(wireVersion);
+  writer.u8(cancellationCode);
+  writer.u53(id);
+}
+
+/** Returns the id of the watch that a frame cancels, or undefined for any other frame. */
+export function decodeWatchCancellation(body: Uint8Array): number | undefined {
+  return body[1] === cancellationCode ? readCancelledId(new ByteReader(body)) : undefined;
+}
+
+function readCancelledId(reader: ByteReader): number {
+  return withWireErrors(() => {
+    readVersion(reader);
+    reader.u8();
+    const id = reader.u53();
+    if (reader.remaining > 0) throw new RangeError(`${reader.remaining} bytes after the id`);
+    return id;
+  });
+}
+
 /** Whether an encoded request is a long poll. A pending one keeps its socket buffer in memory. */
 export function isLongLivedRequest(body: Uint8Array): boolean {
   return body[1] === requestCodes.watch || body[1] === requestCodes.members;

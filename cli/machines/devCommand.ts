@@ -17,7 +17,12 @@ export function addDev(raftchart: Command, actions: Actions): void {
     .argument('<module>', 'a module that exports machines, such as ./machines.ts')
     .description('run the machines of a module with the console, and reload them on save')
     .option('--data <folder>', 'folder for the instances', folderValue, '.raftchart')
-    .option('--port <number>', 'loopback port for the console and the web handler', portValue, 7300)
+    .option(
+      '--port <number>',
+      'loopback port for clients, the console and the web handler',
+      portValue,
+      7300,
+    )
     .option('--reset', 'delete all instances first')
     .addOption(new Option('--supervised').hideHelp())
     .action((module: string, options: DevOptions) =>

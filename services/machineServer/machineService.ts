@@ -32,8 +32,15 @@ const codec: Codec = {
 const controlPrefix = new TextEncoder().encode('{"@shards":');
 
 const isError = (reply: Uint8Array): boolean => reply[0] === replyType.error;
-const resultOf = (reply: unknown): any =>
-  isError(reply as Uint8Array) ? undefined : jsonCodec.decode(reply as Uint8Array);
+
+/** Returns undefined for an error, and for the reply of a group that hosts keys. */
+function resultOf(reply: unknown): any {
+  try {
+    return isError(reply as Uint8Array) ? undefined : jsonCodec.decode(reply as Uint8Array);
+  } catch {
+    return undefined;
+  }
+}
 
 function readControl(command: Uint8Array): ReturnType<AdminCodec['readOrder']> {
   // The prefix spares every other command a second parse.
@@ -120,7 +127,11 @@ function jsonNeighbours({ neighbours, platform }: GroupStoreHost) {
         neighbours.connectionTo(group).execute(jsonCodec.encode(command), (outcome) => {
           if (outcome.type !== 'done') reject(new Error(`group ${group}: ${outcome.reason}`));
           else if (isError(outcome.value)) reject(new Error(errorTextOf(outcome.value)));
-          else resolve(jsonCodec.decode(outcome.value));
+          else {
+            const result: unknown = resultOf(outcome.value);
+            if (result === undefined) reject(new Error(`group ${group} hosts no machines`));
+            else resolve(result);
+          }
         });
       }),
   };

@@ -47,11 +47,12 @@ import {
   validateHistory,
 } from './admin/historyRecorder.js';
 import type { ActorConnection } from './changes/followChanges.js';
-import { type ReplicatedLogic, replicatedLogic } from './client/replicatedLogic.js';
+import { MachineAccess } from './client/machineAccess.js';
+import type { ReplicatedLogic } from './client/replicatedLogic.js';
 import { HostedMachine } from './evaluation/hostedMachine.js';
 import { Instances } from './instances.js';
-import { countInstances, type InstanceCounts, listInstances } from './listing/listInstances.js';
-import { type InstanceFilter, listLimitMax, validateFilter } from './listing/scanInstances.js';
+import type { InstanceCounts } from './listing/listInstances.js';
+import type { InstanceFilter } from './listing/scanInstances.js';
 import {
   type MachineRelease,
   type Migrate,
@@ -68,7 +69,7 @@ import { NotDeterministic } from './sandbox/nondeterminismGuards.js';
 import { now } from './sandbox/stepContext.js';
 import { versionsMax } from './semanticsVersions.js';
 import { shardOf, shardsOfRequest } from './sharding/shardsOfRequest.js';
-import { type InstanceResult, type InstanceView, resolveAddress } from './state/instanceCommand.js';
+import type { InstanceResult, InstanceView } from './state/instanceCommand.js';
 import { shardCount } from './state/shardMapping.js';
 import { upgrade as upgradeLog } from './upgrades/requestUpgrade.js';
 import { type Finding, NotReplicable } from './validation/notReplicable.js';
@@ -300,46 +301,15 @@ export function replicate<Ms extends MachinesByName>(
       isSimulated,
       interrupter: interrupterFor(id, isSimulated),
     });
-  const hostedByName = new Map(
-    [...newest.machines].map(([stored, hosted]) => [publicNameOf(newest, stored), hosted]),
-  );
-  const toStoredFilter = <T extends InstanceFilter>(given: T) => {
-    const [filter, readOptions] = validateFilter(given, hostedByName);
-    const machine = filter.machine && storedNameOf(newest, filter.machine);
-    return [{ ...filter, machine }, readOptions] as const;
-  };
-  const actor: Replicated<Ms>['actor'] = (connection, name, key) => {
-    const { machine: hosted } = resolveAddress({ machine: name, key }, hostedByName);
-    const machine = machines[name]!;
-    return replicatedLogic({ connection, hosted, machine, key, release: newest });
-  };
+  const known = [...newest.machines].map(([storedName, hosted]) => {
+    const name = publicNameOf(newest, storedName);
+    return [name, { hosted, machine: machines[name]! }] as const;
+  });
+  const access = new MachineAccess(newest, new Map(known));
+  const actor = (connection: ActorConnection, name: string, key: string) =>
+    access.actor(connection, name, key, connection?.isTolerant);
   const upgrade: Replicated<Ms>['upgrade'] = (connection, callOptions) =>
     upgradeLog(connection, newest.version, callOptions);
-  const list = async (connection: ActorConnection, listOptions: ListOptions = {}) => {
-    const { limit = 100, cursor: after, ...rest } = listOptions;
-    assertIntegerInRange('limit', limit, 1, listLimitMax);
-    if (after !== undefined && typeof after !== 'string') {
-      throw new RangeError('cursor must come from the previous page');
-    }
-    const [filter, readOptions] = toStoredFilter(rest);
-    const page = await listInstances(connection, { ...filter, limit, after }, readOptions);
-    const instances = page.states.flatMap((state) => {
-      const { machine, key } = publicAddressOf(newest, state.address);
-      // Until the upgrade, the cluster may have instances of a machine that this code has removed.
-      if (!hostedByName.has(machine)) return [];
-      const snapshot = actor(connection, machine, key).resolve(state.snapshot, state);
-      return { machine, key, snapshot };
-    });
-    return { instances, cursor: page.next };
-  };
-  const count: Replicated<Ms>['count'] = async (connection, countOptions = {}) => {
-    const [filter, readOptions] = toStoredFilter(countOptions);
-    const counts = await countInstances(connection, filter, readOptions);
-    return {
-      ...counts,
-      byMachine: withNames(counts.byMachine, (name) => publicNameOf(newest, name)),
-    };
-  };
   const sharding = {
     shardCount,
     shardOf: (name: string, key: string) => shardOf(storedNameOf(newest, name), key),
@@ -349,8 +319,8 @@ export function replicate<Ms extends MachinesByName>(
     storedNameOf: (name: string) => storedNameOf(newest, name),
     actor,
     upgrade,
-    list,
-    count,
+    list: access.list.bind(access),
+    count: access.count.bind(access),
     version: newest.version,
     ...sharding,
   };

@@ -5,6 +5,7 @@ import { WireError } from '../../wire/wireError.js';
 import type { BufferRetainer } from '../bufferRetention.js';
 import {
   decodeForwardRequest,
+  decodeWatchCancellation,
   encodeForwardResponse,
   type ForwardedRequest,
   isLongLivedRequest,
@@ -12,6 +13,7 @@ import {
 import { transportResponses } from '../pendingRequests.js';
 import { RejectionLatch } from '../rejectionLatch.js';
 import type { ForwardAnswer, Forwarded, ForwardRequest } from '../transport.js';
+import { cancelledResponse } from '../watchCancellation.js';
 import type { ConnectionHandler, TcpConnection } from './nodeTcpConnection.js';
 import { type StreamLimits, tooManyWatches } from './nodeTcpForwardStream.js';
 
@@ -32,6 +34,7 @@ export class TcpForwardReceiver implements ConnectionHandler {
   readonly #pendingRequests: PendingCount = { count: 0, bytes: 0 };
   /** The pending watches. They are counted separately, so that they do not block other requests. */
   readonly #pendingWatches: PendingCount = { count: 0, bytes: 0 };
+  readonly #watchesById = new Map<number, TcpForwardedRequest>();
   /** For each pending request, the callback to run if the connection ends before its response. */
   readonly #disconnectCallbacks = new Map<TcpForwardedRequest, () => void>();
   /** Callbacks that wait for the peer to read responses and so free the send buffer. */
@@ -49,6 +52,8 @@ export class TcpForwardReceiver implements ConnectionHandler {
   }
 
   onMessage(body: Uint8Array): void {
+    const cancelledId = decodeWatchCancellation(body);
+    if (cancelledId !== undefined) return this.#cancelWatch(cancelledId);
     const { kind, retainer, requests$ } = this.#options;
     const request = decodeForwardRequest(
       isLongLivedRequest(body) ? body.slice() : retainer.retain(body),
@@ -59,11 +64,20 @@ export class TcpForwardReceiver implements ConnectionHandler {
     pending.count++;
     pending.bytes += request.bytes.length;
     const forwarded = new TcpForwardedRequest(this, request);
+    if (request.kind === 'watch') this.#watchesById.set(request.id, forwarded);
     const rejection = this.#latch.rejectionOf(request) ?? this.#checkLimits(request);
     if (rejection !== undefined) forwarded.answer(rejection);
     else if (!requests$.observed) forwarded.answer(transportResponses.noHandler);
     else requests$.next(forwarded);
     this.#applyBackpressure();
+  }
+
+  /** Does nothing if the watch has had its response. */
+  #cancelWatch(id: number): void {
+    const watch = this.#watchesById.get(id);
+    if (watch === undefined) return;
+    this.#disconnectCallbacks.get(watch)?.();
+    watch.answer(cancelledResponse);
   }
 
   onFragment(): void {
@@ -110,6 +124,7 @@ export class TcpForwardReceiver implements ConnectionHandler {
   respond(forwarded: TcpForwardedRequest, response: ForwardAnswer): void {
     this.#latch.record(forwarded, response);
     if (forwarded.kind === 'watch') {
+      this.#watchesById.delete(forwarded.id);
       this.#send(forwarded, this.#hasCapacity ? response : transportResponses.overloaded);
     } else this.whenWritable(() => this.#send(forwarded, response));
   }

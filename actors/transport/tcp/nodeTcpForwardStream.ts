@@ -1,13 +1,19 @@
 /** Sends requests over a dedicated connection, so that a large command never delays a heartbeat. */
 
+import { supports } from '../../capabilities.js';
 import { largePayloadBytesMin } from '../../wire/wire.js';
 import { WireError } from '../../wire/wireError.js';
-import { decodeForwardResponse, encodeForwardRequest } from '../forwardFormat.js';
+import {
+  decodeForwardResponse,
+  encodeForwardRequest,
+  encodeWatchCancellation,
+} from '../forwardFormat.js';
 import type { DialerHandshake } from '../handshake.js';
 import { PendingRequests, type ResponseCallback, transportResponses } from '../pendingRequests.js';
 import { RejectionLatch } from '../rejectionLatch.js';
 import { olderReleaseMessage, requiredFeatureLevel } from '../requestFeatureLevels.js';
 import type { ForwardAnswer, ForwardRequest, ForwardStream } from '../transport.js';
+import { whenCancelled } from '../watchCancellation.js';
 import type { TcpConnection } from './nodeTcpConnection.js';
 import type { OutgoingConnection } from './nodeTcpDial.js';
 import { runDialerHandshake } from './nodeTcpHandshake.js';
@@ -50,6 +56,8 @@ export class TcpForwardStream implements ForwardStream {
   readonly #handshake: DialerHandshake;
   /** Requests that wait for the peer's feature level, and the requests behind them. */
   readonly #heldRequests: Parameters<TcpForwardStream['request']>[] = [];
+  /** The ids of the watches that were cancelled before the peer's feature level was known. */
+  readonly #heldCancellations: number[] = [];
   #watchCount = 0;
   #backgroundCount = 0;
   #isEstablished = false;
@@ -108,7 +116,10 @@ export class TcpForwardStream implements ForwardStream {
     const { length } = bytes;
     const hasLargePayload = length >= largePayloadBytesMin;
     encodeForwardRequest(connection.beginFrame(), id, this.#term, request, !hasLargePayload);
-    if (hasLargePayload ? connection.endLongFrame(bytes) : connection.endFrame()) return;
+    if (hasLargePayload ? connection.endLongFrame(bytes) : connection.endFrame()) {
+      if (request.kind === 'watch') whenCancelled(request, () => this.#cancelWatch(id));
+      return;
+    }
     const { messageBytesMax } = this.#limits;
     const reason = `a request of ${length} bytes exceeds the message limit of ${messageBytesMax}`;
     queueMicrotask(() => this.#pending.settle(id, { type: 'notDone', reason }));
@@ -117,6 +128,15 @@ export class TcpForwardStream implements ForwardStream {
   /** Closes the stream, and passes `reason` to the listener's `onEnd`. */
   close(reason = 'closed'): void {
     this.#connection.close(reason);
+  }
+
+  /** An earlier release keeps the watch until its result changes or its time is up. */
+  #cancelWatch(id: number): void {
+    const connection = this.#connection;
+    if (!this.#isEstablished) return void this.#heldCancellations.push(id);
+    if (connection.isEnded || !supports(this.#handshake.featureLevel, 'watchCancellation')) return;
+    encodeWatchCancellation(connection.beginFrame(), id);
+    connection.endFrame();
   }
 
   /** Whether a request needs the peer's level, or would overtake a request that does. */
@@ -166,6 +186,7 @@ export class TcpForwardStream implements ForwardStream {
       onEnd: (reason) => this.#end(reason),
     };
     for (const heldRequest of this.#heldRequests.splice(0)) this.request(...heldRequest);
+    for (const id of this.#heldCancellations.splice(0)) this.#cancelWatch(id);
   }
 
   #end(reason: string): void {

@@ -1,13 +1,14 @@
-/** The HTTP port of a development server: the web handler at `/web`, and else the live view. */
+/** The port of a development server: native clients, the web handler, and the live view. */
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import type { Server } from '../../../actors/server.js';
+import { internalsOf, type Server } from '../../../actors/server.js';
 import { createMonitoringHandler } from '../../operations/monitoring/nodeMonitoringHandler.js';
 import { actorAdmin } from '../../replicated/admin/createActorAdmin.js';
 import type { ActorConnection } from '../../replicated/changes/followChanges.js';
 import type { Replicated } from '../../replicated/replicate.js';
 import { createWebHandler, type WebHandlerOptions } from '../../replicated/web/webHandler.js';
+import { acceptNativeClients } from './nodeDevClients.js';
 
 export interface DevHttpOptions {
   readonly machines: Replicated<any>;
@@ -51,10 +52,14 @@ export async function listenForDevelopment(options: DevHttpOptions): Promise<Dev
       ? serveWeb(request, response)
       : monitoring.node(request, response),
   );
+  const closeSockets = acceptNativeClients(http, internalsOf(server).port);
   const close = async (): Promise<void> => {
     web.close();
     monitoring.close();
-    await new Promise((resolve) => http.close(resolve).closeAllConnections());
+    await new Promise((resolve) => {
+      http.close(resolve);
+      closeSockets();
+    });
   };
   try {
     await once(http.listen(port, '127.0.0.1'), 'listening');

@@ -112,7 +112,7 @@ function earlierReleaseError(): RaftError {
 }
 
 /** Reads the machines from the first group that responds. */
-async function readCatalog(connection: ActorConnection): Promise<Catalog> {
+export async function readCatalog(connection: ActorConnection): Promise<Catalog> {
   const replies = (await groupsOf(connection)).map((it) => inspect(it, { inspect: 'charts' }));
   const reply = await Promise.any(replies).catch((error: AggregateError) => {
     throw error.errors[0];

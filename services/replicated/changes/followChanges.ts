@@ -32,6 +32,8 @@ import {
 export interface ActorConnection {
   /** The connection's clock. Default: the system clock. */
   readonly clock?: Clock;
+  /** @internal Whether actors show a state that their chart lacks, instead of failing. */
+  readonly isTolerant?: boolean;
   /** Applies an event to an instance, and resolves with an `InstanceResult`. */
   execute(command: never, options?: CallOptions): Promise<any>;
   /** Reads an instance. Resolves with an `InstanceView`, or undefined if it does not exist. */

@@ -63,7 +63,9 @@ export class EventBatcher {
   constructor(connection: ActorConnection) {
     this.#connection = connection;
     this.clock = connection.clock ?? systemClock();
-    this.#isBuiltInConnection = 'events$' in connection || Symbol.asyncDispose in connection;
+    this.#isBuiltInConnection =
+      ('events$' in connection || Symbol.asyncDispose in connection) &&
+      !('connections' in connection);
   }
 
   executeUnbatched<R>(command: object, options?: CallOptions): Promise<R> {

@@ -49,13 +49,14 @@ import { type Migrations, migrateState, migrationsFrom } from '../machineVersion
 import { copyJson, type Packed, pack } from '../packing/pack.js';
 import {
   type PackedState,
+  packError,
   packedChildrenOf,
   resolveSnapshot,
   unpackError,
   withChildViews,
 } from '../packing/packedState.js';
 import { systemInterrupter } from '../sandbox/nodeInterrupter.js';
-import { withinTimeLimit } from '../sandbox/timeLimit.js';
+import { MigrationTimeout, withinTimeLimit } from '../sandbox/timeLimit.js';
 import { toStored } from '../state/commandCodec.js';
 import { addressOf } from '../state/instance.js';
 import {
@@ -68,6 +69,7 @@ import {
   type SendCommand,
   type SendResult,
 } from '../state/instanceCommand.js';
+import { chartlessSnapshot, standInChart } from './chartlessSnapshot.js';
 import { withClusterTime } from './clusterTime.js';
 import { batcherOf, type EventBatcher } from './eventBatcher.js';
 import {
@@ -89,17 +91,17 @@ export interface ExecuteOptions extends CallOptions {
   readonly id?: string | undefined;
 }
 
-export interface ExecuteResult<M extends AnyStateMachine> {
+export interface ExecuteResult<M extends AnyStateMachine, S = SnapshotFrom<M>> {
   /** The log index of the event. */
   readonly index: number;
-  readonly snapshot: SnapshotFrom<M>;
+  readonly snapshot: S;
   /** Whether the event triggered a transition. Can be undefined during an upgrade. */
   readonly handled: boolean | undefined;
 }
 
-export interface StartResult<M extends AnyStateMachine> {
+export interface StartResult<M extends AnyStateMachine, S = SnapshotFrom<M>> {
   readonly index: number;
-  readonly snapshot: SnapshotFrom<M>;
+  readonly snapshot: S;
   /** False if the instance existed already. The input was then ignored. */
   readonly created: boolean;
 }
@@ -108,9 +110,11 @@ export interface StartResult<M extends AnyStateMachine> {
 type EmittedBy<M extends AnyStateMachine> =
   EventObject extends EmittedFrom<M> ? AnyEventObject : EmittedFrom<M>;
 
-export interface ReplicatedLogic<M extends AnyStateMachine>
-  extends ActorLogic<
-    SnapshotFrom<M>,
+export interface ReplicatedLogic<
+  M extends AnyStateMachine,
+  S extends Snapshot<unknown> = SnapshotFrom<M>,
+> extends ActorLogic<
+    S,
     EventFromLogic<M>,
     InputFrom<M> | undefined,
     any,
@@ -118,23 +122,21 @@ export interface ReplicatedLogic<M extends AnyStateMachine>
   > {
   /** Creates the instance with this input, unless it already exists. */
   // oxlint-disable-next-line typescript/no-misused-promises -- XState calls the other signature
-  start(options?: { readonly input?: InputFrom<M> } & ExecuteOptions): Promise<StartResult<M>>;
+  start(options?: { readonly input?: InputFrom<M> } & ExecuteOptions): Promise<StartResult<M, S>>;
   /** Called by XState when an actor starts. */
   // oxlint-disable-next-line typescript/no-misused-promises -- see above
-  start(snapshot: SnapshotFrom<M>, scope: any): void;
+  start(snapshot: S, scope: any): void;
   /**
    * Sends an event and resolves with the resulting state. Rejects with a `RaftError`:
    * RAFT_APPLY_THREW if the machine throws or the instance is final.
    */
-  execute(event: EventFromLogic<M>, options?: ExecuteOptions): Promise<ExecuteResult<M>>;
+  execute(event: EventFromLogic<M>, options?: ExecuteOptions): Promise<ExecuteResult<M, S>>;
   /**
    * Resumes a failed instance: redelivers the event on which its machine threw, or reruns the
    * failed activity. Rejects with RAFT_APPLY_THREW, and has no effect, if the instance fails again
    * or had not failed.
    */
-  retry(
-    options?: CallOptions,
-  ): Promise<{ readonly index: number; readonly snapshot: SnapshotFrom<M> }>;
+  retry(options?: CallOptions): Promise<{ readonly index: number; readonly snapshot: S }>;
   /**
    * Removes the instance in any state, with its timers and activities. The next event for its key
    * creates a new one.
@@ -145,20 +147,23 @@ export interface ReplicatedLogic<M extends AnyStateMachine>
    * if the instance does not exist. To start an actor at the current state, pass the result to
    * `createActor` as the `snapshot` option.
    */
-  read(options?: ReadOptions): Promise<SnapshotFrom<M>>;
+  read(options?: ReadOptions): Promise<S>;
   /** Like `read`, but resolves with undefined if the instance does not exist. */
-  find(options?: ReadOptions): Promise<SnapshotFrom<M> | undefined>;
+  find(options?: ReadOptions): Promise<S | undefined>;
   /** Converts a state from a raw command, query or watch to a snapshot, migrating it if needed. */
-  resolve(state: PackedState, tag?: ReleaseTag): SnapshotFrom<M>;
+  resolve(state: PackedState, tag?: ReleaseTag): S;
   /** Whether the instance has been created and has not been removed. */
   exists(options?: ReadOptions): Promise<boolean>;
 }
 
 export interface ReplicatedLogicOptions {
   readonly connection: ActorConnection;
-  readonly hosted: Pick<HostedMachine, 'name' | 'begin'>;
+  /** `begin` and `machine` are absent if the client has only the types of the machines. */
+  readonly hosted: Pick<HostedMachine, 'name'> & Partial<Pick<HostedMachine, 'begin'>>;
   /** The user's original machine. */
-  readonly machine: AnyStateMachine;
+  readonly machine?: AnyStateMachine;
+  /** Whether a state that this code cannot resolve is shown as stored, instead of throwing. */
+  readonly isTolerant?: boolean | undefined;
   readonly key: string;
   /** The version of the machines that this process has, with its migration function. */
   readonly release: Migrations;
@@ -179,6 +184,8 @@ export function replicatedLogic<M extends AnyStateMachine>(
  */
 const featureLevelWaitMs = 5_000;
 
+const emptyState: PackedState = { status: 'active', value: {}, context: {} };
+
 class InstanceProxy {
   readonly #options: ReplicatedLogicOptions;
   readonly #clock: Clock;
@@ -196,7 +203,7 @@ class InstanceProxy {
   }
 
   logic() {
-    const { machine } = this.#options;
+    const { machine = standInChart() } = this.#options;
     const actors = new ProxyActors({
       follow: (self, onUpdate) => this.#follow(self, onUpdate),
       send: (self, event) => this.#sendQueueOf(self).send(event),
@@ -421,12 +428,13 @@ class InstanceProxy {
   /** Returns the initial state. Its context is empty if computing it would require input. */
   #snapshotBeforeStart(input: unknown): AnyMachineSnapshot {
     const { hosted, key } = this.#options;
+    if (hosted.begin === undefined) return this.#resolve(emptyState);
     const givenInput = input === undefined ? undefined : { value: input };
     try {
       return this.#resolve(hosted.begin(key, this.#stepContext(), givenInput).state);
     } catch (error) {
       if (input !== undefined) throw error;
-      return this.#resolve({ status: 'active', value: {}, context: {} });
+      return this.#resolve(emptyState);
     }
   }
 
@@ -445,16 +453,28 @@ class InstanceProxy {
     const versionedState = { address: addressOf(hosted.name, key), state, from };
     const { stepTimeoutMs = Number.POSITIVE_INFINITY } = release;
     const migrate = () => migrateState(release, versionedState, this.#stepContext());
-    return this.#resolve(withinTimeLimit(systemInterrupter(), stepTimeoutMs, migrate));
+    try {
+      return this.#resolve(withinTimeLimit(systemInterrupter(), stepTimeoutMs, migrate));
+    } catch (error) {
+      // A page of instances must not wait for one timeout after another.
+      if (this.#options.isTolerant !== true || error instanceof MigrationTimeout) throw error;
+      return this.#resolve({ ...state, status: 'error', error: packError(error) });
+    }
   }
 
   #resolve(state: PackedState): AnyMachineSnapshot {
-    const { machine, hosted, key, release } = this.#options;
+    const snapshot = this.#snapshotOf(state);
+    if (state.status !== 'error') return snapshot;
+    return { ...snapshot, error: unpackError(snapshot.error) } as never;
+  }
+
+  #snapshotOf(state: PackedState): AnyMachineSnapshot {
+    const { machine, hosted, key, release, isTolerant } = this.#options;
+    if (machine === undefined) return chartlessSnapshot(state, false);
     try {
-      const snapshot = withClusterTime(resolveSnapshot(machine, state), () => this.#clusterNowMs());
-      if (state.status !== 'error') return snapshot;
-      return { ...snapshot, error: unpackError(snapshot.error) } as never;
+      return withClusterTime(resolveSnapshot(machine, state), () => this.#clusterNowMs());
     } catch (cause) {
+      if (isTolerant === true) return chartlessSnapshot(state, true);
       const { version } = release;
       const subject = `${hosted.name}/${key} is in a state that version ${version} of the machines`;
       const message = `${subject} does not have: ${(cause as Error).message}`;

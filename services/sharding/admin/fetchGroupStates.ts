@@ -33,7 +33,8 @@ export interface ClusterAccess {
 /** A group's state, or the reason why it could not be fetched. */
 export type GroupResponse =
   | { readonly status: ShardStatus; readonly keys: number; readonly members?: MembersReport }
-  | { readonly error: string };
+  /** `isForeign` says that the group has responded, but not as a group of this service does. */
+  | { readonly error: string; readonly isForeign?: true };
 
 export interface ClusterSurvey {
   /** The newest plan that this process or any responding group knows. */
@@ -116,7 +117,10 @@ export function fetchGroupState(
     if (outcome.type !== 'done') return finish(unreachable);
     const status = codec.readAnswer(outcome.value) as ShardStatus | undefined;
     if (status === undefined)
-      return finish({ error: `${name} is led by a release that does not support groups` });
+      return finish({
+        error: `${name} is led by a release that does not support groups`,
+        isForeign: true,
+      });
     client.query(codec.countQuery, (count) => {
       if (count.type !== 'done') return finish(unreachable);
       const keys = codec.readCount(count.value);

@@ -200,6 +200,15 @@ export class ShardsAdmin {
         if (founding !== undefined && founding === memberFounding) return done(undefined);
         return done(`the cluster has another ${name}, at ${plannedServers.join(', ')}`);
       }
+      // A new group of machines reports its status to the store, but cannot count keys.
+      const isForeign =
+        'error' in response
+          ? response.isForeign
+          : response.status.plan.number === 0 && Number.isNaN(response.keys);
+      if (isForeign === true) {
+        const remedy = 'start all groups with the same --machines, or all without';
+        return done(`${groupLabel} hosts another service, or its release is too old; ${remedy}`);
+      }
       if ('error' in response)
         return done(
           planErrors.groupUnreachable(groupLabel, 'start its servers first, under that name'),
