@@ -8,6 +8,7 @@ export const actions = {
   init: lazy(async () => (await import('./cluster/serve/init.js')).init),
   serve: lazy(async () => (await import('./cluster/serve/serve.js')).serve),
   dev: lazy(async () => (await import('./machines/dev.js')).dev),
+  runWorker: lazy(async () => (await import('./machines/worker.js')).runWorker),
   runDevModule: lazy(async () => (await import('./machines/devProcess.js')).runDevModule),
   listMembers: lazy(async () => (await import('./cluster/members/member.js')).listMembers),
   changeMembers: lazy(async () => (await import('./cluster/members/member.js')).changeMembers),

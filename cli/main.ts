@@ -19,6 +19,7 @@ async function exitAfter(command: Promise<void>): Promise<void> {
 
 const diagram: Actions['diagram'] = (args, options) => exitAfter(actions.diagram(args, options));
 const lint: Actions['lint'] = (args, options) => exitAfter(actions.lint(args, options));
+const runWorker: Actions['runWorker'] = (file, flags) => exitAfter(actions.runWorker(file, flags));
 const serve: Actions['serve'] = (options) =>
   options.machines === undefined ? actions.serve(options) : exitAfter(actions.serve(options));
 
@@ -72,7 +73,7 @@ function main(): void {
       reportError(new CliError('exiting early: a module awaits a promise that never settles'));
     isFinished = true;
   });
-  const raftchart = program(readVersion(), { ...actions, diagram, lint, serve });
+  const raftchart = program(readVersion(), { ...actions, diagram, lint, serve, runWorker });
   const commandFinished = raftchart.parseAsync().catch(reportError);
   void commandFinished.finally(() => {
     isFinished = true;

@@ -32,6 +32,7 @@ import type { StartOptions } from './cluster/start/startCluster.js';
 import { addDiagram, addLint } from './diagram/diagramCommand.js';
 import { environmentHelp, unknownVariableWarnings, useEnvironment } from './environment.js';
 import { addDev } from './machines/devCommand.js';
+import { addWorker } from './machines/workerCommand.js';
 import { addMapReduce } from './mapReduce/mapReduceCommands.js';
 import {
   addressesValue,
@@ -89,6 +90,7 @@ export function program(version: string, actions: Actions): Command {
     });
   addStart(raftchart, actions);
   addDev(raftchart, actions);
+  addWorker(raftchart, actions);
   addInit(raftchart, actions);
   addServe(raftchart, actions);
   addAdminCommands(raftchart, actions);
@@ -218,7 +220,7 @@ function addServe(raftchart: Command, actions: Actions): void {
     .addOption(clientMemoryOption())
     .option(
       '--drain-ms <ms>',
-      'when stopping, wait up to this long for Redis clients; 0 to 600000',
+      'when stopping, wait up to this long for Redis clients and activities; 0 to 600000',
       drainMsValue,
       5_000,
     )

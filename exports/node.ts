@@ -18,6 +18,11 @@ export type { ListenerTlsOptions } from '../actors/transport/tcp/nodeTlsFiles.js
 export type { MachinesClient } from '../services/machineServer/client/machinesClient.js';
 export { type ConnectOptions, connect } from '../services/machineServer/client/nodeConnect.js';
 export {
+  type ActivityWorker,
+  type ActivityWorkerOptions,
+  startWorker,
+} from '../services/machineServer/client/nodeWorker.js';
+export {
   type DevServer,
   type DevServerOptions,
   devServer,

@@ -126,7 +126,8 @@ describe('imports', () => {
   const webServers = ['fastify', 'hono', '@hono/node-server'];
   const sockets = ['socket.io', 'socket.io-client', '@socket.io/redis-adapter'];
   const redisApps = ['bullmq', 'redlock', 'rate-limiter-flexible', ...sockets, ...caches];
-  const testTools = ['vite', 'playwright-core', 'axe-core', 'yaml'];
+  const tracing = ['@opentelemetry/api', '@opentelemetry/sdk-trace-node'];
+  const testTools = [...tracing, 'vite', 'playwright-core', 'axe-core', 'yaml'];
   const clients = ['redis', 'ioredis', ...redisApps, ...testTools, ...webServers];
   const testFolders = [...parts, 'cli', 'tools', 'bench'];
 
@@ -285,6 +286,7 @@ describe('time, randomness and I/O', () => {
     'services/replicated/activities/reportActionError.ts',
     'services/replicated/packing/platformBuffer.ts',
     'services/replicated/sandbox/nondeterminismGuards.ts',
+    'services/replicated/tracing.ts',
     'services/replicated/web/platform.ts',
   ]);
 

@@ -139,10 +139,14 @@ function descriptionLines(instance: InstanceDescription): string[] {
 }
 
 function activityLines(activity: ActivityDescription): string[] {
-  const { source, phase, attempt, nextRetryAtMs, lastError } = activity;
+  const { source, phase, attempt, nextRetryAtMs, lastError, worker } = activity;
+  const place = worker === undefined ? '' : ` on ${worker}`;
   const next = nextRetryAtMs === undefined ? '' : `, next at ${timeText(nextRetryAtMs)}`;
   const errors = lastError === undefined ? [] : errorLines(lastError);
-  return [`${source}: ${phase}, attempt ${attempt}${next}`, ...errors.map((line) => `  ${line}`)];
+  return [
+    `${source}: ${phase}${place}, attempt ${attempt}${next}`,
+    ...errors.map((line) => `  ${line}`),
+  ];
 }
 
 function errorLines({ name, message, stack = '' }: ErrorDescription): string[] {

@@ -7,6 +7,7 @@ import { modulePath } from '../../services/loading/nodeErrorLocation.js';
 import { UnfitInstances, unfitText } from '../../services/machineServer/dev/devStore.js';
 import { resetFolder } from '../../services/machineServer/dev/nodeDevFolder.js';
 import { type DevServer, devServer } from '../../services/machineServer/dev/nodeDevServer.js';
+import { logStrayRejections } from '../../services/replicated/activities/nodeActivityScope.js';
 import type { DevOptions } from './devCommand.js';
 import { loadMachinesModule, type MachinesModule } from './machinesModule.js';
 
@@ -24,6 +25,7 @@ export type DevReport =
 export async function runDevModule(file: string, options: DevOptions): Promise<void> {
   let serving: Promise<DevServer | undefined> = Promise.resolve(undefined);
   const exit = () => void serving.then((server) => server?.stop()).finally(() => process.exit());
+  logStrayRejections(console.error);
   process.on('disconnect', exit).on('SIGHUP', exit);
   try {
     const module = await loadMachinesModule(file);

@@ -48,5 +48,14 @@ export async function machineCluster({ folder }: TempWorkspace, groups: number, 
   await Promise.all(serverNumbers.map(untilReady));
   const clients = serverNumbers.map((n) => createWebClient(`http://127.0.0.1:${ports[n]}`));
   onTestFinished(() => clients.forEach((client) => client.close()));
-  return { runs, clients, http, restart, untilReady, connect: `--connect=${layout.connect}` };
+  return {
+    layout,
+    serve,
+    runs,
+    clients,
+    http,
+    restart,
+    untilReady,
+    connect: `--connect=${layout.connect}`,
+  };
 }

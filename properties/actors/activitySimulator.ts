@@ -34,6 +34,8 @@ export interface ActivityAttempt extends Omit<ActivityCall<any>, 'signal'> {
   readonly machine: string;
   readonly key: string;
   readonly group: string;
+  /** The worker that ran the attempt. Absent if the leader did. */
+  readonly worker?: string;
   /** When the attempt began, in virtual ms. */
   readonly at: number;
   /** Undefined if the attempt never ends. */
@@ -85,7 +87,13 @@ export class ActivitySimulator {
         : { output: generate(output) };
     const outcome = Number.isFinite(durationMs) ? generateOutcome() : undefined;
     const { input, id, attempt, token } = call;
-    const caller = { activity, ...publicAddressOf(release, pending.instance.address), group };
+    const { worker } = pending.activity.claim!;
+    const caller = {
+      ...(worker && { worker }),
+      activity,
+      ...publicAddressOf(release, pending.instance.address),
+      group,
+    };
     this.attempts.push({ at: nowMs(), ...caller, input, id, attempt, token, outcome });
     if (outcome !== undefined) clock.schedule(durationMs, () => done(outcome));
     const endMs = nowMs() + Math.min(durationMs, timeoutMs);

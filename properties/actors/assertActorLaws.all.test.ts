@@ -58,6 +58,35 @@ const search: ActorSearch<{ order: typeof order }> = {
 };
 
 describe('the search of replicated actors', () => {
+  it('runs activities on workers that fail, and applies only the latest attempt', () => {
+    let hasChangedWorker = false;
+    assertActorLaws({
+      ...search,
+      workers: 2,
+      groups: 2,
+      servers: 3,
+      runs: 6,
+      activities: {
+        charge: { output: ({ token }) => fc.constant(token), delayMs: fc.constant(500) },
+        print: { error: false },
+      },
+      invariants: {
+        fenced: ({ instances, attempts }) =>
+          instances.every(({ key, snapshot }) => {
+            const own = attempts.filter((it) => it.key === key && it.activity === 'charge');
+            hasChangedWorker ||= new Set(own.flatMap(({ worker }) => worker ?? [])).size > 1;
+            return (
+              !snapshot.matches('paid') || own.every((it) => it.token <= snapshot.context.cents)
+            );
+          }),
+      },
+      eventually: {
+        ended: ({ instances }) => !instances.some(({ snapshot }) => snapshot.matches('charging')),
+      },
+    });
+    expect(hasChangedWorker).toBe(true);
+  });
+
   it('reaches the states behind outputs, errors and timeouts, and names the others', () => {
     const { unreached } = assertActorLaws({
       ...search,

@@ -6,6 +6,7 @@
  * Parts:
  * - `actorSchedules.ts`: the events, and the faults of servers and activities.
  * - `activitySimulator.ts`: the generated delays, outputs and errors of activities.
+ * - `simulatedWorkers.ts`: the workers, and their faults.
  * - `instanceLaws.ts`: the instances as invariants see them.
  * - `chartCoverage.ts`: the states and transitions that no run reached.
  *
@@ -13,6 +14,7 @@
  * events and faults, but does not simplify generated values. No group is lost.
  */
 import * as fc from 'fast-check';
+import type { OfferedAttempt } from '../../services/replicated/activities/activityRun.js';
 import type { InstanceViews } from '../../services/replicated/instanceViews.js';
 import { publicNameOf } from '../../services/replicated/machineVersions.js';
 import type {
@@ -52,6 +54,7 @@ import {
   livenessLaws,
   noFailureLaw,
 } from './instanceLaws.js';
+import { startWorkers } from './simulatedWorkers.js';
 
 type AnyShardable = Shardable<any, any, any, any>;
 type Requests = readonly unknown[];
@@ -65,6 +68,8 @@ export interface PlayedSearch<Ms extends MachinesByName> {
    * A callback or an observable without a model runs as it is, and must not use real time.
    */
   readonly activities?: Readonly<Record<string, ActivityModel>>;
+  /** The number of workers, 0 to 9, which crash, freeze and restart. Default: 0. */
+  readonly workers?: number;
   /** Conditions that must hold after every log entry. */
   readonly invariants?: ActorInvariants<Ms>;
   /** Conditions that must hold within `settleMs` once the faults have ended. */
@@ -122,6 +127,7 @@ const optionNames: OptionNames<ActorSearch<MachinesByName>> = {
   settleMs: true,
   mayFail: true,
   wrap: true,
+  workers: true,
   groups: true,
 };
 
@@ -136,6 +142,9 @@ export function searchActors<Ms extends MachinesByName>(
       warnings.add(`\`${name}\` is ignored, because it is a function and not { Name: function }`);
   if (!Number.isInteger(groups) || groups < 1 || groups > 9)
     throw new RangeError(`groups: ${groups} is not a whole number from 1 to 9`);
+  const { workers = 0 } = search;
+  if (!Number.isInteger(workers) || workers < 0 || workers > 9)
+    throw new RangeError(`workers: ${workers} is not a whole number from 0 to 9`);
   if (!(settleMs >= 1_000 && settleMs <= 100_000))
     throw new RangeError(`settleMs: ${settleMs} is not a number from 1,000 to 100,000`);
   if (typeof machines?.shardOf !== 'function')
@@ -272,6 +281,16 @@ function runCase<T>(
     workload(context) {
       clock = context.clock;
       const machine = machines(undefined, { isSimulated: true }) as AnyShardable;
+      const { workers: count = 0 } = search;
+      if (count > 0) {
+        const release = (machine as never as Searchable)[attachSearch]().release();
+        const faultsEndMs = schedule.load.reduce((ms, { at }) => Math.max(ms, at), 0);
+        const standIn = (attempt: OfferedAttempt, group: string) =>
+          activities.run(attempt, group, release);
+        context.clock.schedule(0, () =>
+          startWorkers({ machines, count, seed, faultsEndMs, standIn }, context),
+        );
+      }
       return new MachineWorkload({ machine, model: undefined, batching: seed % 4 < 2 }, context);
     },
     laws: [...perGroupLaws, snapshotSituations],

@@ -3,14 +3,13 @@
  * the search would pass without seeing any state behind them.
  */
 import { isPromiseLogic } from '../../machines/xstateInternals.js';
+import { logicNameOf } from '../../services/replicated/activities/activity.js';
 import type { OfferedAttempt } from '../../services/replicated/activities/activityRun.js';
 import { attachSearch, type Searchable } from '../../services/replicated/searchHooks.js';
 
 /** Returns the name of an attempt's logic among the `actors` of its machine. */
 export function activityNameOf({ pending: { activity } }: OfferedAttempt): string {
-  // The source of a child machine's activity is a path of names.
-  const { source } = activity;
-  const name = source.startsWith('["') ? (JSON.parse(source) as string[]).at(-1)! : source;
+  const name = logicNameOf(activity.source);
   // Logic that is written inline has no name, but its invocation has an id.
   return name.startsWith('xstate.') ? activity.id : name;
 }

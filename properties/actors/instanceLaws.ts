@@ -78,7 +78,11 @@ export class InstanceObserver implements ActorsState {
       const untilMs = this.#logTimesMs.get(address)! + ms;
       return (
         timers.some((timer) => timer.event !== undefined && firesAtMs(timer) <= untilMs) ||
-        activities.some(({ claim, notBeforeMs = 0 }) => !claim && notBeforeMs <= untilMs)
+        // A worker may be lost, and its attempt then runs again.
+        activities.some(
+          ({ claim, notBeforeMs = 0 }) =>
+            (!claim || claim.worker !== undefined) && notBeforeMs <= untilMs,
+        )
       );
     });
   }

@@ -9,6 +9,7 @@
  * - `machineService.ts`: the state machine of a group, and the encoding of its requests.
  * - `nodeServeMachines.ts`: the library form of `raftchart serve --machines`.
  * - `nodeMachinesFolder.ts`: keeps machines and keys out of each other's data folders.
+ * - `client/`: `connect`, and `startWorker`, which runs activities in another process.
  * - `dev/`: the development server, which is a single server that reloads its machines.
  *
  * Limits: `maxmemory` does not apply to instances, and a shard move does not check the memory of
@@ -19,10 +20,12 @@ import { AsyncClient } from '../../actors/client/asyncClient.js';
 import type { RequestPort } from '../../actors/client/sessionClient.js';
 import { RequestTimer } from '../../actors/observing/requestTimer.js';
 import type { Clock } from '../../actors/time/clock.js';
-import { KvProcess } from '../kv/process/kvProcess.js';
+import { scheduleRetry } from '../../actors/time/retry.js';
+import { defaultDrainMs, KvProcess } from '../kv/process/kvProcess.js';
 import type { KvPlatform } from '../kv/process/platform.js';
 import type { KvServerOptions } from '../kv/process/server/kvServerOptions.js';
 import type { MonitoredSource } from '../operations/monitoring/source.js';
+import type { Instances } from '../replicated/instances.js';
 import type { Replicated } from '../replicated/replicate.js';
 import { ShardedClient } from '../sharding/shards/shardedClient.js';
 import { machineService } from './machineService.js';
@@ -32,6 +35,8 @@ type GroupClient = AsyncClient<any, any, any, any>;
 export class MachineProcess extends KvProcess {
   /** Reaches every instance, in whichever group and process it is. */
   readonly connection: ShardedClient<any, any, any, any>;
+  readonly #hosted: readonly Instances[];
+  readonly #drainMs: number;
   readonly #clock: Clock;
   readonly #timer: RequestTimer;
   /** The client of each group, by the group's identity. */
@@ -44,7 +49,14 @@ export class MachineProcess extends KvProcess {
     platform: KvPlatform,
     surroundings?: Surroundings,
   ) {
-    super({ ...options, dataBytesMax: 0 }, platform, machineService(machines, surroundings));
+    const hosted: Instances[] = [];
+    const service = machineService((id) => {
+      hosted.push(machines(id, surroundings) as unknown as Instances);
+      return hosted.at(-1)!;
+    });
+    super({ ...options, dataBytesMax: 0 }, platform, service);
+    this.#hosted = hosted;
+    this.#drainMs = options.drainMs ?? defaultDrainMs;
     const { clock } = platform;
     this.#clock = clock;
     this.#timer = new RequestTimer(clock);
@@ -58,6 +70,17 @@ export class MachineProcess extends KvProcess {
       },
     );
     this.connection = new ShardedClient<any, any, any, any>({ groups, machine: machines, clock });
+  }
+
+  /** Starts no further activity. Calls `done` when the running ones or `drainMs` have ended. */
+  drainActivities(done: () => void): void {
+    const deadlineMs = this.#clock.monotonicMs() + this.#drainMs;
+    const poll = (): void => {
+      const isDrained = this.#hosted.map((instances) => instances.drain()).every(Boolean);
+      if (isDrained || this.#clock.monotonicMs() >= deadlineMs) done();
+      else scheduleRetry(this.#clock, 'request', poll);
+    };
+    poll();
   }
 
   override stop(done: () => void): void {

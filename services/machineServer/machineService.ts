@@ -4,14 +4,14 @@
  * come from other processes and start with a byte that no JSON text starts with.
  */
 import { toBytesStateMachine } from '../../actors/applying/bytesStateMachine.js';
-import { type Codec, jsonCodec, type Surroundings } from '../../actors/applying/stateMachine.js';
+import { type Codec, jsonCodec } from '../../actors/applying/stateMachine.js';
+import type { ServerId } from '../../machines/entry.js';
 import { errorTextOf } from '../kv/process/commandOutcome.js';
 import type { GroupService, GroupStore, GroupStoreHost } from '../kv/process/groupService.js';
 import type { GroupHooks } from '../kv/process/server/groupStateMachine.js';
 import { replyType } from '../kv/protocol/reply.js';
 import { slotCodec } from '../kv/store/slots.js';
 import type { Instances } from '../replicated/instances.js';
-import type { Replicated } from '../replicated/replicate.js';
 import { shardCount } from '../replicated/state/shardMapping.js';
 import { groupNumber } from '../sharding/admin/groupName.js';
 import { withoutStamp } from '../sharding/admin/identityStamp.js';
@@ -69,10 +69,7 @@ const adminCodec: AdminCodec = {
   readError: errorTextOf,
 };
 
-export function machineService(
-  machines: Replicated<any>,
-  surroundings?: Surroundings,
-): GroupService {
+export function machineService(createInstances: (serverId: ServerId) => Instances): GroupService {
   return {
     backup: { service: 'program', hasMachines: true },
     codec: adminCodec,
@@ -81,8 +78,7 @@ export function machineService(
     // The leader raises the kind if the state machine requires it.
     kindOf: () => 'command',
     encodeValue: (value) => codec.encode(value),
-    createStore: (host) =>
-      createStore(machines(host.serverId, surroundings) as unknown as Instances, host),
+    createStore: (host) => createStore(createInstances(host.serverId), host),
   };
 }
 

@@ -65,7 +65,7 @@ function serverOf(process: MachineProcess): MachineServer & HasMonitoredSource {
   const stop = (): Promise<void> => {
     // A server that does not lead, or has no successor, fails the transfer at once.
     stopping ??= new Promise<void>((resolve) =>
-      process.transfer(undefined, () => process.stop(resolve)),
+      process.drainActivities(() => process.transfer(undefined, () => process.stop(resolve))),
     ).then(onStopped);
     return stopping;
   };

@@ -45,7 +45,7 @@ export interface MachineServer extends ActorConnection, AsyncDisposable {
    * Rejects if it stops on an error. Unless that is handled, it ends the process.
    */
   readonly stopped: Promise<void>;
-  /** Transfers leadership and stops the server. Idempotent. */
+  /** Gives running activities `drainMs` to end, transfers leadership, and stops. Idempotent. */
   stop(): Promise<void>;
 }
 

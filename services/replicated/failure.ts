@@ -15,6 +15,13 @@ import type { Delivery } from './stepResult.js';
 /** The error for an activity that failed when its machine has no `onError` for it. */
 export class UnhandledActivityError extends Error {}
 
+/** Returns the error for an activity that has succeeded with a result that cannot be stored. */
+export function unstorableResult(problem: string): Error {
+  const remedy =
+    'The activity has succeeded: retry passes the storable parts of its output to onDone';
+  return Object.assign(new Error(`${problem}. ${remedy}`), { code: 'ACTIVITY_OUTPUT' });
+}
+
 export interface FailureCause {
   readonly delivery: Delivery;
   readonly error: Error;

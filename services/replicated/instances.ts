@@ -28,20 +28,25 @@ import type {
 import type { Shardable, ShardPiece } from '../sharding/shardable/shardable.js';
 import type { Shards } from '../sharding/shardable/shardRanges.js';
 import {
+  assignActivity,
   claimActivities,
   findClaimedActivity,
   resetInterruptions,
 } from './activities/activityClaims.js';
 import { ActivityRunner } from './activities/activityRunner.js';
+import { runDetached } from './activities/nodeActivityScope.js';
 import {
   type Decision,
   type OperatorCommand,
   parseSystemCommand,
   type SystemCommand,
 } from './activities/systemCommand.js';
+import { WorkerFeed } from './activities/workerFeed.js';
+import type { ClaimsQuery } from './activities/workerProtocol.js';
 import { Diagnostics } from './admin/diagnostics.js';
 import { dropDisabledHistories } from './admin/historyRecorder.js';
 import { type InspectQuery, inspect } from './admin/inspectQueries.js';
+import { traceStep } from './admin/stepSpans.js';
 import { EntryGates, isDecisionKind } from './applying/entryGates.js';
 import { InstanceSteps, type InstanceStepsOptions } from './applying/instanceSteps.js';
 import { applyRepair } from './applying/repairs.js';
@@ -131,11 +136,16 @@ type InstancesStateMachine = Shardable<
   InstanceView | InstanceChanges | undefined
 >;
 
+/** The system commands that a log below feature level 6 rejects. */
+const level6Kinds = new Set<SystemCommand['kind']>(['settleAll', 'assign', 'heartbeat']);
+
 export class Instances implements InstancesStateMachine, Watchable, HasMachineOverviews {
   readonly shardCount = shardCount;
   readonly #options: InstancesOptions;
   readonly #steps: InstanceSteps;
   readonly #changeFeed: ChangeFeed;
+  readonly #workerFeed: WorkerFeed = new WorkerFeed(() => this.#steps.store);
+  #isDraining = false;
   readonly #digests = new RecentDigests();
   readonly #diagnostics = new Diagnostics();
   readonly #versionUse = new VersionUse();
@@ -173,6 +183,8 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
         onFailure: (instance, error) => this.#reportFailure(instance, error),
         onRejection: (address, event, error) =>
           this.#leaderTasks && this.#diagnostics.reportRejection(address, event, error),
+        onTracedStep: (step) =>
+          this.#leaderTasks && traceStep(step, this.#leaderTasks.leaderContext.clock),
         onSideEffects: (draft) => this.#runSideEffects(draft),
         onDeadLetter: (address, error) =>
           this.#leaderTasks?.leaderContext.clock.defer(() =>
@@ -235,7 +247,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
         const result = steps.sendAll(systemCommand, index, logTimeMs);
         return (steps.store.logsResults ? { ...result, isBatchable: true } : result) as never;
       }
-      if (systemCommand.kind === 'settleAll' && !this.#steps.store.logsResults)
+      if (level6Kinds.has(systemCommand.kind) && !this.#steps.store.logsResults)
         throw new Error(`${systemCommand.kind}: ${earlierReleaseReason}`);
       // An earlier release rejects this command before it fires any timer.
       if (systemCommand.kind === 'repair' && !supports(this.#steps.store.rules, 'actorRepairs'))
@@ -270,6 +282,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
     this.#steps.messages.finishEntry();
     this.#steps.isInEntry = false;
     this.#versionUse.update(this.#steps.store, this.#lastIndex);
+    this.#workerFeed.reconcile();
     this.#deployment?.reconcile();
     this.#leaderTasks?.runner.reconcile();
     this.#leaderTasks?.outboxSender.reconcile();
@@ -293,6 +306,11 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
     const { upgrade, page } = query as Partial<UpgradeQuery>;
     if (upgrade !== undefined) return this.#steps.upgrader.check({ upgrade, page: page! }) as never;
     if ('scan' in query) return scanInstances(this.#steps, query as unknown as ScanQuery) as never;
+    if ('claimsOf' in query) return this.#workerFeed.read(query as unknown as ClaimsQuery) as never;
+    if ('inspect' in query && query.inspect === 'workers') {
+      const nowMs = Math.max(this.#steps.logTimeMs, this.#clock?.wallMs() ?? 0);
+      return { inspected: this.#workerFeed.summaries(nowMs) } as never;
+    }
     if ('inspect' in query)
       return inspect(this.#steps, this.#diagnostics, query as InspectQuery) as never;
     const address = this.#addressOf(query);
@@ -448,6 +466,9 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
       getStore,
       onAttemptEnded: (attempt) => this.#diagnostics.reportAttempt(attempt),
       standIn: this.#standIn,
+      knownWorkers: this.#workerFeed.workers,
+      replacesWorkers: releases.isDevelopment || this.#options.isSimulated === true,
+      isDraining: () => this.#isDraining,
       logicOf: (name, source) => this.#steps.release().machines.get(name)?.activityLogic(source),
       hasCode: () => this.#deployment?.lacksCode !== true,
       getLogTimeMs: () => this.#steps.logTimeMs,
@@ -474,6 +495,12 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
       checks.stop();
       rollout.stop();
     };
+  }
+
+  /** Starts no further attempt on this server. Returns whether those that it runs have ended. */
+  drain(): boolean {
+    this.#isDraining = true;
+    return this.#leaderTasks?.runner.isBusy !== true;
   }
 
   #runSideEffects({ address, activities, activityEvents, effects }: Draft): void {
@@ -571,6 +598,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
     this.#gates?.onOtherChange();
     this.#servesShard = serves;
     this.#steps.store.setServed(serves);
+    this.#workerFeed.reconcile();
     this.#steps.upgrader.rescan();
     this.#deployment?.reconcile();
     this.#leaderTasks?.runner.reconcile();
@@ -619,6 +647,8 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
   // ---- watches
 
   watch(query: InstanceQuery, respond: (changes: InstanceChanges) => void) {
+    if ('claimsOf' in query)
+      return this.#workerFeed.watch(query as unknown as ClaimsQuery, respond as never);
     if (query.watch !== true) throw new Error('only a query with watch: true can be watched');
     return this.#changeFeed.waitForChange(this.#addressOf(query), validateAfter(query), respond);
   }
@@ -669,6 +699,17 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
           this.#leaderTasks?.runner.start(pending);
         }
         return undefined;
+      case 'assign':
+        for (const assignment of command.assignments) {
+          if (this.#steps.store.isOverBudget) break;
+          this.#steps.upgrader.adapt(this.#steps.store.activities.get(assignment.number));
+          assignActivity(this.#steps.store, assignment, entry);
+        }
+        return undefined;
+      case 'heartbeat':
+        if (!this.#steps.store.isRehearsal) this.#workerFeed.onHeartbeat(command, logTimeMs);
+        this.#leaderTasks?.runner.workers.onHeartbeat(command);
+        return { version: this.#steps.store.version };
       case 'report':
         this.#steps.report(command);
         return undefined;
@@ -693,9 +734,11 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
         this.#steps.messages.flush();
         return undefined;
       case 'settle':
+        this.#leaderTasks?.runner.onOutcome(command);
         this.#steps.settle(command, logTimeMs);
         return undefined;
       case 'settleAll':
+        for (const outcome of command.outcomes) this.#leaderTasks?.runner.onOutcome(outcome);
         this.#steps.settleAll(command.outcomes, logTimeMs);
         return undefined;
       case 'check':
@@ -783,10 +826,13 @@ function runLeaderActions(
   actions: readonly LeaderAction[],
   onError: ActionErrorListener,
 ): void {
-  const send = (delivery: Delivery) => leaderContext.propose({ kind: 'relay', address, delivery });
+  const send = (delivery: Delivery) =>
+    runDetached(() => leaderContext.propose({ kind: 'relay', address, delivery }));
   leaderContext.clock.defer(() => {
     for (const action of actions) {
-      new Promise((resolve) => resolve(action(send))).catch((error) => onError(error, address));
+      const run = () =>
+        new Promise((resolve) => resolve(action(send))).catch((error) => onError(error, address));
+      void runDetached(run, `an action of ${address}`);
     }
   });
 }

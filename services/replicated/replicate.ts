@@ -14,7 +14,7 @@
  * 3. `results/`: the leader logs the result in a seal, and every server waits for that seal.
  * 4. `applying/`: every server stores the result in `state/`. `packing/` encodes values as JSON.
  * 5. `changes/` notifies watchers, `messages/` delivers messages to other instances, and
- *    `activities/` runs side effects, which the leader claims through the log.
+ *    `activities/` runs side effects, which the leader claims for itself or a worker.
  *
  * Beside that path:
  * - `upgrades/`: deploys and versions of the machines.
@@ -28,7 +28,7 @@
  * - An activity may run more than once, but only the outcome under its latest claim is applied.
  * - A message is applied once, and in order with the others between the same two instances.
  * - An actor sees changes in log order and at most once. A gap is reported as `@compacted`.
- * - Only a server with the charts that the log records runs steps and activities.
+ * - Of the servers, only one with the charts that the log records runs steps and activities.
  *
  * Limits: all instances are in memory, and a state may be up to 1 MiB of JSON. Steps share the
  * parts of a large one (`evaluation/largeStates.ts`). `sandbox/limits.ts` has the other bounds.
@@ -40,7 +40,9 @@ import type { CallOptions } from '../../actors/client/asyncClient.js';
 import type { ReadOptions } from '../../actors/server.js';
 import type { ServerId } from '../../machines/entry.js';
 import type { Shardable } from '../sharding/shardable/shardable.js';
+import { GroupWorker, type GroupWorkerOptions } from './activities/groupWorker.js';
 import { reportActionError } from './activities/reportActionError.js';
+import { Diagnostics } from './admin/diagnostics.js';
 import {
   type HistoryByMachine,
   type HistoryOptions,
@@ -174,6 +176,8 @@ export interface InstancePage<Ms extends MachinesByName, Name extends keyof Ms =
   readonly cursor: string | undefined;
 }
 
+type WorkerSettings = Omit<GroupWorkerOptions, 'releases' | 'onAttemptEnded'>;
+
 /** Creates the Raft state machine. */
 export interface Replicated<Ms extends MachinesByName> {
   (
@@ -190,6 +194,8 @@ export interface Replicated<Ms extends MachinesByName> {
   shardOf(machine: keyof Ms & string, key: string): number;
   /** @internal Returns the name that commands use for a machine; see `storedAs`. */
   storedNameOf(machine: string): string;
+  /** @internal Starts a worker in the copy of raftchart that has defined the activities. */
+  createWorker(options: WorkerSettings, onWarning?: Diagnostics['onWarning']): GroupWorker;
   /** Returns the shards of a command or query, for `ShardedClient`. */
   shardsOf(request: ActorCommand<Ms> | ActorQuery<Ms>): readonly number[];
   /** Returns a page of the instances that match, ordered by machine and key. */
@@ -310,6 +316,14 @@ export function replicate<Ms extends MachinesByName>(
     access.actor(connection, name, key, connection?.isTolerant);
   const upgrade: Replicated<Ms>['upgrade'] = (connection, callOptions) =>
     upgradeLog(connection, newest.version, callOptions);
+  const createWorker: Replicated<Ms>['createWorker'] = (settings, onWarning = () => {}) => {
+    const diagnostics = Object.assign(new Diagnostics(), { onWarning });
+    return new GroupWorker({
+      ...settings,
+      releases,
+      onAttemptEnded: (attempt) => diagnostics.reportAttempt(attempt),
+    });
+  };
   const sharding = {
     shardCount,
     shardOf: (name: string, key: string) => shardOf(storedNameOf(newest, name), key),
@@ -317,6 +331,7 @@ export function replicate<Ms extends MachinesByName>(
   };
   const members = {
     storedNameOf: (name: string) => storedNameOf(newest, name),
+    createWorker,
     actor,
     upgrade,
     list: access.list.bind(access),

@@ -7,6 +7,7 @@ import type { KvServerOptions } from '../../../services/kv/process/server/kvServ
 import { MachineProcess } from '../../../services/machineServer/machineProcess.js';
 import { claimFolder } from '../../../services/machineServer/nodeMachinesFolder.js';
 import type { ActorAdmin } from '../../../services/operations/admin/actorAdmin.js';
+import { logStrayRejections } from '../../../services/replicated/activities/nodeActivityScope.js';
 import { actorAdmin } from '../../../services/replicated/admin/createActorAdmin.js';
 import { createWebHandler, type WebHandler } from '../../../services/replicated/web/webHandler.js';
 import { badInput, throwAsCliError } from '../../cliError.js';
@@ -15,6 +16,7 @@ import { listenForHttp } from './httpPort.js';
 
 export class MachinesApp {
   readonly #module: MachinesModule;
+  #process: MachineProcess | undefined;
   #webServer: Server | undefined;
   #webHandler: WebHandler | undefined;
   /** The administration interface, once the server exists. */
@@ -25,7 +27,12 @@ export class MachinesApp {
   }
 
   /** Loads the module, and opens the web port. Rejects with a `CliError`. */
-  static async load(file: string, web: Address | undefined): Promise<MachinesApp> {
+  static async load(
+    file: string,
+    web: Address | undefined,
+    log: (line: string) => void,
+  ): Promise<MachinesApp> {
+    logStrayRejections(log);
     const app = new MachinesApp(await loadMachinesModule(file));
     if (web === undefined) return app;
     if (typeof app.#module.access?.authorize !== 'function')
@@ -45,11 +52,16 @@ export class MachinesApp {
   readonly createServer = (options: KvServerOptions): KvServer => {
     const { machines, access } = this.#module;
     const server = new MachineProcess(machines, options, nodePlatform(options));
+    this.#process = server;
     this.admin = actorAdmin(server.connection);
     if (this.#webServer !== undefined)
       this.#webHandler = createWebHandler(machines, server.connection, access);
     return server;
   };
+
+  drainActivities(done: () => void): void {
+    this.#process!.drainActivities(done);
+  }
 
   /** Ends the open web requests, so that their clients move to another server. */
   close(): void {

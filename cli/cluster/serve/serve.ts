@@ -187,7 +187,9 @@ export async function serve(options: ServeOptions): Promise<void> {
 async function loadServerFactory(options: ServeOptions, processContext: ProcessContext) {
   if (options.machines !== undefined) {
     const { MachinesApp } = await import('./machinesApp.js');
-    processContext.app = await MachinesApp.load(options.machines, options.web);
+    processContext.app = await MachinesApp.load(options.machines, options.web, (line) =>
+      processContext.log('error', line),
+    );
   }
   return serverFactory(options, processContext);
 }
@@ -325,8 +327,10 @@ async function runUntilStopped(
       const isLeader = Object.values(server.statuses()).some(({ role }) => role === 'leader');
       // If the leadership transfer fails, the failure is reported as a notice, and the server stops
       // anyway.
-      if (mode === 'handOver' && isLeader) server.transfer(undefined, () => server.stop(resolve));
-      else server.stop(resolve);
+      const handOver = () => server.transfer(undefined, () => server.stop(resolve));
+      if (mode !== 'handOver' || !isLeader) server.stop(resolve);
+      else if (processContext.app === undefined) handOver();
+      else processContext.app.drainActivities(handOver);
     };
     processContext.onStopRequest = (mode, reason) => {
       if (ending === undefined || ending.isFolderObsolete === true) ending = { reason };

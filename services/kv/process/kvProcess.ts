@@ -72,7 +72,7 @@ import { instrumentPort } from './server/commandTiming.js';
 import type { KvGroupOptions, KvServerOptions } from './server/kvServerOptions.js';
 import { redisAddressOf } from './server/redisAddress.js';
 
-const defaultDrainMs = 5_000;
+export const defaultDrainMs = 5_000;
 
 type OnDone = (error: Error | undefined) => void;
 

@@ -55,6 +55,15 @@ export interface MachineSummary {
   readonly troubledByState: Readonly<Record<string, number>>;
 }
 
+/** A process that runs activities. */
+export interface WorkerSummary {
+  readonly id: string;
+  /** The number of attempts that it holds. */
+  readonly running: number;
+  /** Whether its lease has ended. Its attempts then wait for another worker. */
+  readonly isLost: boolean;
+}
+
 export interface InstanceSummary extends InstanceName {
   readonly status: 'active' | 'done' | 'error' | 'stopped';
   readonly value: ActiveStates;
@@ -95,8 +104,10 @@ export interface ActivityDescription {
   readonly id: string;
   readonly source: string;
   readonly input?: unknown;
-  /** `waiting`: for a leader or a free slot. `suspended`: the instance is paused or has failed. */
+  /** `waiting`: for a leader, a worker or a slot. `suspended`: the instance is paused or failed. */
   readonly phase: 'waiting' | 'running' | 'backoff' | 'suspended';
+  /** The worker that runs the attempt. Absent if the leader does. */
+  readonly worker?: string;
   /** The number of attempts that have started, and how many of them failed and were retried. */
   readonly attempt: number;
   readonly failures: number;
@@ -211,8 +222,11 @@ export interface InstanceDump {
 
 /** An invalid request rejects with a `RangeError`. */
 export interface ActorAdmin {
-  /** Returns each machine's chart and counts. The time does not grow with the instances. */
-  machines(): Promise<{ readonly machines: readonly MachineSummary[] }>;
+  /** Returns each machine's chart and counts, and any workers, in constant time. */
+  machines(): Promise<{
+    readonly machines: readonly MachineSummary[];
+    readonly workers?: readonly WorkerSummary[];
+  }>;
   /** Lists instances by condition, failed ones first, then by key. `limit`: 100, up to 1,000. */
   list(
     request?: AdminFilter & AdminPageRequest,

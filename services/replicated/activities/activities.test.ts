@@ -57,19 +57,20 @@ describe('an activity', () => {
     ]);
   });
 
-  it('fails with the path of the value if its output cannot be serialized', () => {
+  it('delivers the storable parts of its output below feature level 6, and no error', () => {
     const { log, runs, context } = createActivityLog();
     log.becomeLeader();
-    const outputs = [{ call: () => 1 }, 'x'.repeat(limits.stateLengthMax)];
+    const outputs = [
+      { id: 1, call: () => 1 },
+      { id: 2, body: 'x'.repeat(limits.stateLengthMax) },
+    ];
     for (const [index, output] of outputs.entries()) {
       log.send({ type: 'pay' });
       log.commit();
       runs[index]!.done({ output });
       log.commit();
     }
-    const [first, other] = context().failures as { message: string }[];
-    expect(first!.message).toContain('the output of activity card of m/k.call');
-    expect(other!.message).toContain(`stateLengthMax is ${limits.stateLengthMax}`);
+    expect([context().receipts, context().failures]).toEqual([[{ id: 1 }, { id: 2 }], []]);
   });
 
   it('is aborted when its state is exited, and its outcome is ignored', () => {

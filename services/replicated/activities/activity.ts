@@ -1,6 +1,6 @@
 /**
- * Defines activities: side effects that only the leader runs. Their outcomes are written to the log
- * and delivered to the machine as events.
+ * Defines activities: side effects that the leader or a worker runs. Their outcomes are written to
+ * the log and delivered to the machine as events.
  */
 import { fromPromise, type PromiseActorLogic } from 'xstate';
 import { systemRandom } from '../../../actors/random.js';
@@ -10,7 +10,7 @@ export interface ActivityCall<I = unknown> {
   readonly input: I;
   /**
    * Aborts when the invoking state is exited, the attempt times out, the instance moves to another
-   * group, or this server loses leadership. The outcome of this call is then ignored.
+   * group, or another process takes the activity over. The outcome of this call is then ignored.
    */
   readonly signal: AbortSignal;
   /**
@@ -44,22 +44,30 @@ export interface RetryOptions {
 }
 
 export interface ActivityOptions {
-  /** Retries failed attempts with exponential backoff. By default the first failure is final. */
+  /**
+   * Retries failed attempts with exponential backoff. By default the first failure is final. An
+   * error with a number in its field `retryAfterMs` sets the next delay itself.
+   */
   readonly retry?: RetryOptions;
   /** Fails an attempt after this many ms, with the code `ACTIVITY_TIMEOUT`. Default: no limit. */
   readonly timeoutMs?: number;
   /**
-   * How many calls a leader runs at a time; the others wait in order. The limit is shared by all
+   * How many calls a group runs at a time; the others wait in order. The limit is shared by all
    * machines that invoke this activity. Default: 256 for each machine.
    */
   readonly concurrency?: number;
   /**
-   * How many attempts may be interrupted by the crash or the replacement of their leader, or
+   * How many attempts may be interrupted by the loss of their leader or their worker, or
    * `Infinity`. Then `onError` receives an error with the code `ACTIVITY_INTERRUPTED`, so that work
    * which kills its process does not kill one leader after another. A transfer of leadership, as in
    * a rolling restart, does not count. Default: 5.
    */
   readonly interruptionsMax?: number;
+  /**
+   * Whether the activity waits while no worker is connected, instead of running on the leader. A
+   * development server and a search ignore this. Default: false.
+   */
+  readonly workerOnly?: boolean;
 }
 
 export interface ActivityDefinition extends ActivityOptions {
@@ -146,12 +154,20 @@ export function retryDelayMs(
   if (retry === undefined || failures >= retry.attempts) return undefined;
   try {
     if (retry.when !== undefined && !retry.when(error)) return undefined;
+    const { retryAfterMs } = Object(error) as { readonly retryAfterMs?: unknown };
+    if (typeof retryAfterMs === 'number' && retryAfterMs >= 0)
+      return Math.ceil(Math.min(retryAfterMs, timerMsMax));
   } catch {
     return undefined;
   }
   const { delayMs = 1_000, factor = 2, delayMsMax = Math.max(delayMs, 60_000) } = retry;
   const growth = Math.min(factor ** (failures - 1), timerMsMax);
   return Math.ceil(Math.min(delayMs * growth, delayMsMax));
+}
+
+/** Returns the last name in the source of an activity, which is a path if a child invokes it. */
+export function logicNameOf(source: string): string {
+  return source.startsWith('["') ? (JSON.parse(source) as string[]).at(-1)! : source;
 }
 
 export function activityDefinitionOf(logic: unknown): ActivityDefinition | undefined {

@@ -7,6 +7,7 @@ import { supports } from '../../../actors/capabilities.js';
 import { type Activity, digestOf, formatDigest, type Instance } from '../state/instance.js';
 import { type InstanceStore, type NextInstance, workOf } from '../state/instanceStore.js';
 import type { ClaimCommand } from './systemCommand.js';
+import type { Assignment } from './workerProtocol.js';
 
 export interface PendingActivity {
   readonly instance: Instance;
@@ -84,6 +85,23 @@ export function claimActivities(
     store.change({ ...instance, activities: [...activities.values()], lastNumber }, version);
   }
   return claims.map(([address, activity]) => ({ instance: store.get(address)!, activity }));
+}
+
+/** Gives an activity to a worker, or releases its claim, unless the claim has changed since. */
+export function assignActivity(
+  store: InstanceStore,
+  assignment: Assignment,
+  entry: ClaimEntry,
+): void {
+  const { number, replaces, worker, wasLost } = assignment;
+  const pending = findPendingActivity(store, number);
+  if (pending === undefined || !store.isServed(pending.instance.address)) return;
+  const { activity, instance } = pending;
+  if ((activity.claim?.token ?? 0) !== replaces) return;
+  if (worker === undefined)
+    return void replaceActivity(store, pending, withoutClaim(activity, instance));
+  const claimed = withClaim(store, pending, entry, wasLost === true);
+  replaceActivity(store, pending, { ...claimed, claim: { ...claimed.claim!, worker } });
 }
 
 /** An activity that a step has invoked. Its instance may not be stored yet. */

@@ -1,11 +1,11 @@
 /**
- * Runs one activity that the leader has claimed. The events that the activity sends (its reports)
+ * Runs one claimed activity, on the leader or a worker. The events that it sends (its reports)
  * are proposed to the log in order, followed by its outcome. Each proposal is retried until it has
  * taken effect.
  */
 
 import type { AnyActorLogic, EventObject } from 'xstate';
-import type { LeaderContext } from '../../../actors/applying/leaderContext.js';
+import { supports } from '../../../actors/capabilities.js';
 import type { Cancel, Clock } from '../../../actors/time/clock.js';
 import { scheduleRetry } from '../../../actors/time/retry.js';
 import type { ErrorDescription } from '../../operations/admin/actorAdmin.js';
@@ -14,17 +14,20 @@ import { copyJson, type Extension, type Packed, pack } from '../packing/pack.js'
 import { plainDataExtension, withErrors } from '../packing/packExtensions.js';
 import { packError } from '../packing/packedState.js';
 import { limits } from '../sandbox/limits.js';
-import type { InstanceStore } from '../state/instanceStore.js';
+import { type Activity, parseAddress } from '../state/instance.js';
 import { type Delivery, unpackActivityInput } from '../stepResult.js';
+import { isTracing, type OpenSpan, startSpan } from '../tracing.js';
 import {
   type ActivityCall,
   type ActivityDefinition,
-  type ActivityWork,
   activityDefinitionOf,
+  logicNameOf,
   retryDelayMs,
 } from './activity.js';
-import { findPendingActivity, idempotencyKeyOf, type PendingActivity } from './activityClaims.js';
+import { type InvokedActivity, idempotencyKeyOf } from './activityClaims.js';
+import { runDetached } from './nodeActivityScope.js';
 import { runLogic } from './runLogic.js';
+import { storablePartsOf } from './storableParts.js';
 import type { ActivityReport, SettleCommand, SystemCommand } from './systemCommand.js';
 
 export type ActivityOutcome = { readonly output: unknown } | { readonly error: unknown };
@@ -42,8 +45,11 @@ export interface EndedAttempt {
 
 export interface RunOptions {
   readonly onAttemptEnded: (attempt: EndedAttempt) => void;
-  readonly leaderContext: LeaderContext<SystemCommand>;
-  readonly getStore: () => InstanceStore;
+  readonly clock: Clock;
+  /** Returns the log's version of the step semantics. */
+  readonly getRules: () => number;
+  /** Returns the latest known record of an activity, unless it has ended. */
+  readonly findActivity: (number: number) => Activity | undefined;
   /** Proposes an outcome or a report, and calls `onSettled` once it is applied or lost. */
   readonly propose: (command: SystemCommand, onSettled: () => void) => void;
   /** Set by a search. Returns whether it takes over the attempt, which otherwise runs as usual. */
@@ -51,11 +57,11 @@ export interface RunOptions {
 }
 
 export interface OfferedAttempt {
-  readonly pending: PendingActivity;
+  readonly pending: InvokedActivity;
   readonly logic: AnyActorLogic;
   readonly call: ActivityCall;
   readonly done: (outcome: ActivityOutcome) => void;
-  /** The server's clock. */
+  /** The clock of the server or the worker. */
   readonly clock: Clock;
 }
 
@@ -67,7 +73,7 @@ const reportsLengthMax = 1024 * 1024;
 export class ActivityRun {
   readonly token: number;
   readonly #options: RunOptions;
-  readonly #pending: PendingActivity;
+  readonly #pending: InvokedActivity;
   readonly #logic: AnyActorLogic | undefined;
   readonly #definition: ActivityDefinition | undefined;
   /** Aborts the current attempt. Undefined while no attempt is running. */
@@ -79,6 +85,7 @@ export class ActivityRun {
    */
   #localFailureCount = 0;
   #attemptStartMs = 0;
+  #span: OpenSpan | undefined;
   #sendToLogic: ((event: EventObject) => void) | undefined;
   readonly #reports: ActivityReport[] = [];
   #appliedReportCount = 0;
@@ -87,19 +94,19 @@ export class ActivityRun {
   #isStopped = false;
 
   /** `logic` is undefined if this version of the machine lacks the activity. */
-  constructor(options: RunOptions, pending: PendingActivity, logic: AnyActorLogic | undefined) {
+  constructor(options: RunOptions, pending: InvokedActivity, logic: AnyActorLogic | undefined) {
     this.#options = options;
     this.#pending = pending;
     this.#logic = logic;
     this.#definition = activityDefinitionOf(logic);
     this.token = pending.activity.claim!.token;
-    options.leaderContext.clock.defer(() => this.#runAttempt());
+    options.clock.defer(() => this.#runAttempt());
   }
 
   /** Passes an event to the `receive` listener of a `fromCallback` actor. */
   send(event: EventObject): void {
-    this.#options.leaderContext.clock.defer(
-      () => this.#abortController && this.#sendToLogic?.(event),
+    this.#options.clock.defer(
+      () => this.#abortController && this.#runUserCode(() => this.#sendToLogic?.(event)),
     );
   }
 
@@ -108,8 +115,9 @@ export class ActivityRun {
     this.#isStopped = true;
     this.#abortController = undefined;
     this.#cancelTimer?.();
+    this.#endSpan(reason);
     if (controller)
-      this.#options.leaderContext.clock.defer(() => controller.abort(new Error(reason)));
+      this.#options.clock.defer(() => this.#runUserCode(() => controller.abort(new Error(reason))));
   }
 
   /**
@@ -124,13 +132,30 @@ export class ActivityRun {
     return `activity ${this.#pending.activity.id} of ${this.#pending.instance.address}`;
   }
 
+  #runUserCode<T>(run: () => T): T {
+    const span = this.#span;
+    return runDetached(span === undefined ? run : () => span.activate(run), this.#displayName);
+  }
+
+  #startSpan({ id, attempt }: ActivityCall): void {
+    const { activity, instance } = this.#pending;
+    const name = `activity ${logicNameOf(activity.source)}`;
+    const attributes = { ...parseAddress(instance.address), id, attempt };
+    this.#span = runDetached(() => startSpan(name, activity.trace, attributes));
+  }
+
+  #endSpan(error: string | undefined): void {
+    this.#span?.end(error);
+    this.#span = undefined;
+  }
+
   #runAttempt(): void {
     if (this.#isStopped) return;
-    const { leaderContext } = this.#options;
+    const { clock, propose } = this.#options;
     const { activity, instance } = this.#pending;
     const controller = new AbortController();
     this.#abortController = controller;
-    this.#attemptStartMs = leaderContext.clock.monotonicMs();
+    this.#attemptStartMs = clock.monotonicMs();
     const done = (outcome: ActivityOutcome) =>
       this.#abortController === controller && this.#finish(outcome);
     if (this.#logic === undefined) {
@@ -138,13 +163,16 @@ export class ActivityRun {
     }
     const { interruptions = 0, number } = activity;
     if (interruptions >= (this.#definition?.interruptionsMax ?? limits.interruptionsMax)) {
-      const reason = `was interrupted ${interruptions} times by the loss of its leader`;
-      const error = new Error(`${this.#displayName} ${reason}; it may be crashing the server`);
+      const [lost, crashed] = activity.claim!.worker ? ['process', 'worker'] : ['leader', 'server'];
+      const reason = `was interrupted ${interruptions} times by the loss of its ${lost}`;
+      const error = new Error(`${this.#displayName} ${reason}; it may be crashing the ${crashed}`);
       const fields = { name: 'InterruptedError', code: 'ACTIVITY_INTERRUPTED' };
       return this.#finish({ error: Object.assign(error, fields) }, true);
     }
-    const relay = (delivery: Delivery) =>
-      this.#abortController === controller && this.#report('delivery', delivery);
+    // The user's code calls this, and the server must not go on in that code's async context.
+    const report = (kind: ActivityReport['kind'], value: unknown) =>
+      this.#abortController === controller && runDetached(() => this.#report(kind, value));
+    const relay = (delivery: Delivery) => report('delivery', delivery);
     const call: ActivityCall = {
       // Pass a copy, so that the activity cannot mutate the input in the replicated state.
       input:
@@ -156,40 +184,47 @@ export class ActivityRun {
       id: idempotencyKeyOf(activity, instance),
       attempt: (activity.attempt ?? 1) + this.#localFailureCount,
     };
-    const [pending, logic, { clock }] = [this.#pending, this.#logic, leaderContext];
+    const [pending, logic] = [this.#pending, this.#logic];
+    if (isTracing()) this.#startSpan(call);
     const isTakenOver = () =>
       this.#options.standIn?.({ pending, logic, call, done, clock }) === true;
     if (this.#definition === undefined) {
       // A callback or an observable may outlive many leaders without harming any.
       if (interruptions > 0) {
-        this.#cancelTimer = leaderContext.clock.schedule(limits.stableAttemptMs, () =>
-          leaderContext.propose({ kind: 'stable', number, token: this.token }),
+        this.#cancelTimer = clock.schedule(limits.stableAttemptMs, () =>
+          propose({ kind: 'stable', number, token: this.token }, () => {}),
         );
       }
       if (isTakenOver()) return;
-      this.#sendToLogic = runLogic(this.#logic, call, {
-        onReport: (kind, value) =>
-          this.#abortController === controller && this.#report(kind, value),
-        onDone: (output) => done({ output }),
-        onError: (error) => done({ error }),
-      });
+      this.#sendToLogic = this.#runUserCode(() =>
+        runLogic(logic, call, {
+          onReport: report,
+          onDone: (output) => runDetached(() => done({ output })),
+          onError: (error) => runDetached(() => done({ error })),
+        }),
+      );
       return;
     }
     const { work, timeoutMs } = this.#definition;
     if (timeoutMs !== undefined) {
-      this.#cancelTimer = leaderContext.clock.schedule(timeoutMs, () => {
+      this.#cancelTimer = clock.schedule(timeoutMs, () => {
         const error = new Error(`${this.#displayName} timed out after ${timeoutMs} ms`);
         this.#failAttempt(Object.assign(error, { name: 'TimeoutError', code: 'ACTIVITY_TIMEOUT' }));
       });
     }
-    if (!isTakenOver()) runWork(work, call, done);
+    if (isTakenOver()) return;
+    // Call `work` inside a promise, so that a synchronous throw is reported like a rejection.
+    this.#runUserCode(() => new Promise((resolve) => resolve(work(call)))).then(
+      (output) => done({ output }),
+      (error: unknown) => done({ error }),
+    );
   }
 
   /** Fails the current attempt, although the activity's function is still running. */
   #failAttempt(error: unknown): void {
     const controller = this.#abortController;
     this.#finish({ error });
-    controller?.abort(error);
+    this.#runUserCode(() => controller?.abort(error));
   }
 
   #report(kind: ActivityReport['kind'], value: unknown): void {
@@ -216,7 +251,7 @@ export class ActivityRun {
     this.#abortController = undefined;
     this.#cancelTimer?.();
     const { number, source, attempt = 1, failures = 0 } = this.#pending.activity;
-    const { hasActorSystems } = this.#options.getStore();
+    const hasActorSystems = supports(this.#options.getRules(), 'actorSystems');
     const delayMs =
       'error' in outcome && !isFinal
         ? retryDelayMs(
@@ -227,18 +262,17 @@ export class ActivityRun {
         : undefined;
     const thrown = 'error' in outcome ? outcome.error : undefined;
     const lastError = 'error' in outcome ? describeThrown(thrown) : undefined;
+    this.#endSpan(lastError?.message);
     this.#options.onAttemptEnded({
       address: this.#pending.instance.address,
       activity: source,
       attempt: attempt + this.#localFailureCount,
-      durationMs: this.#options.leaderContext.clock.monotonicMs() - this.#attemptStartMs,
+      durationMs: this.#options.clock.monotonicMs() - this.#attemptStartMs,
       failure: lastError && { thrown, message: lastError.message, retryInMs: delayMs },
     });
     if (delayMs !== undefined && !hasActorSystems) {
       this.#localFailureCount++;
-      this.#cancelTimer = this.#options.leaderContext.clock.schedule(delayMs, () =>
-        this.#runAttempt(),
-      );
+      this.#cancelTimer = this.#options.clock.schedule(delayMs, () => this.#runAttempt());
       return;
     }
     const fields =
@@ -249,9 +283,9 @@ export class ActivityRun {
     this.#proposeNext();
   }
 
-  #packOutcome(outcome: ActivityOutcome): Pick<SettleCommand, 'output' | 'error'> {
+  #packOutcome(outcome: ActivityOutcome): Pick<SettleCommand, 'output' | 'error' | 'unstorable'> {
     if ('error' in outcome) {
-      const { hasActorSystems } = this.#options.getStore();
+      const hasActorSystems = supports(this.#options.getRules(), 'actorSystems');
       return {
         error:
           hasActorSystems || this.#isPlainLogic
@@ -269,32 +303,35 @@ export class ActivityRun {
         ),
       };
     } catch (error) {
-      return { error: packError(error) };
+      // The work has succeeded, so the machine must not see an error. A log below feature level 6
+      // cannot fail the instance, and delivers the storable parts at once.
+      const output = storablePartsOf(outcome.output);
+      return { ...(output !== undefined && { output }), unstorable: describeThrown(error).message };
     }
   }
 
   #proposeNext(): void {
     const command = this.#isProposing || this.#isStopped ? undefined : this.#nextCommand();
     if (command === undefined) return;
-    const { leaderContext, getStore, propose } = this.#options;
+    const { clock, findActivity, propose } = this.#options;
     this.#isProposing = true;
     propose(command, () => {
       if (this.#isStopped) return;
       // Read the store to see whether the command took effect. The activity is not found there
       // while its shard is migrating.
-      const pending = findPendingActivity(getStore(), this.#pending.activity.number);
-      const count = (pending?.activity.claim?.reports ?? 0) - this.#appliedReportCount;
+      const activity = findActivity(this.#pending.activity.number);
+      const count = (activity?.claim?.reports ?? 0) - this.#appliedReportCount;
       const resume = () => {
         this.#isProposing = false;
         this.#proposeNext();
       };
       if (count <= 0) {
-        scheduleRetry(leaderContext.clock, 'proposal', resume);
+        scheduleRetry(clock, 'proposal', resume);
         return;
       }
       this.#reports.splice(0, count);
       this.#appliedReportCount += count;
-      leaderContext.clock.defer(resume);
+      clock.defer(resume);
     });
   }
 
@@ -310,15 +347,6 @@ export class ActivityRun {
     const { number } = this.#pending.activity;
     return { kind: 'report', number, token: this.token, after: this.#appliedReportCount, reports };
   }
-}
-
-/** Runs an activity's function, and calls `done` once, asynchronously. */
-function runWork(work: ActivityWork, call: ActivityCall, done: OfferedAttempt['done']): void {
-  // Call `work` inside a promise, so that a synchronous throw is reported like a rejection.
-  new Promise((resolve) => resolve(work(call))).then(
-    (output) => done({ output }),
-    (error: unknown) => done({ error }),
-  );
 }
 
 /** Encodes a value as JSON data. Throws if it is not serializable or exceeds `stateLengthMax`. */
@@ -349,7 +377,7 @@ function packThrown(thrown: unknown, keepsErrors: boolean): Packed {
 }
 
 /** Describes any thrown value in a few short texts. */
-function describeThrown(thrown: unknown): ErrorDescription {
+export function describeThrown(thrown: unknown): ErrorDescription {
   const textOf = (value: unknown) =>
     typeof value === 'string' ? value.slice(0, errorLengthMax) : undefined;
   try {

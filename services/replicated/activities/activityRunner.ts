@@ -4,35 +4,47 @@
  * (`reserve`). Otherwise the runner proposes a claim when the activity's turn has come.
  *
  * Each activity of each machine has a lane: a queue with its own concurrency limit. Activities that
- * hang therefore delay only their own lane.
+ * hang therefore delay only their own lane. An activity that a worker should run takes a slot of
+ * its lane too, and then goes to `workerDispatcher.ts`.
  */
 
 import type { AnyActorLogic, EventObject } from 'xstate';
 import type { Cancel } from '../../../actors/time/clock.js';
 import { backoffMs } from '../../../actors/time/retry.js';
+import { isPromiseLogic } from '../../../machines/xstateInternals.js';
 import { limits } from '../sandbox/limits.js';
 import { parseAddress } from '../state/instance.js';
 import { activityDefinitionOf } from './activity.js';
 import {
+  findClaimedActivity,
   findPendingActivity,
   type InvokedActivity,
   type PendingActivity,
 } from './activityClaims.js';
-import { ActivityRun, type RunOptions } from './activityRun.js';
+import { ActivityRun, describeThrown, type RunOptions } from './activityRun.js';
 import { OutcomeBatcher } from './outcomeBatcher.js';
+import type { SettleCommand } from './systemCommand.js';
+import { type DispatcherOptions, WorkerDispatcher } from './workerDispatcher.js';
 
 export type { ActivityOutcome } from './activityRun.js';
 
-export interface RunnerOptions extends Omit<RunOptions, 'propose'> {
+export interface RunnerOptions
+  extends Pick<RunOptions, 'onAttemptEnded' | 'standIn'>,
+    DispatcherOptions {
   /** Returns an activity's logic, or undefined if the active machine version lacks it. */
   readonly logicOf: (machine: string, source: string) => AnyActorLogic | undefined;
   /** Whether this server has the code of the active machines. Otherwise it starts nothing. */
   readonly hasCode: () => boolean;
-  readonly getLogTimeMs: () => number;
+  /** Whether this server also runs the activities with `workerOnly` while there is no worker. */
+  readonly replacesWorkers: boolean;
+  /** Whether this server is about to stop, and so starts no further attempt itself. */
+  readonly isDraining: () => boolean;
 }
 
 interface Lane {
   readonly concurrency: number;
+  /** Whether the logic is a promise, which ends by itself and needs no events from its parent. */
+  readonly isPromise: boolean;
   /** The activities that are waiting for a free concurrency slot, oldest first. */
   readonly waiting: Set<Task>;
   readonly active: Set<Task>;
@@ -44,6 +56,8 @@ interface Task {
   readonly number: number;
   readonly lane: Lane;
   run?: ActivityRun;
+  /** Set while the activity is left to workers: its attempt's token and start time. */
+  remote?: { startMs: number; token?: number; isReported?: true } | undefined;
   cancelDelay?: Cancel;
   inbox?: EventObject[];
 }
@@ -52,6 +66,7 @@ const claimsPerCommandMax = 256;
 const inboxLengthMax = 1_000;
 
 export class ActivityRunner {
+  readonly workers: WorkerDispatcher;
   readonly #options: RunnerOptions & RunOptions;
   readonly #outcomes: OutcomeBatcher;
   readonly #lanes = new Map<string | AnyActorLogic, Lane>();
@@ -65,7 +80,14 @@ export class ActivityRunner {
       command.kind === 'settle' && options.getStore().logsResults
         ? this.#outcomes.propose(command, onSettled)
         : options.leaderContext.propose(command, onSettled);
-    this.#options = { ...options, propose };
+    this.#options = {
+      ...options,
+      propose,
+      clock: options.leaderContext.clock,
+      getRules: () => options.getStore().rules,
+      findActivity: (number) => findPendingActivity(options.getStore(), number)?.activity,
+    };
+    this.workers = new WorkerDispatcher(options, () => this.#takeBackFromWorkers());
     options.getStore().activities.trackChanges();
     this.reconcile();
   }
@@ -79,10 +101,15 @@ export class ActivityRunner {
     for (const number of changedNumbers) {
       const pending = findPendingActivity(store, number);
       const task = this.#tasks.get(number);
+      if (pending?.activity.claim?.worker !== undefined) {
+        if (task?.run !== undefined) this.#remove(task, 'a worker has taken the activity over');
+        this.#leaveToWorkers(this.#tasks.get(number) ?? this.#add(pending), pending);
+        continue;
+      }
       if (task !== undefined) {
         const isClaimCurrent =
           task.run === undefined || task.run.token === pending?.activity.claim?.token;
-        if (pending !== undefined && isClaimCurrent) continue;
+        if (pending !== undefined && isClaimCurrent && !task.remote) continue;
         this.#remove(task, 'the activity was cancelled or has moved to another group');
       }
       if (pending === undefined) continue;
@@ -99,6 +126,7 @@ export class ActivityRunner {
   reserve(invoked: InvokedActivity, term: number): boolean {
     const { leaderContext, hasCode, getStore } = this.#options;
     if (term !== leaderContext.term || !hasCode()) return false;
+    if (this.#options.isDraining() || this.#needsWorker(invoked)) return false;
     const { waiting, active, reserved, concurrency } = this.#laneOf(invoked);
     for (const number of reserved) {
       if (number > getStore().lastNumber) break;
@@ -109,8 +137,67 @@ export class ActivityRunner {
     return true;
   }
 
+  #needsWorker(invoked: InvokedActivity): boolean {
+    if (this.workers.hasWorkerFor(invoked.instance.address)) return this.#laneOf(invoked).isPromise;
+    return (
+      !this.#options.replacesWorkers &&
+      activityDefinitionOf(this.#logicOf(invoked))?.workerOnly === true
+    );
+  }
+
+  #leaveToWorkers(task: Task, pending: PendingActivity): void {
+    const token = pending.activity.claim?.token;
+    task.cancelDelay?.();
+    task.lane.waiting.delete(task);
+    task.lane.active.add(task);
+    if (task.remote === undefined || task.remote.token !== token)
+      task.remote = { startMs: this.#options.clock.monotonicMs(), token };
+    this.workers.add(pending);
+  }
+
+  /** Queues the activities again that have waited in vain for a worker. */
+  #takeBackFromWorkers(): void {
+    for (const task of this.#tasks.values()) {
+      const pending = task.remote && findPendingActivity(this.#options.getStore(), task.number);
+      if (!pending || pending.activity.claim?.worker !== undefined || this.#needsWorker(pending))
+        continue;
+      this.#remove(task, 'its workers are gone');
+      this.#add(pending);
+    }
+    this.#proposeClaims();
+  }
+
+  /** Counts and logs a worker's attempt like one of this server. Call it before the outcome. */
+  onOutcome(outcome: SettleCommand): void {
+    const { getStore, onAttemptEnded, clock } = this.#options;
+    const remote = this.#tasks.get(outcome.number)?.remote;
+    const pending = remote && findClaimedActivity(getStore(), outcome);
+    if (!pending || remote.isReported) return;
+    remote.isReported = true;
+    const { retryInMs, error = outcome.lastError } = outcome;
+    const thrown: unknown = Object(error).$error ?? error;
+    onAttemptEnded({
+      address: pending.instance.address,
+      activity: pending.activity.source,
+      attempt: pending.activity.attempt ?? 1,
+      durationMs: clock.monotonicMs() - remote.startMs,
+      failure:
+        error === undefined
+          ? undefined
+          : { thrown, message: describeThrown(thrown).message, retryInMs },
+    });
+  }
+
+  /** Whether this server runs an attempt that will end by itself. */
+  get isBusy(): boolean {
+    return [...this.#lanes.values()].some(
+      ({ isPromise, active }) => isPromise && [...active].some(({ remote }) => !remote),
+    );
+  }
+
   #isClaimed({ activity }: PendingActivity): boolean {
-    return activity.claim?.term === this.#options.leaderContext.term;
+    const { claim } = activity;
+    return claim?.term === this.#options.leaderContext.term && claim.worker === undefined;
   }
 
   /** Starts an activity once this leader's claim on it has been applied. */
@@ -120,6 +207,8 @@ export class ActivityRunner {
     task.cancelDelay?.();
     task.lane.waiting.delete(task);
     task.lane.active.add(task);
+    if (task.remote) this.workers.remove(task.number);
+    task.remote = undefined;
     task.run = new ActivityRun(this.#options, pending, this.#logicOf(pending));
     for (const event of task.inbox?.splice(0) ?? []) task.run.send(event);
   }
@@ -135,13 +224,15 @@ export class ActivityRunner {
 
   /** The number of activities that have an attempt in progress. */
   get runningCount(): number {
-    return [...this.#lanes.values()].reduce((sum, { active }) => sum + active.size, 0);
+    const activeCount = [...this.#lanes.values()].reduce((sum, { active }) => sum + active.size, 0);
+    return activeCount - this.workers.waitingCount;
   }
 
   /** Aborts all running activities. Called when this server loses leadership. */
   stop(): void {
     this.#isStopped = true;
     this.#outcomes.clear();
+    this.workers.stop();
     this.#options.getStore().activities.stopTracking();
     for (const task of this.#tasks.values()) this.#remove(task, 'this server lost leadership');
   }
@@ -170,6 +261,7 @@ export class ActivityRunner {
     task.lane.active.delete(task);
     task.cancelDelay?.();
     task.run?.stop(reason);
+    if (task.remote) this.workers.remove(task.number);
   }
 
   #logicOf({ instance, activity }: InvokedActivity): AnyActorLogic | undefined {
@@ -188,6 +280,7 @@ export class ActivityRunner {
     const concurrency = definition?.concurrency ?? defaultConcurrency;
     const lane = this.#lanes.get(key) ?? {
       concurrency,
+      isPromise: isPromiseLogic(logic),
       waiting: new Set(),
       active: new Set(),
       reserved: new Set(),
@@ -204,9 +297,14 @@ export class ActivityRunner {
       const activeMax = Math.min(concurrency, active.size + claimsPerCommandMax);
       for (const task of waiting) {
         if (active.size + 1 > activeMax) break;
+        const pending = findPendingActivity(this.#options.getStore(), task.number);
+        if (pending !== undefined && this.#needsWorker(pending) && !this.#isClaimed(pending)) {
+          this.#leaveToWorkers(task, pending);
+          continue;
+        }
+        if (this.#options.isDraining()) break;
         waiting.delete(task);
         active.add(task);
-        const pending = findPendingActivity(this.#options.getStore(), task.number);
         if (pending !== undefined && this.#isClaimed(pending)) this.start(pending);
         else tasks.push(task);
       }
@@ -219,7 +317,8 @@ export class ActivityRunner {
     leaderContext.propose({ kind: 'claim', numbers, ...transfer }, () => {
       this.#isClaiming = false;
       for (const task of tasks) {
-        if (task.run !== undefined || this.#tasks.get(task.number) !== task) continue;
+        if (task.run !== undefined || task.remote || this.#tasks.get(task.number) !== task)
+          continue;
         // The claim was not applied: the proposal was lost, or the activity's shard is moving.
         task.lane.active.delete(task);
         this.#enqueueAfter(task, backoffMs('proposal'));

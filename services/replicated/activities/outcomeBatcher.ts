@@ -6,19 +6,21 @@ import type { SettleCommand, SystemCommand } from './systemCommand.js';
 /** A batch takes no further outcome once its JSON has this many characters. */
 const batchLengthMax = 256 * 1024;
 
+type Proposer = Pick<LeaderContext<SystemCommand>, 'clock' | 'propose'>;
+
 export class OutcomeBatcher {
-  readonly #leaderContext: LeaderContext<SystemCommand>;
+  readonly #proposer: Proposer;
   #outcomes: SettleCommand[] = [];
   #listeners: (() => void)[] = [];
   #length = 0;
 
-  constructor(leaderContext: LeaderContext<SystemCommand>) {
-    this.#leaderContext = leaderContext;
+  constructor(proposer: Proposer) {
+    this.#proposer = proposer;
   }
 
   /** Calls `onSettled` once the entry is applied or lost. It may have skipped the outcome. */
   propose(outcome: SettleCommand, onSettled: () => void): void {
-    if (this.#outcomes.push(outcome) === 1) this.#leaderContext.clock.defer(() => this.flush());
+    if (this.#outcomes.push(outcome) === 1) this.#proposer.clock.defer(() => this.flush());
     this.#listeners.push(onSettled);
     this.#length += JSON.stringify(outcome).length;
     if (this.#outcomes.length === commandLimits.eventsMax || this.#length >= batchLengthMax)
@@ -30,7 +32,7 @@ export class OutcomeBatcher {
     if (outcomes.length === 0) return;
     this.clear();
     const command = outcomes.length === 1 ? outcomes[0]! : { kind: 'settleAll' as const, outcomes };
-    this.#leaderContext.propose(command, () => {
+    this.#proposer.propose(command, () => {
       for (const listener of listeners) listener();
     });
   }

@@ -21,9 +21,18 @@ import {
 } from '../state/outbox.js';
 import type { Activation } from '../state/storedCharts.js';
 import type { Delivery } from '../stepResult.js';
+import {
+  type AssignCommand,
+  type Heartbeat,
+  isAssignment,
+  isHeartbeat,
+  workerLimits,
+} from './workerProtocol.js';
 
 export type SystemCommand =
   | ClaimCommand
+  | AssignCommand
+  | Heartbeat
   /** Resets an activity's count of interrupted attempts. It needs feature level 5. */
   | { readonly kind: 'stable'; readonly number: number; readonly token: number }
   | SettleCommand
@@ -129,6 +138,8 @@ export interface SettleCommand {
   readonly token: number;
   readonly output?: Packed;
   readonly error?: Packed;
+  /** Why `output` has only a part of the result. The instance then fails. It needs level 6. */
+  readonly unstorable?: string;
   /** The delay before the next attempt, in ms. If set, `output` and `error` are absent. */
   readonly retryInMs?: number;
   /** With `retryInMs`: why the attempt has failed. */
@@ -181,6 +192,13 @@ const parsers: {
     command.outcomes.every((outcome) => parsers.settle(Object(outcome)))
       ? command
       : undefined,
+  assign: (command) =>
+    Array.isArray(command.assignments) &&
+    command.assignments.length <= workerLimits.assignmentsMax &&
+    command.assignments.every(isAssignment)
+      ? command
+      : undefined,
+  heartbeat: (command) => (isHeartbeat(command) ? command : undefined),
   stable: (command) => (isCount(command.number) && isCount(command.token) ? command : undefined),
   report: (command) =>
     [command.number, command.token, command.after].every(isCount) && Array.isArray(command.reports)

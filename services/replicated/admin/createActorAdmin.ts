@@ -26,6 +26,7 @@ import {
   type RepairOutcome,
   type RepairRequest,
   type RepairResult,
+  type WorkerSummary,
 } from '../../operations/admin/actorAdmin.js';
 import type { RepairCommand } from '../activities/systemCommand.js';
 import { type ActorConnection, groupsOf } from '../changes/followChanges.js';
@@ -92,8 +93,8 @@ export function actorAdmin(connection: ActorConnection): ActorAdmin {
 
 /** How many repairs are in flight at a time. It is low, so that other clients are still served. */
 const repairsAtOnce = 64;
-/** How long a description waits for each group's messages, in ms. */
-const messagesTimeoutMs = 1_000;
+/** How long a read waits for each group's messages or workers, in ms. */
+const detailsTimeoutMs = 1_000;
 
 async function inspect<Q extends InspectQuery>(
   connection: ActorConnection,
@@ -133,7 +134,25 @@ async function summarizeMachines(connection: ActorConnection) {
     const troubledByState = inCondition('failed', 'retrying').byState;
     return { name, chart, total, byState, byStatus, byCondition, troubledByState };
   });
-  return { machines };
+  const workers = await listWorkers(connection);
+  return workers.length === 0 ? { machines } : { machines, workers };
+}
+
+/** A group that is down, or that runs an earlier release, contributes no workers. */
+async function listWorkers(connection: ActorConnection): Promise<readonly WorkerSummary[]> {
+  const read = (group: ActorConnection): Promise<readonly WorkerSummary[]> =>
+    group.query({ inspect: 'workers' } as never, { timeoutMs: detailsTimeoutMs }).then(
+      (reply) => reply?.inspected ?? [],
+      () => [],
+    );
+  const byId = new Map<string, WorkerSummary>();
+  for (const { id, running, isLost } of (
+    await Promise.all((await groupsOf(connection)).map(read))
+  ).flat()) {
+    const other = byId.get(id) ?? { running: 0, isLost };
+    byId.set(id, { id, running: running + other.running, isLost: isLost || other.isLost });
+  }
+  return [...byId.values()].sort((a, b) => (a.id < b.id ? -1 : 1));
 }
 
 /** Reads one group after the other. The cursor is `<position of the group>:<page>`. */
@@ -194,7 +213,7 @@ async function describe(connection: ActorConnection, instance: InstanceName) {
   const description = await inspect(connection, { inspect: 'describe', machine, key });
   if (description === null) return null;
   const query = { inspect: 'messages', address: addressOf(machine, key) } as const;
-  const options = { timeoutMs: messagesTimeoutMs };
+  const options = { timeoutMs: detailsTimeoutMs };
   const inOutboxes = await Promise.all(
     (await groupsOf(connection)).map((group) => inspect(group, query, options).catch(() => [])),
   );

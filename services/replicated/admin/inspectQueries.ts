@@ -163,6 +163,7 @@ function describeActivity(activity: Activity, isSuspended: boolean): ActivityDes
     source,
     ...(input !== undefined && JSON.stringify(input).length <= payloadLengthMax && { input }),
     phase: isSuspended ? 'suspended' : phase,
+    ...(claim?.worker !== undefined && !isSuspended && { worker: claim.worker }),
     attempt,
     failures,
     ...(uid !== undefined && { idempotencyKey: uid }),

@@ -8,7 +8,14 @@ import type { InstanceStore } from '../state/instanceStore.js';
 import type { Step } from '../stepRunner.js';
 
 /** The system commands that run none of the machines' code, apart from due timers and upgrades. */
-const kindsWithoutSteps = new Set<unknown>(['check', 'claim', 'delivered', 'stable']);
+const kindsWithoutSteps = new Set<unknown>([
+  'assign',
+  'heartbeat',
+  'check',
+  'claim',
+  'delivered',
+  'stable',
+]);
 /** How often a leader looks whether its machines have been loaded afresh, in ms. */
 const reloadPollMs = 10;
 

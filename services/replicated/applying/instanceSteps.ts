@@ -21,6 +21,7 @@ import {
 } from '../activities/systemCommand.js';
 import { type HistoryByMachine, HistoryRecorder } from '../admin/historyRecorder.js';
 import { holdDelivery } from '../admin/pausing.js';
+import type { TracedStep } from '../admin/stepSpans.js';
 import type { Change } from '../changes/changeRing.js';
 import {
   beginDraft,
@@ -30,7 +31,7 @@ import {
   stepDraft,
 } from '../evaluation/instanceDraft.js';
 import { LargeStates } from '../evaluation/largeStates.js';
-import { markFailed, restoreFailed } from '../failure.js';
+import { markFailed, restoreFailed, unstorableResult } from '../failure.js';
 import { InstanceViews } from '../instanceViews.js';
 import { statusAndValueOf } from '../listing/instanceSummary.js';
 import type { MachineRelease, Releases } from '../machineVersions.js';
@@ -82,6 +83,7 @@ import {
   StepTimeout,
   upgradeEvent,
 } from '../stepRunner.js';
+import { isTraceparent } from '../tracing.js';
 import { Upgrader } from '../upgrades/upgrader.js';
 import { BatchResultBuilder } from './batchResult.js';
 
@@ -96,6 +98,7 @@ export interface StepListener {
   onFailure(instance: Instance, error: Error): void;
   /** Called if a machine throws on an event or a message. */
   onRejection(address: string, event: Packed, error: Error): void;
+  onTracedStep(step: TracedStep): void;
   /** Called after a step that triggered plain function actions or sent events to activities. */
   onSideEffects(draft: Draft): void;
   /** Called if a rejected message cannot return, because its sender has ended. */
@@ -107,6 +110,8 @@ interface EventSource {
   readonly number: number;
   readonly activity?: Activity;
   readonly cause: HistoryCause;
+  /** Fails the instance instead of running the step. `retry` then delivers the event. */
+  readonly error?: Error | undefined;
 }
 
 const initEvent = { type: 'xstate.init' };
@@ -118,6 +123,10 @@ export class InstanceSteps extends InstanceViews {
   readonly history: HistoryRecorder | undefined;
   /** In the leader's rehearsal: the current entry, and whether a step should claim an activity. */
   claiming: { readonly entry: ClaimEntry; reserve(invoked: InvokedActivity): boolean } | undefined;
+  /** The `traceparent` of the current step's cause, which its activities and messages inherit. */
+  trace: string | undefined;
+  /** Whether a client has caused the current step, so that it can be told of a rejection. */
+  #isFromClient = false;
   readonly #releases: Releases;
   readonly #listener: StepListener;
   readonly #largeStates = new LargeStates();
@@ -163,7 +172,21 @@ export class InstanceSteps extends InstanceViews {
     this.store.work = 0;
     this.#outboxLengthMax = messageLimits.outboxLengthMax;
     this.#heldSinceMs = undefined;
+    this.setCause(undefined);
     this.messages.beginEntry();
+  }
+
+  /** Call it before the steps that a command, a message, an activity or a timer causes. */
+  setCause(trace: unknown, isFromClient = false): void {
+    this.trace = isTraceparent(trace) && this.store.logsResults ? trace : undefined;
+    this.#isFromClient = isFromClient;
+  }
+
+  #traceStep(address: string, cause: HistoryCause, event: Packed, result: Draft | Error): void {
+    const { trace } = this;
+    if (trace === undefined) return;
+    const outcome = result instanceof Error ? result : result.state.value;
+    this.#listener.onTracedStep({ trace, address, cause, event, outcome });
   }
 
   /** Applies an event, creating the instance if needed. An event that throws has no effect. */
@@ -262,7 +285,9 @@ export class InstanceSteps extends InstanceViews {
       const input =
         start.input === undefined ? undefined : { value: unpack(copyPacked(start.input), 'input') };
       try {
-        this.#store(this.#begin(address, input, this.#draftOptions(seedOf(index, address))));
+        const initial = this.#begin(address, input, this.#draftOptions(seedOf(index, address)));
+        this.#store(initial);
+        this.#traceStep(address, 'start', initEvent, initial);
       } catch (thrown) {
         this.#recordRejection(address, 'start', initEvent, thrown);
         throw thrown;
@@ -314,6 +339,7 @@ export class InstanceSteps extends InstanceViews {
     const catalog = this.catalog(command.release ?? 1);
     this.store.release ||= catalog.version;
     this.fireDueTimers(logTimeMs, limits.firedPerCommandMax);
+    this.setCause(command.trace, true);
     const { machine, key } = resolveAddress(command, catalog.machines);
     return addressOf(machine.name, key);
   }
@@ -493,7 +519,13 @@ export class InstanceSteps extends InstanceViews {
       outcome.error === undefined
         ? activityDelivery(activity, 'done', outcome.output)
         : activityDelivery(activity, 'error', outcome.error);
-    const source = { number: outcome.number, activity, cause: 'activity' } as const;
+    const { number, unstorable } = outcome;
+    const error =
+      typeof unstorable === 'string' && this.store.logsResults
+        ? unstorableResult(unstorable)
+        : undefined;
+    const source = { number, activity, cause: 'activity', error } as const;
+    this.setCause(activity.trace);
     this.#applyInternalEvent({ ...instance, activities }, delivery, source);
   }
 
@@ -523,6 +555,7 @@ export class InstanceSteps extends InstanceViews {
         ...pending.activity,
         claim,
       });
+      this.setCause(activity.trace);
       const source = { number: instance.version, cause: 'activity' } as const;
       const delivery =
         kind === 'delivery'
@@ -663,7 +696,12 @@ export class InstanceSteps extends InstanceViews {
     const delivery = { event: timer.event, to: timer.to };
     const timers = removeTimer(instance.timers, timer);
     const source = { number: timer.number, cause: 'timer' } as const;
-    if (this.#applyInternalEvent({ ...instance, timers }, delivery, source)) return true;
+    // A timer may fire on the way to another step, whose cause it does not share.
+    const [trace, isFromClient] = [this.trace, this.#isFromClient];
+    this.setCause(undefined);
+    const isApplied = this.#applyInternalEvent({ ...instance, timers }, delivery, source);
+    this.setCause(trace, isFromClient);
+    if (isApplied) return true;
     // Hold the later timers too, so that they keep their order.
     const heldUntilMs = this.logTimeMs + limits.timerHoldMs;
     const heldTimers = instance.timers.map((other) =>
@@ -692,6 +730,7 @@ export class InstanceSteps extends InstanceViews {
         this.#recordRejection(address, cause, event, thrown);
       throw thrown;
     }
+    this.#traceStep(address, cause, event, draft);
     if (instance === undefined)
       this.history?.record(address, 'start', { state: draft.initialState ?? draft.state });
     this.history?.record(address, cause, { event, state: draft.state, isIgnored: !draft.handled });
@@ -705,6 +744,7 @@ export class InstanceSteps extends InstanceViews {
     const isOpaque = Object(thrown) === thrown && !(thrown instanceof Error);
     const error = isOpaque ? new Error('the machine threw an object') : asError(thrown);
     this.#listener.onRejection(address, event, error);
+    this.#traceStep(address, cause, event, error);
     if (this.store.get(address) !== undefined)
       this.history?.record(address, cause, { event, error });
   }
@@ -819,15 +859,18 @@ export class InstanceSteps extends InstanceViews {
     // stop instead of rejecting the event.
     const release = this.release();
     try {
+      if (source.error !== undefined) throw source.error;
       const options = this.#draftOptions(seedOf(-number, address));
       const draft = this.#step(release, instance, delivery, options);
       if (!draft.isChanged) this.store.change({ ...instance, lastNumber });
       this.#store(draft);
+      this.#traceStep(address, cause, delivery.event, draft);
       this.history?.record(address, cause, { event: delivery.event, state: draft.state });
     } catch (thrown) {
       if (thrown === endOfRehearsal) throw thrown;
       if (this.#mustWait(thrown)) return false;
       const error = asError(thrown);
+      this.#traceStep(address, cause, delivery.event, error);
       const isFailure = this.store.rules > 1;
       const updatedInstance = isFailure
         ? markFailed(instance, { delivery, error, activity })
@@ -863,7 +906,12 @@ export class InstanceSteps extends InstanceViews {
   }
 
   #storeChange(draft: Draft): void {
-    const { address, text, timers, activities, lastNumber } = draft;
+    const { address, text, timers, lastNumber } = draft;
+    const { trace } = this;
+    const activities =
+      trace === undefined || draft.activities.length === 0
+        ? draft.activities
+        : draft.activities.map((it) => (it.number > this.store.lastNumber ? { ...it, trace } : it));
     if (this.store.timerCount + timers.length > limits.timersMax) {
       throw new Backpressure(`the limit of ${limits.timersMax} pending timers is reached`);
     }

@@ -69,6 +69,7 @@ import {
   type SendCommand,
   type SendResult,
 } from '../state/instanceCommand.js';
+import { activeTrace } from '../tracing.js';
 import { chartlessSnapshot, standInChart } from './chartlessSnapshot.js';
 import { withClusterTime } from './clusterTime.js';
 import { batcherOf, type EventBatcher } from './eventBatcher.js';
@@ -329,12 +330,22 @@ class InstanceProxy {
     if (batch.start !== undefined) return this.#executeWhenSupported(batch, {});
     return batch.events.length > 1
       ? this.#executeBatch(batch)
-      : this.#executeEvent(batch.events[0]!);
+      : this.#executeEvent(batch.events[0]!, undefined, { trace: batch.trace });
   }
 
-  #executeEvent(event: Packed, options?: CallOptions): Promise<InstanceResult> {
+  #executeEvent(
+    event: Packed,
+    options?: CallOptions,
+    trace: Pick<SendCommand, 'trace'> | undefined = activeTrace(),
+  ): Promise<InstanceResult> {
     const { hosted, key, release } = this.#options;
-    const command = { machine: hosted.name, key, event: event as never, release: release.version };
+    const command = {
+      machine: hosted.name,
+      key,
+      event: event as never,
+      release: release.version,
+      ...trace,
+    };
     const execute = () => this.#batcher.executeEvent(command, options);
     return execute().then(this.#updateClockOffset, (error) =>
       this.#retryUntilSupported(error, execute, options),
@@ -345,6 +356,7 @@ class InstanceProxy {
     const command: SendCommand = {
       kind: 'send',
       ...this.#instanceQuery(),
+      ...activeTrace(),
       ...batch,
       ...(id === undefined ? {} : { id }),
       release: this.#options.release.version,

@@ -14,8 +14,9 @@ import {
   type SendCommand,
   type SendResult,
 } from '../state/instanceCommand.js';
+import { activeTrace } from '../tracing.js';
 
-export type EventBatch = Pick<SendCommand, 'events' | 'start' | 'isDivisible'>;
+export type EventBatch = Pick<SendCommand, 'events' | 'start' | 'isDivisible' | 'trace'>;
 
 export interface SendQueueOptions {
   readonly address: string;
@@ -27,6 +28,7 @@ interface QueuedEvent {
   readonly event: EventObject;
   /** The packed event as JSON. Serializing it at once protects it from mutation by the caller. */
   readonly json: string;
+  readonly trace?: string;
 }
 
 /** No more events are added to a batch once its JSON has this many characters. */
@@ -58,7 +60,11 @@ export class SendQueue {
   /** Queues an event. Throws if it is not serializable, or if the queue is closed. */
   send(event: EventObject): void {
     if (this.#closeReason !== undefined) throw this.#closeReason;
-    this.#queuedEvents.push({ event, json: JSON.stringify(pack(event, 'event')) });
+    this.#queuedEvents.push({
+      event,
+      json: JSON.stringify(pack(event, 'event')),
+      ...activeTrace(),
+    });
     if (!this.#isSending) void this.#drain();
   }
 
@@ -88,6 +94,8 @@ export class SendQueue {
     for (let length = 0; count < countMax; count++) {
       length += this.#queuedEvents[count]!.json.length;
       if (length > batchLengthMax && count > 0) break;
+      // A command belongs to one trace.
+      if (this.#queuedEvents[count]!.trace !== this.#queuedEvents[0]!.trace) break;
     }
     return this.#queuedEvents.splice(0, count);
   }
@@ -99,6 +107,7 @@ export class SendQueue {
     try {
       const fields = {
         events,
+        ...(batch.length > 0 && { trace: batch[0]!.trace }),
         ...(start && { start }),
         ...(events.length > 1 && { isDivisible: true as const }),
       };

@@ -33,6 +33,9 @@ export type ReceiveFailure = UndeliveredEvent<'unhandled'>['reason'] | 'backpres
 export interface MessageReceivers {
   readonly store: InstanceStore;
   readonly logTimeMs: number;
+  /** The `traceparent` of the current step's cause. */
+  readonly trace: string | undefined;
+  setCause(trace: unknown): void;
   catalog(): Catalog;
   /** Applies a message's event, with the outbox counting as full at `outboxLengthMax`. */
   receive(address: string, event: Packed, outboxLengthMax: number): ReceiveFailure | undefined;
@@ -108,14 +111,16 @@ export class MessageDelivery {
     for (const message of messages) this.#sentMessages.push(message);
   }
 
-  /** Adds the fields that say when and to which actor a message is returned. */
+  /** Adds the fields that say when and to which actor a message is returned, and its trace. */
   #withReturnFields(message: Message, source: Pick<Message, 'senders' | 'returnUnhandled'>) {
     const { senders, returnUnhandled } = source;
+    const { trace } = this.#receivers;
     if (!this.#hasReliableBounces) return message;
     return {
       ...message,
       ...(Array.isArray(senders) && { senders }),
       ...(returnUnhandled === true && { returnUnhandled }),
+      ...(trace !== undefined && { trace }),
     };
   }
 
@@ -216,6 +221,7 @@ export class MessageDelivery {
       if (isHeld) this.#deliveredCount++;
       return isHeld;
     }
+    this.#receivers.setCause(message.trace);
     let isDelivered: boolean;
     if (message.isBounce !== true) isDelivered = this.#deliverEvent(message);
     else if (this.#hasReliableBounces) isDelivered = this.#deliverBounce(message);

@@ -42,9 +42,16 @@ export interface Activity {
   readonly number: number;
   /**
    * Set once a leader has claimed the activity: that leader's term, its fencing token, and how many
-   * of the activity's events have been applied.
+   * of the activity's events have been applied. A claim for a `worker` outlives its term.
    */
-  readonly claim?: { readonly term: number; readonly token: number; readonly reports?: number };
+  readonly claim?: {
+    readonly term: number;
+    readonly token: number;
+    readonly reports?: number;
+    readonly worker?: string;
+  };
+  /** The `traceparent` of the call that has caused the activity; see `../tracing.ts`. */
+  readonly trace?: string;
   /** The activity's idempotency key. Both `uid` and `attempt` are absent until it first runs. */
   readonly uid?: string;
   readonly attempt?: number;
@@ -54,7 +61,7 @@ export interface Activity {
   readonly lastError?: ErrorDescription;
   /** The log time before which the next attempt does not start, in ms. */
   readonly notBeforeMs?: number;
-  /** The number of attempts that ended because their leader crashed or was replaced. */
+  /** The number of attempts that ended because their leader or their worker was lost. */
   readonly interruptions?: number;
   /** The digest of a long `input`; see {@link payloadDigestOf}. */
   readonly payloadDigest?: string;
@@ -94,6 +101,8 @@ export interface Message {
   readonly senders?: readonly number[];
   /** Set if the message must be returned if no transition takes it. */
   readonly returnUnhandled?: true;
+  /** The `traceparent` of the call that has caused the message. */
+  readonly trace?: string;
 }
 
 /** A message that has reached a paused instance at the log time `atMs`. */

@@ -14,6 +14,8 @@ export interface InstanceCommand {
   readonly event: EventObject;
   /** The sender's version of the machines. The first command in a log sets the log's version. */
   readonly release?: number;
+  /** The caller's W3C `traceparent`. It is ignored below feature level 6. */
+  readonly trace?: string;
 }
 
 /**
@@ -36,6 +38,7 @@ export interface SendCommand {
    * than there are events, and the sender resends the rest.
    */
   readonly isDivisible?: true;
+  readonly trace?: string;
   readonly release?: number;
 }
 

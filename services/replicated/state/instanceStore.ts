@@ -9,6 +9,7 @@ import { pushAll } from '../../../machines/arrays.js';
 import { limits } from '../sandbox/limits.js';
 import { Histories, type StoredHistory } from './histories.js';
 import {
+  type Activity,
   addDigests,
   createInstance,
   emptyDigest,
@@ -512,6 +513,11 @@ export class ActivityIndex {
   /** The activities that began, changed or ended since the last `takeChanges`. Leader only. */
   #changedNumbers: number[] | undefined;
 
+  /** The numbers of the activities that each worker holds. */
+  readonly byWorker = new Map<string, Set<number>>();
+  /** The workers whose activities have changed. The reader clears the set. */
+  readonly changedWorkers = new Set<string>();
+
   readonly #fallback: ((number: number) => string | undefined) | undefined;
 
   /** `fallback` finds the activities that were pending before this index was created. */
@@ -552,11 +558,21 @@ export class ActivityIndex {
       return;
     for (const activity of missingFrom(newActivities, oldActivities)) {
       this.#addresses.delete(activity.number);
+      this.#setHeld(activity, false);
       this.#changedNumbers?.push(activity.number);
     }
     for (const activity of missingFrom(oldActivities, newActivities)) {
       this.#addresses.set(activity.number, after!.address);
+      this.#setHeld(activity, true);
       this.#changedNumbers?.push(activity.number);
     }
+  }
+
+  #setHeld({ number, claim }: Activity, isHeld: boolean): void {
+    if (claim?.worker === undefined) return;
+    const numbers = this.byWorker.get(claim.worker) ?? new Set();
+    if (isHeld) this.byWorker.set(claim.worker, numbers.add(number));
+    else if (numbers.delete(number) && numbers.size === 0) this.byWorker.delete(claim.worker);
+    this.changedWorkers.add(claim.worker);
   }
 }

@@ -19,6 +19,7 @@ import {
   type SendCommand,
   type SendResult,
 } from '../../state/instanceCommand.js';
+import { activeTrace } from '../../tracing.js';
 import { badRequest, RejectedRequest } from '../clientError.js';
 import { decodeEvent, decodeValue } from '../parseRequest.js';
 import {
@@ -113,7 +114,15 @@ export class ActorService {
     // The prefix keeps a client's ids from colliding with those of other users or of server code.
     const id = `web/${scopeOf(caller.userId)}/${request.id}`;
     const release = this.#machines.version;
-    const command: SendCommand = { kind: 'send', machine, key, events, id, release };
+    const command: SendCommand = {
+      kind: 'send',
+      machine,
+      key,
+      events,
+      id,
+      release,
+      ...activeTrace(),
+    };
     const result = await this.#execute(start ? { ...command, start } : command, access, signal);
     this.#clockOffsetMs = result.at - this.#clock.wallMs();
     const outcomes = result.outcomes.map((outcome): Outcome => {

@@ -7,7 +7,10 @@
  */
 import type { JSX } from 'preact';
 import { useEffect, useMemo } from 'preact/hooks';
-import type { MachineSummary } from '../../../../services/operations/admin/actorAdmin.js';
+import type {
+  MachineSummary,
+  WorkerSummary,
+} from '../../../../services/operations/admin/actorAdmin.js';
 import { AdminHttpError } from '../../../../services/operations/admin/httpAdmin.js';
 import { Scroller } from '../../../components/panels.js';
 import { ThemeButton } from '../../../components/parts.js';
@@ -63,6 +66,7 @@ export function Console({ selection }: { readonly selection: Selection }): JSX.E
       {machine && (
         <main class={error ? 'stale' : ''}>
           <div class="machines">
+            {value?.workers && <WorkersCard workers={value.workers} />}
             {machines.map((item) => (
               <MachineCard key={item.name} machine={item} selection={current} />
             ))}
@@ -85,6 +89,26 @@ function problemText(error: Error): string {
   if (!(error instanceof AdminHttpError)) return 'The server does not respond.';
   if (error.status !== 404) return error.message;
   return 'This server has no console: it needs --machines, or the live view’s option actors.';
+}
+
+function WorkersCard({ workers }: { readonly workers: readonly WorkerSummary[] }): JSX.Element {
+  return (
+    <section class="card workers" aria-label="Workers">
+      <h2>
+        <b class="title">Workers</b>
+        <span>{countText(workers.filter(({ isLost }) => !isLost).length)} connected</span>
+      </h2>
+      {workers.map(({ id, running, isLost }) => (
+        <p key={id}>
+          <span class="mono">{id}</span>
+          {isLost && <span class="tag failed">lost</span>}
+          <span class="muted">
+            {countText(running)} {isLost ? 'waiting' : 'running'}
+          </span>
+        </p>
+      ))}
+    </section>
+  );
 }
 
 function MachineCard(props: { machine: MachineSummary; selection: Selection }): JSX.Element {

@@ -107,9 +107,9 @@ type Row = readonly [name: string, text: ComponentChildren];
 function PendingWork(instance: InstanceDescription): JSX.Element {
   const { activities, timers, children, messages } = instance;
   const lists: Readonly<Record<string, readonly Row[]>> = {
-    Activities: activities.map(({ source, phase, attempt, nextRetryAtMs, lastError }) => [
+    Activities: activities.map(({ source, phase, attempt, nextRetryAtMs, lastError, worker }) => [
       source,
-      `${phase}, attempt ${attempt}` +
+      `${phase}${worker === undefined ? '' : ` on ${worker}`}, attempt ${attempt}` +
         (nextRetryAtMs === undefined ? '' : `, next at ${timeText(nextRetryAtMs)}`) +
         (lastError === undefined ? '' : `: ${lastError.message}`),
     ]),

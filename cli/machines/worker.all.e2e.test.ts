@@ -1,0 +1,95 @@
+import { expect, it } from 'vitest';
+import { createActor, toPromise } from 'xstate';
+import { eventually } from '../../properties/testSupport/eventually.js';
+import { connect } from '../../services/machineServer/client/nodeConnect.js';
+import {
+  patient,
+  stoppedLater,
+} from '../../services/machineServer/testSupport/localServer.fixture.js';
+import { machineCluster } from '../testSupport/machineCluster.fixture.js';
+import { outputOf } from '../testSupport/processes.fixture.js';
+import { projectWith } from '../testSupport/project.fixture.js';
+
+const source = `
+import { once } from 'node:events';
+import { activity, replicate } from 'raftchart';
+import { assign, setup } from 'xstate';
+const work = activity(async ({ input, attempt }) => {
+  console.log('running', input);
+  if (input === 'careless') void Promise.reject(new Error('analytics is down'));
+  if (input === 'heavy') for (const end = Date.now() + 5000; Date.now() < end; );
+  if (input === 'fatal' && attempt === 1) process.exit(7);
+  if (input === 'slow' && attempt === 1) await once(process, 'SIGTERM');
+  return { attempt, command: process.argv[2] };
+});
+const job = setup({ actors: { work } }).createMachine({
+  context: ({ input }) => input,
+  output: ({ context }) => context.result,
+  initial: 'working',
+  states: {
+    working: {
+      invoke: {
+        src: 'work',
+        input: ({ context }) => context.kind,
+        onDone: { target: 'done', actions: assign({ result: ({ event }) => event.output }) },
+      },
+    },
+    done: { type: 'final' },
+  },
+});
+export const machines = replicate({ job });
+export const access = { authorize: () => true };
+`;
+
+it('heavy, crashing and careless activities cause no election, and lose nothing', async () => {
+  const project = projectWith({ 'machines.js': source });
+  // The longest election timeout is 4 s, which the heavy activity exceeds.
+  const env = { RAFTCHART_ELECTION_TIMEOUT_MS: '2000', RAFTCHART_DRAIN_MS: '60000' };
+  const { layout, runs } = await machineCluster(project, 1, { env });
+  const client = stoppedLater(await connect(layout.raftAddresses, patient));
+  const run = async (kind: string, key = kind) => {
+    await client.actor('job', key).start({ input: { kind }, ...patient });
+    return toPromise(createActor(client.actor('job', key)).start());
+  };
+  const startWorker = async (leaseMs: number) => {
+    const flags = [
+      `--servers=${layout.members.join()}`,
+      `--lease-ms=${leaseMs}`,
+      '--drain-ms=60000',
+    ];
+    const worker = project.run('worker', 'machines.js', ...flags);
+    await worker.printed(/runs the activities/u);
+    return worker;
+  };
+  const log = () => runs.map((server) => server.output()).join('');
+  const terms = () => new Set(log().match(/leader in term \d+/gu));
+
+  expect(await run('careless')).toEqual({ attempt: 1, command: 'serve' });
+  await eventually(() =>
+    expect(log()).toMatch(/of job\/careless did not await .*analytics is down/u),
+  );
+  const termsBefore = terms();
+  expect(termsBefore.size).toBeGreaterThan(0);
+
+  const doomed = await startWorker(4_000);
+  const fatal = run('fatal');
+  await outputOf(doomed, 7);
+  const worker = await startWorker(60_000);
+  expect(await run('heavy')).toMatchObject({ command: 'worker' });
+  expect(await fatal).toEqual({ attempt: 2, command: 'worker' });
+  expect(terms()).toEqual(termsBefore);
+
+  // SIGTERM lets the attempt end, first on the worker and then on the leader.
+  for (const [command, processes] of [
+    ['worker', [worker]],
+    ['serve', runs],
+  ] as const) {
+    const slow = run('slow', command);
+    const busy = await eventually(
+      () => processes.find((it) => it.output().includes('running slow')) ?? expect.fail(),
+    );
+    busy.signal('SIGTERM');
+    expect(await slow).toEqual({ attempt: 1, command });
+    await outputOf(busy);
+  }
+});

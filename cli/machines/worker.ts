@@ -1,0 +1,49 @@
+/** `raftchart worker`: runs a module's activities until the process gets a signal. */
+import { once } from 'node:events';
+import { RaftError } from '../../actors/raftError.js';
+import { tlsFiles } from '../../actors/transport/tcp/nodeTls.js';
+import type { MachinesClient } from '../../services/machineServer/client/machinesClient.js';
+import { connect } from '../../services/machineServer/client/nodeConnect.js';
+import {
+  startWorker,
+  validateWorkerOptions,
+} from '../../services/machineServer/client/nodeWorker.js';
+import { logStrayRejections } from '../../services/replicated/activities/nodeActivityScope.js';
+import { badInput, throwAsCliError } from '../cliError.js';
+import { readTokenFile, tlsPathsOf } from '../cluster/config/securityOptions.js';
+import { StopSignals } from '../terminal/stopSignals.js';
+import { loadMachinesModule } from './machinesModule.js';
+import type { WorkerFlags } from './workerCommand.js';
+
+export async function runWorker(file: string, flags: WorkerFlags): Promise<void> {
+  try {
+    validateWorkerOptions(flags);
+  } catch (error) {
+    throw badInput(`--${(error as Error).message.replace('Ms:', '-ms:')}`, error);
+  }
+  logStrayRejections(console.error);
+  const { machines } = await loadMachinesModule(file);
+  const signalled = once(new StopSignals().signal, 'abort').then(() => undefined);
+  const client = await Promise.race([signalled, connectWhenUp(flags).catch(throwAsCliError)]);
+  if (client === undefined) return;
+  const worker = startWorker(machines, client, flags);
+  void worker.ready.then(() => console.log(`worker ${worker.id} runs the activities of ${file}`));
+  await signalled;
+  await worker.stop();
+  await client.stop();
+}
+
+/** A worker may start before its cluster, so only a refusal ends the attempts. */
+async function connectWhenUp(flags: WorkerFlags): Promise<MachinesClient> {
+  const { servers, cluster, plainTextBeyondLoopback } = flags;
+  const [paths, token] = [tlsPathsOf(flags), readTokenFile(flags.clientTokenFile)];
+  const options = { cluster, plainTextBeyondLoopback, token, tls: paths && tlsFiles(paths) };
+  for (;;) {
+    try {
+      return await connect(servers, options);
+    } catch (error) {
+      if (!(error instanceof RaftError)) throw error;
+      console.error(`${error.message}; trying again`);
+    }
+  }
+}

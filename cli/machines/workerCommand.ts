@@ -1,0 +1,50 @@
+/** Defines `raftchart worker`. */
+import type { Command } from 'commander';
+import type { Actions } from '../actions.js';
+import {
+  addClientProtection,
+  assertClientTls,
+  type ProtectionOptions,
+} from '../cluster/config/securityOptions.js';
+import { countValue, drainMsValue } from '../optionValues.js';
+
+export interface WorkerFlags extends ProtectionOptions {
+  readonly servers: string;
+  readonly cluster?: string;
+  readonly concurrency?: number;
+  readonly leaseMs?: number;
+  readonly drainMs: number;
+}
+
+export function addWorker(raftchart: Command, actions: Actions): void {
+  const worker = raftchart
+    .command('worker')
+    .argument('<module>', 'the module of the servers, such as ./machines.ts')
+    .description('run the activities of a module for a cluster, instead of its leaders')
+    .option(
+      '--servers <list>',
+      'some addresses from --servers of serve, or that of dev',
+      '127.0.0.1:7300',
+    )
+    .option('--cluster <name>', 'name of the cluster; default: main with TLS, and otherwise any')
+    .option(
+      '--concurrency <number>',
+      'the most attempts at a time for each group; default: 64',
+      countValue,
+    )
+    .option(
+      '--lease-ms <ms>',
+      'after this long a silence, other workers take over; default: 15000',
+      countValue,
+    )
+    .option(
+      '--drain-ms <ms>',
+      'when stopping, wait up to this long for activities',
+      drainMsValue,
+      5_000,
+    );
+  addClientProtection(worker).action((module: string, options: WorkerFlags, command: Command) => {
+    assertClientTls(options, command);
+    return actions.runWorker(module, options);
+  });
+}

@@ -1,0 +1,170 @@
+/** A worker's part in one group; see `workerProtocol.ts`. It uses callbacks, for the simulator. */
+import type { AnyActorLogic } from 'xstate';
+import { capabilities } from '../../../actors/capabilities.js';
+import type { Cancel } from '../../../actors/time/clock.js';
+import { scheduleRetry } from '../../../actors/time/retry.js';
+import type { Releases } from '../machineVersions.js';
+import { withBufferPaths } from '../packing/bufferPaths.js';
+import { childLogicsOf, isMachine } from '../packing/childLogic.js';
+import { toStored } from '../state/commandCodec.js';
+import { type Activity, parseAddress } from '../state/instance.js';
+import { ActivityRun, type RunOptions } from './activityRun.js';
+import { OutcomeBatcher } from './outcomeBatcher.js';
+import type { SystemCommand } from './systemCommand.js';
+import {
+  type ClaimChanges,
+  type ClaimsQuery,
+  type Heartbeat,
+  heartbeatMsOf,
+} from './workerProtocol.js';
+
+/** The connection to a group. A callback gets undefined if its request has failed. */
+export interface WorkerPort {
+  execute(command: object, done: (result: { readonly version?: number } | undefined) => void): void;
+  /** Does not call `done` after it is cancelled. */
+  watch(query: ClaimsQuery, done: (changes: ClaimChanges | undefined) => void): Cancel;
+}
+
+export interface GroupWorkerOptions
+  extends Pick<RunOptions, 'clock' | 'onAttemptEnded' | 'standIn'>,
+    Pick<Heartbeat, 'worker' | 'concurrency' | 'leaseMs'> {
+  readonly releases: Releases;
+  readonly port: WorkerPort;
+}
+
+export class GroupWorker {
+  readonly #options: GroupWorkerOptions;
+  readonly #runOptions: RunOptions;
+  readonly #attempts = new Map<number, { activity: Activity; readonly run: ActivityRun }>();
+  #heartbeat: Heartbeat;
+  #version = 0;
+  #cancelHeartbeat: Cancel | undefined;
+  #cancelWatch: Cancel | undefined;
+  #onDrained: (() => void) | undefined;
+  #isStopped = false;
+
+  constructor(options: GroupWorkerOptions) {
+    const { worker, concurrency, leaseMs, releases, clock } = options;
+    const [release, activities] = [releases.newest.version, activityNamesOf(releases)];
+    const propose = (command: SystemCommand, done?: (isApplied: boolean) => void): void =>
+      this.#execute(command, (result) => done?.(result !== undefined));
+    const outcomes = new OutcomeBatcher({ clock, propose });
+    this.#options = options;
+    this.#heartbeat = { kind: 'heartbeat', worker, release, activities, concurrency, leaseMs };
+    this.#runOptions = {
+      ...options,
+      getRules: () => capabilities.loggedResults,
+      findActivity: (number) => this.#attempts.get(number)?.activity,
+      propose: (command, done) =>
+        command.kind === 'settle' ? outcomes.propose(command, done) : propose(command, done),
+    };
+    this.#sendHeartbeats();
+  }
+
+  /** Asks for no more work. Calls `done` once the outcomes of all attempts are in the log. */
+  drain(done: () => void): void {
+    this.#heartbeat = { ...this.#heartbeat, concurrency: 0 };
+    if (this.#attempts.size === 0) return done();
+    this.#onDrained = done;
+    this.#execute(this.#heartbeat, () => {});
+  }
+
+  /** Stops, and gives the remaining claims back, so that they need not wait for the lease. */
+  leave(done: () => void): void {
+    this.stop();
+    this.#execute({ ...this.#heartbeat, hasLeft: true }, () => done());
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#cancelHeartbeat?.();
+    this.#cancelWatch?.();
+    this.#abortAll('this worker stopped');
+  }
+
+  #execute(command: SystemCommand, done: Parameters<WorkerPort['execute']>[1]): void {
+    this.#options.port.execute(withBufferPaths(toStored(command)), done);
+  }
+
+  #abortAll(reason: string): void {
+    for (const { run } of this.#attempts.values()) run.stop(reason);
+    this.#attempts.clear();
+  }
+
+  #sendHeartbeats(): void {
+    const knownVersion = this.#version;
+    this.#execute(this.#heartbeat, (result) => {
+      if (this.#isStopped) return;
+      this.#cancelHeartbeat = this.#options.clock.schedule(heartbeatMsOf(this.#heartbeat), () =>
+        this.#sendHeartbeats(),
+      );
+      if (result?.version === undefined) return;
+      // The version falls only if the group was reset or restored, which voids all claims.
+      if (this.#cancelWatch !== undefined && result.version >= knownVersion) return;
+      this.#cancelWatch?.();
+      this.#abortAll('its group was reset');
+      this.#version = result.version;
+      this.#watchClaims();
+    });
+  }
+
+  #watchClaims(): void {
+    const { worker, port, clock } = this.#options;
+    const known = [...this.#attempts.values()].map(
+      ({ activity: { number, claim } }) => [number, claim!.token, claim!.reports ?? 0] as const,
+    );
+    this.#cancelWatch = port.watch({ claimsOf: worker, after: this.#version, known }, (changes) => {
+      if (changes === undefined) {
+        this.#cancelWatch = scheduleRetry(clock, 'proposal', () => this.#watchClaims());
+        return;
+      }
+      this.#apply(changes);
+      this.#watchClaims();
+      const onDrained = this.#onDrained;
+      if (onDrained === undefined || this.#attempts.size > 0) return;
+      this.#onDrained = undefined;
+      onDrained();
+    });
+  }
+
+  #apply({ version, release, changed, ended }: ClaimChanges): void {
+    const reason = 'the activity was cancelled, or another process has taken it over';
+    this.#version = version;
+    for (const number of ended) {
+      this.#attempts.get(number)?.run.stop(reason);
+      this.#attempts.delete(number);
+    }
+    for (const { address, activity } of changed) {
+      const attempt = this.#attempts.get(activity.number);
+      if (attempt?.run.token === activity.claim!.token) {
+        attempt.activity = activity;
+        continue;
+      }
+      attempt?.run.stop(reason);
+      const { releases } = this.#options;
+      const logic = [releases.codeFor(release), ...releases.all()]
+        .map(({ machines }) =>
+          machines.get(parseAddress(address).machine)?.activityLogic(activity.source),
+        )
+        .find(Boolean);
+      const run = new ActivityRun(this.#runOptions, { instance: { address }, activity }, logic);
+      this.#attempts.set(activity.number, { activity, run });
+    }
+  }
+}
+
+function activityNamesOf(releases: Releases): Heartbeat['activities'] {
+  const byMachine = new Map<string, readonly string[]>();
+  for (const [machine, { chart }] of releases.all().flatMap(({ machines }) => [...machines])) {
+    const names = new Set(byMachine.get(machine));
+    const logics = new Set<AnyActorLogic | undefined>([chart.original]);
+    for (const parent of logics) {
+      for (const [name, logic] of isMachine(parent) ? childLogicsOf(parent) : []) {
+        if (isMachine(logic)) logics.add(logic);
+        else names.add(name);
+      }
+    }
+    byMachine.set(machine, [...names]);
+  }
+  return Object.fromEntries(byMachine);
+}

@@ -1,0 +1,48 @@
+/**
+ * The async context of side effects. A log entry is applied in the context of whichever request
+ * has woken the server, so the user's code must leave that context before it runs.
+ *
+ * This file also loads in browsers, which have no such context.
+ */
+import type { AsyncLocalStorage } from 'node:async_hooks';
+import { oneLine } from '../../../actors/sanitizeText.js';
+
+const hooks =
+  typeof process === 'undefined' ? undefined : process.getBuiltinModule?.('node:async_hooks');
+/** The context in which the package was loaded. */
+const root = hooks && new hooks.AsyncResource('raftchart.root');
+
+/** The symbol is registered, because a command may load a module that has its own raftchart. */
+const ownersKey = Symbol.for('raftchart.effectOwners');
+const globals = globalThis as { [ownersKey]?: AsyncLocalStorage<string> };
+
+/** Calls `run` outside any caller's context. `owner` names the user's code that it runs, if any. */
+export function runDetached<T>(run: () => T, owner?: string): T {
+  if (root === undefined) return run();
+  const owners = globals[ownersKey];
+  // Each call has a resource of its own, because `enterWith` writes to the current one.
+  const scope = root.runInAsyncScope(() => new hooks!.AsyncResource('raftchart.effect'));
+  return scope.runInAsyncScope(owners && owner ? () => owners.run(owner, run) : run);
+}
+
+/**
+ * Logs the unhandled rejections of activities and actions, which then do not end the process. Any
+ * other one is treated as before. Only the first call in a process has an effect.
+ */
+export function logStrayRejections(log: (line: string) => void): void {
+  if (globals[ownersKey] !== undefined) return;
+  const owners = (globals[ownersKey] = new hooks!.AsyncLocalStorage<string>());
+  // Node calls this listener in the context of the rejected promise.
+  process.on('unhandledRejection', (reason) => {
+    const owner = owners.getStore();
+    if (owner === undefined) {
+      if (process.listenerCount('unhandledRejection') === 1) throw reason;
+      return;
+    }
+    const lines = process
+      .getBuiltinModule('node:util')
+      .inspect(reason, { depth: 0 })
+      .split(/\n\s*/u, 3);
+    log(oneLine(`${owner} did not await a promise that rejected: ${lines.join('; ')}`, 2_000));
+  });
+}

@@ -1,0 +1,34 @@
+import { expect, it } from 'vitest';
+import { unpack } from '../packing/pack.js';
+import { retryDelayMs } from './activity.js';
+import { storablePartsOf } from './storableParts.js';
+
+it('the storable parts of a result are its data, without cycles and the insides of classes', () => {
+  class Row {
+    id = 7;
+    pool = { password: 'secret' };
+  }
+  const result: Record<string, unknown> = {
+    rows: [new Row()],
+    links: new Map([['self', new URL('https://shop.example/7')]]),
+    at: new Date(5),
+    nothing: null,
+    broken: { toJSON: () => JSON.parse('{') },
+  };
+  result['self'] = result;
+  expect(unpack(storablePartsOf(result), '')).toEqual({
+    rows: [{ id: 7 }],
+    links: new Map([['self', 'https://shop.example/7']]),
+    at: new Date(5),
+    nothing: null,
+  });
+});
+
+it('an error sets the delay of the next attempt, but grants no further attempt', () => {
+  const retry = { attempts: 2, delayMs: 10, delayMsMax: 20 };
+  const delays = [90_000, 0, Number.NaN, -1, '5'].map((retryAfterMs) =>
+    retryDelayMs(retry, 1, { retryAfterMs }),
+  );
+  expect(delays).toEqual([90_000, 0, 10, 10, 10]);
+  expect(retryDelayMs(retry, 2, { retryAfterMs: 5 })).toBeUndefined();
+});

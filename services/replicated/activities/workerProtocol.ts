@@ -1,0 +1,102 @@
+/**
+ * Workers: processes that run activities, so that heavy or crashing work cannot disturb a server.
+ *
+ * A worker is a client of each group (`groupWorker.ts`). Its heartbeats go through the log, so
+ * every server knows it (`workerFeed.ts`), and they renew a lease that the leader keeps
+ * (`workerDispatcher.ts`). The leader assigns an activity by a claim that names the worker. The
+ * worker watches its claims on any server, aborts an attempt whose claim has gone, and sends the
+ * same outcome as a leader would. Workers need feature level 6.
+ *
+ * Invariants:
+ * - Only the claims are replicated state. Leases decide when work moves; the fencing token decides
+ *   which outcome counts. So no result depends on a clock.
+ * - A change of leader does not interrupt a worker's attempt.
+ * - The claim of a lost worker passes only to another worker, since the work may have killed it.
+ *
+ * Limits: callbacks, observables and plain actions stay on the leader.
+ */
+import { type Activity, isCount } from '../state/instance.js';
+
+export const workerLimits = {
+  leaseMsDefault: 15_000,
+  leaseMsMin: 100,
+  leaseMsMax: 3_600_000,
+  concurrencyMax: 4_096,
+  /** The number of workers that a server remembers. */
+  workersMax: 1_024,
+  idLengthMax: 256,
+  assignmentsMax: 256,
+} as const;
+
+export interface Heartbeat {
+  readonly kind: 'heartbeat';
+  /** An id that no other process has or will have. */
+  readonly worker: string;
+  /** The worker's version of the machines. */
+  readonly release: number;
+  /** The names of the worker's activities, by the stored name of their machine. */
+  readonly activities: Readonly<Record<string, readonly string[]>>;
+  /** How many attempts of this group the worker takes at a time. It is 0 during a drain. */
+  readonly concurrency: number;
+  readonly leaseMs: number;
+  /** Set in the last heartbeat. The worker has aborted its attempts. */
+  readonly hasLeft?: true;
+}
+
+export interface AssignCommand {
+  readonly kind: 'assign';
+  readonly assignments: readonly Assignment[];
+}
+
+export interface Assignment {
+  readonly number: number;
+  /** The token of the claim to replace, or 0 for none. Any other claim stays. */
+  readonly replaces: number;
+  /** Without a worker, the claim is only released. */
+  readonly worker?: string;
+  /** Whether the attempt under the replaced claim counts as interrupted. */
+  readonly wasLost?: boolean;
+}
+
+/** Asks how the claims of a worker differ from those that it knows. It can be watched. */
+export interface ClaimsQuery {
+  readonly claimsOf: string;
+  /** The `version` of the previous response. A server that is behind it reports no difference. */
+  readonly after: number;
+  readonly known: readonly (readonly [number: number, token: number, reports: number])[];
+}
+
+export interface ClaimChanges {
+  readonly version: number;
+  /** The version of the machines that the log uses. */
+  readonly release: number;
+  readonly changed: readonly { readonly address: string; readonly activity: Activity }[];
+  readonly ended: readonly number[];
+}
+
+/** Returns the interval between two heartbeats, in ms. */
+export function heartbeatMsOf({ leaseMs }: Pick<Heartbeat, 'leaseMs'>): number {
+  return Math.min(1_000, Math.floor(leaseMs / 5));
+}
+
+function isWorkerId(id: unknown): boolean {
+  return typeof id === 'string' && id.length <= workerLimits.idLengthMax;
+}
+
+export function isHeartbeat({
+  worker,
+  release,
+  activities,
+  concurrency,
+  leaseMs,
+}: Heartbeat): boolean {
+  const hasNames =
+    Object(activities) === activities && Object.values(activities).every(Array.isArray);
+  const hasCounts = [release, concurrency, leaseMs].every(isCount);
+  return isWorkerId(worker) && hasNames && hasCounts && leaseMs <= workerLimits.leaseMsMax;
+}
+
+export function isAssignment(value: unknown): boolean {
+  const { number, replaces, worker = '' } = Object(value) as Assignment;
+  return isCount(number) && isCount(replaces) && isWorkerId(worker);
+}
