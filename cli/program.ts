@@ -236,7 +236,7 @@ function addServe(raftchart: Command, actions: Actions): void {
       new Option(
         '--machines <module>',
         'host the machines of this module instead of keys; --redis then serves only administration',
-      ).conflicts(['maxmemory', 'redisCluster']),
+      ).conflicts('redisCluster'),
     )
     .option('--web <address>', 'with --machines: address for the web handler', listenAddressValue)
     .addOption(logFormatOption('format of the log; plain omits time and level; default: text'))

@@ -559,6 +559,42 @@ tests:
       - expr: count(ALERTS{alertname="RaftchartFailedInstances",alertstate="firing"})
         eval_time: 30m
         exp_samples: []
+  - name: RaftchartEndlessRetries fires
+    interval: 1m
+    input_series:
+      - series: raftchart_activity_failures_max{server="s1",group="main"}
+        values: 5+1x30
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="RaftchartEndlessRetries",alertstate="firing"})
+        eval_time: 30m
+        exp_samples: [{ labels: "{}", value: 1 }]
+  - name: RaftchartEndlessRetries is quiet
+    interval: 1m
+    input_series:
+      - series: raftchart_activity_failures_max{server="s1",group="main"}
+        values: 3x30
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="RaftchartEndlessRetries",alertstate="firing"})
+        eval_time: 30m
+        exp_samples: []
+  - name: RaftchartTimersLate fires
+    interval: 1m
+    input_series:
+      - series: raftchart_timer_lag_seconds{server="s1",group="main"}
+        values: 60x30
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="RaftchartTimersLate",alertstate="firing"})
+        eval_time: 30m
+        exp_samples: [{ labels: "{}", value: 1 }]
+  - name: RaftchartTimersLate is quiet
+    interval: 1m
+    input_series:
+      - series: raftchart_timer_lag_seconds{server="s1",group="main"}
+        values: 0.1x30
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="RaftchartTimersLate",alertstate="firing"})
+        eval_time: 30m
+        exp_samples: []
   - name: RaftchartClockOffset fires
     interval: 1m
     input_series:

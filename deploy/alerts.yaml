@@ -213,6 +213,20 @@ groups:
         annotations:
           summary: "Replicated actors of {{ $labels.group }} have failed"
           runbook: docs/2-guides/operations/troubleshooting.md#instances-have-failed
+      - alert: RaftchartEndlessRetries
+        expr: max by (job, namespace, group) (raftchart_activity_failures_max) >= 10
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "An activity of {{ $labels.group }} keeps failing"
+          runbook: docs/2-guides/operations/troubleshooting.md#an-activity-keeps-failing
+      - alert: RaftchartTimersLate
+        expr: min by (job, namespace, group) (raftchart_timer_lag_seconds) > 30
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Timers of replicated actors in {{ $labels.group }} fire late"
+          runbook: docs/2-guides/operations/troubleshooting.md#timers-are-late
       - alert: RaftchartClockOffset
         expr: abs(raftchart_clock_offset_seconds) > 5
         for: 10m

@@ -2,6 +2,7 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import {
   type AdminEvent,
+  type ContextFilter,
   instanceConditions,
   type RepairOperation,
 } from '../../services/operations/admin/actorAdmin.js';
@@ -39,6 +40,7 @@ export function addActorsCommands(raftchart: Command, actions: Actions): void {
         'state',
         'status',
         'condition',
+        'context',
       ]),
     )
     .action((machine: string | undefined, options: ListActorsOptions) =>
@@ -57,6 +59,11 @@ export function addActorsCommands(raftchart: Command, actions: Actions): void {
   addSubcommand('check <module>', 'list the instances that could not follow new machines')
     .option('--backup <file>', 'read this backup instead of a running cluster; - is stdin')
     .action((file: string, options: CheckActorsOptions) => actions.checkActors(file, options));
+  addSubcommand('start <machine> <key>', 'create an instance, unless it exists')
+    .option('--input <json>', 'the input of the machine: \'{"customer":"ann"}\'', inputValue)
+    .action((machine: string, key: string, options: AdminOptions & { input?: [unknown] }) =>
+      actions.startActor({ machine, key, input: options.input?.[0] }, options),
+    );
   for (const [operation, description] of Object.entries(repairDescriptions)) {
     const command = addSubcommand(`${operation} <machine> [key...]`, description);
     if (operation === 'send') {
@@ -91,6 +98,7 @@ function addFilterOptions(command: Command): Command {
   return command
     .option('--prefix <text>', 'only keys that start with this text')
     .option('--state <state>', 'only instances in this state, such as paying or paying.card')
+    .option('--context <field=value>', 'only this value of a context field; repeatable', fieldValue)
     .addOption(choice('--status <status>', 'only this status', ['active', 'done', 'error']))
     .addOption(choice('--condition <condition>', 'only this condition', instanceConditions));
 }
@@ -100,6 +108,23 @@ function urlValue(text: string): string {
   if (!URL.canParse(text)) throw new InvalidArgumentError('Give host:port, or an HTTP URL.');
   const { origin, pathname } = new URL(text);
   return `${origin}${pathname}`;
+}
+
+function fieldValue(text: string, others: ContextFilter = {}): ContextFilter {
+  const [, field, value] = /^([^=]+)=(.*)$/su.exec(text) ?? [];
+  if (field === undefined)
+    throw new InvalidArgumentError('Give a field and a value: customer=ann.');
+  if (Object.hasOwn(others, field)) throw new InvalidArgumentError(`Give ${field} only once.`);
+  return { ...others, [field]: value! };
+}
+
+/** Wraps the value, because commander replaces null. */
+function inputValue(text: string): [unknown] {
+  try {
+    return [JSON.parse(text)];
+  } catch {
+    throw new InvalidArgumentError('Give JSON such as {"customer":"ann"}.');
+  }
 }
 
 function eventValue(text: string): AdminEvent {

@@ -72,8 +72,14 @@ function explain(cause: AdminHttpError, url: string): CliError {
   return new CliError(`${url} serves no actors; start the server with --machines`, { cause });
 }
 
-export function filterOf({ prefix, state, status, condition }: FilterOptions): FilterOptions {
-  return { prefix, state, status, condition };
+export function filterOf({
+  prefix,
+  state,
+  status,
+  condition,
+  context,
+}: FilterOptions): FilterOptions {
+  return { prefix, state, status, condition, context };
 }
 
 /** Prints a result. Keys, contexts and errors are user data, and must not control the terminal. */

@@ -1,5 +1,6 @@
-/** Implements `raftchart actors send`, `retry`, `pause`, `resume` and `forget`. */
+/** Implements `raftchart actors start`, `send`, `retry`, `pause`, `resume` and `forget`. */
 import type {
+  ActorAdmin,
   AdminEvent,
   RepairOperation,
   RepairOutcome,
@@ -64,6 +65,15 @@ export async function repairActors(
   const failures = instances.filter((it) => hasFailed(it) || isMissing(it)).length;
   if (failures > 0)
     throw new CliError(`${operation} failed for ${failures} of ${instances.length}`);
+}
+
+export async function startActor(
+  request: Parameters<ActorAdmin['start']>[0],
+  options: AdminOptions,
+): Promise<void> {
+  const { instances } = await withAdmin(options, (admin) => admin.start(request));
+  printInstances(options, { instances, isComplete: true }, outcomeLines(instances, false));
+  if (instances.some(hasFailed)) throw new CliError('start failed');
 }
 
 function hasFailed({ outcome }: RepairOutcome): boolean {

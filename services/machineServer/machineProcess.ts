@@ -12,8 +12,7 @@
  * - `client/`: `connect`, and `startWorker`, which runs activities in another process.
  * - `dev/`: the development server, which is a single server that reloads its machines.
  *
- * Limits: `maxmemory` does not apply to instances, and a shard move does not check the memory of
- * its destination.
+ * Limits: a shard move does not check the memory of its destination.
  */
 import type { Surroundings } from '../../actors/applying/stateMachine.js';
 import { AsyncClient } from '../../actors/client/asyncClient.js';
@@ -54,7 +53,7 @@ export class MachineProcess extends KvProcess {
       hosted.push(machines(id, surroundings) as unknown as Instances);
       return hosted.at(-1)!;
     });
-    super({ ...options, dataBytesMax: 0 }, platform, service);
+    super(options, platform, service);
     this.#hosted = hosted;
     this.#drainMs = options.drainMs ?? defaultDrainMs;
     const { clock } = platform;

@@ -84,6 +84,7 @@ export function machineService(createInstances: (serverId: ServerId) => Instance
 
 function createStore(instances: Instances, host: GroupStoreHost): GroupStore {
   const { group } = host;
+  instances.memory = host.memory;
   const isFirst = groupNumber(group) === 1;
   const typed = sharded<any, any, any, any>(instances, {
     group,
@@ -110,7 +111,7 @@ function createStore(instances: Instances, host: GroupStoreHost): GroupStore {
     stateMachine,
     hooks: [hooks],
     peek: (query) => codec.encode(stateMachine.query!(query)),
-    heldBytes: () => 0,
+    heldBytes: () => instances.bytes,
     counts: () => ({ keys: instances.size.instances, expires: 0 }),
   };
 }

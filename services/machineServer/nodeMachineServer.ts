@@ -4,7 +4,6 @@ import { bootstrapServer } from '../../actors/bootstrap.js';
 import { RaftError } from '../../actors/raftError.js';
 import { directoryStore } from '../../actors/store/nodeDirectoryStore.js';
 import { groupFolder, inspectFolder, inspectGroups } from '../kv/process/nodeKvFolder.js';
-import { nodePlatform } from '../kv/process/nodeKvServer.js';
 import {
   isGroupRemoved,
   markGroupRemoved,
@@ -16,6 +15,7 @@ import type { HasMonitoredSource } from '../operations/monitoring/source.js';
 import type { Replicated } from '../replicated/replicate.js';
 import { groupName, groupNumberMax, groupPort } from '../sharding/admin/groupName.js';
 import { MachineProcess } from './machineProcess.js';
+import { machinePlatform } from './nodeMachinePlatform.js';
 import { claimFolder } from './nodeMachinesFolder.js';
 import type { MachineServer, ServeMachinesOptions } from './nodeServeMachines.js';
 
@@ -43,7 +43,7 @@ export async function startMachineServer(
   const first = groupOptionsOf(options, 1);
   const processOptions = { ...options, ...first, groups, redisPort: redisPort ?? 0 };
   const process = new MachineProcess(machines, processOptions, {
-    ...nodePlatform(processOptions),
+    ...machinePlatform(processOptions),
     ...(redisPort === undefined && { createListener: () => noListener }),
   });
   process.onGroupRemoval((name) =>

@@ -7,13 +7,7 @@ import type { Replicated } from '../replicated/replicate.js';
 
 type SharedOptions = Omit<
   KvServerOptions,
-  | 'cluster'
-  | 'servers'
-  | 'groups'
-  | 'redisPort'
-  | 'isForClusters'
-  | 'dataBytesMax'
-  | 'clientBytesMax'
+  'cluster' | 'servers' | 'groups' | 'redisPort' | 'isForClusters' | 'clientBytesMax'
 >;
 
 /** The options of {@link serveMachines}. Those of `kvServer` have the same meaning here. */

@@ -38,6 +38,7 @@ export class InstanceViews {
     this.#interrupter = interrupter;
     this.#releases = releases;
     this.#isSimulated = isSimulated;
+    this.#store.indexFields(releases.newest.indexes);
   }
 
   get store(): InstanceStore {

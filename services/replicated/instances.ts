@@ -49,6 +49,7 @@ import { type InspectQuery, inspect } from './admin/inspectQueries.js';
 import { traceStep } from './admin/stepSpans.js';
 import { EntryGates, isDecisionKind } from './applying/entryGates.js';
 import { InstanceSteps, type InstanceStepsOptions } from './applying/instanceSteps.js';
+import type { GroupMemory } from './applying/memoryGuard.js';
 import { applyRepair } from './applying/repairs.js';
 import { ChangeFeed, validateAfter } from './changes/changeFeed.js';
 import {
@@ -168,6 +169,8 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
   #deployment: Deployment | undefined;
   /** The charts of stored instances, if the log does not record them. Set it before the start. */
   assumedCharts: ChartSet | undefined;
+  /** Set by a process that limits the memory of its groups. */
+  memory: GroupMemory | undefined;
   #clock: Clock | undefined;
   /** The copy of this state machine that rehearses entries. */
   #understudy: Instances | undefined;
@@ -560,6 +563,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
   #fork(activation: Activation | undefined): Fork {
     const copy = (this.#understudy ??= new Instances(this.#options, this.#runStep));
     copy.#steps.isEvaluating = this.#steps.store.logsResults;
+    copy.#steps.memory = copy.#steps.isEvaluating ? this.memory : undefined;
     // As in a replay, the copy reports no failure.
     copy.#isReplaying = true;
     copy.#steps.onTransitions = this.#steps.onTransitions;
@@ -665,6 +669,11 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
   /** The digest of all instances, equal on servers that have applied the same entries. */
   digest(): string {
     return formatDigest(this.#steps.store.digest);
+  }
+
+  /** An estimate of the memory that the instances take, in bytes. */
+  get bytes(): number {
+    return this.#steps.store.bytes;
   }
 
   get size(): { readonly instances: number; readonly timers: number; readonly activities: number } {

@@ -79,6 +79,8 @@ export interface Migrations {
 
 /** One version of the machines, with every option that affects a step. */
 export interface MachineRelease extends Migrations {
+  /** The indexed fields of the contexts, by the stored name of their machine. */
+  readonly indexes?: ReadonlyMap<string, readonly string[]>;
   /** The machines by their stored names, which commands and addresses use. */
   readonly machines: ReadonlyMap<string, HostedMachine>;
   /** How long an instance is retained after it reaches a final state, in ms of log time. */

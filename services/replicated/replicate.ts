@@ -93,9 +93,17 @@ export interface ActorQuery<Ms extends MachinesByName> {
   readonly key: string;
 }
 
+type FieldPath<M extends AnyStateMachine> =
+  `${keyof SnapshotFrom<M>['context'] & string}${'' | `.${string}`}`;
+
 export interface ReplicateOptions<Ms extends MachinesByName> {
   /** For each machine, a function that supplies input if `start` gave none. Default: `{ key }`. */
   readonly input?: { readonly [K in keyof Ms]?: (key: string) => InputFrom<Ms[K]> };
+  /**
+   * For each machine, up to 8 fields of its context by which `list` and `count` find instances
+   * without a scan. A nested field has a dotted path. This may change without a new `version`.
+   */
+  readonly indexes?: { readonly [K in keyof Ms]?: readonly FieldPath<Ms[K]>[] };
   /** How long an instance is retained after it reaches a final state, in ms. Default: one hour. */
   readonly finalKeptMs?: number;
   /**
@@ -203,7 +211,7 @@ export interface Replicated<Ms extends MachinesByName> {
     connection: ActorConnection,
     options?: ListOptions<K>,
   ): Promise<InstancePage<Ms, K>>;
-  /** Counts the instances that match the filter. Without `prefix`, this takes constant time. */
+  /** Counts the instances that match. Without `prefix` and `context`, it takes constant time. */
   count(
     connection: ActorConnection,
     options?: Omit<ListOptions<keyof Ms & string>, 'limit' | 'cursor'>,
@@ -376,7 +384,27 @@ function createRelease<Ms extends MachinesByName>(
   });
   if (findings.length > 0) throw new NotReplicable(findings);
   const stepOptions = { migrate, traps, finalKeptMs, stepTimeoutMs };
-  return { version, machines: hosted, storedNames, earlier, autoUpgrade, ...stepOptions };
+  const indexes = indexesOf(options.indexes as never, Object.keys(machines), storedNames);
+  return { version, machines: hosted, indexes, storedNames, earlier, autoUpgrade, ...stepOptions };
+}
+
+const indexedFieldsMax = 8;
+
+/** Validates the option `indexes`, and returns it by stored names. */
+function indexesOf(
+  option: Readonly<Record<string, readonly string[] | undefined>> | undefined,
+  names: readonly string[],
+  storedNames: ReadonlyMap<string, string>,
+): ReadonlyMap<string, readonly string[]> {
+  const indexes = new Map<string, readonly string[]>();
+  for (const [name, paths = []] of Object.entries(option ?? {})) {
+    if (!names.includes(name)) throw new RangeError(`indexes: there is no machine ${name}`);
+    const isList = Array.isArray(paths) && paths.every((path) => typeof path === 'string');
+    if (!isList || paths.length > indexedFieldsMax)
+      throw new RangeError(`indexes.${name} must list up to ${indexedFieldsMax} names of fields`);
+    if (paths.length > 0) indexes.set(storedNames.get(name) ?? name, [...new Set(paths)]);
+  }
+  return indexes;
 }
 
 /** Validates the names of the machines, and returns the stored names of the renamed ones. */

@@ -14,7 +14,7 @@ const portSpacing = 15;
 const trackSpacing = 9;
 /** Estimated character widths in px, for state names and for arrow labels. */
 const [nameCharWidth, labelCharWidth] = [7.6, 6.2];
-const labelLengthMax = 22;
+const labelLengthMax = 32;
 
 interface Port {
   readonly x: number;
@@ -26,7 +26,10 @@ export function columnLayout(chart: ChartOutline, countWidth = 86): ChartLayout 
   const transitions = mergeTransitions(chart.transitions);
   const straightSet = straightTransitions(chart.states, transitions);
   const routedTransitions = transitions.filter((transition) => !straightSet.has(transition));
-  const columnWidth = Math.max(104 + countWidth, widthOf(chart.states) + countWidth);
+  const columnWidth = [...straightSet].reduce(
+    (max, { to, event }) => Math.max(max, 24 + indent * to.split('.').length + labelWidth(event)),
+    Math.max(104, widthOf(chart.states)) + countWidth,
+  );
   const states: StateBox[] = [];
   const arrows: StateArrow[] = [];
   const [exits, entries] = [new Map<OutlineTransition, Port>(), new Map<OutlineTransition, Port>()];
@@ -94,10 +97,11 @@ export function columnLayout(chart: ChartOutline, countWidth = 86): ChartLayout 
 /** Merges transitions that have the same source and target, and omits self-transitions. */
 function mergeTransitions(transitions: readonly OutlineTransition[]): OutlineTransition[] {
   const eventsByEnds = new Map<string, Set<string>>();
-  for (const { from, to, event } of transitions) {
+  for (const transition of transitions) {
+    const { from, to } = transition;
     const ends = JSON.stringify([from, to]);
     if (from !== to && to !== '')
-      eventsByEnds.set(ends, (eventsByEnds.get(ends) ?? new Set()).add(event));
+      eventsByEnds.set(ends, (eventsByEnds.get(ends) ?? new Set()).add(labelOf(transition)));
   }
   return [...eventsByEnds].map(([ends, events]) => {
     const [from, to] = JSON.parse(ends) as [string, string];
@@ -105,6 +109,19 @@ function mergeTransitions(transitions: readonly OutlineTransition[]): OutlineTra
     const event = text.length > labelLengthMax ? `${text.slice(0, labelLengthMax - 1)}…` : text;
     return { from, to, event };
   });
+}
+
+function labelOf({ event, delay, guard }: OutlineTransition): string {
+  const trigger = delay === undefined ? event : `${event} ${delayText(delay)}`;
+  return guard === undefined ? trigger : `${trigger} [${guard || '…'}]`;
+}
+
+/** Uses the largest unit that divides the delay. */
+function delayText(delay: number | string): string {
+  if (typeof delay === 'string') return delay;
+  const units = Object.entries({ d: 86_400_000, h: 3_600_000, min: 60_000, s: 1_000 });
+  const [unit, ms] = units.find(([, size]) => delay > 0 && delay % size === 0) ?? ['ms', 1];
+  return `${delay / ms} ${unit}`;
 }
 
 function straightTransitions(

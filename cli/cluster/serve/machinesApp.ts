@@ -2,9 +2,9 @@
 import { createServer, type Server } from 'node:http';
 import type { Address } from '../../../actors/transport/address.js';
 import type { KvServer } from '../../../services/kv/process/kvProcess.js';
-import { nodePlatform } from '../../../services/kv/process/nodeKvServer.js';
 import type { KvServerOptions } from '../../../services/kv/process/server/kvServerOptions.js';
 import { MachineProcess } from '../../../services/machineServer/machineProcess.js';
+import { machinePlatform } from '../../../services/machineServer/nodeMachinePlatform.js';
 import { claimFolder } from '../../../services/machineServer/nodeMachinesFolder.js';
 import type { ActorAdmin } from '../../../services/operations/admin/actorAdmin.js';
 import { logStrayRejections } from '../../../services/replicated/activities/nodeActivityScope.js';
@@ -51,7 +51,7 @@ export class MachinesApp {
 
   readonly createServer = (options: KvServerOptions): KvServer => {
     const { machines, access } = this.#module;
-    const server = new MachineProcess(machines, options, nodePlatform(options));
+    const server = new MachineProcess(machines, options, machinePlatform(options));
     this.#process = server;
     this.admin = actorAdmin(server.connection);
     if (this.#webServer !== undefined)

@@ -24,6 +24,9 @@ export interface InstanceName {
   readonly key: string;
 }
 
+/** Values of context fields, by name or dotted path. They are compared as text. */
+export type ContextFilter = Readonly<Record<string, string | number | boolean>>;
+
 /** Selects the instances that match all the given fields. */
 export interface AdminFilter {
   readonly machine?: string | undefined;
@@ -33,6 +36,8 @@ export interface AdminFilter {
   readonly state?: ActiveStates | undefined;
   readonly status?: 'active' | 'done' | 'error' | undefined;
   readonly condition?: InstanceCondition | undefined;
+  /** Values that fields of the context must have. It needs `machine`. */
+  readonly context?: ContextFilter | undefined;
 }
 
 export interface AdminPageRequest {
@@ -46,6 +51,8 @@ export interface AdminPageRequest {
 export interface MachineSummary {
   readonly name: string;
   readonly chart: ChartOutline;
+  /** The indexed fields of the context, if there are any. */
+  readonly indexes?: readonly string[];
   readonly total: number;
   /** The number of instances in each state, by dotted path, such as `paying.card`. */
   readonly byState: Readonly<Record<string, number>>;
@@ -237,6 +244,8 @@ export interface ActorAdmin {
   history(instance: InstanceName): Promise<{ readonly entries: readonly HistoryEntry[] } | null>;
   /** Returns a page of the stored instances, for `findUnfitInstances`. The format may change. */
   dump(request?: { readonly cursor?: string }): Promise<InstanceDump>;
+  /** Creates an instance with this input. It is skipped if the instance exists. */
+  start(request: InstanceName & { readonly input?: unknown }): Promise<RepairResult>;
   /**
    * Sends an event. A single instance is created if it does not exist. With an `id`, each instance
    * applies the event once, however often the call is repeated.
@@ -259,5 +268,6 @@ export interface ActorAdmin {
 
 export const readOperations = ['machines', 'list', 'describe', 'history', 'dump'] as const;
 export const repairOperations = ['send', 'retry', 'pause', 'resume', 'forget'] as const;
+export const changeOperations = ['start', ...repairOperations] as const;
 
 export type RepairOperation = (typeof repairOperations)[number];

@@ -11,6 +11,10 @@ export interface OutlineTransition {
   readonly from: string;
   readonly to: string;
   readonly event: string;
+  /** For `after`: the delay in ms, or its name. */
+  readonly delay?: number | string;
+  /** The name of the guard. It is empty for a guard without a name. */
+  readonly guard?: string;
 }
 
 export interface ChartOutline {

@@ -1,5 +1,5 @@
 /** The administration interface as a client of the routes `POST /actors/<operation>`. */
-import { type ActorAdmin, readOperations, repairOperations } from './actorAdmin.js';
+import { type ActorAdmin, changeOperations, readOperations } from './actorAdmin.js';
 
 /** The part of the platform's `fetch` that the client uses. */
 export type PostJson = (
@@ -32,7 +32,7 @@ export function httpAdmin(baseUrl: string, token: string | undefined, post: Post
     if (response.status !== 200) throw new AdminHttpError(response.status, text.trim());
     return JSON.parse(text);
   };
-  const methods = [...readOperations, ...repairOperations].map((operation) => [
+  const methods = [...readOperations, ...changeOperations].map((operation) => [
     operation,
     (request?: object) => call(operation, request),
   ]);

@@ -16,12 +16,15 @@ export interface MachineOverview {
   readonly isPartial: boolean;
 }
 
-/** The instances of one server and their pending work. Only a leader runs attempts. */
+/** The instances of one server and their pending work. Only a leader counts attempts. */
 export interface InstanceStatistics {
   readonly byCondition: Readonly<Record<string, number>>;
   readonly activities: Readonly<Record<'running' | 'waiting', number>>;
   readonly attempts: Readonly<Record<'succeeded' | 'retried' | 'failed', number>>;
   readonly attemptDurations: HistogramData;
+  /** The most failed attempts of one pending activity. */
+  readonly failuresMax: number;
+  readonly bytes: number;
   readonly timers: number;
   /** How long the earliest timer has been due, or 0. */
   readonly timerLagMs: number;

@@ -192,6 +192,11 @@ const instanceMetrics: readonly Metric<ServerObservation>[] = [
       'failed. Sum over all servers.',
     (s) => byLabel('outcome', s.instances?.attempts),
   ],
+  [
+    'activity_failures_max',
+    'The most failed attempts of a pending activity, among up to 1,000 retrying instances.',
+    (s) => s.instances?.failuresMax,
+  ],
   ['activity_duration_seconds', 'The time of an attempt.', (s) => s.instances?.attemptDurations],
   ['timers', 'Pending timers of instances.', (s) => s.instances?.timers],
   [
@@ -205,6 +210,11 @@ const instanceMetrics: readonly Metric<ServerObservation>[] = [
     'oldest_message_age_seconds',
     'The age of the oldest undelivered message, or 0.',
     (s) => s.instances && s.instances.outbox.ageMs / 1_000,
+  ],
+  [
+    'instance_bytes',
+    'The estimated memory of the instances, which counts against `--maxmemory`.',
+    (s) => s.instances?.bytes,
   ],
   ['history_bytes', 'The size of the histories of instances.', (s) => s.instances?.historyLength],
 ];

@@ -13,7 +13,7 @@ import { validateFilter } from '../listing/scanInstances.js';
 import { commandLimits, resolveAddress, unpackEvent } from '../state/instanceCommand.js';
 import type { InspectReplies } from './inspectQueries.js';
 
-export const filterFields = ['machine', 'prefix', 'state', 'status', 'condition'];
+export const filterFields = ['machine', 'prefix', 'state', 'status', 'condition', 'context'];
 export const pageFields = ['limit', 'cursor'];
 
 export function assertFields(request: unknown, fields: readonly string[]): void {
@@ -46,6 +46,8 @@ export class Catalog {
     asRangeError(() => validateFilter(filter as never, this.#storedNames));
     if (prefix === '' || (state !== undefined && Object.keys(state).length === 0))
       throw new RangeError('prefix and state must not be empty');
+    if (filter.context !== undefined && Object.keys(filter.context).length === 0)
+      throw new RangeError('context must not be empty');
     if (condition !== undefined && !instanceConditions.includes(condition))
       throw new RangeError(`condition: ${condition} is not ${instanceConditions.join(' or ')}`);
     return { ...filter, machine: machine && this.#storedNames.get(machine) };

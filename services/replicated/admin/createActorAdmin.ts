@@ -41,7 +41,7 @@ import { type InstanceFilter, listLimitMax } from '../listing/scanInstances.js';
 import { copyJson, type Packed } from '../packing/pack.js';
 import { toStored } from '../state/commandCodec.js';
 import { addressOf } from '../state/instance.js';
-import { earlierReleaseReason, isUnsupported } from '../state/instanceCommand.js';
+import { earlierReleaseReason, isUnsupported, type SendResult } from '../state/instanceCommand.js';
 import {
   assertEvent,
   assertFields,
@@ -83,6 +83,7 @@ export function actorAdmin(connection: ActorConnection): ActorAdmin {
         ...(await readCatalog(connection)).resolve(instance),
       }),
     dump: (request = {}) => dump(connection, request),
+    start: (request) => start(connection, request),
     send: (request) => repair(connection, 'send', request),
     retry: (request) => repair(connection, 'retry', request),
     pause: (request) => repair(connection, 'pause', request),
@@ -124,7 +125,7 @@ export async function readCatalog(connection: ActorConnection): Promise<Catalog>
 async function summarizeMachines(connection: ActorConnection) {
   const catalog = await readCatalog(connection);
   const allCounts = await countStates(connection, {});
-  const machines = catalog.machines.map(({ name, storedName, chart }): MachineSummary => {
+  const machines = catalog.machines.map(({ name, storedName, chart, indexes }): MachineSummary => {
     const counts = allCounts.filter(({ machine }) => machine === storedName);
     const inCondition = (...conditions: readonly unknown[]) =>
       summarize(counts.filter(({ condition = 'normal' }) => conditions.includes(condition)));
@@ -132,7 +133,16 @@ async function summarizeMachines(connection: ActorConnection) {
     const totals = instanceConditions.map((condition) => [condition, inCondition(condition).total]);
     const byCondition = Object.fromEntries(totals) as MachineSummary['byCondition'];
     const troubledByState = inCondition('failed', 'retrying').byState;
-    return { name, chart, total, byState, byStatus, byCondition, troubledByState };
+    return {
+      name,
+      chart,
+      total,
+      byState,
+      byStatus,
+      byCondition,
+      troubledByState,
+      ...(indexes && { indexes }),
+    };
   });
   const workers = await listWorkers(connection);
   return workers.length === 0 ? { machines } : { machines, workers };
@@ -224,6 +234,25 @@ async function describe(connection: ActorConnection, instance: InstanceName) {
   return { ...catalog.toPublic(description), messages };
 }
 
+async function start(
+  connection: ActorConnection,
+  request: Parameters<ActorAdmin['start']>[0],
+): Promise<RepairResult> {
+  assertFields(request, ['machine', 'key', 'input']);
+  const catalog = await readCatalog(connection);
+  const [name, { release }, { input }] = [catalog.resolve(request), catalog, request];
+  const command = toStored({ kind: 'send', ...name, events: [], start: { input }, release });
+  const outcome = await connection.execute(command as never).then(
+    ({ created, snapshot }: SendResult): RepairOutcome => ({
+      ...name,
+      ...(created ? { outcome: 'done' } : { outcome: 'skipped', reason: 'it exists already' }),
+      value: snapshot?.value as InstanceSummary['value'],
+    }),
+    (error: unknown) => failedOutcome(name, error),
+  );
+  return { instances: [catalog.toPublic(outcome)] };
+}
+
 async function repair(
   connection: ActorConnection,
   operation: RepairOperation,
@@ -313,9 +342,13 @@ async function executeRepair(
     const { outcome, reason, value } = reply;
     return { machine, key, outcome, ...(reason && { reason }), ...(value && { value }) };
   } catch (error) {
-    const outcome = error instanceof RaftError ? error.outcome : 'unknown';
-    const failure = outcome === 'done' ? 'rejected' : outcome;
-    const reason = asError(error).message;
-    return { machine, key, outcome: isUnsupported(error) ? 'notDone' : failure, reason };
+    return failedOutcome(command, error);
   }
+}
+
+function failedOutcome({ machine, key }: InstanceName, error: unknown): RepairOutcome {
+  const outcome = error instanceof RaftError ? error.outcome : 'unknown';
+  const failure = outcome === 'done' ? 'rejected' : outcome;
+  const reason = asError(error).message;
+  return { machine, key, outcome: isUnsupported(error) ? 'notDone' : failure, reason };
 }

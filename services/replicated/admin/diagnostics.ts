@@ -12,6 +12,8 @@ import type { Packed } from '../packing/pack.js';
 import { firesAtMs, parseAddress } from '../state/instance.js';
 import type { InstanceStore } from '../state/instanceStore.js';
 
+/** How many retrying instances a scrape of the metrics examines. */
+const examinedMax = 1_000;
 const stacksMax = 1_000;
 const stackLengthMax = 4_000;
 /** Timers and messages that wait longer are reported, and at most once in this interval, in ms. */
@@ -98,12 +100,23 @@ export class Diagnostics {
       activities: { running: runningCount, waiting: store.activities.size - runningCount },
       attempts: { ...this.#attempts },
       attemptDurations: this.#attemptDurations.data(),
+      failuresMax: failuresMaxOf(store),
+      bytes: store.bytes,
       timers: store.timerCount,
       timerLagMs: timerLagMs(store, nowMs),
       outbox: { count, length: store.outbox.length, ageMs: Math.max(0, nowMs - oldestMs) },
       historyLength: store.histories.length,
     };
   }
+}
+
+function failuresMaxOf(store: InstanceStore): number {
+  let [max, count] = [0, 0];
+  for (const address of store.index.byCondition.retrying!.from('')) {
+    for (const { failures = 0 } of store.get(address)!.activities) max = Math.max(max, failures);
+    if (++count === examinedMax) break;
+  }
+  return max;
 }
 
 function timerLagMs({ timerQueue: { earliest } }: InstanceStore, nowMs: number): number {

@@ -35,6 +35,7 @@ export interface InspectReplies {
     readonly machines: readonly (Pick<MachineOverview, 'name' | 'chart'> & {
       /** The name that all other queries and commands use. It differs after a rename. */
       readonly storedName: string;
+      readonly indexes?: readonly string[] | undefined;
     })[];
   };
   /** The cursor is the next page of the instance table. */
@@ -62,6 +63,7 @@ export function inspect(
     const machines = [...release.machines].map(([storedName, { chart }]) => ({
       name: publicNameOf(release, storedName),
       storedName,
+      indexes: store.fieldIndex?.fields.get(storedName),
       chart: outlineOf(chart.original.root),
     }));
     return { inspected: { release: release.version, machines } };

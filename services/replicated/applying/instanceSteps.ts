@@ -86,6 +86,7 @@ import {
 import { isTraceparent } from '../tracing.js';
 import { Upgrader } from '../upgrades/upgrader.js';
 import { BatchResultBuilder } from './batchResult.js';
+import { assertMemoryFor, type GroupMemory } from './memoryGuard.js';
 
 export interface InstanceStepsOptions {
   readonly releases: Releases;
@@ -123,6 +124,8 @@ export class InstanceSteps extends InstanceViews {
   readonly history: HistoryRecorder | undefined;
   /** In the leader's rehearsal: the current entry, and whether a step should claim an activity. */
   claiming: { readonly entry: ClaimEntry; reserve(invoked: InvokedActivity): boolean } | undefined;
+  /** In the leader's rehearsal: the memory of the group's servers, if that is limited. */
+  memory: GroupMemory | undefined;
   /** The `traceparent` of the current step's cause, which its activities and messages inherit. */
   trace: string | undefined;
   /** Whether a client has caused the current step, so that it can be told of a rejection. */
@@ -775,9 +778,13 @@ export class InstanceSteps extends InstanceViews {
     const { stepContext, lastNumber } = options;
     const { address } = base;
     const step = { address, event: delivery.event, seed: stepContext.seed, base, lastNumber };
-    return this.#run(step, () =>
-      this.#withClaims(stepDraft(release, base, delivery, options), step),
-    );
+    return this.#run(step, () => this.#admit(stepDraft(release, base, delivery, options), step));
+  }
+
+  /** Makes the leader's decisions on a step that it has computed. */
+  #admit(draft: Draft, step: Step): Draft {
+    if (this.memory) assertMemoryFor(draft, step.base!, this.memory, this.#isFromClient);
+    return this.#withClaims(draft, step);
   }
 
   /** Claims the activities that a step has invoked. The claims are part of its logged result. */
@@ -837,7 +844,7 @@ export class InstanceSteps extends InstanceViews {
       const base = { address, text: '', timers: [], activities: [], release: this.store.release };
       const step = { address, event: initEvent, seed: stepContext.seed, base, lastNumber };
       return this.#run(step, () =>
-        this.#withClaims(beginDraft(this.release(), address, input, options), step),
+        this.#admit(beginDraft(this.release(), address, input, options), step),
       );
     } catch (cause) {
       if (input !== undefined || !(cause instanceof TypeError)) throw cause;

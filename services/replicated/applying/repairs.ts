@@ -9,6 +9,7 @@ import {
   type RepairReply,
   summaryOf,
 } from '../listing/instanceSummary.js';
+import { contextOf, matchesContext } from '../state/fieldIndex.js';
 import { addressOf, type Instance } from '../state/instance.js';
 import { resolveAddress } from '../state/instanceCommand.js';
 import type { InstanceSteps } from './instanceSteps.js';
@@ -26,18 +27,26 @@ export function applyRepair(
   if (operation === 'send' && steps.store.get(address)?.pause === undefined)
     steps.fireInstanceTimers(address, steps.logTimeMs);
   const instance = steps.store.get(address);
-  const reason = skipReasonOf(command, instance);
+  const reason = skipReasonOf(command, instance, steps.store.logsResults);
   const reply: RepairReply =
     reason === undefined ? repair(steps, command, instance, index) : { outcome: 'skipped', reason };
   const after = steps.store.get(address);
   return after === undefined ? reply : { ...reply, value: summaryOf(after).value };
 }
 
-function skipReasonOf({ operation, where }: RepairCommand, instance: Instance | undefined) {
+/** Below feature level 6, some servers may not know the filter on the context. */
+function skipReasonOf(
+  { operation, where }: RepairCommand,
+  instance: Instance | undefined,
+  checksContext: boolean,
+) {
   if (instance === undefined)
     return operation === 'send' && where === undefined ? undefined : missingReason;
   const summary = summaryOf(instance);
-  const isMatch = matchesFilter(summary, where ?? {});
+  const context = checksContext ? where?.context : undefined;
+  const isMatch =
+    matchesFilter(summary, where ?? {}) &&
+    (!context || matchesContext(contextOf(instance), context));
   return isMatch ? obstacleOf(operation, summary) : 'it has stopped matching the filter';
 }
 

@@ -38,16 +38,37 @@ export function outlineOf(root: AnyStateNode): ChartOutline {
   const visit = (node: AnyStateNode): OutlineState => {
     const from = node.path.join('.');
     const nodeTransitions = [...transitionsByEvent(node).values(), node.always ?? []].flat();
-    for (const { eventType, target = [] } of nodeTransitions) {
+    for (const { eventType, guard, target = [] } of nodeTransitions) {
+      const delay = node.after.find((it) => it.eventType === eventType)?.delay as
+        | number
+        | string
+        | undefined;
+      const details = {
+        ...(delay !== undefined && { delay }),
+        ...(guard && { guard: guardName(guard) }),
+      };
       for (const state of target) {
         const to = (state.type === 'history' ? state.parent! : state).path.join('.');
-        transitions.push({ from, to, event: eventLabel(eventType) });
+        transitions.push({ from, to, event: eventLabel(eventType), ...details });
       }
     }
     const children = Object.values<AnyStateNode>(node.states);
     return { path: from, states: children.filter(({ type }) => type !== 'history').map(visit) };
   };
   return { states: visit(root).states, transitions };
+}
+
+function guardName(guard: string | object): string {
+  if (typeof guard === 'string') return guard;
+  const {
+    type,
+    name = '',
+    guards,
+  } = guard as { type?: string; name?: string; guards?: (string | object)[] };
+  // XState's `and`, `or` and `not` have operands. An inline function has the name of its property.
+  if (guards === undefined) return type ?? (name === 'guard' ? '' : name);
+  const operands = guards.map((operand) => guardName(operand) || '…');
+  return `${name}(${operands.join(', ')})`;
 }
 
 /** Shortens XState's own event types to their kind, such as `after`, `done` or `error`. */

@@ -137,6 +137,12 @@ async function scanAllShards(
     for (const response of responses) {
       if (response.status === 'rejected') continue;
       const result = response.value as unknown as ScanResult;
+      if (query.context !== undefined && result.hasContextFilter !== true)
+        throw new RaftError(
+          'RAFT_VERSION',
+          'notDone',
+          `cannot filter by context: ${earlierReleaseReason}`,
+        );
       if (
         result.shards.length === 0 ||
         !result.shards.every((scannedShard) => missingShards.has(scannedShard))

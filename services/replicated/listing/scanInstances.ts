@@ -1,11 +1,16 @@
 /** Serves one group's list and count queries. Each query does bounded work and returns a cursor. */
 import { matchesState, type StateValue } from 'xstate';
-import type { InstanceCondition, InstanceSummary } from '../../operations/admin/actorAdmin.js';
+import type {
+  ContextFilter,
+  InstanceCondition,
+  InstanceSummary,
+} from '../../operations/admin/actorAdmin.js';
 import type { InstanceViews } from '../instanceViews.js';
 import type { PackedState } from '../packing/packedState.js';
+import { contextOf, matchesContext } from '../state/fieldIndex.js';
 import { conditionOf, type Instance, parseAddress } from '../state/instance.js';
 import { type ReleaseTag, resolveAddress } from '../state/instanceCommand.js';
-import { labelOf } from '../state/instanceIndex.js';
+import { labelOf, type StateBucket } from '../state/instanceIndex.js';
 import { shardCount, shardOfAddress } from '../state/shardMapping.js';
 import { summaryOf } from './instanceSummary.js';
 
@@ -18,6 +23,11 @@ export interface InstanceFilter {
   readonly state?: StateValue | undefined;
   /** Selects the instances that are running, have finished (`done`), or have failed (`error`). */
   readonly status?: 'active' | 'done' | 'error' | undefined;
+  /**
+   * Selects instances by fields of their context: `{ customer: 'ann' }`. It needs `machine`. Values
+   * are compared as text. Unless one of the fields is in `indexes`, all instances are read.
+   */
+  readonly context?: ContextFilter | undefined;
 }
 
 export interface ScanQuery extends InstanceFilter {
@@ -52,6 +62,8 @@ export interface ScanResult extends ReleaseTag {
   readonly shards: readonly number[];
   readonly instances: readonly ScannedInstance[];
   readonly counts: readonly StateCount[];
+  /** Confirms the filter `context`, which earlier releases ignore. */
+  readonly hasContextFilter?: true;
   /** The cursor for the next scan: the last address examined. Absent if the scan is complete. */
   readonly next?: string;
 }
@@ -61,6 +73,10 @@ export const listLimitMax = 1_000;
 /** Limits the work of one query. Each instance costs 1 to examine, `migrationCost` to migrate. */
 const workBudget = 10_000;
 const migrationCost = 10;
+/** Parsing this many characters of a state costs 1. */
+const parsedLengthPerWork = 200;
+/** How many entries of each index a query reads to find the most selective one. */
+const probeLengthMax = 2_000;
 const responseLengthMax = 1024 * 1024;
 
 type Summary = Pick<StateCount, 'status' | 'value'>;
@@ -69,7 +85,7 @@ export const allShards: readonly number[] = Array.from({ length: shardCount }, (
 
 /** Separates a filter from the other options. Throws if the filter is invalid. */
 export function validateFilter<T extends InstanceFilter>(
-  { machine, prefix, state, status, ...rest }: T,
+  { machine, prefix, state, status, context, ...rest }: T,
   machines: ReadonlyMap<string, unknown>,
 ): [InstanceFilter, Omit<T, keyof InstanceFilter>] {
   if (machine !== undefined) resolveAddress({ machine, key: 'any' }, machines);
@@ -82,12 +98,21 @@ export function validateFilter<T extends InstanceFilter>(
   if (![undefined, 'active', 'done', 'error'].includes(status)) {
     throw new RangeError(`status: ${status} is not active, done or error`);
   }
-  return [{ machine, prefix, state, status }, rest];
+  if (context === undefined) return [{ machine, prefix, state, status }, rest];
+  if (machine === undefined) throw new RangeError('a filter on the context must name a machine');
+  if (Object(context) !== context || Array.isArray(context))
+    throw new RangeError('context must be an object with the values of fields');
+  for (const [path, value] of Object.entries(context)) {
+    // JSON would drop an undefined value, and the filter would then select everything.
+    if (typeof value !== 'string' && typeof value !== 'boolean' && !Number.isFinite(value))
+      throw new RangeError(`context.${path} must be a string, a number or a boolean`);
+  }
+  return [{ machine, prefix, state, status, context }, rest];
 }
 
 export function scanInstances(source: InstanceViews, query: ScanQuery): ScanResult {
   const { store, releaseTag } = source;
-  const { machine, prefix = '', after } = query;
+  const { machine, prefix = '', after, context } = query;
   const shards = (query.shards ?? allShards).filter(store.serves);
   const scan = new Scan(source, query, new Set(shards));
   const buckets = store.index
@@ -95,14 +120,20 @@ export function scanInstances(source: InstanceViews, query: ScanQuery): ScanResu
     .filter((bucket) => machine === undefined || bucket.machine === machine);
   const areBucketsCurrent = !buckets.some(({ release }) => source.needsMigration(release));
   const matchingBuckets = buckets.filter((it) => scan.match(it.label, it.condition) !== undefined);
-  const result = { shards, instances: scan.instances, counts: [], ...releaseTag };
+  const result = {
+    shards,
+    instances: scan.instances,
+    counts: [],
+    ...releaseTag,
+    ...(context && { hasContextFilter: true as const }),
+  };
   if (shards.length === 0 || (areBucketsCurrent && matchingBuckets.length === 0)) return result;
-  const isFromIndex = query.scan === 'count' && prefix === '' && after === undefined;
+  const isFromIndex = query.scan === 'count' && prefix === '' && after === undefined && !context;
   if (isFromIndex && areBucketsCurrent && scan.subtractOtherShards()) {
     for (const it of matchingBuckets) scan.count(it.machine, it.label, it.condition, it.count);
     return { ...result, counts: scan.counts() };
   }
-  const next = scan.run();
+  const next = scan.run(areBucketsCurrent ? matchingBuckets : undefined);
   return { ...result, counts: scan.counts(), ...(next === undefined ? {} : { next }) };
 }
 
@@ -168,15 +199,36 @@ class Scan {
     return true;
   }
 
-  /** Examines instances in address order. Returns the last address if it stops early. */
-  run(): string | undefined {
+  /** Returns the addresses from `first` on that may match, from the most selective index. */
+  #candidates(first: string, buckets: readonly StateBucket[] | undefined): Iterable<string> {
+    const { index, fieldIndex } = this.#source.store;
+    const { machine = '', condition = 'normal', context = {} } = this.#query;
+    const paths = fieldIndex?.fields.get(machine)?.filter((path) => Object.hasOwn(context, path));
+    if (buckets === undefined || !paths?.length)
+      return (index.byCondition[condition] ?? index.addresses).from(first);
+    const open = (path: string) =>
+      fieldIndex!.addresses(buckets, path, String(context[path]), first);
+    const probes = paths.map(open);
+    for (let length = 0; paths.length > 1 && length < probeLengthMax; length++) {
+      const shortest = probes.findIndex((probe) => probe.next().done);
+      if (shortest >= 0) return open(paths[shortest]!);
+    }
+    return open(paths[0]!);
+  }
+
+  /**
+   * Examines instances in address order. Returns the last address if it stops early. `buckets` are
+   * the matching states, unless some instances need a migration, which no index reflects.
+   */
+  run(buckets: readonly StateBucket[] | undefined): string | undefined {
     const source = this.#source;
-    const { machine, prefix = '', after = '', limit = listLimitMax, scan } = this.#query;
+    const { machine, prefix = '', after = '', limit = listLimitMax, scan, context } = this.#query;
     const addressPrefix = machine === undefined ? '' : `${machine}/${prefix}`;
     let [workSpent, length, last] = [0, 0, after];
-    const { index } = source.store;
-    const addresses = index.byCondition[this.#query.condition ?? 'normal'] ?? index.addresses;
-    for (const address of addresses.from(after > addressPrefix ? after : addressPrefix)) {
+    for (const address of this.#candidates(
+      after > addressPrefix ? after : addressPrefix,
+      buckets,
+    )) {
       if (!address.startsWith(addressPrefix)) break;
       if (address === after) continue;
       const isFull = this.instances.length >= Math.min(limit, listLimitMax);
@@ -194,6 +246,16 @@ class Scan {
       const condition = conditionOf(instance);
       const match = this.match(label, condition);
       if (match === undefined) continue;
+      if (context !== undefined) {
+        workSpent += instance.text.length / parsedLengthPerWork;
+        if (
+          !matchesContext(
+            isMigrated ? source.stateOf(instance).context : contextOf(instance),
+            context,
+          )
+        )
+          continue;
+      }
       if (scan === 'count') this.count(address.slice(0, slash), label, condition, 1);
       else if (this.#query.isSummary === true) {
         this.instances.push({ address, summary: summaryOf(instance, match as PackedState) });

@@ -7,6 +7,7 @@
 import { supports } from '../../../actors/capabilities.js';
 import { pushAll } from '../../../machines/arrays.js';
 import { limits } from '../sandbox/limits.js';
+import { FieldIndex, type IndexedFields } from './fieldIndex.js';
 import { Histories, type StoredHistory } from './histories.js';
 import {
   type Activity,
@@ -22,6 +23,7 @@ import {
   subtractDigests,
   type Timer,
 } from './instance.js';
+import { bytesOf } from './instanceBytes.js';
 import { InstanceIndex } from './instanceIndex.js';
 import { type NumberedMessage, Outbox, type Watermark } from './outbox.js';
 import { type Receipt, Receipts } from './receipts.js';
@@ -286,6 +288,9 @@ export class InstanceStore {
   readonly #timerQueue = new TimerQueue();
   readonly activities: ActivityIndex;
   readonly index = new InstanceIndex();
+  /** Undefined if no machine has an indexed field. */
+  fieldIndex: FieldIndex | undefined;
+  #instanceBytes = 0;
   readonly histories: Histories;
   readonly receipts: Receipts;
   readonly outbox: Outbox;
@@ -388,6 +393,23 @@ export class InstanceStore {
     this.#lastNumber = Math.max(this.#lastNumber, lastNumber);
   }
 
+  /** Call it while the store is empty. */
+  indexFields(fields: IndexedFields | undefined): void {
+    this.fieldIndex = fields?.size ? new FieldIndex(fields) : undefined;
+  }
+
+  /** An estimate of the memory that the store takes, in bytes. */
+  get bytes(): number {
+    const { histories, receipts, outbox, fieldIndex } = this;
+    return (
+      this.#instanceBytes +
+      histories.length +
+      receipts.bytes +
+      outbox.length +
+      (fieldIndex?.bytes ?? 0)
+    );
+  }
+
   get instanceCount(): number {
     return this.#table.size;
   }
@@ -467,6 +489,8 @@ export class InstanceStore {
     if (this.isServed(instance.address)) this.#timerQueue.change(before, instance);
     this.activities.change(before, instance);
     this.index.change(before, instance);
+    this.fieldIndex?.change(before, instance);
+    this.#instanceBytes += bytesOf(instance) - bytesOf(before);
     if (instance.failure === undefined) this.failed.delete(instance.address);
     else this.failed.add(instance.address);
   }
@@ -476,6 +500,8 @@ export class InstanceStore {
     this.#timerQueue.change(instance, undefined);
     this.activities.change(instance, undefined);
     this.index.change(instance, undefined);
+    this.fieldIndex?.change(instance, undefined);
+    this.#instanceBytes -= bytesOf(instance);
     this.#table.remove(instance);
     this.histories.delete(instance.address);
     this.failed.delete(instance.address);

@@ -208,6 +208,7 @@ export class InstancesSnapshotReader implements IncrementalRestore {
     this.#header = header;
     const charts = header.charts && new StoredCharts(header.charts);
     this.#store = new InstanceStore({ ...header, ...decodeRelease(release), charts });
+    this.#store.indexFields(this.#releases?.newest.indexes);
   }
 
   #readTrailer({ digest }: { readonly digest?: unknown }): void {

@@ -1,6 +1,6 @@
 /** Serves the administration interface of replicated actors as `POST /actors/<operation>`. */
 import { asError, RaftError } from '../../../../actors/raftError.js';
-import { type ActorAdmin, readOperations, repairOperations } from '../../admin/actorAdmin.js';
+import { type ActorAdmin, changeOperations, readOperations } from '../../admin/actorAdmin.js';
 import type { Route, RouteRequest, RouteResponse } from '../routes.js';
 import type { LiveAccess } from './nodeLiveAccess.js';
 
@@ -10,13 +10,14 @@ export function actorRoutes(admin: ActorAdmin, access: LiveAccess): [string, Rou
   const routeOf = (operation: keyof ActorAdmin, isRepair: boolean): [string, Route] => {
     const route = (request: RouteRequest) =>
       access.rejectionOf(request) ??
+      access.originRejectionOf(request.exchange.request) ??
       (isRepair ? access.repairRejectionOf(request.exchange.request) : undefined) ??
       serve(request, (body) => admin[operation](body as never));
     return [`/actors/${operation}`, Object.assign(route, { isPost: true as const })];
   };
   return [
     ...readOperations.map((operation) => routeOf(operation, false)),
-    ...repairOperations.map((operation) => routeOf(operation, true)),
+    ...changeOperations.map((operation) => routeOf(operation, true)),
   ];
 }
 
@@ -25,7 +26,7 @@ async function serve(
   call: (body: unknown) => Promise<unknown>,
 ): Promise<RouteResponse> {
   // A browser lets a page of another origin send this type only after a preflight request, which
-  // these routes reject. That prevents cross-site request forgery.
+  // these routes reject. That prevents request forgery also if a proxy has removed `Origin`.
   if (!/^application\/json\s*(?:;|$)/iu.test(exchange.request.header('content-type') ?? ''))
     return { status: 415, body: 'send the content type application/json\n' };
   const text = await exchange.readBody(bodyBytesMax);

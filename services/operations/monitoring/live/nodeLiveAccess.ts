@@ -84,6 +84,19 @@ export class LiveAccess {
     return { status: 403, body: 'a change needs the admin token\n' };
   }
 
+  /** Refuses a page of another origin, even if the app's CORS middleware has admitted it. */
+  originRejectionOf(request: WebRequest): RouteResponse | undefined {
+    const origin = request.header('origin');
+    // A proxy may rewrite `Host`, but no page can set `Sec-Fetch-Site`.
+    if (origin === undefined || request.header('sec-fetch-site') === 'same-origin')
+      return undefined;
+    const host = URL.canParse(origin) ? new URL(origin).host : '';
+    // A listed name stands for a proxy on the default port.
+    const isListed = this.#hosts.has(host) && !isLoopback({ host, port: 0 });
+    if (host === hostHeaderOf(request) || isListed) return undefined;
+    return { status: 403, body: 'a page of this origin may not use the console\n' };
+  }
+
   /** The admin token is never read from the address, which browsers and proxies record. */
   #hasAdminToken(request: WebRequest): boolean {
     const digest = this.#adminTokenDigest;

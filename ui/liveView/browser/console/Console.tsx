@@ -115,7 +115,7 @@ function MachineCard(props: { machine: MachineSummary; selection: Selection }): 
   const { name, chart, total, byState, troubledByState } = props.machine;
   const layout = useMemo(() => columnLayout(chart, countsWidth), [JSON.stringify(chart)]);
   const isSelected = props.selection.machine === name;
-  const selected = isSelected ? props.selection.state : undefined;
+  const { state: selected, fields }: Selection = isSelected ? props.selection : {};
   return (
     <section class={`card ${isSelected ? 'selected' : ''}`}>
       <h2>
@@ -134,7 +134,9 @@ function MachineCard(props: { machine: MachineSummary; selection: Selection }): 
             counts={byState}
             alerts={troubledByState}
             selected={selected}
-            onSelect={(state) => select({ machine: name, state: state === selected ? '' : state })}
+            onSelect={(state) =>
+              select({ machine: name, fields, state: state === selected ? '' : state })
+            }
           />
         </div>
       </Scroller>

@@ -26,7 +26,15 @@ export function InstanceList(props: {
   const cursors = paging.filter === hashOf(filter) ? paging.cursors : [];
   const turnTo = (next: readonly string[]) => setPaging({ filter: hashOf(filter), cursors: next });
   useEffect(() => turnTo([]), [hashOf(filter)]);
-  const request = { ...filter, limit: pageSize, cursor: cursors.at(-1) };
+  const { fields, ...plainFilter } = filter;
+  const values = new URLSearchParams(fields);
+  const context = values.size === 0 ? undefined : Object.fromEntries(values);
+  /** Changes the filter without an entry in the browser's history for each keystroke. */
+  const refine = (change: Selection) => {
+    history.replaceState(null, '', hashOf({ ...selection, ...change }));
+    dispatchEvent(new Event('hashchange'));
+  };
+  const request = { ...plainFilter, context, limit: pageSize, cursor: cursors.at(-1) };
   const subject = JSON.stringify(request);
   const { value: page, error } = usePoll(subject, repairs.revision, (admin) => admin.list(request));
   const first = cursors.length * pageSize;
@@ -44,10 +52,7 @@ export function InstanceList(props: {
           aria-label="Key starts with"
           placeholder="Key…"
           value={prefix}
-          onInput={({ currentTarget: { value } }) => {
-            history.replaceState(null, '', hashOf({ ...selection, prefix: value }));
-            dispatchEvent(new Event('hashchange'));
-          }}
+          onInput={({ currentTarget: { value } }) => refine({ prefix: value })}
         />
         {([undefined, 'failed', 'retrying', 'paused'] as const).map((condition) => (
           <button
@@ -61,6 +66,21 @@ export function InstanceList(props: {
           </button>
         ))}
       </div>
+      {machine.indexes?.map((field) => (
+        <div key={field} class="bar">
+          <input
+            type="search"
+            aria-label={`${field} equals`}
+            placeholder={`${field} equals…`}
+            value={values.get(field) ?? ''}
+            onInput={({ currentTarget: { value } }) => {
+              if (value === '') values.delete(field);
+              else values.set(field, value);
+              refine({ fields: values.toString() });
+            }}
+          />
+        </div>
+      ))}
       <ul key={subject} aria-label="Instances">
         {page?.instances.map((instance) => (
           <li key={instance.key}>

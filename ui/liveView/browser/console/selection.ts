@@ -9,17 +9,19 @@ export interface Selection {
   readonly state?: string | undefined;
   readonly condition?: InstanceCondition | undefined;
   readonly prefix?: string | undefined;
+  /** The values of indexed fields, as a query string. */
+  readonly fields?: string | undefined;
   readonly key?: string | undefined;
 }
 
 /** Returns undefined unless the address is that of the console. */
 export function selectionOf(hash: string): Selection | undefined {
   if (!/^#actors(?:\?|$)/u.test(hash)) return undefined;
-  const { machine, state, prefix, key, condition } = Object.fromEntries(
+  const { machine, state, prefix, fields, key, condition } = Object.fromEntries(
     new URLSearchParams(hash.slice('#actors'.length)),
   );
   const known = instanceConditions.find((name) => name === condition);
-  return { machine, state, prefix, key, condition: known };
+  return { machine, state, prefix, fields, key, condition: known };
 }
 
 export function hashOf(selection: Selection): string {
