@@ -32,7 +32,7 @@ import type { StartOptions } from './cluster/start/startCluster.js';
 import { addDiagram, addLint } from './diagram/diagramCommand.js';
 import { environmentHelp, unknownVariableWarnings, useEnvironment } from './environment.js';
 import { addDev } from './machines/devCommand.js';
-import { addWorker } from './machines/workerCommand.js';
+import { addWorker } from './worker/workerCommand.js';
 import { addMapReduce } from './mapReduce/mapReduceCommands.js';
 import {
   addressesValue,

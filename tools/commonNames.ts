@@ -68,6 +68,8 @@ export const commonNames: Readonly<Record<string, EntryTopics>> = {
     topics: [
       topic('devServer', 'DevServerOptions'),
       topic('serveMachines', 'ServeMachinesOptions', 'MachineServer'),
+      topic('connect', 'ConnectOptions', 'MachinesClient'),
+      topic('startWorker', 'ActivityWorkerOptions', 'ActivityWorker'),
       topic('directoryStore'),
       topic('tcpTransport', 'TcpOptions TlsOptions', 'tlsFiles'),
       topic('tcpClientPort', 'TcpClientOptions'),

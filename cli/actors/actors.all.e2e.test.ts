@@ -123,6 +123,9 @@ describe('the routes of actors', () => {
     const status = async (init: RequestInit) =>
       (await fetch(`http://${http}/actors/list`, { method: 'POST', ...init })).status;
     expect(await status({ headers: json })).toBe(200);
+    for (const origin of ['https://other.example', 'http://127.0.0.1:1', 'null'])
+      expect(await status({ headers: { ...json, origin } })).toBe(403);
+    expect(await status({ headers: { ...json, origin: `http://${http}` } })).toBe(200);
     expect(await status({ body: '{}' })).toBe(415);
     expect(await status({ method: 'OPTIONS' })).toBe(405);
     expect(await status({ headers: { ...json, 'x-forwarded-for': '192.0.2.1' } })).toBe(403);

@@ -59,8 +59,9 @@ function serverOf(process: MachineProcess): MachineServer & HasMonitoredSource {
   let onStopped = (): void => {};
   const stopped = new Promise<void>((resolve, reject) => {
     onStopped = resolve;
-    process.onFailure((error) => process.stop(() => reject(error)));
-    process.onRemoval(() => process.stop(resolve));
+    const stopAtOnce = () => (stopping = new Promise<void>((done) => process.stop(done)));
+    process.onFailure((error) => void stopAtOnce().then(() => reject(error)));
+    process.onRemoval(() => void stopAtOnce().then(resolve));
   });
   const stop = (): Promise<void> => {
     // A server that does not lead, or has no successor, fails the transfer at once.

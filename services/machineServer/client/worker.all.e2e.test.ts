@@ -40,7 +40,7 @@ const machinesWith = (work: AnyActorLogic, onEntry = (): void => {}) => {
         entry: onEntry,
         invoke: {
           src: 'work',
-          input: ({ self }) => ({ parent: self }),
+          input: ({ self }: { self: unknown }) => ({ parent: self }),
           onDone: { target: 'done', actions: assign({ output: ({ event }) => event.output }) },
           onError: 'failed',
         },

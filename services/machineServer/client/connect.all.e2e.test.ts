@@ -1,12 +1,13 @@
-import { promisify } from 'node:util';
 import { describe, expect, expectTypeOf, it, onTestFinished } from 'vitest';
 import { assign, createActor, createMachine, setup, toPromise, waitFor } from 'xstate';
+import { bootstrapServer } from '../../../actors/bootstrap.js';
 import { createClient } from '../../../actors/client/createClient.js';
+import { directoryStore } from '../../../actors/store/nodeDirectoryStore.js';
 import { createAuthority } from '../../../actors/testSupport/nodeTlsCertificates.fixture.js';
 import { tcpClientPort } from '../../../actors/transport/tcp/nodeTcpClient.js';
 import { redisClient } from '../../../cli/testSupport/processes.fixture.js';
 import { eventually } from '../../../properties/testSupport/eventually.js';
-import { foundKvServer, kvServer } from '../../kv/process/nodeKvServer.js';
+import { kvServer } from '../../kv/process/nodeKvServer.js';
 import { replicate } from '../../replicated/replicate.js';
 import { devServer } from '../dev/nodeDevServer.js';
 import {
@@ -126,7 +127,7 @@ describe('connect', () => {
   it('refuses a group of keys, which cannot share a cluster with machines either', async () => {
     const startStore = async (cluster: string) => {
       const options = await singleMember(cluster);
-      await promisify(foundKvServer)(options);
+      await bootstrapServer({ ...options, store: directoryStore(options.folder) });
       const store = kvServer(options);
       await new Promise((resolve) => store.start(resolve));
       onTestFinished(() => new Promise<void>((resolve) => store.stop(resolve)));

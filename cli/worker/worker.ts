@@ -12,7 +12,7 @@ import { logStrayRejections } from '../../services/replicated/activities/nodeAct
 import { badInput, throwAsCliError } from '../cliError.js';
 import { readTokenFile, tlsPathsOf } from '../cluster/config/securityOptions.js';
 import { StopSignals } from '../terminal/stopSignals.js';
-import { loadMachinesModule } from './machinesModule.js';
+import { loadMachinesModule } from '../machines/machinesModule.js';
 import type { WorkerFlags } from './workerCommand.js';
 
 export async function runWorker(file: string, flags: WorkerFlags): Promise<void> {
