@@ -32,7 +32,6 @@ import type { StartOptions } from './cluster/start/startCluster.js';
 import { addDiagram, addLint } from './diagram/diagramCommand.js';
 import { environmentHelp, unknownVariableWarnings, useEnvironment } from './environment.js';
 import { addDev } from './machines/devCommand.js';
-import { addWorker } from './worker/workerCommand.js';
 import { addMapReduce } from './mapReduce/mapReduceCommands.js';
 import {
   addressesValue,
@@ -55,6 +54,7 @@ import {
   serversValue,
 } from './optionValues.js';
 import { addSimulatorCommands } from './simulator/simulatorCommands.js';
+import { addWorker } from './worker/workerCommand.js';
 
 const exitCodesHelp =
   'Exit codes: 0 success, 1 failure or violated invariant, 2 wrong usage or input, 3 ' +

@@ -11,34 +11,34 @@ import { outputOf } from '../testSupport/processes.fixture.js';
 import { projectWith } from '../testSupport/project.fixture.js';
 
 const source = `
-import { once } from 'node:events';
-import { activity, replicate } from 'raftchart';
-import { assign, setup } from 'xstate';
-const work = activity(async ({ input, attempt }) => {
-  console.log('running', input);
-  if (input === 'careless') void Promise.reject(new Error('analytics is down'));
-  if (input === 'heavy') for (const end = Date.now() + 5000; Date.now() < end; );
-  if (input === 'fatal' && attempt === 1) process.exit(7);
-  if (input === 'slow' && attempt === 1) await once(process, 'SIGTERM');
-  return { attempt, command: process.argv[2] };
-});
-const job = setup({ actors: { work } }).createMachine({
-  context: ({ input }) => input,
-  output: ({ context }) => context.result,
-  initial: 'working',
-  states: {
-    working: {
-      invoke: {
-        src: 'work',
-        input: ({ context }) => context.kind,
-        onDone: { target: 'done', actions: assign({ result: ({ event }) => event.output }) },
+  import { once } from 'node:events';
+  import { activity, replicate } from 'raftchart';
+  import { assign, setup } from 'xstate';
+  const work = activity(async ({ input, attempt }) => {
+    console.log('running', input);
+    if (input === 'careless') void Promise.reject(new Error('analytics is down'));
+    if (input === 'heavy') for (const end = Date.now() + 5000; Date.now() < end; );
+    if (input === 'fatal' && attempt === 1) process.exit(7);
+    if (input === 'slow' && attempt === 1) await once(process, 'SIGTERM');
+    return { attempt, command: process.argv[2] };
+  });
+  const job = setup({ actors: { work } }).createMachine({
+    context: ({ input }) => input,
+    output: ({ context }) => context.result,
+    initial: 'working',
+    states: {
+      working: {
+        invoke: {
+          src: 'work',
+          input: ({ context }) => context.kind,
+          onDone: { target: 'done', actions: assign({ result: ({ event }) => event.output }) },
+        },
       },
+      done: { type: 'final' },
     },
-    done: { type: 'final' },
-  },
-});
-export const machines = replicate({ job });
-export const access = { authorize: () => true };
+  });
+  export const machines = replicate({ job });
+  export const access = { authorize: () => true };
 `;
 
 it('heavy, crashing and careless activities cause no election, and lose nothing', async () => {

@@ -11,8 +11,8 @@ import {
 import { logStrayRejections } from '../../services/replicated/activities/nodeActivityScope.js';
 import { badInput, throwAsCliError } from '../cliError.js';
 import { readTokenFile, tlsPathsOf } from '../cluster/config/securityOptions.js';
-import { StopSignals } from '../terminal/stopSignals.js';
 import { loadMachinesModule } from '../machines/machinesModule.js';
+import { StopSignals } from '../terminal/stopSignals.js';
 import type { WorkerFlags } from './workerCommand.js';
 
 export async function runWorker(file: string, flags: WorkerFlags): Promise<void> {

@@ -113,14 +113,16 @@ export class AdminCommands {
   watchForResult(done: AdminCallback, resultOf: (event: RaftEvent) => CommandState): Completion {
     let isFinished = false;
     let cancelTimeout = () => {};
+    // The events of a stopped server complete before `subscribe` returns.
+    let subscription: { unsubscribe(): void } | undefined;
     const finish = (error: Error | undefined): void => {
       if (isFinished) return;
       isFinished = true;
       cancelTimeout();
-      subscription.unsubscribe();
+      subscription?.unsubscribe();
       done(error);
     };
-    const subscription = this.#actor.events$.subscribe({
+    subscription = this.#actor.events$.subscribe({
       next: (event) => {
         const result = event.type === 'failed' ? event.error : resultOf(event);
         if (result !== undefined) finish(result === 'done' ? undefined : result);
