@@ -45,7 +45,7 @@ export function outlineOf(root: AnyStateNode): ChartOutline {
         | undefined;
       const details = {
         ...(delay !== undefined && { delay }),
-        ...(guard !== undefined && { guard: guardName(guard) }),
+        ...(guard !== undefined && { guard: guardName(guard!) }),
       };
       for (const state of target) {
         const to = (state.type === 'history' ? state.parent! : state).path.join('.');
