@@ -29,7 +29,7 @@ export class Mailbox {
   readonly #options: MailboxOptions;
   readonly #events: ServerEvent[] = [];
   #pendingProposals: ProposedEntry[] = [];
-  #stepper: Stepper | undefined;
+  #stepper: Omit<Stepper, 'resume'> | undefined;
   #isDraining = false;
   #isFlushDeferred = false;
   #isClosed = false;
@@ -44,7 +44,7 @@ export class Mailbox {
   }
 
   /** Sets the stepper that runs the statechart. Until then, events are only queued. */
-  begin(stepper: Stepper): void {
+  begin(stepper: Omit<Stepper, 'resume'>): void {
     this.#stepper = stepper;
   }
 

@@ -610,7 +610,12 @@ export class ServerActor {
     this.#applier.beginReplay(entries.at(-1) ?? base);
     this.#disk.begin(commitIndex);
     this.#members.onRecovered(commitIndex);
-    const { stepper, effects } = createStepper({ ...input, earlierLeaseMs }, machine);
+    const { stepper, effects } =
+      this.#options.createStepper?.(
+        input,
+        (event) => this.#mailbox.post(event),
+        () => this.#time.clock.monotonicMs(),
+      ) ?? createStepper({ ...input, earlierLeaseMs }, machine);
     this.#mailbox.begin(stepper);
     this.#roleTracker.begin(currentTerm);
     if (this.#steps.observed) {

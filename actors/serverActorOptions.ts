@@ -1,7 +1,10 @@
 /** The options of a server actor: its injected dependencies, state machine and limits. */
+import type { ServerEvent, ServerInput } from '../machines/context.js';
+import type { Effect } from '../machines/effects.js';
 import type { ServerId } from '../machines/entry.js';
 import type { server } from '../machines/server.js';
 import type { Settings } from '../machines/settings.js';
+import type { Stepper } from '../machines/stepper.js';
 import type { BytesStateMachine } from './applying/bytesStateMachine.js';
 import type { SessionLimits } from './applying/sessions.js';
 import type { Link } from './observing/linkOperators.js';
@@ -48,6 +51,14 @@ export interface ServerActorOptions {
   readonly protocolTrace?: ((line: string) => void) | undefined;
   /** Replaces the server statechart, for mutation tests. */
   readonly machine?: typeof server | undefined;
+  /** Replaces the protocol as a whole, for simulations above an abstract log. */
+  readonly createStepper?:
+    | ((
+        input: ServerInput,
+        post: (event: ServerEvent) => void,
+        monotonicMs: () => number,
+      ) => { stepper: Omit<Stepper, 'resume'>; effects: readonly Effect[] })
+    | undefined;
   /** The address of this process's Redis front end, for membership reports. */
   readonly front?: string | undefined;
 }

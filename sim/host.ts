@@ -34,6 +34,7 @@ import {
   hostStore,
   pausableTransport,
   processOptions,
+  reportSnapshots,
   requestTimeoutMs,
   watchOptions,
   withHostResources,
@@ -153,6 +154,8 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources, Process
     this.disk.onReport = (message) => this.#checkReportedEntry(message);
     this.folder = new DataFolder(id, this.disk);
     watchLog(this, environment);
+    const replica = environment.abstractLog?.addReplica(this);
+    if (replica !== undefined) reportSnapshots(environment, this, replica.store);
   }
 
   /** Bootstraps the data folder and starts the first process. */

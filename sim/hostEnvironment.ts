@@ -4,6 +4,7 @@ import type { Codec, MakeStateMachine } from '../actors/applying/stateMachine.js
 import type { ServerStep } from '../actors/serverActor.js';
 import type { ServerId } from '../machines/entry.js';
 import type { server as serverMachine } from '../machines/server.js';
+import type { AbstractLog } from './abstractLog/abstractLog.js';
 import type { Deed } from './faults/trigger.js';
 import type { Network } from './network/network.js';
 import type { Observer } from './observer.js';
@@ -17,6 +18,8 @@ export interface HostEnvironment<C, R> {
   readonly seed: number;
   readonly schedule: Schedule<C>;
   readonly network: Network;
+  /** Set if the servers run above an abstract log, without Raft and without files. */
+  readonly abstractLog: AbstractLog | undefined;
   readonly observer: Observer;
   readonly clusterId: string;
   /** The shared process of each server, by server number. Undefined if each server has its own. */

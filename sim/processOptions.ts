@@ -106,6 +106,7 @@ export function withHostResources<C, R, O extends ProgramServerOptions>(
       ? { earlierLeaseMs: 0 }
       : { settings: { ...options.settings, ...host.ownSettings } }),
     machine: environment.machine,
+    createStepper: environment.abstractLog?.replicas[number]!.createStepper,
     protocolTrace: protocolTrace && ((line) => isAlive() && protocolTrace(line)),
   };
 }
@@ -116,10 +117,19 @@ export function hostStore<C, R>(
   host: Pick<HostResources, 'id' | 'number' | 'disk'>,
 ): LogStore {
   const { segmentBytes = defaultSegmentBytes, segmentRecordsMax } = environment.schedule;
-  const { disk, id } = host;
-  const store = walStore({ disk, segmentBytes, segmentRecordsMax });
+  if (environment.abstractLog) return environment.abstractLog.replicas[host.number]!.store;
+  const store = walStore({ disk: host.disk, segmentBytes, segmentRecordsMax });
+  return reportSnapshots(environment, host, store);
+}
+
+/** Patches `store` to report its snapshots to the invariants. */
+export function reportSnapshots<C, R>(
+  environment: HostEnvironment<C, R>,
+  host: Pick<HostResources, 'id' | 'number'>,
+  store: LogStore,
+): LogStore {
   return withSnapshotDigests(store, (index, digest) =>
-    environment.observer.ask(host, (watch) => watch.snapshotPlaced?.(id, index, digest)),
+    environment.observer.ask(host, (watch) => watch.snapshotPlaced?.(host.id, index, digest)),
   );
 }
 
@@ -174,7 +184,8 @@ function withApplyHook(machine: BytesStateMachine, beforeApply: (entry: AppliedE
 
 /** Patches `store` so that a process which has died in a step no longer changes the note. */
 function withNoteOfProcess(store: LogStore, isAlive: () => boolean): LogStore {
-  const note = store.progressNote!;
+  const note = store.progressNote;
+  if (note === undefined) return store;
   const value: typeof note = {
     ...note,
     write: (line) => void (isAlive() && note.write(line)),

@@ -23,6 +23,7 @@ export const purposes = {
   group: 13,
   socket: 14,
   activity: 15,
+  abstractLog: 16,
 } as const;
 
 /** A salt that is mixed into the seed of every draw; 0 leaves the seed unchanged. */

@@ -22,6 +22,7 @@
  * - `scenarios/`: scripted tests.
  * - `groups/` runs several clusters on one clock. Their servers may share processes
  *   (`sharedProcess.ts`), which clients reach through sockets (`network/socket.ts`).
+ * - `abstractLog/`: a stand-in for Raft, for many short runs of the code above it.
  * - `linearizability/`, `transactions/`, `explore/`: history checkers and a model checker.
  *
  * Invariants:
@@ -43,10 +44,12 @@ import type { clientMachine } from '../machines/client/client.js';
 import type { ServerId } from '../machines/entry.js';
 import { withGuardOutcomes } from '../machines/guardOutcomes.js';
 import { server as serverMachine } from '../machines/server.js';
+import { AbstractLog } from './abstractLog/abstractLog.js';
 import { Clients } from './clients/clients.js';
 import type { Deed, Fault, FaultWindow } from './faults/fault.js';
 import { FaultScheduler } from './faults/faultScheduler.js';
 import type { Heal } from './faults/heal.js';
+import { isGroupsSchedule } from './groups/groupsSchedule.js';
 import { Host } from './host.js';
 import type { Law } from './law.js';
 import { MembershipTracker } from './membershipTracker.js';
@@ -193,11 +196,13 @@ export class Simulation<C = unknown, R = unknown> {
     network.delayScale = schedule.delayScale ?? 1;
     network.onLoss = ({ from, to, message }) => tracer.lost(ids[from]!, ids[to]!, message.type);
     network.onUnreadable = (from, reason) => observer.unreadable(this.#hosts[from]!, reason);
+    const isAbstract = isGroupsSchedule(schedule) && schedule.abstractLog === true;
     const environment = {
       clock,
       seed,
       schedule,
       network,
+      abstractLog: isAbstract ? new AbstractLog({ clock, seed, activeFaults }) : undefined,
       observer,
       clusterId: site?.clusterId ?? 'simulated',
       processes: site?.processes,
@@ -222,7 +227,7 @@ export class Simulation<C = unknown, R = unknown> {
     this.#clients = new Clients({ ...shared, servers: hosts, observer, settings, machine });
     const members = this.#members;
     this.#faultScheduler = new FaultScheduler({ ...shared, hosts, activeFaults, members });
-    const checksLiveness = (schedule.quietMs ?? 0) > 0;
+    const checksLiveness = (schedule.quietMs ?? 0) > 0 && !isAbstract;
     const parts = { clock, schedule, hosts, activeFaults, observer };
     this.#stalls = checksLiveness ? new StallDetector(parts) : undefined;
     this.#start();

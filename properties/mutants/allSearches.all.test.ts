@@ -7,12 +7,12 @@ it.each([
   ['raft', 'a server considered fewer entries saved than before'],
   ['store', 'a store published a message'],
   ['kv1', 'a message followed the confirmation of its subscription'],
-  ['moves', 'a restored twin applied an entry'],
-  ['transactions', 'a restored twin applied an entry'],
+  ['layers', 'a restored twin applied an entry'],
+  ['layers', 'a snapshot was installed'],
 ])('in the search %s, %s', (name, situation) => {
   const search = allSearches[name]!.create() as ScheduleSearch;
   let count = 0;
-  for (let run = 0; run < 10 && count === 0; run++) {
+  for (let run = 0; run < 30 && count === 0; run++) {
     const { violations, sometimes } = search.play(drawn(search.schedules, 1, run));
     expect(violations).toEqual([]);
     count = sometimes[situation] ?? 0;

@@ -26,16 +26,8 @@ import { deposedLeaders } from '../testSupport/raftSearch/deposedLeaders.js';
 import { savedEntries } from '../testSupport/raftSearch/savedEntries.js';
 import { playSessions } from '../testSupport/raftSearch/sessionSearch.js';
 import { commandFor, lawNames, laws, recipes } from '../testSupport/recipeSearch.js';
-import { RestoredTwins } from '../testSupport/restoredTwins.js';
-import { shardMoveSpace, storeSpace } from './searchSpace.js';
-import { playShards } from './shardSearch/runShardSchedule.js';
-import { UnreliableLinks } from './shardSearch/unreliableLinks.js';
-import { playTransactions } from './transactionSearch/runTransactionSchedule.js';
-import {
-  transactionSchedules,
-  withContendedMoves,
-  withSlowClients,
-} from './transactionSearch/transactionSchedules.js';
+import { layerSearch } from './layerSearch.js';
+import { storeSpace } from './searchSpace.js';
 
 /** A search whose cases are schedules, which can be mutated and shrunk. */
 export interface ScheduleSearch {
@@ -98,33 +90,6 @@ function shardSearch(): ScheduleSearch {
   return { ...campaign, schedules: withFaultBursts(campaign.schedules) };
 }
 
-/** Twins slow a run down and need no rare schedule, so only every third run has them. */
-function twinsFor({ seed }: Case): RestoredTwins | undefined {
-  return seed % 3 === 0 ? new RestoredTwins() : undefined;
-}
-
-function linksFor({ seed }: Case): UnreliableLinks | undefined {
-  return seed % 2 === 0 ? new UnreliableLinks(seed) : undefined;
-}
-
-function moveSearch(): ScheduleSearch {
-  return {
-    schedules: shardMoveSpace.schedules,
-    play: (testCase) =>
-      playShards(testCase, { twins: twinsFor(testCase), links: linksFor(testCase) }),
-  };
-}
-
-function transactionSearch(): ScheduleSearch {
-  return {
-    schedules: withContendedMoves(
-      withSlowClients(fc.noBias(transactionSchedules({ isDense: true }))),
-    ),
-    play: (testCase) =>
-      playTransactions(testCase, { twins: twinsFor(testCase), links: linksFor(testCase) }),
-  };
-}
-
 function recipeSearch(): ScheduleSearch {
   const stateMachine = replicate(recipes, { traps: true });
   const query = fc.constant({ machine: 'lock', key: 'k' });
@@ -155,11 +120,10 @@ export const allSearches: Readonly<Record<string, ListedSearch>> = {
   sessions: { share: 0.25, create: () => playSessions },
   store: { share: 3, create: () => storeSpace },
   kv1: { share: 2, create: () => kvSearch(1) },
-  kv3: { share: 7, create: () => kvSearch(3) },
+  kv3: { share: 4, create: () => kvSearch(3) },
   shards: { share: 1, create: shardSearch },
-  moves: { share: 1, create: moveSearch },
-  transactions: { share: 1, create: transactionSearch },
-  actors: { share: 4, create: actorSearch },
+  layers: { share: 6, create: () => layerSearch() },
+  actors: { share: 3, create: actorSearch },
   clients: { share: 1.5, create: () => playClients },
   recipes: { share: 0.5, create: recipeSearch },
   mapreduce: { share: 0.5, create: () => playJob },

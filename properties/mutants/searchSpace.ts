@@ -8,10 +8,7 @@ import { play } from '../search/play.js';
 import { type Schedules, schedules } from '../search/schedules.js';
 import { storeSchedules } from '../testSupport/storeSearch/storeSchedules.js';
 import { playStore } from '../testSupport/storeSearch/storeSearch.js';
-import { playShards, type ShardsCase } from './shardSearch/runShardSchedule.js';
-import { shardSchedules } from './shardSearch/shardSchedules.js';
-import { playTransactions } from './transactionSearch/runTransactionSchedule.js';
-import { transactionSchedules } from './transactionSearch/transactionSchedules.js';
+import { layerSearch } from './layerSearch.js';
 
 export interface SearchSpace {
   readonly schedules: Schedules;
@@ -30,17 +27,10 @@ export const singleClusterSpace: SearchSpace = {
 };
 
 /** The search space of several groups that move shards between them. */
-export const shardMoveSpace: SearchSpace = {
-  // The cast is safe because the code that plays and shrinks schedules never inspects the commands.
-  schedules: shardSchedules() as Schedules<unknown> as Schedules,
-  play: (testCase, machine) => playShards(testCase as ShardsCase, { machine }),
-};
+export const shardMoveSpace: SearchSpace = layerSearch(['moves']);
 
 /** The search space of several groups that run cross-group transactions and move shards. */
-export const transactionSpace: SearchSpace = {
-  schedules: transactionSchedules() as Schedules<unknown> as Schedules,
-  play: (testCase) => playTransactions(testCase as ShardsCase),
-};
+export const transactionSpace: SearchSpace = layerSearch(['transactions']);
 
 /** The search space of `raftchart simulate --groups 3`, which simulates key-value servers. */
 export const keyValueSpace: SearchSpace = {

@@ -62,6 +62,7 @@ export function withGroupFields(base: Schema): Schema {
       items: { type: 'integer', minimum: -1e11, maximum: 1e11 },
     },
     sliceKeys: { type: 'integer', minimum: 1, description: 'Work on this many keys is sliced.' },
+    abstractLog: { type: 'boolean', description: 'An abstract log replaces Raft and the disks.' },
     tinyStructures: { type: 'boolean', description: 'The store splits data at tiny sizes.' },
     dataBytes: { type: 'integer', minimum: 1, description: 'Limits the data of a process.' },
     clientBytes: { type: 'integer', minimum: 1, description: 'Limits all buffers of a process.' },

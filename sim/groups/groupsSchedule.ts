@@ -46,6 +46,8 @@ export interface GroupsSchedule<C = unknown> extends Schedule<C> {
   readonly groups: readonly string[];
   readonly windows: readonly GroupWindow[];
   readonly load: readonly GroupLoadItem<C>[];
+  /** Whether an abstract log replaces Raft and the disks. A lost group then has no survivor. */
+  readonly abstractLog?: boolean;
   readonly cutOffs?: readonly CutOff[];
   readonly losses?: readonly GroupLoss[];
   /** Applies only in the search of replicated actors. */
