@@ -53,12 +53,12 @@ function introduction(verdicts: Verdicts, { seeds, runs, seconds }: SearchBudget
   const files = removalTests.map((file) => `\`${file}\``).join(', ');
   const redundantPartCount = Object.values(redundantParts).flatMap(Object.keys).length;
   const paragraphs = [
-    `A search that finds nothing proves something only if it would have found a bug. So known bugs
-    of Raft implementations are injected, one at a time, and the ordinary search must find each
-    with its usual schedules and invariants; bugs in shard moves are searched for in runs of several
-    groups. An injected bug is called a mutant. Ids that start with B are common bugs of Raft
-    implementations; the others are specific to this one.`,
     summary(verdicts),
+    `A search that finds nothing proves something only if it would have found a bug. So known bugs
+    of Raft implementations are injected, one at a time, and the ordinary search looks for each
+    with its usual schedules and invariants; bugs in shard moves are searched for above an abstract
+    log. An injected bug is called a mutant. Ids that start with B are common bugs of Raft
+    implementations; the others are specific to this one.`,
     `\`npm run test:mutants -- --write\` writes this page. Each mutant is searched for with
     ${countText(seeds, 'seed')}: up to ${runs} runs for each, started within ${seconds} seconds
     (at least 30 for replicated actors, and 60 for whole key-value processes).

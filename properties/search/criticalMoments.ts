@@ -197,7 +197,9 @@ export function withCriticalMoments<C>(
     const random = serverRandom(seed, 0);
     const between = (min: number, max: number) => min + random.integer(max - min + 1, 'moment');
     const oneOf: Choices<C>['oneOf'] = (...values) => values[between(0, values.length - 1)];
-    if (between(0, 7) > 0 && faults.length > 1) return base;
+    // The short schedules aim at one transition each. They are too rare to give way, as is bit rot.
+    const isRare = base.forMs < forMs || base.windows.some(({ fault }) => fault.kind === 'bitRot');
+    if ((between(0, 7) > 0 || isRare) && faults.length > 1) return base;
     const [moment] = oneOf(...allowed);
     const template = moment({ ...requests, at: between(600, 900), between, oneOf });
     const windows = template.windows.filter(({ at }) => at <= forMs);

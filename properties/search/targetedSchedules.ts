@@ -311,7 +311,8 @@ export const targetedSchedules: Readonly<Record<string, Schedule<number>>> = {
   ),
   'leader: timer.heartbeat line 1': inGrace(
     ...repeatedTransfers(2_700, 1, 1),
-    faultFrom(2_700, { kind: 'isolate', server: 'elected' }),
+    ...repeatedTransfers(3_000, 1, 1),
+    faultFrom(3_000, { kind: 'isolate', server: 'elected' }),
   ),
   // A timer falls due on the full disk of a leader that has no successor.
   'leader: tickDue line 1': threeServerSchedule(
