@@ -21,7 +21,7 @@ import {
   withSlowClients,
 } from './transactionSearch/transactionSchedules.js';
 
-export const workloadNames = ['moves', 'transactions', 'routing', 'actors'] as const;
+const workloadNames = ['moves', 'transactions', 'routing', 'actors'] as const;
 type WorkloadName = (typeof workloadNames)[number];
 
 interface Workload extends ExcerptOptions {
