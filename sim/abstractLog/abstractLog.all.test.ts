@@ -35,7 +35,7 @@ function run(seed: number, fault: Fault) {
 
 describe('the abstract log', () => {
   it.each<[Fault, string[]]>([
-    [{ kind: 'isolate', server: 'leader' }, ['electionWon', 'leadershipLost', 'notDone']],
+    [{ kind: 'isolate', server: 'leader' }, ['electionWon', 'leadershipLost', 'unknown']],
     [{ kind: 'crash', server: 'leader' }, ['electionWon', 'unknown']],
     [{ kind: 'isolate', server: 'follower' }, ['snapshotInstalled']],
     [{ kind: 'transfer', server: 'leader' }, ['electionWon', 'transferAborted']],

@@ -39,7 +39,10 @@ const firstEpisodeClient = 150;
 /** Episodes begin in this period, in ms, and so end before the faults do. */
 const episodeTime = { min: 1_000, max: 2_500 };
 
-export function denseKvSchedules(groups: number, sizes?: readonly number[]): fc.Arbitrary<DenseKvSchedule> {
+export function denseKvSchedules(
+  groups: number,
+  sizes?: readonly number[],
+): fc.Arbitrary<DenseKvSchedule> {
   const placed = (episode: fc.Arbitrary<Episode>, maxLength: number) =>
     fc.array(fc.record({ episode, at: fc.integer(episodeTime), place: fc.nat(999) }), {
       maxLength,
@@ -62,7 +65,10 @@ export function denseKvSchedules(groups: number, sizes?: readonly number[]): fc.
     subscribers: fc.option(fc.array(subscriber, { minLength: 2, maxLength: 6 }), { freq: 4 }),
   });
   return fc
-    .tuple(withFaultBursts(kvSchedules({ groups, servers: sizes, isDense: true })), fc.noBias(additions))
+    .tuple(
+      withFaultBursts(kvSchedules({ groups, servers: sizes, isDense: true })),
+      fc.noBias(additions),
+    )
     .map(([schedule, { hasPortFaults, hasShortLogs, isCalm, subscribers, ...drawn }]) => {
       const { servers, load, losses = [] } = schedule;
       const windows = isCalm ? [] : schedule.windows;
