@@ -69,6 +69,8 @@ export const capabilities = {
   loggedResults: 6,
   /** A client can cancel a watch at its server. */
   watchCancellation: 6,
+  /** The store: the operator's limit on scripts, the use of all free memory, and exact lag. */
+  level6Store: 6,
 } as const;
 
 export type Capability = keyof typeof capabilities;
@@ -78,6 +80,12 @@ export const ownFeatureLevel: number = Object.values(capabilities).reduce<number
   (highest, level) => Math.max(highest, level),
   0,
 );
+
+/** The version of this package. A test compares it with `package.json`. */
+export const ownRelease = '0.5.0';
+
+/** The lowest level that a server can hold: that of the previous release. */
+export const holdLevelMin = 5;
 
 /** Whether a feature level includes a capability. An unknown level includes none. */
 export function supports(featureLevel: number | undefined, capability: Capability): boolean {

@@ -5,6 +5,7 @@ import { encodeConfiguration } from '../machines/configuration.js';
 import { roleOf } from '../machines/server.js';
 import { ActorHarness, clusterId, stateMachineOf } from '../properties/testSupport/actorHarness.js';
 import { appendEntries, entry, requestVote } from '../properties/testSupport/script.js';
+import { ownFeatureLevel, ownRelease } from './capabilities.js';
 import type { LogStore } from './store/logStore.js';
 import { memoryStore } from './store/memoryStore.js';
 import { memoryNetwork } from './transport/memoryTransport.js';
@@ -373,6 +374,8 @@ describe('a server reports', () => {
     expect(s1.status).toEqual({
       id: 'S1',
       role: 'leader',
+      release: ownRelease,
+      featureLevel: { active: ownFeatureLevel, supported: ownFeatureLevel },
       term: 2,
       leaderId: 'S1',
       commitIndex: 2,

@@ -28,7 +28,7 @@
  */
 
 import type { Unsubscribable } from 'rxjs';
-import { minOf, pushAll } from '../machines/arrays.js';
+import { pushAll } from '../machines/arrays.js';
 import { decodeConfiguration, serversOf } from '../machines/configuration.js';
 import type { DiskCondition, ServerContext, ServerEvent, Snapshot } from '../machines/context.js';
 import type { Effect } from '../machines/effects.js';
@@ -49,11 +49,12 @@ import { ApplyProgress } from './applying/applyProgress.js';
 import type { BytesStateMachine } from './applying/bytesStateMachine.js';
 import { LeaderHooks } from './applying/leaderHooks.js';
 import { decisionEntry, isDecision, type LogAhead } from './applying/logAhead.js';
-import { ownFeatureLevel } from './capabilities.js';
+import { ownRelease } from './capabilities.js';
 import { connectTransport } from './connectTransport.js';
 import { DiskWrites } from './durability/diskWrites.js';
 import { Mailbox, type MailboxOptions } from './mailbox.js';
 import type { MembersChange, MembersReport, ViewUrl } from './membersFormat.js';
+import { FeatureLevels } from './membership/featureLevels.js';
 import {
   type ChangeStartCallback,
   MembershipManager,
@@ -114,6 +115,7 @@ export class ServerActor {
   readonly groupCommit: GroupCommit;
   /** The clock of request timeouts, which stands still during a long entry. */
   readonly requestClock: RequestClock;
+  readonly featureLevels: FeatureLevels;
   /** Set by the live view: receives the URL of a member's view, and returns this process's. */
   exchangeViewUrl: ((sender: ViewUrl) => string | undefined) | undefined;
   readonly #options: ServerActorOptions;
@@ -185,6 +187,14 @@ export class ServerActor {
       onStep: this.#onStep,
       beforeAppend: (proposals, wallMs) => this.#beforeAppend(proposals, wallMs),
       onError: (thrown) => this.#fail(asError(thrown)),
+    });
+    this.featureLevels = new FeatureLevels({
+      holdLevel: options.holdLevel,
+      transport,
+      peerIds: () => this.#context && this.#peerIds(),
+      loggedLevel: () => stateMachine.loggedFeatureLevel?.(),
+      // A poll opens a new stream to each peer.
+      announce: () => this.#context && this.#pollVersions(() => {}),
     });
     this.#leaderHooks = new LeaderHooks({
       stateMachine,
@@ -266,6 +276,7 @@ export class ServerActor {
       clock,
       members: this.#members,
       snapshots: this.#snapshots,
+      featureLevel: () => this.featureLevels.announced,
       isStopped: () => this.#isStopped,
       subscribe: () => this.#listen(),
       startStatechart: (recovered, snapshot) => this.#startStatechart(recovered, snapshot),
@@ -341,6 +352,8 @@ export class ServerActor {
       ...(Math.abs(clock.aheadMs) > jumpMinMs ? { clockAheadMs: Math.round(clock.aheadMs) } : {}),
       sessions: this.#applier.sessions,
       disk: this.#disk.condition,
+      release: ownRelease,
+      featureLevel: this.featureLevels.status(),
       ...(stateMachine.failures === undefined ? {} : { failures: stateMachine.failures() }),
       ...(stateMachine.versions === undefined ? {} : { versions: this.#versions()! }),
     };
@@ -665,16 +678,8 @@ export class ServerActor {
     this.pause.endAll();
   }
 
-  /**
-   * Returns the lowest feature level among the servers. If the transport has no handshakes, returns
-   * the level of this release.
-   */
   lowestFeatureLevel(): number {
-    const { transport } = this.#options;
-    const { featureLevels } = transport;
-    if (featureLevels === undefined) return ownFeatureLevel;
-    if (this.#context === undefined) return 0;
-    return minOf([ownFeatureLevel, ...this.#peerIds().map((id) => featureLevels.get(id) ?? 0)]);
+    return this.featureLevels.lowest;
   }
 
   #peerIds(): readonly ServerId[] {

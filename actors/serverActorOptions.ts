@@ -49,6 +49,8 @@ export interface ServerActorOptions {
   readonly turnLimits?: Partial<TickLimits> | undefined;
   /** Receives one line of JSON for each protocol step (`protocolTrace.ts`). */
   readonly protocolTrace?: ((line: string) => void) | undefined;
+  /** The highest feature level to announce (`membership/featureLevels.ts`). */
+  readonly holdLevel?: number | undefined;
   /** Replaces the server statechart, for mutation tests. */
   readonly machine?: typeof server | undefined;
   /** Replaces the protocol as a whole, for simulations above an abstract log. */

@@ -21,6 +21,7 @@ export interface StartupOptions {
   readonly clock: Clock;
   readonly members: MembershipManager;
   readonly snapshots: Snapshots;
+  readonly featureLevel: () => number;
   readonly isStopped: () => boolean;
   /** Subscribes to the store and the transport. Called just before the transport opens. */
   readonly subscribe: () => void;
@@ -109,6 +110,7 @@ export class Startup {
       ...(skipped && { skipped }),
       knownStores,
       ...members.initialPeers(configuration),
+      featureLevel: this.#options.featureLevel,
       wallMs: () => clock.wallMs(),
     };
   }

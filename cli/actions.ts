@@ -20,6 +20,7 @@ export const actions = {
   status: lazy(async () => (await import('./cluster/admin/status.js')).showStatus),
   transfer: lazy(async () => (await import('./cluster/admin/transfer.js')).transferLeadership),
   snapshot: lazy(async () => (await import('./cluster/admin/snapshot.js')).takeSnapshots),
+  finalize: lazy(async () => (await import('./cluster/admin/finalize.js')).finalizeUpgrade),
   backup: lazy(async () => (await import('./cluster/backup/backup.js')).backUp),
   restore: lazy(async () => (await import('./cluster/backup/restore.js')).restore),
   importKeys: lazy(async () => (await import('./cluster/backup/importKeys.js')).importKeys),

@@ -44,6 +44,7 @@ import {
   folderValue,
   groupCountValue,
   groupValue,
+  holdLevelValue,
   hostedGroupsMax,
   indexValue,
   listenAddressValue,
@@ -130,6 +131,7 @@ function addStart(raftchart: Command, actions: Actions): void {
     .addOption(redisClusterOption())
     .addOption(maxMemoryOption())
     .addOption(clientMemoryOption())
+    .addOption(holdLevelOption())
     .addOption(passwordOption('password for Redis clients (AUTH)'))
     .addOption(httpOption('the next servers use the next ports; default: off'))
     .addOption(logFormatOption('print log lines in this format instead of the table'))
@@ -149,6 +151,12 @@ const logFormatOption = (description: string) =>
 
 const logLevelOption = () =>
   new Option('--log-level <level>', 'least severe level to log; default: info').choices(logLevels);
+
+const holdLevelOption = () =>
+  new Option(
+    '--hold-level <level>',
+    'stay at this feature level until "raftchart finalize", so that a downgrade is possible',
+  ).argParser(holdLevelValue);
 
 const redisClusterOption = () =>
   new Option('--redis-cluster', 'behave like Redis Cluster: clients must be cluster-aware');
@@ -224,6 +232,7 @@ function addServe(raftchart: Command, actions: Actions): void {
       drainMsValue,
       5_000,
     )
+    .addOption(holdLevelOption())
     .option('--protocol-trace <file>', 'append every protocol step to this file, which is slow')
     .option(
       '--election-timeout-ms <ms>',
@@ -303,6 +312,10 @@ function addAdminCommands(raftchart: Command, actions: Actions): void {
   adminCommand('snapshot', 'make the servers write a snapshot of their state now')
     .option('--group <name>', 'only this group, such as main/2; default: all', groupValue)
     .action((options: ServersOptions) => actions.snapshot(options));
+  adminCommand(
+    'finalize',
+    'end the --hold-level of all servers; no downgrade is possible then',
+  ).action((options: ServersOptions) => actions.finalize(options));
 }
 
 /** Adds the options of a command that queries all servers. */

@@ -58,6 +58,10 @@ export class Applier {
   #sessions: SessionTable;
   #entriesSinceSnapshot = 0;
   #bytesSinceSnapshot = 0;
+  /** The work of the applied entries, as `BytesStateMachine.workSteps` counts it. */
+  workSteps = 0;
+  /** Like `workSteps`, but includes an unfinished entry, which no snapshot can cover yet. */
+  #startedSteps = 0;
   /** Set during the startup replay: the last recovered entry, and a callback for the end. */
   #replay: { readonly last: LogBase; readonly end: () => void } | undefined;
   /** The unfinished steps that precompute the next entry's effect (see `Slicing.prepare`). */
@@ -111,6 +115,16 @@ export class Applier {
    * `progress` is told of each entry before it runs.
    */
   apply(log: Log, commitIndex: number, progress?: ApplyProgress): boolean {
+    const { stateMachine } = this.#options;
+    const { lastApplied } = this;
+    const stepsBefore = stateMachine.workSteps?.() ?? 0;
+    const hasMore = this.#applySlice(log, commitIndex, progress);
+    this.#startedSteps += (stateMachine.workSteps?.() ?? 0) - stepsBefore;
+    if (this.lastApplied > lastApplied) this.workSteps = this.#startedSteps;
+    return hasMore;
+  }
+
+  #applySlice(log: Log, commitIndex: number, progress?: ApplyProgress): boolean {
     const first = this.#lastApplied.index + 1;
     const { entriesPerTurnMax = tickLimits.entriesPerTurnMax, monotonicMs } = this.#options;
     const end = Math.min(commitIndex, this.#lastApplied.index + entriesPerTurnMax);

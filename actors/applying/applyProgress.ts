@@ -51,6 +51,8 @@ export class ApplyProgress {
   #recordUntilMs = Number.POSITIVE_INFINITY;
   /** The index of the entry in the note, or undefined if the note names none. */
   #notedIndex: number | undefined;
+  /** The entry in which the last process died. The note keeps it until the server is past it. */
+  #crashIndex = 0;
 
   /** Reads the last process's note, and reports the entry in which that process died, if any. */
   constructor({ recovered, ...options }: ApplyProgressOptions) {
@@ -72,7 +74,8 @@ export class ApplyProgress {
   onEntry(entry: Entry): void {
     const { note, monotonicMs } = this.#options;
     const { index, term, kind } = entry;
-    if (index === this.#notedIndex) return;
+    if (index === this.#notedIndex || index < this.#crashIndex) return;
+    if (index > this.#crashIndex) this.#crashIndex = 0;
     this.#notedIndex = index;
     if (this.#recoveredEntry(index, term) !== undefined)
       return note.write(`${index} ${term} ${kind}`);
@@ -82,7 +85,8 @@ export class ApplyProgress {
 
   /** Records that the server has survived the entries so far. */
   onPause(hasBacklog: boolean): void {
-    if (this.#notedIndex === undefined) return;
+    if (this.#notedIndex === undefined || (hasBacklog && this.#crashIndex > 0)) return;
+    this.#crashIndex = 0;
     this.#notedIndex = undefined;
     this.#options.note.write(idleNote);
     if (!hasBacklog && this.#options.monotonicMs() > this.#recordUntilMs)
@@ -99,6 +103,7 @@ export class ApplyProgress {
   #reportDeath(lastNote: string): void {
     const [, index, term, kind, noted = ''] = entryNote.exec(lastNote) ?? [];
     if (index === undefined) return;
+    this.#crashIndex = Number(index);
     const entry = this.#recoveredEntry(Number(index), Number(term));
     const description = entry === undefined ? noted : this.#describe(entry);
     const details = `term ${term}, kind ${kind}${description && `: ${description}`}`;

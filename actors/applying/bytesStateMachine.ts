@@ -16,6 +16,11 @@ export interface BytesStateMachine extends StateMachine<Uint8Array, unknown, Uin
    * entry that holds the command and the limits on its work, or undefined to append it unchanged.
    */
   withLimits?(command: Uint8Array): Uint8Array | undefined;
+  /**
+   * Returns a counter of work, in steps of about 20 ns. What it gains while entries are applied
+   * counts towards the next snapshot.
+   */
+  workSteps?(): number;
 }
 
 export function toBytesStateMachine<C, R, Q, A>(
@@ -52,6 +57,7 @@ export function toBytesStateMachine<C, R, Q, A>(
     ...(machine.describeCommand && {
       describeCommand: (bytes) => machine.describeCommand!(codec.decode(bytes) as C),
     }),
+    ...(machine.loggedFeatureLevel && { loggedFeatureLevel: () => machine.loggedFeatureLevel!() }),
     ...(machine.failures && { failures: () => machine.failures!() }),
     ...(machine.versions && { versions: (index) => machine.versions!(index) }),
     ...(machine.snapshotNeed && { snapshotNeed: (index) => machine.snapshotNeed!(index) }),

@@ -41,6 +41,18 @@ export interface Status {
   readonly failures?: Failures;
   /** The versions of replicated machines. */
   readonly versions?: VersionStatus;
+  /** The server's version of raftchart. Releases before 0.5.0 omit this and `featureLevel`. */
+  readonly release?: string;
+  readonly featureLevel?: {
+    /** The level whose features the group may use; 0 while it is unknown. */
+    readonly active: number;
+    /** The level of this server's release. */
+    readonly supported: number;
+    /** The lower level that this server holds, if it holds one. */
+    readonly held?: number;
+    /** A level that the applied log is known to need, if the state machine reports one. */
+    readonly logged?: number;
+  };
 }
 
 /** A cluster member. A learner does not vote yet; a leaving member votes until it is removed. */

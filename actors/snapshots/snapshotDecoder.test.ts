@@ -8,7 +8,13 @@ import {
 } from '../../properties/testSupport/writtenSnapshot.js';
 import { sessionLimits } from '../applying/sessions.js';
 import { SnapshotDamaged, SnapshotDecoder } from './snapshotDecoder.js';
-import { encodeSnapshot, frameCrc, sectionCodes, snapshotFormat } from './snapshotFormat.js';
+import {
+  encodeSnapshot,
+  FrameWriter,
+  frameCrc,
+  sectionCodes,
+  snapshotFormat,
+} from './snapshotFormat.js';
 
 const smallSnapshot = encodedSnapshot(snapshotContent(Uint8Array.of(1, 2, 3)));
 
@@ -222,11 +228,11 @@ describe('a malformed snapshot with valid checksums', () => {
   });
 
   it('is rejected with a remedy if its format is newer', () => {
-    const newer = smallSnapshot.slice();
-    newer[4] = 2;
-    expect(decodeError(newer).message).toBe(
-      'the snapshot is damaged: byte 0: its format is 2, and this release reads 1; use ' +
-        'the release that wrote it, or a later one',
-    );
+    const frames = new FrameWriter();
+    const decoder = new SnapshotDecoder({ head() {}, state() {} });
+    decoder.push(frames.prologue({ ...snapshotFormat, version: 2 }));
+    expect(() => {
+      for (const bytes of frames.section(1, [new Uint8Array(8)])) decoder.push(bytes);
+    }).toThrow(/^the snapshot was written by a newer release .*its format is 2/u);
   });
 });

@@ -1,6 +1,7 @@
 /** Streaming decoder for the format in `snapshotFormat.ts`. Verifies each frame before using it. */
 import { decodeConfiguration } from '../../machines/configuration.js';
 import { decodeSessions } from '../applying/sessionsFormat.js';
+import { newerDataError } from '../store/recoveryAdvice.js';
 import { ByteReader, ByteWriter, loadU32 } from '../wire/bytes.js';
 import { crc32 } from '../wire/crc32.js';
 import { ByteFeed, type ByteParser } from '../wire/incrementalParser.js';
@@ -42,6 +43,7 @@ export class SnapshotDecoder {
   readonly #feed: ByteFeed<never>;
   #frameOffset = 0;
   #crc = 0;
+  #formatVersion = 0;
   #isComplete = false;
   #failure: Error | undefined;
   #base: SnapshotHead['base'] | undefined;
@@ -93,6 +95,7 @@ export class SnapshotDecoder {
       const body = yield length;
       this.#crc = frameCrc(headerCopy, body, this.#crc);
       if (this.#crc !== crc) throw this.#damagedError(`section ${code}: its CRC-32 is wrong`);
+      this.#checkVersion();
       this.#readBody(code, body);
       previousCode = code;
     }
@@ -103,12 +106,17 @@ export class SnapshotDecoder {
   #readPrologue(prologue: Uint8Array): void {
     if (magic.some((byte, index) => prologue[index] !== byte))
       throw this.#damagedError('this is not a snapshot');
-    const formatVersion = loadU32(prologue, magic.length);
-    if (formatVersion !== version) {
-      const remedy = `this release reads ${version}; use the release that wrote it, or a later one`;
-      throw this.#damagedError(`its format is ${formatVersion}, and ${remedy}`);
-    }
+    this.#formatVersion = loadU32(prologue, magic.length);
     this.#crc = crc32(prologue);
+  }
+
+  /** The first frame's checksum covers the version, which tells a newer format from damage. */
+  #checkVersion(): void {
+    if (this.#formatVersion === version) return;
+    const formats = `its format is ${this.#formatVersion}, and this release reads ${version}`;
+    throw this.#formatVersion > version
+      ? newerDataError('the snapshot', formats)
+      : this.#damagedError(formats, 0);
   }
 
   #checkFrameHeader(length: number, code: number, previousCode: number): void {

@@ -76,6 +76,11 @@ export interface SnapshotsOptions {
   readonly onFailed: (error: Error) => void;
 }
 
+/** The work after which a snapshot is due, so that a restart repeats about a second of it. */
+const snapshotAfterSteps = 50_000_000;
+/** A large state waits for more work, so that snapshots take a small share of the time. */
+const stepsPerSnapshotByte = 4;
+
 export class Snapshots {
   readonly #options: SnapshotsOptions;
   readonly #localSnapshots: LocalSnapshots;
@@ -90,6 +95,8 @@ export class Snapshots {
   #cancelReplacement: (() => void) | undefined;
   /** Cancels the timer, if any, that retries a snapshot that the state machine has asked for. */
   #cancelRetry: (() => void) | undefined;
+  /** The applier's `workSteps` when the latest snapshot was started. */
+  #workStepsAtStart = 0;
   /** The value of `appliedSinceSnapshot` when the snapshot in progress was started. */
   #appliedSizeAtStart: AppliedSize = { entries: 0, bytes: 0 };
   /** Earliest monotonic time for a retry after a failure, in ms. */
@@ -148,10 +155,11 @@ export class Snapshots {
   take(): void {
     const { applier } = this.#options;
     this.#appliedSizeAtStart = applier.appliedSinceSnapshot;
+    this.#workStepsAtStart = applier.workSteps;
     this.#localSnapshots.take(applier.freeze());
   }
 
-  /** Takes a snapshot if enough entries or bytes have been applied since the last one. */
+  /** Takes a snapshot if enough entries, bytes or work have been applied since the last one. */
   takeIfDue(): void {
     const { applier, settings, clock, stateMachine } = this.#options;
     const need = stateMachine.snapshotNeed?.(this.#snapshotIndex);
@@ -160,8 +168,11 @@ export class Snapshots {
     if (need === 'due') this.#cancelRetry ??= scheduleRetry(clock, 'progress', this.#retry);
     const { entries, bytes } = applier.appliedSinceSnapshot;
     const bytesMin = this.#snapshotBytes / (stateMachine.replayCostFactor?.() ?? 1);
+    const stepsMax = Math.max(snapshotAfterSteps, stepsPerSnapshotByte * this.#snapshotBytes);
+    const isReplayLong = applier.workSteps - this.#workStepsAtStart >= stepsMax;
     const isDue =
       need === 'due' ||
+      (isReplayLong && entries > 0) ||
       entries >= settings.snapshotAfterEntries ||
       bytes >= Math.max(settings.snapshotAfterBytes, bytesMin);
     if (isDue && !this.isBusy && clock.monotonicMs() >= this.#retryAtMs) this.take();

@@ -100,6 +100,8 @@ export interface Disk {
   isThreadPoolBusy?(): boolean;
   /** Reports the free space of the folder's file system, or undefined if it is unknown. */
   space?(done: (space: DiskSpace | undefined) => void): void;
+  /** Reports that an open file has left the folder. Returns a function that ends the watch. */
+  whenLost?(onLost: (error: Error) => void): () => void;
   /** Without a note, a server cannot report the entry in which it died. */
   readonly progressNote?: ProgressNote | undefined;
 }

@@ -30,6 +30,7 @@ import {
 } from './nodeDiskFile.js';
 import { lockFileName, lockFolder, noRelease } from './nodeDiskLock.js';
 import { folderWarning } from './nodeFolderWarning.js';
+import { FolderWatch } from './nodeFolderWatch.js';
 import { nodeProgressNote, progressFileName } from './nodeProgressNote.js';
 import { isThreadPoolBusy, trackWrite } from './nodeThreadPool.js';
 import type { ProgressNote } from './progressNote.js';
@@ -60,10 +61,12 @@ class NodeDisk implements Disk {
   readonly isThreadPoolBusy = isThreadPoolBusy;
   readonly progressNote: ProgressNote;
   readonly #warn: Warn | undefined;
+  readonly #watch: FolderWatch;
 
   constructor(folder: string, warn: Warn | undefined) {
     this.place = folder;
     this.#warn = warn;
+    this.#watch = new FolderWatch(folder);
     this.progressNote = nodeProgressNote(folder, warn);
   }
 
@@ -91,6 +94,10 @@ class NodeDisk implements Disk {
       if (warning !== undefined) this.#warn?.(warning);
       done();
     });
+  }
+
+  whenLost(onLost: (error: Error) => void): () => void {
+    return this.#watch.start(onLost);
   }
 
   space(done: (space: DiskSpace | undefined) => void): void {
@@ -163,6 +170,7 @@ class NodeDisk implements Disk {
   }
 
   remove(name: string, done: Done): void {
+    this.#watch.inodes.delete(name);
     fs.unlink(this.#path(name), (error) => {
       if (!error) this.#syncFolders([this.place], done);
       else done(nodeDiskError(error, `remove ${name}`, this.place));
@@ -172,9 +180,14 @@ class NodeDisk implements Disk {
   #open(name: string, isBlank: boolean, done: Done<DiskFile>): void {
     fs.open(this.#path(name), writeThroughFlags, (error, descriptor) => {
       if (error) return done(nodeDiskError(error, `open ${name}`, this.place), noFile);
-      openDirectWrites(this.#path(name), isBlank, (directWrites) =>
-        done(undefined, new NodeDiskFile(this.place, name, descriptor, directWrites)),
-      );
+      const { inodes } = this.#watch;
+      const onClose = (): void => void inodes.delete(name);
+      fs.fstat(descriptor, { bigint: true }, (statError, stats) => {
+        if (!statError) inodes.set(name, stats.ino);
+        openDirectWrites(this.#path(name), isBlank, (directWrites) =>
+          done(undefined, new NodeDiskFile(this.place, name, descriptor, directWrites, onClose)),
+        );
+      });
     });
   }
 

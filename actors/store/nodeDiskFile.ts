@@ -31,8 +31,16 @@ export class NodeDiskFile implements DiskFile {
   readonly #folder: string;
   readonly #descriptor: number;
   readonly #directWrites: DirectWrites | undefined;
+  readonly #onClose: (() => void) | undefined;
 
-  constructor(folder: string, name: string, descriptor: number, directWrites?: DirectWrites) {
+  constructor(
+    folder: string,
+    name: string,
+    descriptor: number,
+    directWrites?: DirectWrites,
+    onClose?: () => void,
+  ) {
+    this.#onClose = onClose;
     this.#folder = folder;
     this.name = name;
     this.#descriptor = descriptor;
@@ -55,6 +63,7 @@ export class NodeDiskFile implements DiskFile {
   }
 
   close(done: Done): void {
+    this.#onClose?.();
     const close = () =>
       fs.close(this.#descriptor, (error) => done(this.#toDiskError(error, 'close')));
     if (this.#directWrites === undefined) close();

@@ -86,7 +86,7 @@ export class Handshake {
       serverId,
       storeId,
       receiverId,
-      ...fixedHandshakeFields,
+      ...this.#ownFields(),
       token: '',
       founding: this.knownServers.founding,
       ...this.knownServers.ownAddress,
@@ -116,7 +116,12 @@ export class Handshake {
       this.#notify({ type: 'toldTime', serverId: hello.serverId, wallMs: hello.wallMs });
     const { serverId, storeId } = this.#options;
     const version = Math.min(hello.highestVersion, wireVersions.highest);
-    return { type: 'accepted', version, serverId, storeId, ...fixedHandshakeFields };
+    return { type: 'accepted', version, serverId, storeId, ...this.#ownFields() };
+  }
+
+  #ownFields(): Pick<Hello, 'recoveryEpoch' | 'featureLevel'> {
+    const featureLevel = this.#options.featureLevel?.() ?? ownFeatureLevel;
+    return { ...fixedHandshakeFields, featureLevel };
   }
 
   /** Returns the steps of a handshake on a connection that this server opens to `receiverId`. */

@@ -58,6 +58,8 @@ export interface TransportOptions {
   readonly knownStores: Readonly<Record<ServerId, string>>;
   /** Returns this server's time in ms since 1970, which is sent in the handshake. */
   readonly wallMs?: (() => number) | undefined;
+  /** Returns the feature level to announce in a handshake. Default: that of this release. */
+  readonly featureLevel?: (() => number) | undefined;
   /**
    * Whether this is a joining server that has no configuration yet. It admits every server of its
    * cluster, and replies to the address that the other server announces in the handshake.

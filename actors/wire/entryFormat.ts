@@ -12,6 +12,7 @@
  */
 import { type Entry, type EntryKind, entryKinds } from '../../machines/entry.js';
 import type { ByteReader, ByteWriter } from './bytes.js';
+import { UnknownCode } from './wireError.js';
 
 /** Encoded size of an entry without its payload. */
 export const entryHeaderBytes = 6 * 8 + 1 + 4;
@@ -45,7 +46,7 @@ export function readEntry(reader: ByteReader): Entry {
   const code = reader.u8();
   const kind = entryKinds[code];
   if (kind === undefined)
-    throw new RangeError(`byte ${reader.offset - 1}: unknown entry kind ${code}`);
+    throw new UnknownCode(`byte ${reader.offset - 1}: unknown entry kind ${code}`);
   const stampMs = reader.u53();
   const sessionId = reader.u53();
   const sequence = reader.u53();

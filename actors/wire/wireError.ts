@@ -21,3 +21,6 @@ export function withWireErrors<T>(read: () => T): T {
 export function asWireError(error: unknown): unknown {
   return error instanceof RangeError ? new WireError(error.message) : error;
 }
+
+/** A code that this release lacks. If its checksum is right, a newer one wrote it. */
+export class UnknownCode extends RangeError {}

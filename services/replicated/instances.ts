@@ -410,6 +410,10 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
     return this.#deployment.describe(status, this.#versionUse.replaysWithCode(snapshotIndex));
   }
 
+  loggedFeatureLevel(): number {
+    return this.#steps.store.rules;
+  }
+
   snapshotNeed(snapshotIndex: number): 'due' | 'unsafe' | undefined {
     // Without seals, a replayed state is verified only at the end of the replay.
     if (this.#differsAfter > 0 || (this.#isReplaying && !this.#hasSeals)) return 'unsafe';

@@ -3,6 +3,7 @@ import { slow } from '../../../properties/testSupport/sampling.js';
 import {
   entry,
   type History,
+  identity,
   nonZeroBytes,
   recordHistory,
 } from '../../testSupport/walHistory.fixture.js';
@@ -13,6 +14,7 @@ import {
   history,
   lastBatch,
   Mismatches,
+  recoveryError,
   recoveryOutcome,
   segmentBytes,
   segments,
@@ -20,8 +22,32 @@ import {
 } from '../../testSupport/walRecovery.fixture.js';
 import { countZeroSectors, isZero, sectorBytes, sectorEnd } from '../sectors.js';
 import { isInterruptedBootstrap } from './walBootstrap.js';
-import { batchHeaderBytes, segmentHeaderBytes } from './walFormat.js';
+import {
+  batchHeaderBytes,
+  checksumSeed,
+  readBatchHeader,
+  sealBatch,
+  segmentHeaderBytes,
+} from './walFormat.js';
 import type { SegmentContents } from './walRecovery.js';
+
+it('reports an intact batch with an unknown code as the data of a newer release', () => {
+  const { segment, start } = lastBatch;
+  const seed = checksumSeed(identity.clusterId, identity.storeId);
+  const images = withChangedSegment(segment, (original) => {
+    const bytes = original.slice();
+    const { previous, number } = readBatchHeader(bytes, start, seed)!;
+    bytes[start + batchHeaderBytes] = 99;
+    sealBatch(
+      bytes.subarray(start, lastBatch.end),
+      { ...previous, number: number - 1 },
+      start,
+      seed,
+    );
+    return bytes;
+  });
+  expect(recoveryError(images)).toMatch(/was written by a newer release .* or a later one$/u);
+});
 
 describe('the sample log', () => {
   it('contains the difficult cases for recovery', () => {

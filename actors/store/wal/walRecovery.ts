@@ -17,8 +17,9 @@
 import type { LogBase } from '../../../machines/log.js';
 import { ByteReader } from '../../wire/bytes.js';
 import { crc32 } from '../../wire/crc32.js';
+import { UnknownCode } from '../../wire/wireError.js';
 import { type Identity, StoreDamaged } from '../logStore.js';
-import { folderRemedy } from '../recoveryAdvice.js';
+import { folderRemedy, newerDataError } from '../recoveryAdvice.js';
 import { countZeroSectors, isZero, sectorBytes, sectorEnd } from '../sectors.js';
 import {
   type BatchEnd,
@@ -237,6 +238,8 @@ class Recovery {
     try {
       this.#replay.read(reader);
     } catch (error) {
+      if (error instanceof UnknownCode)
+        throw newerDataError(this.#segmentPath(segment), error.message);
       if (!(error instanceof RangeError)) throw error;
       this.#throwDamaged(segment, reader.offset, `invalid record (${error.message})`);
     }

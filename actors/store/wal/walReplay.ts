@@ -9,6 +9,7 @@ import type { Entry, ServerId } from '../../../machines/entry.js';
 import { type LogBase, logStart } from '../../../machines/log.js';
 import type { ByteReader } from '../../wire/bytes.js';
 import { readEntry } from '../../wire/entryFormat.js';
+import { UnknownCode } from '../../wire/wireError.js';
 import { type Checkpoint, commitIndexId, recordKinds } from './walRecords.js';
 
 export class WalReplay {
@@ -92,7 +93,7 @@ export class WalReplay {
       this.votedFor = readVotedFor(reader);
     } else if (kind === recordKinds.knownStore) this.#applyKnownStore(reader.text(), reader.text());
     else if (kind === recordKinds.base) this.#applyBase(reader);
-    else throw new RangeError(`unknown record code ${kind}`);
+    else throw new (kind === 0 ? RangeError : UnknownCode)(`unknown record code ${kind}`);
   }
 
   /** Adds an entry, replacing all entries from its index on (Figure 2, AppendEntries step 3). */

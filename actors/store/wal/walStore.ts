@@ -53,6 +53,7 @@ class WalStore implements LogStore {
   readonly #group: number;
   readonly #limits: WalLimits;
   #releaseLock: Release | undefined;
+  #stopWatching: (() => void) | undefined;
   /** The write-ahead log. Undefined before `open` or bootstrap, and after `close`. */
   #log: WalLog | undefined;
   /** Whether `open` found the folder empty. Only then can it be bootstrapped safely. */
@@ -249,6 +250,7 @@ class WalStore implements LogStore {
     options: Omit<WalLogOptions, 'disk' | 'batches' | 'limits' | 'snapshots' | 'listener'>,
     snapshots: readonly LogBase[] = [],
   ): void {
+    this.#stopWatching = this.#disk.whenLost?.((error) => this.#fail(error));
     this.#log = new WalLog({
       ...options,
       disk: this.#disk,
@@ -331,6 +333,7 @@ class WalStore implements LogStore {
     if (this.#batches.next !== undefined && this.#log?.segments.isCreatingSpare) return;
     const log = this.#log;
     this.#log = undefined;
+    this.#stopWatching?.();
     this.#isBusy = true;
     const finish = (): void => {
       this.#isBusy = false;

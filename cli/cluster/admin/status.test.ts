@@ -61,12 +61,13 @@ describe('the table of servers', () => {
     const lines = statusTable([follower, leader, down]).map((line) => line.split(/ {2,}/u));
     const [header, ...rows] = lines.map(([address, ...cells]) => [address, cells.join(' ')]);
     const expectedHeader =
-      'SERVER ROLE TERM LEADER COMMITTED APPLIED SNAPSHOT LAG LAG MS DISK KEYS MEMORY';
+      'SERVER ROLE TERM LEADER COMMITTED APPLIED SNAPSHOT LAG LAG MS DISK KEYS MEMORY ' +
+      'RELEASE LEVEL';
     expect(header).toEqual(['REDIS CLIENTS', expectedHeader]);
     expect(rows).toEqual([
-      ['h:1', 's1 follower 7 s2 90 89 - 11 42 ok 5 15%'],
-      ['h:2', 's2 leader 7 s2 90 89 40 - - ok 5 15%'],
-      ['h:3', '- down - - - - - - - - - -'],
+      ['h:1', 's1 follower 7 s2 90 89 - 11 42 ok 5 15% <0.5.0 -'],
+      ['h:2', 's2 leader 7 s2 90 89 40 - - ok 5 15% <0.5.0 -'],
+      ['h:3', '- down - - - - - - - - - - - -'],
     ]);
   });
 

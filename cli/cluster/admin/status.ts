@@ -137,6 +137,8 @@ const statusColumns: readonly StatusColumn[] = [
   { title: 'DISK', align: 'left', cellOf: ({ disk }) => disk },
   { title: 'KEYS', align: 'right', cellOf: ({ keys }) => keys },
   { title: 'MEMORY', align: 'right', cellOf: memoryPercent },
+  { title: 'RELEASE', align: 'left', cellOf: ({ release }) => release ?? '<0.5.0' },
+  { title: 'LEVEL', align: 'left', cellOf: levelText },
 ];
 
 const addressColumn = leftColumn('REDIS CLIENTS');
@@ -233,6 +235,11 @@ export function statusDocument(results: readonly ReportResult[]): object {
 function memoryPercent({ dataBytes, dataBytesMax }: Partial<KvReport>): string | undefined {
   if (dataBytes === undefined || !dataBytesMax) return undefined;
   return `${Math.round((100 * dataBytes) / dataBytesMax)}%`;
+}
+
+function levelText({ featureLevel }: KvReport): string | undefined {
+  if (featureLevel === undefined) return undefined;
+  return `${featureLevel.active || '-'}${featureLevel.held === undefined ? '' : ' (held)'}`;
 }
 
 function roundedMs(ms: number | undefined): number | undefined {

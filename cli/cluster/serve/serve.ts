@@ -1,6 +1,7 @@
 /** `raftchart serve`: runs one server of a cluster in this process until it is stopped. */
 import process from 'node:process';
 import { promisify } from 'node:util';
+import { ownFeatureLevel, ownRelease } from '../../../actors/capabilities.js';
 import type { Address } from '../../../actors/transport/address.js';
 import { tlsFiles } from '../../../actors/transport/tcp/nodeTls.js';
 import type { ServerId } from '../../../machines/entry.js';
@@ -151,6 +152,8 @@ export async function serve(options: ServeOptions): Promise<void> {
     onStopRequest: exitAtOnce,
   };
   supervisor.onStopRequest((mode, reason) => processContext.onStopRequest(mode, reason));
+  if (options.supervised !== true)
+    processContext.log('info', releaseText(options), { isState: true });
   for (const warning of options.warnings ?? []) processContext.log('warn', warning);
   try {
     let createServer = await loadServerFactory(options, processContext);
@@ -181,6 +184,11 @@ export async function serve(options: ServeOptions): Promise<void> {
     processContext.http?.close();
     supervisor.close();
   }
+}
+
+function releaseText({ holdLevel = ownFeatureLevel }: ServeOptions): string {
+  const hold = holdLevel < ownFeatureLevel ? `, held at ${holdLevel} unless finalized` : '';
+  return `raftchart ${ownRelease}, feature level ${ownFeatureLevel}${hold}`;
 }
 
 /** Returns a server factory. With `--machines`, first loads them and opens their web port. */
@@ -281,6 +289,7 @@ function serverFactory(
     dataBytesMax: options.maxmemory,
     clientBytesMax: options.maxmemoryClients,
     drainMs,
+    holdLevel: options.holdLevel,
     settings: settingsOf(options.electionTimeoutMs),
     protocolTrace:
       options.protocolTrace === undefined

@@ -32,6 +32,8 @@ export interface ServerSettings extends LiveViewFlags, RedisProtectionOptions {
   readonly maxmemory?: number;
   /** Memory limit for the buffers of each server's Redis clients, in bytes; 0 means no limit. */
   readonly maxmemoryClients?: number;
+  /** The feature level to stay at until the upgrade is finalized. */
+  readonly holdLevel?: number;
 }
 
 export interface ServerListener {
@@ -146,7 +148,7 @@ export class ServerProcess {
 
 function commandLine(plan: ClusterPlan, planned: PlannedServer, settings: ServerSettings) {
   const { id, folder, redisPort, http } = planned;
-  const { maxmemory, maxmemoryClients, redisCluster } = settings;
+  const { maxmemory, maxmemoryClients, redisCluster, holdLevel } = settings;
   const httpPeers = plan.servers.flatMap((server) => server.http ?? []);
   const servers = Object.entries(raftAddresses(plan)).map(
     ([name, address]) => `${name}=${address}`,
@@ -166,6 +168,7 @@ function commandLine(plan: ClusterPlan, planned: PlannedServer, settings: Server
     ...redisProtectionArguments(settings),
     ...(maxmemory === undefined ? [] : [`--maxmemory=${maxmemory}`]),
     ...(maxmemoryClients === undefined ? [] : [`--maxmemory-clients=${maxmemoryClients}`]),
+    ...(holdLevel === undefined ? [] : [`--hold-level=${holdLevel}`]),
     ...(redisCluster ? ['--redis-cluster'] : []),
     ...(http === undefined ? [] : [`--http=${addressText(http)}`]),
     ...liveViewArguments({ ...settings, httpPeers }),

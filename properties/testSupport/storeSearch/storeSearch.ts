@@ -15,6 +15,7 @@ import type { Reply } from '../../../services/kv/protocol/reply.js';
 import { onlyReads } from '../../../services/kv/store/commands/commandTraits.js';
 import { encodeUpdate } from '../../../services/kv/store/commands/pubSubCommands.js';
 import { defaultEntryLimits } from '../../../services/kv/store/entryLimits.js';
+import { encodeAdoption } from '../../../services/kv/store/groupState/groupSettings.js';
 import { topicKind, topicOf } from '../../../services/kv/store/groupState/subscriptions.js';
 import { slotCount } from '../../../services/kv/store/keySlot.js';
 import {
@@ -123,6 +124,8 @@ class StorePair {
     this.#isTiny = seed % 4 > 0;
     this.#longWorkMin = [2, 64, 8_192][seed % 3]!;
     this.#subject = createStore(this.#longWorkMin);
+    if (seed % 5 > 0)
+      for (const store of [this.#reference, this.#subject]) store.submit(encodeAdoption());
   }
 
   perform(step: StoreStep, position: number): void {

@@ -8,8 +8,17 @@
  */
 import { type Frame, fail, thread } from './callStack.js';
 import { Closure, completion, type Execute, type Prototype } from './closure.js';
+import { hasNoExit } from './endlessLoops.js';
 import { callFrames, type Evaluate, ExpressionCompiler, isMultiValued } from './expressions.js';
-import { allocate, allocateString, charge, meter, pin, shortStringMax } from './meter.js';
+import {
+  allocate,
+  allocateString,
+  charge,
+  LimitExceeded,
+  meter,
+  pin,
+  shortStringMax,
+} from './meter.js';
 import { call, concat, setIndex, toNumber, toText } from './operators.js';
 import { parse } from './parser.js';
 import { finishResuming, pauseInBlock } from './pausing.js';
@@ -270,7 +279,9 @@ class FunctionCompiler extends ExpressionCompiler {
     };
   }
 
-  #conditionLoop({ kind, condition, block }: ConditionLoop): Execute {
+  #conditionLoop(loop: ConditionLoop): Execute {
+    const { kind, condition, block } = loop;
+    const isEndless = hasNoExit(loop);
     // Compile the body before the condition, which in `repeat` can use the body's variables.
     const body = this.#block(block);
     const stepsBefore = this.steps;
@@ -286,6 +297,7 @@ class FunctionCompiler extends ExpressionCompiler {
         if (completionKind !== normal)
           return completionKind === completion.break ? normal : completionKind;
         charge(testSteps);
+        if (isEndless && --meter.endlessTurnsLeft < 0) throw new LimitExceeded('loop');
       } while (isTrue(test(frame)) === isWhile);
       return normal;
     };

@@ -60,6 +60,8 @@ export interface ScriptInput {
   readonly args: readonly string[];
   /** The most steps of the run or, if it pauses, between two pauses. */
   readonly stepsMax: number;
+  /** Turns on the rules of feature level 6, and sets the limit of memory. */
+  readonly level6?: { readonly scriptBytesMax: number } | undefined;
 }
 
 export interface ScriptOutcome {
@@ -94,11 +96,10 @@ export function runScript(code: Prototype, input: ScriptInput, host: ScriptHost)
  * How often a script pauses, in steps. It decides when garbage is refunded, and so is replicated.
  */
 const stepsPerPauseDefault = 16_384;
-/**
- * Garbage is refunded when less memory is left, and this much was allocated since the last time.
- */
-const refundBelowBytes = allocatedBytesMax / 2;
-const refundIntervalBytes = allocatedBytesMax / 8;
+/** Garbage is refunded when half of the memory is used, and then after each further eighth. */
+const refundBelowFraction = 1 / 2;
+const refundIntervalFraction = 1 / 8;
+const endlessTurnsMax = 1_000_000;
 const stepsPerReference = 2;
 
 /**
@@ -134,10 +135,12 @@ class ScriptRun implements ScriptClient {
   #args: Table | undefined;
   #suspension: Suspension | undefined;
   #objectNumbers: Map<Value, number> | undefined;
-  #bytesLeft = allocatedBytesMax;
+  readonly #bytesMax: number;
+  #bytesLeft: number;
+  #endlessTurnsLeft: number;
   #pinnedBytes = 0;
   /** The next refund is due when `#bytesLeft` falls below this number. */
-  #refundAt = refundBelowBytes;
+  #refundAt: number;
   /** Whether the main function has returned, and its result is being converted. */
   #hasReturned = false;
   #reply: Reply | undefined;
@@ -147,6 +150,9 @@ class ScriptRun implements ScriptClient {
     this.random = new RandomNumbers(() => host.random());
     this.#code = code;
     this.#input = input;
+    this.#bytesLeft = this.#bytesMax = input.level6?.scriptBytesMax ?? allocatedBytesMax;
+    this.#refundAt = refundBelowFraction * this.#bytesMax;
+    this.#endlessTurnsLeft = input.level6 ? endlessTurnsMax : Infinity;
     this.#stepsPerPause = stepsPerPause;
   }
 
@@ -158,8 +164,11 @@ class ScriptRun implements ScriptClient {
   *refundGarbage(): Steps<void> {
     const roots = [this.#keys, this.#args, ...(this.#objectNumbers?.keys() ?? [])];
     const heldBytes = this.#pinnedBytes + (yield* countReachable(this.#suspension!.frames, roots));
-    this.#bytesLeft = Math.max(this.#bytesLeft, allocatedBytesMax - heldBytes);
-    this.#refundAt = Math.min(refundBelowBytes, this.#bytesLeft - refundIntervalBytes);
+    this.#bytesLeft = Math.max(this.#bytesLeft, this.#bytesMax - heldBytes);
+    this.#refundAt = Math.min(
+      refundBelowFraction * this.#bytesMax,
+      this.#bytesLeft - refundIntervalFraction * this.#bytesMax,
+    );
   }
 
   /** Runs the script to its end, or to its next pause. At a pause, returns the steps taken. */
@@ -175,11 +184,12 @@ class ScriptRun implements ScriptClient {
         this.#suspension = takeSuspension();
         this.#objectNumbers = thread.objectNumbers;
         this.#bytesLeft = meter.bytesLeft;
+        this.#endlessTurnsLeft = meter.endlessTurnsLeft;
         this.#pinnedBytes = meter.pinnedBytes;
         return stepsMax - meter.stepsLeft;
       }
       if (!(error instanceof LimitExceeded)) throw error;
-      const reply = errorReply(`ERR ${limitMessages[error.limit]} script: ${sha}`);
+      const reply = errorReply(`ERR ${limitMessages(this.#bytesMax)[error.limit]} script: ${sha}`);
       return { reply, steps: stepsMax - Math.max(meter.stepsLeft, 0), isAborted: true };
     } finally {
       resetMeter(Infinity);
@@ -198,7 +208,9 @@ class ScriptRun implements ScriptClient {
     // oxlint-disable-next-line no-this-alias
     currentRun = this;
     const isFirst = this.#suspension === undefined;
-    resetMeter(isFirst ? stepsMax : Infinity);
+    resetMeter(isFirst ? stepsMax : Infinity, this.#bytesMax);
+    meter.hasLevel6 = this.#input.level6 !== undefined;
+    meter.endlessTurnsLeft = this.#endlessTurnsLeft;
     globals.set('KEYS', (this.#keys ??= new Table(keys.slice())));
     globals.set('ARGV', (this.#args ??= new Table(args.slice())));
     meter.libraryPauseAt = meter.blockPauseAt = stepsMax - this.#stepsPerPause;
@@ -236,11 +248,12 @@ class ScriptRun implements ScriptClient {
   }
 }
 
-const limitMessages = {
+const limitMessages = (bytesMax: number) => ({
   steps: 'Script exceeded the limit of steps: do less work in one call.',
-  memory: `Script exceeded the limit of memory: it allocated over ${allocatedBytesMax >> 20} MiB.`,
+  memory: `Script exceeded the limit of memory: it allocated over ${bytesMax >> 20} MiB.`,
   depth: 'Script exceeded the limit of depth (stack overflow).',
-};
+  loop: 'Script exceeded the limit of steps for a loop that has no exit.',
+});
 
 function describeError(error: Value): string {
   if (error instanceof Table) return toText(error.get('err')) ?? 'ERR unknown error';

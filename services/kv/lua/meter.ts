@@ -6,7 +6,7 @@
  * feature level.
  */
 
-/** The bytes that a script may allocate. Only a script that pauses gets its garbage refunded. */
+/** The bytes that a script may allocate by default. One that pauses gets its garbage refunded. */
 export const allocatedBytesMax = 128 * 1024 * 1024;
 /**
  * The maximum call depth, in JavaScript stack frames. Even with the most deeply nested expression
@@ -16,7 +16,7 @@ export const depthMax = 3200;
 
 /** Aborts a script that has exceeded a limit. `pcall` does not catch it. */
 export class LimitExceeded extends Error {
-  constructor(readonly limit: 'steps' | 'memory' | 'depth') {
+  constructor(readonly limit: 'steps' | 'memory' | 'depth' | 'loop') {
     super(`the script exceeded its limit of ${limit}`);
   }
 }
@@ -28,6 +28,11 @@ export const shortStringMax = 256;
 export const meter = {
   stepsLeft: 0,
   bytesLeft: 0,
+  bytesMax: allocatedBytesMax,
+  /** Whether the script runs by the rules of feature level 6. */
+  hasLevel6: false,
+  /** How many more turns the loops without an exit may take (`endlessLoops.ts`). */
+  endlessTurnsLeft: Infinity,
   depth: 0,
   /** The allocated bytes that are never refunded. */
   pinnedBytes: 0,
@@ -37,9 +42,11 @@ export const meter = {
   blockPauseAt: -Infinity,
 };
 
-export function resetMeter(steps: number): void {
+export function resetMeter(steps: number, bytesMax = allocatedBytesMax): void {
   meter.stepsLeft = steps;
-  meter.bytesLeft = allocatedBytesMax;
+  meter.bytesLeft = meter.bytesMax = bytesMax;
+  meter.hasLevel6 = false;
+  meter.endlessTurnsLeft = Infinity;
   meter.depth = 0;
   meter.pinnedBytes = 0;
   meter.libraryPauseAt = meter.blockPauseAt = -Infinity;

@@ -79,6 +79,16 @@ export function reenterFrame(): Frame {
 export const isPauseDue = (): boolean =>
   meter.stepsLeft < meter.libraryPauseAt && thread.nativeCalls === 0;
 
+/** Whether `cjson` or `cmsgpack` should yield, which they do from feature level 6 on. */
+export const isCodecPauseDue = (): boolean => meter.hasLevel6 && isPauseDue();
+
+/** Yields in a recursive library function. Resuming counts only the depth of the Lua frames. */
+export function* yieldAtDepth(): Steps<void> {
+  const { depth } = meter;
+  yield;
+  meter.depth = depth;
+}
+
 /** Runs the steps of a library function, and pauses between two of them when that is due. */
 export function runSteps(steps: Steps<Results>): Results {
   for (;;) {

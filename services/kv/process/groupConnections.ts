@@ -63,10 +63,10 @@ export class GroupConnections implements ShardNeighbours<Uint8Array> {
     return this.#options.hosted(group) ?? this.#remote(group, this.#remoteGroups);
   }
 
-  watch(group: string, query: Uint8Array, done: OnOutcome): void {
+  watch(group: string, query: Uint8Array, done: OnOutcome): (() => void) | void {
     const server =
       this.#options.hosted(group) ?? this.#remote(group, this.#watchedGroups, watchTimeoutMs);
-    server.watch(query, done);
+    return server.watch(query, done);
   }
 
   #remote(group: string, connections: Map<string, RemoteGroup>, timeoutMs?: number): RemoteGroup {

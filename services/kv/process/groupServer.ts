@@ -44,7 +44,7 @@ type OnDone = (error: Error | undefined) => void;
 export type HostOptions = Omit<KvServerOptions, keyof KvGroupOptions | 'groups'>;
 
 /** What a process provides to each of its group servers. */
-export interface GroupHost {
+export interface GroupHost extends Pick<GroupStoreHost, 'slowLog' | 'growingEntries'> {
   readonly platform: KvPlatform;
   readonly service: GroupService;
   /** Whether the process hosts several groups, which share a CPU and use smaller batches. */
@@ -95,6 +95,9 @@ export class KvGroupServer implements HostedGroup, ReconciledGroup, IdentifiedGr
       platform,
       neighbours,
       memory: this.memory,
+      slowLog: host.slowLog,
+      growingEntries: host.growingEntries,
+      log: (line) => log(id, line),
       server: () => this.actor,
       propose,
     });
@@ -114,6 +117,7 @@ export class KvGroupServer implements HostedGroup, ReconciledGroup, IdentifiedGr
       clusterId: cluster,
       front: host.redisAddress,
       rejectsLostProposals: true,
+      holdLevel: options.holdLevel,
       servers,
       stateMachine: this.#createStateMachine(),
       encodeValue,
@@ -226,9 +230,13 @@ export class KvGroupServer implements HostedGroup, ReconciledGroup, IdentifiedGr
     this.#router.request(requestOf('query', bytes), respondTo(done), whenWritable);
   }
 
-  /** Runs a long-polling query on this server's state. */
-  watch(bytes: Uint8Array, done: OnOutcome): void {
-    this.#router.request(requestOf('watch', bytes), respondTo(done));
+  /** Runs a long-polling query on this server's state, as `GroupLogs.watch` describes. */
+  watch(bytes: Uint8Array, done: OnOutcome): (() => void) | undefined {
+    const cancel = this.#store.watchLocally?.(bytes, (value) =>
+      done({ type: 'done', index: this.actor.lastApplied, value }),
+    );
+    if (cancel === undefined) this.#router.request(requestOf('watch', bytes), respondTo(done));
+    return cancel;
   }
 
   lowestFeatureLevel(): number {
@@ -256,7 +264,13 @@ export class KvGroupServer implements HostedGroup, ReconciledGroup, IdentifiedGr
   statusLines(): Record<string, string | number> {
     const { snapshotError: snapshot_error = '' } = this.adminCommands;
     const full_servers = this.memory.fullServers.join(',');
-    return { ...statusLines(this.status()), snapshot_error, full_servers, ...this.#store.counts() };
+    return {
+      ...statusLines(this.status()),
+      snapshot_error,
+      full_servers,
+      ...this.#store.infoFields?.(),
+      ...this.#store.counts(),
+    };
   }
 
   /** Implements the RAFTCHART admin commands for this server. */

@@ -11,9 +11,12 @@ import type { AdminCodec, GroupClient } from '../../sharding/admin/storeAccess.j
 import type { ShardNeighbours } from '../../sharding/shards/planning/planExchange.js';
 import type { ShardedStateMachine } from '../../sharding/shards/sharded.js';
 import type { RunningScript } from '../redis/commandPort.js';
+import type { SlowLog } from '../redis/slowLog.js';
 import type { KvPlatform } from './platform.js';
 import type { EntryLimiter } from './server/entryLimiter.js';
 import type { GroupHooks, GroupStateMachine } from './server/groupStateMachine.js';
+import type { GrowingEntries } from './server/growingEntries.js';
+import type { KeyWatchHooks } from './server/keyWatches.js';
 import type { MemoryLimit } from './server/memoryLimit.js';
 
 export interface GroupService {
@@ -38,6 +41,10 @@ export interface GroupStoreHost {
   readonly platform: KvPlatform;
   readonly neighbours: ShardNeighbours<Uint8Array> & { connectionTo(group: string): GroupClient };
   readonly memory: MemoryLimit;
+  readonly slowLog: SlowLog;
+  readonly growingEntries: GrowingEntries;
+  /** Logs a one-line notice for the operator. */
+  readonly log: (line: string) => void;
   /** Returns the Raft server, which is created after the store. */
   readonly server: () => ServerActor;
   /** Proposes a log entry. Returns false, without calling `onSettled`, if it was not appended. */
@@ -52,6 +59,10 @@ export interface GroupStore {
   readonly limiter?: EntryLimiter;
   /** Returns the script that this server is running in slices, if any. */
   readonly runningScript?: () => RunningScript | undefined;
+  /** Starts a watch without a timeout for this process, if the query allows that. */
+  readonly watchLocally?: KeyWatchHooks['watchLocally'];
+  /** Returns the service's own fields of INFO. */
+  readonly infoFields?: () => Readonly<Record<string, number>>;
   /** Evaluates a query on the local state, which may be stale. */
   peek(query: Uint8Array): Uint8Array;
   /** Returns the memory that counts against the process's limit, in bytes. */

@@ -34,6 +34,7 @@ import type { RequestTimer } from '../../../actors/observing/requestTimer.js';
 import type { Status } from '../../../actors/observing/status.js';
 import type { Cancel, Clock } from '../../../actors/time/clock.js';
 import { scheduleRetry } from '../../../actors/time/retry.js';
+import { maxOf } from '../../../machines/arrays.js';
 import type { ServerId } from '../../../machines/entry.js';
 import type { LogLevel, LogRecord } from '../../operations/monitoring/logger.js';
 import type { KvObservation } from '../../operations/monitoring/observation.js';
@@ -57,6 +58,7 @@ import {
 import type { CommandPort } from '../redis/commandPort.js';
 import { clientBytesMaxFor, defaultRedisLimits } from '../redis/limits.js';
 import { RedisServer } from '../redis/redisServer.js';
+import { SlowLog } from '../redis/slowLog.js';
 import { groupNamesOf } from '../routing/hostedGroup.js';
 import { checkRedisAuth, loadRedisUsers } from './checkRedisAuth.js';
 import { GroupConnections } from './groupConnections.js';
@@ -69,6 +71,7 @@ import { ProcessBackups } from './processBackups.js';
 import { processPort } from './processCommandPort.js';
 import type { AdminCallback } from './server/adminCommands.js';
 import { instrumentPort } from './server/commandTiming.js';
+import { GrowingEntries } from './server/growingEntries.js';
 import type { KvGroupOptions, KvServerOptions } from './server/kvServerOptions.js';
 import { redisAddressOf } from './server/redisAddress.js';
 
@@ -139,6 +142,8 @@ export class KvProcess implements KvServer, HasMonitoredSource {
   readonly #connections: GroupConnections;
   readonly #identities: HostedIdentities<KvGroupServer>;
   readonly #port: CommandPort;
+  readonly #slowLog = new SlowLog();
+  readonly #growingEntries = new GrowingEntries();
   readonly #backups: ProcessBackups;
   readonly #redisServer: RedisServer;
   readonly #reconciler: GroupReconciler;
@@ -227,6 +232,7 @@ export class KvProcess implements KvServer, HasMonitoredSource {
       ...access,
       service,
       hosted: verifiedGroup,
+      level: () => maxOf(this.#groups.map(({ actor }) => actor.featureLevels.announced)),
       connect: (group, servers) => connections.connect(group, servers),
       obstacle,
     });
@@ -239,6 +245,7 @@ export class KvProcess implements KvServer, HasMonitoredSource {
       shardsAdmin,
       access,
       remoteMemory: this.#remoteMemory,
+      slowLog: this.#slowLog,
       rejection: service.redisRejection,
     });
     platform.onCommandPort?.(this.#port);
@@ -433,6 +440,8 @@ export class KvProcess implements KvServer, HasMonitoredSource {
       platform: this.#platform,
       service: this.#service,
       hasSeveralGroups: this.#hasSeveralGroups,
+      slowLog: this.#slowLog,
+      growingEntries: this.#growingEntries,
       dataBytesMax: maxBytes,
       heldBytes: () => this.#groups.reduce((sum, { heldBytes }) => sum + heldBytes, 0),
       hostedGroups: () => this.#activeGroups.map(({ name }) => name),

@@ -3,19 +3,24 @@ import { groupNumber } from '../../sharding/admin/groupName.js';
 import { rangeContaining, type Shards } from '../../sharding/shardable/shardRanges.js';
 import type { ProbeDestination } from '../../sharding/shards/moves/destinations.js';
 import { sharded } from '../../sharding/shards/sharded.js';
+import { workMeter } from '../protocol/workMeter.js';
 import { requestKindOf } from '../store/commands/commandTraits.js';
+import { defaultEntryLimits } from '../store/entryLimits.js';
 import { decodeHealth, encodeHealthQuery } from '../store/groupHealth.js';
 import { reservedOpcodes } from '../store/kvCommand.js';
-import { bytesCodec, shardableKvStateMachine } from '../store/kvStore.js';
+import { bytesCodec, type LimitedStore, shardableKvStateMachine } from '../store/kvStore.js';
 import { slotCodec } from '../store/slots.js';
+import { longWorkMinDefault } from '../store/storeSlicing.js';
 import type { GroupService, GroupStore, GroupStoreHost } from './groupService.js';
 import { kvAdminCodec } from './kvAdminCodec.js';
 import { creationTrackingHooks } from './server/creationTracking.js';
 import { DataCeiling } from './server/dataCeiling.js';
 import { EntryLimiter } from './server/entryLimiter.js';
 import { keyWatchHooks } from './server/keyWatches.js';
+import { levelAdoptionHooks } from './server/levelAdoption.js';
 import { messageFeedHooks } from './server/messageFeed.js';
 import { trackScripts } from './server/scriptTracker.js';
+import { SlowCommands } from './server/slowCommands.js';
 
 export const kvService: GroupService = {
   backup: { service: 'kv' },
@@ -32,11 +37,17 @@ function createStore(host: GroupStoreHost): GroupStore {
   const stateMachine = shardedStore(store, group, neighbours);
   const creationTracking = creationTrackingHooks({ group, store, propose });
   const watchOptions = { store, clock: platform.clock, server };
+  const keyWatches = keyWatchHooks((query) => stateMachine.query!(query), watchOptions);
   return {
-    stateMachine,
+    stateMachine: withCostControl(stateMachine, store, host),
+    watchLocally: keyWatches.watchLocally,
+    infoFields: () => ({
+      script_steps_max: store.settings()?.scriptStepsMax || defaultEntryLimits.stepsMax,
+    }),
     hooks: [
       messageFeedHooks(watchOptions),
-      keyWatchHooks((query) => stateMachine.query!(query), watchOptions),
+      keyWatches,
+      levelAdoptionHooks(store, propose),
       creationTracking,
     ],
     limiter: new EntryLimiter({
@@ -57,6 +68,48 @@ function createStore(host: GroupStoreHost): GroupStore {
     peek: (query) => creationTracking.answerQuery!(query) ?? stateMachine.query!(query),
     heldBytes: () => store.heldBytes(),
     counts: () => store.counts(),
+  };
+}
+
+/** Adds what a server does about expensive commands. None of it changes a result. */
+function withCostControl(
+  machine: GroupStore['stateMachine'],
+  store: LimitedStore,
+  { group, platform, memory, slowLog, growingEntries, log }: GroupStoreHost,
+): GroupStore['stateMachine'] {
+  const { clock, longWorkMin = longWorkMinDefault } = platform;
+  const slow = new SlowCommands({ group, store, clock, slowLog, log });
+  const slicing = machine.slicing!;
+  const contentBytes = (): number => store.contentBytes();
+  const isOverLimit = (): boolean => memory.maxBytes > 0 && memory.usedBytes > memory.maxBytes;
+  // A simulation that counts little work as long also takes snapshots after little work.
+  const workFactor = Math.ceil(longWorkMinDefault / longWorkMin);
+  return {
+    ...machine,
+    workSteps: () => workFactor * (workMeter.steps - workMeter.savedSteps),
+    apply(command, entry) {
+      const startMs = clock.monotonicMs();
+      const reply = machine.apply(command, entry);
+      slow.onApplied(command, entry.index, startMs);
+      return reply;
+    },
+    query(query) {
+      const startMs = clock.monotonicMs();
+      const reply = machine.query!(query);
+      slow.record(query, startMs);
+      return reply;
+    },
+    slicing: {
+      prepare(command, index, at) {
+        const steps = slicing.prepare(command, index, at);
+        if (steps === undefined || command === undefined) return steps;
+        return growingEntries.run(slow.prepare(steps, command, index), contentBytes, isOverLimit);
+      },
+      read(query, entry) {
+        const steps = slicing.read(query, entry);
+        return steps && slow.read(steps, query);
+      },
+    },
   };
 }
 

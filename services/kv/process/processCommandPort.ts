@@ -24,6 +24,7 @@ export interface ProcessPortOptions {
   readonly access: ShardsCheckOptions;
   readonly watch?: GroupsPortOptions['watch'];
   readonly executeOnce?: GroupsPortOptions['executeOnce'];
+  readonly slowLog: CommandPort['slowLog'];
   readonly shardsAdmin: ShardsAdmin;
   readonly backups: ProcessBackups;
   readonly remoteMemory: RemoteMemory;
@@ -37,6 +38,7 @@ export function processPort(options: ProcessPortOptions): CommandPort {
   const memory = new GroupsMemory(groups, () => remoteMemory.fullServers);
   const processInfo: GroupsPortOptions['processInfo'] = {
     memory,
+    slowLog: options.slowLog,
     status: () => infoFieldsOf(groups, memory),
     wallMs: () => groups[0]!.actor.wallMs(),
     sendOverdueHeartbeats: () => groups.forEach(({ actor }) => actor.breathe()),
@@ -113,6 +115,7 @@ function createProcessAdmin(options: ProcessPortOptions): ProcessAdmin {
     snapshot: () =>
       groups.map(({ admin }) => admin.snapshot()).find((error) => error !== undefined),
     report: () => (groups.length === 1 ? first().report() : combinedReportOf(groups)),
+    finalize: () => groups.forEach(({ actor }) => actor.featureLevels.finalize()),
     ...shardsAdmin.commands,
     backup: (client, offset, done) => backups.read(client, offset, done),
     check: (done) => checkShards(access, (report) => done(undefined, report)),

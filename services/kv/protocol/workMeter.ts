@@ -15,6 +15,8 @@ import type { Steps } from '../../../actors/applying/slicing.js';
 export const workMeter = {
   /** A step is the work of one node of a Lua script: about 20 ns. */
   steps: 0,
+  /** The part of `steps` that this server could avoid. It must never decide a result. */
+  savedSteps: 0,
   /** The bytes that were allocated for data and replies, including those that were freed again. */
   bytes: 0,
   /** A long loop should yield once `steps` reaches this number. */
@@ -54,6 +56,11 @@ export function chargeCopy(bytes: number): void {
 export function chargeAllocation(bytes: number): void {
   workMeter.steps += bytes >>> 5;
   workMeter.bytes += bytes;
+}
+
+/** Notes that a copy which was charged has turned out to be unnecessary on this server. */
+export function noteSavedCopy(bytes: number): void {
+  workMeter.savedSteps += bytes >>> 5;
 }
 
 /** Whether a long loop should yield. Never true in an entry without limits. */

@@ -5,6 +5,7 @@
  */
 import type { RequestOutcome } from '../../../machines/outcome.js';
 import type { SlotMap } from './slotMap.js';
+import type { SlowLog } from './slowLog.js';
 
 export interface CommandPort {
   /**
@@ -41,6 +42,7 @@ export interface CommandPort {
   whenUnexpected?(listener: (error: unknown) => void): void;
   /** Memory use and limit. If absent, there is no limit. */
   readonly memory?: DataMemory | undefined;
+  readonly slowLog?: SlowLog | undefined;
   /** Returns the scripts that this process's servers are running in slices: one for each group. */
   runningScripts?(): readonly RunningScript[];
   /** Implements the RAFTCHART commands. If absent, they return an error. */
@@ -65,8 +67,11 @@ export interface GroupLogs {
   /** The names of all groups. The first group runs the commands that have no keys. */
   names(): readonly string[];
   execute(group: string, command: Uint8Array, done: OnOutcome): void;
-  /** Sends a long-polling query, which any server of the group answers from its own state. */
-  watch(group: string, query: Uint8Array, done: OnOutcome): void;
+  /**
+   * Sends a long-polling query, which any server of the group answers from its own state. If it
+   * returns a function, the query has no timeout, and that function cancels it.
+   */
+  watch(group: string, query: Uint8Array, done: OnOutcome): (() => void) | void;
 }
 
 /**
@@ -147,6 +152,8 @@ export interface ServerAdmin {
 export interface ProcessAdmin extends ServerAdmin {
   /** The hosted servers, by group name. */
   readonly servers?: ReadonlyMap<string, ServerAdmin>;
+  /** Ends the hold on the feature level in all hosted groups. */
+  finalize?(): void;
   /** Reports slot ownership and migrations in progress, as a JSON-serializable object. */
   shards?(done: (error: string | undefined, report?: object) => void): void;
   /**

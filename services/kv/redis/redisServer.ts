@@ -195,7 +195,7 @@ function createFrontEnd(
       sha256: platform.sha256,
     }),
     usesTls: options.tls !== undefined,
-    settings: new ConfigSettings(fixedSettings, memory),
+    settings: new ConfigSettings(fixedSettings, memory, options.port.slowLog),
     clients,
     tcpPort,
     announce: options.announce,

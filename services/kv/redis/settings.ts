@@ -1,11 +1,12 @@
 /**
  * The settings for CONFIG GET and CONFIG SET. They are local to this process, and are not
- * persisted. Only `maxmemory` and `busy-reply-threshold` have an effect. Other settings are stored,
- * because tools expect to read back what they set.
+ * persisted. Only `maxmemory`, `busy-reply-threshold` and `slowlog-*` have an effect. Others are
+ * stored, because tools expect to read back what they set.
  */
 import { parseSize } from '../../operations/memory/parseSize.js';
 import { filterByGlobs } from '../protocol/globMatch.js';
 import type { DataMemory } from './commandPort.js';
+import type { SlowLog } from './slowLog.js';
 
 /** Maximum number of settings that clients may add to the built-in ones. */
 const addedSettingsMax = 1000;
@@ -39,7 +40,7 @@ export class ConfigSettings {
   readonly #settingCountMax: number;
 
   /** `fixed` holds the read-only settings, whose values describe how the server really behaves. */
-  constructor(fixed: Readonly<Record<string, string>>, memory?: DataMemory) {
+  constructor(fixed: Readonly<Record<string, string>>, memory?: DataMemory, slowLog?: SlowLog) {
     const threshold: LiveSetting = {
       get: () => this.busyReplyThresholdMs,
       parse: (text) =>
@@ -51,6 +52,10 @@ export class ConfigSettings {
       Object.entries({ ...(!memory && { maxmemory: '0' }), ...fixed }),
     );
     if (memory !== undefined) this.#liveSettings.set('maxmemory', maxMemorySetting(memory));
+    if (slowLog !== undefined) {
+      this.#liveSettings.set('slowlog-log-slower-than', slowLogSetting(slowLog, 'thresholdUs'));
+      this.#liveSettings.set('slowlog-max-len', slowLogSetting(slowLog, 'lengthMax'));
+    }
     this.#settingCountMax = this.#values.size + addedSettingsMax;
   }
 
@@ -88,6 +93,21 @@ export class ConfigSettings {
     }
     return undefined;
   }
+}
+
+/** A longer slow log is cut to this length, which bounds its memory. */
+const slowLogLengthMax = 10_000;
+
+function slowLogSetting(slowLog: SlowLog, field: 'thresholdUs' | 'lengthMax'): LiveSetting {
+  const [min, max] = field === 'lengthMax' ? [0, slowLogLengthMax] : [-1, Infinity];
+  return {
+    get: () => slowLog[field],
+    parse: (text) =>
+      /^-?\d{1,19}$/u.test(text) && Number(text) >= min
+        ? Math.min(Number(text), max)
+        : `argument must be an integer of at least ${min}`,
+    set: (value) => void (slowLog[field] = value),
+  };
 }
 
 /** The limit that the process started with protects it, so a client can only choose a lower one. */

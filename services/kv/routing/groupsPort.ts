@@ -174,6 +174,10 @@ export class GroupsPort implements CommandPort {
     return this.isSharded ? this.#runs : undefined;
   }
 
+  get slowLog() {
+    return this.#options.processInfo.slowLog;
+  }
+
   get memory() {
     return this.#options.processInfo.memory;
   }

@@ -41,6 +41,8 @@ export class Keyspace {
   groupState = emptyGroupState;
   /** If set, receives a reversal for each change of a key. A checkpoint unsets it. */
   undoLog: UndoLog | undefined = undefined;
+  /** Receives the hashes `[begin, end)` of keys that a write, an expiry or a move changes. */
+  onChange: ((begin: number, end: number) => void) | undefined = undefined;
   #regions: (Region | undefined)[];
   #expiringLeaves = new ExpiringLeaves();
   #generation = 0;
@@ -65,6 +67,11 @@ export class Keyspace {
   /** The current log time, in ms. */
   get now(): number {
     return this.#nowMs;
+  }
+
+  /** Whether the results of feature level 6 apply. */
+  get hasLevel6(): boolean {
+    return this.groupState.settings !== undefined;
   }
 
   /** The current copy-on-write generation. Only its regions and leaves may be modified in place. */
@@ -164,12 +171,13 @@ export class Keyspace {
 
   /** Returns whether the key is new. */
   #insert(hash: number, key: ByteSpan, value: Value, version: number, expiresAt: number): boolean {
+    this.onChange?.(hash, hash + 1);
     const region = this.#writableRegion(regionOf(hash));
     const leafIndex = region.indexOf(hash);
     const leaf = this.#writableLeaf(region, leafIndex);
     if (this.undoLog !== undefined) {
       const index = leaf.find(hash, key);
-      this.#logReversal(key, index < 0 ? undefined : leaf.item(index));
+      this.#logReversal(key, index < 0 ? undefined : leaf.item(index), value);
     }
     if (key.end - key.start > this.#keyBytesMax) this.#keyBytesMax = key.end - key.start;
     this.#subtractFromTotals(leaf);
@@ -181,10 +189,16 @@ export class Keyspace {
   }
 
   /** Logs how to restore a key that is about to change. `item` is undefined if it is missing. */
-  #logReversal({ bytes, start, end }: ByteSpan, item: StoredValue | undefined): void {
+  #logReversal(
+    { bytes, start, end }: ByteSpan,
+    item: StoredValue | undefined,
+    successor?: Value,
+  ): void {
     // The key's bytes belong to a command or a record, so they do not change.
     const key = { bytes, start, end };
-    const retainedBytes = end - start + (item === undefined ? 0 : item.end - item.start);
+    const isInPlace = item?.isOutOfLine === true && item.bytes.buffer === successor?.bytes.buffer;
+    const retainedBytes =
+      end - start + (item === undefined || isInPlace ? 0 : item.end - item.start);
     this.undoLog!.add(() => {
       if (item === undefined) this.remove(key);
       else this.#insert(hashOf(key), key, item, item.version, item.expiresAt);
@@ -241,6 +255,7 @@ export class Keyspace {
     const end = region.firstHashOf(leafIndex + 1) ?? regionFirstHash(regionIndex + 1);
     const leaf = this.#writableLeaf(region, leafIndex);
     this.#subtractFromTotals(leaf);
+    this.onChange?.(hash, end);
     const to = leaf.putRecords(records, from, end);
     this.#addToTotalsAndSplit(region, leafIndex, leaf);
     return to;
@@ -258,6 +273,7 @@ export class Keyspace {
     const index = leaf.find(hash, key);
     if (index < 0) return false;
     charge(changeSteps);
+    this.onChange?.(hash, hash + 1);
     if (this.undoLog !== undefined) this.#logReversal(key, leaf.item(index));
     this.#removeFromLeaf(regionIndex, leafIndex, (writable) => writable.remove(index));
     return true;
@@ -265,6 +281,7 @@ export class Keyspace {
 
   /** Removes all keys with a hash in `[begin, end)`. */
   removeHashRange(begin: number, end: number): void {
+    this.onChange?.(begin, end);
     this.#logCheckpoint();
     for (let regionIndex = regionOf(begin); regionFirstHash(regionIndex) < end; regionIndex++) {
       // Iterate backwards, because emptied leaves are removed from the region.
@@ -338,6 +355,7 @@ export class Keyspace {
 
   clear(): void {
     charge(clearSteps);
+    this.onChange?.(0, regionFirstHash(regionCount));
     this.#logCheckpoint();
     this.countReleasedBytes(this.#leafBytes);
     this.#leafBytes = 0;
@@ -373,6 +391,7 @@ export class Keyspace {
           this.undoLog && ((key, item) => this.#logReversal(key, item)),
         ),
       );
+      this.onChange?.(regionFirstHash(leaf.regionIndex), regionFirstHash(leaf.regionIndex + 1));
       onExpired?.(regionFirstHash(leaf.regionIndex), regionFirstHash(leaf.regionIndex + 1));
     }
     return true;

@@ -75,6 +75,9 @@ export const reservedOpcodes = {
   identityStamp: 123,
   /** The prefix that holds the limits of a log entry; see `entryLimits.ts`. */
   limits: 124,
+  /** The commands of `groupState/groupSettings.ts`. */
+  adoptLevel6: 125,
+  setScriptLimit: 126,
   /**
    * The query that asks which servers are over their memory limit; see `MemoryLimit`. Its argument
    * is the sender's id, and flag 1 means that the sender is full. A sender with a limit also

@@ -11,7 +11,8 @@
  * records.
  *
  * If the group has scripts or subscriptions, the format is 3 instead of 1, or 4 instead of 2. Their
- * frames (`groupState/groupState.ts`) come directly before the records.
+ * frames (`groupState/groupState.ts`) come directly before the records. From feature level 6 on,
+ * the format is 5 or 6, so that an earlier release asks for a newer one.
  */
 import type { IncrementalRestore } from '../../../actors/applying/stateMachine.js';
 import { FieldReader, MalformedDataError, putVarint } from '../protocol/fields.js';
@@ -31,6 +32,7 @@ const plainFormat = 1;
 const creationsFormat = 2;
 /** Added to the format version if the snapshot contains scripts or subscriptions. */
 const groupStateFormatOffset = 2;
+const level6FormatOffset = 4;
 /**
  * The number of cells of the `KeyCreations` filter in one frame. A cell's varint has at most 8
  * bytes, so such a frame fits in a slice.
@@ -104,7 +106,8 @@ function* leavesOf(view: FrozenKeyspace): Generator<Leaf> {
 
 function putHeader(target: Uint8Array, view: FrozenKeyspace): number {
   const { now, size, creations, groupState } = view;
-  const offset = isEmptyGroupState(groupState) ? 0 : groupStateFormatOffset;
+  const stateOffset = groupState.settings ? level6FormatOffset : groupStateFormatOffset;
+  const offset = isEmptyGroupState(groupState) ? 0 : stateOffset;
   const headerNumbers =
     creations === undefined
       ? [plainFormat + offset, now, size]
@@ -231,10 +234,12 @@ export class KvSnapshotReader implements IncrementalRestore {
       throw new MalformedDataError('it was not written by this service');
     }
     const hasGroupState = frame[2]! > creationsFormat;
-    const format = frame[2]! - (hasGroupState ? groupStateFormatOffset : 0);
+    const stateOffset =
+      frame[2]! > level6FormatOffset ? level6FormatOffset : groupStateFormatOffset;
+    const format = frame[2]! - (hasGroupState ? stateOffset : 0);
     if (format !== plainFormat && format !== creationsFormat) {
       throw new MalformedDataError(
-        `its format is ${frame[2]}, and this release reads 1 to 4; use a newer release`,
+        `its format is ${frame[2]}, and this release reads 1 to 6; use a newer release`,
       );
     }
     const reader = new FieldReader(frame, magic.length + 1);

@@ -41,7 +41,7 @@
 
 import { finishSteps } from '../../../actors/applying/slicing.js';
 import type { AppliedEntry, Codec, StateMachine } from '../../../actors/applying/stateMachine.js';
-import { supports } from '../../../actors/capabilities.js';
+import { capabilities, supports } from '../../../actors/capabilities.js';
 import type { ServerId } from '../../../machines/entry.js';
 import type { Shardable } from '../../sharding/shardable/shardable.js';
 import type { Shards } from '../../sharding/shardable/shardRanges.js';
@@ -53,10 +53,11 @@ import {
   mayExceedLimits,
   onlyReads,
 } from './commands/commandTraits.js';
-import { type ScriptProgress, startQuery } from './commands/execution.js';
+import { type LimitedPart, type ScriptProgress, startQuery } from './commands/execution.js';
 import type { StoreEvent } from './commands/storeEvent.js';
 import { failedPrecondition, needsCreationTracking } from './commands/transaction.js';
 import { defaultEntryLimits, type EntryLimits } from './entryLimits.js';
+import type { GroupSettings } from './groupState/groupSettings.js';
 import { slotCount } from './keySlot.js';
 import type { Keyspace } from './keyspace.js';
 import { KvSnapshotReader, writeKvSnapshot } from './kvSnapshot.js';
@@ -103,6 +104,16 @@ export interface LimitedStore {
   useLimits(limits: EntryLimits | undefined, index?: number): void;
   /** @internal Whether an entry with limits has been applied. */
   hasLimits(): boolean;
+  /** @internal The group's settings, once it has adopted feature level 6. */
+  settings(): GroupSettings | undefined;
+  /** @internal The costliest part of the entry with limits that has run since `forgetExecution`. */
+  costliestPart(): LimitedPart | undefined;
+  /** @internal */
+  forgetExecution(): void;
+  /** @internal Sets the listener for changes of the keys with a hash in `[begin, end)`. */
+  whenKeysChange(listener: ((begin: number, end: number) => void) | undefined): void;
+  /** @internal Whether an entry has run in advance, so that some changes are not visible yet. */
+  isAhead(): boolean;
   /** @internal The size of keys and values, including the effect of an entry that is running. */
   contentBytes(): number;
   /** @internal Sets the listener for the start of a script that runs in slices. */
@@ -143,6 +154,16 @@ export function shardableKvStateMachine(
     useLimits(newLimits, index = 0) {
       entryLimits = newLimits;
       entryIndex = index;
+    },
+    settings: () => keyspace.latest.groupState.settings,
+    costliestPart: () => keyspace.execution?.costliestPart,
+    forgetExecution: () => void (keyspace.execution = undefined),
+    whenKeysChange: (listener) => void (keyspace.latest.onChange = listener),
+    isAhead: () => keyspace.isAhead,
+    loggedFeatureLevel() {
+      const { hasLevel6, groupState } = keyspace.latest;
+      if (hasLevel6) return capabilities.level6Store;
+      return groupState.hasLimits ? capabilities.boundedEntries : 0;
     },
     contentBytes: () => keyspace.latest.contentBytes,
     whenScriptBegins: (listener) => void (keyspace.onScript = listener),

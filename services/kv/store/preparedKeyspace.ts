@@ -18,7 +18,7 @@ import type { Shards } from '../../sharding/shardable/shardRanges.js';
 import { ok, type Reply } from '../protocol/reply.js';
 import { Execution, type ExecutionOptions, type ScriptProgress } from './commands/execution.js';
 import type { StoreEvent } from './commands/storeEvent.js';
-import type { EntryLimits } from './entryLimits.js';
+import { areSameLimits, type EntryLimits } from './entryLimits.js';
 import { Keyspace } from './keyspace.js';
 import { dropSlots, importSlots } from './slotTransfer.js';
 import { UndoLog } from './undoLog.js';
@@ -73,6 +73,8 @@ export class PreparedKeyspace {
   onEvent: ((event: StoreEvent) => void) | undefined;
   /** Called when a script begins to run in slices. */
   onScript: ((script: ScriptProgress) => void) | undefined;
+  /** The latest execution of a write, for the slow log, which unsets it. */
+  execution: Execution | undefined;
   readonly #onExpired: OnExpired | undefined;
   /** The advance of log time that is prepared but not yet applied. It precedes `#writes`. */
   #preparedTime: PreparedTime | undefined;
@@ -89,6 +91,11 @@ export class PreparedKeyspace {
     if (this.#trial !== undefined) this.#revertTrial();
     if (this.#preparedTime === undefined && this.#writes.length === 0) return this.latest;
     return (this.#preparedTime ?? this.#writes[0]!).before;
+  }
+
+  /** Whether `latest` has changes that are not applied yet. */
+  get isAhead(): boolean {
+    return this.visible !== this.latest;
   }
 
   /** Prepares the effects of advancing the time to `timeMs`, and then those of the writes. */
@@ -116,6 +123,7 @@ export class PreparedKeyspace {
     try {
       for (const write of writes) {
         const execution = new Execution(latest, optionsOf(write), undoLog);
+        this.execution = execution;
         const result = execution.runWithin(write.bytes, stepsLeft);
         trial = result && { write, result, execution, undoLog, time: { timeMs, expired }, mark };
         if (trial === undefined) break;
@@ -214,6 +222,7 @@ export class PreparedKeyspace {
         // Copy `creations` explicitly: views share it, and it is not copy-on-write.
         latest.creations = latest.creations?.copy();
         const execution = new Execution(latest, optionsOf(write));
+        this.execution = execution;
         execution.onScript = this.onScript;
         const replyOrSteps = execution.start(write.bytes);
         prepared.result = replyOrSteps instanceof Uint8Array ? replyOrSteps : yield* replyOrSteps;
@@ -283,11 +292,6 @@ function isSame(write: KeyspaceWrite, bytes: Uint8Array, inputs: WriteInputs): b
     hasSameBytes(write.bytes, bytes)
   );
 }
-
-const areSameLimits = (a: EntryLimits | undefined, b: EntryLimits | undefined): boolean =>
-  a?.stepsMax === b?.stepsMax &&
-  a?.allocatedBytesMax === b?.allocatedBytesMax &&
-  a?.contentBytesMax === b?.contentBytesMax;
 
 /** Imports a chunk. Returns false if it is malformed; applying its entry reports the error. */
 function tryImport(keyspace: Keyspace, { bytes, version }: KeyspaceWrite): boolean {

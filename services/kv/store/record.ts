@@ -66,8 +66,8 @@ export interface Value extends ByteSpan {
   readonly tree?: TreeValue | undefined;
   /**
    * Whether the value has its own buffer, which the store may retain. If so, byte 0 is the type
-   * byte, `start` is 1, and the bytes before `end` never change once the writing command's script
-   * or transaction has ended. APPEND uses the capacity after `end`.
+   * byte, `start` is 1, and the bytes before `end` change only in `privateBuffers`. APPEND
+   * uses the capacity after `end`.
    */
   readonly isOutOfLine?: boolean;
   /** Set if the value's bytes still lie in the buffer of the command that wrote them. */
@@ -162,7 +162,13 @@ export function duplicateValue({ bytes, start, end, type, tree }: StoredValue): 
     : new TreeValue(type, tree.sequence.copy());
 }
 
-/** A key's value, version and expiry. Later writes to the key do not change its bytes. */
+/**
+ * The buffers of long strings to which no reply refers, each with the keyspace generation that
+ * created it. Within that generation no view has the buffer either, so a write may change it.
+ */
+export const privateBuffers = new WeakMap<ArrayBufferLike, number>();
+
+/** A key's value, version and expiry. Later writes to the key do not change its `value`. */
 export class StoredValue implements Value {
   readonly type: number;
   readonly tree: TreeValue | undefined;
@@ -197,6 +203,7 @@ export class StoredValue implements Value {
    * alive, so it must not be held for long.
    */
   get value(): Reply {
+    if (this.isOutOfLine) privateBuffers.delete(this.bytes.buffer);
     return this.borrowed?.reply ?? this.bytes.subarray(this.start - 1, this.end);
   }
 

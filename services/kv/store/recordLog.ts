@@ -310,7 +310,8 @@ function copyBytes(
   return targetOffset + end - start;
 }
 
-const heldBytesOf = ({ tree, bytes }: Value): number => tree?.heldBytes ?? bytes.length;
+const heldBytesOf = ({ tree, bytes, borrowed }: Value): number =>
+  tree?.heldBytes ?? (borrowed ? bytes.length : bytes.buffer.byteLength);
 const contentBytesOf = ({ tree, start, end }: Value): number => tree?.contentBytes ?? end - start;
 
 /** Returns the value in out-of-line form, or undefined if it is short enough to be inline. */

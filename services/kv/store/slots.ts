@@ -19,6 +19,7 @@ import { errorReply, mayBeRedirect, type Reply } from '../protocol/reply.js';
 import { allArgumentsKeys, keyIndexes, keysAndValues, oneKey } from './commands/command.js';
 import { operationsByOpcode } from './commands/commandTable.js';
 import { argumentsOf, nestedCommandReader, slotScopeOf } from './commands/commandTraits.js';
+import { isSettingsOpcode } from './groupState/groupSettings.js';
 import { keySlot, slotCount } from './keySlot.js';
 import {
   CommandReader,
@@ -63,6 +64,7 @@ function distinctSlots(slots: readonly number[]): readonly number[] {
 
 function slotsOfSpan(bytes: Uint8Array, start: number, end: number): readonly number[] | 'all' {
   const opcode = bytes[start]!;
+  if (isSettingsOpcode(opcode)) return [];
   try {
     // Route an unknown opcode by its first field, as old releases did, so that old logs replay.
     const hasOneKey = (operationsByOpcode[opcode]?.keys ?? oneKey) === oneKey;

@@ -55,6 +55,8 @@ export interface BackupReaderOptions extends Pick<BackupHeader, 'id' | 'service'
   readonly clock: Clock;
   /** Returns the groups to back up in the next attempt, or an error message. */
   readonly groups: () => ReadonlyMap<string, RequestPort> | string;
+  /** Returns the feature level that the data may need. Default: that of this release. */
+  readonly level?: (() => number) | undefined;
   /** How long to retry capturing a consistent state, in ms. Default: 10,000. */
   readonly timeoutMs?: number | undefined;
 }
@@ -162,7 +164,7 @@ export class BackupReader {
       id,
       service,
       ...(hasMachines && { hasMachines }),
-      level: ownFeatureLevel,
+      level: this.#options.level?.() ?? ownFeatureLevel,
       createdMs: Math.floor(clock.wallMs()),
       groups: bases.map((base, position) => ({ name: links[position]!.name, ...base })),
     };

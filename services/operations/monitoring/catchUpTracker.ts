@@ -4,6 +4,9 @@
  * A round begins when the leader reports its commit index, and ends when the server has applied
  * that index. The leader goes on meanwhile, so only a short round shows that the server is close.
  * The server's own log and snapshot prove nothing: they may be old although their term is current.
+ *
+ * A long entry, such as a script, delays all servers alike. Its time therefore never makes a server
+ * fall behind: a load balancer would lose all of them at once.
  */
 
 /** A round of at most this many ms shows that a server has caught up. */
@@ -16,11 +19,20 @@ export interface TrackedServer {
   lastApplied(): number;
   /** Returns the term of a log entry, unless the log does not have it. */
   termAt(index: number): number | undefined;
+  /** Returns the total time that the server has spent in long entries, in ms. */
+  longEntriesMs(): number;
 }
 
 export class CatchUpTracker {
   readonly #server: TrackedServer;
-  #round: { readonly index: number; readonly term: number; readonly sinceMs: number } | undefined;
+  #round:
+    | {
+        readonly index: number;
+        readonly term: number;
+        readonly sinceMs: number;
+        readonly dueMs: number;
+      }
+    | undefined;
   #lastReportMs = Number.NEGATIVE_INFINITY;
   #hasCaughtUp = false;
 
@@ -30,10 +42,11 @@ export class CatchUpTracker {
 
   /** Records the commit index of the current term's leader, which may be the server itself. */
   onLeaderCommit(index: number, term: number, nowMs: number): void {
-    if (nowMs - this.#lastReportMs >= applyDelayMsMax) this.restart();
-    this.#lastReportMs = nowMs;
+    const countedMs = nowMs - this.#server.longEntriesMs();
+    if (countedMs - this.#lastReportMs >= applyDelayMsMax) this.restart();
+    this.#lastReportMs = countedMs;
     this.#checkRound(nowMs);
-    this.#round ??= { index, term, sinceMs: nowMs };
+    this.#round ??= { index, term, sinceMs: nowMs, dueMs: countedMs + applyDelayMsMax };
   }
 
   hasCaughtUp(nowMs: number): boolean {
@@ -49,8 +62,8 @@ export class CatchUpTracker {
 
   #checkRound(nowMs: number): void {
     if (this.#round === undefined) return;
-    const { index, term, sinceMs } = this.#round;
-    if (nowMs - sinceMs >= applyDelayMsMax) this.#hasCaughtUp = false;
+    const { index, term, sinceMs, dueMs } = this.#round;
+    if (nowMs - this.#server.longEntriesMs() >= dueMs) this.#hasCaughtUp = false;
     if (this.#server.lastApplied() < index) return;
     this.#round = undefined;
     // A new leader learns what is committed only by committing an entry of its own term (§8).

@@ -49,6 +49,21 @@ const raftMetrics: readonly Metric<ServerObservation>[] = [
     'Whether the server knows a leader.',
     ({ status }) => status.leaderId !== undefined && status.role !== 'stopped',
   ],
+  [
+    'build_info',
+    'Always 1, with the release of raftchart as `version`.',
+    ({ status }) => byLabel('version', { [status.release ?? '']: 1 }),
+  ],
+  [
+    'feature_level',
+    'The feature level that the group may use.',
+    (s) => s.status.featureLevel?.active,
+  ],
+  [
+    'feature_level_supported',
+    "The feature level of the server's release.",
+    (s) => s.status.featureLevel?.supported,
+  ],
   ['term', 'The current term.', (s) => s.status.term],
   ['term_changes_total', 'Changes of the term.', (s) => s.counts.termChanges],
   ['leader_changes_total', 'Elected leaders that the server saw.', (s) => s.counts.leaderChanges],

@@ -43,6 +43,8 @@ export class ServerMonitor {
     this.#knownCommitIndex = actor.commitIndex;
     this.#catchUp = new CatchUpTracker({
       lastApplied: () => actor.lastApplied,
+      longEntriesMs: () =>
+        actor.dependencies.clock.monotonicMs() - actor.requestClock.monotonicMs(),
       termAt: (index) => actor.snapshot?.context.log.termAt(index),
     });
     // A monitor of a server that already runs has missed the leader's last report.

@@ -3,16 +3,7 @@ import { fail, failInLibrary, LuaError, positionPrefix, thread } from '../callSt
 import { Closure } from '../closure.js';
 import { compile, compileStepsPerByte } from '../compiler.js';
 import { LuaSyntaxError } from '../lexer.js';
-import {
-  allocate,
-  allocatedBytesMax,
-  charge,
-  descend,
-  meter,
-  pin,
-  StringBuilder,
-  shortStringMax,
-} from '../meter.js';
+import { allocate, charge, descend, meter, pin, StringBuilder, shortStringMax } from '../meter.js';
 import {
   assertWritable,
   callFromLibrary,
@@ -212,7 +203,7 @@ function load(args: Value[]): Results {
   }
 }
 
-const allocatedKilobytes = (): number => (allocatedBytesMax - meter.bytesLeft) / 1024;
+const allocatedKilobytes = (): number => (meter.bytesMax - meter.bytesLeft) / 1024;
 
 function collectgarbage(args: Value[]): Results {
   const option = stringAt(args, 0, 'collect');

@@ -1,7 +1,10 @@
 /** The `cjson` library: its encoder and its settings. Each script starts with default settings. */
+
+import type { Steps } from '../../../../actors/applying/slicing.js';
 import { fail } from '../callStack.js';
 import { charge, descend, meter, StringBuilder } from '../meter.js';
 import { numberToString } from '../numbers.js';
+import { isCodecPauseDue, runSteps, yieldAtDepth } from '../pausing.js';
 import { Table, typeOf, type Value } from '../values.js';
 import { failOnArgument, type Implementation, int32At, library, stringAt } from './builtin.js';
 import { JsonDecoder, jsonNull } from './jsonDecoder.js';
@@ -38,42 +41,49 @@ class JsonEncoder {
 
   constructor(private readonly settings: JsonSettings) {}
 
-  add(value: Value, nesting: number): void {
+  *encode(value: Value): Steps<string> {
+    if (value instanceof Table) yield* this.#addTable(value, 1);
+    else this.#addScalar(value);
+    return this.output.build();
+  }
+
+  #addScalar(value: Value): void {
     const { output } = this;
     if (typeof value === 'string') return output.add(quote(value));
     if (typeof value === 'number') return output.add(this.#number(value));
     if (typeof value === 'boolean') return output.add(String(value));
     if (value === undefined || value === jsonNull) return output.add('null');
-    if (!(value instanceof Table)) failOnValue(value, 'type not supported');
+    failOnValue(value, 'type not supported');
+  }
+
+  *#addTable(table: Table, nesting: number): Steps<void> {
+    const { output } = this;
     if (nesting > this.settings.encodeNestingMax) {
       fail(`Cannot serialise, excessive nesting (${nesting})`);
     }
     descend(2);
-    const length = this.#arrayLength(value);
+    const length = this.#arrayLength(table);
     for (let i = 1; i <= length; i++) {
       output.add(i === 1 ? '[' : ',');
-      this.add(value.get(i), nesting + 1);
+      const value = table.get(i);
+      if (value instanceof Table) yield* this.#addTable(value, nesting + 1);
+      else this.#addScalar(value);
+      if (isCodecPauseDue()) yield* yieldAtDepth();
     }
-    if (length > 0) output.add(']');
-    else this.#addObject(value, nesting);
-    meter.depth -= 2;
-  }
-
-  #addObject(table: Table, nesting: number): void {
-    let separator = '';
-    this.output.add('{');
-    for (
-      let position = table.seek(0);
-      position >= 0;
-      position = table.seek(position + 1), separator = ','
-    ) {
+    if (length === 0) output.add('{');
+    let position = length === 0 ? table.seek(0) : -1;
+    for (let separator = ''; position >= 0; position = table.seek(position + 1), separator = ',') {
       const key = table.keyAt(position);
       const name = typeof key === 'number' ? this.#number(key) : key;
       if (typeof name !== 'string') failOnValue(key, 'table key must be a number or string');
-      this.output.add(`${separator}${quote(name)}:`);
-      this.add(table.valueAt(position), nesting + 1);
+      output.add(`${separator}${quote(name)}:`);
+      const value = table.valueAt(position);
+      if (value instanceof Table) yield* this.#addTable(value, nesting + 1);
+      else this.#addScalar(value);
+      if (isCodecPauseDue()) yield* yieldAtDepth();
     }
-    this.output.add('}');
+    output.add(length === 0 ? '}' : ']');
+    meter.depth -= 2;
   }
 
   #number(value: number): string {
@@ -153,15 +163,12 @@ export function cjsonLibrary(settings: () => JsonSettings): Table {
     decode(args) {
       const { decodeNestingMax, decodesInvalidNumbers } = settings();
       const text = stringAt(onlyArgument(args), 0);
-      return new JsonDecoder(text, decodeNestingMax, decodesInvalidNumbers === true).decode();
+      const decoder = new JsonDecoder(text, decodeNestingMax, decodesInvalidNumbers === true);
+      return runSteps(decoder.decode());
     },
     decode_invalid_numbers: configFunction([switchOption('decodesInvalidNumbers')]),
     decode_max_depth: configFunction([integerOption('decodeNestingMax', 1)]),
-    encode(args) {
-      const encoder = new JsonEncoder(settings());
-      encoder.add(onlyArgument(args)[0], 1);
-      return encoder.output.build();
-    },
+    encode: (args) => runSteps(new JsonEncoder(settings()).encode(onlyArgument(args)[0])),
     encode_invalid_numbers: configFunction([switchOption('encodesInvalidNumbers', true)]),
     encode_keep_buffer: configFunction([switchOption('keepsBuffer')]),
     encode_max_depth: configFunction([integerOption('encodeNestingMax', 1)]),

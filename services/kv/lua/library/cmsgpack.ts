@@ -1,8 +1,11 @@
 /** The `cmsgpack` library: MessagePack without its binary and extension types, as in Redis. */
+
+import type { Steps } from '../../../../actors/applying/slicing.js';
 import { fail, failInLibrary } from '../callStack.js';
 import { allocateString, charge, descend, meter, StringBuilder } from '../meter.js';
 import { toInt64 } from '../numbers.js';
 import { rawSet } from '../operators.js';
+import { isCodecPauseDue, runSteps } from '../pausing.js';
 import { type Results, Table, type Value } from '../values.js';
 import { packFloat, packInteger, unpackFloat, unpackInteger } from './binary.js';
 import { failOnArgument, int32At, library, stackSlotsMax, stringAt } from './builtin.js';
@@ -146,10 +149,20 @@ function unpack(data: string, limit: number, offset: number): Results {
   return unpacksAll ? values : [unpacker.offset === length ? -1 : unpacker.offset, ...values];
 }
 
+/** Pauses if that is due, so that the steps of several long calls do not add up. */
+function afterPause(results: Results): Results {
+  return isCodecPauseDue() ? runSteps(yieldBefore(results)) : results;
+}
+
+function* yieldBefore(results: Results): Steps<Results> {
+  yield;
+  return results;
+}
+
 export const cmsgpackLibrary = (): Table =>
   library({
-    pack,
-    unpack: (args) => unpack(stringAt(args, 0), 0, 0),
+    pack: (args) => afterPause(pack(args)),
+    unpack: (args) => afterPause(unpack(stringAt(args, 0), 0, 0)),
     unpack_one: (args) => unpack(stringAt(args, 0), 1, int32At(args, 1, 0)),
     unpack_limit: (args) => unpack(stringAt(args, 0), int32At(args, 1), int32At(args, 2, 0)),
   });

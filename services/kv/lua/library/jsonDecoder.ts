@@ -1,8 +1,11 @@
 /** Parses JSON as `cjson.decode` does, with the same syntax extensions and error messages. */
+
+import type { Steps } from '../../../../actors/applying/slicing.js';
 import { latin1 } from '../../protocol/latin1.js';
 import { fail } from '../callStack.js';
 import { allocateString, charge, descend, meter, StringBuilder } from '../meter.js';
 import { readNumber } from '../numbers.js';
+import { isCodecPauseDue, yieldAtDepth } from '../pausing.js';
 import { Table, Userdata, type Value } from '../values.js';
 
 export const jsonNull = new Userdata();
@@ -45,14 +48,14 @@ export class JsonDecoder {
     private readonly allowsNonstandardNumbers: boolean,
   ) {}
 
-  decode(): Value {
+  *decode(): Steps<Value> {
     const { text } = this;
     if (text.length >= 2 && (text[0] === '\0' || text[1] === '\0')) {
       fail('JSON parser does not support UTF-16 or UTF-32');
     }
     charge(text.length >> 1);
     this.#next();
-    const value = this.#parse();
+    const value = this.#value ?? (yield* this.#table());
     if (this.#next() !== 'T_END') this.#fail('the end');
     return value;
   }
@@ -61,10 +64,10 @@ export class JsonDecoder {
     return fail(`Expected ${expected} but found ${this.#type} at character ${this.#start + 1}`);
   }
 
-  /** Parses the value that begins with the current token. */
-  #parse(): Value {
+  /** Parses the object or array that begins with the current token. */
+  *#table(): Steps<Table> {
     const isObject = this.#type === 'T_OBJ_BEGIN';
-    if (!isObject && this.#type !== 'T_ARR_BEGIN') return this.#value ?? this.#fail('value');
+    if (!isObject && this.#type !== 'T_ARR_BEGIN') this.#fail('value');
     if (++this.#nesting > this.nestingMax) {
       fail(`Found too many nested data structures (${this.#nesting}) at character ${this.#offset}`);
     }
@@ -73,7 +76,8 @@ export class JsonDecoder {
     const end = isObject ? 'T_OBJ_END' : 'T_ARR_END';
     for (let count = 1, isOpen = this.#next() !== end; isOpen; count++) {
       const key = isObject ? this.#key() : count;
-      table.set(key, this.#parse());
+      table.set(key, this.#value ?? (yield* this.#table()));
+      if (isCodecPauseDue()) yield* yieldAtDepth();
       isOpen = this.#next() !== end;
       if (isOpen && this.#type !== 'T_COMMA') {
         this.#fail(`comma or ${isObject ? 'object' : 'array'} end`);

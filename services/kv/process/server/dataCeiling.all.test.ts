@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { capabilities } from '../../../../actors/capabilities.js';
+import { encodeAdoption } from '../../store/groupState/groupSettings.js';
 import { slotCodec } from '../../store/slots.js';
 import { LimitedStore } from '../../testSupport/limitedStore.fixture.js';
 import { plainReply } from '../../testSupport/testStore.fixture.js';
@@ -16,6 +17,7 @@ type Command = readonly string[] | Uint8Array;
 /** The leaders of the groups that share one process's memory. */
 function leaders(groupCount: number) {
   const stores = Array.from({ length: groupCount }, () => new LimitedStore());
+  for (const store of stores) store.submit(encodeAdoption());
   const usedBytes = () => stores.reduce((sum, { machine }) => sum + machine.heldBytes(), 0);
   const groups = stores.map((store) => {
     let unappliedBytes = 0;
@@ -123,6 +125,18 @@ describe('a server', () => {
     expect(run(['RENAME', 'k1', text(20_000)])).toBe('OK');
     expect(run(['DEL', 'k0', 'k2'])).toBe(2);
     expect(run(['SET', 'again', text(10_000)])).toBe('OK');
+  });
+
+  it('lets one command use the free memory of all groups, and small ones follow it', () => {
+    const { append, run } = leaders(3).groups[0]!;
+    run(['SET', 'a', text(5_000_000)]);
+    const small = ['EVAL', "return redis.call('INCR', 'n')", '0'];
+    const entries = [['COPY', 'a', 'b'], small, ['COPY', 'a', 'c']].map(append);
+    expect(entries.map((apply) => plainReply(apply()))).toEqual([
+      1,
+      1,
+      expect.stringContaining('OOM'),
+    ]);
   });
 
   it('logs plain writes without limits while they clearly fit', () => {

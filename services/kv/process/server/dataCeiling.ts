@@ -8,15 +8,22 @@
  * `contentBytes`, which is the same on every server, and rolls back a command that would cross the
  * ceiling.
  *
+ * The ceiling is cautious: it assumes the most wasteful data, and that all groups fill the memory
+ * at once. From feature level 6 on, one open-ended command may cross it and use all free memory, as
+ * in Redis. The commands in flight behind that one may then add only little.
+ *
  * A ceiling costs a copy and an undo log. A plain write, which adds about its own size, goes
  * without one while everything in flight clearly fits.
  */
+import type { Level6Limits } from '../../store/entryLimits.js';
 
 /**
  * The memory that one byte of content may take, with spare capacity and indexes. Long strings take
  * 1, most data about 1.5, and collections of 1 or 2 kB the most.
  */
 const memoryPerContentByte = 3;
+const typicalMemoryPerContentByte = 1.5;
+const smallGrowthBytes = 4 * 1024;
 /** The memory that one byte of a plain write may take. A sorted set stores each member twice. */
 const memoryPerCommandByte = 8;
 /** The data may exceed the limit by this much, so that a server becomes full and reports it. */
@@ -58,6 +65,21 @@ export class DataCeiling {
     // As in Redis, a server that is not full accepts one more write of any size.
     const growthBytes = shareBytes + (freeBytes >= 0 ? commandBytes : 0);
     return Math.max(0, Math.floor(this.#options.contentBytes() + growthBytes));
+  }
+
+  /** The free memory, divided among the groups that share it. */
+  get freeBytesPerGroup(): number {
+    return this.#options.freeBytes() / this.#options.groupCount();
+  }
+
+  /** Returns how far an open-ended command that has a ceiling may cross it. */
+  burst(): Pick<Level6Limits, 'burstContentBytesMax' | 'smallGrowthBytes'> {
+    const { freeBytes, contentBytes, unappliedBytes } = this.#options;
+    const growthBytes = freeBytes() / typicalMemoryPerContentByte;
+    return {
+      burstContentBytesMax: Math.max(0, Math.floor(contentBytes() + growthBytes)),
+      smallGrowthBytes: unappliedBytes() <= uncheckedBytesMax ? smallGrowthBytes : 0,
+    };
   }
 
   #clearlyFits(commandBytes: number, freeBytes: number): boolean {

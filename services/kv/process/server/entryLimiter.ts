@@ -38,6 +38,8 @@ export interface EntryLimiterOptions {
   readonly dataCeiling?: DataCeiling | undefined;
 }
 
+/** The memory of a script. It gets the larger amount if twice as much is free. */
+const scriptBytes = { small: 128 * 1024 * 1024, large: 256 * 1024 * 1024 } as const;
 const cachedBytesMax = 64 * 1024;
 /**
  * A part of a committed transaction gets this multiple of the limits under which its group voted,
@@ -68,6 +70,7 @@ export class EntryLimiter {
       if (!store.hasLimits() && !supports(lowestFeatureLevel(), 'boundedEntries')) return undefined;
     }
     const limits = { ...defaultEntryLimits, ...this.#options.limits?.() };
+    if (need.isOpenEnded) limits.level6 = this.#level6Limits(need, limits, ceiling !== undefined);
     if (need.hasPassedVote === true) {
       limits.stepsMax *= committedPartFactor;
       limits.allocatedBytesMax *= committedPartFactor;
@@ -75,6 +78,22 @@ export class EntryLimiter {
     if (!need.mayAddData) limits.contentBytesMax = noContentLimit;
     else if (ceiling !== undefined) limits.contentBytesMax = ceiling;
     return encodeLimited({ limits, command: request });
+  }
+
+  #level6Limits(need: Need, { stepsMax }: EntryLimits, hasCeiling: boolean): EntryLimits['level6'] {
+    const { store, dataCeiling } = this.#options;
+    const settings = store.settings();
+    if (settings === undefined) return undefined;
+    const hasRoom = (dataCeiling?.freeBytesPerGroup ?? Infinity) >= 2 * scriptBytes.large;
+    const burst = hasCeiling ? dataCeiling!.burst() : undefined;
+    return {
+      scriptStepsMax: need.hasPassedVote
+        ? committedPartFactor * Math.max(stepsMax, settings.highestScriptStepsMax)
+        : settings.scriptStepsMax || stepsMax,
+      scriptBytesMax: hasRoom || need.hasPassedVote ? scriptBytes.large : scriptBytes.small,
+      burstContentBytesMax: burst?.burstContentBytesMax ?? 0,
+      smallGrowthBytes: burst?.smallGrowthBytes ?? 0,
+    };
   }
 
   /**

@@ -32,6 +32,7 @@ export interface GroupStateMachine extends StateMachine<Uint8Array, Reply, Uint8
   /** Whether a command is stamped for another group, so that it must not count in a session. */
   isMisdirected?(command: Uint8Array): boolean;
   withLimits?(command: Uint8Array): Uint8Array | undefined;
+  workSteps?(): number;
 }
 
 /** What one feature of a server adds to the store. Requests arrive without their stamps. */
@@ -39,7 +40,7 @@ export interface GroupHooks {
   /** Returns the reply to a command that must not be applied. Must be deterministic. */
   rejectCommand?(command: Uint8Array): Reply | undefined;
   /** Called before the store applies a command. */
-  beforeApply?(entry: AppliedEntry): void;
+  beforeApply?(entry: AppliedEntry, command: Uint8Array): void;
   /** Returns the reply to a query, or undefined to pass the query on. */
   answerQuery?(query: Uint8Array): Reply | undefined;
   /** Starts a watch and returns its cancel function, or returns undefined to pass the query on. */
@@ -72,7 +73,7 @@ export function groupStateMachine(
   const applyObservers = having('beforeApply');
   const queryHandlers = having('answerQuery');
   const apply = (command: Uint8Array, entry: AppliedEntry): Reply => {
-    for (const hook of applyObservers) hook.beforeApply(entry);
+    for (const hook of applyObservers) hook.beforeApply(entry, command);
     return store.apply(command, entry);
   };
   const reject = (reply: Reply, { at, index }: AppliedEntry): Reply => {

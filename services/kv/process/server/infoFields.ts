@@ -21,6 +21,12 @@ export function statusLines(status: Status): Record<string, string | number> {
     ...(status.clockAheadMs === undefined ? {} : { clock_ahead_ms: status.clockAheadMs }),
     sessions: status.sessions,
     disk: status.disk,
+    ...(status.release && { raftchart_version: status.release }),
+    ...(status.featureLevel && {
+      feature_level: status.featureLevel.active,
+      feature_level_supported: status.featureLevel.supported,
+      feature_level_held: status.featureLevel.held ?? '',
+    }),
     ...Object.fromEntries(followers),
   };
 }

@@ -1,5 +1,6 @@
 /** Key watches on one server, whose entries and ticks the test controls. */
 import { describe, expect, it } from 'vitest';
+import type { Status } from '../../../../actors/observing/status.js';
 import { ManualClock } from '../../../../properties/testSupport/manualClock.js';
 import { latin1Bytes } from '../../protocol/latin1.js';
 import { storeCommandsByName } from '../../store/commands/commandTable.js';
@@ -15,10 +16,15 @@ const key = latin1Bytes('q');
 function startServer(...lines: readonly string[]) {
   const clock = new ManualClock();
   const store = shardableKvStateMachine(2);
-  const server = { lastApplied: 0, isLeader: false, read: () => {} };
-  const machine = groupStateMachine(store as unknown as GroupStateMachine, [
-    keyWatchHooks((query) => store.query(query), { store, clock, server: () => server }),
-  ]);
+  const status = { role: 'follower', leaderId: 's1', disk: 'ok' } as Status;
+  const server = { lastApplied: 0, isLeader: false, read: () => {}, status: () => status };
+  const counts = { reads: 0 };
+  const countedRead = (query: Uint8Array) => {
+    counts.reads++;
+    return store.query(query);
+  };
+  const hooks = keyWatchHooks(countedRead, { store, clock, server: () => server });
+  const machine = groupStateMachine(store as unknown as GroupStateMachine, [hooks]);
   /** Applies one entry for each line, all in one tick. */
   const apply = (...commands: readonly string[]) => {
     for (const [name, ...args] of commands.map((line) => line.split(' '))) {
@@ -40,7 +46,7 @@ function startServer(...lines: readonly string[]) {
     return result;
   };
   apply(...lines);
-  return { clock, machine, server, apply, read, watch };
+  return { clock, machine, server, apply, read, watch, hooks, counts, status };
 }
 
 describe('a key watch', () => {
@@ -65,6 +71,18 @@ describe('a key watch', () => {
     clock.advance(1);
     apply('rpush q b');
     expect(pending.endCount).toBe(1);
+  });
+
+  it('of this process costs nothing while it waits, and ends with the leader', () => {
+    const { clock, apply, read, hooks, counts, status } = startServer();
+    let endCount = 0;
+    hooks.watchLocally(encodeKeyWatch(read()), () => endCount++);
+    apply('rpush other a');
+    clock.advance(60_000);
+    expect([counts.reads, endCount]).toEqual([1, 0]);
+    Object.assign(status, { leaderId: undefined });
+    clock.advance(1_500);
+    expect(endCount).toBe(1);
   });
 
   it('ends if the entry that served the read wrote the key afterwards', () => {

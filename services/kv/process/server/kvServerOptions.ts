@@ -86,4 +86,9 @@ export interface KvServerOptions extends KvGroupOptions {
    * trace.
    */
   readonly protocolTrace?: ((line: string) => void) | undefined;
+  /**
+   * Keeps the cluster at this feature level, so that an upgrade can be undone. Default: the level
+   * rises as soon as every server supports it.
+   */
+  readonly holdLevel?: number | undefined;
 }

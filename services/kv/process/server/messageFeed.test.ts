@@ -192,7 +192,7 @@ describe('a pending poll', () => {
     hooks.startWatch!(encodePoll({ id: 'p', after: { index: 1, ordinal: 0 } }), (reply) =>
       items.push(...decodePollResult(reply).items),
     );
-    hooks.beforeApply!({ index: 1, term: 1, at: 0, random: () => 0 });
+    hooks.beforeApply!({ index: 1, term: 1, at: 0, random: () => 0 }, new Uint8Array());
     for (const topic of ['first', 'second'])
       emit({ type: 'published', topic, message: Uint8Array.of(), recipients: ['p'] });
     clock.advance(0);

@@ -12,7 +12,7 @@
  *    its own queue.
  * 3. The queue then watches that state at a server of the group that answered
  *    (`../../process/server/keyWatches.ts`), and returns to step 2 when the watch ends. A watch is
- *    only a hint: it also ends when the slot moves, and after a short time.
+ *    only a hint: it also ends when the slot moves, or the server loses its leader.
  *
  * Invariants:
  * - A pop runs in a session (`CommandPort.executeOnce`), so its result survives a change of leader.
@@ -85,6 +85,8 @@ class KeyQueue {
   #isStale = false;
   /** Whether a watch or a retry timer is pending. Either one calls `refresh` when it ends. */
   #isWatching = false;
+  /** Set while a watch without a timeout is pending. */
+  #cancelWatch: (() => void) | void = undefined;
 
   constructor(key: string, group: string | undefined, host: WaiterHost, onUnused: () => void) {
     this.#key = key;
@@ -97,6 +99,11 @@ class KeyQueue {
   refresh(): void {
     this.#isStale = this.#isReading;
     if (this.#isReading) return;
+    if (this.waiters.size === 0 && this.#cancelWatch) {
+      this.#cancelWatch();
+      this.#cancelWatch = undefined;
+      return this.#onUnused();
+    }
     if (this.waiters.size === 0 && !this.#isWatching) return this.#onUnused();
     if (!this.#hasIdleWaiter()) return;
     this.#isReading = true;
@@ -141,9 +148,13 @@ class KeyQueue {
     const key = latin1Bytes(this.#key);
     const watch = { key, group: this.#consumerGroup, seen: seen.value, index: seen.index };
     const group = seen.logName ?? port.groupLogs.names()[0]!;
-    port.groupLogs.watch(group, encodeKeyWatch(watch), (outcome) => {
+    let hasEnded = false;
+    const cancel = port.groupLogs.watch(group, encodeKeyWatch(watch), (outcome) => {
+      hasEnded = true;
+      this.#cancelWatch = undefined;
       if (outcome.type === 'done' && outcome.value[0] === replyType.nil) clock.defer(onEnd);
       else scheduleRetry(clock, 'proposal', onEnd);
     });
+    if (!hasEnded) this.#cancelWatch = cancel;
   }
 }

@@ -24,6 +24,7 @@ import {
   type RedisCommand,
 } from './command.js';
 import { operatorCommands } from './raftchartCommands.js';
+import { slowLogCommand } from './slowLogCommands.js';
 
 type InfoLine = readonly [name: string, value: string | number];
 
@@ -234,7 +235,7 @@ export const serverCommands: readonly RedisCommand[] = [
     adminCommand(
       'config|set {parameter value}...',
       -4,
-      'Changes `maxmemory` or `busy-reply-threshold`, and only stores other settings.',
+      'Changes `maxmemory`, `busy-reply-threshold` or `slowlog-*`, and only stores other settings.',
       configSet,
     ),
     adminCommand('config|resetstat', 2, 'Resets the counters.', configResetStatistics),
@@ -252,5 +253,6 @@ export const serverCommands: readonly RedisCommand[] = [
   refusedCommand('save', 1, 'every write is already on disk; for a copy, run raftchart backup'),
   refusedCommand('shutdown [word...]', -1, 'send SIGTERM to the process instead'),
   adminCommand('debug word...', -2, 'Does nothing.', debug),
+  slowLogCommand,
   ...operatorCommands,
 ];

@@ -1,6 +1,8 @@
 /**
  * Counts how far a consumer group has read, as Redis reports it. The count is the number of entries
  * ever added up to an id, so it is unknown if entries were deleted from the middle of the stream.
+ *
+ * Below feature level 6, a count misses the entries that were removed before the group read them.
  */
 import type { GroupPosition } from './consumerGroups.js';
 import type { Stream, StreamHeader, StreamId } from './stream.js';
@@ -11,8 +13,10 @@ export class StreamLag {
   readonly #firstId: StreamId;
   /** Whether an entry after the first one was deleted. */
   readonly #hasGaps: boolean;
+  readonly #countsRemoved: boolean;
 
-  constructor(stream: Stream) {
+  constructor(stream: Stream, countsRemoved: boolean) {
+    this.#countsRemoved = countsRemoved;
     const { size, header } = stream;
     this.#header = header;
     this.#size = BigInt(size);
@@ -21,9 +25,11 @@ export class StreamLag {
   }
 
   /** Returns a group's position after it has delivered the entry `id`. */
-  advance({ readCount }: GroupPosition, id: StreamId): GroupPosition {
-    if (readCount !== undefined && !this.#hasGapFrom(id))
-      return { lastId: id, readCount: readCount + 1n };
+  advance({ lastId, readCount }: GroupPosition, id: StreamId): GroupPosition {
+    const isNext = this.#countsRemoved
+      ? lastId >= this.#firstId && !this.#hasGapFrom(lastId)
+      : !this.#hasGapFrom(id);
+    if (readCount !== undefined && isNext) return { lastId: id, readCount: readCount + 1n };
     return { lastId: id, readCount: this.#countUpTo(id) };
   }
 
@@ -31,6 +37,8 @@ export class StreamLag {
   lagOf({ lastId, readCount }: GroupPosition): bigint | undefined {
     const { addedCount } = this.#header;
     if (addedCount === 0n) return 0n;
+    const isAllUnread = this.#size === 0n || (lastId < this.#firstId && !this.#hasGaps);
+    if (this.#countsRemoved && isAllUnread) return this.#size;
     const isExact = readCount !== undefined && !this.#hasGapFrom(lastId);
     const count = isExact ? readCount : this.#countUpTo(lastId);
     return count === undefined ? undefined : addedCount - count;

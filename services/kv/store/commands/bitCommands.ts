@@ -20,7 +20,8 @@ import {
   type Work,
   zeroReply,
 } from './command.js';
-import { stringAt, writableString } from './stringOperations.js';
+import { stringAt } from './stringOperations.js';
+import { logOverwrite, writableString } from './writableString.js';
 
 export const noBits: ByteSpan = spanOf(new Uint8Array(0));
 
@@ -71,6 +72,7 @@ function setBitCommand(args: Arguments, context: CommandContext): Reply {
   const oldBit = bitAt(item ?? noBits, offset);
   if (oldBit !== bit || offset >= 8 * lengthOf(item)) {
     const value = writableBits(context, item, offset + 1);
+    logOverwrite(context, value, offset >>> 3, (offset >>> 3) + 1);
     setBit(value, offset, bit);
     keyspace.put(args.span(1), value, version, item?.expiresAt);
   }

@@ -19,6 +19,7 @@ import {
   type Work,
 } from './command.js';
 import { stringAt } from './stringOperations.js';
+import { logOverwrite } from './writableString.js';
 
 interface Field {
   readonly isSigned: boolean;
@@ -125,6 +126,8 @@ function* runFields(args: Arguments, context: CommandContext, mayWrite: boolean)
     const oldValue = readField(bits, operation);
     const value = operation.name === 'get' ? oldValue : newValueOf(operation, oldValue);
     if (value !== undefined && value !== oldValue) {
+      const { offset, width } = operation;
+      logOverwrite(context, bits, offset >>> 3, Math.ceil((offset + width) / 8));
       writeField(bits, operation, value);
       isChanged = true;
     }

@@ -39,7 +39,8 @@ export class Budget {
   /** Set by a script with the flag `allow-oom`. */
   ignoresGrowth = false;
   #bytes = 0;
-  readonly #limits: EntryLimits;
+  #stepsMax: number;
+  readonly limits: EntryLimits;
   readonly #keyspace: Keyspace;
   /** The size beyond which the data must not grow. A command that shrinks it always passes. */
   readonly #contentBytesMax: number;
@@ -48,9 +49,14 @@ export class Budget {
   #meteredBytes = 0;
 
   constructor(limits: EntryLimits, keyspace: Keyspace) {
-    this.#limits = limits;
+    this.limits = limits;
+    this.#stepsMax = limits.stepsMax;
     this.#keyspace = keyspace;
-    this.#contentBytesMax = Math.max(keyspace.contentBytes, limits.contentBytesMax);
+    this.#contentBytesMax = Math.max(keyspace.contentBytes, ceilingOf(limits, keyspace));
+  }
+
+  beginScript(): void {
+    this.#stepsMax = this.limits.level6?.scriptStepsMax ?? this.#stepsMax;
   }
 
   /** Runs a command's steps. Throws `LimitReached`. */
@@ -85,7 +91,15 @@ export class Budget {
     this.#meteredBytes = workMeter.bytes;
     if (this.#keyspace.contentBytes > this.#contentBytesMax && !this.ignoresGrowth)
       throw new LimitReached(outOfMemoryError);
-    if (this.#bytes > this.#limits.allocatedBytesMax) throw new LimitReached(allocationLimitError);
-    if (this.steps > this.#limits.stepsMax) throw new LimitReached(stepLimitError);
+    if (this.#bytes > this.limits.allocatedBytesMax) throw new LimitReached(allocationLimitError);
+    if (this.steps > this.#stepsMax) throw new LimitReached(stepLimitError);
   }
+}
+
+function ceilingOf({ contentBytesMax, level6 }: EntryLimits, { contentBytes }: Keyspace): number {
+  if (level6 === undefined) return contentBytesMax;
+  const { burstContentBytesMax, smallGrowthBytes } = level6;
+  return contentBytes <= contentBytesMax
+    ? Math.max(contentBytesMax, burstContentBytesMax)
+    : Math.min(contentBytes + smallGrowthBytes, burstContentBytesMax);
 }

@@ -4,14 +4,16 @@ import { CannotApply } from '../../../../actors/applying/stateMachine.js';
 import { ReplyError } from '../../protocol/errors.js';
 import { MalformedDataError } from '../../protocol/fields.js';
 import { errorReply, markFinal, type Reply } from '../../protocol/reply.js';
-import { charge, chargeScan } from '../../protocol/workMeter.js';
+import { charge, chargeScan, workMeter } from '../../protocol/workMeter.js';
 import { defaultEntryLimits, type EntryLimits } from '../entryLimits.js';
+import { changeSettings, isSettingsOpcode } from '../groupState/groupSettings.js';
 import type { Keyspace } from '../keyspace.js';
 import {
   CommandReader,
   firstQueryOpcode,
   isContainer,
   operation as opcodes,
+  reservedOpcodes,
 } from '../kvCommand.js';
 import { UndoLog } from '../undoLog.js';
 import { Budget, LimitReached, TrialTooLong } from './budget.js';
@@ -53,6 +55,14 @@ export interface ScriptProgress {
   readonly execution: Pick<Execution, 'isApplied'>;
 }
 
+/** A part of an entry that has a budget of its own. */
+export interface LimitedPart {
+  readonly command: Uint8Array;
+  readonly budget: Budget;
+  /** The error of the limit that has rolled the part back, if any. */
+  limitError: Reply | undefined;
+}
+
 const noCallerFields: CallerFields = { seed: undefined, aclRules: undefined, isMemoryFull: false };
 
 /** The size limit of a reply that a script gets, in an entry with limits. */
@@ -61,8 +71,8 @@ const scriptReplyBytesMax = 64 * 1024 * 1024;
 const commandSteps = 20;
 /** A batch pauses after a command of more metered steps than this. */
 const longCommandSteps = 4_096;
-/** A trial allows at least this many steps without a pause, so that a script reaches its pauses. */
-const unpausedTrialStepsMin = 200_000;
+/** A trial allows this many steps without a pause, enough for a write to the longest string. */
+const unpausedTrialStepsMin = 300_000;
 
 /** The execution of one log entry or query. */
 export class Execution implements CommandContext {
@@ -90,6 +100,8 @@ export class Execution implements CommandContext {
   #earlierSteps = 0;
   /** The opcode of the running command. */
   #opcode = 0;
+  #latestPart: LimitedPart | undefined = undefined;
+  #costliestEarlierPart: LimitedPart | undefined = undefined;
   #caller = noCallerFields;
   #randomCallCount = 0;
 
@@ -103,6 +115,12 @@ export class Execution implements CommandContext {
   /** The metered steps so far, in an entry with limits. */
   get steps(): number {
     return this.#earlierSteps + (this.budget?.steps ?? 0);
+  }
+
+  /** The command, script or transaction with the most steps so far, in an entry with limits. */
+  get costliestPart(): LimitedPart | undefined {
+    const earlier = this.#costliestEarlierPart;
+    return earlier && earlier.budget.steps > this.budget!.steps ? earlier : this.#latestPart;
   }
 
   get hasLevel5(): boolean {
@@ -122,6 +140,7 @@ export class Execution implements CommandContext {
 
   /** Like `run`, but abandons the command and returns undefined after `stepsMax` metered steps. */
   runWithin(command: Uint8Array, stepsMax: number): Reply | undefined {
+    const { savedSteps } = workMeter;
     this.trialStepsMax = Math.max(stepsMax, unpausedTrialStepsMin);
     try {
       const result = this.start(command);
@@ -129,7 +148,7 @@ export class Execution implements CommandContext {
       for (;;) {
         const step = result.next();
         if (step.done === true) return step.value;
-        if (this.steps > stepsMax) return undefined;
+        if (this.steps - (workMeter.savedSteps - savedSteps) > stepsMax) return undefined;
       }
     } catch (error) {
       if (error instanceof TrialTooLong) return undefined;
@@ -165,6 +184,8 @@ export class Execution implements CommandContext {
     const eventCount = this.events?.length ?? 0;
     const isAfterLongWork = this.steps > 0 && this.budget!.steps > longCommandSteps;
     this.#earlierSteps = this.steps;
+    this.#costliestEarlierPart = this.costliestPart;
+    const part: LimitedPart = (this.#latestPart = { command, budget, limitError: undefined });
     this.budget = budget;
     this.#longStrings = undefined;
     this.isRolledBack = false;
@@ -182,6 +203,7 @@ export class Execution implements CommandContext {
       this.events?.splice(eventCount);
       if (!(error instanceof LimitReached)) throw error;
       this.isRolledBack = true;
+      part.limitError = error.reply;
       reply = command[0] === opcodes.transaction ? discardedReply(error.reply) : error.reply;
     } finally {
       if (this.version !== 0) keyspace.undoLog = undefined;
@@ -224,6 +246,7 @@ export class Execution implements CommandContext {
   beginScript({ keys, isReadOnly, ignoresMemoryLimit }: ScriptOptions): ScriptCaller {
     const eventCount = this.events?.length ?? 0;
     const { budget } = this;
+    budget?.beginScript();
     if (budget !== undefined && ignoresMemoryLimit === true) budget.ignoresGrowth = true;
     if (budget !== undefined && this.onScript !== undefined && this.#script === undefined) {
       this.#script = { state: 'running', execution: this };
@@ -265,6 +288,13 @@ export class Execution implements CommandContext {
       return operation.run(reader, this);
     }
     if (isContainer(opcode)) return this.#startContainer(command, (nested) => this.#start(nested));
+    const { groupState } = this.keyspace;
+    const isAdoption = opcode === reservedOpcodes.adoptLevel6 && !this.#options.toleratesUnknown;
+    if (isAdoption || (isSettingsOpcode(opcode) && groupState.settings !== undefined)) {
+      const [settings, reply] = changeSettings(command, groupState.settings);
+      this.keyspace.groupState = { ...groupState, hasLimits: true, settings };
+      return reply;
+    }
     // Opcode 0 stands for an empty command. No later release will use it, so an error is safe.
     if (opcode === 0 || this.#options.toleratesUnknown) return unknownOperation(opcode);
     const reason = `the log has a command with the opcode ${opcode}, which this release lacks`;

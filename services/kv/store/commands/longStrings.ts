@@ -4,22 +4,19 @@ import { keyHash } from '../keySlot.js';
 import type { ByteSpan } from '../record.js';
 
 export class LongStrings {
-  #drafts: WeakSet<ArrayBufferLike> | undefined;
+  #drafts: WeakMap<ArrayBufferLike, Uint8Array> | undefined;
   #appendedHashes: Set<number> | undefined;
 
-  /**
-   * Whether SETRANGE may change a buffer in place. That holds for a buffer that it has allocated in
-   * this script or transaction: no snapshot has it, and a rollback drops it.
-   */
+  /** Whether this script or transaction has already paid for a copy of a string. */
   isDraft(bytes: Uint8Array): boolean {
-    return this.#drafts?.has(bytes.buffer) === true;
+    return this.#drafts?.get(bytes.buffer) === bytes;
   }
 
   addDraft(bytes: Uint8Array): void {
-    (this.#drafts ??= new WeakSet()).add(bytes.buffer);
+    (this.#drafts ??= new WeakMap()).set(bytes.buffer, bytes);
   }
 
-  /** Notes that a reply is kept. It may be a view of a string, which must then not change. */
+  /** Notes that a reply is kept. It may be a view of a string, which a write must then copy. */
   keepReply(reply: Reply): void {
     this.#drafts?.delete(reply.buffer);
   }

@@ -318,7 +318,8 @@ function* runWithBudget(
   const host = new MeteredHost(caller, context, budget);
   const stepsMax = Math.min(input.stepsMax, context.trialStepsMax ?? Infinity);
   const code = compiledCodeOf(script, context);
-  const run = loadEngine().runScriptInSteps(code, { ...input, stepsMax }, host);
+  const { level6 } = budget.limits;
+  const run = loadEngine().runScriptInSteps(code, { ...input, stepsMax, level6 }, host);
   let step = run.next();
   for (; step.done !== true; step = run.next()) {
     host.countScriptSteps(step.value);

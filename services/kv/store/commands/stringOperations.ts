@@ -17,7 +17,12 @@ import { MalformedDataError } from '../../protocol/fields.js';
 import { addIntegers, parseInteger } from '../../protocol/integer.js';
 import { latin1Bytes } from '../../protocol/latin1.js';
 import { bulk, integer, nil, ok, type Reply, replyType } from '../../protocol/reply.js';
-import { chargeAllocation, chargeCopy, isPauseDue } from '../../protocol/workMeter.js';
+import {
+  chargeAllocation,
+  chargeCopy,
+  isPauseDue,
+  noteSavedCopy,
+} from '../../protocol/workMeter.js';
 import type { Keyspace } from '../keyspace.js';
 import { type CommandReader, getFlag, operation, setFlag } from '../kvCommand.js';
 import {
@@ -49,9 +54,13 @@ import {
 } from './command.js';
 import { addDecimals, parseDecimal } from './decimal.js';
 import { countArguments, readArgument, readExpiry } from './encodedFields.js';
-
-/** APPEND doubles a string's capacity, but adds at most this many spare bytes. */
-const spareBytesMax = 1024 * 1024;
+import {
+  isPrivate,
+  logOverwrite,
+  privateBytes,
+  spareBytesMax,
+  writableString,
+} from './writableString.js';
 
 /** Returns a key's value. Throws WRONGTYPE if the value is not a string. */
 export function stringAt(keyspace: Keyspace, key: ByteSpan): StoredValue | undefined {
@@ -101,9 +110,13 @@ const append: Run = (command, context) => {
   if (length > stringBytesMax) return stringTooLong;
   if (existing !== undefined && length >= outOfLineBytesMin) {
     chargeAllocation(suffix.end - suffix.start);
-    if (context.budget !== undefined && context.longStrings.isFirstAppend(key)) chargeCopy(length);
+    if (context.budget !== undefined && context.longStrings.isFirstAppend(key)) {
+      chargeCopy(length);
+      const hasRoom = existing.isOutOfLine && existing.bytes.length > length;
+      if (hasRoom || isPrivate(keyspace, existing)) noteSavedCopy(length);
+    }
   }
-  const value = existing === undefined ? suffix : concatenate(existing, suffix, length);
+  const value = existing === undefined ? suffix : concatenate(keyspace, existing, suffix, length);
   keyspace.put(key, value, version, existing?.expiresAt);
   return integer(length);
 };
@@ -112,10 +125,17 @@ const append: Run = (command, context) => {
  * Returns a stored value with `suffix` appended. A long value with spare capacity is extended in
  * place. This does not change any bytes that earlier replies refer to.
  */
-function concatenate(item: StoredValue, suffix: ByteSpan, length: number): Value {
+function concatenate(
+  keyspace: Keyspace,
+  item: StoredValue,
+  suffix: ByteSpan,
+  length: number,
+): Value {
   const isOutOfLine = length >= outOfLineBytesMin;
   let { bytes } = item;
-  if (!item.isOutOfLine || bytes.length < 1 + length) {
+  if (bytes.length < 1 + length && isPrivate(keyspace, item)) {
+    bytes = privateBytes(keyspace, item, 1 + length);
+  } else if (!item.isOutOfLine || bytes.length < 1 + length) {
     bytes = new Uint8Array(1 + length + (isOutOfLine ? Math.min(length, spareBytesMax) : 0));
     bytes[0] = replyType.bulk;
     bytes.set(item.bytes.subarray(item.start, item.end), 1);
@@ -204,40 +224,11 @@ const setRange: Run = (command, context) => {
   const newLength = Math.max(length, offset + patchLength);
   const value = writableString(context, existing, newLength);
   chargeCopy(patchLength);
+  logOverwrite(context, value, offset, offset + patchLength);
   value.bytes.set(patch.bytes.subarray(patch.start, patch.end), 1 + offset);
   keyspace.put(key, value, version, existing?.expiresAt);
   return integer(newLength);
 };
-
-/**
- * Returns a string, padded with zero bytes to `length`, in a buffer that may be changed. A script
- * or transaction copies a long string only once.
- */
-export function writableString(
-  context: CommandContext,
-  item: StoredValue | undefined,
-  length: number,
-): Value {
-  const isOutOfLine = length >= outOfLineBytesMin;
-  const isDraft = item !== undefined && isOutOfLine && context.longStrings.isDraft(item.bytes);
-  if (isDraft && item.bytes.length > length) {
-    chargeCopy(1 + length - item.end);
-    return {
-      bytes: item.bytes.fill(0, item.end, 1 + length),
-      start: 1,
-      end: 1 + length,
-      isOutOfLine,
-    };
-  }
-  const bytes = new Uint8Array(1 + length + (isDraft ? Math.min(length, spareBytesMax) : 0));
-  bytes[0] = replyType.bulk;
-  if (item !== undefined) bytes.set(item.bytes.subarray(item.start, item.end), 1);
-  if (isOutOfLine) {
-    chargeAllocation(bytes.length);
-    context.longStrings.addDraft(bytes);
-  }
-  return { bytes, start: 1, end: 1 + length, isOutOfLine };
-}
 
 const getAndRemove: Run = (command, context) => {
   const key = readArgument(command);

@@ -1,5 +1,5 @@
 /**
- * A group's scripts and pub/sub subscriptions. This replicated state belongs to no slot, so it
+ * A group's scripts, subscriptions and settings. This replicated state belongs to no slot, so it
  * never migrates. It is immutable, so a view of the keyspace can share it.
  *
  * In a snapshot it is a list of frames, each encoded like a command: a tag, a zero, and fields.
@@ -8,6 +8,7 @@ import { MalformedDataError } from '../../protocol/fields.js';
 import { latin1, latin1Bytes } from '../../protocol/latin1.js';
 import { sha1Hex } from '../../protocol/sha1.js';
 import { CommandReader, commandFromFields } from '../kvCommand.js';
+import type { GroupSettings } from './groupSettings.js';
 import { ScriptSources, type StoredScript } from './scriptSources.js';
 import {
   type Registration,
@@ -21,6 +22,8 @@ export interface GroupState {
   readonly registrations: Registrations;
   /** Whether the log has had an entry with limits or consumer groups, which need level 5. */
   readonly hasLimits: boolean;
+  /** Set once the group has adopted feature level 6, which also sets `hasLimits`. */
+  readonly settings?: GroupSettings | undefined;
 }
 
 export const emptyGroupState: GroupState = {
@@ -46,6 +49,7 @@ const tag = {
   topic: 3,
   registration: 4,
   hasLimits: 5,
+  settings: 6,
 } as const;
 
 function frame(frameTag: number, fields: readonly (string | number)[]): Uint8Array {
@@ -57,7 +61,9 @@ function frame(frameTag: number, fields: readonly (string | number)[]): Uint8Arr
 }
 
 export function* groupStateFrames(state: GroupState): Generator<Uint8Array> {
-  const { scripts, registrations, hasLimits } = state;
+  const { scripts, registrations, hasLimits, settings } = state;
+  if (settings)
+    yield frame(tag.settings, [settings.scriptStepsMax, settings.highestScriptStepsMax]);
   if (hasLimits) yield frame(tag.hasLimits, []);
   for (const { source } of scripts.transient.values()) yield frame(tag.transientScript, [source]);
   for (const { source } of scripts.kept.values()) yield frame(tag.keptScript, [source]);
@@ -74,6 +80,7 @@ export class GroupStateReader {
   readonly #topics: TopicCount[] = [];
   readonly #registrations = new Map<string, Registration>();
   #hasLimits = false;
+  #settings: GroupSettings | undefined;
 
   /** Reads one frame. Returns the state once it is complete. Throws `MalformedDataError`. */
   read(bytes: Uint8Array): GroupState | undefined {
@@ -91,11 +98,20 @@ export class GroupStateReader {
       this.#registrations.set(id, { sequence, renewedAt, counts });
     } else if (reader.opcode === tag.hasLimits) {
       this.#hasLimits = true;
+    } else if (reader.opcode === tag.settings) {
+      this.#settings = { scriptStepsMax: Number(text()), highestScriptStepsMax: Number(text()) };
     } else if (reader.opcode === tag.end) {
       const scripts = ScriptSources.of(this.#transient, this.#kept);
-      return { scripts, registrations: this.#registrations, hasLimits: this.#hasLimits };
+      return {
+        scripts,
+        registrations: this.#registrations,
+        hasLimits: this.#hasLimits,
+        settings: this.#settings,
+      };
     } else {
-      throw new MalformedDataError(`a frame has the unknown tag ${reader.opcode}`);
+      throw new MalformedDataError(
+        `a frame has the unknown tag ${reader.opcode}; use a newer release`,
+      );
     }
     return undefined;
   }

@@ -129,7 +129,7 @@ function* readGroup(args: Arguments, context: CommandContext): Steps<Reply> {
     const [key, group] = openGroup(args, context, firstKey + offset, groupIndex);
     touchConsumer(group!, consumer, now, 'newCount' in read && read.newCount > 0 && !isNoAck);
     if ('newCount' in read)
-      yield* deliver(group!, read.newCount, isNoAck ? undefined : consumer, now);
+      yield* deliver(group!, read.newCount, isNoAck ? undefined : consumer, context.keyspace);
     else yield* redeliver(group!, read.redelivered, now);
     key.saveUnwatched();
     if (isPauseDue()) yield;
@@ -142,11 +142,11 @@ function* deliver(
   group: ConsumerGroup,
   count: number,
   consumer: string | undefined,
-  nowMs: number,
+  { now: nowMs, hasLevel6 }: CommandContext['keyspace'],
 ): Steps<void> {
   if (count === 0) return;
   const { stream } = group;
-  const lag = new StreamLag(stream);
+  const lag = new StreamLag(stream, hasLevel6);
   let { position } = group;
   const from = stream.countBefore(position.lastId + 1n);
   for (let rank = from; rank < from + count; rank++) {

@@ -69,12 +69,12 @@ function readExisting(args: Arguments, context: CommandContext): Stream {
   return stream.sequence.size === 0 ? fail(noSuchKey) : stream;
 }
 
-function positionFields({ stream, position }: ConsumerGroup): Fields {
+function positionFields({ stream, position }: ConsumerGroup, { keyspace }: CommandContext): Fields {
   const countReply = (count: bigint | undefined) => (count === undefined ? nil : integer(count));
   return [
     ['last-delivered-id', idReply(position.lastId)],
     ['entries-read', countReply(position.readCount)],
-    ['lag', countReply(new StreamLag(stream).lagOf(position))],
+    ['lag', countReply(new StreamLag(stream, keyspace.hasLevel6).lagOf(position))],
   ];
 }
 
@@ -84,7 +84,7 @@ function groupsInfo(args: Arguments, context: CommandContext): Steps<Reply> {
       ['name', nameReply(group.name)],
       ['consumers', integer(group.consumerCount)],
       ['pending', integer(group.pendingCount())],
-      ...positionFields(group),
+      ...positionFields(group, context),
     ]),
   );
 }
@@ -131,7 +131,7 @@ function* fullGroupInfo(
   }
   return described([
     ['name', nameReply(group.name)],
-    ...positionFields(group),
+    ...positionFields(group, context),
     ...(yield* pendingFields()),
     ['consumers', yield* listItems(context, group.consumers(), consumerInfo)],
   ]);

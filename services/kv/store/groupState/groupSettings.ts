@@ -1,0 +1,46 @@
+/**
+ * The replicated settings of a group, which exist from the entry that adopts feature level 6 on.
+ *
+ * That entry is a `level4Command` whose opcode earlier releases lack, so they stop at it and ask
+ * for an upgrade. Before it, the commands here get the error reply that those releases give.
+ */
+
+import { latin1Bytes } from '../../protocol/latin1.js';
+import { errorReply, ok, type Reply } from '../../protocol/reply.js';
+import { CommandReader, encodeCommand, reservedOpcodes } from '../kvCommand.js';
+
+export interface GroupSettings {
+  /** The operator's limit on the steps of a script; 0 for the default. */
+  readonly scriptStepsMax: number;
+  /** The highest such limit so far. A transaction that has voted under it must still commit. */
+  readonly highestScriptStepsMax: number;
+}
+
+const [settableStepsMin, settableStepsMax] = [100_000, 10_000_000_000];
+
+export const invalidScriptLimit = errorReply(
+  `ERR the limit must be ${settableStepsMin} to ${settableStepsMax} steps, or 0 for the default`,
+);
+
+export const isScriptLimit = (steps: number): boolean =>
+  steps === 0 || (steps >= settableStepsMin && steps <= settableStepsMax);
+
+export const isSettingsOpcode = (opcode: number | undefined): boolean =>
+  opcode === reservedOpcodes.adoptLevel6 || opcode === reservedOpcodes.setScriptLimit;
+
+export const encodeAdoption = (): Uint8Array => encodeCommand(reservedOpcodes.adoptLevel6, 0);
+
+export const encodeScriptLimit = (steps: number): Uint8Array =>
+  encodeCommand(reservedOpcodes.setScriptLimit, 0, latin1Bytes(String(steps)));
+
+/** Returns the settings after a command, and its reply. Throws `MalformedDataError`. */
+export function changeSettings(
+  command: Uint8Array,
+  settings: GroupSettings = { scriptStepsMax: 0, highestScriptStepsMax: 0 },
+): readonly [GroupSettings, Reply] {
+  if (command[0] === reservedOpcodes.adoptLevel6) return [settings, ok];
+  const scriptStepsMax = Number(new CommandReader(command).integer());
+  if (!isScriptLimit(scriptStepsMax)) return [settings, invalidScriptLimit];
+  const highestScriptStepsMax = Math.max(settings.highestScriptStepsMax, scriptStepsMax);
+  return [{ scriptStepsMax, highestScriptStepsMax }, ok];
+}
