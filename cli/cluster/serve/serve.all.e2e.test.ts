@@ -65,7 +65,9 @@ describe('raftchart serve', () => {
     expect(missing.stderr).toBe('raftchart: there is no key "other"\n');
     const status = await runOnServer('status');
     expect(status.exitCode).toBe(0);
-    expect(status.stdout).toMatch(/s1 +leader +\d+ +s1 +\d+ +\d+ +- +- +- +ok +1 +0% +[\d.]+ +6\n/u);
+    expect(status.stdout).toMatch(
+      /s1 +leader +\d+ +s1 +\d+ +\d+ +- +- +- +ok +1 +0% +[\d.]+ +6\n/u,
+    );
     first.signal('SIGINT');
     expect(await first.ended).toBe(0);
 
