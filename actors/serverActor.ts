@@ -797,6 +797,7 @@ export class ServerActor {
       commitIndex: () => this.commitIndex,
       term: () => this.term,
       hasPeers: () => this.#peerIds().length > 0,
+      lowestKnownLevel: () => this.featureLevels.lowestAssuming(Number.POSITIVE_INFINITY),
       pollVersions: (done) => this.#pollVersions(done),
       handOver: (to) => {
         if (!this.isLeader || this.#context!.leadership!.transfer !== undefined) return false;

@@ -34,6 +34,8 @@ export interface LogAhead<C> {
   term(): number;
   /** Whether the group has other members. */
   hasPeers(): boolean;
+  /** The lowest feature level of this server and of the members that have connected to it. */
+  lowestKnownLevel(): number;
   /** Asks all members for their versions. Calls `done` once, asynchronously. */
   pollVersions(done: (versions: VersionsByServer) => void): void;
   /** Asks this leader to transfer its leadership. Returns false if a transfer is under way. */

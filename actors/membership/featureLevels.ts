@@ -41,10 +41,15 @@ export class FeatureLevels {
 
   /** The lowest level that a member has announced; 0 until all have connected. */
   get lowest(): number {
+    return this.lowestAssuming(0);
+  }
+
+  /** Returns the lowest level, with `unknownLevel` for each member that has not connected. */
+  lowestAssuming(unknownLevel: number): number {
     const { featureLevels } = this.#options.transport;
     if (featureLevels === undefined) return this.announced;
-    const peerLevels = this.#options.peerIds()?.map((id) => featureLevels.get(id) ?? 0) ?? [0];
-    return minOf([this.announced, ...peerLevels]);
+    const peerLevels = this.#options.peerIds()?.map((id) => featureLevels.get(id) ?? unknownLevel);
+    return minOf([this.announced, ...(peerLevels ?? [0])]);
   }
 
   /** Ends the hold, and tells the peers. Call it again if a peer may have missed that. */

@@ -1,9 +1,10 @@
 /** Rolling deploys and rollbacks of ordinary edits on three processes, under checked load. */
-import { mkdirSync, symlinkSync } from 'node:fs';
+import { mkdirSync, rmSync, symlinkSync } from 'node:fs';
 import path from 'node:path';
 import { expect, it } from 'vitest';
 import { systemClock } from '../../actors/time/clock.js';
 import { sleep } from '../../actors/time/retry.js';
+import { identityArgs } from '../../bench/harness/clusterLayout.js';
 import { buildRelease, hasRelease } from '../../bench/harness/release.js';
 import { eventually, hangTimeoutMs } from '../../properties/testSupport/eventually.js';
 import { machineCluster, serverNumbers } from '../testSupport/machineCluster.fixture.js';
@@ -156,6 +157,7 @@ it.skipIf(!hasRelease('0.4.0')).each([
       expect(status.match(/version 1 is active$/gmu), status).toHaveLength(groups);
       expect(status).not.toContain('unchanged machines');
     });
+    await outputOf(workspace.run('backup', 'first.backup', cluster.connect));
     for (let from = 0; from <= edits.length; from += editsPerDeploy) {
       const names = edits.slice(from, from + editsPerDeploy);
       await deploy(names);
@@ -178,5 +180,14 @@ it.skipIf(!hasRelease('0.4.0')).each([
     await eventually(async () => expect((await describeIdle(cluster.http)).value).toBe('active'));
     await finishLoad(keyCount);
     for (const run of cluster.runs) run.assertRunning();
+
+    await Promise.all(cluster.runs.map((run) => run.kill()));
+    rmSync(path.join(workspace.folder, 'data'), { recursive: true });
+    for (const n of serverNumbers) {
+      const args = [...identityArgs(n, 'data'), `--servers=${cluster.layout.members.join()}`];
+      await outputOf(workspace.run('restore', 'first.backup', ...args));
+      cluster.serve(n, { env: { EDITS: [...edits, 'rename', 'version'].join() } });
+    }
+    await eventually(async () => expect((await describeIdle(cluster.http)).value).toBe('active'));
   },
 );

@@ -18,7 +18,6 @@ import {
 } from '../../actors/applying/stateMachine.js';
 import { capabilities, supports } from '../../actors/capabilities.js';
 import type { FailedInstance, Failures, InstanceWarning } from '../../actors/failedActors.js';
-import type { Clock } from '../../actors/time/clock.js';
 import type { VersionStatus } from '../../actors/versionStatus.js';
 import type {
   HasMachineOverviews,
@@ -171,7 +170,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
   assumedCharts: ChartSet | undefined;
   /** Set by a process that limits the memory of its groups. */
   memory: GroupMemory | undefined;
-  #clock: Clock | undefined;
+  #log: LogAhead<unknown> | undefined;
   /** The copy of this state machine that rehearses entries. */
   #understudy: Instances | undefined;
   #standIn: SearchHooks['standIn'] | undefined;
@@ -311,7 +310,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
     if ('scan' in query) return scanInstances(this.#steps, query as unknown as ScanQuery) as never;
     if ('claimsOf' in query) return this.#workerFeed.read(query as unknown as ClaimsQuery) as never;
     if ('inspect' in query && query.inspect === 'workers') {
-      const nowMs = Math.max(this.#steps.logTimeMs, this.#clock?.wallMs() ?? 0);
+      const nowMs = Math.max(this.#steps.logTimeMs, this.#log?.clock.wallMs() ?? 0);
       return { inspected: this.#workerFeed.summaries(nowMs) } as never;
     }
     if ('inspect' in query)
@@ -452,7 +451,13 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
   }
 
   elected(level: number): Stored<SystemCommand> | undefined {
-    const command = rulesUpgradeCommand(this.#steps.store, Math.min(level, this.#rulesMax));
+    const { store } = this.#steps;
+    // A new group does not wait for its last server, or its first events would need deterministic
+    // machines.
+    const isNew = store.rules === 1 && store.release === 0;
+    const startsNewest = isNew && (this.#log?.lowestKnownLevel() ?? 0) >= newestRules;
+    const rules = startsNewest ? newestRules : Math.min(level, this.#rulesMax);
+    const command = rulesUpgradeCommand(store, rules);
     return command && toStored(command);
   }
 
@@ -548,7 +553,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
         if (release !== 0 && release !== activation.release) watchers.recent.reset(version);
       },
     });
-    [this.#clock, this.#gates, this.#deployment] = [log.clock, gates, deployment];
+    [this.#log, this.#gates, this.#deployment] = [log, gates, deployment];
     return (index) => {
       // No seal may record a state that a digest in the log contradicts.
       if (this.#steps.store.isBounded) this.#assertReplayMatches();
@@ -561,7 +566,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
     if (this.#differsAfter === 0) return;
     const index = this.#differsAfter;
     const problem = `have reached another state after entry ${index} than the log records`;
-    throw historyError(problem, this.#clock?.wallMs() ?? this.#steps.logTimeMs);
+    throw historyError(problem, this.#log?.clock.wallMs() ?? this.#steps.logTimeMs);
   }
 
   #fork(activation: Activation | undefined): Fork {
