@@ -101,6 +101,8 @@ interface ActorRecord {
   restoredFrom?: PackedActor;
 }
 
+type Writable<T> = { -readonly [Field in keyof T]: T[Field] };
+
 type PendingTimer = ScheduledEvent | Exclude<TimerCommand, { readonly type: 'arm' }>;
 
 export class ActorSystem implements SystemHost {
@@ -494,7 +496,7 @@ export class ActorSystem implements SystemHost {
           return snapshot;
       }
     };
-    const getInitialSnapshot = (_: unknown, input: unknown) => ({ ...blankSnapshot, input });
+    const getInitialSnapshot = (_: unknown, input: unknown) => ({ status: 'active', output: undefined, error: undefined, input });
     return { ...blankLogic, transition, getInitialSnapshot } as AnyActorLogic;
   }
 
@@ -586,7 +588,7 @@ export class ActorSystem implements SystemHost {
   }
 
   #packState(root: ActorRecord, timers: StepBase['timers']): PackedState {
-    const state = this.#packMachine(root);
+    const state: Writable<PackedState> = this.#packMachine(root);
     if (this.#lastActorNumber === 0) return state;
     const reached = this.#reached;
     // The event of a pending timer may hold the last reference to an actor that has ended.
@@ -603,11 +605,9 @@ export class ActorSystem implements SystemHost {
     for (const member of reached) if (member !== root) actors.push(this.#packChild(member));
     if (actors.length > systemLimits.actorsMax) throw tooManyActorsError();
     actors.sort((a, b) => a.number - b.number);
-    return {
-      ...state,
-      ...(actors.length === 0 ? {} : { actors }),
-      lastActor: this.#lastActorNumber,
-    };
+    if (actors.length > 0) state.actors = actors;
+    state.lastActor = this.#lastActorNumber;
+    return state;
   }
 
   #packChild(member: ActorRecord): PackedActor {
@@ -644,7 +644,7 @@ export class ActorSystem implements SystemHost {
     try {
       const isMachineActor = logic?.kind === 'machine' && 'machine' in actor.getSnapshot();
       if (isMachineActor) return { ...header, state: this.#packMachine(member) };
-      return { ...header, snapshot: this.#packOtherSnapshot(member) };
+      return Object.assign(header, { snapshot: this.#packOtherSnapshot(member) });
     } catch (error) {
       if (error instanceof Error) error.message = `child ${actor.id}: ${error.message}`;
       throw error;
@@ -653,29 +653,26 @@ export class ActorSystem implements SystemHost {
 
   #packMachine({ actor, logic }: ActorRecord): PackedMachineState {
     const snapshot = actor.getSnapshot() as AnyMachineSnapshot;
-    const state = packSnapshot(snapshot, this.#references.extension);
+    const state: Writable<PackedMachineState> = packSnapshot(snapshot, this.#references.extension);
     const order = (logic as HostedChart).isOrderSensitive ? entryOrderOf(snapshot) : undefined;
     const children = Object.entries(snapshot.children as object).map(([id, child]) => {
       if (child === undefined) throw new Error(`the child ${id} has no implementation`);
       return [id, this.#markReachable(child)!] as const;
     });
-    if (order === undefined && children.length === 0) return state;
-    return {
-      ...state,
-      ...(order === undefined ? {} : { order }),
-      ...(children.length === 0 ? {} : { childIds: children }),
-    };
+    if (order !== undefined) state.order = order;
+    if (children.length > 0) state.childIds = children;
+    return state;
   }
 
   #packOtherSnapshot({ actor, logic }: ActorRecord): Packed {
     const snapshot = actor.getSnapshot() as Readonly<Record<string, unknown>>;
+    // Store only an activity's status: its outcome may be large or secret, and clients see the
+    // state.
+    if (logic?.kind === 'activity') return { status: snapshot['status'] as string };
     let fields: object = Object.fromEntries(
       Object.keys(snapshot).map((name) => [name, name === 'input' ? undefined : snapshot[name]]),
     );
     if (logic?.kind === 'reducer') fields = logic.original.getPersistedSnapshot(snapshot);
-    // Store only an activity's status: its outcome may be large or secret, and clients see the
-    // state.
-    if (logic?.kind === 'activity') fields = { status: snapshot['status'] };
     const definedFields = Object.entries(fields).filter(([, value]) => value !== undefined);
     return pack(Object.fromEntries(definedFields), 'snapshot', this.#references.extension);
   }

@@ -178,7 +178,16 @@ export function subtractDigests(a: StateDigest, b: StateDigest): StateDigest {
 }
 
 export function formatDigest({ low, high }: StateDigest): string {
-  return [high, low].map((half) => (half >>> 0).toString(16).padStart(8, '0')).join('');
+  return hexOf(high) + hexOf(low);
+}
+
+const hexBytes = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, '0'));
+
+/** A table is many times faster than `toString(16)` of a 32-bit number. */
+function hexOf(word: number): string {
+  let hex = '';
+  for (let shift = 24; shift >= 0; shift -= 8) hex += hexBytes[(word >>> shift) & 0xff]!;
+  return hex;
 }
 
 /** Returns the log time at which a timer is tried next, in ms. */

@@ -237,6 +237,7 @@ export function isBefore({ timer: a }: QueuedTimer, { timer: b }: QueuedTimer): 
 /** Returns the items that `list` lacks, in linear time. */
 function missingFrom<T>(list: readonly T[], items: readonly T[]): readonly T[] {
   if (list.length === 0 || items.length === 0) return items;
+  if (list.length <= 4) return items.filter((item) => !list.includes(item));
   const present = new Set(list);
   return items.filter((item) => !present.has(item));
 }
