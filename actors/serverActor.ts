@@ -145,6 +145,8 @@ export class ServerActor {
   #entriesToAppend: readonly Entry[] = [];
   /** Whether such a state machine has proposed an entry whose commit followers may not know of. */
   #isCommitUnannounced = false;
+  /** The index of the latest `tick` entry that this leader has proposed for a due timer. */
+  #lastTickIndex = 0;
   #isApplying = false;
   #isBlockUnreported = false;
   #isApplyDeferred = false;
@@ -178,7 +180,11 @@ export class ServerActor {
       clock,
       isLeader: () => this.isLeader,
       propose: (proposal, settle) => this.#proposeAfterPause(proposal, settle),
-      onTickDue: () => this.#mailbox.post({ type: 'tickDue', atMs: clock.monotonicMs() }),
+      onTickDue: () => {
+        // While a tick waits for its decision, further ones would only cost commits.
+        if (this.#appendListener !== undefined && this.#lastTickIndex > this.lastApplied) return;
+        this.#mailbox.post({ type: 'tickDue', atMs: clock.monotonicMs() });
+      },
       runGuarded: (run) => this.#runGuarded(run),
     });
     this.#mailbox = new Mailbox({
@@ -664,6 +670,7 @@ export class ServerActor {
   }
 
   #onElected(): void {
+    this.#lastTickIndex = 0;
     this.#admission.reset(this.#context!.log.bytesFrom(this.lastApplied + 1));
     this.#reads.scheduleTick();
     this.#snapshots.onLeadershipGained();
@@ -722,7 +729,7 @@ export class ServerActor {
         return this.#options.store.compact(effect.index);
       case 'proposeTick':
         if (this.pause.isHolding) return this.pause.hold(() => this.#reads.scheduleTick());
-        return void this.#mailbox.propose(proposalOf('tick'));
+        this.#lastTickIndex = this.#mailbox.propose(proposalOf('tick'));
     }
   }
 

@@ -21,6 +21,7 @@ async function post(port: number, path: string, body: unknown = null): Promise<a
   const headers = { 'content-type': 'application/json', accept: 'application/json' };
   const response = await new Promise<IncomingMessage>((resolve, reject) => {
     request({ host: '127.0.0.1', port, path, method: 'POST', headers }, resolve)
+      .setTimeout(60_000, () => reject(new Error(`${path}: no response`)))
       .on('error', reject)
       .end(JSON.stringify(body));
   });

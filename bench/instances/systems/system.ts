@@ -37,13 +37,13 @@ export function range(length: number): number[] {
   return Array.from({ length }, (_, index) => index);
 }
 
-/** Repeats `attempt` until it succeeds. Rejects after ten minutes, or if a process has exited. */
+/** Repeats `attempt` until it succeeds. Rejects after two minutes, or if a process has exited. */
 export async function untilSuccess<T>(
   processes: readonly ManagedProcess[],
   attempt: () => Promise<T>,
   pauseMs = 100,
 ): Promise<T> {
-  for (const endMs = Date.now() + 600_000; ; await sleep(pauseMs)) {
+  for (const endMs = Date.now() + 120_000; ; await sleep(pauseMs)) {
     try {
       return await attempt();
     } catch (error) {

@@ -21,7 +21,11 @@ async function start(options: ActivityOptions = {}, level = 6) {
     context: { count: 0 },
     on: { add: { actions: assign({ count: ({ context }) => context.count + 1 }) } },
   });
-  const machines = replicate({ flow, counter });
+  const alarm = createMachine(
+    { initial: 'set', states: { set: { after: { due: 'rung' } }, rung: {} } },
+    { delays: { due: () => 5_000 - (Date.now() % 5_000) } },
+  );
+  const machines = replicate({ flow, counter, alarm });
   const calls: ActivityCall[] = [];
   const running: OfferedAttempt['done'][] = [];
   const counts = { commands: 0, seals: 0, writes: 0, runningMax: 0 };
@@ -35,7 +39,7 @@ async function start(options: ActivityOptions = {}, level = 6) {
     return true;
   };
   const deployment = new Deployment(atLevel(level, machines), 3, 1, { standIn });
-  const actor = (name: 'flow' | 'counter', key: string) =>
+  const actor = (name: 'flow' | 'counter' | 'alarm', key: string) =>
     machines.actor(deployment.connection, name, key);
   await deployment.wait(1_000);
   await deployment.settle(actor('counter', 'first').start());
@@ -83,6 +87,17 @@ it('the events of many clients share writes while a seal is in flight', async ()
   await deployment.settle(Promise.all(logics.map((logic) => logic.execute({ type: 'add' }))));
   expect(counts).toMatchObject({ commands: 12, writes: counts.seals });
   expect(counts.writes).toBeLessThanOrEqual(4);
+});
+
+it('300 timers that are due together take three commits', async () => {
+  const { deployment, machines, actor, counts } = await start();
+  const starts = Array.from({ length: 300 }, (_, n) => actor('alarm', `k${n}`).start());
+  await deployment.settle(Promise.all(starts));
+  Object.assign(counts, { commands: 0, writes: 0 });
+  await deployment.wait(5_000);
+  expect(counts).toMatchObject({ commands: 3, writes: 3 });
+  const rung = await deployment.settle(machines.count(deployment.connection, { state: 'rung' }));
+  expect(rung.total).toBe(300);
 });
 
 it('a step claims no more activities than `concurrency` allows', async () => {

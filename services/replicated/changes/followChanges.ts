@@ -188,7 +188,8 @@ function longPoll(
   return () => {
     queue.close();
     cancelRetry();
-    abortController.abort();
+    // The default reason is an exception with a stack, which costs as much as a step.
+    abortController.abort('the subscription has ended');
   };
 }
 

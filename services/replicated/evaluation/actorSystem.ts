@@ -496,7 +496,12 @@ export class ActorSystem implements SystemHost {
           return snapshot;
       }
     };
-    const getInitialSnapshot = (_: unknown, input: unknown) => ({ status: 'active', output: undefined, error: undefined, input });
+    const getInitialSnapshot = (_: unknown, input: unknown) => ({
+      status: 'active',
+      output: undefined,
+      error: undefined,
+      input,
+    });
     return { ...blankLogic, transition, getInitialSnapshot } as AnyActorLogic;
   }
 
