@@ -267,7 +267,8 @@ export class MachineWorkload implements Workload<readonly unknown[]> {
         sometimes: this.#options.model === undefined ? {} : sometimes,
         appliedIn: (applied) => {
           this.#states.record(applied);
-          return void this.applied.onApplied(applied);
+          this.applied.onApplied(applied);
+          return undefined;
         },
         groupLost: (loss) => this.#onLoss(loss),
         isWaiting: () => this.history.some(({ returned }) => returned === undefined),

@@ -15,7 +15,7 @@
  * The log sits on a host of its own, as if the group had further voters there. So one reachable
  * server is enough to lead, and two servers cover what needs three under Raft.
  *
- * Limits: the members do not change, and faults that damage files have no effect.
+ * Limits: changes of the members, and faults of files and folders, are not supported.
  */
 import { type Entry, proposal } from '../../machines/entry.js';
 import type { ActiveFaults } from '../network/activeFaults.js';

@@ -96,5 +96,8 @@ export function validateGroups(schedule: GroupsSchedule): ValidationError | unde
     if (index >= 0)
       return { path: [list, index, 'group'], message: `has to be one of ${groups.join(', ')}` };
   }
+  const recovered = (schedule.losses ?? []).findIndex(({ survivor }) => survivor !== undefined);
+  if (schedule.abstractLog === true && recovered >= 0)
+    return { path: ['losses', recovered, 'survivor'], message: 'is not possible with abstractLog' };
   return undefined;
 }
