@@ -96,7 +96,7 @@ describe('imports', () => {
   const allowed: Readonly<Record<string, readonly string[]>> = {
     machines: ['xstate'],
     actors: ['machines', 'rxjs'],
-    services: ['machines', 'actors', 'xstate'],
+    services: ['machines', 'actors', 'xstate', 'get-tsconfig'],
     sim: ['machines', 'actors', 'services', 'rxjs'],
     ui: ['machines', 'actors', 'services', 'sim', 'preact'],
     diagram: ['machines', 'xstate', 'elkjs'],

@@ -12,6 +12,9 @@ import path from 'node:path';
 import { type ChunkingContext, type Plugin, rolldown } from 'rolldown';
 import { builtInApps } from '../services/mapReduce/tasks/nodeLoadApp.js';
 
+/** Development dependencies that ship inside a chunk. Installed, they are ten times as large. */
+const bundledPackages = ['get-tsconfig', 'resolve-pkg-maps'];
+
 const xstateCheck = 'services/loading/checkXstateExports.js';
 
 /** Modules that the package starts or loads by path, besides the entry points of `exports`. */
@@ -33,7 +36,8 @@ export async function packageModules(modules: string): Promise<ReadonlyMap<strin
     platform: 'neutral',
     preserveEntrySignatures: 'allow-extension',
     tsconfig: false,
-    external: (name) => !name.startsWith('.') && !path.isAbsolute(name),
+    external: (name) =>
+      !name.startsWith('.') && !path.isAbsolute(name) && !bundledPackages.includes(name),
     plugins: [keepLocations(modules), checkXstateFirst()],
     checks: { pluginTimings: false },
     onLog(level, log, handle) {
@@ -44,6 +48,7 @@ export async function packageModules(modules: string): Promise<ReadonlyMap<strin
     const { output } = await build.generate({
       format: 'esm',
       chunkFileNames: 'chunks/[name].js',
+      banner: ({ moduleIds }) => licensesOf(path.dirname(modules), moduleIds),
       minifyInternalExports: false,
       codeSplitting: {
         includeDependenciesRecursively: false,
@@ -103,6 +108,16 @@ function libraryChunkNamer(modules: string, entries: readonly string[]) {
   };
   return (id: string, context: ChunkingContext): string | undefined =>
     (names ??= assignNames(context)).get(id);
+}
+
+/** Returns a comment with the license of each bundled package that a chunk contains. */
+function licensesOf(project: string, moduleIds: readonly string[]): string {
+  const textOf = (name: string) =>
+    readFileSync(path.join(project, 'node_modules', name, 'LICENSE'), 'utf8');
+  return bundledPackages
+    .filter((name) => moduleIds.some((id) => id.split(path.sep).includes(name)))
+    .map((name) => `/*! ${name}\n${textOf(name)}*/`)
+    .join('\n');
 }
 
 /** Returns the modules that `exports` in package.json names, as paths in `dist`. */

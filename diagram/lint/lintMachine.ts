@@ -80,7 +80,7 @@ class Linter {
     return this.#graph
       .lineageOf(id)
       .map(({ name }) => name)
-      .reverse()
+      .toReversed()
       .slice(1);
   }
 

@@ -24,7 +24,10 @@ const actions: readonly unknown[] = ['a', assign({ n: 1 }), assign({ n: 2 }), ()
 let isGuarded = false;
 const machines = randomMachines(60, {
   names: ['a', 'b', 'c', 'd'],
-  guardOf: (pick) => ((isGuarded = pick([true, true, false])) ? pick(guards) : undefined),
+  guardOf(pick) {
+    isGuarded = pick([true, true, false]);
+    return isGuarded ? pick(guards) : undefined;
+  },
   eventOf: (serial) => (isGuarded ? `if${serial}` : `go${serial}`),
 });
 

@@ -7,6 +7,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import path from 'node:path';
+import { createPathsMatcher } from 'get-tsconfig';
 
 /** Returns the absolute paths to try for an import, in order, before the installed packages. */
 export type PathsMatcher = (specifier: string) => readonly string[];
@@ -19,7 +20,7 @@ interface Tsconfig {
 
 interface PathOptions {
   readonly baseUrl?: string;
-  readonly paths?: Readonly<Record<string, readonly string[]>>;
+  readonly paths?: Readonly<Record<string, string[]>>;
   /** The folder of the file that defines `paths`. */
   readonly pathsFolder?: string;
 }
@@ -83,10 +84,7 @@ function matcherOf(file: string): PathsMatcher | undefined {
   const { baseUrl, paths = {}, pathsFolder } = pathOptionsOf(file);
   const base = baseUrl ?? pathsFolder;
   if (base === undefined) return undefined;
-  const { createPathsMatcher } = createRequire(import.meta.url)('get-tsconfig') as {
-    readonly createPathsMatcher: (tsconfig: object) => PathsMatcher;
-  };
   // Without `baseUrl`, an import that matches no pattern has no candidates.
   const compilerOptions = { baseUrl: base, paths: baseUrl ? paths : { '*': [], ...paths } };
-  return createPathsMatcher({ path: file, config: { compilerOptions } });
+  return createPathsMatcher({ path: file, config: { compilerOptions } }) ?? undefined;
 }
