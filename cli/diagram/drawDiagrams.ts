@@ -6,8 +6,10 @@
  * renders one chart. `services/loading/charts` finds the machines of an application's module.
  */
 import { statSync } from 'node:fs';
+import { createRequire } from 'node:module';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { elkSource } from '../../diagram/drawing/layeredLayout.js';
 import { readSource } from '../../services/loading/charts/nodeModuleRunner.js';
 import { badInput, CliError } from '../cliError.js';
 import {
@@ -53,6 +55,8 @@ export async function drawDiagrams(
   options: DiagramOptions,
   terminal: DiagramTerminal = { note: printNote },
 ): Promise<void> {
+  // npx installs this package elsewhere, and leaves out an `elkjs` that the project has.
+  elkSource.fallback = createRequire(path.resolve('package.json'));
   if (options.watch) return withModuleOutput(() => watch(args, options, terminal));
   const loading = { ...terminal, read: readSource, triesNode: true };
   const printed = await withModuleOutput(() => drawOnce(args, options, loading));

@@ -130,10 +130,15 @@ export async function runElk(graph: ElkNode): Promise<PackedLayout> {
   return packLayout(await elk.layout<ElkNode>(graph));
 }
 
+/** The command line sets `fallback`, which loads a module from the current project. */
+export const elkSource: { fallback?: (name: string) => unknown } = {};
+
 async function loadElk() {
-  const { default: elkjs } = await import('elkjs/lib/elk.bundled.js').catch(() => {
-    throw new Error('diagram: the package elkjs is not installed; run `npm install elkjs`');
-  });
+  const { default: elkjs } = await import('elkjs/lib/elk.bundled.js')
+    .catch(() => ({ default: elkSource.fallback!('elkjs/lib/elk.bundled.js') as never }))
+    .catch(() => {
+      throw new Error('diagram: the package elkjs is not installed; run `npm install elkjs`');
+    });
   return elkjs.default;
 }
 
