@@ -1,7 +1,7 @@
 /** Upgrades from the real release 0.4.0, and back. */
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { ownRelease } from '../../actors/capabilities.js';
 import { buildRelease, hasRelease } from '../../bench/harness/release.js';

@@ -13,13 +13,14 @@ export function levelAdoptionHooks(
   propose: (entry: ProposedEntry, onSettled: () => void) => boolean,
 ): GroupHooks {
   return {
-    lead({ clock, level }) {
+    lead(leaderContext) {
+      const { clock } = leaderContext;
       let cancel: Cancel | undefined;
       let isProposed = false;
       // The leader polls, because a member may connect later, or restart with another release.
       const poll = (count: number): void => {
         if (store.settings() !== undefined) return;
-        if (!isProposed && supports(level?.(), 'level6Store'))
+        if (!isProposed && supports(leaderContext.level?.(), 'level6Store'))
           isProposed = propose(proposal('level4Command', encodeAdoption()), () => {
             isProposed = false;
           });
