@@ -66,7 +66,7 @@ export class SearchPath implements ModelPath {
 function stepsOf(end: SearchPath): PathStep[] {
   const steps: PathStep[] = [];
   for (let path = end; path.last !== undefined; path = path.previous!) steps.push(path.last);
-  return steps.reverse();
+  return steps.toReversed();
 }
 
 /** One move from an explored state. */

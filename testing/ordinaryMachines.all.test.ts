@@ -171,12 +171,12 @@ describe('a budget of steps', () => {
 describe('handlers for states and events', () => {
   it('test deadlines if they can wait', async () => {
     const handlersOf = (timeoutMs: number) => () => {
-      const { send, check } = running(shop({ timeoutMs }))();
-      const perform = ({ event }: any) => send(event, { afterMs: 0 });
+      const program = running(shop({ timeoutMs }))();
+      const perform = ({ event }: any) => program.send(event, { afterMs: 0 });
       return {
         events: { start: perform, pay: perform, hint: perform },
-        states: { '*': check },
-        wait: (afterMs: number) => send({ type: 'xstate.wait' }, { afterMs }),
+        states: { '*': program.check },
+        wait: (afterMs: number) => program.send({ type: 'xstate.wait' }, { afterMs }),
       };
     };
     const options = { events, stepsMax: 200, strict: true };

@@ -209,7 +209,7 @@ export class Raft {
 
   setTimer(ms, run) {
     clearTimeout(this.timer);
-    this.timer = setTimeout(run, ms);
+    this.timer = setTimeout(() => run(), ms);
   }
 
   send(to, type, fields) {

@@ -89,6 +89,24 @@ describe('the adapter', () => {
     expect(violationOf(() => JSON.parse('')).detail).toContain('SyntaxError');
   });
 
+  it('ends a message storm, and blames it on the servers only if they need no duplicates', () => {
+    const echoing = (copies: number) => (host: RaftHost) => {
+      const raft = new Raft(host);
+      const echo = (hops: number) => host.send(1 - host.me, { type: 'Echo', hops });
+      if (host.me === 0) setTimeout(() => echo(80), 300);
+      const receive = (message: any, from: number) => {
+        if (message.type !== 'Echo') return raft.receive(message, from);
+        for (let copy = 0; copy < copies && message.hops > 0; copy++) echo(message.hops - 1);
+      };
+      return { getState: () => raft.getState(), receive };
+    };
+    const options = { lab: '2A', runs: 15, scenarios: [] } as const;
+    expect(assertRaft({ ...options, make: echoing(1) }).runs).toBe(15);
+    expect(failureOf({ ...options, make: echoing(2) }).found.violation.law).toBe(
+      'No Message Storm',
+    );
+  });
+
   it('needs only elections for lab 2A, and no persister for lab 2B', () => {
     const make = changed({ start: undefined, snapshot: undefined, persist() {} });
     expect(assertRaft({ make, lab: '2A', runs: 20, strict: true }).scenarios).toHaveLength(3);

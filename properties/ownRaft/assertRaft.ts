@@ -26,7 +26,13 @@ import { reportRun } from '../protocols/reportRun.js';
 import { type LawBroken, runSearch } from '../search/assertLaws.js';
 import { minimize } from '../search/minimize.js';
 import { type OptionNames, suggestion, type WarningOptions, Warnings } from '../warnings.js';
-import { createPeerCluster, PeerRecorder, peerIds, playPeers } from './peerCluster.js';
+import {
+  createPeerCluster,
+  PeerRecorder,
+  peerIds,
+  playPeers,
+  withoutDuplicates,
+} from './peerCluster.js';
 import { PeerLab } from './peerLab.js';
 import { peerFaultKinds, peerSchedules } from './peerSchedules.js';
 import { type LabPart, labParts, type MakePeer, type RaftHost, type RaftPeer } from './raftPeer.js';
@@ -161,7 +167,13 @@ function search(test: Test, runs: number, warnings: Warnings): RaftTestResult['s
     seed,
     failuresMax: 1,
     schedules: peerSchedules(lab, measureElectionMs(make)),
-    play: (testCase) => playPeers(make, lab, testCase),
+    play(testCase) {
+      const run = playPeers(make, lab, testCase);
+      if (run.violations[0]?.law !== 'No Message Storm') return run;
+      const calmer = withoutDuplicates(testCase);
+      const isSame = calmer.schedule.windows.length === testCase.schedule.windows.length;
+      return isSame ? run : playPeers(make, lab, calmer);
+    },
   });
   if (found !== undefined) throw failureOf(test, found.case, found.run);
   for (const name of labParts.flatMap((part) => (part <= lab ? parts[part].situations : []))) {

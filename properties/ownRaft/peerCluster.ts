@@ -14,6 +14,9 @@ export const peerIds = (count: number): string[] =>
 /** Stands for the server in a violation that no single server has caused. */
 export const allServers = 'the servers';
 
+/** A run may send this many messages, and this many more for each server and virtual ms. */
+const messageAllowance = { initial: 3_000, perServerMs: 0.5 };
+
 export interface PeerCluster {
   readonly cluster: NodeCluster<PeerNode>;
   readonly invariants: PeerInvariants;
@@ -42,6 +45,11 @@ export function createPeerCluster(
     codec: envelopeCodec,
     isVote: ({ type }) => /vote/iu.test(type) && context.isRequestByType.get(type) === false,
     listeners,
+    check() {
+      const [{ messages }, { nowMs }] = [cluster.network.sent, cluster.clock];
+      if (messages > messageAllowance.initial + messageAllowance.perServerMs * servers * nowMs)
+        context.invariants.fail('No Message Storm', allServers, `they sent ${messages} messages`);
+    },
     createNode: (environment, number) => new PeerNode(environment, number, context),
   });
   return { cluster, ...context };
@@ -49,6 +57,17 @@ export function createPeerCluster(
 
 /** The number of commands that the check of progress submits at most. */
 const progressAttempts = 40;
+
+/**
+ * Returns the case without its duplication of messages. A correct Raft that follows each response
+ * with a request multiplies duplicates, so a storm counts only if it also occurs without them.
+ */
+export function withoutDuplicates({ schedule, seed }: Case<unknown>): Case<unknown> {
+  const windows = schedule.windows.filter(
+    ({ fault: { kind } }) => kind !== 'duplication' && kind !== 'replay',
+  );
+  return { schedule: { ...schedule, windows }, seed };
+}
 
 /** Runs one schedule. A request without a `server` goes to each server that claims to lead. */
 export function playPeers(

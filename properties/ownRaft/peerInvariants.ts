@@ -8,6 +8,7 @@ export const peerLaws = {
   'Leader Completeness': 'A committed entry is in the log of every leader of a later term.',
   'State Machine Safety': 'No two servers apply different entries at the same index.',
   'Applied In Order': 'A server applies submitted commands in order, once, and without gaps.',
+  'No Message Storm': 'Messages do not multiply without bound.',
   'No Exception': 'No server throws.',
   Progress: 'After the last fault, the servers elect a leader and apply a new command.',
 } as const;

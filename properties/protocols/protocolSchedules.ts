@@ -42,12 +42,12 @@ const sketched = { unitMs: 100, forMs: 1_000, quietMs: 2_000, latencyMs: 10 };
 
 /** Throws if no schedule can be generated from the options. */
 export function assertScheduleOptions(options: Options): void {
-  const { faults = [], forMs, quietMs, latencyMs, nodes = {} } = options;
+  const { faults = [], forMs, quietMs, latencyMs, nodes } = options;
   assertProtocolFaults(faults);
   for (const [name, ms] of Object.entries({ forMs, quietMs, latencyMs }))
     if (ms !== undefined && !(Number.isInteger(ms) && ms > 0))
       throw new RangeError(`${name}: ${ms} is not an integer > 0`);
-  if (Object.keys(nodes).length === 0)
+  if (Object.keys({ ...nodes }).length === 0)
     throw new RangeError('nodes: a protocol needs at least one node');
 }
 

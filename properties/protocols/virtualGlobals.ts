@@ -127,7 +127,7 @@ function install(): () => void {
     replace(globalThis, name, timerSetter('immediate'));
   for (const name of ['clearTimeout', 'clearInterval', 'clearImmediate'])
     replace(globalThis, name, timerClearer);
-  const { performance = {}, crypto = {} } = globalThis;
+  const { performance = {}, crypto = {} } = globalThis as { performance?: object; crypto?: object };
   const hasFakeClock = !isNative(Date, 'now') || Object.hasOwn(performance, 'now');
   replace(
     performance,

@@ -26,7 +26,7 @@ function nodesPageRun(film: Film, messages: MessageTexts): PageRun {
 /** A user's Raft has roles, terms and logs, but neither our statechart nor our message types. */
 export function ownRaftPageRun(film: Film, messages: MessageTexts): PageRun {
   const run = nodesPageRun(film, messages);
-  const events = run.events.map(({ state: _, ...event }) => event);
+  const events = run.events.map((event) => ({ ...event, state: undefined }));
   const arrows = run.arrows.map((arrow): Arrow => {
     const { title } = events[arrow.event]!;
     if (/vote/iu.test(title)) return { ...arrow, about: 'election' };
