@@ -63,3 +63,28 @@ echo "raftchart --version: $version"
 step 'the lowest version of XState that is declared'
 npm install --no-audit --no-fund --no-save "xstate@${xstate#^}" >/dev/null
 timeout 120 node lowest.mjs || fail "it does not work with XState ${xstate#^}"
+
+step 'the newest version of every peer'
+mkdir "$scratch/newest"
+cd "$scratch/newest"
+npm init --yes >/dev/null
+peers=$(node -p "Object.keys(require('$checkout/package.json').peerDependencies).map((name) => name + '@latest').join(' ')")
+# shellcheck disable=SC2086
+npm install --no-audit --no-fund $peers
+npm install --no-audit --no-fund --strict-peer-deps "$tarball"
+cp "$scratch/user/lowest.mjs" gate.mjs
+timeout 120 node gate.mjs || fail 'it does not work with the newest XState'
+npx --no-install raftchart diagram gate.mjs --out gate.png
+
+step 'an application with XState 4 draws and lints without installing the package'
+mkdir "$scratch/old"
+cd "$scratch/old"
+npm init --yes >/dev/null
+npm install --no-audit --no-fund xstate@4
+cat >door.js <<'JS'
+const states = { shut: { on: { pull: { cond: 'hasKey', target: 'open' } } }, open: { type: 'final' } };
+module.exports = require('xstate').Machine({ initial: 'shut', states });
+JS
+npx --yes -p "$tarball" -p xstate@5 -p elkjs raftchart diagram door.js --out door.svg
+grep -q hasKey door.svg || fail 'the guard of XState 4 is not drawn'
+npx --yes -p "$tarball" -p xstate@5 -p elkjs raftchart lint door.js
