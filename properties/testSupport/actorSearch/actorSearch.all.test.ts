@@ -18,3 +18,12 @@ it('keeps the guarantees of replicated actors under faults, moves and upgrades',
   }
   expect([...missed]).toEqual([]);
 });
+
+it('keeps them while workers run the activities, crash and freeze', () => {
+  const schedules = peerSchedules({ isDense: true }).map((drawnSchedule) => ({
+    ...drawnSchedule,
+    workers: 2,
+  }));
+  for (let run = 0; run < 2; run++)
+    expect(playPeers(drawn(schedules, 57, run)).violations, `run ${run}`).toEqual([]);
+});

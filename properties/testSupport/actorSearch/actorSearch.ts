@@ -140,6 +140,8 @@ interface PeerSchedule extends GroupsSchedule<Requests> {
   readonly upgradeAtChunk?: number;
   /** The number of empty chunks at the end of each move. */
   readonly emptyChunks?: number;
+  /** The number of workers that run the activities. */
+  readonly workers?: number;
 }
 
 /**
@@ -213,7 +215,7 @@ function play(testCase: Case<Requests>): Run {
     const slowness = n % 7 === 6 ? 0.05 : 1 + (n % 3) / 5;
     return new SimulatedInterrupter({ slowness, stallEvery: 41 + 10 * (n % 5) });
   };
-  const { upgradeAtChunk, emptyChunks } = testCase.schedule as PeerSchedule;
+  const { upgradeAtChunk, emptyChunks, workers } = testCase.schedule as PeerSchedule;
   const isChunked = seed % 2 !== 0 || upgradeAtChunk !== undefined;
   const chunkBytesMax = isChunked ? 1 : Number.POSITIVE_INFINITY;
   const latestDeliveries = new Map<unknown, unknown>();
@@ -223,6 +225,7 @@ function play(testCase: Case<Requests>): Run {
   const search: PlayedSearch<any> = {
     machines: peerMachines(createInterrupter, seed % 7 === 0, isOld ? undefined : editionOf),
     activities: peerActivities,
+    workers,
     mayFail: true,
     wrap(machine, { group, id, execute }) {
       // Start the log at version 1, as if the newer versions had been deployed afterwards.

@@ -68,10 +68,11 @@ export function InstanceList(props: {
       </div>
       {machine.indexes?.map((field) => (
         <div key={field} class="bar">
+          <span class="mono">{field}</span>
           <input
             type="search"
             aria-label={`${field} equals`}
-            placeholder={`${field} equals…`}
+            placeholder="equals…"
             value={values.get(field) ?? ''}
             onInput={({ currentTarget: { value } }) => {
               if (value === '') values.delete(field);
