@@ -42,7 +42,10 @@ const source = `
     },
     states: {
       [open]: {
-        after: { [has('delay') ? 2 * hour : hour]: 'late', ...(has('timer') && { [3 * hour]: {} }) },
+        after: {
+          [has('delay') ? 2 * hour : hour]: 'late',
+          ...(has('timer') && { [3 * hour]: {} }),
+        },
         invoke: has('invoke') ? { src: 'monitor' } : [],
         on: has('state') ? { review: 'inReview' } : {},
       },
@@ -57,7 +60,10 @@ const source = `
     { account, total, ...(has('machine') && { coupon }) },
     has('version') ? { version: 2, migrate } : {},
   );
-  export const access = { authorize: () => true, view: ({ snapshot: { context } }) => ({ context }) };
+  export const access = {
+    authorize: () => true,
+    view: ({ snapshot: { context } }) => ({ context }),
+  };
 `;
 
 const edits =

@@ -120,7 +120,7 @@ describe('the search of replicated actors', () => {
     };
     let error: unknown;
     try {
-      assertActorLaws({ ...search, invariants, faults: [] });
+      assertActorLaws({ ...search, invariants, faults: [], seed: 2 });
     } catch (thrown) {
       error = thrown;
     }
