@@ -19,7 +19,6 @@ export {
   type StateMachine,
   type Surroundings,
 } from './actors/applying/stateMachine.js';
-export type { WatchLimits } from './actors/applying/watches.js';
 export type { CallOptions, WatchOptions } from './actors/client/asyncClient.js';
 export {
   type Client,
@@ -99,6 +98,7 @@ export type {
   TransportNotice,
   TransportOptions,
 } from './actors/transport/transport.js';
+export type { WatchLimits } from './actors/transport/watches.js';
 export type { ServerVersions, VersionStatus } from './actors/versionStatus.js';
 export type { SkippedEntry } from './actors/wire/skippedEntries.js';
 export type { ClientSettings } from './machines/client/clientContext.js';

@@ -13,8 +13,8 @@ import path from 'node:path';
 import process from 'node:process';
 import { defineConfig } from 'vitest/config';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
-import { compiledModules, compiledModulesPlugin } from './tools/compiledModules.js';
-import { pagePartsPlugin } from './tools/pageParts.js';
+import { compiledModules, compiledModulesPlugin } from './tools/bundling/compiledModules.js';
+import { pagePartsPlugin } from './tools/bundling/pageParts.js';
 
 const root = import.meta.dirname;
 const ignoredFolders = ['node_modules', 'dist', '.build'];

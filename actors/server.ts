@@ -12,7 +12,6 @@ import {
   type MakeStateMachine,
   type StateMachine,
 } from './applying/stateMachine.js';
-import type { WatchLimits } from './applying/watches.js';
 import {
   AsyncClient,
   type CallOptions,
@@ -39,6 +38,7 @@ import { type Applied, ServerActor } from './serverActor.js';
 import type { LogStore } from './store/logStore.js';
 import { type Clock, systemClock } from './time/clock.js';
 import type { Transport } from './transport/transport.js';
+import type { WatchLimits } from './transport/watches.js';
 
 export {
   bootstrapServer,

@@ -3,8 +3,12 @@ import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { encodeConfiguration } from '../machines/configuration.js';
 import { roleOf } from '../machines/server.js';
-import { ActorHarness, clusterId, stateMachineOf } from '../properties/testSupport/actorHarness.js';
-import { appendEntries, entry, requestVote } from '../properties/testSupport/script.js';
+import { appendEntries, entry, requestVote } from '../properties/testSupport/charts/script.js';
+import {
+  ActorHarness,
+  clusterId,
+  stateMachineOf,
+} from '../properties/testSupport/harnesses/actorHarness.js';
 import { ownFeatureLevel, ownRelease } from './capabilities.js';
 import type { LogStore } from './store/logStore.js';
 import { memoryStore } from './store/memoryStore.js';

@@ -1,9 +1,9 @@
 /** Tests a server whose wall clock is wrong. */
 import { describe, expect, it } from 'vitest';
 import { proposal } from '../machines/entry.js';
-import { ActorHarness } from '../properties/testSupport/actorHarness.js';
+import { appendEntries } from '../properties/testSupport/charts/script.js';
+import { ActorHarness } from '../properties/testSupport/harnesses/actorHarness.js';
 import { ManualClock } from '../properties/testSupport/manualClock.js';
-import { appendEntries } from '../properties/testSupport/script.js';
 
 describe('a server’s wall clock', () => {
   it('emits an event when it jumps, and log time ignores the jump', () => {

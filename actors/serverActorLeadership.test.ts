@@ -4,9 +4,14 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { proposal } from '../machines/entry.js';
-import { ActorHarness } from '../properties/testSupport/actorHarness.js';
+import {
+  appendEntries,
+  appended,
+  entry,
+  requestVote,
+} from '../properties/testSupport/charts/script.js';
+import { ActorHarness } from '../properties/testSupport/harnesses/actorHarness.js';
 import { slow } from '../properties/testSupport/sampling.js';
-import { appendEntries, appended, entry, requestVote } from '../properties/testSupport/script.js';
 
 const uncommittedBytesMax = 100;
 

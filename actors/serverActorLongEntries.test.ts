@@ -1,7 +1,7 @@
 /** Tests that an entry which blocks every server causes no election. */
 import { describe, expect, it } from 'vitest';
-import { ActorHarness, stateMachineOf } from '../properties/testSupport/actorHarness.js';
-import { appendEntries, entry, requestPreVote } from '../properties/testSupport/script.js';
+import { appendEntries, entry, requestPreVote } from '../properties/testSupport/charts/script.js';
+import { ActorHarness, stateMachineOf } from '../properties/testSupport/harnesses/actorHarness.js';
 
 /** Returns a server whose commands take a short step, and then a step that calls `block`. */
 function serverThatBlocks(block: (server: ActorHarness) => void): ActorHarness {

@@ -2,8 +2,8 @@
 import type { Subject } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { InvariantBroken } from '../machines/invariant.js';
-import { ActorHarness, stateMachineOf } from '../properties/testSupport/actorHarness.js';
-import { appendEntries, requestVote } from '../properties/testSupport/script.js';
+import { appendEntries, requestVote } from '../properties/testSupport/charts/script.js';
+import { ActorHarness, stateMachineOf } from '../properties/testSupport/harnesses/actorHarness.js';
 import { memoryNetwork } from './transport/memoryTransport.js';
 
 /** Stops the server, and counts the calls of its stop callback. */

@@ -5,7 +5,7 @@ import {
   ActorHarness,
   listHarness,
   listStateMachine,
-} from '../properties/testSupport/actorHarness.js';
+} from '../properties/testSupport/harnesses/actorHarness.js';
 
 /**
  * Returns a leader that takes a snapshot every `entries` entries, and keeps no trailing entries.

@@ -3,8 +3,11 @@ import { describe, expect, it } from 'vitest';
 import { decodeConfiguration } from '../machines/configuration.js';
 import type { LogBase } from '../machines/log.js';
 import type { InstallSnapshotRequest } from '../machines/messages.js';
-import { type ActorHarness, listHarness } from '../properties/testSupport/actorHarness.js';
-import { appendEntries } from '../properties/testSupport/script.js';
+import { appendEntries } from '../properties/testSupport/charts/script.js';
+import {
+  type ActorHarness,
+  listHarness,
+} from '../properties/testSupport/harnesses/actorHarness.js';
 import { firstEntry } from './bootstrap.js';
 import { encodeSnapshot } from './snapshots/snapshotFormat.js';
 

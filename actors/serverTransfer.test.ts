@@ -1,7 +1,7 @@
 /** Tests the promises of `transferLeadership` and `takeSnapshot`. */
 import { describe, expect, it } from 'vitest';
+import { WatchedStore } from '../properties/testSupport/harnesses/watchedStore.js';
 import { ManualClock } from '../properties/testSupport/manualClock.js';
-import { WatchedStore } from '../properties/testSupport/watchedStore.js';
 import { fromReducer } from './applying/fromReducer.js';
 import { bootstrapServer, createServer, type Server } from './server.js';
 import { memoryStore } from './store/memoryStore.js';

@@ -2,7 +2,7 @@
 import { fileURLToPath } from 'node:url';
 import { runInThisContext } from 'node:vm';
 import { describe, expect, it } from 'vitest';
-import { bundle } from '../tools/bundle.js';
+import { bundle } from '../tools/bundling/bundle.js';
 import { type Chart, type ChartTransition, chartOf, statesOf } from './chart.js';
 import { diffCharts } from './chartDiff.js';
 import { chooseLayout } from './drawing/chooseLayout.js';

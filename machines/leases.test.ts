@@ -3,7 +3,7 @@
  * that majority withholds its votes until the lease ends (thesis §6.4.1).
  */
 import { expect } from 'vitest';
-import { type Cases, runCases } from '../properties/testSupport/cases.js';
+import { type Cases, runCases } from '../properties/testSupport/charts/cases.js';
 import {
   appendEntries,
   appended,
@@ -14,8 +14,8 @@ import {
   members,
   requestPreVote,
   requestVote,
-} from '../properties/testSupport/script.js';
-import type { ServerHarness, StartServer } from '../properties/testSupport/serverHarness.js';
+} from '../properties/testSupport/charts/script.js';
+import type { ServerHarness, StartServer } from '../properties/testSupport/charts/serverHarness.js';
 
 const leaseReads = { leaseReads: true };
 

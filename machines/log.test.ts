@@ -1,7 +1,7 @@
 /** Tests `Log` against a model that keeps a plain array for every version. */
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { entriesAfter, entry, logBase } from '../properties/testSupport/script.js';
+import { entriesAfter, entry, logBase } from '../properties/testSupport/charts/script.js';
 import type { Entry } from './entry.js';
 import { Log, type LogBase } from './log.js';
 

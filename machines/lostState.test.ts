@@ -1,14 +1,14 @@
 /** Detection of servers that lost durable state, as after a restore from an old backup. */
 import { expect } from 'vitest';
-import { type Cases, runCases } from '../properties/testSupport/cases.js';
+import { type Cases, runCases } from '../properties/testSupport/charts/cases.js';
 import {
   appendEntries,
   appended,
   conflicted,
   entriesAfter,
   installSnapshot,
-} from '../properties/testSupport/script.js';
-import { progressOf2, sendingTo2 } from '../properties/testSupport/snapshotFixtures.js';
+} from '../properties/testSupport/charts/script.js';
+import { progressOf2, sendingTo2 } from '../properties/testSupport/snapshots/snapshotFixtures.js';
 import type { Entry } from './entry.js';
 
 const twoLeaders: Cases = {

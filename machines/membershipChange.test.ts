@@ -2,7 +2,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { createActor, type EventFrom } from 'xstate';
-import { members } from '../properties/testSupport/script.js';
+import { members } from '../properties/testSupport/charts/script.js';
 import { decodeConfiguration, encodeConfiguration } from './configuration.js';
 import { changeMachine, changeState, votersOf } from './membershipChange.js';
 

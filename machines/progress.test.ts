@@ -2,8 +2,8 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { createActor, createMachine, type EventFrom } from 'xstate';
-import { type StateConfig, withoutOnePart } from '../properties/testSupport/chartMutants.js';
-import { logBase } from '../properties/testSupport/script.js';
+import { type StateConfig, withoutOnePart } from '../properties/testSupport/charts/chartMutants.js';
+import { logBase } from '../properties/testSupport/charts/script.js';
 import {
   afterAccepted,
   afterChunkSent,

@@ -4,9 +4,9 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { createActor, createMachine, type EventFrom } from 'xstate';
-import { type StateConfig, withoutOnePart } from '../properties/testSupport/chartMutants.js';
+import { type StateConfig, withoutOnePart } from '../properties/testSupport/charts/chartMutants.js';
+import { installSnapshot, logBase } from '../properties/testSupport/charts/script.js';
 import { slow } from '../properties/testSupport/sampling.js';
-import { installSnapshot, logBase } from '../properties/testSupport/script.js';
 import {
   afterChunkAccepted,
   afterChunkStored,

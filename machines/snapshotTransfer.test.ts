@@ -4,10 +4,13 @@
  */
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { start } from '../properties/testSupport/cases.js';
-import { appended } from '../properties/testSupport/script.js';
-import type { ServerHarness } from '../properties/testSupport/serverHarness.js';
-import { leaderOfTen, noTrailingEntries } from '../properties/testSupport/snapshotFixtures.js';
+import { start } from '../properties/testSupport/charts/cases.js';
+import { appended } from '../properties/testSupport/charts/script.js';
+import type { ServerHarness } from '../properties/testSupport/charts/serverHarness.js';
+import {
+  leaderOfTen,
+  noTrailingEntries,
+} from '../properties/testSupport/snapshots/snapshotFixtures.js';
 import type { Snapshot } from './context.js';
 import type { Effect, StoreChunk } from './effects.js';
 import type { ServerId } from './entry.js';

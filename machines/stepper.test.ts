@@ -2,8 +2,11 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { createActor, enqueueActions } from 'xstate';
-import { type EventBuilder, eventHistories } from '../properties/testSupport/eventHistories.js';
-import { appendEntries, entry, logOfTerms } from '../properties/testSupport/script.js';
+import {
+  type EventBuilder,
+  eventHistories,
+} from '../properties/testSupport/charts/eventHistories.js';
+import { appendEntries, entry, logOfTerms } from '../properties/testSupport/charts/script.js';
 import { noSnapshot, type ServerInput } from './context.js';
 import type { Effect } from './effects.js';
 import { logStart } from './log.js';

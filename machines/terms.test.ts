@@ -1,6 +1,6 @@
 /** Terms: every role adopts a newer term from any message, and never an older one (§5.1). */
 import { expect } from 'vitest';
-import { type Cases, type ProtocolCase, runCases } from '../properties/testSupport/cases.js';
+import { type Cases, type ProtocolCase, runCases } from '../properties/testSupport/charts/cases.js';
 import {
   appendEntries,
   appended,
@@ -10,8 +10,8 @@ import {
   preVote,
   requestVote,
   vote,
-} from '../properties/testSupport/script.js';
-import type { ServerHarness, StartServer } from '../properties/testSupport/serverHarness.js';
+} from '../properties/testSupport/charts/script.js';
+import type { ServerHarness, StartServer } from '../properties/testSupport/charts/serverHarness.js';
 import type { Message } from './messages.js';
 
 /** Factories for a server in each role and substate, in term 4. */

@@ -11,7 +11,7 @@ import { type ExploreOptions, explore } from '../sim/explore/explore.js';
 import { benign } from '../sim/schedule.js';
 import { allMutants } from './mutants/allMutants.js';
 import { provide } from './mutants/mutant.js';
-import { busySchedule, start } from './testSupport/busyRun.js';
+import { busySchedule, start } from './testSupport/runs/busyRun.js';
 
 function machineOf(id: string): typeof server {
   return allMutants.find((mutant) => mutant.id === id)!.machine!;

@@ -10,7 +10,7 @@ import {
   simulateJob,
 } from '../services/mapReduce/testSupport/simulatedJob.fixture.js';
 import type { Fault } from '../sim/faults/fault.js';
-import { jobSchedules, withBadRecords } from './testSupport/jobSchedules.js';
+import { jobSchedules, withBadRecords } from './testSupport/runs/jobSchedules.js';
 
 const mapTasks = 6;
 const reduceTasks = 3;

@@ -38,7 +38,7 @@ import { transfers } from '../machines/transfer.test.js';
 import { takingOver } from '../machines/transferTarget.test.js';
 import { votes } from '../machines/votes.test.js';
 import { redundantParts } from './mutants/equivalentMutants.js';
-import type { Cases } from './testSupport/cases.js';
+import type { Cases } from './testSupport/charts/cases.js';
 import {
   type ChartMutant,
   type StateConfig,
@@ -46,9 +46,13 @@ import {
   transitionListOf,
   withoutOneField,
   withoutOnePart,
-} from './testSupport/chartMutants.js';
+} from './testSupport/charts/chartMutants.js';
+import {
+  ServerHarness,
+  type ServerSetup,
+  type StartServer,
+} from './testSupport/charts/serverHarness.js';
 import { sampleOf, triesAll } from './testSupport/sampling.js';
-import { ServerHarness, type ServerSetup, type StartServer } from './testSupport/serverHarness.js';
 
 const roles: Readonly<Record<Role, StateConfig>> = { follower, preCandidate, candidate, leader };
 

@@ -10,11 +10,11 @@ import type { ServerId } from '../machines/entry.js';
 import { logStart } from '../machines/log.js';
 import { type Role, roleOf } from '../machines/server.js';
 import { defaultSettings } from '../machines/settings.js';
-import { abstractServer } from './testSupport/abstractServer.js';
-import { Figure2 } from './testSupport/figure2.js';
-import { type ChartState, type RoleChart, roleChart } from './testSupport/roleChart.js';
-import { roleEvents } from './testSupport/roleEvents.js';
-import { logOfTerms, members, threeServers } from './testSupport/script.js';
+import { abstractServer } from './testSupport/charts/abstractServer.js';
+import { Figure2 } from './testSupport/charts/figure2.js';
+import { type ChartState, type RoleChart, roleChart } from './testSupport/charts/roleChart.js';
+import { roleEvents } from './testSupport/charts/roleEvents.js';
+import { logOfTerms, members, threeServers } from './testSupport/charts/script.js';
 
 const logTerms = [1, 1, 2];
 const currentTerm = 2;

@@ -13,7 +13,6 @@ import {
   serverModel,
 } from '../machines/roleModels.js';
 import { server } from '../machines/server.js';
-import { ActorHarness } from './testSupport/actorHarness.js';
 import {
   appendEntries,
   appended,
@@ -22,7 +21,8 @@ import {
   requestPreVote,
   requestVote,
   vote,
-} from './testSupport/script.js';
+} from './testSupport/charts/script.js';
+import { ActorHarness } from './testSupport/harnesses/actorHarness.js';
 
 /** The events that bring a new follower to the start of each model. */
 const toCandidate: RoleModelEvent[] = [{ type: 'electionTimeout' }, { type: 'PreVoteResponse' }];

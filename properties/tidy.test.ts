@@ -170,7 +170,7 @@ describe('imports', () => {
       observing: ['time', ''],
       pending: ['applying', 'time', ''],
       durability: ['store', 'time', ''],
-      applying: ['pending', 'wire', 'snapshots', 'transport', 'time', ''],
+      applying: ['wire', 'time', ''],
       snapshots: ['wire', 'store', 'applying', 'observing', 'time', ''],
       transport: ['pending', 'wire', 'applying', 'observing', 'time', ''],
       client: ['pending', 'transport', 'applying', 'time', ''],
@@ -204,9 +204,9 @@ describe('imports', () => {
     expect(violations).toEqual([]);
   });
 
-  it('go one way between the folders of services, ui and cli, at every depth', () => {
+  it('go one way between the folders of actors, services, ui and cli, at every depth', () => {
     const graph = new Map<string, Set<string>>();
-    for (const file of shipped.filter(({ folder }) => /^(services|ui|cli)$/u.test(folder))) {
+    for (const file of shipped.filter(({ folder }) => /^(actors|services|ui|cli)$/u.test(folder))) {
       for (const target of localImports(file).filter((path) => folderOf(path) === file.folder)) {
         const [from, to] = [dirname(file.path).split('/'), dirname(target).split('/')];
         const depth = from.findIndex((name, i) => name !== to[i]) + 1;

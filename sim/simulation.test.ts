@@ -7,7 +7,7 @@ import {
   start,
   stateMachine,
   windows,
-} from '../properties/testSupport/busyRun.js';
+} from '../properties/testSupport/runs/busyRun.js';
 import type { Law } from './law.js';
 import { record } from './recording.js';
 import { benign } from './schedule.js';

@@ -40,7 +40,7 @@ import {
   isStoring,
   isWritingSnapshot,
 } from '../machines/snapshotInstallation.js';
-import { logBase, members, threeServers } from '../properties/testSupport/script.js';
+import { logBase, members, threeServers } from '../properties/testSupport/charts/script.js';
 import type { Sut } from './systemUnderTest.js';
 import { testPaths } from './testPaths.js';
 

@@ -15,8 +15,8 @@ import { type Role, roleMachine, type ServerSnapshot, type server } from '../mac
 import { defaultSettings } from '../machines/settings.js';
 import { afterChunkAccepted } from '../machines/snapshotInstallation.js';
 import { createStepper, type Stepper } from '../machines/stepper.js';
-import { abstractServer } from '../properties/testSupport/abstractServer.js';
-import { roleEvents } from '../properties/testSupport/roleEvents.js';
+import { abstractServer } from '../properties/testSupport/charts/abstractServer.js';
+import { roleEvents } from '../properties/testSupport/charts/roleEvents.js';
 import {
   installSnapshot,
   logBase,
@@ -24,7 +24,7 @@ import {
   members,
   snapshotAt,
   threeServers,
-} from '../properties/testSupport/script.js';
+} from '../properties/testSupport/charts/script.js';
 import type { Sut } from './systemUnderTest.js';
 import { testPaths } from './testPaths.js';
 

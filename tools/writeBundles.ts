@@ -3,11 +3,11 @@ import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { gzipSync } from 'node:zlib';
-import { lazyLuaEngineFiles, lazyLuaEngineLoader } from './lazyLuaEngine.js';
-import { livePage } from './livePage.js';
-import { exportedModules, packageModules } from './packageModules.js';
-import { pageParts, pageSources } from './pageParts.js';
-import { playgroundPage } from './playgroundPage.js';
+import { lazyLuaEngineFiles, lazyLuaEngineLoader } from './bundling/lazyLuaEngine.js';
+import { livePage } from './bundling/livePage.js';
+import { exportedModules, packageModules } from './bundling/packageModules.js';
+import { pageParts, pageSources } from './bundling/pageParts.js';
+import { playgroundPage } from './bundling/playgroundPage.js';
 import { unusedDeclarations } from './unusedDeclarations.js';
 
 const modules = path.resolve(fileURLToPath(new URL('..', import.meta.url)));

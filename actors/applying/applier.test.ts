@@ -3,11 +3,11 @@ import { describe, expect, it } from 'vitest';
 import { encodeConfiguration, noConfiguration } from '../../machines/configuration.js';
 import { type Entry, type EntryKind, entryKinds, proposal } from '../../machines/entry.js';
 import { Log } from '../../machines/log.js';
-import { entry } from '../../properties/testSupport/script.js';
+import { entry } from '../../properties/testSupport/charts/script.js';
 import type { EntryOutcome } from '../outcome.js';
-import type { SnapshotHead } from '../snapshots/snapshotFormat.js';
 import { Applier } from './applier.js';
 import type { BytesStateMachine } from './bytesStateMachine.js';
+import type { SnapshotHead } from './snapshotContent.js';
 import type { AppliedEntry } from './stateMachine.js';
 
 /** Returns a no-op state machine with the given overrides. */

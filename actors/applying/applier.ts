@@ -17,7 +17,6 @@ import { invariant } from '../../machines/invariant.js';
 import { type Log, type LogBase, logStart } from '../../machines/log.js';
 import { featureLevelOfKind } from '../capabilities.js';
 import type { EntryOutcome } from '../outcome.js';
-import type { SnapshotContent, SnapshotHead } from '../snapshots/snapshotFormat.js';
 import { tickLimits } from '../tickLimits.js';
 import { entryHeaderBytes } from '../wire/entryFormat.js';
 import { decoder, encoder } from '../wire/utf8.js';
@@ -26,6 +25,7 @@ import type { BytesStateMachine } from './bytesStateMachine.js';
 import type { EntryGate } from './logAhead.js';
 import { type SessionLimits, SessionTable } from './sessions.js';
 import { DeferredResult, type Steps } from './slicing.js';
+import type { SnapshotContent, SnapshotHead } from './snapshotContent.js';
 import { type AppliedEntry, CannotApply } from './stateMachine.js';
 
 /** Time limit for one call of `apply`, in ms. It is checked between any two entries. */

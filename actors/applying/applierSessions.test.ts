@@ -6,12 +6,13 @@ import { describe, expect, it } from 'vitest';
 import { encodeConfiguration } from '../../machines/configuration.js';
 import { type Entry, type ProposedEntry, proposal } from '../../machines/entry.js';
 import { Log } from '../../machines/log.js';
-import { members, threeServers } from '../../properties/testSupport/script.js';
+import { members, threeServers } from '../../properties/testSupport/charts/script.js';
 import type { EntryOutcome } from '../outcome.js';
 import { SnapshotDecoder } from '../snapshots/snapshotDecoder.js';
-import { encodeSnapshot, type SnapshotHead } from '../snapshots/snapshotFormat.js';
+import { encodeSnapshot } from '../snapshots/snapshotFormat.js';
 import { Applier } from './applier.js';
 import type { BytesStateMachine } from './bytesStateMachine.js';
+import type { SnapshotHead } from './snapshotContent.js';
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();

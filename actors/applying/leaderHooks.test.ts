@@ -1,6 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { ActorHarness, stateMachineOf } from '../../properties/testSupport/actorHarness.js';
-import { appended } from '../../properties/testSupport/script.js';
+import { appended } from '../../properties/testSupport/charts/script.js';
+import {
+  ActorHarness,
+  stateMachineOf,
+} from '../../properties/testSupport/harnesses/actorHarness.js';
 import type { LeaderContext } from './leaderContext.js';
 import { CannotApply } from './stateMachine.js';
 

@@ -19,7 +19,7 @@
  */
 import type { Entry } from '../../machines/entry.js';
 import { invariant } from '../../machines/invariant.js';
-import { ShortLivedMap } from '../pending/shortLivedMap.js';
+import { ShortLivedMap } from '../shortLivedMap.js';
 
 export interface SessionLimits {
   /** Maximum number of open sessions. Default 4,096. */

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import type { Observer, InspectionEvent as XStateInspection } from 'xstate';
 import { server } from '../../machines/server.js';
-import { ActorHarness } from '../../properties/testSupport/actorHarness.js';
+import { appendEntries } from '../../properties/testSupport/charts/script.js';
 import { eventually } from '../../properties/testSupport/eventually.js';
-import { appendEntries } from '../../properties/testSupport/script.js';
+import { ActorHarness } from '../../properties/testSupport/harnesses/actorHarness.js';
 import { type InspectionEvent, inspectFeed } from './inspectFeed.js';
 
 /** Creates a leader, and collects its inspection events. */

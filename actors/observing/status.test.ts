@@ -2,8 +2,8 @@
 import { describe, expect, it } from 'vitest';
 import { proposal } from '../../machines/entry.js';
 import { Log } from '../../machines/log.js';
-import { appended, conflicted, entry } from '../../properties/testSupport/script.js';
-import { ServerHarness } from '../../properties/testSupport/serverHarness.js';
+import { appended, conflicted, entry } from '../../properties/testSupport/charts/script.js';
+import { ServerHarness } from '../../properties/testSupport/charts/serverHarness.js';
 import { statusOf } from './status.js';
 
 /** Returns a leader with unreplicated commands of these lengths, proposed at `wallMs`. */

@@ -7,7 +7,7 @@
  * generation, all later ones survive until a full collection. That can cost a quarter of a server's
  * CPU time.
  */
-import { ShortLivedMap } from './shortLivedMap.js';
+import { ShortLivedMap } from '../shortLivedMap.js';
 
 const slotsMin = 64;
 /** A ring buffer with more slots than this is released as soon as it is empty. */

@@ -5,7 +5,7 @@ import {
   requested,
   startRouter,
   timeoutMs,
-} from '../../properties/testSupport/routerHarness.js';
+} from '../../properties/testSupport/harnesses/routerHarness.js';
 import type { ForwardAnswer } from '../transport/transport.js';
 
 /** Returns a router that has applied entry 1, and has forwarded the commands 1 to 3 to `b`. */

@@ -1,6 +1,10 @@
 /** Tests that large results of forwarded commands are produced locally instead of being sent. */
 import { describe, expect, it } from 'vitest';
-import { requested, startRouter, timeoutMs } from '../../properties/testSupport/routerHarness.js';
+import {
+  requested,
+  startRouter,
+  timeoutMs,
+} from '../../properties/testSupport/harnesses/routerHarness.js';
 import { decisionEntry, isDecision } from '../applying/logAhead.js';
 import { omittedResultAt } from '../transport/forwardFormat.js';
 import type { ForwardAnswer, Forwarded, ForwardRequest } from '../transport/transport.js';

@@ -8,7 +8,6 @@ import { errorMessageOf } from '../applying/applier.js';
 import { isDecision } from '../applying/logAhead.js';
 import { DeferredResult } from '../applying/slicing.js';
 import { commandKindOf } from '../applying/stateMachine.js';
-import { Watches, type WatchLimits } from '../applying/watches.js';
 import {
   decodeChange,
   decodeViewUrl,
@@ -27,6 +26,7 @@ import type {
   Transport,
 } from '../transport/transport.js';
 import { whenCancelled } from '../transport/watchCancellation.js';
+import { Watches, type WatchLimits } from '../transport/watches.js';
 import { decoder } from '../wire/utf8.js';
 import { BackupRequests } from './backupRequests.js';
 import { forwardedResultBytesMax, type QueryEvaluator, type Respond } from './queryEvaluator.js';

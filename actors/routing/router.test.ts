@@ -1,7 +1,11 @@
 /** Tests where the router sends requests, and in which order. */
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { done, refused, startRouter } from '../../properties/testSupport/routerHarness.js';
+import {
+  done,
+  refused,
+  startRouter,
+} from '../../properties/testSupport/harnesses/routerHarness.js';
 import { slow } from '../../properties/testSupport/sampling.js';
 import type { ForwardAnswer } from '../transport/transport.js';
 

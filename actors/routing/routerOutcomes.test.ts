@@ -9,7 +9,7 @@ import {
   requested,
   startRouter,
   timeoutMs,
-} from '../../properties/testSupport/routerHarness.js';
+} from '../../properties/testSupport/harnesses/routerHarness.js';
 import type { ForwardAnswer, Forwarded } from '../transport/transport.js';
 
 describe('a deadline', () => {

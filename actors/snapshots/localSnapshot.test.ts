@@ -2,11 +2,15 @@
 import { describe, expect, it } from 'vitest';
 import { noConfiguration } from '../../machines/configuration.js';
 import type { Snapshot } from '../../machines/context.js';
+import {
+  type FailingCall,
+  WatchedStore,
+} from '../../properties/testSupport/harnesses/watchedStore.js';
 import { ManualClock } from '../../properties/testSupport/manualClock.js';
-import { type FailingCall, WatchedStore } from '../../properties/testSupport/watchedStore.js';
+import type { SnapshotContent } from '../applying/snapshotContent.js';
 import { memoryStore } from '../store/memoryStore.js';
 import { LocalSnapshots } from './localSnapshot.js';
-import { encodeSnapshot, type SnapshotContent } from './snapshotFormat.js';
+import { encodeSnapshot } from './snapshotFormat.js';
 
 const sliceBytes = 64 * 1024;
 

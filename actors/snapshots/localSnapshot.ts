@@ -3,9 +3,10 @@
  * tick, while the server continues to apply entries.
  */
 import type { Snapshot } from '../../machines/context.js';
+import type { SnapshotContent } from '../applying/snapshotContent.js';
 import type { LogStore, SnapshotWriter } from '../store/logStore.js';
 import type { Clock } from '../time/clock.js';
-import { encodeSnapshot, type SnapshotContent } from './snapshotFormat.js';
+import { encodeSnapshot } from './snapshotFormat.js';
 
 export interface LocalSnapshotsOptions {
   readonly store: LogStore;

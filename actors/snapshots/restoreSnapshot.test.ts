@@ -2,14 +2,15 @@
 import { describe, expect, it } from 'vitest';
 import { noConfiguration } from '../../machines/configuration.js';
 import type { LogBase } from '../../machines/log.js';
-import { stateMachineOf } from '../../properties/testSupport/actorHarness.js';
+import { stateMachineOf } from '../../properties/testSupport/harnesses/actorHarness.js';
+import { WatchedStore } from '../../properties/testSupport/harnesses/watchedStore.js';
 import { ManualClock } from '../../properties/testSupport/manualClock.js';
-import { WatchedStore } from '../../properties/testSupport/watchedStore.js';
 import type { BytesStateMachine } from '../applying/bytesStateMachine.js';
+import type { SnapshotHead } from '../applying/snapshotContent.js';
 import { memoryStore } from '../store/memoryStore.js';
 import { restoreSnapshot } from './restoreSnapshot.js';
 import { SnapshotDamaged } from './snapshotDecoder.js';
-import { encodeSnapshot, type SnapshotHead } from './snapshotFormat.js';
+import { encodeSnapshot } from './snapshotFormat.js';
 
 const base: LogBase = { index: 7, term: 2, stampMs: 3 };
 const stateBytes = 600_000; // read in three chunks

@@ -1,11 +1,11 @@
 /** Restores the state machine from a stored or received snapshot, chunk by chunk (§7). */
 import type { LogBase } from '../../machines/log.js';
 import type { BytesStateMachine } from '../applying/bytesStateMachine.js';
+import type { SnapshotHead } from '../applying/snapshotContent.js';
 import type { IncrementalRestore } from '../applying/stateMachine.js';
 import type { LogStore, SnapshotReader } from '../store/logStore.js';
 import { tickLimits } from '../tickLimits.js';
 import { SnapshotDecoder } from './snapshotDecoder.js';
-import type { SnapshotHead } from './snapshotFormat.js';
 
 export interface RestoreOptions {
   readonly store: Pick<LogStore, 'openSnapshot'>;

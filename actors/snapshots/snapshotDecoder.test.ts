@@ -5,7 +5,7 @@ import {
   decodeInChunks,
   encodedSnapshot,
   snapshotContent,
-} from '../../properties/testSupport/writtenSnapshot.js';
+} from '../../properties/testSupport/snapshots/writtenSnapshot.js';
 import { sessionLimits } from '../applying/sessions.js';
 import { SnapshotDamaged, SnapshotDecoder } from './snapshotDecoder.js';
 import {

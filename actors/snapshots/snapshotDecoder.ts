@@ -1,11 +1,12 @@
 /** Streaming decoder for the format in `snapshotFormat.ts`. Verifies each frame before using it. */
 import { decodeConfiguration } from '../../machines/configuration.js';
 import { decodeSessions } from '../applying/sessionsFormat.js';
+import type { SnapshotHead } from '../applying/snapshotContent.js';
 import { newerDataError } from '../store/recoveryAdvice.js';
 import { ByteReader, ByteWriter, loadU32 } from '../wire/bytes.js';
 import { crc32 } from '../wire/crc32.js';
 import { ByteFeed, type ByteParser } from '../wire/incrementalParser.js';
-import { frameCrc, type SnapshotHead, sectionCodes, snapshotFormat } from './snapshotFormat.js';
+import { frameCrc, sectionCodes, snapshotFormat } from './snapshotFormat.js';
 
 const { magic, version, prologueBytes, frameHeaderBytes } = snapshotFormat;
 const { bodyBytesMax, configurationBytesMax } = snapshotFormat;

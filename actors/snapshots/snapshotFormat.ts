@@ -26,26 +26,11 @@
  * (for the first frame, the CRC of magic and version). The chain detects missing, duplicated and
  * reordered frames.
  */
-import { type Configuration, encodeConfiguration } from '../../machines/configuration.js';
-import type { LogBase } from '../../machines/log.js';
-import type { SessionSnapshot } from '../applying/sessions.js';
+import { encodeConfiguration } from '../../machines/configuration.js';
 import { encodeSessions } from '../applying/sessionsFormat.js';
+import type { SnapshotContent, SnapshotHead } from '../applying/snapshotContent.js';
 import { ByteWriter, storeU32 } from '../wire/bytes.js';
 import { crc32 } from '../wire/crc32.js';
-
-/** The metadata of a snapshot, which precedes the state. */
-export interface SnapshotHead {
-  /** The last log entry that the snapshot includes. */
-  readonly base: LogBase;
-  /** The latest configuration at or before `base`. */
-  readonly configuration: Configuration;
-  readonly sessions: readonly SessionSnapshot[];
-}
-
-export interface SnapshotContent extends SnapshotHead {
-  /** The chunks returned by the state machine's `snapshot`. */
-  readonly state: Iterable<Uint8Array>;
-}
 
 export const snapshotFormat = {
   magic: [0x52, 0x53, 0x4e, 0x50], // "RSNP" in ASCII

@@ -3,8 +3,11 @@ import { describe, expect, it } from 'vitest';
 import { noConfiguration } from '../../machines/configuration.js';
 import type { Snapshot } from '../../machines/context.js';
 import type { LogBase } from '../../machines/log.js';
+import {
+  type FailingCall,
+  WatchedStore,
+} from '../../properties/testSupport/harnesses/watchedStore.js';
 import { ManualClock } from '../../properties/testSupport/manualClock.js';
-import { type FailingCall, WatchedStore } from '../../properties/testSupport/watchedStore.js';
 import { memoryStore } from '../store/memoryStore.js';
 import { SnapshotDamaged } from './snapshotDecoder.js';
 import { encodeSnapshot } from './snapshotFormat.js';

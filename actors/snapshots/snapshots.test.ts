@@ -3,8 +3,8 @@ import { describe, expect, it } from 'vitest';
 import { encodeConfiguration, noConfiguration } from '../../machines/configuration.js';
 import { type Entry, proposal } from '../../machines/entry.js';
 import { Log, type LogBase, logStart } from '../../machines/log.js';
-import { members, threeServers } from '../../properties/testSupport/script.js';
-import { startSnapshots } from '../../properties/testSupport/snapshotsHarness.js';
+import { members, threeServers } from '../../properties/testSupport/charts/script.js';
+import { startSnapshots } from '../../properties/testSupport/snapshots/snapshotsHarness.js';
 import { SnapshotDecoder } from './snapshotDecoder.js';
 
 const command = (length: number) => new Uint8Array(length).fill(7);

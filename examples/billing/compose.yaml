@@ -20,7 +20,13 @@ x-server: &server
     APP_ORIGIN: http://127.0.0.1:8000
   mem_limit: 1g
   healthcheck:
-    test: [CMD, node, -e, "fetch('http://127.0.0.1:7201/ready').then(({ ok }) => process.exit(ok ? 0 : 1))"]
+    test:
+      [
+        CMD,
+        node,
+        -e,
+        "fetch('http://127.0.0.1:7201/ready').then(({ ok }) => process.exit(ok ? 0 : 1))",
+      ]
     interval: 5s
     start_period: 60s
 

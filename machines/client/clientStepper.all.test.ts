@@ -9,7 +9,7 @@ import {
   type Send,
   type StepListener,
   threw,
-} from '../../properties/testSupport/clientHarness.js';
+} from '../../properties/testSupport/harnesses/clientHarness.js';
 import { clientMachine } from './client.js';
 import type { ClientState } from './clientStepper.js';
 

@@ -7,7 +7,7 @@ import {
   noBytes,
   refused,
   threw,
-} from '../../properties/testSupport/clientHarness.js';
+} from '../../properties/testSupport/harnesses/clientHarness.js';
 import { openRequestId } from '../client/clientRequests.js';
 
 describe('a command', () => {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { historyOf, type Row } from '../testSupport/history.fixture.js';
+import { historyOf, type Row } from '../testSupport/runs/history.fixture.js';
 import { checkKvHistory, type KvCheckOptions } from './kvHistory.js';
 
 function verdictOf(rows: readonly Row[], options: Partial<KvCheckOptions> = {}): string {

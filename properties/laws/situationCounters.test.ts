@@ -4,8 +4,8 @@ import type { ServerContext } from '../../machines/context.js';
 import type { Leadership } from '../../machines/leadership.js';
 import { Log } from '../../machines/log.js';
 import type { Installation } from '../../machines/snapshotInstallation.js';
-import { entriesAfter, logBase, snapshotAt } from '../testSupport/script.js';
-import { ScriptedDiskRun } from '../testSupport/scriptedDiskRun.js';
+import { entriesAfter, logBase, snapshotAt } from '../testSupport/charts/script.js';
+import { ScriptedDiskRun } from '../testSupport/runs/scriptedDiskRun.js';
 import { electionSituations, leadershipSituations, logSituations } from './situationCounters.js';
 
 /** Returns the counters that are not zero. */

@@ -17,15 +17,15 @@ import { TransitionCounter } from '../search/transitionCounter.js';
 import { shardCampaign } from '../shards/assertShardLaws.js';
 import { peerSchedules, playPeers, withBusyMoves } from '../testSupport/actorSearch/actorSearch.js';
 import { playClients } from '../testSupport/actorSearch/clientSearch.js';
-import { withFaultBursts } from '../testSupport/faultBursts.js';
-import { jobSchedules, withBadRecords } from '../testSupport/jobSchedules.js';
+import { commandFor, lawNames, laws, recipes } from '../testSupport/actorSearch/recipeSearch.js';
 import { denseKvSchedules, playDenseKv } from '../testSupport/kvSearch/kvSearch.js';
 import { withOutages } from '../testSupport/kvSearch/outages.js';
 import { withCatchUps } from '../testSupport/raftSearch/catchUps.js';
 import { deposedLeaders } from '../testSupport/raftSearch/deposedLeaders.js';
 import { savedEntries } from '../testSupport/raftSearch/savedEntries.js';
 import { playSessions } from '../testSupport/raftSearch/sessionSearch.js';
-import { commandFor, lawNames, laws, recipes } from '../testSupport/recipeSearch.js';
+import { withFaultBursts } from '../testSupport/runs/faultBursts.js';
+import { jobSchedules, withBadRecords } from '../testSupport/runs/jobSchedules.js';
 import { layerSearch } from './layerSearch.js';
 import { storeSpace } from './searchSpace.js';
 

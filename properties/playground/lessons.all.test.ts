@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { eventOfStep, lessons } from '../../ui/playground/lessons.js';
 import { roleIn, type ServerState } from '../../ui/playground/recording.js';
-import { record } from '../testSupport/scenarios.fixture.js';
+import { record } from '../testSupport/runs/scenarios.fixture.js';
 
 /** Formats a server as its role's initial, its term, and its log, with `|` at the commit index. */
 function summary(server: ServerState): string {

@@ -7,7 +7,7 @@ import { lessons } from '../../ui/playground/lessons.js';
 import { leaderAmong, type Recording } from '../../ui/playground/recording.js';
 import { tools } from '../../ui/playground/tools.js';
 import { play } from '../search/play.js';
-import { record, serversAt, use, useAll } from '../testSupport/scenarios.fixture.js';
+import { record, serversAt, use, useAll } from '../testSupport/runs/scenarios.fixture.js';
 import { recordFile } from './recordFile.js';
 import { challengeCase, lostWriteIn, shrinkCase } from './searchLostWrite.js';
 

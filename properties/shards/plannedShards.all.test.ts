@@ -19,7 +19,7 @@ import {
   shardLaws,
   shardView,
 } from '../mutants/shardSearch/runShardSchedule.js';
-import { planConvergence } from '../testSupport/planConvergence.js';
+import { planConvergence } from '../testSupport/runs/planConvergence.js';
 import { triesAll } from '../testSupport/sampling.js';
 
 const names = ['west', 'east', 'north'];

@@ -32,8 +32,8 @@
  * because the plan is replicated.
  */
 import type { ActorConnection } from '../replicated/changes/followChanges.js';
-import { replicate } from '../replicated/replicate.js';
 import type { ReplicatedLogic } from '../replicated/client/replicatedLogic.js';
+import { replicate } from '../replicated/replicate.js';
 import { type Job, job } from './job/job.js';
 import { type Board, board } from './job/jobQueue.js';
 

@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { clientLaws } from '../../properties/laws/clients/clientLaws.js';
 import { raftLaws } from '../../properties/laws/raft/raftLaws.js';
-import { load, stateMachine } from '../../properties/testSupport/busyRun.js';
+import { load, stateMachine } from '../../properties/testSupport/runs/busyRun.js';
 import type { Fault, FaultWindow } from '../faults/fault.js';
 import type { Law, Violation } from '../law.js';
 import type { Run, ServerView } from '../run.js';

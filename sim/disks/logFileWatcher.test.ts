@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import type { DiskFile } from '../../actors/store/disk.js';
 import { allLaws } from '../../properties/laws/allLaws.js';
-import { load, stateMachine } from '../../properties/testSupport/busyRun.js';
+import { load, stateMachine } from '../../properties/testSupport/runs/busyRun.js';
 import type { Law } from '../law.js';
 import { benign } from '../schedule.js';
 import { simulate } from '../simulation.js';

@@ -7,13 +7,16 @@ import { Log } from '../../machines/log.js';
 import { server as productionMachine, roleOf } from '../../machines/server.js';
 import { defaultSettings } from '../../machines/settings.js';
 import { createStepper } from '../../machines/stepper.js';
-import { type EventBuilder, eventHistories } from '../../properties/testSupport/eventHistories.js';
+import {
+  type EventBuilder,
+  eventHistories,
+} from '../../properties/testSupport/charts/eventHistories.js';
 import {
   appendEntries,
   entry,
   logOfTerms,
   requestVote,
-} from '../../properties/testSupport/script.js';
+} from '../../properties/testSupport/charts/script.js';
 import { bootstrappedState, type ExploredServer, lateMs, ServerStepper } from './exploredServer.js';
 
 const durable = {

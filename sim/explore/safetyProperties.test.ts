@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { ServerContext } from '../../machines/context.js';
 import { Log } from '../../machines/log.js';
-import { logOfTerms } from '../../properties/testSupport/script.js';
+import { logOfTerms } from '../../properties/testSupport/charts/script.js';
 import { type HistoryVariables, noHistory } from './history.js';
 import { type ClusterView, figureThreeInvariants } from './safetyProperties.js';
 

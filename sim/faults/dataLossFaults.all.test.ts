@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { clientLaws } from '../../properties/laws/clients/clientLaws.js';
 import { raftLaws } from '../../properties/laws/raft/raftLaws.js';
-import { load, stateMachine } from '../../properties/testSupport/busyRun.js';
+import { load, stateMachine } from '../../properties/testSupport/runs/busyRun.js';
 import type { Run, ServerView } from '../run.js';
 import { benign, type LoadItem, type Schedule } from '../schedule.js';
 import { Simulation } from '../simulation.js';

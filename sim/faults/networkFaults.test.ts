@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Message } from '../../machines/messages.js';
-import { networkFaultHarness } from '../../properties/testSupport/networkFaultHarness.js';
-import { appendEntries, vote } from '../../properties/testSupport/script.js';
+import { appendEntries, vote } from '../../properties/testSupport/charts/script.js';
+import { networkFaultHarness } from '../../properties/testSupport/harnesses/networkFaultHarness.js';
 import { Network } from '../network/network.js';
 import { VirtualClock } from '../time/virtualClock.js';
 import type { Fault } from './fault.js';

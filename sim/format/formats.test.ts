@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { schedules } from '../../properties/search/schedules.js';
-import { busySchedule, stateMachine } from '../../properties/testSupport/busyRun.js';
+import { busySchedule, stateMachine } from '../../properties/testSupport/runs/busyRun.js';
 import { record } from '../recording.js';
 import { simulate } from '../simulation.js';
 import { parseJsonLines } from './parseJson.js';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { load, play, windows } from '../../properties/testSupport/busyRun.js';
+import { load, play, windows } from '../../properties/testSupport/runs/busyRun.js';
 import { checkLinearizable } from '../linearizability/checkLinearizable.js';
 import type { Operation } from '../linearizability/operation.js';
 import { runningSum, type SumInput, sum } from '../linearizability/runningSum.js';

@@ -4,7 +4,7 @@ import type { TraceLine } from '../../actors/protocolTrace.js';
 import { mutantTopics } from '../../properties/mutants/allMutants.js';
 import type { Mutant } from '../../properties/mutants/mutant.js';
 import type { Case } from '../../properties/search/campaign.js';
-import { mutantSources } from '../mutantVerdict.js';
+import { mutantSources } from '../mutants/mutantVerdict.js';
 import { traceOf } from './simulatorTraces.js';
 import type { Specification } from './specification.js';
 import { describeRejection, type Rejection, validate } from './validate.js';

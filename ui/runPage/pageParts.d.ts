@@ -1,6 +1,6 @@
 /**
  * The script and the styles of the run page (`browser/`), as strings. This module has no source:
- * `tools/pageParts.ts` generates it for builds and tests.
+ * `tools/bundling/pageParts.ts` generates it for builds and tests.
  */
 
 /** The bundled script, escaped for a script element. */

@@ -7,7 +7,6 @@
  */
 
 import type { Observable } from 'rxjs';
-import { watchLimits } from '../../applying/watches.js';
 import { decodeReport } from '../../membersFormat.js';
 import { Subject } from '../../observing/rxjsImports.js';
 import type { MemberStatus } from '../../observing/status.js';
@@ -20,6 +19,7 @@ import { PeerErrorReporter } from '../peerErrorReporter.js';
 import { type ResponseCallback, transportResponses } from '../pendingRequests.js';
 import { formatAddress, ServerAddresses } from '../serverAddresses.js';
 import type { ForwardAnswer, ForwardRequest, TransportNotice } from '../transport.js';
+import { watchLimits } from '../watches.js';
 import { dial } from './nodeTcpDial.js';
 import {
   respondAsync,

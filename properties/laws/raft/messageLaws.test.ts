@@ -6,8 +6,8 @@ import type { Leadership } from '../../../machines/leadership.js';
 import type { AppendEntriesResponse, Message } from '../../../machines/messages.js';
 import { initialProgress } from '../../../machines/progress.js';
 import { afterChunkAccepted } from '../../../machines/snapshotInstallation.js';
-import { entry, logBase } from '../../testSupport/script.js';
-import { ScriptedDiskRun } from '../../testSupport/scriptedDiskRun.js';
+import { entry, logBase } from '../../testSupport/charts/script.js';
+import { ScriptedDiskRun } from '../../testSupport/runs/scriptedDiskRun.js';
 import {
   chunksInOrder,
   committedEntriesMatch,

@@ -2,8 +2,13 @@
 import { describe, expect, it } from 'vitest';
 import type { Leadership } from '../../../machines/leadership.js';
 import { defaultSettings } from '../../../machines/settings.js';
-import { appendEntries, appended, conflicted, timeoutNow } from '../../testSupport/script.js';
-import { ScriptedDiskRun } from '../../testSupport/scriptedDiskRun.js';
+import {
+  appendEntries,
+  appended,
+  conflicted,
+  timeoutNow,
+} from '../../testSupport/charts/script.js';
+import { ScriptedDiskRun } from '../../testSupport/runs/scriptedDiskRun.js';
 import { readsAreConfirmed } from './readsAreConfirmed.js';
 
 const leadership = { progress: {} } as unknown as Leadership;

@@ -22,7 +22,7 @@ import type { Run } from '../../../sim/run.js';
 import { linearizability } from '../../laws/clients/linearizability.js';
 import { moveLaws, type ShardView, statusView } from '../../laws/shards/moveLaws.js';
 import { perGroupLaws } from '../../laws/shards/perGroupLaws.js';
-import type { RestoredTwins } from '../../testSupport/restoredTwins.js';
+import type { RestoredTwins } from '../../testSupport/snapshots/restoredTwins.js';
 import { type Add, expiringSums, sumShardCount } from './expiringSums.js';
 import type { UnreliableLinks } from './unreliableLinks.js';
 

@@ -38,7 +38,6 @@ import { type PlayedSearch, playActors } from '../../actors/assertActorLaws.js';
 import type { Case } from '../../search/campaign.js';
 import { clusterFaults, draftTime } from '../../shards/clusterFaults.js';
 import { operatorLoad } from '../../shards/machineWorkload.js';
-import { SimulatedInterrupter } from '../simulatedInterrupter.js';
 import { actorLaws } from './actorLaws.js';
 import { hazardCommand, hazardCostsMs, withTightLimits } from './hazards.js';
 import {
@@ -50,6 +49,7 @@ import {
 } from './messagingMachines.js';
 import { PeerObserver } from './peerObserver.js';
 import { repairCommands, withResumes } from './repairs.js';
+import { SimulatedInterrupter } from './simulatedInterrupter.js';
 
 type Requests = readonly unknown[];
 type AnyShardable = Shardable<any, any, any, any>;

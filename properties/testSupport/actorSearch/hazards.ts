@@ -14,7 +14,7 @@ import { messageLimits } from '../../../services/replicated/state/outbox.js';
 import type { GroupsLaw } from '../../../sim/groups/groupsLaw.js';
 import type { Operation } from '../../../sim/run.js';
 import type { MachineRequest } from '../../shards/machineModel.js';
-import { burn } from '../simulatedInterrupter.js';
+import { burn } from './simulatedInterrupter.js';
 
 /**
  * The cost of a hazard's step, in ms. Servers are up to 1.4 times slower, so those in the middle

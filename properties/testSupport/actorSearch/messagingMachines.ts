@@ -17,8 +17,8 @@ import {
 } from '../../../services/replicated/replicate.js';
 import type { Interrupter } from '../../../services/replicated/sandbox/interrupter.js';
 import type { ActivityModel } from '../../actors/activitySimulator.js';
-import { burn } from '../simulatedInterrupter.js';
 import { hazardMachine as hazard } from './hazards.js';
+import { burn } from './simulatedInterrupter.js';
 
 export const peerKeys = ['a', 'b', 'c', 'd', 'e', 'f'] as const;
 

@@ -6,7 +6,6 @@ import { mapOf } from '../../../services/replicated/recipes/map.js';
 import { queueOf } from '../../../services/replicated/recipes/queueClient.js';
 import { every, runCron } from '../../../services/replicated/recipes/runCron.js';
 import { replicate } from '../../../services/replicated/replicate.js';
-import { recipes } from '../recipeSearch.js';
 import {
   type ClientScenario,
   check,
@@ -16,6 +15,7 @@ import {
   until,
   type World,
 } from './clientWorld.js';
+import { recipes } from './recipeSearch.js';
 
 const machines = replicate(recipes, { compareEveryMs: 200 });
 

@@ -8,7 +8,7 @@ import type {
   ClientEffect,
   ClientEvent,
 } from '../../../machines/client/clientContext.js';
-import type { Untimed } from '../script.js';
+import type { Untimed } from '../charts/script.js';
 import type { SharedTime } from './goldenServer.js';
 
 /** A client's call, or the response to one. */

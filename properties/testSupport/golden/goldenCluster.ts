@@ -1,13 +1,13 @@
 /** The cluster of a golden script: its servers, clients and message delivery. */
-import type { SnapshotContent } from '../../../actors/snapshots/snapshotFormat.js';
+import type { SnapshotContent } from '../../../actors/applying/snapshotContent.js';
 import type { clientMachine } from '../../../machines/client/client.js';
 import type { Call } from '../../../machines/client/clientContext.js';
 import { noSnapshot } from '../../../machines/context.js';
 import type { ServerId } from '../../../machines/entry.js';
 import type { server as serverMachine } from '../../../machines/server.js';
 import type { Settings } from '../../../machines/settings.js';
-import { configurationEntry, entry, members } from '../script.js';
-import type { ServerSetup } from '../serverHarness.js';
+import { configurationEntry, entry, members } from '../charts/script.js';
+import type { ServerSetup } from '../charts/serverHarness.js';
 import { type ClientPacket, GoldenClient, responseOf } from './goldenClient.js';
 import { GoldenNetwork, type MessageSelection, type Packet } from './goldenNetwork.js';
 import { GoldenServer, type ServerEnvironment, type SharedTime } from './goldenServer.js';

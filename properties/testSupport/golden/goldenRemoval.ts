@@ -31,7 +31,7 @@ import * as snapshots from '../../../machines/rules/snapshots.js';
 import { server } from '../../../machines/server.js';
 import { allMutants as mutants } from '../../mutants/allMutants.js';
 import { type GuardArguments, type Mutant, provide } from '../../mutants/mutant.js';
-import { type StateConfig, withoutOnePart } from '../chartMutants.js';
+import { type StateConfig, withoutOnePart } from '../charts/chartMutants.js';
 import type { GoldenMachines } from './goldenCluster.js';
 
 type ConditionMutant = Pick<Mutant, 'machine' | 'part'>;

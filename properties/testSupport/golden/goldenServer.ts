@@ -2,9 +2,9 @@
  * A server in a golden script: its statechart, with a disk and a network that the script drives.
  */
 import { Applier } from '../../../actors/applying/applier.js';
+import type { SnapshotContent } from '../../../actors/applying/snapshotContent.js';
 import { notDone, type SettleCallback } from '../../../actors/outcome.js';
 import { PendingProposals } from '../../../actors/pending/pendingProposals.js';
-import type { SnapshotContent } from '../../../actors/snapshots/snapshotFormat.js';
 import { serversOf } from '../../../machines/configuration.js';
 import type { ServerEvent, Snapshot } from '../../../machines/context.js';
 import type { Effect, Persist, Send, SendChunk, StoreChunk } from '../../../machines/effects.js';
@@ -13,9 +13,9 @@ import { type Log, type LogBase, logStart } from '../../../machines/log.js';
 import type { Message } from '../../../machines/messages.js';
 import { changeRejectionReason } from '../../../machines/rules/membership.js';
 import type { server as serverMachine } from '../../../machines/server.js';
+import { members, type Untimed } from '../charts/script.js';
+import { ServerHarness, type ServerSetup } from '../charts/serverHarness.js';
 import { ManualClock } from '../manualClock.js';
-import { members, type Untimed } from '../script.js';
-import { ServerHarness, type ServerSetup } from '../serverHarness.js';
 import {
   describeChanges,
   describeMessage,

@@ -6,7 +6,7 @@ import type { Configuration } from '../../../machines/configuration.js';
 import type { ServerId } from '../../../machines/entry.js';
 import type { LogBase } from '../../../machines/log.js';
 import type { Message } from '../../../machines/messages.js';
-import type { ServerHarness } from '../serverHarness.js';
+import type { ServerHarness } from '../charts/serverHarness.js';
 
 /** The part of a server's state that a trace shows. */
 export interface ServerView {

@@ -16,7 +16,7 @@ import { KvWorkload, type KvWorkloadOptions } from '../../kv/kvWorkload.js';
 import { kvSimulation } from '../../kv/playKv.js';
 import { pickGroup } from '../../shards/clusterFaults.js';
 import { hasPermanentFault } from '../../shards/groupSituations.js';
-import { withFaultBursts } from '../faultBursts.js';
+import { withFaultBursts } from '../runs/faultBursts.js';
 import {
   contendedWatch,
   disturbedBackup,

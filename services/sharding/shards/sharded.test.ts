@@ -2,8 +2,8 @@
 import { describe, expect, it } from 'vitest';
 import { toBytesStateMachine } from '../../../actors/applying/bytesStateMachine.js';
 import { jsonCodec } from '../../../actors/applying/stateMachine.js';
-import { Watches } from '../../../actors/applying/watches.js';
 import { systemClock } from '../../../actors/time/clock.js';
+import { Watches } from '../../../actors/transport/watches.js';
 import type { Shardable, ShardObjection, ShardPiece } from '../shardable/shardable.js';
 import type { Shards } from '../shardable/shardRanges.js';
 import type { ShardOrder } from './controlCommands.js';

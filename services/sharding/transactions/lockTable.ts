@@ -1,6 +1,6 @@
 /** Holds one group's transaction locks, and validates and runs the commands of a transaction. */
 import type { AppliedEntry } from '../../../actors/applying/stateMachine.js';
-import { ShortLivedMap } from '../../../actors/pending/shortLivedMap.js';
+import { ShortLivedMap } from '../../../actors/shortLivedMap.js';
 import type { ShardObjection } from '../shardable/shardable.js';
 import type { CommandResult, ParticipantResult } from './transactionCommand.js';
 

@@ -15,7 +15,7 @@
  * - `properties/playground` is the worker. It adds the invariants, the mutants and the search.
  * - `session.ts` holds the page's state, and `player.ts` its cursor. The components only read them.
  * - `ui/components` has the drawings that all pages share.
- * - `tools/playgroundPage.ts` bundles page and worker into one HTML file.
+ * - `tools/bundling/playgroundPage.ts` bundles page and worker into one HTML file.
  *
  * Invariants:
  * - Recording does not affect a run: its digest equals that of `raftchart replay`.

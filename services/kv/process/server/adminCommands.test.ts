@@ -8,8 +8,8 @@ import { memoryStore } from '../../../../actors/store/memoryStore.js';
 import { memoryNetwork } from '../../../../actors/transport/memoryTransport.js';
 import { proposal } from '../../../../machines/entry.js';
 import { defaultSettings } from '../../../../machines/settings.js';
+import { WatchedStore } from '../../../../properties/testSupport/harnesses/watchedStore.js';
 import { ManualClock } from '../../../../properties/testSupport/manualClock.js';
-import { WatchedStore } from '../../../../properties/testSupport/watchedStore.js';
 import { kvStateMachine } from '../../store/kvStore.js';
 import { AdminCommands } from './adminCommands.js';
 

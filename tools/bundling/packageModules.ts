@@ -1,0 +1,179 @@
+/**
+ * Bundles the compiled modules into the JavaScript files of the package.
+ *
+ * Node spends most of a start on finding, reading and linking modules, so the package has a few
+ * shared chunks instead. All entry points are bundled together, so no module exists twice, and the
+ * command line shares its classes and state with a user's module that imports the library. Nothing
+ * is minified: a stack trace names the functions, and a `#region` comment names each source file.
+ * Code that no entry point reaches, such as the lab scenarios, stays out of the package.
+ */
+import { readFileSync } from 'node:fs';
+import path from 'node:path';
+import { type ChunkingContext, type Plugin, rolldown } from 'rolldown';
+import { builtInApps } from '../../services/mapReduce/tasks/nodeLoadApp.js';
+
+/** Development dependencies that ship inside a chunk. Installed, they are ten times as large. */
+const bundledPackages = ['get-tsconfig', 'resolve-pkg-maps'];
+
+const xstateCheck = 'services/loading/checkXstateExports.js';
+
+/** Modules that the package starts or loads by path, besides the entry points of `exports`. */
+const programs = [
+  'cli/main.js',
+  xstateCheck,
+  // The check must not share a chunk with code that uses XState.
+  'actors/xstateVersion.js',
+  'services/mapReduce/node/nodeTaskProgram.js',
+  ...builtInApps.map((app) => `services/mapReduce/apps/${app}.js`),
+];
+
+/** Returns the text of each file, by its path in `dist`. `modules` holds the compiler's output. */
+export async function packageModules(modules: string): Promise<ReadonlyMap<string, string>> {
+  const entries = [...exportedModules(path.dirname(modules)), ...programs];
+  const build = await rolldown({
+    cwd: modules,
+    input: Object.fromEntries(entries.map((name) => [name.replace(/\.js$/u, ''), `./${name}`])),
+    platform: 'neutral',
+    preserveEntrySignatures: 'allow-extension',
+    tsconfig: false,
+    external: (name) =>
+      !name.startsWith('.') && !path.isAbsolute(name) && !bundledPackages.includes(name),
+    plugins: [keepLocations(modules), checkXstateFirst()],
+    checks: { pluginTimings: false },
+    onLog(level, log, handle) {
+      handle(level === 'warn' ? 'error' : level, log);
+    },
+  });
+  try {
+    const { output } = await build.generate({
+      format: 'esm',
+      chunkFileNames: 'chunks/[name].js',
+      banner: ({ moduleIds }) => licensesOf(path.dirname(modules), moduleIds),
+      minifyInternalExports: false,
+      codeSplitting: {
+        includeDependenciesRecursively: false,
+        groups: [{ name: libraryChunkNamer(modules, entries) }],
+      },
+    });
+    return new Map(
+      output.flatMap((file) => (file.type === 'chunk' ? [[file.fileName, file.code]] : [])),
+    );
+  } finally {
+    await build.close();
+  }
+}
+
+/**
+ * Modules that must load no more of the main entry point's modules than they need. The client is
+ * among them because an application's bundler can only drop whole chunks.
+ */
+const smallEntries = {
+  cli: 'cli/main.js',
+  task: 'services/mapReduce/node/nodeTaskProgram.js',
+  web: 'exports/web.js',
+  machines: 'exports/machines.js',
+  client: 'actors/client/createClient.js',
+};
+
+/**
+ * Returns a function that names the chunk of each module of the main entry point. Left alone, the
+ * bundler would make a chunk for each combination of importers, about sixty. This function only
+ * distinguishes the small entry points, and the commands that need no XState, such as `status`.
+ * A module's imports have at least its own importers, so the chunks form no cycle.
+ */
+function libraryChunkNamer(modules: string, entries: readonly string[]) {
+  let names: ReadonlyMap<string, string> | undefined;
+  const assignNames = (context: ChunkingContext): ReadonlyMap<string, string> => {
+    const closureOf = (roots: readonly string[], followsDynamicImports = false) => {
+      const closure = new Set(roots.map((name) => path.resolve(modules, name)));
+      for (const id of closure) {
+        const { importedIds = [], dynamicallyImportedIds = [] } = context.getModuleInfo(id) ?? {};
+        for (const imported of importedIds) closure.add(imported);
+        if (followsDynamicImports) for (const lazy of dynamicallyImportedIds) closure.add(lazy);
+      }
+      return closure;
+    };
+    const lightCommands = [...closureOf([smallEntries.cli], true)]
+      .flatMap((id) => context.getModuleInfo(id)?.dynamicallyImportedIds ?? [])
+      .filter((id) => path.isAbsolute(id) && !closureOf([id]).has('xstate'));
+    const users = [
+      ...Object.entries(smallEntries).map(([name, entry]) => [name, closureOf([entry])] as const),
+      ['commands', closureOf(lightCommands)] as const,
+    ];
+    const entryIds = new Set(entries.map((name) => path.resolve(modules, name)));
+    const nameOf = (id: string) =>
+      ['library', ...users.flatMap(([name, closure]) => (closure.has(id) ? name : []))].join('-');
+    const ids = [...closureOf(['index.js'])].filter((id) => !entryIds.has(id));
+    return new Map(ids.map((id) => [id, nameOf(id)]));
+  };
+  return (id: string, context: ChunkingContext): string | undefined =>
+    (names ??= assignNames(context)).get(id);
+}
+
+/** Returns a comment with the license of each bundled package that a chunk contains. */
+function licensesOf(project: string, moduleIds: readonly string[]): string {
+  const textOf = (name: string) =>
+    readFileSync(path.join(project, 'node_modules', name, 'LICENSE'), 'utf8');
+  return bundledPackages
+    .filter((name) => moduleIds.some((id) => id.split(path.sep).includes(name)))
+    .map((name) => `/*! ${name}\n${textOf(name)}*/`)
+    .join('\n');
+}
+
+/** Returns the modules that `exports` in package.json names, as paths in `dist`. */
+export function exportedModules(project: string): string[] {
+  const { exports } = JSON.parse(readFileSync(path.join(project, 'package.json'), 'utf8')) as {
+    readonly exports: Readonly<Record<string, string | { readonly default: string }>>;
+  };
+  return Object.values(exports).flatMap((entry) =>
+    typeof entry === 'string' ? [] : path.posix.relative('dist', entry.default),
+  );
+}
+
+/**
+ * Keeps paths valid when a module moves into a chunk. `import.meta.url` stays the module's own
+ * location, and a CommonJS file stays a file of its own, so that it is still loaded on demand.
+ */
+function keepLocations(modules: string): Plugin {
+  const nameOf = (file: string) => path.relative(modules, file).replaceAll(path.sep, '/');
+  return {
+    name: 'keep-locations',
+    resolveId: {
+      filter: { id: /\.cjs$/u },
+      handler: (name, importer) => ({
+        id: `package-file:${nameOf(path.resolve(importer!, '..', name))}`,
+        external: true,
+      }),
+    },
+    transform: {
+      filter: { code: 'import.meta.url' },
+      handler: (code, file) =>
+        code.replaceAll(
+          'import.meta.url',
+          `new URL("package-file:${nameOf(file)}", import.meta.url).href`,
+        ),
+    },
+    renderChunk: (code, { fileName }) =>
+      code.replaceAll('package-file:', '../'.repeat(fileName.split('/').length - 1) || './'),
+  };
+}
+
+/**
+ * Makes each chunk run `xstateCheck` before it uses XState. Node rejects the import of a missing
+ * name before any code runs, so named imports become reads of the namespace.
+ */
+function checkXstateFirst(): Plugin {
+  return {
+    name: 'check-xstate-first',
+    renderChunk: (code, { fileName }) =>
+      code.replace(/^import \{ (.*) \} from "xstate";$/mu, (_, names: string) => {
+        const root = '../'.repeat(fileName.split('/').length - 1) || './';
+        const constants = names.split(', ').map((specifier) => {
+          const [name, local = name] = specifier.split(' as ');
+          return `const ${local} = xstateExports.${name};`;
+        });
+        const imports = `import "${root}${xstateCheck}";\nimport * as xstateExports from "xstate";`;
+        return [imports, ...constants].join('\n');
+      }),
+  };
+}

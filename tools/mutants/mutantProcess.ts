@@ -1,0 +1,42 @@
+/**
+ * The child process that searches for one mutant's bug. It receives a request, loads the mutated
+ * code, and responds with its findings. It must not import the Raft code until it has registered
+ * the module loader that substitutes the mutated files.
+ */
+import { register } from 'node:module';
+import process from 'node:process';
+import type { MutantSearchOptions } from '../../properties/mutants/mutantSearch.js';
+
+export interface MutantSearchRequest {
+  readonly id: string;
+  /** The mutated contents of built files, by URL. */
+  readonly sources: Readonly<Record<string, string>>;
+  readonly search: Omit<MutantSearchOptions, 'nowMs'>;
+}
+
+async function handleRequest({ id, sources, search }: MutantSearchRequest) {
+  register('../../properties/mutants/nodeMutantLoad.js', import.meta.url, { data: sources });
+  const { allMutants } = await import('../../properties/mutants/allMutants.js');
+  const { searchMutant } = await import('../../properties/mutants/mutantSearch.js');
+  const mutant = allMutants.find((candidate) => candidate.id === id);
+  if (mutant === undefined) throw new Error(`there is no mutant ${id}`);
+  return searchMutant(mutant, { ...search, nowMs: cpuTimeMs });
+}
+
+/** Returns this process's CPU time in ms. Unlike wall time, it does not depend on other load. */
+function cpuTimeMs(): number {
+  const { user, system } = process.cpuUsage();
+  return (user + system) / 1_000;
+}
+
+// Exit if the parent process has ended or disconnected.
+process.once('disconnect', () => process.exit());
+process.once('message', (request: MutantSearchRequest) => {
+  handleRequest(request).then(
+    (result) => process.send!(result, () => process.disconnect()),
+    (error: Error) => {
+      process.stderr.write(`${request.id}: ${error.stack ?? error.message}\n`);
+      process.exit(1);
+    },
+  );
+});

@@ -1,0 +1,184 @@
+/**
+ * The names that most programs need, in the order in which the API reference shows them. The
+ * reference marks every other export as advanced, and the guides import only names of this table.
+ */
+
+import { defaultSettings } from '../../machines/settings.js';
+
+/** A name whose doc comment has an example, with the names that stand below it. */
+export interface Topic {
+  readonly name: string;
+  /** Interfaces that are shown as tables of options. */
+  readonly options?: readonly string[];
+  /** Related types, and further values that the example uses. */
+  readonly related?: readonly string[];
+}
+
+export interface EntryTopics {
+  readonly runsIn: 'anywhere' | 'Node';
+  /** The page that teaches the entry point, relative to `docs`. */
+  readonly guide: string;
+  readonly topics: readonly Topic[];
+}
+
+/** Builds a topic from lists of names that are separated by spaces. */
+function topic(name: string, options = '', related = ''): Topic {
+  const words = (text: string) => text.split(' ').filter((word) => word !== '');
+  return { name, options: words(options), related: words(related) };
+}
+
+export const commonNames: Readonly<Record<string, EntryTopics>> = {
+  raftchart: {
+    runsIn: 'anywhere',
+    guide: '2-guides/actors/replicate.md',
+    topics: [
+      topic(
+        'replicate',
+        'ReplicateOptions HistoryOptions ExecuteOptions ListOptions',
+        'Replicated ReplicatedLogic',
+      ),
+      topic('activity', 'ActivityOptions RetryOptions', 'ActivityCall'),
+      topic('sendToInstance', 'MessageOptions', 'UndeliveredEvent'),
+      topic('now', '', 'random'),
+      topic('replicateStrict', '', 'typedSendToInstance'),
+      topic('actorAdmin', '', 'ActorAdmin'),
+      topic('createCluster', 'ClusterOptions', 'Cluster'),
+      topic('fromReducer', 'Reducer', 'StateMachine'),
+      topic(
+        'createServer',
+        'ServerOptions FoundOptions Settings CallOptions ReadOptions',
+        'bootstrapServer Server',
+      ),
+      topic('joinServer', 'JoinOptions'),
+      topic('createClient', 'ClientOptions', 'Client'),
+      topic('RaftError', '', 'RaftErrorCode'),
+      topic('restoreServer', 'RestoreServerOptions', 'backup'),
+      topic(
+        'sharded',
+        'ShardedOptions ShardReducer ShardedClientOptions',
+        'fromShardReducer moveShards ShardedClient Shardable',
+      ),
+      topic('memoryNetwork', '', 'memoryStore'),
+      topic('walStore', 'WalStoreOptions', 'Disk Release LogStore Transport'),
+    ],
+  },
+  'raftchart/node': {
+    runsIn: 'Node',
+    guide: '2-guides/actors/deploy.md',
+    topics: [
+      topic('devServer', 'DevServerOptions'),
+      topic('serveMachines', 'ServeMachinesOptions', 'MachineServer'),
+      topic('connect', 'ConnectOptions', 'MachinesClient'),
+      topic('startWorker', 'ActivityWorkerOptions', 'ActivityWorker'),
+      topic('directoryStore'),
+      topic('tcpTransport', 'TcpOptions TlsOptions', 'tlsFiles'),
+      topic('tcpClientPort', 'TcpClientOptions'),
+      topic('createMonitoringHandler', 'MonitoringOptions LiveViewOptions', 'MonitoringHandler'),
+      topic('logEvents', 'LogOptions', 'publishEvents'),
+      topic('backupToFile', 'BackupFileOptions'),
+    ],
+  },
+  'raftchart/kv': {
+    runsIn: 'Node',
+    guide: '2-guides/store/redis.md',
+    topics: [
+      topic('kvServer', 'KvServerOptions', 'foundKvServer aclFile KvServer'),
+      topic('Clerk', '', 'kvStateMachine bytesCodec'),
+    ],
+  },
+  'raftchart/web': {
+    runsIn: 'anywhere',
+    guide: '2-guides/actors/web.md',
+    topics: [
+      topic('createWebHandler', 'WebHandlerOptions WebLimits', 'WebHandler'),
+      topic('createWebClient', 'WebClientOptions', 'WebClient WebLogic'),
+    ],
+  },
+  'raftchart/machines': {
+    runsIn: 'anywhere',
+    guide: 'internals/architecture.md',
+    topics: [topic('leaderModel')],
+  },
+  'raftchart/recipes': {
+    runsIn: 'anywhere',
+    guide: '2-guides/actors/recipes.md',
+    topics: [
+      topic('acquire', 'AcquireOptions', 'lock tryAcquire Grant'),
+      topic('semaphore'),
+      topic('lead', '', 'election'),
+      topic('runCron', 'RunCronOptions', 'cron every'),
+      topic('queueOf', 'TakeOptions', 'queue ReplicatedQueue'),
+      topic('mapOf', '', 'map ReplicatedMap'),
+      topic('counterOf', '', 'counter'),
+      topic('shardsOf', '', 'shards ownerOf ShardController'),
+    ],
+  },
+  'raftchart/sim': {
+    runsIn: 'anywhere',
+    guide: '2-guides/testing/simulator-api.md',
+    topics: [
+      topic('simulate', 'SimulationOptions Schedule', 'Law'),
+      topic('Simulation'),
+      topic('film', '', 'toHtml'),
+      topic('checkLinearizable', '', 'reducerModel Operation'),
+      topic('explore', 'ExploreOptions'),
+      topic('simulateGroups', 'SimulatedGroupsOptions'),
+    ],
+  },
+  'raftchart/properties': {
+    runsIn: 'anywhere',
+    guide: '2-guides/testing/simulator-api.md',
+    topics: [
+      topic('assertLaws', 'Search', 'allLaws'),
+      topic('raftLaws'),
+      topic('assertActorLaws', 'ActorSearch ActivityModel'),
+      topic('assertProtocol', 'ProtocolSearch NodeDefinition'),
+      topic('assertRaft', 'RaftTestOptions RaftHost RaftPeer'),
+      topic('assertShardLaws', 'ShardSearch'),
+    ],
+  },
+  'raftchart/testing': {
+    runsIn: 'anywhere',
+    guide: '2-guides/testing/model-based-testing.md',
+    topics: [
+      topic('testPaths', 'TestPathsOptions', 'coverageText Sut Coverage'),
+      topic('paths'),
+      topic('propertyTest', 'PropertyTestOptions'),
+      topic('testEvents', 'TestEventsOptions'),
+      topic('checkChart', 'CheckChartOptions'),
+      topic('createTestModel'),
+      topic('createTestCluster', 'TestClusterOptions', 'TestCluster'),
+      topic('loseRpcs', '', 'duplicateRpcs'),
+      topic('logStoreContract', '', 'LogStoreUnderTest'),
+      topic('diskContract', '', 'DiskUnderTest'),
+      topic('transportContract', '', 'TransportPair'),
+    ],
+  },
+  'raftchart/diagram': {
+    runsIn: 'anywhere',
+    guide: '2-guides/testing/diagrams.md',
+    topics: [
+      topic('chartOf', 'ChartOptions', 'toMermaid'),
+      topic('toSvg', 'PictureOptions', 'toHtml withActive'),
+      topic('diffCharts'),
+    ],
+  },
+  'raftchart/mapreduce': {
+    runsIn: 'anywhere',
+    guide: '2-guides/mapreduce.md',
+    topics: [topic('MapReduceApp', '', 'ContentsApp LinesApp')],
+  },
+  'raftchart/mapreduce/node': {
+    runsIn: 'Node',
+    guide: '2-guides/mapreduce.md',
+    topics: [topic('runMapReduce', 'MapReduceOptions', 'MapReduceResult')],
+  },
+};
+
+/** The defaults of the options whose doc comments do not state them, by interface. */
+export const defaultValues: Readonly<Record<string, object>> = { Settings: defaultSettings };
+
+/** Returns all names of a topic. */
+export function namesOf({ name, options = [], related = [] }: Topic): readonly string[] {
+  return [name, ...options, ...related];
+}

@@ -1,0 +1,111 @@
+/** One of the searches of `npm run search`: plays its runs, counts them, and saves its failures. */
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { violationLines } from '../../cli/simulator/simulationReport.js';
+import { undecidedLawName } from '../../properties/laws/clients/linearizability.js';
+import type {
+  ListedSearch,
+  ScheduleSearch,
+  SeedSearch,
+} from '../../properties/mutants/allSearches.js';
+import type { Case } from '../../properties/search/campaign.js';
+import { GuidedCases, situationFeatures } from '../../properties/search/guidedCases.js';
+import { minimize } from '../../properties/search/minimize.js';
+import { scheduleText } from '../../sim/format/scheduleFormat.js';
+import type { Violation } from '../../sim/law.js';
+import type { Run } from '../../sim/run.js';
+
+export interface RunningSearchOptions {
+  readonly name: string;
+  readonly listed: ListedSearch;
+  readonly seed: number;
+  readonly shrinkRunsMax: number;
+}
+
+export class RunningSearch {
+  readonly name: string;
+  readonly share: number;
+  readonly counts = { runs: 0, faults: 0, operations: 0, failures: 0, undecided: 0 };
+  readonly sometimes: Record<string, number> = {};
+  /** The processor time of the runs, in ms. The caller adds to it. */
+  usedMs = 0;
+  readonly #options: RunningSearchOptions;
+  readonly #search: ScheduleSearch | SeedSearch;
+  readonly #cases: GuidedCases<unknown> | undefined;
+
+  constructor(options: RunningSearchOptions) {
+    const search = options.listed.create();
+    this.name = options.name;
+    this.share = options.listed.share;
+    this.#options = options;
+    this.#search = search;
+    this.#cases =
+      typeof search === 'function' ? undefined : new GuidedCases(search.schedules, options.seed);
+  }
+
+  /** Plays the next run, and reports it if it fails. */
+  async playNext(): Promise<void> {
+    const [search, { seed }] = [this.#search, this.#options];
+    this.counts.runs++;
+    if (typeof search === 'function') {
+      const runSeed = seed + this.counts.runs - 1;
+      const failure = await search(runSeed).catch(String);
+      if (failure === undefined) return;
+      this.counts.failures++;
+      console.log(`${this.name}: ${failure}\nThe first run of this command replays it:`);
+      return console.log(`  npm run search -- --only ${this.name} --seed ${runSeed}`);
+    }
+    const testCase = this.#cases!.next();
+    const { violations, faults, sometimes, history, events } = playCatching(search, testCase);
+    for (const { fired } of Object.values(faults)) this.counts.faults += fired;
+    this.counts.operations += this.name === 'store' ? events : history.length;
+    for (const [situation, count] of Object.entries(sometimes))
+      this.sometimes[situation] = (this.sometimes[situation] ?? 0) + count;
+    if (violations[0]?.law === undecidedLawName) this.counts.undecided++;
+    if (violations.length > 0) return this.#saveFailure(search, testCase, violations[0]!);
+    this.#cases!.record(testCase, [
+      ...situationFeatures(sometimes),
+      ...(search.features?.() ?? []),
+    ]);
+  }
+
+  /** Plays a saved case. Returns whether all invariants held. */
+  replay(text: string): boolean {
+    if (typeof this.#search === 'function') throw new RangeError(`${this.name} has no saved cases`);
+    const { seed, ...schedule } = { deviations: [], ...JSON.parse(text) };
+    const [violation] = playCatching(this.#search, { schedule, seed }).violations;
+    console.log(violation ? violationLines(violation).join('\n') : 'All invariants held.');
+    return violation === undefined;
+  }
+
+  #saveFailure(search: ScheduleSearch, { schedule, seed }: Case<unknown>, found: Violation): void {
+    this.counts.failures++;
+    const findViolation = (candidate: typeof schedule) =>
+      playCatching(search, { schedule: candidate, seed }).violations.find(
+        ({ law }) => law === found.law,
+      );
+    console.log(`${this.name}: ${violationLines(found).join('\n')}`);
+    const smallest = minimize(schedule, findViolation, this.#options.shrinkRunsMax);
+    // Tests replay the files of these folders.
+    const folder = join('properties', 'counterexamples', this.name === 'raft' ? '' : this.name);
+    const law = found.law.toLowerCase().replaceAll(/[^a-z]+/gu, '-');
+    const file = join(folder, `${law}-${this.#options.seed}-${this.counts.runs}.json`);
+    mkdirSync(folder, { recursive: true });
+    writeFileSync(file, scheduleText({ schedule: smallest, seed }));
+    console.log(
+      `To replay the shrunk schedule:\n  npm run search -- --only ${this.name} --replay ${file}`,
+    );
+  }
+}
+
+function playCatching(search: ScheduleSearch, testCase: Case<unknown>): Run {
+  try {
+    return search.play(testCase);
+  } catch (error) {
+    const at = testCase.schedule.forMs + (testCase.schedule.quietMs ?? 0);
+    const law = { law: 'Whole Runs', sentence: 'A run finishes without throwing.' };
+    const violations = [{ ...law, detail: String((error as Error).stack), at, server: 'the run' }];
+    const counts = { virtualMs: at, events: 0, faults: {}, sometimes: {} };
+    return { ok: false, digest: '', violations, history: [], detected: [], ...counts };
+  }
+}
