@@ -1,12 +1,9 @@
 import { expect, it, onTestFinished } from 'vitest';
 import { createMachine } from 'xstate';
-import {
-  bootstrapServer,
-  createServer,
-  memoryNetwork,
-  memoryStore,
-  replicate,
-} from '../../index.js';
+import { bootstrapServer, createServer } from '../../actors/server.js';
+import { memoryStore } from '../../actors/store/memoryStore.js';
+import { memoryNetwork } from '../../actors/transport/memoryTransport.js';
+import { replicate } from './replicate.js';
 
 it.each([
   { peerLevel: 6, runsOnce: true },

@@ -24,9 +24,9 @@ const terminationTimeoutMs = 60_000;
 
 /** The watchdog is source text, so that it survives an application's bundler. */
 const watchdogProgram = `
-const cells = require('node:worker_threads').workerData;
-const { readFileSync } = require('node:fs');
-const { Session } = require('node:inspector');
+const cells = process.getBuiltinModule('node:worker_threads').workerData;
+const { readFileSync } = process.getBuiltinModule('node:fs');
+const { Session } = process.getBuiltinModule('node:inspector');
 function sample() {
   const atMs = performance.now();
   try {
