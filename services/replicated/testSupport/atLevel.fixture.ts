@@ -9,6 +9,7 @@ export function atLevel<R extends Replicated<any>>(level: number, machines: R): 
       return {
         ...boundMembers(inner),
         elected: () => inner.elected!(level),
+        lookAhead: (log: any) => inner.lookAhead!({ ...log, lowestKnownLevel: () => level }),
         lead: (context: any) => inner.lead!({ ...context, level: () => level }),
       };
     },
