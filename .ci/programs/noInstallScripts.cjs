@@ -1,6 +1,6 @@
 /** Fails if an installed package has an install script. */
 const { readdirSync, readFileSync, existsSync } = require('node:fs');
-const packages = readdirSync('node_modules', { recursive: true }).filter(
+const packages = readdirSync('node_modules', { recursive: true, encoding: 'utf8' }).filter(
   (name) => name.endsWith('package.json') && existsSync(`node_modules/${name}`),
 );
 for (const name of packages) {

@@ -21,7 +21,7 @@ export function layoutOf(chart: Chart): Promise<Drawing> {
  * @example
  * ```ts
  * import { writeFileSync } from 'node:fs';
- * import { chartOf, toHtml, toSvg, withActive } from 'raftchart/diagram';
+ * import { chartOf, toHtml, toSvg, withActive, withCoverage } from 'raftchart/diagram';
  * import { createMachine } from 'xstate';
  *
  * const order = createMachine({
@@ -29,7 +29,8 @@ export function layoutOf(chart: Chart): Promise<Drawing> {
  *   states: { open: { on: { pay: 'paid' } }, paid: {} },
  * });
  * writeFileSync('order.svg', await toSvg(withActive(chartOf(order), ['paid'])));
- * writeFileSync('order.html', await toHtml(chartOf(order)));
+ * const counted = withCoverage(chartOf(order), { 'open: pay line 1': 3 });
+ * writeFileSync('order.html', await toHtml(counted));
  * ```
  */
 export async function toSvg(chart: Chart, options: PictureOptions = {}): Promise<string> {

@@ -75,7 +75,10 @@ function kvSearch(groups: number): ScheduleSearch {
 
 function actorSearch(): ScheduleSearch {
   const dense = withBusyMoves(peerSchedules({ isDense: true }));
-  return { schedules: withFaultBursts(dense), play: playPeers };
+  const withWorkers = fc
+    .tuple(withFaultBursts(dense), fc.constantFrom(0, 0, 2))
+    .map(([schedule, workers]) => ({ ...schedule, workers }));
+  return { schedules: withWorkers, play: playPeers };
 }
 
 function shardSearch(): ScheduleSearch {

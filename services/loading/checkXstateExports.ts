@@ -1,6 +1,7 @@
 /**
  * Throws when it is imported beside an XState that lacks the API of version 5. The build makes each
- * file of the package import this one before it uses XState: see `tools/bundling/packageModules.ts`.
+ * file of the package import this one before it uses XState: see
+ * `tools/bundling/packageModules.ts`.
  */
 import * as xstate from 'xstate';
 import { UnsupportedXstate } from '../../actors/xstateVersion.js';

@@ -2,11 +2,13 @@
  * Runs every command of the README and the manual, page by page, in real shells and against real
  * clusters on the documented ports.
  */
+import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { mainPath } from '../../cli/testSupport/commandRun.fixture.js';
 import { eventually } from '../../properties/testSupport/eventually.js';
 import { needs } from '../../properties/testSupport/programs.js';
 import { triesAll } from '../../properties/testSupport/sampling.js';
@@ -65,19 +67,25 @@ function isFree(port: number): Promise<boolean> {
   });
 }
 
-describe('commands that take minutes', () => {
+describe('commands that are checked only', () => {
   const { scripts } = JSON.parse(readFileSync(`${root}package.json`, 'utf8')) as {
     readonly scripts: Readonly<Record<string, string>>;
   };
   const slowBlocks = blocks.filter(({ checkedOnly }) => checkedOnly !== undefined);
+  const lines = slowBlocks.flatMap(({ text }) => commandsOf(text));
+  const usesNpx = (line: string) => line.startsWith('npx ');
 
-  it.each(slowBlocks.flatMap(({ text }) => commandsOf(text)))(
-    '%s: the npm script exists',
-    (line) => {
-      const [, name] = /^(?:\w+=\S+ )*npm (?:run )?(\S+)(?: -- .+)?$/u.exec(line)!;
-      expect(Object.keys(scripts)).toContain(name);
-    },
-  );
+  it.each(lines.filter(usesNpx))('%s: the command has these flags', (line) => {
+    const [command, ...words] = line.split(' raftchart ')[1]!.split(' ');
+    const help = String(execFileSync(process.execPath, [mainPath, command!, '--help']));
+    for (const text of [`raftchart ${command}`, ...words.filter((word) => word.startsWith('--'))])
+      expect(help).toContain(text);
+  });
+
+  it.each(lines.filter((line) => !usesNpx(line)))('%s: the npm script exists', (line) => {
+    const [, name] = /^(?:\w+=\S+ )*npm (?:run )?(\S+)(?: -- .+)?$/u.exec(line)!;
+    expect(Object.keys(scripts)).toContain(name);
+  });
 });
 
 const runnableBlocks = blocks.filter(({ checkedOnly }) => checkedOnly === undefined);

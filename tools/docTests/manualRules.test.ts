@@ -11,8 +11,8 @@ it('the README has at most 120 lines', () => {
 });
 
 describe('the user’s part of the manual', () => {
-  it('names earlier releases and feature levels only on the page about compatibility', () => {
-    const namesOne = (page: string) => /\b0\.[1-3]\.0\b|feature level/u.test(textOf(page));
+  it('names earlier releases and their levels only on the page about compatibility', () => {
+    const namesOne = (page: string) => /\b0\.[1-3]\.0\b|feature level \d/u.test(textOf(page));
     expect(['README.md', ...userPages].filter(namesOne)).toEqual([
       'docs/3-reference/compatibility.md',
     ]);

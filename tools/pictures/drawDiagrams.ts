@@ -1,7 +1,7 @@
 /**
  * Draws the project's statecharts into `docs/diagrams`, and writes their layouts to
- * `diagram/drawing/ownLayouts.ts`. Run `node .build/tools/pictures/drawDiagrams.js` in the project folder. A
- * test fails if the committed files are out of date.
+ * `diagram/drawing/ownLayouts.ts`. Run `node .build/tools/pictures/drawDiagrams.js` in the project
+ * folder. A test fails if the committed files are out of date.
  */
 import { writeFile } from 'node:fs/promises';
 import path from 'node:path';

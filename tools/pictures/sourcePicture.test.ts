@@ -7,7 +7,7 @@ import { sourcePicture, sourcePicturePath } from './sourcePicture.js';
 const root = fileURLToPath(new URL('../..', import.meta.url));
 
 describe('the picture of a chart beside its source', () => {
-  it('is up to date (if not: npm run build && node .build/tools/pictures/sourcePicture.js)', async () => {
+  it('is up to date (if not: npm run diagrams)', async () => {
     const committed = readFileSync(path.join(root, sourcePicturePath), 'utf8');
     expect(committed).toBe(await sourcePicture(root));
   });

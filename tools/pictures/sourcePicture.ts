@@ -1,6 +1,7 @@
 /**
  * Draws the README's picture of the candidate statechart next to its source code. Run `node
- * .build/tools/pictures/sourcePicture.js` in the project folder. A test fails if the picture is out of date.
+ * .build/tools/pictures/sourcePicture.js` in the project folder. A test fails if the picture is out
+ * of date.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';

@@ -159,7 +159,7 @@ export const commonNames: Readonly<Record<string, EntryTopics>> = {
     guide: '2-guides/testing/diagrams.md',
     topics: [
       topic('chartOf', 'ChartOptions', 'toMermaid'),
-      topic('toSvg', 'PictureOptions', 'toHtml withActive'),
+      topic('toSvg', 'PictureOptions', 'toHtml withActive withCoverage'),
       topic('diffCharts'),
     ],
   },

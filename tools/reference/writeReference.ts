@@ -1,8 +1,8 @@
 /**
  * Generates pages of `docs/3-reference`: `api/`, with one page per entry point, from the built
  * declarations, and `options.md` from the command line's parser. Usage:
- * `node .build/tools/reference/writeReference.js [folder]`. CI fails if the committed pages are out of date,
- * so every change to the public API shows up in review.
+ * `node .build/tools/reference/writeReference.js [folder]`. CI fails if the committed pages are out
+ * of date, so every change to the public API shows up in review.
  */
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -29,7 +29,7 @@ function resolved(value: unknown, $defs: Published['$defs'] = {}): unknown {
 }
 
 describe('the published schemas', () => {
-  it('are up to date (if not: npm run build && node .build/tools/reference/writeSchemas.js)', () => {
+  it('are up to date (if not: node .build/tools/reference/writeSchemas.js)', () => {
     const texts = writeSchemas();
     for (const [name, text] of texts) {
       expect(readFileSync(new URL(name, folder), 'utf8'), name).toBe(text);

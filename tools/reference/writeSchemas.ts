@@ -1,7 +1,7 @@
 /**
  * Writes the JSON schemas of the simulator's files to `docs/schemas` or the given folder: `node
- * .build/tools/reference/writeSchemas.js [folder]`. They are the schemas that the parsers use, and a test
- * fails if the committed copies are out of date.
+ * .build/tools/reference/writeSchemas.js [folder]`. They are the schemas that the parsers use, and
+ * a test fails if the committed copies are out of date.
  */
 import { mkdir, writeFile } from 'node:fs/promises';
 import path from 'node:path';

@@ -71,6 +71,11 @@ it('npm test runs no slow file, and a test of each subsystem', () => {
   const product = /^(?:machines|actors|services|sim|ui|testing|diagram|cli)\//u;
   const subsystems = new Set(testFiles.filter((file) => product.test(file)).map(subsystemOf));
   for (const file of quickFiles) subsystems.delete(subsystemOf(file));
-  // Each test of these two folders needs a browser or a cluster of processes.
-  expect([...subsystems]).toEqual(['diagram/page', 'services/kv/faultTests']);
+  // Each test of these folders needs a browser, a cluster of processes or many restarts.
+  expect([...subsystems]).toEqual([
+    'cli/worker',
+    'diagram/page',
+    'services/kv/faultTests',
+    'services/machineServer/dev',
+  ]);
 });

@@ -75,6 +75,7 @@ export function startRouter({
     whenApplied: (index: number, callback: ReadCallback) => waits.add(index, callback),
     stateMachine: { query: (bytes: Uint8Array) => bytes, watch, isNewer },
     lastApplied: 1,
+    groupCommit: { isHolding: false },
     pause: { isHolding: false },
     requestClock: clock,
     snapshot: { context: now },

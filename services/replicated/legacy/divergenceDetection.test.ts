@@ -97,7 +97,8 @@ describe('state digests', () => {
     });
     const machines = replicate({ odd }, { compareEveryMs: 20, traps: false });
     const stateMachine = (id: string) => {
-      const { lookAhead: _, ...members } = boundMembers(machines(id));
+      const members = boundMembers(machines(id));
+      delete members.lookAhead;
       return members;
     };
     const cluster = await createCluster({ servers: 3, stateMachine });

@@ -97,12 +97,16 @@ export class StoredCharts implements Catalog {
     const added = active.charts.filter(({ name }) => !this.#defaults.has(name));
     const defaults = [...this.#defaults, ...added.map((it) => [it.name, it.layout] as const)];
     const kept = [...active.charts];
-    for (const chart of [...this.packed.earlier, ...this.machines.values(), ...others].reverse()) {
+    for (const chart of [
+      ...this.packed.earlier,
+      ...this.machines.values(),
+      ...others,
+    ].toReversed()) {
       const siblings = kept.filter(({ name }) => name === chart.name);
       const isKnown = siblings.some(({ layout }) => layout === chart.layout);
       if (!isKnown && siblings.length <= earlierChartsMax) kept.push(chart);
     }
-    const earlier = kept.slice(active.charts.length).reverse();
+    const earlier = kept.slice(active.charts.length).toReversed();
     return new StoredCharts({ active, defaults, earlier });
   }
 

@@ -11,7 +11,8 @@
  * - `leaderReport.ts`: a follower asks its leader about the other followers.
  * - `peerViews.ts`: the members exchange the URLs of their pages.
  * - `nodeLiveRoutes.ts`: the page and the stream. `nodeLiveAccess.ts`: who may see them.
- * - `ui/liveView`: the page, which draws with `ui/components`. `tools/bundling/livePage.ts` bundles it.
+ * - `ui/liveView`: the page, which draws with `ui/components`. `tools/bundling/livePage.ts` bundles
+ *   it.
  *
  * Invariants:
  * - Without a viewer there is no timer and no request. Nothing is ever proposed.
