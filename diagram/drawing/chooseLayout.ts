@@ -86,7 +86,9 @@ async function bestLayout(
     if (best === undefined || screenScale(drawing) > screenScale(best)) best = drawing;
   }
   if (best !== undefined && screenScale(best) >= readableScaleMin) return best;
-  const compact = await compactLayout(chart, { content, direction });
+  // Tables make the boxes so unequal that a quick layout wastes much space.
+  const effort = detail === 'full' && { effort: 'thorough' as const };
+  const compact = await compactLayout(chart, { content, direction, ...effort });
   if (best === undefined) return compact;
   return compactHandicap * screenScale(compact) > screenScale(best) ? compact : best;
 }
