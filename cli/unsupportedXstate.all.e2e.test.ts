@@ -47,8 +47,7 @@ it.each(['_nodes', '_processingStatus', '_transitions', 'xstate.after.'])(
 it('the entry points name both versions beside another major version', () => {
   fs.writeFileSync(at('node_modules/xstate/package.json'), '{ "version": "4.38.3" }');
   fs.writeFileSync(at('node_modules/xstate/index.js'), 'exports.createMachine = () => {};');
-  // `./testing` imports `xstate/graph`, whose absence Node reports before any code runs.
-  const entries = Object.keys(manifest.exports).filter((name) => !/\.json$|testing$/u.test(name));
+  const entries = Object.keys(manifest.exports).filter((name) => !name.endsWith('.json'));
   const program = `for (const name of ${JSON.stringify(entries)})
     await import(name.replace('.', 'raftchart')).catch(({ message }) => console.log(message));`;
   const { stdout } = node('--input-type=module', '-e', program);

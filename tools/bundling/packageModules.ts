@@ -17,6 +17,13 @@ const bundledPackages = ['get-tsconfig', 'resolve-pkg-maps'];
 
 const xstateCheck = 'services/loading/checkXstateExports.js';
 
+/**
+ * What Node loads for `xstate/graph`, by way of `imports` in package.json. XState 4 lacks that
+ * module, and Node would report its import before `xstateCheck` could name the cause.
+ */
+const lazyGraph =
+  "exports.createTestModel = (...args) => require('xstate/graph').createTestModel(...args);\n";
+
 /** Modules that the package starts or loads by path, besides the entry points of `exports`. */
 const programs = [
   'cli/main.js',
@@ -49,6 +56,7 @@ export async function packageModules(modules: string): Promise<ReadonlyMap<strin
       format: 'esm',
       chunkFileNames: 'chunks/[name].js',
       banner: ({ moduleIds }) => licensesOf(path.dirname(modules), moduleIds),
+      paths: { 'xstate/graph': '#xstateGraph' },
       minifyInternalExports: false,
       codeSplitting: {
         includeDependenciesRecursively: false,
@@ -57,7 +65,7 @@ export async function packageModules(modules: string): Promise<ReadonlyMap<strin
     });
     return new Map(
       output.flatMap((file) => (file.type === 'chunk' ? [[file.fileName, file.code]] : [])),
-    );
+    ).set('xstateGraph.cjs', lazyGraph);
   } finally {
     await build.close();
   }
