@@ -29,6 +29,8 @@ import type { Sut } from './systemUnderTest.js';
 import { testPaths } from './testPaths.js';
 
 const jointMembers = { to: members(['S1', 'S2']), outgoing: members(threeServers) };
+/** A time after all other events, so that they fall into the grace period. */
+const blockedAtMs = 1e9;
 
 describe('a server', () => {
   function inputOf(role: Role): ServerInput {
@@ -70,7 +72,8 @@ describe('a server', () => {
     const progress = Object.fromEntries(
       progressEntries.map(([id, p]) => [id, { ...p, contactMs: 0 }]),
     );
-    const leadership = { ...context.leadership, progress };
+    // Postponing a tick and resuming it takes more steps than the limit on states allows.
+    const leadership = { ...context.leadership, progress, isTickPostponed: true };
     return { ...snapshot, context: { ...context, leadership } } as never;
   }
 
@@ -100,8 +103,12 @@ describe('a server', () => {
     ];
   }
 
-  const abstractOf = (snapshot: ServerSnapshot) =>
-    `${abstractServer(snapshot, 4)} ${snapshot.context.installation?.state}`;
+  /** A grace period adds only a few states, so that the limit suffices. */
+  function abstractOf(snapshot: ServerSnapshot): string {
+    const { graceEndMs, installation } = snapshot.context;
+    if (graceEndMs >= blockedAtMs) return JSON.stringify(snapshot.value);
+    return `${abstractServer(snapshot, 4)} ${installation?.state}`;
+  }
 
   const unreachableForLeaders = {
     'raft: snapshotStored line 1': 'the leader has its own transition for this event',
@@ -124,12 +131,15 @@ describe('a server', () => {
         },
         events: ({ context }) => [
           ...roleEvents(context as ServerContext),
+          { type: 'entryBlocked', ms: 1, atMs: blockedAtMs },
           ...diskSnapshotEvents(context as ServerContext),
         ],
         abstract: (snapshot) => abstractOf(snapshot as ServerSnapshot),
         limit: 250,
         cover: 'transitions',
-        onWarning: (message) => expect(message).toContain('stopped at 250 states'),
+        // Each role also gets the events of the others, which it must ignore.
+        onWarning: (message) =>
+          expect(message).toMatch(/stopped at 250 states|has no transition for the event/u),
         unreachable: role === 'leader' ? unreachableForLeaders : {},
       });
     },
