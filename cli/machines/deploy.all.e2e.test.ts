@@ -131,8 +131,8 @@ function describeIdle(http: Cluster['http']): Promise<any> {
 
 it.skipIf(!hasRelease('0.4.0')).each([
   // Each deploy rolls the edits of the previous one back.
-  { groups: 1, editsPerDeploy: 4 },
-  { groups: 2, editsPerDeploy: 1 },
+  { groups: 1, editsPerDeploy: 6 },
+  { groups: 2, editsPerDeploy: 3 },
 ])(
   '$groups groups go from 0.4.0 through twelve edits and back',
   async ({ groups, editsPerDeploy }) => {
