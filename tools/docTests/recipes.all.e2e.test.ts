@@ -17,12 +17,15 @@ function linesOf(program: string): readonly string[] {
 
 describe('the recipes', () => {
   it('fence a lock: the resource rejects a stalled holder', () => {
-    expect(linesOf('fencedLock.js')).toEqual([
-      'printer: page 1 of ann, with token 1',
-      'printer: page 1 of bob, with token 2',
+    const lines = linesOf('fencedLock.js');
+    // On a busy machine, Ann's short lease can end before its reply arrives, and she gets another.
+    const ann = Number(/\d+$/u.exec(lines[0]!)![0]);
+    expect(lines).toEqual([
+      `printer: page 1 of ann, with token ${ann}`,
+      `printer: page 1 of bob, with token ${ann + 1}`,
       'bob still has the lock',
-      'printer: rejected "page 2 of ann", token 1 is older than 2',
-      'printer: page 2 of bob, with token 2',
+      `printer: rejected "page 2 of ann", token ${ann} is older than ${ann + 1}`,
+      `printer: page 2 of bob, with token ${ann + 1}`,
     ]);
   });
 
