@@ -186,22 +186,22 @@ function play(schedule: Schedule<any>, seed: number): void {
 }
 
 /** A server is cut off with its watchers until a snapshot covers the changes that it missed. */
-const isolatedWatchers: Schedule<any> = {
+const isolatedWatchers = (server: number): Schedule<any> => ({
   ...benign(3, 3_000),
   settings: { snapshotAfterEntries: 5, trailingEntriesMax: 1 },
-  windows: [{ at: 800, dur: 1_000, fault: { kind: 'isolate', server: 0 } }],
+  windows: [{ at: 800, dur: 1_000, fault: { kind: 'isolate', server } }],
   load: Array.from({ length: 40 }, (_, n) => {
     const command = { machine: 'lamp' as const, key, event: { type: 'count' } };
     return { at: 500 + 50 * n, client: 6, command };
   }),
-};
+});
 
 describe('a watch of a replicated statechart', () => {
   it('receives each change once and in order, or learns that some were compacted', () => {
     const arbitrary = schedules({ command, forMs: 3_000 });
     const property = fc.property(arbitrary, fc.nat(), play);
     fc.assert(property, { seed: 1, numRuns: 15 });
-    play(isolatedWatchers, 1);
+    for (const server of [0, 1, 2]) play(isolatedWatchers(server), 1);
     expect(Object.entries(sometimes).filter(([, times]) => times === 0)).toEqual([]);
   });
 });
