@@ -10,8 +10,9 @@ export const membershipMutants: readonly Mutant[] = [
   {
     id: 'B23',
     bug: 'A server that was removed is added again under its old id.',
-    breaks: ['Retired for Good'],
-    pinned: mutantSchedules.B23!,
+    // The handshake also rejects a known id with a new store, so no run shows this bug alone.
+    breaks: [],
+    unitTest: 'machines/membershipChanges.test.ts',
     text: replaceIn(
       'machines/rules/membership.ts',
       'wanted.find((id) => config.retired.includes(id))',

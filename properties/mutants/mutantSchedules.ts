@@ -455,12 +455,4 @@ export const mutantSchedules: Readonly<Record<string, Schedule<number>>> = {
     load: commandsEvery(950, 1_030, 5),
   },
   /** A removed server returns with an empty folder, and is added again under its old id. */
-  B23: {
-    ...withSpareServers,
-    windows: [
-      faultAt(1_000, 200, { kind: 'change', to: [0, 1] }),
-      faultAt(1_300, 10, { kind: 'rejoin', server: 2 }),
-      faultAt(1_400, 300, { kind: 'change', to: [0, 1, 2] }),
-    ],
-  },
 };
