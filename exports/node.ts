@@ -15,23 +15,23 @@ export type { TcpOptions } from '../actors/transport/tcp/nodeTcpOptions.js';
 export { tcpTransport } from '../actors/transport/tcp/nodeTcpTransport.js';
 export { type TlsOptions, type TlsSource, tlsFiles } from '../actors/transport/tcp/nodeTls.js';
 export type { ListenerTlsOptions } from '../actors/transport/tcp/nodeTlsFiles.js';
-export type { MachinesClient } from '../services/machineServer/client/machinesClient.js';
-export { type ConnectOptions, connect } from '../services/machineServer/client/nodeConnect.js';
+export type { MachinesClient } from '../services/replicated/server/client/machinesClient.js';
+export { type ConnectOptions, connect } from '../services/replicated/server/client/nodeConnect.js';
 export {
   type ActivityWorker,
   type ActivityWorkerOptions,
   startWorker,
-} from '../services/machineServer/client/nodeWorker.js';
+} from '../services/replicated/server/client/nodeWorker.js';
 export {
   type DevServer,
   type DevServerOptions,
   devServer,
-} from '../services/machineServer/dev/nodeDevServer.js';
+} from '../services/replicated/server/dev/nodeDevServer.js';
 export {
   type MachineServer,
   type ServeMachinesOptions,
   serveMachines,
-} from '../services/machineServer/nodeServeMachines.js';
+} from '../services/replicated/server/nodeServeMachines.js';
 export {
   type BackupFileOptions,
   backupToFile,

@@ -8,7 +8,7 @@ import { execFile } from 'node:child_process';
 import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { nodeOptions } from '../../services/kv/process/nodeProcessFlags.js';
+import { nodeOptions } from '../../services/host/nodeProcessFlags.js';
 import { makeBenchFolder } from '../harness/processes.js';
 import { formatNumber, type Print, tableLines } from '../table.js';
 import type { Figures, LargeStateOptions } from './largeStateProcess.js';

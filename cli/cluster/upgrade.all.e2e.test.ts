@@ -6,7 +6,7 @@ import { describe, expect, it } from 'vitest';
 import { ownRelease } from '../../actors/capabilities.js';
 import { buildRelease, hasRelease } from '../../bench/harness/release.js';
 import { eventually } from '../../properties/testSupport/eventually.js';
-import { workMeter } from '../../services/kv/protocol/workMeter.js';
+import { workMeter } from '../../services/host/protocol/workMeter.js';
 import { defaultEntryLimits } from '../../services/kv/store/entryLimits.js';
 import { LimitedStore } from '../../services/kv/testSupport/limitedStore.fixture.js';
 import { mainPath } from '../testSupport/commandRun.fixture.js';

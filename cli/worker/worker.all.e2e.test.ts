@@ -1,11 +1,11 @@
 import { expect, it } from 'vitest';
 import { createActor, toPromise } from 'xstate';
 import { eventually } from '../../properties/testSupport/eventually.js';
-import { connect } from '../../services/machineServer/client/nodeConnect.js';
+import { connect } from '../../services/replicated/server/client/nodeConnect.js';
 import {
   patient,
   stoppedLater,
-} from '../../services/machineServer/testSupport/localServer.fixture.js';
+} from '../../services/replicated/server/testSupport/localServer.fixture.js';
 import { machineCluster } from '../testSupport/machineCluster.fixture.js';
 import { outputOf } from '../testSupport/processes.fixture.js';
 import { projectWith } from '../testSupport/project.fixture.js';

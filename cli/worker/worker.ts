@@ -2,12 +2,12 @@
 import { once } from 'node:events';
 import { RaftError } from '../../actors/raftError.js';
 import { tlsFiles } from '../../actors/transport/tcp/nodeTls.js';
-import type { MachinesClient } from '../../services/machineServer/client/machinesClient.js';
-import { connect } from '../../services/machineServer/client/nodeConnect.js';
+import type { MachinesClient } from '../../services/replicated/server/client/machinesClient.js';
+import { connect } from '../../services/replicated/server/client/nodeConnect.js';
 import {
   startWorker,
   validateWorkerOptions,
-} from '../../services/machineServer/client/nodeWorker.js';
+} from '../../services/replicated/server/client/nodeWorker.js';
 import { logStrayRejections } from '../../services/replicated/activities/nodeActivityScope.js';
 import { badInput, throwAsCliError } from '../cliError.js';
 import { readTokenFile, tlsPathsOf } from '../cluster/config/securityOptions.js';

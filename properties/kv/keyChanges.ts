@@ -6,10 +6,10 @@
  * and nothing here depends on how a request was routed, split or repeated.
  */
 import type { AppliedEntry } from '../../actors/applying/stateMachine.js';
-import type { GroupService } from '../../services/kv/process/groupService.js';
-import { kvService } from '../../services/kv/process/kvService.js';
-import { ok, type Reply, replyType } from '../../services/kv/protocol/reply.js';
-import { ReplyWriter } from '../../services/kv/redis/respReply.js';
+import type { GroupService } from '../../services/host/groupService.js';
+import { kvService } from '../../services/kv/service/kvService.js';
+import { ok, type Reply, replyType } from '../../services/host/protocol/reply.js';
+import { ReplyWriter } from '../../services/host/redis/respReply.js';
 import { Arguments } from '../../services/kv/store/commands/arguments.js';
 import type { Caller } from '../../services/kv/store/commands/command.js';
 import { storeCommandsByName } from '../../services/kv/store/commands/commandTable.js';

@@ -3,7 +3,7 @@ import { restoreSnapshot } from '../../actors/snapshots/restoreSnapshot.js';
 import { memoryStore } from '../../actors/store/memoryStore.js';
 import { ByteWriter } from '../../actors/wire/bytes.js';
 import { ByteFeed, type ByteParser } from '../../actors/wire/incrementalParser.js';
-import { slotCount } from '../../services/kv/store/keySlot.js';
+import { slotCount } from '../../services/host/protocol/keySlot.js';
 import { shardableKvStateMachine } from '../../services/kv/store/kvStore.js';
 import { slotCodec } from '../../services/kv/store/slots.js';
 import type { BackupGroup } from '../../services/operations/backup/backupFormat.js';

@@ -2,7 +2,7 @@
  * A simulated operator, who adds groups that run in other processes and declares groups lost. The
  * operator runs the code of `raftchart shards`, and retries until the change has taken effect.
  */
-import { slotCount } from '../../services/kv/store/keySlot.js';
+import { slotCount } from '../../services/host/protocol/keySlot.js';
 import {
   AdminClient,
   type AdminReply,

@@ -4,7 +4,7 @@
  * commands and keys. `loadWriter.ts` writes the requests.
  */
 import * as fc from 'fast-check';
-import { slotCount } from '../../services/kv/store/keySlot.js';
+import { slotCount } from '../../services/host/protocol/keySlot.js';
 import { groupName } from '../../services/sharding/admin/groupName.js';
 import type { ShardsEvent } from '../../services/sharding/shards/planning/nextConfiguration.js';
 import type { FaultKind } from '../../sim/faults/fault.js';

@@ -1,8 +1,8 @@
 /** The clients and the operator of a simulated key-value cluster, and the checks on replies. */
 
-import { KvProcess } from '../../services/kv/process/kvProcess.js';
-import type { CommandPort } from '../../services/kv/redis/commandPort.js';
-import { slotCount } from '../../services/kv/store/keySlot.js';
+import { KvProcess } from '../../services/host/hostProcess.js';
+import type { CommandPort } from '../../services/host/redis/commandPort.js';
+import { slotCount } from '../../services/host/protocol/keySlot.js';
 import type { Linearization } from '../../sim/analysis/linearization.js';
 import { type SiteProcess, sitesOf } from '../../sim/groups/groupPlacement.js';
 import type { AppliedInGroup, GroupsLaw, GroupsWatch } from '../../sim/groups/groupsLaw.js';

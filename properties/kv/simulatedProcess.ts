@@ -1,10 +1,10 @@
 /** Runs the production key-value process on the simulator's sockets, disks and clocks. */
 import type { Slicing, Steps } from '../../actors/applying/slicing.js';
-import { KvProcess } from '../../services/kv/process/kvProcess.js';
-import type { KvPlatform } from '../../services/kv/process/platform.js';
-import type { KvServerOptions } from '../../services/kv/process/server/kvServerOptions.js';
-import type { CommandPort } from '../../services/kv/redis/commandPort.js';
-import type { ClientListener, ListenerHandlers } from '../../services/kv/redis/platform.js';
+import { KvProcess } from '../../services/host/hostProcess.js';
+import type { KvPlatform } from '../../services/host/platform.js';
+import type { KvServerOptions } from '../../services/host/serverOptions.js';
+import type { CommandPort } from '../../services/host/redis/commandPort.js';
+import type { ClientListener, ListenerHandlers } from '../../services/host/redis/platform.js';
 import type { SiteProcess } from '../../sim/groups/groupPlacement.js';
 import type { GroupsSchedule } from '../../sim/groups/groupsSchedule.js';
 import { SyncPromise } from '../../sim/groups/syncPromise.js';

@@ -5,7 +5,7 @@ import { describe, expect, it } from 'vitest';
 import { assign, createMachine } from 'xstate';
 import { jsonCodec } from '../../actors/applying/stateMachine.js';
 import { proposal } from '../../machines/entry.js';
-import { MachineProcess } from '../../services/machineServer/machineProcess.js';
+import { MachineProcess } from '../../services/replicated/server/machineProcess.js';
 import { sendToInstance } from '../../services/replicated/messages/sendToInstance.js';
 import { replicate } from '../../services/replicated/replicate.js';
 import type { SiteProcess } from '../../sim/groups/groupPlacement.js';

@@ -8,7 +8,7 @@ import { replaceIn } from './sourceReplacement.js';
 
 const routerFile = 'services/sharding/shards/routing/shardRouter.ts';
 const sequencerFile = 'services/sharding/shards/routing/shardSequencer.ts';
-const pipelineFile = 'services/kv/redis/pipeline.ts';
+const pipelineFile = 'services/host/redis/pipeline.ts';
 
 const serializabilityLaw = 'Strict Serializability';
 const orderLaw = 'Connection Order';
@@ -80,7 +80,7 @@ const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text' | 
     bug: 'The client of a remote group repeats a write outside its session.',
     breaks: [serializabilityLaw],
     text: replaceIn(
-      'services/kv/process/remoteGroup.ts',
+      'services/host/connections/remoteGroup.ts',
       'ticket?.session.number(message, ticket) ?? message',
       'message',
     ),
@@ -96,7 +96,7 @@ const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text' | 
     breaks: [serializabilityLaw],
     pinned: writeOnStalledDisk as never,
     text: replaceIn(
-      'services/kv/process/commandOutcome.ts',
+      'services/host/connections/commandOutcome.ts',
       "response.type === 'notDone' ? 'notDone' : 'unknown'",
       "'notDone'",
     ),
@@ -125,7 +125,7 @@ const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text' | 
     breaks: [serializabilityLaw],
     pinned: writeAfterWatch as never,
     text: replaceIn(
-      'services/kv/redis/transaction.ts',
+      'services/host/redis/transaction.ts',
       'return this.#encoder.encode(watched);',
       'return this.#encoder.encode([]);',
     ),

@@ -5,7 +5,7 @@ import { AsyncClient } from '../../actors/client/asyncClient.js';
 import type { ForwardAnswer, ForwardRequest } from '../../actors/transport/transport.js';
 import { ManualClock } from '../../properties/testSupport/manualClock.js';
 import { Clerk, KvError } from './clerk.js';
-import { errorReply } from './protocol/reply.js';
+import { errorReply } from '../host/protocol/reply.js';
 import { encodeCommand, operation } from './store/kvCommand.js';
 import { bytesCodec, kvStateMachine } from './store/kvStore.js';
 

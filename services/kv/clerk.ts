@@ -4,7 +4,7 @@
  * messages are lost.
  */
 
-import { type Reply, replyType } from './protocol/reply.js';
+import { type Reply, replyType } from '../host/protocol/reply.js';
 import { commandFromFields, encodeCommand, operation } from './store/kvCommand.js';
 
 /** How a `Clerk` reaches the store: a Raft client or a server. Commands and replies are bytes. */

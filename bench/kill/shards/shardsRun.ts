@@ -2,7 +2,7 @@
 import type { Redis } from 'ioredis';
 import { sleep, waitFor } from '../../../cli/polling.js';
 import { pushAll } from '../../../machines/arrays.js';
-import { slotCount } from '../../../services/kv/store/keySlot.js';
+import { slotCount } from '../../../services/host/protocol/keySlot.js';
 import { rangeContaining } from '../../../services/sharding/shardable/shardRanges.js';
 import { draw } from '../../../sim/random.js';
 import { withCluster } from '../../harness/processCluster.js';

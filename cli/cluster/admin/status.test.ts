@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { KvReport } from '../../../services/kv/process/server/kvReport.js';
+import type { KvReport } from '../../../services/host/group/serverReport.js';
 import { CliError } from '../../cliError.js';
 import { leaderReport, type ReportResult } from '../client/serverReports.js';
 import { statusDocument, statusTable, versionLines } from './status.js';

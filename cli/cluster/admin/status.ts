@@ -2,7 +2,7 @@
 
 import process from 'node:process';
 import { oneLine } from '../../../actors/sanitizeText.js';
-import type { KvReport } from '../../../services/kv/process/server/kvReport.js';
+import type { KvReport } from '../../../services/host/group/serverReport.js';
 import { addressText } from '../../optionValues.js';
 import { repeatUntilAborted } from '../../polling.js';
 import type { JsonOption } from '../../terminal/printResult.js';

@@ -1,6 +1,6 @@
 /** `raftchart transfer`: requests a leadership transfer, and waits until another server leads. */
 import type { ServerId } from '../../../machines/entry.js';
-import type { KvReport } from '../../../services/kv/process/server/kvReport.js';
+import type { KvReport } from '../../../services/host/group/serverReport.js';
 import { CliError } from '../../cliError.js';
 import { poll } from '../../polling.js';
 import {

@@ -7,7 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { backoffMs } from '../../../actors/time/retry.js';
 import type { Address } from '../../../actors/transport/address.js';
 import { stringBytesMax } from '../../../services/kv/store/commands/command.js';
-import { keySlot } from '../../../services/kv/store/keySlot.js';
+import { keySlot } from '../../../services/host/protocol/keySlot.js';
 import { badInput, CliError, throwAsCliError } from '../../cliError.js';
 import { addressText } from '../../optionValues.js';
 import { countText } from '../../terminal/formatCount.js';

@@ -1,6 +1,6 @@
 /** Writes keys to a store, through a sink that fails at any command. */
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { keySlot } from '../../../services/kv/store/keySlot.js';
+import { keySlot } from '../../../services/host/protocol/keySlot.js';
 import { TestStore } from '../../../services/kv/testSupport/testStore.fixture.js';
 import { KeySkipped, type Pages } from './readCollection.js';
 import { stagingKeyOf } from './stagingKey.js';

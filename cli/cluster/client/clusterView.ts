@@ -5,7 +5,7 @@
 import type { MembersReport } from '../../../actors/membersFormat.js';
 import { type Address, isSameAddress, parseAddress } from '../../../actors/transport/address.js';
 import type { ServerId } from '../../../machines/entry.js';
-import type { KvReport } from '../../../services/kv/process/server/kvReport.js';
+import type { KvReport } from '../../../services/host/group/serverReport.js';
 import { isUsableFrom } from '../../../services/sharding/admin/adminClient.js';
 import type { GroupDirectory } from '../../../services/sharding/admin/groupDirectory.js';
 import { groupNumber } from '../../../services/sharding/admin/groupName.js';

@@ -1,7 +1,7 @@
 /** Fetches the status reports of servers, and finds the leader among them. */
 
 import type { Address } from '../../../actors/transport/address.js';
-import type { KvReport } from '../../../services/kv/process/server/kvReport.js';
+import type { KvReport } from '../../../services/host/group/serverReport.js';
 import { CliError } from '../../cliError.js';
 import { addressText } from '../../optionValues.js';
 import { errorCodeOf } from './errorCodes.js';

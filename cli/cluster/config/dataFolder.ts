@@ -4,7 +4,7 @@ import {
   type FolderContent,
   inspectFolder,
   inspectGroups,
-} from '../../../services/kv/process/nodeKvFolder.js';
+} from '../../../services/host/nodeDataFolder.js';
 import { CliError, throwAsCliError } from '../../cliError.js';
 
 interface FolderOwner {

@@ -1,10 +1,10 @@
 /** Converts the command-line options that secure the Redis port into server options. */
 import { tlsFiles } from '../../../actors/transport/tcp/nodeTls.js';
-import { loadRedisUsers } from '../../../services/kv/process/checkRedisAuth.js';
-import { aclFile } from '../../../services/kv/process/nodeAclFile.js';
-import type { KvServerOptions } from '../../../services/kv/process/server/kvServerOptions.js';
-import { sha256 } from '../../../services/kv/redis/nodeRedisServer.js';
-import { loadRedisTls } from '../../../services/kv/redis/nodeRedisTls.js';
+import { loadRedisUsers } from '../../../services/host/redis/checkRedisAuth.js';
+import { aclFile } from '../../../services/host/redis/nodeAclFile.js';
+import type { KvServerOptions } from '../../../services/host/serverOptions.js';
+import { sha256 } from '../../../services/host/redis/nodeRedisServer.js';
+import { loadRedisTls } from '../../../services/host/redis/nodeRedisTls.js';
 import { throwAsCliError } from '../../cliError.js';
 import type { RedisProtectionOptions } from '../client/redisOptions.js';
 

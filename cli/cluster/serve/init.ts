@@ -6,7 +6,7 @@ import {
   foundKvServer,
   groupFolder,
   type KvFounding,
-} from '../../../services/kv/process/nodeKvFolder.js';
+} from '../../../services/host/nodeDataFolder.js';
 import { groupName, groupNumber } from '../../../services/sharding/admin/groupName.js';
 import { CliError, throwAsCliError } from '../../cliError.js';
 import { addressText } from '../../optionValues.js';

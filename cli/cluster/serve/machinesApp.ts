@@ -1,11 +1,11 @@
 /** What `raftchart serve --machines` adds to `serve`: the module, its process, and its web port. */
 import { createServer, type Server } from 'node:http';
 import type { Address } from '../../../actors/transport/address.js';
-import type { KvServer } from '../../../services/kv/process/kvProcess.js';
-import type { KvServerOptions } from '../../../services/kv/process/server/kvServerOptions.js';
-import { MachineProcess } from '../../../services/machineServer/machineProcess.js';
-import { machinePlatform } from '../../../services/machineServer/nodeMachinePlatform.js';
-import { claimFolder } from '../../../services/machineServer/nodeMachinesFolder.js';
+import type { KvServer } from '../../../services/host/hostProcess.js';
+import type { KvServerOptions } from '../../../services/host/serverOptions.js';
+import { MachineProcess } from '../../../services/replicated/server/machineProcess.js';
+import { machinePlatform } from '../../../services/replicated/server/nodeMachinePlatform.js';
+import { claimFolder } from '../../../services/replicated/server/nodeMachinesFolder.js';
 import type { ActorAdmin } from '../../../services/operations/admin/actorAdmin.js';
 import { logStrayRejections } from '../../../services/replicated/activities/nodeActivityScope.js';
 import { actorAdmin } from '../../../services/replicated/admin/createActorAdmin.js';

@@ -6,14 +6,14 @@ import type { Address } from '../../../actors/transport/address.js';
 import { tlsFiles } from '../../../actors/transport/tcp/nodeTls.js';
 import type { ServerId } from '../../../machines/entry.js';
 import type { Settings } from '../../../machines/settings.js';
-import { hasMachinesMarker } from '../../../services/kv/process/nodeKvFolder.js';
-import { type KvServer, kvServer } from '../../../services/kv/process/nodeKvServer.js';
+import { hasMachinesMarker } from '../../../services/host/nodeDataFolder.js';
+import { type KvServer, kvServer } from '../../../services/kv/service/nodeKvServer.js';
 import {
   isGroupRemoved,
   markGroupRemoved,
   removedGroupText,
-} from '../../../services/kv/process/nodeRemovedGroups.js';
-import type { KvGroupOptions } from '../../../services/kv/process/server/kvServerOptions.js';
+} from '../../../services/host/nodeRemovedGroups.js';
+import type { KvGroupOptions } from '../../../services/host/serverOptions.js';
 import type { LogLevel, LogRecord } from '../../../services/operations/monitoring/logger.js';
 import { sourceOf } from '../../../services/operations/monitoring/source.js';
 import { firstGroup } from '../../../services/sharding/admin/groupName.js';

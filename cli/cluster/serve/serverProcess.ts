@@ -1,7 +1,7 @@
 /** Manages a server process of `raftchart start`. Status and stop requests travel over IPC. */
 import process from 'node:process';
 import type { Status } from '../../../actors/observing/status.js';
-import { nodeOptions } from '../../../services/kv/process/nodeProcessFlags.js';
+import { nodeOptions } from '../../../services/host/nodeProcessFlags.js';
 import type { LogRecord } from '../../../services/operations/monitoring/logger.js';
 import { compiledMainPath, ManagedProcess } from '../../managedProcess.js';
 import { addressText } from '../../optionValues.js';

@@ -5,7 +5,7 @@
 
 import { systemClock } from '../../../actors/time/clock.js';
 import { parseAddress } from '../../../actors/transport/address.js';
-import { slotCount } from '../../../services/kv/store/keySlot.js';
+import { slotCount } from '../../../services/host/protocol/keySlot.js';
 import {
   AdminClient,
   type AdminReply,

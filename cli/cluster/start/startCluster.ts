@@ -13,7 +13,7 @@ import { surveyFolder } from '../../../actors/membership/inspectDataFolder.js';
 import { nodeDisk } from '../../../actors/store/nodeDisk.js';
 import { type Address, isLoopback, parseAddress } from '../../../actors/transport/address.js';
 import type { Configuration, Member } from '../../../machines/configuration.js';
-import { dataBytesMax } from '../../../services/kv/process/nodeMemoryLimit.js';
+import { dataBytesMax } from '../../../services/host/nodeMemoryLimit.js';
 import type { LogRecord } from '../../../services/operations/monitoring/logger.js';
 import { CliError, throwAsCliError } from '../../cliError.js';
 import { probePort } from '../../freePorts.js';

@@ -2,7 +2,7 @@
  * Makes the calls of the Redis front end fail in every way that `CommandPort` allows. The router
  * hides most faults of the cluster by retrying, so the front end would otherwise rarely see one.
  */
-import type { CommandPort, OnOutcome } from '../../../services/kv/redis/commandPort.js';
+import type { CommandPort, OnOutcome } from '../../../services/host/redis/commandPort.js';
 import type { SiteProcess } from '../../../sim/groups/groupPlacement.js';
 
 /**

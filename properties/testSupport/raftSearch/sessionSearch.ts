@@ -6,7 +6,7 @@
 import { type RequestPort, SessionClient } from '../../../actors/client/sessionClient.js';
 import type { Clock } from '../../../actors/time/clock.js';
 import type { ForwardAnswer, ForwardRequest } from '../../../actors/transport/transport.js';
-import { RemoteGroup } from '../../../services/kv/process/remoteGroup.js';
+import { RemoteGroup } from '../../../services/host/connections/remoteGroup.js';
 import { TestStore } from '../../../services/kv/testSupport/testStore.fixture.js';
 import { serverRandom } from '../../../sim/random.js';
 import { exactClock } from '../../../sim/time/exactClock.js';

@@ -10,14 +10,14 @@
  * Limits: a command that is wrong in the same way on both stores passes, unless it concerns expiry
  * or leaves a collection at odds with its indexes. The differential tests against Redis cover that.
  */
-import { latin1, latin1Bytes } from '../../../services/kv/protocol/latin1.js';
-import type { Reply } from '../../../services/kv/protocol/reply.js';
+import { latin1, latin1Bytes } from '../../../services/host/protocol/latin1.js';
+import type { Reply } from '../../../services/host/protocol/reply.js';
 import { onlyReads } from '../../../services/kv/store/commands/commandTraits.js';
 import { encodeUpdate } from '../../../services/kv/store/commands/pubSubCommands.js';
 import { defaultEntryLimits } from '../../../services/kv/store/entryLimits.js';
 import { encodeAdoption } from '../../../services/kv/store/groupState/groupSettings.js';
 import { topicKind, topicOf } from '../../../services/kv/store/groupState/subscriptions.js';
-import { slotCount } from '../../../services/kv/store/keySlot.js';
+import { slotCount } from '../../../services/host/protocol/keySlot.js';
 import {
   encodeCommand,
   firstQueryOpcode,

@@ -8,8 +8,8 @@ import { runInProcess } from '../../../cli/testSupport/inProcess.fixture.js';
 import { eventually } from '../../../properties/testSupport/eventually.js';
 import { triesAll } from '../../../properties/testSupport/sampling.js';
 import type { ShardsReport } from '../../sharding/admin/shardsReport.js';
-import { latin1Bytes } from '../protocol/latin1.js';
-import { keySlot } from '../store/keySlot.js';
+import { latin1Bytes } from '../../host/protocol/latin1.js';
+import { keySlot } from '../../host/protocol/keySlot.js';
 import { runBullmq } from './bullmq.fixture.js';
 
 const workspace = new TempWorkspace();

@@ -6,14 +6,14 @@ import { isDeepStrictEqual } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { needs } from '../../../properties/testSupport/programs.js';
 import { triesAll } from '../../../properties/testSupport/sampling.js';
-import { latin1 } from '../protocol/latin1.js';
+import { latin1 } from '../../host/protocol/latin1.js';
 import {
   parseReplies,
   type RealRedis,
   redis70,
   startRealRedis,
 } from '../redis/differentialTests/realRedis.fixture.js';
-import { ReplyWriter } from '../redis/respReply.js';
+import { ReplyWriter } from '../../host/redis/respReply.js';
 import { chunks, scripts } from '../testSupport/corpus.fixture.js';
 import { mutate, randomChunk, seededRandom } from '../testSupport/programs.fixture.js';
 import { runLua } from '../testSupport/runLua.fixture.js';

@@ -28,7 +28,7 @@
  * The manual (`docs/2-guides/store/scripts.md`) lists all differences from Redis.
  */
 import type { Steps } from '../../../actors/applying/slicing.js';
-import { errorReply, type Reply, replyType } from '../protocol/reply.js';
+import { errorReply, type Reply, replyType } from '../../host/protocol/reply.js';
 import { Frame, fail, LuaError, thread } from './callStack.js';
 import { Closure, type Prototype } from './closure.js';
 import { compile } from './compiler.js';

@@ -9,8 +9,8 @@ import { slow } from '../../../properties/testSupport/sampling.js';
 import { type LocalPort, localPort } from '../testSupport/commandPort.contract.js';
 import { runTool } from '../testSupport/redisTools.fixture.js';
 import { encodeWords } from '../testSupport/testClient.fixture.js';
-import type { CommandPort } from './commandPort.js';
-import { type RedisServer, type RedisServerOptions, redisServer } from './nodeRedisServer.js';
+import type { CommandPort } from '../../host/redis/commandPort.js';
+import { type RedisServer, type RedisServerOptions, redisServer } from '../../host/redis/nodeRedisServer.js';
 
 const cleanups: (() => Promise<void> | void)[] = [];
 

@@ -12,8 +12,8 @@ import { needs, probe } from '../../../properties/testSupport/programs.js';
 import { localPort } from '../testSupport/commandPort.contract.js';
 import { runTool } from '../testSupport/redisTools.fixture.js';
 import { testFrontEnd } from '../testSupport/testClient.fixture.js';
-import type { CommandPort } from './commandPort.js';
-import { redisServer } from './nodeRedisServer.js';
+import type { CommandPort } from '../../host/redis/commandPort.js';
+import { redisServer } from '../../host/redis/nodeRedisServer.js';
 
 /** Starts a server whose first write takes effect but is reported with an unknown outcome. */
 async function startLosingFirstReply() {

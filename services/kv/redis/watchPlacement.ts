@@ -2,14 +2,14 @@
  * Decides whether a pipelined WATCH may go through the log, right behind the writes before it.
  *
  * Watching a missing key requires the group to track key creations, and only a WATCH that runs as a
- * query can turn that on (`../process/server/creationTracking.ts`). So a WATCH goes through the log
+ * query can turn that on (`../service/creationTracking.ts`). So a WATCH goes through the log
  * only if tracking is on, or if its keys almost certainly exist. If a key is missing after all, it
  * counts as changed.
  */
-import { fieldEnd } from '../protocol/fields.js';
-import { integer } from '../protocol/reply.js';
+import { fieldEnd } from '../../host/protocol/fields.js';
+import { integer } from '../../host/protocol/reply.js';
 import { commandHeaderBytes, operation, setFlag, versionsFlag } from '../store/kvCommand.js';
-import type { CommandPort } from './commandPort.js';
+import type { CommandPort } from '../../host/redis/commandPort.js';
 
 /** The replies to a WATCH probe, which asks if the keys exist or if key creations are tracked. */
 export const watchOutlook = {

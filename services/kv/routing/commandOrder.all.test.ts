@@ -5,8 +5,8 @@
  */
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { latin1, latin1Bytes } from '../protocol/latin1.js';
-import { keySlot } from '../store/keySlot.js';
+import { latin1, latin1Bytes } from '../../host/protocol/latin1.js';
+import { keySlot } from '../../host/protocol/keySlot.js';
 import { encodeCommand, operation } from '../store/kvCommand.js';
 import { MovingGroups } from '../testSupport/movingGroups.fixture.js';
 

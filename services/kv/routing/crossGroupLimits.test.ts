@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { latin1, latin1Bytes } from '../protocol/latin1.js';
+import { latin1, latin1Bytes } from '../../host/protocol/latin1.js';
 import { commandFromFields, operation } from '../store/kvCommand.js';
-import { TransactionEncoder } from '../store/transactionEncoder.js';
+import { TransactionEncoder } from '../../host/protocol/transactionEncoder.js';
 import { crossGroupLimitError } from './crossGroupLimits.js';
 
 const key = latin1Bytes('k');

@@ -1,5 +1,5 @@
 /** Limits the size of commands that span groups, because splitting them blocks the event loop. */
-import { errorReply, type Reply } from '../protocol/reply.js';
+import { errorReply, type Reply } from '../../host/protocol/reply.js';
 import { countArguments } from '../store/commands/encodedFields.js';
 import { CommandReader, operation } from '../store/kvCommand.js';
 import { argumentsPerKey } from './splitCommand.js';

@@ -3,12 +3,12 @@ import { describe, expect, it } from 'vitest';
 import { ManualClock } from '../../../properties/testSupport/manualClock.js';
 import type { ShardOrder } from '../../sharding/shards/controlCommands.js';
 import { sharded } from '../../sharding/shards/sharded.js';
-import type { Reply } from '../protocol/reply.js';
-import type { PortOutcome, PortSuccess } from '../redis/commandPort.js';
+import type { Reply } from '../../host/protocol/reply.js';
+import type { PortOutcome, PortSuccess } from '../../host/redis/commandPort.js';
 import { encodeCommand, operation, setFlag } from '../store/kvCommand.js';
 import { shardableKvStateMachine } from '../store/kvStore.js';
 import { slotCodec } from '../store/slots.js';
-import { TransactionEncoder } from '../store/transactionEncoder.js';
+import { TransactionEncoder } from '../../host/protocol/transactionEncoder.js';
 import { formatReply } from '../testSupport/formatReply.fixture.js';
 import { CrossGroupReads } from './crossGroupReads.js';
 

@@ -14,8 +14,8 @@ import {
 } from '../../sharding/transactions/readTransaction.js';
 import { ReadValidationBatcher } from '../../sharding/transactions/readValidationBatcher.js';
 import type { ShardReading } from '../../sharding/transactions/shardChanges.js';
-import type { Reply } from '../protocol/reply.js';
-import type { OnOutcome, PortOutcome, ReadState } from '../redis/commandPort.js';
+import type { Reply } from '../../host/protocol/reply.js';
+import type { OnOutcome, PortOutcome, ReadState } from '../../host/redis/commandPort.js';
 import { decodeRedirect, slotCodec, slotsOf } from '../store/slots.js';
 import type { RoutingEnvironment } from './routingSupervisor.js';
 import { type SlotOwnerLookup, type SplitCommand, splitCommand } from './splitCommand.js';

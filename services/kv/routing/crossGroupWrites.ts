@@ -11,11 +11,11 @@ import {
   type BatchableOptions,
   TransactionBatcher,
 } from '../../sharding/transactions/transactionBatcher.js';
-import { crossSlot } from '../protocol/errors.js';
-import { latin1 } from '../protocol/latin1.js';
-import { errorReply, ok, type Reply, replyType } from '../protocol/reply.js';
-import type { OnOutcome, PortOutcome } from '../redis/commandPort.js';
-import { defaultRedisLimits } from '../redis/limits.js';
+import { crossSlot } from '../../host/protocol/errors.js';
+import { latin1 } from '../../host/protocol/latin1.js';
+import { errorReply, ok, type Reply, replyType } from '../../host/protocol/reply.js';
+import type { OnOutcome, PortOutcome } from '../../host/redis/commandPort.js';
+import { defaultRedisLimits } from '../../host/redis/limits.js';
 import {
   isOpenEnded,
   mayHaveLongReply,

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { FieldReader } from '../protocol/fields.js';
-import { latin1, latin1Bytes } from '../protocol/latin1.js';
-import type { CommandPort, PortOutcome } from '../redis/commandPort.js';
-import { keySlot } from '../store/keySlot.js';
+import { FieldReader } from '../../host/protocol/fields.js';
+import { latin1, latin1Bytes } from '../../host/protocol/latin1.js';
+import type { CommandPort, PortOutcome } from '../../host/redis/commandPort.js';
+import { keySlot } from '../../host/protocol/keySlot.js';
 import { encodeCommand, operation } from '../store/kvCommand.js';
-import { TransactionEncoder } from '../store/transactionEncoder.js';
+import { TransactionEncoder } from '../../host/protocol/transactionEncoder.js';
 import { commandPortContract } from '../testSupport/commandPort.contract.js';
 import { MovingGroups } from '../testSupport/movingGroups.fixture.js';
 

@@ -37,12 +37,12 @@ import type {
   OnOutcome,
   PortOutcome,
   RunningScript,
-} from '../redis/commandPort.js';
-import type { SlotMap } from '../redis/slotMap.js';
-import { slotCount } from '../store/keySlot.js';
+} from '../../host/redis/commandPort.js';
+import type { SlotMap } from '../../host/redis/slotMap.js';
+import { slotCount } from '../../host/protocol/keySlot.js';
 import { slotCodec, slotsOf } from '../store/slots.js';
 import { GroupsSlotMap } from './groupsSlotMap.js';
-import { type GroupAccess, groupNamesOf, type HostedGroup } from './hostedGroup.js';
+import { type GroupAccess, groupNamesOf, type HostedGroup } from '../../host/connections/hostedGroup.js';
 import { runRoleOf } from './pipelinedKeyspaceReads.js';
 import { RoutingSupervisor } from './routingSupervisor.js';
 import { SentScripts } from './scriptRouting.js';

@@ -12,18 +12,18 @@ import { memberNames } from '../../sharding/shards/identity/groupIdentity.js';
 import type { RoutingTable } from '../../sharding/shards/routing/routingTable.js';
 import type { ShardConfiguration } from '../../sharding/shards/shardConfiguration.js';
 import type { ShardStatus } from '../../sharding/shards/shardStatus.js';
-import { errorReply, type Reply } from '../protocol/reply.js';
+import { errorReply, type Reply } from '../../host/protocol/reply.js';
 import {
   type ClientLocation,
   endpointOf,
   type SlotGroup,
   type SlotMap,
   type SlotProcess,
-} from '../redis/slotMap.js';
-import { decodeHealth, encodeHealthQuery, type GroupHealth } from '../store/groupHealth.js';
+} from '../../host/redis/slotMap.js';
+import { decodeHealth, encodeHealthQuery, type GroupHealth } from '../../host/protocol/groupHealth.js';
 import { slotCodec, slotsOf } from '../store/slots.js';
 import { GroupQueryCache } from './groupQueryCache.js';
-import type { HostedGroup } from './hostedGroup.js';
+import type { HostedGroup } from '../../host/connections/hostedGroup.js';
 import type { RoutingEnvironment } from './routingSupervisor.js';
 
 export interface GroupsSlotMapOptions extends RoutingEnvironment {

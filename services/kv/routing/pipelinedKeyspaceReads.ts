@@ -8,10 +8,10 @@
  */
 import { clipRanges, type Shards } from '../../sharding/shardable/shardRanges.js';
 import type { RoutingTable } from '../../sharding/shards/routing/routingTable.js';
-import { replyType } from '../protocol/reply.js';
-import type { BatchRole, OnOutcome, PortOutcome } from '../redis/commandPort.js';
+import { replyType } from '../../host/protocol/reply.js';
+import type { BatchRole, OnOutcome, PortOutcome } from '../../host/redis/commandPort.js';
 import { mayBeLogged, mayHaveLongReply, slotScopeOf } from '../store/commands/commandTraits.js';
-import { slotCount } from '../store/keySlot.js';
+import { slotCount } from '../../host/protocol/keySlot.js';
 import { firstQueryOpcode, operation } from '../store/kvCommand.js';
 import { slotsOf } from '../store/slots.js';
 import { scatterPlanOf } from './scatterGather.js';

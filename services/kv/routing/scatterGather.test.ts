@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
-import { latin1, latin1Bytes } from '../protocol/latin1.js';
-import type { PortOutcome } from '../redis/commandPort.js';
+import { latin1, latin1Bytes } from '../../host/protocol/latin1.js';
+import type { PortOutcome } from '../../host/redis/commandPort.js';
 import { encodeCommand, operation } from '../store/kvCommand.js';
 import { MovingGroups } from '../testSupport/movingGroups.fixture.js';
 

@@ -9,11 +9,11 @@ import type { ShardObjection } from '../../sharding/shardable/shardable.js';
 import type { Shards } from '../../sharding/shardable/shardRanges.js';
 import type { RoutingTable } from '../../sharding/shards/routing/routingTable.js';
 import type { ShardRequest } from '../../sharding/shards/routing/shardRequest.js';
-import { latin1 } from '../protocol/latin1.js';
-import { errorReply, integer, nil, ok, type Reply, replyType } from '../protocol/reply.js';
-import type { OnOutcome, PortOutcome, PortSuccess } from '../redis/commandPort.js';
+import { latin1 } from '../../host/protocol/latin1.js';
+import { errorReply, integer, nil, ok, type Reply, replyType } from '../../host/protocol/reply.js';
+import type { OnOutcome, PortOutcome, PortSuccess } from '../../host/redis/commandPort.js';
 import { replyBytesMax } from '../store/commands/command.js';
-import { slotCount } from '../store/keySlot.js';
+import { slotCount } from '../../host/protocol/keySlot.js';
 import {
   CommandReader,
   commandFromFields,

@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
 import { sharded } from '../../sharding/shards/sharded.js';
-import { latin1Bytes } from '../protocol/latin1.js';
-import { sha1Hex } from '../protocol/sha1.js';
-import type { CommandPort } from '../redis/commandPort.js';
-import { keySlot } from '../store/keySlot.js';
+import { latin1Bytes } from '../../host/protocol/latin1.js';
+import { sha1Hex } from '../../host/protocol/sha1.js';
+import type { CommandPort } from '../../host/redis/commandPort.js';
+import { keySlot } from '../../host/protocol/keySlot.js';
 import { firstQueryOpcode } from '../store/kvCommand.js';
 import { shardableKvStateMachine } from '../store/kvStore.js';
 import { slotCodec } from '../store/slots.js';
-import { TransactionEncoder } from '../store/transactionEncoder.js';
+import { TransactionEncoder } from '../../host/protocol/transactionEncoder.js';
 import { MovingGroups } from '../testSupport/movingGroups.fixture.js';
 import { type PlainReply, plainReply, TestStore } from '../testSupport/testStore.fixture.js';
 

@@ -9,11 +9,11 @@
  * A transaction may also use a source that a client of this process has sent, so it survives the
  * removal of the only group that had the script. SCRIPT LOAD, EXISTS and FLUSH go to all groups.
  */
-import { FieldReader } from '../protocol/fields.js';
-import { latin1, latin1Bytes } from '../protocol/latin1.js';
-import { array, type Reply, replyType } from '../protocol/reply.js';
-import { sha1Hex } from '../protocol/sha1.js';
-import type { OnOutcome, PortOutcome } from '../redis/commandPort.js';
+import { FieldReader } from '../../host/protocol/fields.js';
+import { latin1, latin1Bytes } from '../../host/protocol/latin1.js';
+import { array, type Reply, replyType } from '../../host/protocol/reply.js';
+import { sha1Hex } from '../../host/protocol/sha1.js';
+import type { OnOutcome, PortOutcome } from '../../host/redis/commandPort.js';
 import { nestedCommandReader, unlessMalformed } from '../store/commands/commandTraits.js';
 import { noScript, scriptOpcode, shaLength } from '../store/commands/scriptCommands.js';
 import { sourceBytesMax } from '../store/groupState/scriptSources.js';

@@ -8,13 +8,13 @@
 import type { Backpressure } from '../../../actors/routing/queryEvaluator.js';
 import type { Clock } from '../../../actors/time/clock.js';
 import { type Shards, subtractRange } from '../../sharding/shardable/shardRanges.js';
-import { replyType } from '../protocol/reply.js';
-import type { OnOutcome, PortOutcome, PortSuccess } from '../redis/commandPort.js';
+import { replyType } from '../../host/protocol/reply.js';
+import type { OnOutcome, PortOutcome, PortSuccess } from '../../host/redis/commandPort.js';
 import { scriptOpcode } from '../store/commands/scriptCommands.js';
-import { slotCount } from '../store/keySlot.js';
+import { slotCount } from '../../host/protocol/keySlot.js';
 import { firstQueryOpcode, operation } from '../store/kvCommand.js';
 import { coversAllKeys, slotCodec } from '../store/slots.js';
-import type { HostedGroup } from './hostedGroup.js';
+import type { HostedGroup } from '../../host/connections/hostedGroup.js';
 import type { RoutingSupervisor } from './routingSupervisor.js';
 import { coversAllScripts } from './scriptRouting.js';
 import { redirectOf, statusOf } from './slotRouter.js';

@@ -5,11 +5,11 @@
  */
 import { clipRanges, type ShardRange, type Shards } from '../../sharding/shardable/shardRanges.js';
 import type { RoutingTable } from '../../sharding/shards/routing/routingTable.js';
-import { FieldReader } from '../protocol/fields.js';
-import { latin1, latin1Bytes } from '../protocol/latin1.js';
-import { array, bulkText, type Reply, replyType } from '../protocol/reply.js';
-import type { OnOutcome, PortOutcome, PortSuccess } from '../redis/commandPort.js';
-import { slotCount } from '../store/keySlot.js';
+import { FieldReader } from '../../host/protocol/fields.js';
+import { latin1, latin1Bytes } from '../../host/protocol/latin1.js';
+import { array, bulkText, type Reply, replyType } from '../../host/protocol/reply.js';
+import type { OnOutcome, PortOutcome, PortSuccess } from '../../host/redis/commandPort.js';
+import { slotCount } from '../../host/protocol/keySlot.js';
 import { CommandReader, commandFromFields, operation, scanFlag } from '../store/kvCommand.js';
 import { hashRangeOf, rangeArguments, readRanges, slotOfHash } from '../store/slotRanges.js';
 import { mergedResultOf, type SlotRouter } from './slotRouter.js';

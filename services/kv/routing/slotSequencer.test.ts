@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
 import type { ShardRequest } from '../../sharding/shards/routing/shardRequest.js';
 import { ShardSequencer } from '../../sharding/shards/routing/shardSequencer.js';
-import { latin1, latin1Bytes } from '../protocol/latin1.js';
-import { array, bulkText } from '../protocol/reply.js';
-import type { PortOutcome } from '../redis/commandPort.js';
+import { latin1, latin1Bytes } from '../../host/protocol/latin1.js';
+import { array, bulkText } from '../../host/protocol/reply.js';
+import type { PortOutcome } from '../../host/redis/commandPort.js';
 import { CommandReader, encodeCommand, operation } from '../store/kvCommand.js';
 import { storeBatching } from './slotRouter.js';
 

@@ -1,9 +1,9 @@
 /** The manual's table of cross-group commands must match `splitCommand`. */
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
-import type { Request } from '../protocol/request.js';
-import { redisCommands } from '../redis/commands/commandTable.js';
-import type { RedisSession } from '../redis/session.js';
+import type { Request } from '../../host/protocol/request.js';
+import { redisCommands } from '../../host/redis/commands/commandTable.js';
+import type { RedisSession } from '../../host/redis/session.js';
 import { storeCommandsByName } from '../store/commands/commandTable.js';
 import { splitCommand } from './splitCommand.js';
 

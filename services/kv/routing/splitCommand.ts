@@ -3,12 +3,12 @@
  * groups' replies. The parts run as one transaction.
  */
 
-import { FieldReader, fieldSize, putBytes, putField } from '../protocol/fields.js';
-import { latin1 } from '../protocol/latin1.js';
-import { array, integer, type Reply, replyType } from '../protocol/reply.js';
+import { FieldReader, fieldSize, putBytes, putField } from '../../host/protocol/fields.js';
+import { latin1 } from '../../host/protocol/latin1.js';
+import { array, integer, type Reply, replyType } from '../../host/protocol/reply.js';
 import type { KeyPositions } from '../store/commands/command.js';
 import { operationsByOpcode } from '../store/commands/commandTable.js';
-import { keySlot, slotCount } from '../store/keySlot.js';
+import { keySlot, slotCount } from '../../host/protocol/keySlot.js';
 import {
   allocateCommand,
   CommandReader,
@@ -17,7 +17,7 @@ import {
   operation,
 } from '../store/kvCommand.js';
 import { coversAllKeys, slotsOf, transactionCommands } from '../store/slots.js';
-import { TransactionEncoder, type WatchedKey } from '../store/transactionEncoder.js';
+import { TransactionEncoder, type WatchedKey } from '../../host/protocol/transactionEncoder.js';
 
 export type SlotOwnerLookup = (slot: number) => string;
 

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { encodeCommand, operation } from '../store/kvCommand.js';
 import { plainReply, TestStore } from '../testSupport/testStore.fixture.js';
-import type { GroupAccess } from './hostedGroup.js';
+import type { GroupAccess } from '../../host/connections/hostedGroup.js';
 import { WriteCoalescer } from './writeCoalescer.js';
 
 function start(featureLevel = 4) {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { latin1Bytes } from '../protocol/latin1.js';
+import { latin1Bytes } from '../../host/protocol/latin1.js';
 import { describeStoreCommand } from './describeCommand.js';
 import { commandFromFields, operation } from './kvCommand.js';
 import { slotCodec } from './slots.js';

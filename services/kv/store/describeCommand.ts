@@ -1,7 +1,7 @@
 /** Names a logged command and its keys, for the operator. */
 import { oneLine, quoted } from '../../../actors/sanitizeText.js';
-import { latin1 } from '../protocol/latin1.js';
-import { sha1Hex } from '../protocol/sha1.js';
+import { latin1 } from '../../host/protocol/latin1.js';
+import { sha1Hex } from '../../host/protocol/sha1.js';
 import type { Arguments } from './commands/arguments.js';
 import { keyIndexes } from './commands/command.js';
 import { operationsByOpcode, storeCommands } from './commands/commandTable.js';

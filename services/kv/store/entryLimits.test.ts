@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import type { TransactionCommand } from '../../sharding/transactions/transactionCommand.js';
-import { latin1 } from '../protocol/latin1.js';
+import { latin1 } from '../../host/protocol/latin1.js';
 import { LimitedStore } from '../testSupport/limitedStore.fixture.js';
 import { plainReply } from '../testSupport/testStore.fixture.js';
 import { defaultEntryLimits, encodeLimited } from './entryLimits.js';

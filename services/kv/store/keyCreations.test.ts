@@ -1,10 +1,10 @@
 /** WATCH of a missing key, in the store: snapshots, slot moves and logs of earlier releases. */
 import { describe, expect, it } from 'vitest';
-import { latin1Bytes } from '../protocol/latin1.js';
+import { latin1Bytes } from '../../host/protocol/latin1.js';
 import { formatReply } from '../testSupport/formatReply.fixture.js';
 import { encodeCommand, operation } from './kvCommand.js';
 import { shardableKvStateMachine } from './kvStore.js';
-import { TransactionEncoder } from './transactionEncoder.js';
+import { TransactionEncoder } from '../../host/protocol/transactionEncoder.js';
 
 const allSlots = { first: 0, last: 16_383 };
 

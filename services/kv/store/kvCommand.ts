@@ -12,10 +12,10 @@ import {
   putBytes,
   putField,
   putVarint,
-} from '../protocol/fields.js';
-import { parseInteger } from '../protocol/integer.js';
-import type { Request } from '../protocol/request.js';
-import { SlabAllocator } from './slab.js';
+} from '../../host/protocol/fields.js';
+import { parseInteger } from '../../host/protocol/integer.js';
+import type { Request } from '../../host/protocol/request.js';
+import { SlabAllocator } from '../../host/protocol/slab.js';
 
 /**
  * The opcodes of the commands that the front end parses. Each comment lists the fields. Opcodes

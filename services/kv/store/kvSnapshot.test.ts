@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { slow } from '../../../properties/testSupport/sampling.js';
-import { latin1, latin1Bytes } from '../protocol/latin1.js';
+import { latin1, latin1Bytes } from '../../host/protocol/latin1.js';
 import { encodeCommand, expireFlag, expiryFlag, operation, setFlag } from './kvCommand.js';
 import { type KvStateMachine, kvStateMachine } from './kvStore.js';
 

@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { CannotApply } from '../../../actors/applying/stateMachine.js';
-import { latin1, latin1Bytes } from '../protocol/latin1.js';
+import { latin1, latin1Bytes } from '../../host/protocol/latin1.js';
 import {
   commandFromFields,
   encodeCommand,

@@ -16,7 +16,7 @@
  * - `expiryQueue.ts` orders the leaves by their earliest expiry.
  * - `kvSnapshot.ts` streams a frozen view, which is taken in constant time, while writes continue.
  *
- * All work is metered (`../protocol/workMeter.ts`). An entry whose work may exceed a multiple of
+ * All work is metered (`../../host/protocol/workMeter.ts`). An entry whose work may exceed a multiple of
  * its size carries limits (`entryLimits.ts`), and is rolled back beyond them
  * (`commands/budget.ts`).
  *
@@ -45,7 +45,7 @@ import { capabilities, supports } from '../../../actors/capabilities.js';
 import type { ServerId } from '../../../machines/entry.js';
 import type { Shardable } from '../../sharding/shardable/shardable.js';
 import type { Shards } from '../../sharding/shardable/shardRanges.js';
-import type { Reply } from '../protocol/reply.js';
+import type { Reply } from '../../host/protocol/reply.js';
 import { versionsPerGroup } from './commands/command.js';
 import {
   featureLevelTests,
@@ -58,7 +58,7 @@ import type { StoreEvent } from './commands/storeEvent.js';
 import { failedPrecondition, needsCreationTracking } from './commands/transaction.js';
 import { defaultEntryLimits, type EntryLimits } from './entryLimits.js';
 import type { GroupSettings } from './groupState/groupSettings.js';
-import { slotCount } from './keySlot.js';
+import { slotCount } from '../../host/protocol/keySlot.js';
 import type { Keyspace } from './keyspace.js';
 import { KvSnapshotReader, writeKvSnapshot } from './kvSnapshot.js';
 import { shiftExpiries } from './migratedRecords.js';
@@ -98,7 +98,7 @@ export interface KvStateMachine
   whenEmitted(listener: (event: StoreEvent) => void): void;
 }
 
-/** The store's side of entries with limits; see `../process/server/entryLimiter.ts`. */
+/** The store's side of entries with limits; see `../service/entryLimiter.ts`. */
 export interface LimitedStore {
   /** @internal Sets the limits and the index of the entry that is being prepared or applied. */
   useLimits(limits: EntryLimits | undefined, index?: number): void;

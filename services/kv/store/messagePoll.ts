@@ -1,10 +1,10 @@
 /** Encodes the long poll by which a process fetches pub/sub messages, and the group's response. */
-import { FieldReader } from '../protocol/fields.js';
-import { latin1, latin1Bytes } from '../protocol/latin1.js';
-import { array, bulk, integer, nil, type Reply, replyType } from '../protocol/reply.js';
+import { FieldReader } from '../../host/protocol/fields.js';
+import { latin1, latin1Bytes } from '../../host/protocol/latin1.js';
+import { array, bulk, integer, nil, type Reply, replyType } from '../../host/protocol/reply.js';
 import { CommandReader, commandFromFields } from './kvCommand.js';
 
-/** The opcode of the poll. `../process/server/messageFeed.ts` handles it, not the store. */
+/** The opcode of the poll. `../service/messageFeed.ts` handles it, not the store. */
 export const pollOpcode = 249;
 
 /** A position in a process's message feed: a log index, and an item's number within that entry. */

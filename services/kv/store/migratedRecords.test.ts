@@ -1,9 +1,9 @@
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { slow } from '../../../properties/testSupport/sampling.js';
-import { MalformedDataError } from '../protocol/fields.js';
-import { latin1Bytes } from '../protocol/latin1.js';
-import { slotCount } from './keySlot.js';
+import { MalformedDataError } from '../../host/protocol/fields.js';
+import { latin1Bytes } from '../../host/protocol/latin1.js';
+import { slotCount } from '../../host/protocol/keySlot.js';
 import { Keyspace } from './keyspace.js';
 import { writeKvSnapshot } from './kvSnapshot.js';
 import { noExpiry } from './record.js';

@@ -15,7 +15,7 @@
  */
 import type { Steps } from '../../../actors/applying/slicing.js';
 import type { Shards } from '../../sharding/shardable/shardRanges.js';
-import { ok, type Reply } from '../protocol/reply.js';
+import { ok, type Reply } from '../../host/protocol/reply.js';
 import { Execution, type ExecutionOptions, type ScriptProgress } from './commands/execution.js';
 import type { StoreEvent } from './commands/storeEvent.js';
 import { areSameLimits, type EntryLimits } from './entryLimits.js';

@@ -16,8 +16,8 @@ import {
   putVarint,
   varintEnd,
   varintSize,
-} from '../protocol/fields.js';
-import { type Reply, replyType } from '../protocol/reply.js';
+} from '../../host/protocol/fields.js';
+import { type Reply, replyType } from '../../host/protocol/reply.js';
 import { type ByteSpan, compareBytes } from './byteSpan.js';
 import type { Sequence } from './collections/sequence.js';
 

@@ -7,8 +7,8 @@
  * update its offsets.
  */
 
-import { FieldReader } from '../protocol/fields.js';
-import { replyType } from '../protocol/reply.js';
+import { FieldReader } from '../../host/protocol/fields.js';
+import { replyType } from '../../host/protocol/reply.js';
 import type { LeafKeys } from './leafKeys.js';
 import {
   type ByteSpan,

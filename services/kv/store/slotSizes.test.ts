@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { latin1Bytes } from '../protocol/latin1.js';
-import { errorReply } from '../protocol/reply.js';
-import { keySlot } from './keySlot.js';
+import { latin1Bytes } from '../../host/protocol/latin1.js';
+import { errorReply } from '../../host/protocol/reply.js';
+import { keySlot } from '../../host/protocol/keySlot.js';
 import { encodeCommand, operation } from './kvCommand.js';
 import { shardableKvStateMachine } from './kvStore.js';
 import { decodeSizes, encodeSizesQuery } from './slotSizes.js';

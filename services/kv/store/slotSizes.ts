@@ -1,8 +1,8 @@
 /** Measures the data in slot ranges. Rebalancing and the memory limit use these sizes. */
 import type { Shards } from '../../sharding/shardable/shardRanges.js';
-import { FieldReader } from '../protocol/fields.js';
-import { latin1 } from '../protocol/latin1.js';
-import { type Reply, replyType } from '../protocol/reply.js';
+import { FieldReader } from '../../host/protocol/fields.js';
+import { latin1 } from '../../host/protocol/latin1.js';
+import { type Reply, replyType } from '../../host/protocol/reply.js';
 import type { Keyspace } from './keyspace.js';
 import { commandFromFields, operation } from './kvCommand.js';
 import { hashRangeOf, rangeArguments } from './slotRanges.js';

@@ -1,7 +1,7 @@
 /** Exports, imports and drops the data of slots that move between groups. */
 import type { ShardPiece } from '../../sharding/shardable/shardable.js';
 import type { Shards } from '../../sharding/shardable/shardRanges.js';
-import { FieldReader, fieldSize, putField, putVarint, varintSize } from '../protocol/fields.js';
+import { FieldReader, fieldSize, putField, putVarint, varintSize } from '../../host/protocol/fields.js';
 import { compareBytes } from './byteSpan.js';
 import { sequenceOf } from './collections/collection.js';
 import { Fragment } from './collections/fragments.js';

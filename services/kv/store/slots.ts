@@ -13,14 +13,14 @@ import type { ShardCodec } from '../../sharding/shards/shardCodec.js';
 import type { ShardStatus } from '../../sharding/shards/shardStatus.js';
 import { bytesReadingsCodec } from '../../sharding/transactions/readValidationCodec.js';
 import { bytesTransactionCodec } from '../../sharding/transactions/transactionCodec.js';
-import { fieldEnd, MalformedDataError, varintEnd } from '../protocol/fields.js';
-import { latin1 } from '../protocol/latin1.js';
-import { errorReply, mayBeRedirect, type Reply } from '../protocol/reply.js';
+import { fieldEnd, MalformedDataError, varintEnd } from '../../host/protocol/fields.js';
+import { latin1 } from '../../host/protocol/latin1.js';
+import { errorReply, mayBeRedirect, type Reply } from '../../host/protocol/reply.js';
 import { allArgumentsKeys, keyIndexes, keysAndValues, oneKey } from './commands/command.js';
 import { operationsByOpcode } from './commands/commandTable.js';
 import { argumentsOf, nestedCommandReader, slotScopeOf } from './commands/commandTraits.js';
 import { isSettingsOpcode } from './groupState/groupSettings.js';
-import { keySlot, slotCount } from './keySlot.js';
+import { keySlot, slotCount } from '../../host/protocol/keySlot.js';
 import {
   CommandReader,
   commandHeaderBytes,

@@ -7,11 +7,11 @@ import { finishSteps, type Slicing } from '../../../actors/applying/slicing.js';
 import type { ShardOrder } from '../../sharding/shards/controlCommands.js';
 import { sharded } from '../../sharding/shards/sharded.js';
 import type { TransactionCommand } from '../../sharding/transactions/transactionCommand.js';
-import { latin1, latin1Bytes } from '../protocol/latin1.js';
+import { latin1, latin1Bytes } from '../../host/protocol/latin1.js';
 import { commandFromFields, operation, setFlag } from './kvCommand.js';
 import { shardableKvStateMachine } from './kvStore.js';
 import { slotCodec } from './slots.js';
-import { TransactionEncoder } from './transactionEncoder.js';
+import { TransactionEncoder } from '../../host/protocol/transactionEncoder.js';
 
 const command = (opcode: number, words: readonly string[], flags = 0) =>
   commandFromFields(

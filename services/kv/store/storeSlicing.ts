@@ -2,7 +2,7 @@
 
 import type { Steps } from '../../../actors/applying/slicing.js';
 import type { ShardSlicing } from '../../sharding/shardable/shardSlicing.js';
-import type { Reply } from '../protocol/reply.js';
+import type { Reply } from '../../host/protocol/reply.js';
 import { mayExceedLimits, onlyReads, slotScopeOf, workOf } from './commands/commandTraits.js';
 import { startQuery } from './commands/execution.js';
 import type { EntryLimits } from './entryLimits.js';

@@ -3,8 +3,8 @@
  * machine with a manual clock.
  */
 import { describe, expect, it } from 'vitest';
-import { latin1, latin1Bytes } from '../protocol/latin1.js';
-import type { CommandPort, PortOutcome } from '../redis/commandPort.js';
+import { latin1, latin1Bytes } from '../../host/protocol/latin1.js';
+import type { CommandPort, PortOutcome } from '../../host/redis/commandPort.js';
 import { encodeCommand, operation, setFlag } from '../store/kvCommand.js';
 import { type KvStateMachine, kvStateMachine } from '../store/kvStore.js';
 

@@ -1,7 +1,7 @@
 /** Formats replies for assertions. */
 
-import { FieldReader } from '../protocol/fields.js';
-import type { Reply } from '../protocol/reply.js';
+import { FieldReader } from '../../host/protocol/fields.js';
+import type { Reply } from '../../host/protocol/reply.js';
 
 /** Returns a reply as text, with the elements of an array in brackets. */
 export function formatReply(reply: Reply): string {

@@ -2,14 +2,14 @@
 import type { Steps } from '../../../actors/applying/slicing.js';
 import { capabilities } from '../../../actors/capabilities.js';
 import { sharded } from '../../sharding/shards/sharded.js';
-import { EntryLimiter } from '../process/server/entryLimiter.js';
-import { type GroupStateMachine, groupStateMachine } from '../process/server/groupStateMachine.js';
-import type { Reply } from '../protocol/reply.js';
-import { workMeter } from '../protocol/workMeter.js';
+import { EntryLimiter } from '../service/entryLimiter.js';
+import { type GroupStateMachine, groupStateMachine } from '../../host/group/groupStateMachine.js';
+import type { Reply } from '../../host/protocol/reply.js';
+import { workMeter } from '../../host/protocol/workMeter.js';
 import type { EntryLimits } from '../store/entryLimits.js';
 import { commandFromFields, firstQueryOpcode, operation } from '../store/kvCommand.js';
 import { slotCodec } from '../store/slots.js';
-import { TransactionEncoder } from '../store/transactionEncoder.js';
+import { TransactionEncoder } from '../../host/protocol/transactionEncoder.js';
 import { TestStore } from './testStore.fixture.js';
 
 type Command = string | readonly string[];

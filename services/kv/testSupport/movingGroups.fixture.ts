@@ -16,10 +16,10 @@ import {
 import { type ShardConfiguration, unplanned } from '../../sharding/shards/shardConfiguration.js';
 import type { OpenMove, ShardStatus } from '../../sharding/shards/shardStatus.js';
 import { ShardTransactions } from '../../sharding/transactions/shardTransactions.js';
-import type { OnOutcome } from '../redis/commandPort.js';
+import type { OnOutcome } from '../../host/redis/commandPort.js';
 import { GroupsPort } from '../routing/groupsPort.js';
-import type { GroupAccess, HostedGroup } from '../routing/hostedGroup.js';
-import { slotCount } from '../store/keySlot.js';
+import type { GroupAccess, HostedGroup } from '../../host/connections/hostedGroup.js';
+import { slotCount } from '../../host/protocol/keySlot.js';
 import { encodeCommand, operation } from '../store/kvCommand.js';
 import { shardableKvStateMachine } from '../store/kvStore.js';
 import { encodeRedirect, slotCodec, slotsOf } from '../store/slots.js';

@@ -5,19 +5,19 @@
 
 import { createHash } from 'node:crypto';
 import { ManualClock } from '../../../properties/testSupport/manualClock.js';
-import { loadRedisUsers } from '../process/checkRedisAuth.js';
-import { latin1, latin1Bytes } from '../protocol/latin1.js';
-import { AccessControl, type AccessControlOptions } from '../redis/access/accessControl.js';
+import { loadRedisUsers } from '../../host/redis/checkRedisAuth.js';
+import { latin1, latin1Bytes } from '../../host/protocol/latin1.js';
+import { AccessControl, type AccessControlOptions } from '../../host/redis/access/accessControl.js';
 import { Waiters } from '../redis/blocking/waiters.js';
-import { ClientMemory } from '../redis/clientMemory.js';
-import type { CommandPort } from '../redis/commandPort.js';
-import { CommandStats } from '../redis/commandStats.js';
-import { type ConnectionOutput, RedisConnection } from '../redis/connection.js';
-import { ErrorCounts } from '../redis/errorCounts.js';
-import { defaultRedisLimits, type RedisLimits } from '../redis/limits.js';
-import { ReplyWriter } from '../redis/respReply.js';
-import { type ClientState, type FrontEnd, zeroTotals } from '../redis/session.js';
-import { ConfigSettings } from '../redis/settings.js';
+import { ClientMemory } from '../../host/redis/clientMemory.js';
+import type { CommandPort } from '../../host/redis/commandPort.js';
+import { CommandStats } from '../../host/redis/commandStats.js';
+import { type ConnectionOutput, RedisConnection } from '../../host/redis/connection.js';
+import { ErrorCounts } from '../../host/redis/errorCounts.js';
+import { defaultRedisLimits, type RedisLimits } from '../../host/redis/limits.js';
+import { ReplyWriter } from '../../host/redis/respReply.js';
+import { type ClientState, type FrontEnd, zeroTotals } from '../../host/redis/session.js';
+import { ConfigSettings } from '../../host/redis/settings.js';
 
 export interface FrontEndOptions {
   readonly password?: string;

@@ -1,11 +1,11 @@
 /** A store that tests drive with commands as a client would type them. */
-import { wrongArity } from '../protocol/errors.js';
-import { FieldReader } from '../protocol/fields.js';
-import { latin1 } from '../protocol/latin1.js';
-import { type Reply, replyType } from '../protocol/reply.js';
+import { wrongArity } from '../../host/protocol/errors.js';
+import { FieldReader } from '../../host/protocol/fields.js';
+import { latin1 } from '../../host/protocol/latin1.js';
+import { type Reply, replyType } from '../../host/protocol/reply.js';
 import { Arguments } from '../store/commands/arguments.js';
 import type { Caller, Encoded } from '../store/commands/command.js';
-import { hasArity } from '../store/commands/commandInfo.js';
+import { hasArity } from '../../host/protocol/commandInfo.js';
 import { storeCommandsByName } from '../store/commands/commandTable.js';
 import { firstQueryOpcode } from '../store/kvCommand.js';
 import { shardableKvStateMachine } from '../store/kvStore.js';

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { ManualClock } from '../../../properties/testSupport/manualClock.js';
-import { kvAdminCodec } from '../../kv/process/kvAdminCodec.js';
-import { integer } from '../../kv/protocol/reply.js';
+import { kvAdminCodec } from '../../kv/service/kvAdminCodec.js';
+import { integer } from '../../host/protocol/reply.js';
 import { slotCodec } from '../../kv/store/slots.js';
 import { type ShardConfiguration, unplanned } from '../shards/shardConfiguration.js';
 import { GroupRemoval, type RemovableGroup } from './groupRemoval.js';

@@ -1,8 +1,8 @@
 import { describe, expect, it, vi } from 'vitest';
 import { ManualClock } from '../../../properties/testSupport/manualClock.js';
-import { kvAdminCodec } from '../../kv/process/kvAdminCodec.js';
-import { errorReply, integer } from '../../kv/protocol/reply.js';
-import type { PortOutcome } from '../../kv/redis/commandPort.js';
+import { kvAdminCodec } from '../../kv/service/kvAdminCodec.js';
+import { errorReply, integer } from '../../host/protocol/reply.js';
+import type { PortOutcome } from '../../host/redis/commandPort.js';
 import { slotCodec } from '../../kv/store/slots.js';
 import type { ShardVerdict } from '../shards/controlCommands.js';
 import type { ShardsEvent } from '../shards/planning/nextConfiguration.js';

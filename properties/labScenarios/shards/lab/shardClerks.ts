@@ -4,7 +4,7 @@
  */
 
 import type { CallOutcome } from '../../../../machines/client/clientContext.js';
-import { keySlot, slotCount } from '../../../../services/kv/store/keySlot.js';
+import { keySlot, slotCount } from '../../../../services/host/protocol/keySlot.js';
 import { encodeCommand, operation } from '../../../../services/kv/store/kvCommand.js';
 import { decodeRedirect, slotCodec } from '../../../../services/kv/store/slots.js';
 import { OwnerLoader } from '../../../../services/sharding/shards/routing/ownerLoader.js';

@@ -1,7 +1,7 @@
 /** Describes a blocking command: the keys that it waits for, and how to retry and undo it. */
-import { ReplyError } from '../../protocol/errors.js';
-import { latin1Bytes } from '../../protocol/latin1.js';
-import type { Reply } from '../../protocol/reply.js';
+import { ReplyError } from '../../../host/protocol/errors.js';
+import { latin1Bytes } from '../../../host/protocol/latin1.js';
+import type { Reply } from '../../../host/protocol/reply.js';
 import { formatId } from '../../store/collections/stream.js';
 import type { Arguments } from '../../store/commands/arguments.js';
 import { flatten, splitExpiry, timeoutAt } from '../../store/commands/collections/blockingPops.js';
@@ -14,7 +14,7 @@ import { storeCommandsByName } from '../../store/commands/commandTable.js';
 import type { KeyState } from '../../store/commands/keyState.js';
 import { commandFromFields, operation } from '../../store/kvCommand.js';
 import { valueType } from '../../store/record.js';
-import { TransactionEncoder } from '../../store/transactionEncoder.js';
+import { TransactionEncoder } from '../../../host/protocol/transactionEncoder.js';
 
 export interface BlockingRequest {
   readonly command: Uint8Array;

@@ -11,7 +11,7 @@
  *    many waiters as the key has elements, in order of arrival. Each consumer group of a stream has
  *    its own queue.
  * 3. The queue then watches that state at a server of the group that answered
- *    (`../../process/server/keyWatches.ts`), and returns to step 2 when the watch ends. A watch is
+ *    (`../../service/keyWatches.ts`), and returns to step 2 when the watch ends. A watch is
  *    only a hint: it also ends when the slot moves, or the server loses its leader.
  *
  * Invariants:
@@ -25,15 +25,15 @@
 
 import type { Clock } from '../../../../actors/time/clock.js';
 import { scheduleRetry } from '../../../../actors/time/retry.js';
-import { latin1Bytes } from '../../protocol/latin1.js';
-import { replyType } from '../../protocol/reply.js';
+import { latin1Bytes } from '../../../host/protocol/latin1.js';
+import { replyType } from '../../../host/protocol/reply.js';
 import {
   decodeKeyState,
   encodeKeyStateQuery,
   encodeKeyWatch,
   type KeyState,
 } from '../../store/commands/keyState.js';
-import type { CommandPort, PortSuccess } from '../commandPort.js';
+import type { CommandPort, PortSuccess } from '../../../host/redis/commandPort.js';
 import type { Waiter, WaiterHost } from './waiter.js';
 
 /** The blocked clients of a process, indexed by the keys that they wait for. */

@@ -1,9 +1,9 @@
 /** The handlers of the commands that can block. */
-import { errorReply } from '../../protocol/reply.js';
+import { errorReply } from '../../../host/protocol/reply.js';
 import { storeCommands } from '../../store/commands/commandTable.js';
 import { firstQueryOpcode } from '../../store/kvCommand.js';
 import { blockingRequestOf } from '../blocking/blockingRequest.js';
-import { encodeFor, type RedisCommand, withHandler } from './command.js';
+import { encodeFor, type RedisCommand, withHandler } from '../../../host/redis/commands/command.js';
 
 /** The maximum number of keys in a blocking command. Each key needs its own read and watch. */
 const keysMax = 1_024;

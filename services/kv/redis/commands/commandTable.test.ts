@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { latin1Bytes } from '../../protocol/latin1.js';
+import { latin1Bytes } from '../../../host/protocol/latin1.js';
 import { localPort } from '../../testSupport/commandPort.contract.js';
 import { type FrontEndOptions, testFrontEnd } from '../../testSupport/testClient.fixture.js';
 import type { Subscriber } from '../pubSub/pubSub.js';
-import { withSubcommands } from './command.js';
-import { findCommand, redisCommands } from './commandTable.js';
+import { withSubcommands } from '../../../host/redis/commands/command.js';
+import { findCommand, redisCommands } from '../../../host/redis/commands/commandTable.js';
 
 /** A client on a local port. `send` strips the final line end from replies. */
 function client(options: FrontEndOptions = {}) {

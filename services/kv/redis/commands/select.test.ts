@@ -2,8 +2,8 @@
 import { describe, expect, it } from 'vitest';
 import { localPort } from '../../testSupport/commandPort.contract.js';
 import { type FrontEndOptions, testFrontEnd } from '../../testSupport/testClient.fixture.js';
-import { noKeys } from './command.js';
-import { redisCommands } from './commandTable.js';
+import { noKeys } from '../../../host/redis/commands/command.js';
+import { redisCommands } from '../../../host/redis/commands/commandTable.js';
 
 const rejected = /^-ERR this connection asked for a database other than 0/;
 

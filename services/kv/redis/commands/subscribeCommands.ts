@@ -1,6 +1,6 @@
 /** SUBSCRIBE, UNSUBSCRIBE and their variants; see `../pubSub/pubSub.ts`. */
-import { wrongArity } from '../../protocol/errors.js';
-import { latin1 } from '../../protocol/latin1.js';
+import { wrongArity } from '../../../host/protocol/errors.js';
+import { latin1 } from '../../../host/protocol/latin1.js';
 import {
   array,
   bulk,
@@ -10,8 +10,8 @@ import {
   nil,
   pushReply,
   type Reply,
-} from '../../protocol/reply.js';
-import { argument, type Request } from '../../protocol/request.js';
+} from '../../../host/protocol/reply.js';
+import { argument, type Request } from '../../../host/protocol/request.js';
 import { topicTooLong } from '../../store/commands/pubSubCommands.js';
 import {
   type TopicKind,
@@ -20,7 +20,7 @@ import {
   topicOf,
 } from '../../store/groupState/subscriptions.js';
 import { nameReplyOf, Subscriber } from '../pubSub/pubSub.js';
-import type { ClientState } from '../session.js';
+import type { ClientState } from '../../../host/redis/session.js';
 import {
   allArgumentsKeys,
   type CommandHandler,
@@ -28,7 +28,7 @@ import {
   container,
   noKeys,
   type RedisCommand,
-} from './command.js';
+} from '../../../host/redis/commands/command.js';
 
 const unsupportedError = errorReply('ERR this server does not support subscriptions');
 

@@ -3,8 +3,8 @@
  * is tested without a change here. Keys and members come from small pools, so that commands meet.
  */
 import * as fc from 'fast-check';
-import type { CommandInfo } from '../../store/commands/commandInfo.js';
-import { type ArgumentSpec, commandArguments } from '../commands/commandSyntax.js';
+import type { CommandInfo } from '../../../host/protocol/commandInfo.js';
+import { type ArgumentSpec, commandArguments } from '../../../host/redis/commands/commandSyntax.js';
 
 export type Words = readonly string[];
 

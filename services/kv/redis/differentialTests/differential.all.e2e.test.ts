@@ -13,7 +13,7 @@ import { storeCommands } from '../../store/commands/commandTable.js';
 import { encodeCommand, operation } from '../../store/kvCommand.js';
 import { localPort } from '../../testSupport/commandPort.contract.js';
 import { testFrontEnd } from '../../testSupport/testClient.fixture.js';
-import { transactionCommands } from '../commands/transactionCommands.js';
+import { transactionCommands } from '../../../host/redis/commands/transactionCommands.js';
 import { differences } from './differences.fixture.js';
 import {
   parseReplies,

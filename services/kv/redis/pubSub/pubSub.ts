@@ -10,7 +10,7 @@
  * 1. The store finds the registrations that match, and emits an event
  *    (`../../store/commands/pubSubCommands.ts`).
  * 2. Every server of the group appends the message to a queue for each of them
- *    (`../../process/server/messageFeed.ts`).
+ *    (`../../service/messageFeed.ts`).
  * 3. The process long-polls one server of each group, its own if it has one (`groupLink.ts`).
  * 4. This file passes the message to the connections.
  *
@@ -28,12 +28,12 @@
 import type { Steps } from '../../../../actors/applying/slicing.js';
 import { StepRunner } from '../../../../actors/routing/stepRunner.js';
 import type { Cancel, Clock } from '../../../../actors/time/clock.js';
-import { Glob } from '../../protocol/globMatch.js';
-import { latin1Bytes } from '../../protocol/latin1.js';
-import { bulk, bulkText, errorReply, pushReply, type Reply } from '../../protocol/reply.js';
-import { isPauseDue, withPauses } from '../../protocol/workMeter.js';
+import { Glob } from '../../../host/protocol/globMatch.js';
+import { latin1Bytes } from '../../../host/protocol/latin1.js';
+import { bulk, bulkText, errorReply, pushReply, type Reply } from '../../../host/protocol/reply.js';
+import { isPauseDue, withPauses } from '../../../host/protocol/workMeter.js';
 import { type TopicKind, topicKind } from '../../store/groupState/subscriptions.js';
-import type { GroupLogs } from '../commandPort.js';
+import type { GroupLogs } from '../../../host/redis/commandPort.js';
 import { GroupLink, type OnConfirmed } from './groupLink.js';
 
 export interface PubSubOptions {

@@ -7,8 +7,8 @@
  * snapshots, so they must never change.
  */
 
-import { fieldEnd, fieldSize, varintEnd } from '../../protocol/fields.js';
-import { chargeScan } from '../../protocol/workMeter.js';
+import { fieldEnd, fieldSize, varintEnd } from '../../../host/protocol/fields.js';
+import { chargeScan } from '../../../host/protocol/workMeter.js';
 import { type ByteSpan, compareBytes, spanOf, startsWith } from '../byteSpan.js';
 import { newEntry } from './entryBuilder.js';
 import type { Sequence } from './sequence.js';

@@ -25,8 +25,8 @@
  * - A key never holds an empty sequence.
  */
 
-import { fieldEnd, MalformedDataError, putBytes, varintEnd } from '../../protocol/fields.js';
-import { charge, chargeAllocation, chargeScan } from '../../protocol/workMeter.js';
+import { fieldEnd, MalformedDataError, putBytes, varintEnd } from '../../../host/protocol/fields.js';
+import { charge, chargeAllocation, chargeScan } from '../../../host/protocol/workMeter.js';
 import { type ByteSpan, spanOf } from '../byteSpan.js';
 import type { UndoLog } from '../undoLog.js';
 import {

@@ -1,12 +1,12 @@
 /** The raw arguments of a command, as its implementation reads them. */
 
-import { FieldReader, MalformedDataError } from '../../protocol/fields.js';
-import { parseInteger } from '../../protocol/integer.js';
-import { latin1, putLatin1 } from '../../protocol/latin1.js';
-import type { Request } from '../../protocol/request.js';
-import { charge, chargeScan } from '../../protocol/workMeter.js';
+import { FieldReader, MalformedDataError } from '../../../host/protocol/fields.js';
+import { parseInteger } from '../../../host/protocol/integer.js';
+import { latin1, putLatin1 } from '../../../host/protocol/latin1.js';
+import type { Request } from '../../../host/protocol/request.js';
+import { charge, chargeScan } from '../../../host/protocol/workMeter.js';
 import type { ByteSpan } from '../record.js';
-import { temporaryBytes } from '../slab.js';
+import { temporaryBytes } from '../../../host/protocol/slab.js';
 
 /** Bytes left free before each argument, where `commandFromRequest` can write its length prefix. */
 const gapBytes = 6;

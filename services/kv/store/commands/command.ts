@@ -9,11 +9,11 @@
 import type { Steps } from '../../../../actors/applying/slicing.js';
 import { capabilities } from '../../../../actors/capabilities.js';
 import type { Shards } from '../../../sharding/shardable/shardRanges.js';
-import { limitError, wrongArity } from '../../protocol/errors.js';
-import { FieldReader } from '../../protocol/fields.js';
-import { latin1, latin1Bytes } from '../../protocol/latin1.js';
-import { integer, type Reply } from '../../protocol/reply.js';
-import { argument, type Request } from '../../protocol/request.js';
+import { limitError, wrongArity } from '../../../host/protocol/errors.js';
+import { FieldReader } from '../../../host/protocol/fields.js';
+import { latin1, latin1Bytes } from '../../../host/protocol/latin1.js';
+import { integer, type Reply } from '../../../host/protocol/reply.js';
+import { argument, type Request } from '../../../host/protocol/request.js';
 import type { Keyspace } from '../keyspace.js';
 import {
   type CommandReader,
@@ -31,12 +31,12 @@ import {
   describeCommand,
   hasArity,
   runsInStore,
-} from './commandInfo.js';
-import type { Keys } from './keyPositions.js';
+} from '../../../host/protocol/commandInfo.js';
+import type { Keys } from '../../../host/protocol/keyPositions.js';
 import type { LongStrings } from './longStrings.js';
 import type { StoreEvent } from './storeEvent.js';
 
-export * from './keyPositions.js';
+export * from '../../../host/protocol/keyPositions.js';
 
 /** Maximum length of a value. It affects the replicated state, so it is not configurable. */
 export const stringBytesMax = 8 * 1024 * 1024;

@@ -1,12 +1,12 @@
 /** What the store and the routing derive from the command table. */
 import { describe, expect, it } from 'vitest';
 import { encodeShardOrder, type ShardOrder } from '../../../sharding/shards/controlCommands.js';
-import { latin1Bytes } from '../../protocol/latin1.js';
+import { latin1Bytes } from '../../../host/protocol/latin1.js';
 import { TestStore } from '../../testSupport/testStore.fixture.js';
-import { keySlot } from '../keySlot.js';
+import { keySlot } from '../../../host/protocol/keySlot.js';
 import { commandFromFields, operation } from '../kvCommand.js';
 import { decodeRedirect, slotsOf } from '../slots.js';
-import { TransactionEncoder } from '../transactionEncoder.js';
+import { TransactionEncoder } from '../../../host/protocol/transactionEncoder.js';
 import { constantWork, defineCommand, oneKey, zeroReply } from './command.js';
 import { storeCommandsByName } from './commandTable.js';
 import { mayHaveLongReply, requestKindOf } from './commandTraits.js';

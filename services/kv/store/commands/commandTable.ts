@@ -18,7 +18,7 @@
  *   the commands that a script calls.
  * - `commandTraits.ts` and `commandSlots.ts` tell the pipeline, the routing and the log what they
  *   need to know about an encoded command.
- * - `../../redis/commands/commandTable.ts` adds the commands of the connection and the server, and
+ * - `../../../host/redis/commands/commandTable.ts` adds the commands of the connection and the server, and
  *   dispatches requests. COMMAND, the ACL and the manual's list read that table.
  *
  * Invariants:
@@ -44,7 +44,7 @@ import { pubSubCommands, pubSubOperations } from './pubSubCommands.js';
 import { scriptCommands, scriptOperations } from './scriptCommands.js';
 import { stringCommands } from './stringCommands.js';
 import { stringOperations } from './stringOperations.js';
-import { utilityCommands } from './utilityCommands.js';
+import { utilityCommands } from '../../../host/protocol/utilityCommands.js';
 
 export const storeCommands: readonly StoreCommand[] = [
   ...stringCommands,

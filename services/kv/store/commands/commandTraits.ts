@@ -3,7 +3,7 @@
 import { commandKindOf } from '../../../../actors/applying/stateMachine.js';
 import { capabilities } from '../../../../actors/capabilities.js';
 import { decodeShardOrder } from '../../../sharding/shards/controlCommands.js';
-import { MalformedDataError } from '../../protocol/fields.js';
+import { MalformedDataError } from '../../../host/protocol/fields.js';
 import type { Keyspace } from '../keyspace.js';
 import {
   CommandReader,

@@ -1,10 +1,10 @@
 /** Runs encoded commands on a keyspace. */
 import { finishSteps, type Steps } from '../../../../actors/applying/slicing.js';
 import { CannotApply } from '../../../../actors/applying/stateMachine.js';
-import { ReplyError } from '../../protocol/errors.js';
-import { MalformedDataError } from '../../protocol/fields.js';
-import { errorReply, markFinal, type Reply } from '../../protocol/reply.js';
-import { charge, chargeScan, workMeter } from '../../protocol/workMeter.js';
+import { ReplyError } from '../../../host/protocol/errors.js';
+import { MalformedDataError } from '../../../host/protocol/fields.js';
+import { errorReply, markFinal, type Reply } from '../../../host/protocol/reply.js';
+import { charge, chargeScan, workMeter } from '../../../host/protocol/workMeter.js';
 import { defaultEntryLimits, type EntryLimits } from '../entryLimits.js';
 import { changeSettings, isSettingsOpcode } from '../groupState/groupSettings.js';
 import type { Keyspace } from '../keyspace.js';

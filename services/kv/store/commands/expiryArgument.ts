@@ -1,10 +1,10 @@
 /** Parses expiry arguments, converts them to ms and checks their range. */
 
-import { invalidExpireTime, notAnInteger } from '../../protocol/errors.js';
-import { integerMax, integerMin } from '../../protocol/integer.js';
-import { latin1Bytes } from '../../protocol/latin1.js';
-import type { Reply } from '../../protocol/reply.js';
-import { integerArgument, type Request } from '../../protocol/request.js';
+import { invalidExpireTime, notAnInteger } from '../../../host/protocol/errors.js';
+import { integerMax, integerMin } from '../../../host/protocol/integer.js';
+import { latin1Bytes } from '../../../host/protocol/latin1.js';
+import type { Reply } from '../../../host/protocol/reply.js';
+import { integerArgument, type Request } from '../../../host/protocol/request.js';
 
 export interface ExpiryRules {
   /** Milliseconds per unit of the argument. */

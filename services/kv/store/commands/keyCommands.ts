@@ -1,9 +1,9 @@
 /** The commands that work on keys of any type, such as EXPIRE, TTL and RENAME. */
 
-import { databaseOutOfRange, notAnInteger, syntaxError } from '../../protocol/errors.js';
-import { latin1, latin1Bytes } from '../../protocol/latin1.js';
-import { errorReply, ok, type Reply, replyType } from '../../protocol/reply.js';
-import { argument, integerArgument, keyword, type Request } from '../../protocol/request.js';
+import { databaseOutOfRange, notAnInteger, syntaxError } from '../../../host/protocol/errors.js';
+import { latin1, latin1Bytes } from '../../../host/protocol/latin1.js';
+import { errorReply, ok, type Reply, replyType } from '../../../host/protocol/reply.js';
+import { argument, integerArgument, keyword, type Request } from '../../../host/protocol/request.js';
 import {
   commandFromRequest,
   copyFlag,

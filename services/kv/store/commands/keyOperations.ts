@@ -2,9 +2,9 @@
 
 import type { Steps } from '../../../../actors/applying/slicing.js';
 import { capabilities } from '../../../../actors/capabilities.js';
-import { noSuchKey } from '../../protocol/errors.js';
-import { array, integer, ok, type Reply, statusReply } from '../../protocol/reply.js';
-import { isPauseDue } from '../../protocol/workMeter.js';
+import { noSuchKey } from '../../../host/protocol/errors.js';
+import { array, integer, ok, type Reply, statusReply } from '../../../host/protocol/reply.js';
+import { isPauseDue } from '../../../host/protocol/workMeter.js';
 import {
   type CommandReader,
   copyFlag,

@@ -1,7 +1,7 @@
 /** Queries and watches a key's state, so that a process knows when to wake its blocked clients. */
 import { capabilities } from '../../../../actors/capabilities.js';
-import { latin1, latin1Bytes } from '../../protocol/latin1.js';
-import { type Reply, statusReply } from '../../protocol/reply.js';
+import { latin1, latin1Bytes } from '../../../host/protocol/latin1.js';
+import { type Reply, statusReply } from '../../../host/protocol/reply.js';
 import { sequenceOf } from '../collections/collection.js';
 import { ConsumerGroup } from '../collections/consumerGroups.js';
 import { SortedSet } from '../collections/sortedSet.js';
@@ -12,7 +12,7 @@ import { constantWork, type Operation, oneKey } from './command.js';
 import { readArgument } from './encodedFields.js';
 
 export const keyStateOpcode = 245;
-/** The opcode of a key watch. `../../process/server/keyWatches.ts` handles it, not the store. */
+/** The opcode of a key watch. `../../service/keyWatches.ts` handles it, not the store. */
 export const keyWatchOpcode = 248;
 
 export interface KeyState {

@@ -1,6 +1,6 @@
 /** Commands on the whole keyspace: SCAN, KEYS, RANDOMKEY, DBSIZE and FLUSHALL. */
-import { notAnInteger, syntaxError } from '../../protocol/errors.js';
-import { latin1Bytes } from '../../protocol/latin1.js';
+import { notAnInteger, syntaxError } from '../../../host/protocol/errors.js';
+import { latin1Bytes } from '../../../host/protocol/latin1.js';
 import {
   array,
   bulkText,
@@ -10,14 +10,14 @@ import {
   nil,
   ok,
   type Reply,
-} from '../../protocol/reply.js';
+} from '../../../host/protocol/reply.js';
 import {
   argument,
   argumentText,
   integerArgument,
   keyword,
   type Request,
-} from '../../protocol/request.js';
+} from '../../../host/protocol/request.js';
 import { commandFromFields, operation, scanFlag, scanTypeFlags } from '../kvCommand.js';
 import { rangeArguments } from '../slotRanges.js';
 import { type Encoder, encodedCommand, noKeys, type StoreCommand } from './command.js';

@@ -1,9 +1,9 @@
 /** LCS: the longest common subsequence of two strings, by dynamic programming. */
 
 import type { Steps } from '../../../../actors/applying/slicing.js';
-import { limitError, syntaxError } from '../../protocol/errors.js';
-import { array, bulk, errorReply, integer, mapReply, type Reply } from '../../protocol/reply.js';
-import { charge, chargeAllocation } from '../../protocol/workMeter.js';
+import { limitError, syntaxError } from '../../../host/protocol/errors.js';
+import { array, bulk, errorReply, integer, mapReply, type Reply } from '../../../host/protocol/reply.js';
+import { charge, chargeAllocation } from '../../../host/protocol/workMeter.js';
 import type { Keyspace } from '../keyspace.js';
 import type { Arguments } from './arguments.js';
 import { fail, integerAt } from './collections/parsing.js';

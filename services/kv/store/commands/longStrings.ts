@@ -1,6 +1,6 @@
 /** Remembers the long strings that one script or transaction has written. */
-import type { Reply } from '../../protocol/reply.js';
-import { keyHash } from '../keySlot.js';
+import type { Reply } from '../../../host/protocol/reply.js';
+import { keyHash } from '../../../host/protocol/keySlot.js';
 import type { ByteSpan } from '../record.js';
 
 export class LongStrings {

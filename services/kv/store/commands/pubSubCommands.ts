@@ -2,10 +2,10 @@
 
 import type { Steps } from '../../../../actors/applying/slicing.js';
 import { capabilities } from '../../../../actors/capabilities.js';
-import { Glob } from '../../protocol/globMatch.js';
-import { latin1, latin1Bytes } from '../../protocol/latin1.js';
-import { array, bulk, errorReply, integer, type Reply } from '../../protocol/reply.js';
-import { charge, chargeAllocation, chargeScan, isPauseDue } from '../../protocol/workMeter.js';
+import { Glob } from '../../../host/protocol/globMatch.js';
+import { latin1, latin1Bytes } from '../../../host/protocol/latin1.js';
+import { array, bulk, errorReply, integer, type Reply } from '../../../host/protocol/reply.js';
+import { charge, chargeAllocation, chargeScan, isPauseDue } from '../../../host/protocol/workMeter.js';
 import {
   type Registration,
   type TopicCount,

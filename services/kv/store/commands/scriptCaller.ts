@@ -1,10 +1,10 @@
 /** Runs the commands that a script calls, after the checks that a connection would make. */
 import type { Steps } from '../../../../actors/applying/slicing.js';
-import { outOfMemoryError, ReplyError } from '../../protocol/errors.js';
-import { errorReply, type Reply } from '../../protocol/reply.js';
-import { charge, chargeCopy } from '../../protocol/workMeter.js';
+import { outOfMemoryError, ReplyError } from '../../../host/protocol/errors.js';
+import { errorReply, type Reply } from '../../../host/protocol/reply.js';
+import { charge, chargeCopy } from '../../../host/protocol/workMeter.js';
 import type { GroupState } from '../groupState/groupState.js';
-import { keySlot } from '../keySlot.js';
+import { keySlot } from '../../../host/protocol/keySlot.js';
 import { CommandReader } from '../kvCommand.js';
 import type { ByteSpan } from '../record.js';
 import { UndoLog } from '../undoLog.js';
@@ -22,7 +22,7 @@ import {
   type StoreCommand,
 } from './command.js';
 import { operationsByOpcode, storeCommandsByName } from './commandTable.js';
-import { type Denial, type Permissions, permissionsOf } from './permissions.js';
+import { type Denial, type Permissions, permissionsOf } from '../../../host/protocol/permissions.js';
 
 export interface StoreScriptCallerOptions extends Omit<CallerFields, 'seed'> {
   readonly context: CommandContext;

@@ -19,11 +19,11 @@ import {
   notAnInteger,
   outOfMemoryError,
   ReplyError,
-} from '../../protocol/errors.js';
-import { latin1, latin1Bytes } from '../../protocol/latin1.js';
-import { array, bulk, errorReply, nil, ok, type Reply, replyType } from '../../protocol/reply.js';
-import { sha1Hex } from '../../protocol/sha1.js';
-import { charge, workMeter } from '../../protocol/workMeter.js';
+} from '../../../host/protocol/errors.js';
+import { latin1, latin1Bytes } from '../../../host/protocol/latin1.js';
+import { array, bulk, errorReply, nil, ok, type Reply, replyType } from '../../../host/protocol/reply.js';
+import { sha1Hex } from '../../../host/protocol/sha1.js';
+import { charge, workMeter } from '../../../host/protocol/workMeter.js';
 import { ScriptSources, type StoredScript, sourceBytesMax } from '../groupState/scriptSources.js';
 import type { Keyspace } from '../keyspace.js';
 import type { Arguments } from './arguments.js';

@@ -5,17 +5,17 @@ import {
   syntaxError,
   wouldBeInfinite,
   wrongArity,
-} from '../../protocol/errors.js';
-import { integerMin } from '../../protocol/integer.js';
-import { latin1Bytes } from '../../protocol/latin1.js';
-import { errorReply, type Reply, replyType } from '../../protocol/reply.js';
+} from '../../../host/protocol/errors.js';
+import { integerMin } from '../../../host/protocol/integer.js';
+import { latin1Bytes } from '../../../host/protocol/latin1.js';
+import { errorReply, type Reply, replyType } from '../../../host/protocol/reply.js';
 import {
   argument,
   argumentText,
   integerArgument,
   keyword,
   type Request,
-} from '../../protocol/request.js';
+} from '../../../host/protocol/request.js';
 import { commandFromRequest, encodeCommand, operation, setFlag } from '../kvCommand.js';
 import { infinityPattern } from './collections/parsing.js';
 import {

@@ -2,7 +2,7 @@
 
 import type { Steps } from '../../../../actors/applying/slicing.js';
 import { capabilities } from '../../../../actors/capabilities.js';
-import { ArrayBuilder } from '../../protocol/arrayBuilder.js';
+import { ArrayBuilder } from '../../../host/protocol/arrayBuilder.js';
 import {
   notAFloat,
   notAnInteger,
@@ -12,17 +12,17 @@ import {
   wouldBeInfinite,
   wouldOverflow,
   wrongType,
-} from '../../protocol/errors.js';
-import { MalformedDataError } from '../../protocol/fields.js';
-import { addIntegers, parseInteger } from '../../protocol/integer.js';
-import { latin1Bytes } from '../../protocol/latin1.js';
-import { bulk, integer, nil, ok, type Reply, replyType } from '../../protocol/reply.js';
+} from '../../../host/protocol/errors.js';
+import { MalformedDataError } from '../../../host/protocol/fields.js';
+import { addIntegers, parseInteger } from '../../../host/protocol/integer.js';
+import { latin1Bytes } from '../../../host/protocol/latin1.js';
+import { bulk, integer, nil, ok, type Reply, replyType } from '../../../host/protocol/reply.js';
 import {
   chargeAllocation,
   chargeCopy,
   isPauseDue,
   noteSavedCopy,
-} from '../../protocol/workMeter.js';
+} from '../../../host/protocol/workMeter.js';
 import type { Keyspace } from '../keyspace.js';
 import { type CommandReader, getFlag, operation, setFlag } from '../kvCommand.js';
 import {

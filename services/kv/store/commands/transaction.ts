@@ -7,12 +7,12 @@
  */
 
 import type { Steps } from '../../../../actors/applying/slicing.js';
-import { ArrayBuilder } from '../../protocol/arrayBuilder.js';
-import { isLimitError } from '../../protocol/errors.js';
-import { fieldSize, MalformedDataError } from '../../protocol/fields.js';
-import { latin1 } from '../../protocol/latin1.js';
-import { errorReply, nilArray, type Reply } from '../../protocol/reply.js';
-import { isPauseDue } from '../../protocol/workMeter.js';
+import { ArrayBuilder } from '../../../host/protocol/arrayBuilder.js';
+import { isLimitError } from '../../../host/protocol/errors.js';
+import { fieldSize, MalformedDataError } from '../../../host/protocol/fields.js';
+import { latin1 } from '../../../host/protocol/latin1.js';
+import { errorReply, nilArray, type Reply } from '../../../host/protocol/reply.js';
+import { isPauseDue } from '../../../host/protocol/workMeter.js';
 import type { Keyspace } from '../keyspace.js';
 import { CommandReader, firstQueryOpcode, isContainer, operation } from '../kvCommand.js';
 import type { ByteSpan } from '../record.js';

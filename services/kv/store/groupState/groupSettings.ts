@@ -5,8 +5,8 @@
  * for an upgrade. Before it, the commands here get the error reply that those releases give.
  */
 
-import { latin1Bytes } from '../../protocol/latin1.js';
-import { errorReply, ok, type Reply } from '../../protocol/reply.js';
+import { latin1Bytes } from '../../../host/protocol/latin1.js';
+import { errorReply, ok, type Reply } from '../../../host/protocol/reply.js';
 import { CommandReader, encodeCommand, reservedOpcodes } from '../kvCommand.js';
 
 export interface GroupSettings {

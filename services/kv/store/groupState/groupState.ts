@@ -4,9 +4,9 @@
  *
  * In a snapshot it is a list of frames, each encoded like a command: a tag, a zero, and fields.
  */
-import { MalformedDataError } from '../../protocol/fields.js';
-import { latin1, latin1Bytes } from '../../protocol/latin1.js';
-import { sha1Hex } from '../../protocol/sha1.js';
+import { MalformedDataError } from '../../../host/protocol/fields.js';
+import { latin1, latin1Bytes } from '../../../host/protocol/latin1.js';
+import { sha1Hex } from '../../../host/protocol/sha1.js';
 import { CommandReader, commandFromFields } from '../kvCommand.js';
 import type { GroupSettings } from './groupSettings.js';
 import { ScriptSources, type StoredScript } from './scriptSources.js';

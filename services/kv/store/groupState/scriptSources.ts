@@ -7,7 +7,7 @@
  */
 
 import type { CompiledScript } from '../../lua/engine.js';
-import { charge } from '../../protocol/workMeter.js';
+import { charge } from '../../../host/protocol/workMeter.js';
 
 export interface StoredScript {
   readonly sha: string;

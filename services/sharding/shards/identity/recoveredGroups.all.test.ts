@@ -4,7 +4,7 @@ import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { MembersReport } from '../../../../actors/membersFormat.js';
 import { triesAll } from '../../../../properties/testSupport/sampling.js';
-import { kvAdminCodec } from '../../../kv/process/kvAdminCodec.js';
+import { kvAdminCodec } from '../../../kv/service/kvAdminCodec.js';
 import { slotCodec } from '../../../kv/store/slots.js';
 import { type DirectAccess, relocate } from '../../admin/relocation.js';
 import type { GroupClient } from '../../admin/storeAccess.js';

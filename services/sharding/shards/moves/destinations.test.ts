@@ -1,7 +1,7 @@
 /** Rebalances a store between two groups on a virtual clock, under the limits on moves. */
 import { describe, expect, it } from 'vitest';
 import { ManualClock } from '../../../../properties/testSupport/manualClock.js';
-import { latin1, latin1Bytes } from '../../../kv/protocol/latin1.js';
+import { latin1, latin1Bytes } from '../../../host/protocol/latin1.js';
 import { storeCommandsByName } from '../../../kv/store/commands/commandTable.js';
 import { encodeCommand, operation, setFlag } from '../../../kv/store/kvCommand.js';
 import { shardableKvStateMachine } from '../../../kv/store/kvStore.js';

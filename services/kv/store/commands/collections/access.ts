@@ -1,7 +1,7 @@
 /** Helpers to define commands on collections, open their keys, and split long work into slices. */
 
-import { ReplyError, stringTooLong, wrongType } from '../../../protocol/errors.js';
-import { isPauseDue } from '../../../protocol/workMeter.js';
+import { ReplyError, stringTooLong, wrongType } from '../../../../host/protocol/errors.js';
+import { isPauseDue } from '../../../../host/protocol/workMeter.js';
 import type { ByteSpan } from '../../byteSpan.js';
 import { collectionValue, sequenceOf, writableSequenceOf } from '../../collections/collection.js';
 import { Sequence } from '../../collections/sequence.js';
@@ -17,7 +17,7 @@ import {
   stringBytesMax,
   type Work,
 } from '../command.js';
-import type { CommandGroup } from '../commandInfo.js';
+import type { CommandGroup } from '../../../../host/protocol/commandInfo.js';
 import type { RankRange } from './parsing.js';
 
 export type CollectionDefinition = Omit<CommandDefinition, 'group'>;

@@ -4,8 +4,8 @@
  * (`../../../redis/blocking/waiters.ts`).
  */
 import type { Steps } from '../../../../../actors/applying/slicing.js';
-import { FieldReader } from '../../../protocol/fields.js';
-import { array, errorReply, integer, type Reply, replyType } from '../../../protocol/reply.js';
+import { FieldReader } from '../../../../host/protocol/fields.js';
+import { array, errorReply, integer, type Reply, replyType } from '../../../../host/protocol/reply.js';
 import { noExpiry } from '../../record.js';
 import type { Arguments } from '../arguments.js';
 import {
@@ -19,7 +19,7 @@ import {
   type StoreCommand,
   twoKeys,
 } from '../command.js';
-import { hasArity } from '../commandInfo.js';
+import { hasArity } from '../../../../host/protocol/commandInfo.js';
 import {
   type CollectionDefinition,
   defineCommands,

@@ -6,10 +6,10 @@ import {
   wouldBeInfinite,
   wouldOverflow,
   wrongArity,
-} from '../../../protocol/errors.js';
-import { addIntegers, parseInteger } from '../../../protocol/integer.js';
-import { latin1, latin1Bytes } from '../../../protocol/latin1.js';
-import { bulk, errorReply, integer, ok, type Reply, replyType } from '../../../protocol/reply.js';
+} from '../../../../host/protocol/errors.js';
+import { addIntegers, parseInteger } from '../../../../host/protocol/integer.js';
+import { latin1, latin1Bytes } from '../../../../host/protocol/latin1.js';
+import { bulk, errorReply, integer, ok, type Reply, replyType } from '../../../../host/protocol/reply.js';
 import { type ByteSpan, spanOf } from '../../byteSpan.js';
 import { MemberTable, memberOfEntry, valueOfEntry } from '../../collections/memberTable.js';
 import { valueType } from '../../record.js';

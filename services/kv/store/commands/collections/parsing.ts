@@ -1,7 +1,7 @@
 /** Parses the arguments of commands on collections, and throws the same errors as Redis. */
-import { notAFloat, notAnInteger, ReplyError, syntaxError } from '../../../protocol/errors.js';
-import { integerMax, integerMin } from '../../../protocol/integer.js';
-import { errorReply, type Reply } from '../../../protocol/reply.js';
+import { notAFloat, notAnInteger, ReplyError, syntaxError } from '../../../../host/protocol/errors.js';
+import { integerMax, integerMin } from '../../../../host/protocol/integer.js';
+import { errorReply, type Reply } from '../../../../host/protocol/reply.js';
 import type { Arguments } from '../arguments.js';
 
 export function fail(reply: Reply): never {

@@ -1,11 +1,11 @@
 /** The commands on sets. */
 
 import type { Steps } from '../../../../../actors/applying/slicing.js';
-import { syntaxError } from '../../../protocol/errors.js';
-import { FieldReader } from '../../../protocol/fields.js';
-import { parseInteger } from '../../../protocol/integer.js';
-import { errorReply, integer, nil, type Reply, replyType } from '../../../protocol/reply.js';
-import { charge } from '../../../protocol/workMeter.js';
+import { syntaxError } from '../../../../host/protocol/errors.js';
+import { FieldReader } from '../../../../host/protocol/fields.js';
+import { parseInteger } from '../../../../host/protocol/integer.js';
+import { errorReply, integer, nil, type Reply, replyType } from '../../../../host/protocol/reply.js';
+import { charge } from '../../../../host/protocol/workMeter.js';
 import { areSpansEqual, type ByteSpan } from '../../byteSpan.js';
 import { MemberTable, memberOfEntry } from '../../collections/memberTable.js';
 import { valueType } from '../../record.js';

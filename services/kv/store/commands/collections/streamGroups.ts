@@ -4,9 +4,9 @@
  */
 import type { Steps } from '../../../../../actors/applying/slicing.js';
 import { capabilities } from '../../../../../actors/capabilities.js';
-import { notAnInteger } from '../../../protocol/errors.js';
-import { errorReply, integer, ok, type Reply } from '../../../protocol/reply.js';
-import { isPauseDue } from '../../../protocol/workMeter.js';
+import { notAnInteger } from '../../../../host/protocol/errors.js';
+import { errorReply, integer, ok, type Reply } from '../../../../host/protocol/reply.js';
+import { isPauseDue } from '../../../../host/protocol/workMeter.js';
 import { ConsumerGroup } from '../../collections/consumerGroups.js';
 import { idMax, Stream } from '../../collections/stream.js';
 import type { Arguments } from '../arguments.js';

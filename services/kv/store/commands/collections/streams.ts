@@ -1,6 +1,6 @@
 /** The commands on the entries of streams. */
 import type { Steps } from '../../../../../actors/applying/slicing.js';
-import { noSuchKey, notAnInteger, syntaxError, wrongArity } from '../../../protocol/errors.js';
+import { noSuchKey, notAnInteger, syntaxError, wrongArity } from '../../../../host/protocol/errors.js';
 import {
   errorReply,
   integer,
@@ -9,7 +9,7 @@ import {
   ok,
   type Reply,
   replyType,
-} from '../../../protocol/reply.js';
+} from '../../../../host/protocol/reply.js';
 import { type ByteSpan, spanOf } from '../../byteSpan.js';
 import type { Sequence } from '../../collections/sequence.js';
 import { entryWithId, idMax, Stream, type StreamId, streamId } from '../../collections/stream.js';

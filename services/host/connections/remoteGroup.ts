@@ -1,0 +1,353 @@
+/**
+ * A client for a group that other processes host. It sends requests to one of the group's servers,
+ * as any Raft client would.
+ *
+ * Commands must take effect in submission order. If a request is rejected (for example during an
+ * election), it is therefore retried only after all requests in flight have completed. The retry is
+ * sent ahead of later requests.
+ *
+ * Writes of clients run in a session (`RemoteSession`), so they can also be retried when the
+ * server that received them fails.
+ *
+ * On a timeout the connection is closed. This ensures that no request arrives after being reported
+ * as not done.
+ */
+
+import { sessionLimits } from '../../../actors/applying/sessions.js';
+import type { RequestPort } from '../../../actors/client/sessionClient.js';
+import { decodeReport, type MembersReport } from '../../../actors/membersFormat.js';
+import { SequenceMap } from '../../../actors/pending/sequenceMap.js';
+import type { Cancel, Clock } from '../../../actors/time/clock.js';
+import { backoffMs, scheduleRetry } from '../../../actors/time/retry.js';
+import type { ForwardAnswer, ForwardRequest } from '../../../actors/transport/transport.js';
+import { proposal } from '../../../machines/entry.js';
+import type { CommandPort, OnOutcome } from '../redis/commandPort.js';
+import { operationsByOpcode } from '../../kv/store/commands/commandTable.js';
+import { requestKindOf } from '../../kv/store/commands/commandTraits.js';
+import { firstQueryOpcode, isContainer } from '../../kv/store/kvCommand.js';
+import { toPortOutcome } from './commandOutcome.js';
+
+/** A connection to the servers of a group. */
+export type GroupConnection = RequestPort & { close(done?: () => void): void };
+
+export interface RemoteGroupOptions {
+  /** Connects to the group. Returns undefined while its addresses are unknown. */
+  readonly connect: () => GroupConnection | undefined;
+  /** Returns why no request may be sent now, if there is a reason. Unsent requests then fail. */
+  readonly obstacle?: () => string | undefined;
+  /** Whether the current connection must be replaced before the next request. */
+  readonly isOutdated?: () => boolean;
+  readonly clock: Clock;
+  /** Returns the kind of request that a command needs. Default: as for the key-value store. */
+  readonly kindOf?: typeof requestKindOf;
+  /** Request timeout in ms. The default is 6,000, just above a server's own timeout of 5,000. */
+  readonly timeoutMs?: number;
+  /** Whether `execute` sends the writes of clients in a session. Default false. */
+  readonly usesSession?: boolean;
+  /** Whether the operator has declared the group lost. Writes in a session are then not retried. */
+  readonly isGivenUp?: () => boolean;
+}
+
+interface RemoteRequest {
+  readonly sequence: number;
+  readonly message: ForwardRequest;
+  deadlineMs: number;
+  readonly done: (response: ForwardAnswer) => void;
+  readonly needsSession: boolean;
+  ticket: SessionTicket | undefined;
+  /** How many times this write was sent in a session and ended with an unknown outcome. */
+  uncertainCount: number;
+}
+
+/** A write fails after this many unknown outcomes, since its result may be too long to send. */
+const uncertainCountMax = 4;
+
+const openSessionRequest: ForwardRequest = proposal('openSession') as ForwardRequest;
+
+/** The first byte of a members report, which is a JSON object. */
+const openingBrace = 0x7b;
+
+export class RemoteGroup implements Pick<CommandPort, 'execute' | 'query'>, RequestPort {
+  readonly #options: RemoteGroupOptions;
+  readonly #timeoutMs: number;
+  #connection: GroupConnection | undefined;
+  #lastSequence = 0;
+  #queuedRequests: RemoteRequest[] = [];
+  readonly #inFlight = new SequenceMap<RemoteRequest>();
+  #rejectedRequests: RemoteRequest[] = [];
+  #cancelRetry: Cancel | undefined;
+  #cancelExpiry: Cancel | undefined;
+  #session: RemoteSession | undefined;
+  #isOpeningSession = false;
+  /** The highest `sequence` of a write in a session that has taken effect. */
+  #lastAppliedSequence = 0;
+  #isClosed = false;
+
+  constructor(options: RemoteGroupOptions) {
+    this.#options = options;
+    this.#timeoutMs = options.timeoutMs ?? 6_000;
+  }
+
+  execute(bytes: Uint8Array, done: OnOutcome): void {
+    const needsSession = this.#options.usesSession === true && isClientWrite(bytes);
+    if (this.#isGroupLost({ needsSession }))
+      return done({ type: 'notDone', reason: 'its group was given up' });
+    const { kindOf = requestKindOf } = this.#options;
+    this.#enqueue(kindOf(bytes), bytes, done, needsSession);
+  }
+
+  query(bytes: Uint8Array, done: OnOutcome, whenWritable = (run: () => void) => run()): void {
+    whenWritable(() => this.#enqueue('query', bytes, done));
+  }
+
+  /** Sends a long-polling query. Use a separate `RemoteGroup` for these: they delay all retries. */
+  watch(bytes: Uint8Array, done: OnOutcome): void {
+    this.#enqueue('watch', bytes, done);
+  }
+
+  /** Fetches the group's members. `done` receives undefined if no server responds. */
+  members(done: (report: MembersReport | undefined) => void): void {
+    this.#enqueue('members', new Uint8Array(0), (outcome) => {
+      const isReport = outcome.type === 'done' && outcome.value[0] === openingBrace;
+      done(isReport ? decodeReport(outcome.value) : undefined);
+    });
+  }
+
+  /** Fails all pending requests and releases the connection and timers. Idempotent. */
+  close(done: () => void = () => {}): void {
+    this.#isClosed = true;
+    this.#cancelRetry?.();
+    this.#cancelExpiry?.();
+    const connection = this.#connection;
+    this.#connection = undefined;
+    if (connection === undefined) done();
+    else connection.close(done);
+    this.#failUnsent('this server is stopping');
+  }
+
+  #enqueue(
+    kind: ForwardRequest['kind'],
+    bytes: Uint8Array,
+    done: OnOutcome,
+    needsSession = false,
+  ): void {
+    const message = { kind, sessionId: 0, sequence: 0, firstUnacknowledged: 0, bytes };
+    this.request(message, (response) => done(toPortOutcome(response)), needsSession);
+  }
+
+  request(message: ForwardRequest, done: RemoteRequest['done'], needsSession = false): void {
+    const deadlineMs = this.#options.clock.monotonicMs() + this.#timeoutMs;
+    this.#queuedRequests.push({
+      sequence: ++this.#lastSequence,
+      message,
+      done,
+      deadlineMs,
+      needsSession,
+      ticket: undefined,
+      uncertainCount: 0,
+    });
+    this.#cancelExpiry ??= this.#options.clock.schedule(this.#timeoutMs, () =>
+      this.#expireRequests(),
+    );
+    this.#sendQueued();
+  }
+
+  /** Sends the queued requests, unless an earlier one is waiting to be retried. */
+  #sendQueued(): void {
+    if (this.#isClosed) return this.#failUnsent('this server is stopping');
+    if (this.#rejectedRequests.length > 0 || this.#cancelRetry !== undefined) return;
+    if (this.#queuedRequests.length === 0) return;
+    const obstacle = this.#options.obstacle?.();
+    if (obstacle !== undefined) {
+      // Drop the session, since it may have been opened in another group of the same name.
+      this.#session = undefined;
+      return this.#failUnsent(obstacle);
+    }
+    if (this.#connection !== undefined && this.#options.isOutdated?.() === true) {
+      this.#disconnect();
+      this.#session = undefined;
+      // The requests in flight must fail first, so that their retries keep their order.
+      if (this.#inFlight.size > 0) return this.#retrySoon();
+    }
+    this.#connection ??= this.#options.connect();
+    const connection = this.#connection;
+    if (connection === undefined) return this.#failUnsent('its addresses are not known here');
+    for (const request of this.#queuedRequests.splice(0, this.#countSendable())) {
+      const { sequence, message, ticket } = request;
+      this.#inFlight.set(sequence, request);
+      connection.request(ticket?.session.number(message, ticket) ?? message, (response) =>
+        this.#onResponse(request, response),
+      );
+    }
+    if (this.#queuedRequests[0]?.needsSession && this.#session === undefined)
+      this.#openSession(connection);
+  }
+
+  /** Assigns session sequence numbers to queued writes. Returns how many requests can be sent. */
+  #countSendable(): number {
+    const index = this.#queuedRequests.findIndex((request) => {
+      // A write that may have taken effect must stay in its session, even if that was replaced.
+      if (!request.needsSession || request.uncertainCount > 0) return false;
+      if (request.ticket?.session !== this.#session) request.ticket = this.#session?.issueTicket();
+      return request.ticket === undefined;
+    });
+    return index < 0 ? this.#queuedRequests.length : index;
+  }
+
+  #openSession(connection: GroupConnection): void {
+    if (this.#isOpeningSession) return;
+    this.#isOpeningSession = true;
+    connection.request(openSessionRequest, (response) => {
+      this.#isOpeningSession = false;
+      if (this.#isClosed) return;
+      if (response.type !== 'done' || connection !== this.#connection) return this.#retrySoon();
+      this.#session = new RemoteSession(response.index);
+      this.#sendQueued();
+    });
+  }
+
+  #onResponse(request: RemoteRequest, response: ForwardAnswer): void {
+    if (this.#inFlight.take(request.sequence) === undefined) return;
+    const { ticket } = request;
+    const nowMs = this.#options.clock.monotonicMs();
+    if (ticket !== undefined) {
+      // An unresponsive server uses up the whole timeout, so restart it for the first retry.
+      if (response.type === 'unknown' && request.uncertainCount++ === 0)
+        request.deadlineMs = nowMs + this.#timeoutMs;
+      if (response.type === 'expired' && ticket.session === this.#session)
+        this.#session = undefined;
+      if (response.type === 'done')
+        this.#lastAppliedSequence = Math.max(this.#lastAppliedSequence, request.sequence);
+    }
+    const mayWait = nowMs < request.deadlineMs && !this.#isClosed && !this.#isGroupLost(request);
+    if (mayWait && isSafeToRetry(request, response)) this.#rejectedRequests.push(request);
+    else finish(request, response);
+    if (this.#rejectedRequests.length === 0 && ticket !== undefined) return this.#sendQueued();
+    if (this.#rejectedRequests.length === 0 || this.#inFlight.size > 0 || this.#isClosed) return;
+    // If a write's outcome is unknown, do not retry it once a later write has taken effect.
+    const isOvertaken = ({ uncertainCount, sequence }: RemoteRequest) =>
+      uncertainCount > 0 && sequence < this.#lastAppliedSequence;
+    const rejected = this.#rejectedRequests.splice(0);
+    this.#queuedRequests = [...rejected.filter((r) => !isOvertaken(r)), ...this.#queuedRequests];
+    this.#queuedRequests.sort((a, b) => a.sequence - b.sequence);
+    this.#retrySoon();
+    for (const overtaken of rejected.filter(isOvertaken))
+      finish(overtaken, { type: 'unknown', reason: 'a later write has overtaken it' });
+  }
+
+  #isGroupLost({ needsSession }: Pick<RemoteRequest, 'needsSession'>): boolean {
+    return needsSession && this.#options.isGivenUp?.() === true;
+  }
+
+  #retrySoon(): void {
+    this.#cancelRetry ??= scheduleRetry(this.#options.clock, 'request', () => {
+      this.#cancelRetry = undefined;
+      this.#sendQueued();
+    });
+  }
+
+  #disconnect(): void {
+    const connection = this.#connection;
+    this.#connection = undefined;
+    connection?.close();
+  }
+
+  /** Fails expired requests, and schedules itself for the next deadline. */
+  #expireRequests(): void {
+    const nowMs = this.#options.clock.monotonicMs();
+    const isExpired = ({ deadlineMs }: RemoteRequest) => deadlineMs <= nowMs;
+    // Closing the connection fails its pending requests. Those not yet sent are never sent.
+    const isOpeningOverdue = this.#isOpeningSession && this.#queuedRequests.some(isExpired);
+    if (isOpeningOverdue || this.#inFlight.all().some(isExpired)) this.#disconnect();
+    const expired = [...this.#rejectedRequests, ...this.#queuedRequests].filter(isExpired);
+    this.#rejectedRequests = this.#rejectedRequests.filter((request) => !isExpired(request));
+    this.#queuedRequests = this.#queuedRequests.filter((request) => !isExpired(request));
+    const pending = [...this.#inFlight.all(), ...this.#rejectedRequests, ...this.#queuedRequests];
+    const nextDeadlineMs = pending.reduce(
+      (ms, { deadlineMs }) => Math.min(ms, deadlineMs),
+      Infinity,
+    );
+    const { clock } = this.#options;
+    this.#cancelExpiry =
+      pending.length === 0
+        ? undefined
+        : clock.schedule(Math.max(backoffMs('request'), nextDeadlineMs - nowMs), () =>
+            this.#expireRequests(),
+          );
+    for (const request of expired)
+      finish(request, { type: 'notDone', reason: 'no leader was found in time' });
+    this.#sendQueued();
+  }
+
+  #failUnsent(reason: string): void {
+    for (const request of [...this.#rejectedRequests.splice(0), ...this.#queuedRequests.splice(0)])
+      finish(request, { type: 'notDone', reason });
+  }
+}
+
+/** Identifies a write by its session and its sequence number in that session. */
+interface SessionTicket {
+  readonly session: RemoteSession;
+  readonly sequence: number;
+}
+
+/**
+ * Numbers the writes that a `RemoteGroup` sends in one session (`actors/applying/sessions.ts`). The
+ * group applies a numbered write once, however often it arrives.
+ */
+class RemoteSession {
+  readonly #id: number;
+  readonly #unfinished = new SequenceMap<SessionTicket>();
+  #nextSequence = 1;
+  #firstUnacknowledged = 1;
+
+  constructor(id: number) {
+    this.#id = id;
+  }
+
+  /** Returns the ticket for the next write, or undefined while too many writes are unfinished. */
+  issueTicket(): SessionTicket | undefined {
+    const sequence = this.#nextSequence;
+    if (sequence >= this.#firstUnacknowledged + sessionLimits.requestsInFlightMax) return undefined;
+    const ticket = { session: this, sequence };
+    this.#unfinished.set(this.#nextSequence++, ticket);
+    return ticket;
+  }
+
+  /** Returns the request with the session id and sequence numbers filled in. */
+  number({ kind, bytes }: ForwardRequest, { sequence }: SessionTicket): ForwardRequest {
+    const firstUnacknowledged = this.#firstUnacknowledged;
+    return { kind, sessionId: this.#id, sequence, firstUnacknowledged, bytes };
+  }
+
+  /** Records that a write will not be resent, so that the group may discard its cached result. */
+  finish({ sequence }: SessionTicket): void {
+    this.#unfinished.take(sequence);
+    while (
+      this.#firstUnacknowledged < this.#nextSequence &&
+      this.#unfinished.get(this.#firstUnacknowledged) === undefined
+    )
+      this.#firstUnacknowledged++;
+  }
+}
+
+/** Whether a command is a write of the store. Reads and control commands need no session. */
+function isClientWrite([opcode = 0]: Uint8Array): boolean {
+  const isOfStore = isContainer(opcode) || operationsByOpcode[opcode] !== undefined;
+  return isOfStore && opcode < firstQueryOpcode;
+}
+
+function isSafeToRetry(request: RemoteRequest, { type }: ForwardAnswer): boolean {
+  const { message, ticket, uncertainCount } = request;
+  if (type === 'notDone') return true;
+  if (ticket === undefined) return type === 'unknown' && message.kind === 'query';
+  if (type === 'expired') return uncertainCount === 0;
+  return type === 'unknown' && uncertainCount < uncertainCountMax;
+}
+
+/** Ends a request. A failure becomes `unknown` if an earlier attempt may have taken effect. */
+function finish({ ticket, uncertainCount, done }: RemoteRequest, response: ForwardAnswer): void {
+  ticket?.session.finish(ticket);
+  if (uncertainCount === 0 || response.type === 'done') return done(response);
+  done({ type: 'unknown', reason: 'reason' in response ? response.reason : response.message });
+}

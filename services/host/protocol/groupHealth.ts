@@ -1,0 +1,39 @@
+/**
+ * Encodes the health query. A group's leader answers it locally
+ * (`../group/healthQuery.ts`).
+ */
+import type { ServerId } from '../../../machines/entry.js';
+import type { DestinationReport } from '../../sharding/shards/moves/destinations.js';
+import { bulkText, type Reply, replyType } from './reply.js';
+import { CommandReader, encodeCommand, reservedOpcodes } from '../../kv/store/kvCommand.js';
+
+export interface GroupHealth extends DestinationReport {
+  /** The servers that have not answered the leader for some seconds. */
+  readonly silentServers?: readonly ServerId[];
+  /** Whether the group supports collections. False if a server is known to be too old for them. */
+  readonly storesCollections?: boolean;
+  /** The same for the consumer groups of streams. */
+  readonly storesConsumerGroups?: boolean;
+}
+
+const encoder = new TextEncoder();
+const decoder = new TextDecoder();
+
+/** Encodes the query. `source` is the group, if any, that wants to move slots to the recipient. */
+export function encodeHealthQuery(source = ''): Uint8Array {
+  return encodeCommand(reservedOpcodes.health, 0, encoder.encode(source));
+}
+
+export function sourceOfHealthQuery(query: Uint8Array): string {
+  return decoder.decode(new CommandReader(query).field());
+}
+
+export function encodeHealth(health: GroupHealth): Reply {
+  return bulkText(JSON.stringify(health));
+}
+
+/** Decodes the response. It is empty if the leader runs an older release and returned an error. */
+export function decodeHealth(reply: Reply): GroupHealth {
+  if (reply[0] !== replyType.bulk) return {};
+  return JSON.parse(decoder.decode(reply.subarray(1))) as GroupHealth;
+}

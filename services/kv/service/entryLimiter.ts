@@ -1,0 +1,158 @@
+/**
+ * Puts limits into log entries on the leader, and hands them to the store on every server
+ * (`../store/entryLimits.ts`).
+ *
+ * Limits start once all servers of the group have feature level 5. From the first entry with limits
+ * on, the group keeps using them, also while the level of a stopped server is unknown. A command
+ * that level 5 added always gets limits: its kind of request is rejected while a server is known to
+ * be older.
+ */
+import type { SlicedEntry } from '../../../actors/applying/slicing.js';
+import { supports } from '../../../actors/capabilities.js';
+import { withoutStamp } from '../../sharding/admin/identityStamp.js';
+import {
+  changesAtLevel5,
+  hasLevel5Opcode,
+  isOpenEnded,
+  mayAddData,
+} from '../store/commands/commandTraits.js';
+import {
+  decodeLimited,
+  defaultEntryLimits,
+  type EntryLimits,
+  encodeLimited,
+  type LimitedCommand,
+  noContentLimit,
+} from '../store/entryLimits.js';
+import { reservedOpcodes } from '../store/kvCommand.js';
+import type { LimitedStore } from '../store/kvStore.js';
+import { slotCodec } from '../store/slots.js';
+import type { DataCeiling } from './dataCeiling.js';
+
+export interface EntryLimiterOptions {
+  readonly store: LimitedStore;
+  readonly lowestFeatureLevel: () => number;
+  /** Returns the limits for the next entry, where they differ from the defaults. */
+  readonly limits?: (() => Partial<EntryLimits> | undefined) | undefined;
+  /** Enforces `maxmemory`. Default: the data has no limit. */
+  readonly dataCeiling?: DataCeiling | undefined;
+}
+
+/** The memory of a script. It gets the larger amount if twice as much is free. */
+const scriptBytes = { small: 128 * 1024 * 1024, large: 256 * 1024 * 1024 } as const;
+const cachedBytesMax = 64 * 1024;
+/**
+ * A part of a committed transaction gets this multiple of the limits under which its group voted,
+ * since expired keys and random choices can change its work between the vote and the commit.
+ */
+const committedPartFactor = 2;
+
+export class EntryLimiter {
+  readonly #options: EntryLimiterOptions;
+  /** The latest short entry, decoded. The applier passes each entry to three methods. */
+  #latest: { readonly bytes: Uint8Array; readonly limited: LimitedCommand | undefined } | undefined;
+
+  constructor(options: EntryLimiterOptions) {
+    this.#options = options;
+  }
+
+  /** Implements `BytesStateMachine.withLimits`. */
+  withLimits(request: Uint8Array): Uint8Array | undefined {
+    const { store, lowestFeatureLevel, dataCeiling } = this.#options;
+    const command = withoutStamp(request);
+    const need = needOf(command);
+    const ceiling = need.mayAddData
+      ? dataCeiling?.ceilingFor(request.length, need.isOpenEnded)
+      : undefined;
+    if (!hasLevel5Opcode(command)) {
+      const startsLevel5 = changesAtLevel5(command) && !store.hasLimits();
+      if (!need.isOpenEnded && ceiling === undefined && !startsLevel5) return undefined;
+      if (!store.hasLimits() && !supports(lowestFeatureLevel(), 'boundedEntries')) return undefined;
+    }
+    const limits = { ...defaultEntryLimits, ...this.#options.limits?.() };
+    if (need.isOpenEnded) limits.level6 = this.#level6Limits(need, limits, ceiling !== undefined);
+    if (need.hasPassedVote === true) {
+      limits.stepsMax *= committedPartFactor;
+      limits.allocatedBytesMax *= committedPartFactor;
+    }
+    if (!need.mayAddData) limits.contentBytesMax = noContentLimit;
+    else if (ceiling !== undefined) limits.contentBytesMax = ceiling;
+    return encodeLimited({ limits, command: request });
+  }
+
+  #level6Limits(need: Need, { stepsMax }: EntryLimits, hasCeiling: boolean): EntryLimits['level6'] {
+    const { store, dataCeiling } = this.#options;
+    const settings = store.settings();
+    if (settings === undefined) return undefined;
+    const hasRoom = (dataCeiling?.freeBytesPerGroup ?? Infinity) >= 2 * scriptBytes.large;
+    const burst = hasCeiling ? dataCeiling!.burst() : undefined;
+    return {
+      scriptStepsMax: need.hasPassedVote
+        ? committedPartFactor * Math.max(stepsMax, settings.highestScriptStepsMax)
+        : settings.scriptStepsMax || stepsMax,
+      scriptBytesMax: hasRoom || need.hasPassedVote ? scriptBytes.large : scriptBytes.small,
+      burstContentBytesMax: burst?.burstContentBytesMax ?? 0,
+      smallGrowthBytes: burst?.smallGrowthBytes ?? 0,
+    };
+  }
+
+  /**
+   * Calls `use` with the command of a log entry, while the store knows the entry's limits. Only an
+   * entry of feature level 5 has limits: an earlier one may start with the same byte.
+   */
+  open<T>(bytes: Uint8Array, entry: Omit<SlicedEntry, 'at'>, use: (command: Uint8Array) => T): T {
+    const mayHaveLimits =
+      entry.featureLevel === undefined || supports(entry.featureLevel, 'boundedEntries');
+    const limited = mayHaveLimits ? this.#decode(bytes) : undefined;
+    if (limited === undefined) return use(bytes);
+    const { store } = this.#options;
+    store.useLimits(limited.limits, entry.index);
+    try {
+      return use(limited.command);
+    } finally {
+      store.useLimits(undefined);
+    }
+  }
+
+  #decode(bytes: Uint8Array): LimitedCommand | undefined {
+    if (this.#latest?.bytes === bytes) return this.#latest.limited;
+    const limited = decodeLimited(bytes);
+    if (bytes.length <= cachedBytesMax) this.#latest = { bytes, limited };
+    return limited;
+  }
+}
+
+/** Whether a log entry starts like one with limits. */
+export const mayHaveLimits = (bytes: Uint8Array): boolean => bytes[0] === reservedOpcodes.limits;
+
+/** Why a command needs limits. */
+interface Need {
+  /** Its work may exceed a multiple of its size. */
+  readonly isOpenEnded: boolean;
+  /** The limit on the data applies to it. */
+  readonly mayAddData: boolean;
+  readonly hasPassedVote?: true;
+}
+
+function needOf(command: Uint8Array): Need {
+  // A client must not choose the limits of its own command.
+  if (mayHaveLimits(command)) return { isOpenEnded: true, mayAddData: true };
+  if (command[0] !== reservedOpcodes.transactionControl)
+    return { isOpenEnded: isOpenEnded(command), mayAddData: mayAddData(command) };
+  const step = decodeStep(command);
+  if (step === undefined) return { isOpenEnded: false, mayAddData: false };
+  // These entries commit a part on which the group has voted. Other groups have committed theirs.
+  if (step.order === 'close' || step.order === 'end')
+    return { isOpenEnded: step.isDone, mayAddData: false, hasPassedVote: true };
+  const commands = step.order === 'begin' ? (step.parts[0]?.commands ?? []) : step.commands;
+  return { isOpenEnded: commands.some(isOpenEnded), mayAddData: commands.some(mayAddData) };
+}
+
+function decodeStep(command: Uint8Array) {
+  try {
+    return slotCodec.transactions!.readOrder(command);
+  } catch {
+    // Applying the entry reports the error.
+    return undefined;
+  }
+}

@@ -1,0 +1,140 @@
+/** The key-value store as the service of a process's groups. */
+import { groupNumber } from '../../sharding/admin/groupName.js';
+import { rangeContaining, type Shards } from '../../sharding/shardable/shardRanges.js';
+import type { ProbeDestination } from '../../sharding/shards/moves/destinations.js';
+import { sharded } from '../../sharding/shards/sharded.js';
+import { workMeter } from '../../host/protocol/workMeter.js';
+import { requestKindOf } from '../store/commands/commandTraits.js';
+import { defaultEntryLimits } from '../store/entryLimits.js';
+import { decodeHealth, encodeHealthQuery } from '../../host/protocol/groupHealth.js';
+import { reservedOpcodes } from '../store/kvCommand.js';
+import { bytesCodec, type LimitedStore, shardableKvStateMachine } from '../store/kvStore.js';
+import { slotCodec } from '../store/slots.js';
+import { longWorkMinDefault } from '../store/storeSlicing.js';
+import type { GroupService, GroupStore, GroupStoreHost } from '../../host/groupService.js';
+import { kvAdminCodec } from './kvAdminCodec.js';
+import { creationTrackingHooks } from './creationTracking.js';
+import { DataCeiling } from './dataCeiling.js';
+import { EntryLimiter } from './entryLimiter.js';
+import { keyWatchHooks } from './keyWatches.js';
+import { levelAdoptionHooks } from './levelAdoption.js';
+import { messageFeedHooks } from './messageFeed.js';
+import { trackScripts } from './scriptTracker.js';
+import { SlowCommands } from './slowCommands.js';
+
+export const kvService: GroupService = {
+  backup: { service: 'kv' },
+  codec: kvAdminCodec,
+  stampOpcode: reservedOpcodes.identityStamp,
+  kindOf: requestKindOf,
+  encodeValue: (value) => bytesCodec.encode(value),
+  createStore,
+};
+
+function createStore(host: GroupStoreHost): GroupStore {
+  const { group, platform, neighbours, memory, server, propose } = host;
+  const store = shardableKvStateMachine(groupNumber(group), platform.longWorkMin);
+  const stateMachine = shardedStore(store, group, neighbours);
+  const creationTracking = creationTrackingHooks({ group, store, propose });
+  const watchOptions = { store, clock: platform.clock, server };
+  const keyWatches = keyWatchHooks((query) => stateMachine.query!(query), watchOptions);
+  return {
+    stateMachine: withCostControl(stateMachine, store, host),
+    watchLocally: keyWatches.watchLocally,
+    infoFields: () => ({
+      script_steps_max: store.settings()?.scriptStepsMax || defaultEntryLimits.stepsMax,
+    }),
+    hooks: [
+      messageFeedHooks(watchOptions),
+      keyWatches,
+      levelAdoptionHooks(store, propose),
+      creationTracking,
+    ],
+    limiter: new EntryLimiter({
+      store,
+      lowestFeatureLevel: () => server().lowestFeatureLevel(),
+      limits: () => platform.entryLimits,
+      dataCeiling: new DataCeiling({
+        freeBytes: () => memory.leastFreeBytes,
+        groupCount: () => memory.groupCountMax,
+        contentBytes: () => store.contentBytes(),
+        unappliedBytes: () => server().unappliedBytes,
+      }),
+    }),
+    runningScript: trackScripts({
+      ...watchOptions,
+      ownsSlot: (slot) => rangeContaining(stateMachine.shardStatus().owned, slot) !== undefined,
+    }),
+    peek: (query) => creationTracking.answerQuery!(query) ?? stateMachine.query!(query),
+    heldBytes: () => store.heldBytes(),
+    counts: () => store.counts(),
+  };
+}
+
+/** Adds what a server does about expensive commands. None of it changes a result. */
+function withCostControl(
+  machine: GroupStore['stateMachine'],
+  store: LimitedStore,
+  { group, platform, memory, slowLog, growingEntries, log }: GroupStoreHost,
+): GroupStore['stateMachine'] {
+  const { clock, longWorkMin = longWorkMinDefault } = platform;
+  const slow = new SlowCommands({ group, store, clock, slowLog, log });
+  const slicing = machine.slicing!;
+  const contentBytes = (): number => store.contentBytes();
+  const isOverLimit = (): boolean => memory.maxBytes > 0 && memory.usedBytes > memory.maxBytes;
+  // A simulation that counts little work as long also takes snapshots after little work.
+  const workFactor = Math.ceil(longWorkMinDefault / longWorkMin);
+  return {
+    ...machine,
+    workSteps: () => workFactor * (workMeter.steps - workMeter.savedSteps),
+    apply(command, entry) {
+      const startMs = clock.monotonicMs();
+      const reply = machine.apply(command, entry);
+      slow.onApplied(command, entry.index, startMs);
+      return reply;
+    },
+    query(query) {
+      const startMs = clock.monotonicMs();
+      const reply = machine.query!(query);
+      slow.record(query, startMs);
+      return reply;
+    },
+    slicing: {
+      prepare(command, index, at) {
+        const steps = slicing.prepare(command, index, at);
+        if (steps === undefined || command === undefined) return steps;
+        return growingEntries.run(slow.prepare(steps, command, index), contentBytes, isOverLimit);
+      },
+      read(query, entry) {
+        const steps = slicing.read(query, entry);
+        return steps && slow.read(steps, query);
+      },
+    },
+  };
+}
+
+/** Wraps the store with shard ownership. The first group starts with all slots. */
+function shardedStore(
+  store: ReturnType<typeof shardableKvStateMachine>,
+  group: string,
+  neighbours: GroupStoreHost['neighbours'],
+) {
+  const isFirst = groupNumber(group) === 1;
+  const probe: ProbeDestination = (destination, done) =>
+    neighbours.connectionTo(destination).query(encodeHealthQuery(group), (outcome) => {
+      if (outcome.type !== 'done') return done(undefined);
+      const health = decodeHealth(outcome.value);
+      // Refuse a move that the destination cannot finish: it would leave the slots unavailable.
+      const tooOldFor = (data: string) =>
+        `${destination} has a server that is too old to store ${data}; upgrade it`;
+      const obstacleFor = (slots: Shards) => {
+        if (health.storesCollections !== true && store.holdsCollections(slots))
+          return tooOldFor('collections');
+        if (health.storesConsumerGroups !== true && store.holdsConsumerGroups(slots))
+          return tooOldFor('consumer groups');
+        return undefined;
+      };
+      done({ ...health, obstacleFor });
+    });
+  return sharded(store, { group, isFirst, neighbours, probe, codec: slotCodec });
+}

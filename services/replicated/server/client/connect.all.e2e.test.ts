@@ -1,0 +1,171 @@
+import { describe, expect, expectTypeOf, it, onTestFinished } from 'vitest';
+import { assign, createActor, createMachine, setup, toPromise, waitFor } from 'xstate';
+import { bootstrapServer } from '../../../../actors/bootstrap.js';
+import { createClient } from '../../../../actors/client/createClient.js';
+import { directoryStore } from '../../../../actors/store/nodeDirectoryStore.js';
+import { createAuthority } from '../../../../actors/testSupport/nodeTlsCertificates.fixture.js';
+import { tcpClientPort } from '../../../../actors/transport/tcp/nodeTcpClient.js';
+import { redisClient } from '../../../../cli/testSupport/processes.fixture.js';
+import { eventually } from '../../../../properties/testSupport/eventually.js';
+import { kvServer } from '../../../kv/service/nodeKvServer.js';
+import { replicate } from '../../replicate.js';
+import { devServer } from '../dev/nodeDevServer.js';
+import {
+  localServer,
+  patient,
+  singleMember,
+  stoppedLater,
+  temporaryFolder,
+} from '../testSupport/localServer.fixture.js';
+import { connect } from './nodeConnect.js';
+
+const cart = setup({
+  types: { context: {} as { count: number }, events: {} as { type: 'add' | 'hold' | 'close' } },
+}).createMachine({
+  context: { count: 0 },
+  initial: 'open',
+  on: { add: { actions: assign({ count: ({ context }) => context.count + 1 }) } },
+  states: { open: { on: { hold: 'held', close: 'closed' } }, held: {}, closed: { type: 'final' } },
+});
+const machines = replicate({ cart }, { storedAs: { cart: 'basket' } });
+const keys = Array.from({ length: 40 }, (_, number) => `c${number}`);
+
+const changePlan = (redisPort: number) => {
+  const redis = redisClient(redisPort);
+  return (change: object) => redis.call('RAFTCHART', 'PLAN', JSON.stringify(change));
+};
+
+describe('connect', () => {
+  it('follows instances into a group that joins, and out of its first group', async () => {
+    const first = await localServer(machines);
+    const client = stoppedLater(
+      await connect<typeof machines>(`s1=${first.address}`, { ...patient, watchesMax: 8 }),
+    );
+    const actors = keys.map((key) => createActor(client.actor('cart', key)).start());
+    const addToAll = async (count: number) => {
+      await Promise.all(
+        keys.map((key) => client.actor('cart', key).execute({ type: 'add' }, patient)),
+      );
+      await Promise.all(
+        actors.map((actor) => waitFor(actor, ({ context }) => context.count === count)),
+      );
+      expect((await client.count(patient)).byMachine).toEqual({ cart: 40 });
+      expect((await machines.list(client, patient)).instances).toHaveLength(40);
+    };
+    await addToAll(1);
+
+    const second = await localServer(machines, { cluster: 'shop/2' });
+    const plan = changePlan(first.redisPort);
+    await eventually(() => plan({ type: 'join', groups: { 'shop/2': [second.address] } }));
+    const redis = redisClient(first.redisPort);
+    await eventually(async () => {
+      const { groups } = JSON.parse((await redis.call('RAFTCHART', 'SHARDS')) as string);
+      expect(groups).toMatchObject([{ slots: 128 }, { slots: 128 }]);
+    });
+    await addToAll(2);
+    // Concurrent events on a server's own connection go to both groups as well.
+    const onServer = (key: string) =>
+      machines.actor(first.server, 'cart', key).execute({ type: 'hold' }, patient);
+    await onServer('c0');
+    await Promise.all(keys.map(onServer));
+
+    await eventually(() => plan({ type: 'leave', groups: ['shop'] }));
+    await first.server.stopped;
+    await addToAll(3);
+  });
+
+  it('reaches a development server on its one port, across a reload', async () => {
+    const options = { folder: temporaryFolder(), port: 0 };
+    const server = stoppedLater(await devServer(replicate({ cart }), options));
+    const client = stoppedLater(await connect<typeof machines>(server.url!, patient));
+    const logic = client.actor('cart', 'ann');
+    const ended = toPromise(createActor(logic).start());
+    await logic.execute({ type: 'add' }, patient);
+    await devServer(replicate({ cart }), options);
+    const { snapshot } = await logic.execute({ type: 'close' }, patient);
+    await ended;
+    expectTypeOf(snapshot.context).toEqualTypeOf<{ count: number }>();
+    expectTypeOf(snapshot).not.toHaveProperty('can');
+    expect([snapshot.matches('closed'), snapshot.context]).toEqual([true, { count: 1 }]);
+    expect((await fetch(`${server.url}/live`)).status).toBe(200);
+    await expect(client.list({ machine: 'kart' as never })).rejects.toThrow('known machines: cart');
+  });
+
+  it('uses TLS and a token for every group, and names what is wrong with them', async () => {
+    const authority = createAuthority('shop');
+    const tls = { ca: authority.cert };
+    const own = authority.issue({ uris: ['raftchart://shop/s1'] });
+    const { address } = await localServer(machines, {
+      groups: 2,
+      tls: { ...tls, ...own },
+      clientToken: 'secret',
+    });
+    const options = { ...patient, tls, cluster: 'shop', token: 'secret' };
+    await expect(connect(address, { ...options, token: 'guess' })).rejects.toThrow(
+      'token is wrong',
+    );
+    await expect(connect(address, { ...options, cluster: 'bank' })).rejects.toThrow('certificate');
+    const client = stoppedLater(await connect([address], options));
+    await eventually(async () => expect(await client.connections!()).toHaveLength(2));
+    await Promise.all(keys.map((key) => client.actor('cart', key).start(patient)));
+    expect((await client.count(patient)).total).toBe(40);
+  });
+
+  it('shows a state that the machines of the client lack, and so does every list', async () => {
+    const { server, address } = await localServer(machines);
+    const older = replicate({ basket: createMachine({ initial: 'open', states: { open: {} } }) });
+    const client = stoppedLater(await connect(address, patient));
+    await older.actor(client, 'basket', 'ann').start(patient);
+    const { snapshot } = await older
+      .actor(client, 'basket', 'bob')
+      .execute({ type: 'hold' }, patient);
+    expect([snapshot.value, snapshot.can({ type: 'add' })]).toEqual(['held', false]);
+    const { instances } = await older.list(server, patient);
+    expect(instances.map((instance) => instance.snapshot.value)).toEqual(['open', 'held']);
+  });
+
+  it('refuses a group of keys, which cannot share a cluster with machines either', async () => {
+    const startStore = async (cluster: string) => {
+      const options = await singleMember(cluster);
+      await bootstrapServer({ ...options, store: directoryStore(options.folder) });
+      const store = kvServer(options);
+      await new Promise((resolve) => store.start(resolve));
+      onTestFinished(() => new Promise<void>((resolve) => store.stop(resolve)));
+      return { address: options.servers.s1, redisPort: options.redisPort };
+    };
+    const pairs = [
+      [await startStore('shop'), await localServer(machines, { cluster: 'shop/2' })],
+      [await localServer(machines), await startStore('shop/2')],
+    ] as const;
+    await expect(connect(pairs[0][0].address, patient)).rejects.toThrow('host no machines');
+    for (const [{ redisPort }, { address }] of pairs) {
+      const plan = changePlan(redisPort);
+      const join = { type: 'join', groups: { 'shop/2': [address] } };
+      await eventually(() => expect(plan(join)).rejects.toThrow('hosts another service'));
+    }
+  });
+});
+
+describe('a watch that its caller aborts', () => {
+  it('is cancelled at the server, also before the handshake has ended', async () => {
+    const { address } = await localServer(machines);
+    const tcp = tcpClientPort({ cluster: 'shop', servers: [address], watchesMax: 1 });
+    const responses: unknown[] = [];
+    const request: typeof tcp.request = (call, done) =>
+      tcp.request(call, (response) => responses.push(response) && done(response));
+    const client = stoppedLater(
+      createClient<never, never, object>({ port: { request, close: (done) => tcp.close(done) } }),
+    );
+    for (const count of [1, 2]) {
+      const controller = new AbortController();
+      const watch = client.watch(
+        { machine: 'basket', key: 'ann', watch: true, after: 0 },
+        controller,
+      );
+      controller.abort(new Error('enough'));
+      await expect(watch).rejects.toThrow('enough');
+      await eventually(() => expect(responses).toHaveLength(count));
+      expect(responses.at(-1)).toEqual({ type: 'threw', message: 'the watch was cancelled' });
+    }
+  });
+});

@@ -1,0 +1,100 @@
+/** The client that `connect` returns: a connection that also works without the machines' code. */
+import type { AnyStateMachine, Snapshot, SnapshotFrom } from 'xstate';
+import type { Cancel } from '../../../../actors/time/clock.js';
+import { readCatalog } from '../../admin/createActorAdmin.js';
+import type { ActorConnection } from '../../changes/followChanges.js';
+import { MachineAccess } from '../../client/machineAccess.js';
+import type { ReplicatedLogic } from '../../client/replicatedLogic.js';
+import type { InstanceCounts } from '../../listing/listInstances.js';
+import type { ListOptions, MachinesByName } from '../../replicate.js';
+import type { ClusterConnection } from './clusterConnection.js';
+
+/** A snapshot without the members that need the code of the chart, such as `can` and `hasTag`. */
+type ChartlessSnapshot<M extends AnyStateMachine> = Snapshot<SnapshotFrom<M>['output']> &
+  Pick<SnapshotFrom<M>, 'value' | 'context' | 'matches'>;
+
+type Listed<Ms extends MachinesByName, Name extends keyof Ms> = {
+  [K in Name]: {
+    readonly machine: K;
+    readonly key: string;
+    readonly snapshot: ChartlessSnapshot<Ms[K]>;
+  };
+}[Name];
+
+/**
+ * A connection to the instances of all groups. Its methods `actor`, `list` and `count` are those of
+ * the machines, but need only their types.
+ */
+export interface MachinesClient<Ms extends MachinesByName = MachinesByName>
+  extends ActorConnection,
+    AsyncDisposable {
+  /** Returns actor logic for an instance. While that does not exist, its state is empty. */
+  actor<K extends keyof Ms & string>(
+    machine: K,
+    key: string,
+  ): ReplicatedLogic<Ms[K], ChartlessSnapshot<Ms[K]>>;
+  /** Returns a page of the instances that match, ordered by machine and key. */
+  list<K extends keyof Ms & string = keyof Ms & string>(
+    options?: ListOptions<K>,
+  ): Promise<{ readonly instances: readonly Listed<Ms, K>[]; readonly cursor: string | undefined }>;
+  /** Counts the instances that match. */
+  count(
+    options?: Omit<ListOptions<keyof Ms & string>, 'limit' | 'cursor'>,
+  ): Promise<InstanceCounts>;
+  /** Rejects the pending calls, and closes the sockets. Idempotent. */
+  stop(): Promise<void>;
+}
+
+/** How often the client reads the names of the machines, which a deploy may change, in ms. */
+const catalogIntervalMs = 5_000;
+
+export async function machinesClient(connection: ClusterConnection): Promise<MachinesClient> {
+  // A name keeps its meaning after a deploy has renamed its machine.
+  const storedNames = new Map<string, string>();
+  const known = new Map<string, { readonly hosted: { readonly name: string } }>();
+  const release = { version: 1, migrate: undefined, traps: false, storedNames };
+  const access = new MachineAccess(release, known);
+  const readNames = async (): Promise<void> => {
+    const catalog = await readCatalog(connection);
+    release.version = catalog.release;
+    for (const { name, storedName } of catalog.machines) {
+      storedNames.set(name, storedName);
+      known.set(name, { hosted: { name: storedName } });
+    }
+  };
+  let cancelTimer: Cancel | undefined;
+  const readNamesLater = (): void => {
+    cancelTimer = connection.clock.schedule(catalogIntervalMs, () => {
+      readNames().catch(() => {});
+      readNamesLater();
+    });
+  };
+  /** The servers may have got a machine a moment ago, so they decide whether it exists. */
+  const accessFor = (name: string): MachineAccess =>
+    known.has(name) ? access : new MachineAccess(release, new Map([[name, { hosted: { name } }]]));
+  const accessForFilter = async (name: string | undefined): Promise<MachineAccess> => {
+    if (name === undefined || !known.has(name)) await readNames();
+    return access;
+  };
+  const stop = (): Promise<void> => {
+    cancelTimer?.();
+    return connection.stop();
+  };
+  await readNames();
+  readNamesLater();
+  const client: MachinesClient = {
+    clock: connection.clock,
+    isTolerant: true,
+    execute: (command, options) => connection.execute(command, options),
+    query: (query, options) => connection.query(query, options),
+    watch: (query, options) => connection.watch(query, options),
+    connections: () => connection.connections(),
+    actor: (name, key) => accessFor(name).actor(client, name, key, true) as never,
+    list: async (options) =>
+      (await accessForFilter(options?.machine)).list(client, options) as never,
+    count: async (options) => (await accessForFilter(options?.machine)).count(client, options),
+    stop,
+    [Symbol.asyncDispose]: stop,
+  };
+  return client;
+}

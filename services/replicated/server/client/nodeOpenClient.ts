@@ -1,0 +1,96 @@
+/** Opens the sockets of `connect`, and explains why a cluster cannot be reached. */
+import { RaftError } from '../../../../actors/raftError.js';
+import { systemClock } from '../../../../actors/time/clock.js';
+import {
+  type TcpClientOptions,
+  type TcpClientPort,
+  tcpClientPort,
+} from '../../../../actors/transport/tcp/nodeTcpClient.js';
+import { watchesMaxDefault } from '../../../../actors/transport/tcp/nodeTcpOptions.js';
+import type { GroupConnection } from '../../../host/connections/remoteGroup.js';
+import { ClusterConnection } from './clusterConnection.js';
+import { type MachinesClient, machinesClient } from './machinesClient.js';
+import type { ConnectOptions } from './nodeConnect.js';
+
+/** How a server of any release tells an authenticated client the name of its cluster. */
+const otherClusterPattern = /belongs to cluster "(.+)", not to /u;
+/** The reasons for a failed handshake that no retry cures. */
+const lastingPattern = /token|certificate|belongs to cluster/u;
+
+export async function openClient(
+  addresses: string | readonly string[],
+  options: ConnectOptions,
+): Promise<MachinesClient> {
+  const { cluster, timeoutMs = 10_000, ...portOptions } = options;
+  const seeds = seedsOf(addresses);
+  const reasons = new Map<string, string>();
+  const hopeless = new AbortController();
+  let realName: string | undefined;
+  const onRefused = (peer: string, reason: string): void => {
+    reasons.set(peer, reason.replace(/; trying the next server$/u, ''));
+    if (cluster === undefined) realName ??= otherClusterPattern.exec(reason)?.[1];
+    const lasting = [...reasons.values()].filter((text) => lastingPattern.test(text));
+    if (realName !== undefined || lasting.length >= seeds.length) hopeless.abort();
+  };
+  const connection = new ClusterConnection({
+    group: cluster ?? 'main',
+    seeds,
+    clock: systemClock(),
+    openPort: (group, servers) =>
+      pooledPort({ ...portOptions, cluster: group, servers }, onRefused),
+  });
+  try {
+    await connection.start({ timeoutMs, signal: hopeless.signal });
+    return await machinesClient(connection);
+  } catch (cause) {
+    await connection.stop();
+    if (realName !== undefined) return openClient(seeds, { ...options, cluster: realName });
+    const { code, message } = cause as RaftError;
+    const hostsOther = cause instanceof SyntaxError || code === 'RAFT_APPLY_THREW';
+    const details = [...reasons].map(([peer, reason]) => `${peer}: ${reason}`).join('; ');
+    const problem = hostsOther
+      ? 'the servers host no machines; start them with --machines'
+      : details || message;
+    const text = `cannot connect to ${seeds.join(', ')}: ${problem}`;
+    if (code === 'RAFT_TIMEOUT') throw new RaftError(code, 'notDone', text, { cause });
+    throw new Error(text, { cause });
+  }
+}
+
+/** Also takes the value of `--servers`, and the URL of a development server. */
+function seedsOf(addresses: string | readonly string[]): readonly string[] {
+  const texts = [addresses].flat();
+  if (!texts.every((text) => typeof text === 'string'))
+    throw new TypeError("give the addresses of some servers, such as '127.0.0.1:7300'");
+  const seeds = texts
+    .flatMap((text) => text.split(','))
+    .map((text) => text.trim().replaceAll(/^[^=]*=|^http:\/\/|\/$/gu, ''));
+  return [...new Set(seeds)].filter((seed) => seed !== '');
+}
+
+/** Returns a port that opens a further connection whenever the others are full of watches. */
+function pooledPort(
+  options: TcpClientOptions,
+  onRefused: (peer: string, reason: string) => void,
+): GroupConnection {
+  const { watchesMax = watchesMaxDefault } = options;
+  const pool: { readonly port: TcpClientPort; watchCount: number }[] = [];
+  const open = () => pool[pool.push({ port: tcpClientPort(options), watchCount: 0 }) - 1]!;
+  const { port: first } = open();
+  first.notices$.subscribe((it) => it.type === 'refused' && onRefused(it.peer, it.reason));
+  return {
+    request(request, done) {
+      if (request.kind !== 'watch') return first.request(request, done);
+      const member = pool.find(({ watchCount }) => watchCount < watchesMax) ?? open();
+      member.watchCount++;
+      member.port.request(request, (response) => {
+        member.watchCount--;
+        done(response);
+      });
+    },
+    close(done) {
+      let openCount = pool.length;
+      for (const { port } of pool) port.close(() => --openCount === 0 && done?.());
+    },
+  };
+}

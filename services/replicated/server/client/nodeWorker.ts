@@ -1,0 +1,164 @@
+/** `startWorker`: the library form of `raftchart worker`. It keeps a `GroupWorker` per group. */
+import { randomUUID } from 'node:crypto';
+import { hostname } from 'node:os';
+import process from 'node:process';
+import { oneLine } from '../../../../actors/sanitizeText.js';
+import { type Clock, systemClock } from '../../../../actors/time/clock.js';
+import { backoffMs, sleep } from '../../../../actors/time/retry.js';
+import { EventLogger } from '../../../operations/monitoring/eventLogging.js';
+import type { GroupWorker, WorkerPort } from '../../activities/groupWorker.js';
+import { type ClaimChanges, workerLimits } from '../../activities/workerProtocol.js';
+import type { ActorConnection } from '../../changes/followChanges.js';
+import type { Replicated } from '../../replicate.js';
+
+/** The options of {@link startWorker}. */
+export interface ActivityWorkerOptions {
+  /** The most attempts that the worker runs at a time for each group. Default: 64. */
+  readonly concurrency?: number | undefined;
+  /**
+   * After this many ms without a heartbeat, other workers take the attempts over. It must exceed
+   * the longest time for which activities block the event loop. Default: 15,000.
+   */
+  readonly leaseMs?: number | undefined;
+  /** How long `stop` waits for running attempts, in ms. Default: 5,000. */
+  readonly drainMs?: number | undefined;
+  /** Receives a line about failed attempts or requests. Default: `console.error`. */
+  readonly log?: ((line: string) => void) | undefined;
+}
+
+/** A running worker. */
+export interface ActivityWorker extends AsyncDisposable {
+  /** The name under which the console shows the worker. */
+  readonly id: string;
+  /** Resolves once every group knows the worker. */
+  readonly ready: Promise<void>;
+  /** Gives running attempts `drainMs` to end, and hands the others back. Idempotent. */
+  stop(): Promise<void>;
+}
+
+/**
+ * Runs the activities of the machines in this process, for all groups behind a connection. While a
+ * worker is connected, the leaders run none themselves.
+ *
+ * @example
+ * ```ts
+ * import { activity, createCluster, replicate } from 'raftchart';
+ * import { startWorker } from 'raftchart/node';
+ * import { createActor, setup, toPromise } from 'xstate';
+ *
+ * const render = activity(async () => console.log('rendered'), { workerOnly: true }); // rendered
+ * const report = setup({ actors: { render } }).createMachine({
+ *   initial: 'busy',
+ *   states: { busy: { invoke: { src: 'render', onDone: 'ready' } }, ready: { type: 'final' } },
+ * });
+ * const machines = replicate({ report });
+ * const cluster = await createCluster({ servers: 1, stateMachine: machines });
+ * const worker = startWorker(machines, cluster); // Or pass the result of `connect`.
+ * await toPromise(createActor(machines.actor(cluster, 'report', 'may'), { input: {} }).start());
+ * await worker.stop();
+ * await cluster.stop();
+ * ```
+ */
+export function startWorker(
+  machines: Replicated<any>,
+  connection: ActorConnection,
+  options: ActivityWorkerOptions = {},
+): ActivityWorker {
+  if (typeof machines?.createWorker !== 'function')
+    throw new TypeError('expected the result of replicate()');
+  if (typeof connection?.watch !== 'function')
+    throw new TypeError('expected a connection, such as the awaited result of connect()');
+  const { concurrency, leaseMs, drainMs } = validateWorkerOptions(options);
+  const log = (line: string) => (options.log ?? console.error)(oneLine(line, 2_000));
+  const clock = connection.clock ?? systemClock();
+  const id = `${hostname().slice(0, 64)}-${process.pid}-${randomUUID().slice(0, 8)}`;
+  const logger = new EventLogger(() => clock.monotonicMs(), log);
+  const workers = new Map<ActorConnection, GroupWorker>();
+  const responsive = new WeakSet<ActorConnection>();
+  const stopping = new AbortController();
+  let onReady = (): void => {};
+  const ready = new Promise<void>((resolve) => (onReady = resolve));
+  const join = (group: ActorConnection): GroupWorker => {
+    const port = portOf(group, log, () => {
+      responsive.add(group);
+      if ([...workers.keys()].every((other) => responsive.has(other))) onReady();
+    });
+    return machines.createWorker({ worker: id, concurrency, leaseMs, clock, port }, (warning) =>
+      logger.onEvent(warning),
+    );
+  };
+  const run = async (): Promise<void> => {
+    while (!stopping.signal.aborted) {
+      const groups = ((await connection.connections?.()) ?? [connection]) as ActorConnection[];
+      for (const [group, worker] of workers)
+        if (!groups.includes(group) && workers.delete(group)) worker.stop();
+      for (const group of groups) if (!workers.has(group)) workers.set(group, join(group));
+      await sleep(clock, backoffMs('progress'), stopping.signal);
+    }
+    await Promise.all([...workers.values()].map((worker) => retire(worker, clock, drainMs)));
+  };
+  const stopped = run();
+  const stop = (): Promise<void> => {
+    stopping.abort();
+    return stopped;
+  };
+  return { id, ready, stop, [Symbol.asyncDispose]: stop };
+}
+
+/** Returns the numeric options with their defaults. Throws a RangeError for an invalid one. */
+export function validateWorkerOptions(options: ActivityWorkerOptions) {
+  const { concurrency = 64, leaseMs = workerLimits.leaseMsDefault, drainMs = 5_000 } = options;
+  const ranges = [
+    ['concurrency', concurrency, 1, workerLimits.concurrencyMax],
+    ['leaseMs', leaseMs, workerLimits.leaseMsMin, workerLimits.leaseMsMax],
+    ['drainMs', drainMs, 0, 2 ** 31 - 1],
+  ] as const;
+  for (const [name, value, min, max] of ranges) {
+    if (!Number.isInteger(value) || value < min || value > max)
+      throw new RangeError(`${name}: ${value} is not an integer from ${min} to ${max}`);
+  }
+  return { concurrency, leaseMs, drainMs };
+}
+
+async function retire(worker: GroupWorker, clock: Clock, drainMs: number): Promise<void> {
+  await sleep(clock, drainMs, undefined, (wake) => worker.drain(wake));
+  await new Promise<void>((resolve) => worker.leave(resolve));
+}
+
+/** Logs the first of consecutive failures. */
+function portOf(
+  group: ActorConnection,
+  log: (line: string) => void,
+  onResult: () => void,
+): WorkerPort {
+  let isFailing = false;
+  return {
+    execute(command, done) {
+      group.execute(command as never).then(
+        (result) => {
+          isFailing = false;
+          onResult();
+          done(result);
+        },
+        ({ message }: Error) => {
+          const reason = message.replace(
+            /^invalid system command.*/su,
+            'workers need servers of raftchart 0.5',
+          );
+          if (!isFailing) log(`a request of this worker failed, and is repeated: ${reason}`);
+          isFailing = true;
+          done(undefined);
+        },
+      );
+    },
+    watch(query, done) {
+      const controller = new AbortController();
+      const { signal } = controller;
+      void group
+        .watch(query as never, { signal })
+        .catch(() => undefined)
+        .then((changes) => signal.aborted || done(changes as ClaimChanges | undefined));
+      return () => controller.abort();
+    },
+  };
+}

@@ -1,0 +1,115 @@
+/**
+ * The single server of development. An edit is a deploy to a group of one, except that the newest
+ * machines always run, whatever their `version` and `before` are.
+ */
+import { RaftError } from '../../../../actors/raftError.js';
+import { createServer, type Server } from '../../../../actors/server.js';
+import type { LogStore } from '../../../../actors/store/logStore.js';
+import type { Clock } from '../../../../actors/time/clock.js';
+import { backoffMs, sleep } from '../../../../actors/time/retry.js';
+import { memoryNetwork } from '../../../../actors/transport/memoryTransport.js';
+import type { Instances } from '../../instances.js';
+import type { Releases } from '../../machineVersions.js';
+import { definitionOf, type Replicated } from '../../replicate.js';
+import { MigrationTimeout } from '../../sandbox/timeLimit.js';
+import { toStored } from '../../state/commandCodec.js';
+import { parseAddress } from '../../state/instance.js';
+import type { ChartSet } from '../../state/storedCharts.js';
+import { describeUnfit, type UnfitInstance } from '../../upgrades/findUnfitInstances.js';
+
+export const devIdentity = { id: 'dev', cluster: 'dev', servers: { dev: 'dev' } } as const;
+
+export interface DevPlatform {
+  readonly clock: Clock;
+  /** Returns the store, which must be bootstrapped with `devIdentity`. */
+  readonly createStore: () => LogStore;
+}
+
+export class DevStore {
+  readonly server: Server<any, any, any, any>;
+  readonly #instances: Instances;
+  readonly #releases: Releases;
+  readonly #clock: Clock;
+  #failure: Error | undefined;
+
+  /** `assumedCharts` are those of the stored instances, if the log does not record them. */
+  constructor(
+    machines: Replicated<any>,
+    { clock, createStore }: DevPlatform,
+    assumedCharts?: ChartSet,
+  ) {
+    this.#clock = clock;
+    this.#releases = definitionOf(machines).releases;
+    this.#releases.isDevelopment = true;
+    this.#instances = machines(devIdentity.id) as unknown as Instances;
+    this.#instances.assumedCharts = assumedCharts;
+    this.server = createServer({
+      ...devIdentity,
+      stateMachine: () => this.#instances as never,
+      transport: memoryNetwork({ defer: (run) => clock.defer(run) }).transport(devIdentity.id),
+      store: createStore(),
+      clock,
+    });
+    this.server.events$.subscribe((event) => {
+      if (event.type === 'failed') this.#failure = event.error;
+    });
+  }
+
+  /**
+   * Resolves once the machines are active, with the instances that it has forgotten for that.
+   * Without `mayForget`, rejects with {@link UnfitInstances} instead, and stops the server.
+   */
+  async start(mayForget: boolean): Promise<readonly UnfitInstance[]> {
+    try {
+      await this.server.start();
+      return await this.#untilActive(mayForget);
+    } catch (error) {
+      await this.server.stop();
+      throw error;
+    }
+  }
+
+  async #untilActive(mayForget: boolean): Promise<readonly UnfitInstance[]> {
+    const deployment = this.#instances.deployment()!;
+    const forgotten = new Map<string, UnfitInstance>();
+    for (let index: number | undefined; ; await sleep(this.#clock, backoffMs('request'))) {
+      if (this.#failure !== undefined) throw this.#failure;
+      const { role, lastIndex, lastApplied } = this.server.status();
+      if (role === 'leader') index ??= lastIndex;
+      if (index === undefined || lastApplied < index) continue;
+      if (!deployment.lacksCode) return [...forgotten.values()];
+      const obstacles = (deployment.unfit ?? []).toSorted(([a], [b]) =>
+        a.address < b.address ? -1 : 1,
+      );
+      const unfit = obstacles.map(([it, error]) => describeUnfit(this.#releases.newest, it, error));
+      // After a timeout the check does not go on, so forgetting that instance would not help.
+      const hasTimedOut = obstacles.some(([, error]) => error instanceof MigrationTimeout);
+      if (unfit.length > 0 && (!mayForget || hasTimedOut)) throw new UnfitInstances(unfit);
+      for (const [position, [{ address }]] of obstacles.entries()) {
+        forgotten.set(address, unfit[position]!);
+        await this.server.execute(toStored({ kind: 'forget', ...parseAddress(address) }));
+      }
+    }
+  }
+}
+
+/** Some instances do not fit the new machines. Nothing was changed. */
+export class UnfitInstances extends RaftError {
+  readonly unfit: readonly UnfitInstance[];
+
+  constructor(unfit: readonly UnfitInstance[]) {
+    const remedy = "undo the edit, or pass onUnfit: 'forget' to remove them";
+    super('RAFT_VERSION', 'notDone', `${unfitText(unfit, 'do not fit the machines')}\n${remedy}`);
+    this.unfit = unfit;
+  }
+}
+
+const listedMax = 10;
+
+export function unfitText(unfit: readonly UnfitInstance[], predicate: string): string {
+  const lines = unfit.slice(0, listedMax).map(({ machine, key, state, reason }) => {
+    return `  ${machine} ${JSON.stringify(key)} in ${JSON.stringify(state)}: ${reason}`;
+  });
+  if (unfit.length > listedMax) lines.push(`  and ${unfit.length - listedMax} more`);
+  return [`these instances ${predicate}:`, ...lines].join('\n');
+}

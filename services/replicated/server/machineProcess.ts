@@ -1,0 +1,122 @@
+/**
+ * One process of a cluster that hosts replicated machines, with one group or several.
+ *
+ * It is the process of the key-value service (`../../host/hostProcess.ts`) with another state
+ * machine, so membership, shard moves, identities, backups and monitoring are the same code. Its
+ * Redis port serves only those administrative commands.
+ *
+ * Parts:
+ * - `machineService.ts`: the state machine of a group, and the encoding of its requests.
+ * - `nodeServeMachines.ts`: the library form of `raftchart serve --machines`.
+ * - `nodeMachinesFolder.ts`: keeps machines and keys out of each other's data folders.
+ * - `client/`: `connect`, and `startWorker`, which runs activities in another process.
+ * - `dev/`: the development server, which is a single server that reloads its machines.
+ *
+ * Limits: a shard move does not check the memory of its destination.
+ */
+import type { Surroundings } from '../../../actors/applying/stateMachine.js';
+import { AsyncClient } from '../../../actors/client/asyncClient.js';
+import type { RequestPort } from '../../../actors/client/sessionClient.js';
+import { RequestTimer } from '../../../actors/observing/requestTimer.js';
+import type { Clock } from '../../../actors/time/clock.js';
+import { scheduleRetry } from '../../../actors/time/retry.js';
+import { defaultDrainMs, KvProcess } from '../../host/hostProcess.js';
+import type { KvPlatform } from '../../host/platform.js';
+import type { KvServerOptions } from '../../host/serverOptions.js';
+import type { MonitoredSource } from '../../operations/monitoring/source.js';
+import type { Instances } from '../instances.js';
+import type { Replicated } from '../replicate.js';
+import { ShardedClient } from '../../sharding/shards/shardedClient.js';
+import { machineService } from './machineService.js';
+
+type GroupClient = AsyncClient<any, any, any, any>;
+
+export class MachineProcess extends KvProcess {
+  /** Reaches every instance, in whichever group and process it is. */
+  readonly connection: ShardedClient<any, any, any, any>;
+  readonly #hosted: readonly Instances[];
+  readonly #drainMs: number;
+  readonly #clock: Clock;
+  readonly #timer: RequestTimer;
+  /** The client of each group, by the group's identity. */
+  readonly #clients = new Map<string, GroupClient>();
+  #isStopping = false;
+
+  constructor(
+    machines: Replicated<any>,
+    options: KvServerOptions,
+    platform: KvPlatform,
+    surroundings?: Surroundings,
+  ) {
+    const hosted: Instances[] = [];
+    const service = machineService((id) => {
+      hosted.push(machines(id, surroundings) as unknown as Instances);
+      return hosted.at(-1)!;
+    });
+    super(options, platform, service);
+    this.#hosted = hosted;
+    this.#drainMs = options.drainMs ?? defaultDrainMs;
+    const { clock } = platform;
+    this.#clock = clock;
+    this.#timer = new RequestTimer(clock);
+    // Groups come and go, so the record is a view of the plan.
+    const groups = new Proxy<Record<string, GroupClient>>(
+      {},
+      {
+        ownKeys: () => this.groupNames(),
+        getOwnPropertyDescriptor: () => ({ enumerable: true, configurable: true }),
+        get: (_, name: string) => this.#clientOf(name),
+      },
+    );
+    this.connection = new ShardedClient<any, any, any, any>({ groups, machine: machines, clock });
+  }
+
+  /** Starts no further activity. Calls `done` when the running ones or `drainMs` have ended. */
+  drainActivities(done: () => void): void {
+    const deadlineMs = this.#clock.monotonicMs() + this.#drainMs;
+    const poll = (): void => {
+      const isDrained = this.#hosted.map((instances) => instances.drain()).every(Boolean);
+      if (isDrained || this.#clock.monotonicMs() >= deadlineMs) done();
+      else scheduleRetry(this.#clock, 'request', poll);
+    };
+    poll();
+  }
+
+  override stop(done: () => void): void {
+    this.#isStopping = true;
+    for (const client of this.#clients.values()) void client.stop(stoppedReason);
+    super.stop(done);
+  }
+
+  override monitoredSource(): MonitoredSource {
+    return { ...super.monitoredSource(), commandTimer: () => this.#timer };
+  }
+
+  #clientOf(name: string): GroupClient {
+    // The router may remember a group that has left. Any other group redirects to the new owner.
+    const names = this.groupNames();
+    const group = names.includes(name) ? name : names[0]!;
+    const identity = this.connections.identityOf(group);
+    const existing = this.#clients.get(identity);
+    if (existing !== undefined) return existing;
+    const port = this.connections.portTo(group, () => {
+      this.#clients.delete(identity);
+      void client.stop(`${group} was given up`);
+    });
+    const client: GroupClient = new AsyncClient({ port: this.#timed(port), clock: this.#clock });
+    this.#clients.set(identity, client);
+    if (this.#isStopping) void client.stop(stoppedReason);
+    return client;
+  }
+
+  #timed(port: RequestPort): RequestPort {
+    return {
+      request: (request, done) => {
+        const kind = request.kind === 'query' ? 'read' : 'write';
+        port.request(request, request.kind === 'watch' ? done : this.#timer.time(kind, done));
+      },
+    };
+  }
+}
+
+const stoppedReason = 'the server stopped';

@@ -1,0 +1,135 @@
+/**
+ * Replicated machines as the service of a process's groups. Commands, queries and results are the
+ * same JSON as under `createServer`, so native clients need nothing else. The few binary requests
+ * come from other processes and start with a byte that no JSON text starts with.
+ */
+import { toBytesStateMachine } from '../../../actors/applying/bytesStateMachine.js';
+import { type Codec, jsonCodec } from '../../../actors/applying/stateMachine.js';
+import type { ServerId } from '../../../machines/entry.js';
+import { errorTextOf } from '../../host/connections/commandOutcome.js';
+import type { GroupService, GroupStore, GroupStoreHost } from '../../host/groupService.js';
+import type { GroupHooks } from '../../host/group/groupStateMachine.js';
+import { replyType } from '../../host/protocol/reply.js';
+import { slotCodec } from '../../kv/store/slots.js';
+import type { Instances } from '../instances.js';
+import { shardCount } from '../state/shardMapping.js';
+import { groupNumber } from '../../sharding/admin/groupName.js';
+import { withoutStamp } from '../../sharding/admin/identityStamp.js';
+import type { AdminCodec } from '../../sharding/admin/storeAccess.js';
+import type { Shards } from '../../sharding/shardable/shardRanges.js';
+import { jsonShardCodec } from '../../sharding/shards/shardCodec.js';
+import { sharded } from '../../sharding/shards/sharded.js';
+import { jsonTransactionCodec } from '../../sharding/transactions/transactionCodec.js';
+
+const opcodes = { stamp: 1, count: 3, sizes: 4 } as const;
+
+/** JSON, except that stamps are skipped and encoded replies pass through. */
+const codec: Codec = {
+  encode: (value) => (value instanceof Uint8Array ? value : jsonCodec.encode(value)),
+  decode: (bytes) => jsonCodec.decode(withoutStamp(bytes, opcodes.stamp)),
+};
+
+const controlPrefix = new TextEncoder().encode('{"@shards":');
+
+const isError = (reply: Uint8Array): boolean => reply[0] === replyType.error;
+
+/** Returns undefined for an error, and for the reply of a group that hosts keys. */
+function resultOf(reply: unknown): any {
+  try {
+    return isError(reply as Uint8Array) ? undefined : jsonCodec.decode(reply as Uint8Array);
+  } catch {
+    return undefined;
+  }
+}
+
+function readControl(command: Uint8Array): ReturnType<AdminCodec['readOrder']> {
+  // The prefix spares every other command a second parse.
+  if (!controlPrefix.every((byte, offset) => command[offset] === byte)) return undefined;
+  return jsonShardCodec.readOrder(jsonCodec.decode(command));
+}
+
+const adminCodec: AdminCodec = {
+  order: (command) => jsonCodec.encode(jsonShardCodec.order(command)),
+  readOrder: readControl,
+  statusQuery: jsonCodec.encode(jsonShardCodec.statusQuery),
+  isStatusQuery: (query) => jsonShardCodec.isStatusQuery(jsonCodec.decode(query as Uint8Array)),
+  answer: (result) => jsonCodec.encode(result),
+  readAnswer: resultOf,
+  transactions: {
+    order: (command) => jsonCodec.encode(jsonTransactionCodec.order(command)),
+    readOrder: (command) => jsonTransactionCodec.readOrder(jsonCodec.decode(command)) as never,
+    answer: (result) => jsonCodec.encode(jsonTransactionCodec.answer(result)),
+    readAnswer: (reply) => jsonTransactionCodec.readAnswer(resultOf(reply)) as never,
+  },
+  slotCount: shardCount,
+  countQuery: Uint8Array.of(opcodes.count),
+  readCount: (reply) => Number(resultOf(reply)),
+  sizesQuery: (ranges) => Uint8Array.from([opcodes.sizes, ...jsonCodec.encode(ranges)]),
+  readSizes: resultOf,
+  readError: errorTextOf,
+};
+
+export function machineService(createInstances: (serverId: ServerId) => Instances): GroupService {
+  return {
+    backup: { service: 'program', hasMachines: true },
+    codec: adminCodec,
+    stampOpcode: opcodes.stamp,
+    redisRejection: 'this server hosts machines, not keys; this port serves only administration',
+    // The leader raises the kind if the state machine requires it.
+    kindOf: () => 'command',
+    encodeValue: (value) => codec.encode(value),
+    createStore: (host) => createStore(createInstances(host.serverId), host),
+  };
+}
+
+function createStore(instances: Instances, host: GroupStoreHost): GroupStore {
+  const { group } = host;
+  instances.memory = host.memory;
+  const isFirst = groupNumber(group) === 1;
+  const typed = sharded<any, any, any, any>(instances, {
+    group,
+    isFirst,
+    neighbours: jsonNeighbours(host),
+  });
+  // Monitoring reads members of the typed machine that the adapter does not have.
+  const stateMachine = {
+    ...typed,
+    ...toBytesStateMachine(typed, codec),
+  } as GroupStore['stateMachine'];
+  const hooks: GroupHooks = {
+    answerQuery(query) {
+      if (query[0] === opcodes.count) return jsonCodec.encode(instances.size.instances);
+      // A joining server asks for the plan before it knows what the cluster hosts.
+      if (slotCodec.isStatusQuery(query)) return slotCodec.answer(typed.shardStatus());
+      if (query[0] !== opcodes.sizes) return undefined;
+      const ranges = jsonCodec.decode(query.subarray(1)) as readonly Shards[];
+      return jsonCodec.encode(ranges.map((range) => instances.measure(range)));
+    },
+    startWatch: (query, answer, fail) => stateMachine.watch!(query, answer, fail),
+  };
+  return {
+    stateMachine,
+    hooks: [hooks],
+    peek: (query) => codec.encode(stateMachine.query!(query)),
+    heldBytes: () => instances.bytes,
+    counts: () => ({ keys: instances.size.instances, expires: 0 }),
+  };
+}
+
+/** Sends commands to other groups. An error that a group throws, such as a redirect, rejects. */
+function jsonNeighbours({ neighbours, platform }: GroupStoreHost) {
+  return {
+    execute: (group: string, command: unknown): Promise<unknown> =>
+      platform.createPromise((resolve, reject) => {
+        neighbours.connectionTo(group).execute(jsonCodec.encode(command), (outcome) => {
+          if (outcome.type !== 'done') reject(new Error(`group ${group}: ${outcome.reason}`));
+          else if (isError(outcome.value)) reject(new Error(errorTextOf(outcome.value)));
+          else {
+            const result: unknown = resultOf(outcome.value);
+            if (result === undefined) reject(new Error(`group ${group} hosts no machines`));
+            else resolve(result);
+          }
+        });
+      }),
+  };
+}

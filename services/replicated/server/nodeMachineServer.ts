@@ -1,0 +1,109 @@
+/** Runs a `MachineProcess` on Node for `serveMachines`, from its data folder to its shutdown. */
+import { promisify } from 'node:util';
+import { bootstrapServer } from '../../../actors/bootstrap.js';
+import { RaftError } from '../../../actors/raftError.js';
+import { directoryStore } from '../../../actors/store/nodeDirectoryStore.js';
+import { groupFolder, inspectFolder, inspectGroups } from '../../host/nodeDataFolder.js';
+import {
+  isGroupRemoved,
+  markGroupRemoved,
+  removedGroupText,
+} from '../../host/nodeRemovedGroups.js';
+import type { KvGroupOptions } from '../../host/serverOptions.js';
+import type { ClientListener } from '../../host/redis/platform.js';
+import type { HasMonitoredSource } from '../../operations/monitoring/source.js';
+import type { Replicated } from '../replicate.js';
+import { groupName, groupNumberMax, groupPort } from '../../sharding/admin/groupName.js';
+import { MachineProcess } from './machineProcess.js';
+import { machinePlatform } from './nodeMachinePlatform.js';
+import { claimFolder } from './nodeMachinesFolder.js';
+import type { MachineServer, ServeMachinesOptions } from './nodeServeMachines.js';
+
+const noListener: ClientListener = {
+  listen: (_host, _port, done) => done(),
+  tcpPort: () => 0,
+  close: () => {},
+};
+
+export async function startMachineServer(
+  machines: Replicated<any>,
+  options: ServeMachinesOptions,
+): Promise<MachineServer & HasMonitoredSource> {
+  const { folder, redisPort } = options;
+  if (options.bootstrap === true) await bootstrapGroups(options);
+  if ((await promisify(inspectFolder)(folder)).type === 'empty') {
+    const message = `${folder} holds no server: for a new cluster, pass bootstrap: true once`;
+    throw new RaftError('RAFT_NOT_FOUNDED', 'notDone', message);
+  }
+  if (isGroupRemoved(folder)) throw new Error(removedGroupText(options.cluster ?? 'main', folder));
+  await claimFolder(folder);
+  const groups = (await promisify(inspectGroups)(folder))
+    .filter((group) => !isGroupRemoved(group.folder))
+    .map(({ number }) => groupOptionsOf(options, number));
+  const first = groupOptionsOf(options, 1);
+  const processOptions = { ...options, ...first, groups, redisPort: redisPort ?? 0 };
+  const process = new MachineProcess(machines, processOptions, {
+    ...machinePlatform(processOptions),
+    ...(redisPort === undefined && { createListener: () => noListener }),
+  });
+  process.onGroupRemoval((name) =>
+    markGroupRemoved(name, groups.find(({ cluster }) => cluster === name)?.folder ?? folder),
+  );
+  await promisify((done: (error: Error | undefined) => void) => process.start(done))();
+  return serverOf(process);
+}
+
+function serverOf(process: MachineProcess): MachineServer & HasMonitoredSource {
+  const { connection } = process;
+  let stopping: Promise<void> | undefined;
+  let onStopped = (): void => {};
+  const stopped = new Promise<void>((resolve, reject) => {
+    onStopped = resolve;
+    const stopAtOnce = () => (stopping = new Promise<void>((done) => process.stop(done)));
+    process.onFailure((error) => void stopAtOnce().then(() => reject(error)));
+    process.onRemoval(() => void stopAtOnce().then(resolve));
+  });
+  const stop = (): Promise<void> => {
+    // A server that does not lead, or has no successor, fails the transfer at once.
+    stopping ??= new Promise<void>((resolve) =>
+      process.drainActivities(() => process.transfer(undefined, () => process.stop(resolve))),
+    ).then(onStopped);
+    return stopping;
+  };
+  return {
+    clock: connection.clock,
+    execute: (command, callOptions) => connection.execute(command, callOptions),
+    query: (query, callOptions) => connection.query(query, callOptions),
+    watch: (query, callOptions) => connection.watch(query, callOptions),
+    connections: () => connection.connections(),
+    status: () => process.status(),
+    monitoredSource: () => process.monitoredSource(),
+    stopped,
+    stop,
+    [Symbol.asyncDispose]: stop,
+  };
+}
+
+async function bootstrapGroups(options: ServeMachinesOptions): Promise<void> {
+  const { id, servers = {}, groups = 1 } = options;
+  if (!Object.hasOwn(servers, id)) throw new RangeError(`servers: ${id} is not listed`);
+  if (!Number.isInteger(groups) || groups < 1 || groups > groupNumberMax)
+    throw new RangeError(`groups: ${groups} is not an integer from 1 to ${groupNumberMax}`);
+  // The first group comes last, so that its data proves that all groups are initialized.
+  for (let number = groups; number >= 1; number--) {
+    const group = groupOptionsOf(options, number);
+    await bootstrapServer({ ...group, id, store: directoryStore(group.folder) });
+  }
+}
+
+function groupOptionsOf(options: ServeMachinesOptions, number: number): KvGroupOptions {
+  const { cluster = 'main', servers = {}, listen, folder } = options;
+  const shift = (address: string) =>
+    address.replace(/(?<=:)\d+$/u, (port) => String(groupPort(Number(port), number)));
+  return {
+    cluster: number === 1 ? cluster : groupName(cluster, number),
+    servers: Object.fromEntries(Object.entries(servers).map(([id, text]) => [id, shift(text)])),
+    ...(listen !== undefined && { listen: shift(listen) }),
+    folder: groupFolder(folder, number),
+  };
+}

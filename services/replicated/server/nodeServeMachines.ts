@@ -1,0 +1,73 @@
+/** `serveMachines`: the library form of `raftchart serve --machines`. */
+import type { Status } from '../../../actors/observing/status.js';
+import type { ServerId } from '../../../machines/entry.js';
+import type { KvServerOptions } from '../../host/serverOptions.js';
+import type { ActorConnection } from '../changes/followChanges.js';
+import type { Replicated } from '../replicate.js';
+
+type SharedOptions = Omit<
+  KvServerOptions,
+  'cluster' | 'servers' | 'groups' | 'redisPort' | 'isForClusters' | 'clientBytesMax'
+>;
+
+/** The options of {@link serveMachines}. Those of `kvServer` have the same meaning here. */
+export interface ServeMachinesOptions extends SharedOptions {
+  /** Name of the cluster. Default: `main`. */
+  readonly cluster?: string | undefined;
+  /**
+   * The addresses (`host:port`) of all servers in the first group, by id. Each further group uses
+   * ports 10 above the previous one. Default: the addresses that the folder holds.
+   */
+  readonly servers?: Readonly<Record<ServerId, string>> | undefined;
+  /** Whether to initialize the folder as a server of a new cluster. For the first start only. */
+  readonly bootstrap?: boolean | undefined;
+  /** With `bootstrap`: the number of groups that share the instances. Default: 1. */
+  readonly groups?: number | undefined;
+  /** The port for `raftchart status`, `member`, `shards` and `backup`. Default: none. */
+  readonly redisPort?: number | undefined;
+}
+
+/**
+ * A running server. It is a connection to the instances of all groups, and can be passed to
+ * `createMonitoringHandler` and `logEvents`.
+ */
+export interface MachineServer extends ActorConnection, AsyncDisposable {
+  /** The status of the server in its first group. */
+  status(): Status;
+  /**
+   * Resolves when the server has stopped: after `stop`, or after its removal from the cluster.
+   * Rejects if it stops on an error. Unless that is handled, it ends the process.
+   */
+  readonly stopped: Promise<void>;
+  /** Gives running activities `drainMs` to end, transfers leadership, and stops. Idempotent. */
+  stop(): Promise<void>;
+}
+
+/**
+ * Starts one server of a cluster that hosts the machines, in one group or several.
+ *
+ * @example
+ * ```ts
+ * import { replicate } from 'raftchart';
+ * import { serveMachines } from 'raftchart/node';
+ * import { createMachine } from 'xstate';
+ *
+ * const machines = replicate({ cart: createMachine({}) });
+ * const server = await serveMachines(machines, {
+ *   id: 's1',
+ *   servers: { s1: '127.0.0.1:7401' },
+ *   folder: './carts',
+ *   bootstrap: true, // For the first start only.
+ * });
+ * await machines.actor(server, 'cart', 'ann').start();
+ * console.log((await machines.count(server)).total); // 1
+ * await server.stop();
+ * ```
+ */
+export async function serveMachines(
+  machines: Replicated<any>,
+  options: ServeMachinesOptions,
+): Promise<MachineServer> {
+  // A program that only imports `raftchart/node` does not pay for loading the process.
+  return (await import('./nodeMachineServer.js')).startMachineServer(machines, options);
+}
