@@ -15,6 +15,19 @@ export type { TcpOptions } from '../actors/transport/tcp/nodeTcpOptions.js';
 export { tcpTransport } from '../actors/transport/tcp/nodeTcpTransport.js';
 export { type TlsOptions, type TlsSource, tlsFiles } from '../actors/transport/tcp/nodeTls.js';
 export type { ListenerTlsOptions } from '../actors/transport/tcp/nodeTlsFiles.js';
+export {
+  type BackupFileOptions,
+  backupToFile,
+} from '../services/operations/backup/nodeBackupFile.js';
+export type { LiveViewOptions } from '../services/operations/monitoring/live/nodeLiveRoutes.js';
+export type { LogFormat, LogLevel, LogRecord } from '../services/operations/monitoring/logger.js';
+export { type LogOptions, logEvents } from '../services/operations/monitoring/nodeLogging.js';
+export {
+  createMonitoringHandler,
+  type MonitoringHandler,
+  type MonitoringOptions,
+} from '../services/operations/monitoring/nodeMonitoringHandler.js';
+export type { Monitorable } from '../services/operations/monitoring/source.js';
 export type { MachinesClient } from '../services/replicated/server/client/machinesClient.js';
 export { type ConnectOptions, connect } from '../services/replicated/server/client/nodeConnect.js';
 export {
@@ -32,16 +45,3 @@ export {
   type ServeMachinesOptions,
   serveMachines,
 } from '../services/replicated/server/nodeServeMachines.js';
-export {
-  type BackupFileOptions,
-  backupToFile,
-} from '../services/operations/backup/nodeBackupFile.js';
-export type { LiveViewOptions } from '../services/operations/monitoring/live/nodeLiveRoutes.js';
-export type { LogFormat, LogLevel, LogRecord } from '../services/operations/monitoring/logger.js';
-export { type LogOptions, logEvents } from '../services/operations/monitoring/nodeLogging.js';
-export {
-  createMonitoringHandler,
-  type MonitoringHandler,
-  type MonitoringOptions,
-} from '../services/operations/monitoring/nodeMonitoringHandler.js';
-export type { Monitorable } from '../services/operations/monitoring/source.js';

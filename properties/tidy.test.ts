@@ -258,9 +258,20 @@ describe('imports', () => {
   });
 
   it('of the Redis server include no code of replicated actors', () => {
-    const names = [...eagerImports('cli/cluster/serve/serve.ts')];
+    const names = [...eagerImports('cli/cluster/serve/serve.ts'), ...eagerImports('exports/kv.ts')];
     expect(names).toContain('services/kv/store/kvStore.ts');
     expect(names.filter((name) => name.startsWith('services/replicated/'))).toEqual([]);
+  });
+
+  it('of the host and the actors include no code of the store', () => {
+    const others = shipped.filter(({ path }) => /^services\/(?!kv\/)/u.test(path));
+    const names = [
+      ...others.flatMap(localImports),
+      ...eagerImports('cli/cluster/serve/serve.ts'),
+      ...eagerImports('cli/cluster/serve/machinesApp.ts'),
+    ];
+    expect(names).toContain('services/host/hostProcess.ts');
+    expect(names.filter((name) => name.startsWith('services/kv/'))).toEqual([]);
   });
 
   it('of Node modules occur only in files named node*', () => {

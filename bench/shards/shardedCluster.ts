@@ -2,8 +2,8 @@
 
 import { textOf } from '../../cli/cluster/client/resp.js';
 import { waitFor } from '../../cli/polling.js';
-import { latin1Bytes } from '../../services/host/protocol/latin1.js';
 import { keySlot } from '../../services/host/protocol/keySlot.js';
+import { latin1Bytes } from '../../services/host/protocol/latin1.js';
 import type { ShardGroupReport, ShardsReport } from '../../services/sharding/admin/shardsReport.js';
 import { rangeContaining, type Shards } from '../../services/sharding/shardable/shardRanges.js';
 import type { ShardsEvent } from '../../services/sharding/shards/planning/nextConfiguration.js';

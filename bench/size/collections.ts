@@ -4,12 +4,12 @@
  * measures the longest event-loop pause during a snapshot, a restore and a shard move.
  */
 
+import { commandFromRequest } from '../../services/host/protocol/commandEncoding.js';
+import { slotCount } from '../../services/host/protocol/keySlot.js';
 import { latin1 } from '../../services/host/protocol/latin1.js';
 import { replyType } from '../../services/host/protocol/reply.js';
 import { Arguments } from '../../services/kv/store/commands/arguments.js';
 import { storeCommandsByName } from '../../services/kv/store/commands/commandTable.js';
-import { slotCount } from '../../services/host/protocol/keySlot.js';
-import { commandFromRequest } from '../../services/kv/store/kvCommand.js';
 import { shardableKvStateMachine } from '../../services/kv/store/kvStore.js';
 import { chunkBytesMax } from '../../services/sharding/shards/moves/moveWindow.js';
 import { formatNumber, type Print, tableLines } from '../table.js';

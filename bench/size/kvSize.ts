@@ -2,7 +2,9 @@
  * Benchmarks one key-value state machine with a million keys of 100 bytes (or the size argument).
  * Measures memory per key, snapshot cost, and the longest event-loop pause.
  */
-import { encodeCommand, operation } from '../../services/kv/store/kvCommand.js';
+
+import { encodeCommand } from '../../services/host/protocol/commandEncoding.js';
+import { operation } from '../../services/kv/store/kvCommand.js';
 import { type KvStateMachine, kvStateMachine } from '../../services/kv/store/kvStore.js';
 import { keyName, valueBytes } from '../cluster/workload.js';
 import { formatNumber, type Print, tableLines } from '../table.js';

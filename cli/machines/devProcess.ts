@@ -4,10 +4,10 @@ import { createRequire } from 'node:module';
 import path from 'node:path';
 import process from 'node:process';
 import { modulePath } from '../../services/loading/nodeErrorLocation.js';
+import { logStrayRejections } from '../../services/replicated/activities/nodeActivityScope.js';
 import { UnfitInstances, unfitText } from '../../services/replicated/server/dev/devStore.js';
 import { resetFolder } from '../../services/replicated/server/dev/nodeDevFolder.js';
 import { type DevServer, devServer } from '../../services/replicated/server/dev/nodeDevServer.js';
-import { logStrayRejections } from '../../services/replicated/activities/nodeActivityScope.js';
 import type { DevOptions } from './devCommand.js';
 import { loadMachinesModule, type MachinesModule } from './machinesModule.js';
 

@@ -2,13 +2,13 @@
 import { once } from 'node:events';
 import { RaftError } from '../../actors/raftError.js';
 import { tlsFiles } from '../../actors/transport/tcp/nodeTls.js';
+import { logStrayRejections } from '../../services/replicated/activities/nodeActivityScope.js';
 import type { MachinesClient } from '../../services/replicated/server/client/machinesClient.js';
 import { connect } from '../../services/replicated/server/client/nodeConnect.js';
 import {
   startWorker,
   validateWorkerOptions,
 } from '../../services/replicated/server/client/nodeWorker.js';
-import { logStrayRejections } from '../../services/replicated/activities/nodeActivityScope.js';
 import { badInput, throwAsCliError } from '../cliError.js';
 import { readTokenFile, tlsPathsOf } from '../cluster/config/securityOptions.js';
 import { loadMachinesModule } from '../machines/machinesModule.js';

@@ -7,16 +7,17 @@
  */
 import type { AppliedEntry } from '../../actors/applying/stateMachine.js';
 import type { GroupService } from '../../services/host/groupService.js';
-import { kvService } from '../../services/kv/service/kvService.js';
+import { CommandReader } from '../../services/host/protocol/commandEncoding.js';
+import type { Caller } from '../../services/host/protocol/encodedCommand.js';
 import { ok, type Reply, replyType } from '../../services/host/protocol/reply.js';
+import { slotCodec } from '../../services/host/protocol/slotCodec.js';
 import { ReplyWriter } from '../../services/host/redis/respReply.js';
 import { Arguments } from '../../services/kv/store/commands/arguments.js';
-import type { Caller } from '../../services/kv/store/commands/command.js';
 import { storeCommandsByName } from '../../services/kv/store/commands/commandTable.js';
 import { decodeLimited } from '../../services/kv/store/entryLimits.js';
-import { CommandReader, operation } from '../../services/kv/store/kvCommand.js';
+import { operation } from '../../services/kv/store/kvCommand.js';
 import { shardableKvStateMachine } from '../../services/kv/store/kvStore.js';
-import { slotCodec, slotsOf } from '../../services/kv/store/slots.js';
+import { slotsOf } from '../../services/kv/store/slots.js';
 import { groupNumber } from '../../services/sharding/admin/groupName.js';
 import type { Shards } from '../../services/sharding/shardable/shardRanges.js';
 import { type ShardedStateMachine, sharded } from '../../services/sharding/shards/sharded.js';
@@ -46,8 +47,6 @@ interface KeyRecord {
 }
 
 export class KeyChanges {
-  /** The service for the simulated processes. It shows which commands reach the sharded store. */
-  readonly service: GroupService;
   readonly #recorder: CommitRecorder;
   readonly #replicas = new Map<string, Replica>();
   readonly #lostGroups = new Set<string>();
@@ -60,15 +59,19 @@ export class KeyChanges {
 
   constructor(clock: { readonly nowMs: number }) {
     this.#recorder = new CommitRecorder(clock);
+  }
+
+  /** Returns `service` with stores whose changes are recorded. */
+  observe(service: GroupService): GroupService {
     const createStore: GroupService['createStore'] = (host) => {
-      const { stateMachine, ...rest } = kvService.createStore(host);
+      const { stateMachine, ...rest } = service.createStore(host);
       const apply = (command: Uint8Array, entry: AppliedEntry): Reply => {
         this.#latestCalls.set(host.group, [command, entry]);
         return stateMachine.apply(command, entry);
       };
       return { ...rest, stateMachine: { ...stateMachine, apply } };
     };
-    this.service = { ...kvService, createStore };
+    return { ...service, createStore };
   }
 
   get commits(): readonly Commit[] {

@@ -4,8 +4,8 @@ import { memoryStore } from '../../actors/store/memoryStore.js';
 import { ByteWriter } from '../../actors/wire/bytes.js';
 import { ByteFeed, type ByteParser } from '../../actors/wire/incrementalParser.js';
 import { slotCount } from '../../services/host/protocol/keySlot.js';
+import { slotCodec } from '../../services/host/protocol/slotCodec.js';
 import { shardableKvStateMachine } from '../../services/kv/store/kvStore.js';
-import { slotCodec } from '../../services/kv/store/slots.js';
 import type { BackupGroup } from '../../services/operations/backup/backupFormat.js';
 import { MetadataParser } from '../../services/operations/backup/groupMetadata.js';
 import {

@@ -1,8 +1,9 @@
 /** The clients and the operator of a simulated key-value cluster, and the checks on replies. */
 
-import { KvProcess } from '../../services/host/hostProcess.js';
-import type { CommandPort } from '../../services/host/redis/commandPort.js';
+import { HostProcess } from '../../services/host/hostProcess.js';
 import { slotCount } from '../../services/host/protocol/keySlot.js';
+import type { CommandPort } from '../../services/host/redis/commandPort.js';
+import { kvService } from '../../services/kv/service/kvService.js';
 import type { Linearization } from '../../sim/analysis/linearization.js';
 import { type SiteProcess, sitesOf } from '../../sim/groups/groupPlacement.js';
 import type { AppliedInGroup, GroupsLaw, GroupsWatch } from '../../sim/groups/groupsLaw.js';
@@ -125,7 +126,8 @@ export class KvWorkload implements Workload<Pipeline> {
         onSliced: (work) => this.#slicedCounts[`${work} ran in slices`]++,
         onCommandPort: (port) => this.#options.failCalls?.(port, siteProcess),
       },
-      (options, platform) => new KvProcess(options, platform, this.#keyChanges.service),
+      (options, platform) =>
+        new HostProcess(options, platform, this.#keyChanges.observe(kvService(platform))),
     );
   }
 

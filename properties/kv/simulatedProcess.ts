@@ -1,10 +1,12 @@
 /** Runs the production key-value process on the simulator's sockets, disks and clocks. */
+
 import type { Slicing, Steps } from '../../actors/applying/slicing.js';
-import { KvProcess } from '../../services/host/hostProcess.js';
-import type { KvPlatform } from '../../services/host/platform.js';
-import type { KvServerOptions } from '../../services/host/serverOptions.js';
+import { HostProcess } from '../../services/host/hostProcess.js';
+import type { HostPlatform } from '../../services/host/platform.js';
 import type { CommandPort } from '../../services/host/redis/commandPort.js';
 import type { ClientListener, ListenerHandlers } from '../../services/host/redis/platform.js';
+import type { KvServerOptions } from '../../services/host/serverOptions.js';
+import { kvService, type StoreTuning } from '../../services/kv/service/kvService.js';
 import type { SiteProcess } from '../../sim/groups/groupPlacement.js';
 import type { GroupsSchedule } from '../../sim/groups/groupsSchedule.js';
 import { SyncPromise } from '../../sim/groups/syncPromise.js';
@@ -34,7 +36,8 @@ export function launchKvProcess(
   { settings, bufferBytes, sliceKeys, dataBytes = 2 ** 30, clientBytes }: GroupsSchedule,
   { onStateMachine, clock }: WorkloadContext,
   { onSliced = () => {}, onCommandPort }: ProcessObservers = {},
-  create = (options: KvServerOptions, platform: KvPlatform) => new KvProcess(options, platform),
+  create = (options: KvServerOptions, platform: HostPlatform & StoreTuning) =>
+    new HostProcess(options, platform, kvService(platform)),
 ): void {
   const { id, members } = siteProcess;
   const [first, ...groups] = members.map(({ clusterId, addresses }) => ({
@@ -43,7 +46,7 @@ export function launchKvProcess(
     folder: clusterId,
   }));
   const memberOf = (group: string) => members.find(({ clusterId }) => clusterId === group)!;
-  const platform: KvPlatform = {
+  const platform: HostPlatform & StoreTuning = {
     clock: siteProcess.clock,
     random: () => siteProcess.random.integer(2 ** 30, 'process') / 2 ** 30,
     createServer(options) {

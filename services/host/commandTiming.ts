@@ -1,8 +1,8 @@
 /** Times the commands that a Redis front end submits. */
 import { RequestTimer } from '../../actors/observing/requestTimer.js';
 import type { Clock } from '../../actors/time/clock.js';
+import { firstQueryOpcode } from './protocol/commandEncoding.js';
 import type { CommandPort } from './redis/commandPort.js';
-import { firstQueryOpcode } from '../kv/store/kvCommand.js';
 
 /**
  * Wraps the methods of `port` with timing, and returns the timer. The port is patched in place, so

@@ -1,23 +1,26 @@
 /**
  * What the groups of a process replicate. The process runs Raft, shard administration, membership
- * and backups in the same way for every service. `kvService.ts` is the key-value store, and
- * `../../machineServer/` hosts replicated machines.
+ * and backups in the same way for every service. The services are the key-value store
+ * (`../kv/service/kvService.ts`) and the actors (`../replicated/server/machineService.ts`).
  */
+
 import type { commandKindOf } from '../../actors/applying/stateMachine.js';
 import type { ServerActor } from '../../actors/serverActor.js';
+import { type Cancel, type Clock } from '../../actors/time/clock.js';
 import type { ProposedEntry, ServerId } from '../../machines/entry.js';
 import type { BackupHeader } from '../operations/backup/backupFormat.js';
 import type { AdminCodec, GroupClient } from '../sharding/admin/storeAccess.js';
 import type { ShardNeighbours } from '../sharding/shards/planning/planExchange.js';
 import type { ShardedStateMachine } from '../sharding/shards/sharded.js';
-import type { RunningScript } from './redis/commandPort.js';
-import type { SlowLog } from './redis/slowLog.js';
-import type { KvPlatform } from './platform.js';
-import type { EntryLimiter } from '../kv/service/entryLimiter.js';
+import { type GroupAccess, type HostedGroup } from './connections/hostedGroup.js';
 import type { GroupHooks, GroupStateMachine } from './group/groupStateMachine.js';
-import type { GrowingEntries } from '../kv/service/growingEntries.js';
-import type { KeyWatchHooks } from '../kv/service/keyWatches.js';
+import { type EntryEnvelope } from './group/groupStateMachine.js';
 import type { MemoryLimit } from './group/memoryLimit.js';
+import type { HostPlatform } from './platform.js';
+import type { RunningScript } from './redis/commandPort.js';
+import { type CommandPort, type GroupLogs } from './redis/commandPort.js';
+import { type RedisServerOptions } from './redis/redisServer.js';
+import type { SlowLog } from './redis/slowLog.js';
 
 export interface GroupService {
   /** The fields that identify the service in a backup. */
@@ -25,8 +28,9 @@ export interface GroupService {
   readonly codec: AdminCodec;
   /** The first byte of a request with an identity stamp. No other request starts with it. */
   readonly stampOpcode: number;
-  /** The error for the data commands of Redis clients. Absent if the service runs them. */
-  readonly redisRejection?: string;
+  readonly frontEnd: ServiceFrontEnd;
+  /** Whether a command to a group of other processes needs a session. Default: none does. */
+  readonly needsSession?: (command: Uint8Array) => boolean;
   /** Returns the kind of request that a command needs. */
   readonly kindOf: (command: Uint8Array) => ReturnType<typeof commandKindOf>;
   /** Encodes a result of the state machine. */
@@ -34,15 +38,33 @@ export interface GroupService {
   createStore(host: GroupStoreHost): GroupStore;
 }
 
+/** How a service appears on the Redis port. */
+export interface ServiceFrontEnd extends Pick<RedisServerOptions, 'createService'> {
+  createPort(groups: ProcessGroups): CommandPort;
+}
+
+/** What a process provides to the `CommandPort` of its service. */
+export interface ProcessGroups {
+  /** The hosted groups whose identity matches the plan. The list changes while it is in use. */
+  readonly hosted: readonly HostedGroup[];
+  readonly connectionTo: (group: string) => GroupAccess;
+  /** Whether the operator has declared a group lost. */
+  readonly isLost: (group: string) => boolean;
+  readonly watch: GroupLogs['watch'];
+  readonly executeOnce: GroupLogs['execute'];
+  /** The members of `CommandPort` that describe this process and need no routing. */
+  readonly processInfo: Omit<CommandPort, 'execute' | 'query' | 'isSharded' | 'runs' | 'slots'>;
+  readonly clock: Clock;
+}
+
 /** What a group's server provides to its store. */
 export interface GroupStoreHost {
   readonly group: string;
   readonly serverId: ServerId;
-  readonly platform: KvPlatform;
+  readonly platform: HostPlatform;
   readonly neighbours: ShardNeighbours<Uint8Array> & { connectionTo(group: string): GroupClient };
   readonly memory: MemoryLimit;
   readonly slowLog: SlowLog;
-  readonly growingEntries: GrowingEntries;
   /** Logs a one-line notice for the operator. */
   readonly log: (line: string) => void;
   /** Returns the Raft server, which is created after the store. */
@@ -56,11 +78,14 @@ export interface GroupStore {
   readonly stateMachine: GroupStateMachine &
     Pick<ShardedStateMachine<never, never>, 'shardStatus' | 'shardActivity'>;
   readonly hooks: readonly GroupHooks[];
-  readonly limiter?: EntryLimiter;
+  readonly limiter?: EntryEnvelope;
   /** Returns the script that this server is running in slices, if any. */
   readonly runningScript?: () => RunningScript | undefined;
   /** Starts a watch without a timeout for this process, if the query allows that. */
-  readonly watchLocally?: KeyWatchHooks['watchLocally'];
+  readonly watchLocally?: (
+    query: Uint8Array,
+    answer: (reply: Uint8Array) => void,
+  ) => Cancel | undefined;
   /** Returns the service's own fields of INFO. */
   readonly infoFields?: () => Readonly<Record<string, number>>;
   /** Evaluates a query on the local state, which may be stale. */

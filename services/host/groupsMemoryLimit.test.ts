@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { ManualClock } from '../../properties/testSupport/manualClock.js';
-import { GroupsMemory, RemoteMemory } from './groupsMemoryLimit.js';
 import { MemoryLimit } from './group/memoryLimit.js';
+import { GroupsMemory, RemoteMemory } from './groupsMemoryLimit.js';
 
 it('is full while a remote server is, even if that server has the same id as the local one', () => {
   const clock = new ManualClock();

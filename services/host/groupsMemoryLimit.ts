@@ -8,12 +8,12 @@ import type { Cancel, Clock } from '../../actors/time/clock.js';
 import { scheduleRetry } from '../../actors/time/retry.js';
 import type { ServerId } from '../../machines/entry.js';
 import type { GroupClient } from '../sharding/admin/storeAccess.js';
-import type { DataMemory } from './redis/commandPort.js';
 import {
   decodeFullServers,
   encodeFullServersQuery,
   type MemoryLimit,
 } from './group/memoryLimit.js';
+import type { DataMemory } from './redis/commandPort.js';
 
 /** The memory state of a process: one limit for the data of all its groups. */
 export class GroupsMemory implements DataMemory {

@@ -1,27 +1,22 @@
 /**
- * One process of the key-value service: a Redis front end, and one Raft server for each group that
- * the process hosts.
+ * The host: one process of a cluster, with a Raft server for each group that it hosts, and a Redis
+ * port for administration. The groups replicate a `GroupService` (`groupService.ts`), which is the
+ * key-value store or the actors. The host imports neither.
  *
  * The folders, each of which imports only from those before it:
- * - `protocol/`: byte encodings, replies and requests.
- * - `store/`: the state machine.
- * - `redis/`: the Redis front end.
- * - `routing/`: routes each command to the group that owns its keys.
- * - `process/`: runs the groups of a process, and connects to the others. `server/` has the parts
- *   of one group's server: its state machine and hooks, options, status and admin commands.
+ * - `protocol/`: the encodings of requests, commands and replies.
+ * - `redis/`: the Redis front end, with its users and the administrative commands.
+ * - `connections/`: clients for the groups that other processes host.
+ * - `group/`: one group's Raft server, with its hooks, status and memory limit.
  *
- * `groupServer.ts` assembles one group's Raft server with its own log and transport,
- * `remoteGroup.ts` is the client for a group hosted elsewhere, and `processCommandPort.ts` combines
- * both for the front end. `verifiedRoute.ts` keeps requests away from impostors and copies.
+ * `processCommandPort.ts` combines local and remote groups for the front end.
  *
- * The process also runs the shard administration (`../../sharding/admin/`), which reaches the store
- * through `kvAdminCodec.ts`. There, `groupReconciler.ts` joins new groups to the plan and publishes
+ * The process also runs the shard administration (`../sharding/admin/`), which reaches the service
+ * through its `AdminCodec`. There, `groupReconciler.ts` joins new groups to the plan and publishes
  * addresses, `leaderBalancer.ts` spreads leaders over processes, `shardsAdmin.ts` serves RAFTCHART
  * SHARDS and PLAN, and `relocation.ts` and `shardsCheck.ts` implement the repairs.
  *
- * The groups replicate a `GroupService`, which is the store unless the caller gives another one.
- *
- * Sockets, disks and clocks come from a `KvPlatform`: Node's in `nodeKvServer.ts`, or the
+ * Sockets, disks and clocks come from a `HostPlatform`: Node's in `nodePlatform.ts`, or the
  * simulator's. A simulated run is synchronous, so the process uses callbacks and never `await`.
  *
  * The groups start before the front end listens, and stop after it has drained. All groups of a
@@ -42,10 +37,7 @@ import type { HasMonitoredSource, MonitoredSource } from '../operations/monitori
 import { firstGroup } from '../sharding/admin/groupName.js';
 import { GroupReconciler } from '../sharding/admin/groupReconciler.js';
 import { GroupRemoval } from '../sharding/admin/groupRemoval.js';
-import {
-  displacementMessage,
-  HostedIdentities,
-} from '../sharding/admin/hostedGroupIdentities.js';
+import { displacementMessage, HostedIdentities } from '../sharding/admin/hostedGroupIdentities.js';
 import { relocate } from '../sharding/admin/relocation.js';
 import { ShardsAdmin, type ShardsAdminOptions } from '../sharding/admin/shardsAdmin.js';
 import type { ShardsCheckOptions } from '../sharding/admin/shardsCheck.js';
@@ -55,25 +47,23 @@ import {
   type ShardConfiguration,
   supersedes,
 } from '../sharding/shards/shardConfiguration.js';
+import { instrumentPort } from './commandTiming.js';
+import { GroupConnections } from './connections/groupConnections.js';
+import { groupNamesOf } from './connections/hostedGroup.js';
+import type { AdminCallback } from './group/adminCommands.js';
+import { GroupServer, type HostOptions } from './group/groupServer.js';
+import type { GroupService } from './groupService.js';
+import { RemoteMemory } from './groupsMemoryLimit.js';
+import type { HostPlatform } from './platform.js';
+import { ProcessBackups } from './processBackups.js';
+import { processPort } from './processCommandPort.js';
+import { checkRedisAuth, loadRedisUsers } from './redis/checkRedisAuth.js';
 import type { CommandPort } from './redis/commandPort.js';
 import { clientBytesMaxFor, defaultRedisLimits } from './redis/limits.js';
 import { RedisServer } from './redis/redisServer.js';
 import { SlowLog } from './redis/slowLog.js';
-import { groupNamesOf } from './connections/hostedGroup.js';
-import { checkRedisAuth, loadRedisUsers } from './redis/checkRedisAuth.js';
-import { GroupConnections } from './connections/groupConnections.js';
-import { type HostOptions, KvGroupServer } from './group/groupServer.js';
-import type { GroupService } from './groupService.js';
-import { RemoteMemory } from './groupsMemoryLimit.js';
-import { kvService } from '../kv/service/kvService.js';
-import type { KvPlatform } from './platform.js';
-import { ProcessBackups } from './processBackups.js';
-import { processPort } from './processCommandPort.js';
-import type { AdminCallback } from './group/adminCommands.js';
-import { instrumentPort } from './commandTiming.js';
-import { GrowingEntries } from '../kv/service/growingEntries.js';
-import type { KvGroupOptions, KvServerOptions } from './serverOptions.js';
 import { redisAddressOf } from './redisAddress.js';
+import type { KvGroupOptions, KvServerOptions } from './serverOptions.js';
 
 export const defaultDrainMs = 5_000;
 
@@ -128,29 +118,28 @@ export interface Notice {
   readonly line: string;
 }
 
-/** The key-value server on any platform. */
-export class KvProcess implements KvServer, HasMonitoredSource {
+/** A server of any service, on any platform. */
+export class HostProcess implements KvServer, HasMonitoredSource {
   readonly #options: KvServerOptions;
-  readonly #platform: KvPlatform;
+  readonly #platform: HostPlatform;
   readonly #service: GroupService;
   readonly #clock: Clock;
-  readonly #groups: readonly KvGroupServer[];
+  readonly #groups: readonly GroupServer[];
   /** The hosted groups of which this server is still a member. */
-  readonly #activeGroups: KvGroupServer[];
+  readonly #activeGroups: GroupServer[];
   /** The same groups, by name. */
-  readonly #hosted = new Map<string, KvGroupServer>();
+  readonly #hosted = new Map<string, GroupServer>();
   readonly #connections: GroupConnections;
-  readonly #identities: HostedIdentities<KvGroupServer>;
+  readonly #identities: HostedIdentities<GroupServer>;
   readonly #port: CommandPort;
   readonly #slowLog = new SlowLog();
-  readonly #growingEntries = new GrowingEntries();
   readonly #backups: ProcessBackups;
   readonly #redisServer: RedisServer;
   readonly #reconciler: GroupReconciler;
   readonly #remoteMemory: RemoteMemory;
-  readonly #groupRemoval: GroupRemoval<KvGroupServer>;
+  readonly #groupRemoval: GroupRemoval<GroupServer>;
   /** The groups whose servers have stopped for good. */
-  readonly #removedGroups = new Set<KvGroupServer>();
+  readonly #removedGroups = new Set<GroupServer>();
   readonly #removalListeners: (() => void)[] = [];
   readonly #groupRemovalListeners: ((group: string) => void)[] = [];
   readonly #noticeListeners: ((notice: Notice) => void)[] = [];
@@ -163,7 +152,7 @@ export class KvProcess implements KvServer, HasMonitoredSource {
   #cancelPlanCheck: Cancel | undefined;
   #commandTimer: RequestTimer | undefined;
 
-  constructor(options: KvServerOptions, platform: KvPlatform, service = kvService) {
+  constructor(options: KvServerOptions, platform: HostPlatform, service: GroupService) {
     this.#service = service;
     this.#options = options;
     this.#platform = platform;
@@ -246,7 +235,7 @@ export class KvProcess implements KvServer, HasMonitoredSource {
       access,
       remoteMemory: this.#remoteMemory,
       slowLog: this.#slowLog,
-      rejection: service.redisRejection,
+      frontEnd: service.frontEnd,
     });
     platform.onCommandPort?.(this.#port);
     this.#redisServer = this.#createRedisServer(this.#port);
@@ -256,7 +245,7 @@ export class KvProcess implements KvServer, HasMonitoredSource {
   start(done: OnDone): void {
     const authError = checkRedisAuth(this.#options, this.#platform.sha256);
     if (authError !== undefined) return this.#clock.defer(() => done(new Error(authError)));
-    const start = (group: KvGroupServer, onStarted: OnDone) => group.start(onStarted);
+    const start = (group: GroupServer, onStarted: OnDone) => group.start(onStarted);
     forEachConcurrently(this.#groups, start, (error) => {
       if (error !== undefined) return this.stop(() => done(error));
       this.#identities.refresh();
@@ -283,7 +272,7 @@ export class KvProcess implements KvServer, HasMonitoredSource {
     this.#groupRemoval.stop();
     this.#redisServer.close(() => {
       this.#backups.stop();
-      const stop = (group: KvGroupServer, onStopped: () => void) => group.stop(onStopped);
+      const stop = (group: GroupServer, onStopped: () => void) => group.stop(onStopped);
       forEachConcurrently(this.#groups, stop, () =>
         this.#connections.close(() => {
           this.#state = 'stopped';
@@ -372,7 +361,7 @@ export class KvProcess implements KvServer, HasMonitoredSource {
       },
       phase: () => phases[this.#state],
       isAwaitingShards: (name) => this.#isAwaitingShards(name),
-      ...(this.#service === kvService && { keyValue: () => this.#observe() }),
+      ...(this.#service.backup.service === 'kv' && { keyValue: () => this.#observe() }),
       onLog: (listener) => void this.#logListeners.push(listener),
     };
   }
@@ -406,7 +395,7 @@ export class KvProcess implements KvServer, HasMonitoredSource {
     this.#reconciler.start();
   }
 
-  #onGroupEvent(group: KvGroupServer, type: RaftEvent['type']): void {
+  #onGroupEvent(group: GroupServer, type: RaftEvent['type']): void {
     // Once this server is removed from a group, that group is treated as remote.
     if (type === 'removed') this.#dropGroup(group);
     // One group may elect this process while the startup of another is slow, or hangs.
@@ -434,14 +423,13 @@ export class KvProcess implements KvServer, HasMonitoredSource {
     };
   }
 
-  #createGroupServer(options: HostOptions & KvGroupOptions, maxBytes: number): KvGroupServer {
+  #createGroupServer(options: HostOptions & KvGroupOptions, maxBytes: number): GroupServer {
     const { cluster } = options;
-    return new KvGroupServer(options, {
+    return new GroupServer(options, {
       platform: this.#platform,
       service: this.#service,
       hasSeveralGroups: this.#hasSeveralGroups,
       slowLog: this.#slowLog,
-      growingEntries: this.#growingEntries,
       dataBytesMax: maxBytes,
       heldBytes: () => this.#groups.reduce((sum, { heldBytes }) => sum + heldBytes, 0),
       hostedGroups: () => this.#activeGroups.map(({ name }) => name),
@@ -453,7 +441,7 @@ export class KvProcess implements KvServer, HasMonitoredSource {
     });
   }
 
-  #stopRemovedGroups(groups: readonly KvGroupServer[]): void {
+  #stopRemovedGroups(groups: readonly GroupServer[]): void {
     for (const group of groups) {
       const message = `${group.name} was removed from the cluster: its server stops`;
       this.#log(this.#options.id, message, 'info');
@@ -463,7 +451,7 @@ export class KvProcess implements KvServer, HasMonitoredSource {
     }
   }
 
-  #dropGroup(group: KvGroupServer): void {
+  #dropGroup(group: GroupServer): void {
     this.#removedGroups.add(group);
     if (this.#removedGroups.size === this.#groups.length) {
       for (const listener of this.#removalListeners) listener();
@@ -503,6 +491,7 @@ export class KvProcess implements KvServer, HasMonitoredSource {
     const { clientBytesMax = clientBytesMaxFor(dataBytesMax) } = this.#options;
     return new RedisServer(this.#platform, {
       port,
+      createService: this.#service.frontEnd.createService,
       isForClusters: this.#options.isForClusters,
       host: redisHost,
       tcpPort: redisPort,
@@ -540,7 +529,7 @@ export class KvProcess implements KvServer, HasMonitoredSource {
   }
 }
 
-function newestPlan(groups: readonly KvGroupServer[]): ShardConfiguration {
+function newestPlan(groups: readonly GroupServer[]): ShardConfiguration {
   let newest = groups[0]!.shardStatus().plan;
   for (let index = 1; index < groups.length; index++) {
     const { plan } = groups[index]!.shardStatus();

@@ -1,4 +1,4 @@
-/** Inspects and bootstraps the data folder of a key-value server. */
+/** Inspects and bootstraps the data folder of a server. */
 import { existsSync, readdir } from 'node:fs';
 import { join } from 'node:path';
 import { bootstrapStore } from '../../actors/bootstrap.js';

@@ -1,19 +1,18 @@
 /**
- * What a key-value process needs from its platform: sockets, disks, clocks and resource limits.
+ * What a process needs from its platform: sockets, disks, clocks and resource limits.
  * Implementations must contain no logic, because the simulator replaces Node's with its own.
  */
 
 import type { ServerActor } from '../../actors/serverActor.js';
 import type { ServerActorOptions } from '../../actors/serverActorOptions.js';
 import type { Transport } from '../../actors/transport/transport.js';
+import type { GroupConnection } from './connections/remoteGroup.js';
 import type { CommandPort } from './redis/commandPort.js';
 import type { RedisLimits } from './redis/limits.js';
 import type { RedisPlatform } from './redis/platform.js';
-import type { EntryLimits } from '../kv/store/entryLimits.js';
-import type { GroupConnection } from './connections/remoteGroup.js';
 import type { KvGroupOptions } from './serverOptions.js';
 
-export interface KvPlatform extends RedisPlatform {
+export interface HostPlatform extends RedisPlatform {
   /** Creates the Raft server that `group` describes. `warn` logs a notice about the disk. */
   createServer(
     options: PortableServerOptions,
@@ -31,10 +30,6 @@ export interface KvPlatform extends RedisPlatform {
   ): Promise<T>;
   /** Overrides limits of the Redis front end. The simulator lowers them to cause backpressure. */
   readonly redisLimits?: Partial<RedisLimits> | undefined;
-  /** Overrides the threshold at which the store splits long work into slices. */
-  readonly longWorkMin?: number | undefined;
-  /** Overrides the limits of log entries. The simulator lowers them, so that scripts reach them. */
-  readonly entryLimits?: Partial<EntryLimits> | undefined;
   /** Receives the port of the Redis front end. The simulator observes its calls. */
   readonly onCommandPort?: ((port: CommandPort) => void) | undefined;
   /** Returns the default memory limit for the data, in bytes. */

@@ -9,8 +9,8 @@ import { BackupError } from '../operations/backup/backupFormat.js';
 import { BackupReader } from '../operations/backup/backupReader.js';
 import { memberNames } from '../sharding/shards/identity/groupIdentity.js';
 import { addressesOf, type ShardConfiguration } from '../sharding/shards/shardConfiguration.js';
-import type { GroupService } from './groupService.js';
 import type { GroupConnection } from './connections/remoteGroup.js';
+import type { GroupService } from './groupService.js';
 
 export interface ProcessBackupsOptions {
   readonly clock: Clock;

@@ -4,9 +4,10 @@ import { SessionTable } from '../../actors/applying/sessions.js';
 import { AsyncClient } from '../../actors/client/asyncClient.js';
 import type { ForwardAnswer, ForwardRequest } from '../../actors/transport/transport.js';
 import { ManualClock } from '../../properties/testSupport/manualClock.js';
-import { Clerk, KvError } from './clerk.js';
+import { encodeCommand } from '../host/protocol/commandEncoding.js';
 import { errorReply } from '../host/protocol/reply.js';
-import { encodeCommand, operation } from './store/kvCommand.js';
+import { Clerk, KvError } from './clerk.js';
+import { operation } from './store/kvCommand.js';
 import { bytesCodec, kvStateMachine } from './store/kvStore.js';
 
 /** A store and a clerk. `isLost` decides, by call number, which responses are lost. */

@@ -4,8 +4,9 @@
  * messages are lost.
  */
 
+import { commandFromFields, encodeCommand } from '../host/protocol/commandEncoding.js';
 import { type Reply, replyType } from '../host/protocol/reply.js';
-import { commandFromFields, encodeCommand, operation } from './store/kvCommand.js';
+import { operation } from './store/kvCommand.js';
 
 /** How a `Clerk` reaches the store: a Raft client or a server. Commands and replies are bytes. */
 export interface ClerkConnection {

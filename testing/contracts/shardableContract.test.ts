@@ -1,7 +1,8 @@
 /** Runs the shardable contract on correct and on faulty state machines. */
 import { describe, expect, it } from 'vitest';
+import { encodeCommand } from '../../services/host/protocol/commandEncoding.js';
 import { keySlot } from '../../services/host/protocol/keySlot.js';
-import { encodeCommand, operation } from '../../services/kv/store/kvCommand.js';
+import { operation } from '../../services/kv/store/kvCommand.js';
 import { shardableKvStateMachine } from '../../services/kv/store/kvStore.js';
 import { shardedCounters } from '../../services/sharding/testSupport/shardedCounters.fixture.js';
 import { type ShardableUnderTest, shardableContract } from './shardableContract.js';

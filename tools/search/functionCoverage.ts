@@ -11,9 +11,10 @@ const stateChangingCode = new RegExp(
   `^(?:${[
     'machines/',
     'actors/(?:applying|durability|membership|snapshots|store)/',
-    'services/kv/(?:store|lua|process/server)/',
+    'services/kv/(?:store|lua|service)/',
+    'services/host/group/',
     'services/sharding/(?:shardable|shards|transactions)/',
-    'services/replicated/(?!web/|validation/)',
+    'services/replicated/(?!server/|web/|validation/)',
     'services/mapReduce/job/',
     'services/operations/backup/',
   ].join('|')})`,

@@ -76,6 +76,6 @@ it('npm test runs no slow file, and a test of each subsystem', () => {
     'cli/worker',
     'diagram/page',
     'services/kv/faultTests',
-    'services/machineServer/dev',
+    'services/replicated/server/dev',
   ]);
 });

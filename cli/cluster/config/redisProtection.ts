@@ -2,9 +2,9 @@
 import { tlsFiles } from '../../../actors/transport/tcp/nodeTls.js';
 import { loadRedisUsers } from '../../../services/host/redis/checkRedisAuth.js';
 import { aclFile } from '../../../services/host/redis/nodeAclFile.js';
-import type { KvServerOptions } from '../../../services/host/serverOptions.js';
 import { sha256 } from '../../../services/host/redis/nodeRedisServer.js';
 import { loadRedisTls } from '../../../services/host/redis/nodeRedisTls.js';
+import type { KvServerOptions } from '../../../services/host/serverOptions.js';
 import { throwAsCliError } from '../../cliError.js';
 import type { RedisProtectionOptions } from '../client/redisOptions.js';
 

@@ -15,7 +15,7 @@ import { isSameAddress } from '../../../actors/transport/address.js';
 import { type TcpClientPort, tcpClientPort } from '../../../actors/transport/tcp/nodeTcpClient.js';
 import { tlsFiles } from '../../../actors/transport/tcp/nodeTls.js';
 import { groupFolder } from '../../../services/host/nodeDataFolder.js';
-import { slotCodec } from '../../../services/kv/store/slots.js';
+import { slotCodec } from '../../../services/host/protocol/slotCodec.js';
 import { groupName, groupNumber } from '../../../services/sharding/admin/groupName.js';
 import {
   type ShardConfiguration,

@@ -6,8 +6,8 @@ import type { Address } from '../../../actors/transport/address.js';
 import { tlsFiles } from '../../../actors/transport/tcp/nodeTls.js';
 import type { ServerId } from '../../../machines/entry.js';
 import type { Settings } from '../../../machines/settings.js';
+import { type KvServer } from '../../../services/host/hostProcess.js';
 import { hasMachinesMarker } from '../../../services/host/nodeDataFolder.js';
-import { type KvServer, kvServer } from '../../../services/kv/service/nodeKvServer.js';
 import {
   isGroupRemoved,
   markGroupRemoved,
@@ -266,12 +266,13 @@ async function prepareFolder(options: ResolvedServeOptions): Promise<readonly st
 }
 
 /** Returns a server factory. Reads the TLS and token files at once, to report errors early. */
-function serverFactory(
+async function serverFactory(
   options: ServeOptions,
   { app, log }: ProcessContext,
-): (id: ServerId, groups: readonly KvGroupOptions[]) => KvServer {
+): Promise<(id: ServerId, groups: readonly KvGroupOptions[]) => KvServer> {
   const { cluster, servers = {}, listen, data, redis, drainMs } = options;
-  const createServer = app?.createServer ?? kvServer;
+  const createServer =
+    app?.createServer ?? (await import('../../../services/kv/service/nodeKvServer.js')).kvServer;
   const tls = tlsPathsOf(options);
   const serverOptions = {
     cluster,

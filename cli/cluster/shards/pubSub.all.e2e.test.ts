@@ -2,8 +2,8 @@
 import { expect, it, onTestFinished } from 'vitest';
 import { eventually, shortSleep } from '../../../properties/testSupport/eventually.js';
 import { triesAll } from '../../../properties/testSupport/sampling.js';
-import { latin1Bytes } from '../../../services/host/protocol/latin1.js';
 import { keySlot } from '../../../services/host/protocol/keySlot.js';
+import { latin1Bytes } from '../../../services/host/protocol/latin1.js';
 import { runInProcess } from '../../testSupport/inProcess.fixture.js';
 import { testWorkspace } from '../../testSupport/processes.fixture.js';
 import { ServeCluster } from '../../testSupport/serveCluster.fixture.js';

@@ -3,10 +3,12 @@
  * `RemoteGroup`. Their port fails in every way that `RequestPort` allows. A simulated cluster
  * rarely gives one command several different failures before its deadline. A seed determines a run.
  */
+
 import { type RequestPort, SessionClient } from '../../../actors/client/sessionClient.js';
 import type { Clock } from '../../../actors/time/clock.js';
 import type { ForwardAnswer, ForwardRequest } from '../../../actors/transport/transport.js';
 import { RemoteGroup } from '../../../services/host/connections/remoteGroup.js';
+import { isClientWrite, requestKindOf } from '../../../services/kv/store/commands/commandTraits.js';
 import { TestStore } from '../../../services/kv/testSupport/testStore.fixture.js';
 import { serverRandom } from '../../../sim/random.js';
 import { exactClock } from '../../../sim/time/exactClock.js';
@@ -99,7 +101,8 @@ function remoteGroup(port: FailingPort, clock: Clock, below: Below): Submit {
     isOutdated: () => below(40) === 0,
     clock,
     timeoutMs,
-    usesSession: below(4) > 0,
+    kindOf: requestKindOf,
+    needsSession: below(4) > 0 ? isClientWrite : undefined,
   });
   return (bytes, done) => group.execute(bytes, done);
 }

@@ -10,6 +10,12 @@
  * Limits: a command that is wrong in the same way on both stores passes, unless it concerns expiry
  * or leaves a collection at odds with its indexes. The differential tests against Redis cover that.
  */
+
+import {
+  encodeCommand,
+  firstQueryOpcode,
+} from '../../../services/host/protocol/commandEncoding.js';
+import { slotCount } from '../../../services/host/protocol/keySlot.js';
 import { latin1, latin1Bytes } from '../../../services/host/protocol/latin1.js';
 import type { Reply } from '../../../services/host/protocol/reply.js';
 import { onlyReads } from '../../../services/kv/store/commands/commandTraits.js';
@@ -17,12 +23,7 @@ import { encodeUpdate } from '../../../services/kv/store/commands/pubSubCommands
 import { defaultEntryLimits } from '../../../services/kv/store/entryLimits.js';
 import { encodeAdoption } from '../../../services/kv/store/groupState/groupSettings.js';
 import { topicKind, topicOf } from '../../../services/kv/store/groupState/subscriptions.js';
-import { slotCount } from '../../../services/host/protocol/keySlot.js';
-import {
-  encodeCommand,
-  firstQueryOpcode,
-  operation,
-} from '../../../services/kv/store/kvCommand.js';
+import { operation } from '../../../services/kv/store/kvCommand.js';
 import { LimitedStore } from '../../../services/kv/testSupport/limitedStore.fixture.js';
 import { TestStore } from '../../../services/kv/testSupport/testStore.fixture.js';
 import { Digest } from '../../../sim/digest.js';

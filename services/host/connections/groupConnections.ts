@@ -12,18 +12,18 @@ import {
   plannedIdOf,
   type ShardConfiguration,
 } from '../../sharding/shards/shardConfiguration.js';
+import type { GroupService } from '../groupService.js';
+import type { HostPlatform } from '../platform.js';
 import type { OnOutcome } from '../redis/commandPort.js';
 import { toPortOutcome } from './commandOutcome.js';
-import type { GroupService } from '../groupService.js';
-import type { KvPlatform } from '../platform.js';
 import { type GroupConnection, RemoteGroup } from './remoteGroup.js';
 import { VerifiedRoute } from './verifiedRoute.js';
 
 type HostedServer = GroupClient & Pick<RemoteGroup, 'watch'> & { readonly requests: RequestPort };
 
 export interface GroupConnectionsOptions {
-  readonly platform: KvPlatform;
-  readonly service: Pick<GroupService, 'kindOf' | 'stampOpcode'>;
+  readonly platform: HostPlatform;
+  readonly service: Pick<GroupService, 'kindOf' | 'needsSession' | 'stampOpcode'>;
   /** Returns the hosted group of this name, if its identity matches the plan. */
   readonly hosted: (group: string) => HostedServer | undefined;
   /** Returns the newest plan known to this process. */
@@ -89,7 +89,7 @@ export class GroupConnections implements ShardNeighbours<Uint8Array> {
       clock,
       kindOf: service.kindOf,
       timeoutMs,
-      usesSession: true,
+      needsSession: service.needsSession,
       isGivenUp: () => isGroupLost(plan(), group),
     });
     if (this.#isClosed) remote.close();

@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { ForwardAnswer, ForwardRequest } from '../../../actors/transport/transport.js';
 import { ManualClock } from '../../../properties/testSupport/manualClock.js';
 import { slow } from '../../../properties/testSupport/sampling.js';
+import { isClientWrite, requestKindOf } from '../../kv/store/commands/commandTraits.js';
 import type { PortOutcome } from '../redis/commandPort.js';
 import { RemoteGroup } from './remoteGroup.js';
 
@@ -37,7 +38,14 @@ function setUp({
       },
     };
   };
-  const group = new RemoteGroup({ connect, clock, timeoutMs: 1_000, usesSession, isGivenUp });
+  const group = new RemoteGroup({
+    connect,
+    clock,
+    timeoutMs: 1_000,
+    kindOf: requestKindOf,
+    needsSession: usesSession ? isClientWrite : undefined,
+    isGivenUp,
+  });
   const logOutcome = (name: string) => (outcome: PortOutcome) =>
     log.push(`${name} ${outcome.type}`);
   const command = (name: string) => Uint8Array.of(1, 0, name.codePointAt(0)!);

@@ -22,9 +22,6 @@ import { backoffMs, scheduleRetry } from '../../../actors/time/retry.js';
 import type { ForwardAnswer, ForwardRequest } from '../../../actors/transport/transport.js';
 import { proposal } from '../../../machines/entry.js';
 import type { CommandPort, OnOutcome } from '../redis/commandPort.js';
-import { operationsByOpcode } from '../../kv/store/commands/commandTable.js';
-import { requestKindOf } from '../../kv/store/commands/commandTraits.js';
-import { firstQueryOpcode, isContainer } from '../../kv/store/kvCommand.js';
 import { toPortOutcome } from './commandOutcome.js';
 
 /** A connection to the servers of a group. */
@@ -38,12 +35,12 @@ export interface RemoteGroupOptions {
   /** Whether the current connection must be replaced before the next request. */
   readonly isOutdated?: () => boolean;
   readonly clock: Clock;
-  /** Returns the kind of request that a command needs. Default: as for the key-value store. */
-  readonly kindOf?: typeof requestKindOf;
+  /** Returns the kind of request that a command needs. */
+  readonly kindOf: (command: Uint8Array) => ForwardRequest['kind'];
   /** Request timeout in ms. The default is 6,000, just above a server's own timeout of 5,000. */
   readonly timeoutMs?: number;
-  /** Whether `execute` sends the writes of clients in a session. Default false. */
-  readonly usesSession?: boolean;
+  /** Whether `execute` sends a command in a session. Default: never. */
+  readonly needsSession?: ((command: Uint8Array) => boolean) | undefined;
   /** Whether the operator has declared the group lost. Writes in a session are then not retried. */
   readonly isGivenUp?: () => boolean;
 }
@@ -89,11 +86,10 @@ export class RemoteGroup implements Pick<CommandPort, 'execute' | 'query'>, Requ
   }
 
   execute(bytes: Uint8Array, done: OnOutcome): void {
-    const needsSession = this.#options.usesSession === true && isClientWrite(bytes);
+    const needsSession = this.#options.needsSession?.(bytes) === true;
     if (this.#isGroupLost({ needsSession }))
       return done({ type: 'notDone', reason: 'its group was given up' });
-    const { kindOf = requestKindOf } = this.#options;
-    this.#enqueue(kindOf(bytes), bytes, done, needsSession);
+    this.#enqueue(this.#options.kindOf(bytes), bytes, done, needsSession);
   }
 
   query(bytes: Uint8Array, done: OnOutcome, whenWritable = (run: () => void) => run()): void {
@@ -329,12 +325,6 @@ class RemoteSession {
     )
       this.#firstUnacknowledged++;
   }
-}
-
-/** Whether a command is a write of the store. Reads and control commands need no session. */
-function isClientWrite([opcode = 0]: Uint8Array): boolean {
-  const isOfStore = isContainer(opcode) || operationsByOpcode[opcode] !== undefined;
-  return isOfStore && opcode < firstQueryOpcode;
 }
 
 function isSafeToRetry(request: RemoteRequest, { type }: ForwardAnswer): boolean {

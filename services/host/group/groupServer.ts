@@ -1,6 +1,6 @@
 /**
  * The server of one group: a Raft server that has a write-ahead log and a transport, and holds
- * the group's share of the keys. A process hosts one or more such servers behind a single Redis
+ * the group's share of the data. A process hosts one or more such servers behind a single Redis
  * front end.
  */
 
@@ -24,19 +24,19 @@ import { groupPeers } from '../../sharding/admin/storeAccess.js';
 import type { ShardOrder } from '../../sharding/shards/controlCommands.js';
 import type { ShardActivity } from '../../sharding/shards/shardActivity.js';
 import type { ShardStatus } from '../../sharding/shards/shardStatus.js';
-import type { OnOutcome, PortSuccess, RunningScript, ServerAdmin } from '../redis/commandPort.js';
-import type { HostedGroup } from '../connections/hostedGroup.js';
 import { errorTextOf, toPortOutcome } from '../connections/commandOutcome.js';
+import type { HostedGroup } from '../connections/hostedGroup.js';
 import type { GroupService, GroupStore, GroupStoreHost } from '../groupService.js';
-import type { KvPlatform } from '../platform.js';
+import type { HostPlatform } from '../platform.js';
+import type { OnOutcome, PortSuccess, RunningScript, ServerAdmin } from '../redis/commandPort.js';
+import type { KvGroupOptions, KvServerOptions } from '../serverOptions.js';
 import { AdminCommands } from './adminCommands.js';
 import { type GroupStateMachine, groupStateMachine } from './groupStateMachine.js';
 import { healthHooks } from './healthQuery.js';
 import { IdentityHooks } from './identityHooks.js';
 import { statusLines } from './infoFields.js';
-import type { KvReport } from './serverReport.js';
-import type { KvGroupOptions, KvServerOptions } from '../serverOptions.js';
 import { MemoryLimit } from './memoryLimit.js';
+import type { KvReport } from './serverReport.js';
 
 type OnDone = (error: Error | undefined) => void;
 
@@ -44,8 +44,8 @@ type OnDone = (error: Error | undefined) => void;
 export type HostOptions = Omit<KvServerOptions, keyof KvGroupOptions | 'groups'>;
 
 /** What a process provides to each of its group servers. */
-export interface GroupHost extends Pick<GroupStoreHost, 'slowLog' | 'growingEntries'> {
-  readonly platform: KvPlatform;
+export interface GroupHost extends Pick<GroupStoreHost, 'slowLog'> {
+  readonly platform: HostPlatform;
   readonly service: GroupService;
   /** Whether the process hosts several groups, which share a CPU and use smaller batches. */
   readonly hasSeveralGroups: boolean;
@@ -63,7 +63,7 @@ export interface GroupHost extends Pick<GroupStoreHost, 'slowLog' | 'growingEntr
 }
 
 /** One group's Raft server in this process. It opens no file, socket or timer before `start`. */
-export class KvGroupServer implements HostedGroup, ReconciledGroup, IdentifiedGroup, GroupClient {
+export class GroupServer implements HostedGroup, ReconciledGroup, IdentifiedGroup, GroupClient {
   /** The group's name, which is also its Raft cluster id. */
   readonly name: string;
   readonly serverId: ServerId;
@@ -96,7 +96,6 @@ export class KvGroupServer implements HostedGroup, ReconciledGroup, IdentifiedGr
       neighbours,
       memory: this.memory,
       slowLog: host.slowLog,
-      growingEntries: host.growingEntries,
       log: (line) => log(id, line),
       server: () => this.actor,
       propose,

@@ -22,10 +22,7 @@ import type { AppliedEntry, StateMachine } from '../../../actors/applying/stateM
 import { type RemoveStamp, stampMismatch } from '../../sharding/admin/identityStamp.js';
 import type { ShardCodec } from '../../sharding/shards/shardCodec.js';
 import type { Reply } from '../protocol/reply.js';
-import { describeStoreCommand } from '../../kv/store/describeCommand.js';
-import { decodeLimited } from '../../kv/store/entryLimits.js';
-import { slotCodec } from '../../kv/store/slots.js';
-import { type EntryLimiter, mayHaveLimits } from '../../kv/service/entryLimiter.js';
+import { slotCodec } from '../protocol/slotCodec.js';
 
 export interface GroupStateMachine extends StateMachine<Uint8Array, Reply, Uint8Array, Reply> {
   readonly slicing?: Slicing<Uint8Array, Reply> | undefined;
@@ -55,6 +52,17 @@ export interface GroupHooks {
   lead?(leaderContext: LeaderContext<Uint8Array>): LeaderCleanup;
 }
 
+/** Wraps commands in limits on the leader, and unwraps them on every server. */
+export interface EntryEnvelope {
+  withLimits(request: Uint8Array): Uint8Array | undefined;
+  /** Whether a log entry starts like one with limits. */
+  mayHaveLimits(bytes: Uint8Array): boolean;
+  /** Returns the command inside an entry with limits. */
+  commandOf(bytes: Uint8Array): Uint8Array | undefined;
+  /** Calls `use` with the entry's command, while the entry's limits apply. */
+  open<T>(bytes: Uint8Array, entry: Omit<SlicedEntry, 'at'>, use: (command: Uint8Array) => T): T;
+}
+
 /**
  * Combines a store with its hooks. Without `checkStamp`, requests must carry no stamp. Without
  * `limiter`, entries carry no limits.
@@ -63,7 +71,7 @@ export function groupStateMachine(
   store: GroupStateMachine,
   hooks: readonly GroupHooks[],
   checkStamp: RemoveStamp = (request) => request,
-  limiter?: EntryLimiter,
+  limiter?: EntryEnvelope,
   codec: ShardCodec<Uint8Array, Reply> = slotCodec,
 ): GroupStateMachine {
   const removeStamp = store.lookAhead === undefined ? checkStamp : withStableViews(checkStamp);
@@ -100,7 +108,7 @@ export function groupStateMachine(
     return query && slicing!.read(query, entry);
   };
   const isLimited = (bytes: Uint8Array | undefined): bytes is Uint8Array =>
-    bytes !== undefined && limiter !== undefined && mayHaveLimits(bytes);
+    bytes !== undefined && limiter !== undefined && limiter.mayHaveLimits(bytes);
   // These are separate functions, so that an entry without limits allocates no closure.
   const applyLimited = (bytes: Uint8Array, entry: AppliedEntry) =>
     limiter!.open(bytes, entry, (request) => applyRequest(request, entry));
@@ -113,14 +121,14 @@ export function groupStateMachine(
     ...store,
     apply: (bytes, entry) => (isLimited(bytes) ? applyLimited : applyRequest)(bytes, entry),
     recovered: (id, entry) => void apply(codec.order({ order: 'recovered', id }), entry),
-    isMisdirected: (request) =>
-      removeStamp(decodeLimited(request)?.command ?? request) === undefined,
+    isMisdirected: (request) => removeStamp(limiter?.commandOf(request) ?? request) === undefined,
     ...(limiter && { withLimits: (request) => limiter.withLimits(request) }),
-    describeCommand(bytes) {
-      const request = decodeLimited(bytes)?.command ?? bytes;
-      const command = removeStamp(request) ?? request;
-      return store.describeCommand?.(command) ?? describeStoreCommand(command);
-    },
+    ...(store.describeCommand && {
+      describeCommand(bytes) {
+        const request = limiter?.commandOf(bytes) ?? bytes;
+        return store.describeCommand!(removeStamp(request) ?? request);
+      },
+    }),
     ...(store.lookAhead && {
       lookAhead: (log) => store.lookAhead!(withoutStamps(log, removeStamp)),
     }),

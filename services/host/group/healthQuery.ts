@@ -1,8 +1,8 @@
 /** Handles the query for a group's health (`../protocol/groupHealth.ts`) on the group's leader. */
 import { supports } from '../../../actors/capabilities.js';
 import type { Status } from '../../../actors/observing/status.js';
+import { reservedOpcodes } from '../protocol/commandEncoding.js';
 import { encodeHealth, sourceOfHealthQuery } from '../protocol/groupHealth.js';
-import { reservedOpcodes } from '../../kv/store/kvCommand.js';
 import type { GroupHooks } from './groupStateMachine.js';
 import type { MemoryLimit } from './memoryLimit.js';
 

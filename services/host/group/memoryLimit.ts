@@ -22,9 +22,9 @@ import type { Cancel, Clock } from '../../../actors/time/clock.js';
 import { scheduleRetry } from '../../../actors/time/retry.js';
 import type { ServerId } from '../../../machines/entry.js';
 import type { DestinationReport } from '../../sharding/shards/moves/destinations.js';
+import { CommandReader, commandFromFields, reservedOpcodes } from '../protocol/commandEncoding.js';
 import { bulkText, type Reply, replyType } from '../protocol/reply.js';
 import type { DataMemory } from '../redis/commandPort.js';
-import { CommandReader, commandFromFields, reservedOpcodes } from '../../kv/store/kvCommand.js';
 import type { GroupHooks } from './groupStateMachine.js';
 
 /** How long the leader remembers a server's report, in ms. */

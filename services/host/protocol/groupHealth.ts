@@ -4,8 +4,8 @@
  */
 import type { ServerId } from '../../../machines/entry.js';
 import type { DestinationReport } from '../../sharding/shards/moves/destinations.js';
+import { CommandReader, encodeCommand, reservedOpcodes } from './commandEncoding.js';
 import { bulkText, type Reply, replyType } from './reply.js';
-import { CommandReader, encodeCommand, reservedOpcodes } from '../../kv/store/kvCommand.js';
 
 export interface GroupHealth extends DestinationReport {
   /** The servers that have not answered the leader for some seconds. */

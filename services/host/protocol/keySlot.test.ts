@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { latin1Bytes } from './latin1.js';
 import { crc16, hashCount, keyHash, keySlot, slotCount } from './keySlot.js';
+import { latin1Bytes } from './latin1.js';
 
 const slot = (key: string) => keySlot(latin1Bytes(key));
 

@@ -2,11 +2,12 @@
  * A user's permissions, written as Redis ACL rules. The front end checks requests against them. A
  * script's log entry carries its user's rules, so that all servers check the script's calls alike.
  */
+
+import type { CommandInfo } from './commandInfo.js';
 import { globFilter } from './globMatch.js';
+import { type Keys, keyIndexes } from './keyPositions.js';
 import { latin1 } from './latin1.js';
 import type { Request } from './request.js';
-import type { CommandInfo } from './commandInfo.js';
-import { type Keys, keyIndexes } from './keyPositions.js';
 
 /** The reason why the ACL denies a request: its command, one of its keys, or a channel. */
 export type Denial = 'command' | 'key' | 'channel';

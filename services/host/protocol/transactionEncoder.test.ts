@@ -1,7 +1,7 @@
 /** Encoders that are used concurrently, and again after `encode`, must not share pooled buffers. */
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { CommandReader } from '../../kv/store/kvCommand.js';
+import { CommandReader } from './commandEncoding.js';
 import { TransactionEncoder } from './transactionEncoder.js';
 
 /** Command lengths. With its length prefix, 1,022 bytes exactly fills the pooled buffer. */

@@ -6,8 +6,8 @@
  * filled in later, since a client may pipeline WATCH and EXEC.
  */
 
+import { allocateCommand, transactionOpcodes } from './commandEncoding.js';
 import { fieldSize, putBytes, putField, putVarint, varintSize } from './fields.js';
-import { allocateCommand, operation } from '../../kv/store/kvCommand.js';
 
 const headerBytes = 2;
 const versionBytes = 8;
@@ -58,7 +58,7 @@ export class TransactionEncoder {
     let size = headerBytes + varintSize(watched.length) + this.#length;
     for (const { key } of watched) size += watchedKeySize(key);
     const command = allocateCommand(size);
-    command[0] = operation.transaction;
+    command[0] = transactionOpcodes.exec;
     command[1] = 0;
     const versionOffsets: number[] = [];
     let offset = putVarint(command, headerBytes, watched.length);

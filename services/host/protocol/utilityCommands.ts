@@ -1,12 +1,14 @@
 /** The commands that access no stored data. Both clients and scripts may call them. */
+
+import { type EncodedCommand, encodedCommand } from './encodedCommand.js';
 import { databaseOutOfRange, notAnInteger, wrongArity } from './errors.js';
+import { noKeys } from './keyPositions.js';
 import { array, bulk, bulkText, ok, statusReply } from './reply.js';
 import { argument, integerArgument } from './request.js';
-import { encodedCommand, noKeys, type StoreCommand } from '../../kv/store/commands/command.js';
 
 const pong = statusReply('PONG');
 
-export const pingCommand: StoreCommand = encodedCommand({
+export const pingCommand: EncodedCommand = encodedCommand({
   name: 'ping',
   arity: -1,
   flags: 'fast',
@@ -20,7 +22,7 @@ export const pingCommand: StoreCommand = encodedCommand({
   },
 });
 
-export const selectCommand: StoreCommand = encodedCommand({
+export const selectCommand: EncodedCommand = encodedCommand({
   name: 'select',
   arity: 2,
   flags: 'loading stale fast',
@@ -35,7 +37,7 @@ export const selectCommand: StoreCommand = encodedCommand({
   },
 });
 
-export const utilityCommands: readonly StoreCommand[] = [
+export const utilityCommands: readonly EncodedCommand[] = [
   pingCommand,
   selectCommand,
   encodedCommand({

@@ -1,4 +1,5 @@
 /** Loads the Redis users, and checks that other machines cannot connect without a password. */
+
 import { isLoopback } from '../../../actors/transport/address.js';
 import { latin1Bytes } from '../protocol/latin1.js';
 import {
@@ -8,8 +9,9 @@ import {
   parseAclFile,
   usersWithPassword,
 } from './access/aclFile.js';
+import { dataCommandNames } from './access/dataCommandNames.js';
 import { withSubcommands } from './commands/command.js';
-import { redisCommands } from './commands/commandTable.js';
+import { adminCommandTable } from './commands/hostCommands.js';
 import type { RedisPlatform } from './platform.js';
 
 type Sha256 = RedisPlatform['sha256'];
@@ -57,7 +59,8 @@ function loadAcl(
   password: string | undefined,
   sha256: Sha256,
 ): AclUsers {
-  const commandNames = new Set(withSubcommands(redisCommands).map(({ name }) => name));
+  const hostNames = withSubcommands(adminCommandTable).map(({ name }) => name);
+  const commandNames = new Set([...hostNames, ...dataCommandNames]);
   let users: AclUsers;
   try {
     users = parseAclFile(typeof acl === 'function' ? acl() : acl, commandNames);

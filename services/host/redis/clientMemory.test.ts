@@ -1,7 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import { slow } from '../../../properties/testSupport/sampling.js';
 import { localPort } from '../../kv/testSupport/commandPort.contract.js';
-import { encodeWords, type TestClient, testFrontEnd } from '../../kv/testSupport/testClient.fixture.js';
+import {
+  encodeWords,
+  type TestClient,
+  testFrontEnd,
+} from '../../kv/testSupport/testClient.fixture.js';
 import { ClientMemory, type MemoryHolder } from './clientMemory.js';
 
 const mebibyte = 1024 * 1024;

@@ -2,7 +2,11 @@ import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { slow } from '../../../properties/testSupport/sampling.js';
 import { localPort } from '../../kv/testSupport/commandPort.contract.js';
-import { encodeWords, type TestClient, testFrontEnd } from '../../kv/testSupport/testClient.fixture.js';
+import {
+  encodeWords,
+  type TestClient,
+  testFrontEnd,
+} from '../../kv/testSupport/testClient.fixture.js';
 import type { CommandPort, PortOutcome } from './commandPort.js';
 import type { RedisLimits } from './limits.js';
 

@@ -1,26 +1,12 @@
-/**
- * Handles one client connection. It consumes and produces bytes, and does not use the socket
- * itself.
- *
- * Store commands go through the pipeline, which preserves the order of effects and replies.
- * Commands that only concern the connection run as soon as they are parsed, and their replies wait
- * in the same queue. A write with an unknown outcome gets no reply: the earlier replies are sent,
- * and the connection is closed.
- *
- * An unexpected exception in any method or callback closes this connection at once, and is logged.
- * It never reaches the caller, which serves other connections too.
- */
-
 import { errorReply, type Reply } from '../protocol/reply.js';
-import type { BlockingRequest } from '../../kv/redis/blocking/blockingRequest.js';
-import { Waiter } from '../../kv/redis/blocking/waiter.js';
 import type { MemoryHolder } from './clientMemory.js';
 import type { OnOutcome } from './commandPort.js';
-import { runCommand } from './commands/commandTable.js';
+import { runCommand } from './commands/dispatch.js';
 import { Pipeline } from './pipeline.js';
 import { RequestParser } from './resp.js';
 import type { ReplyWriter } from './respReply.js';
 import type { ClientState, CommandHooks, FrontEnd, RedisSession } from './session.js';
+import { type BlockedCommand, type BlockingCall } from './session.js';
 import { locateClient } from './slotMap.js';
 import { describeUnexpected } from './unexpectedError.js';
 
@@ -85,6 +71,7 @@ export class RedisConnection implements RedisSession, MemoryHolder {
     const { unansweredBytesMax } = frontEnd.limits;
     this.#pipeline = new Pipeline(
       frontEnd.port,
+      frontEnd.service.traits,
       () => this.#scheduleFlush(),
       unansweredBytesMax,
       (error) => this.#abort(error),
@@ -250,10 +237,10 @@ export class RedisConnection implements RedisSession, MemoryHolder {
     return true;
   }
 
-  block(request: BlockingRequest): void {
-    if (this.#tryRedirect(request.command)) return;
+  block(call: BlockingCall): void {
+    if (this.#tryRedirect(call.command)) return;
     const guard = (callback: OnOutcome): OnOutcome => this.guard(callback);
-    const waiter: Waiter = new Waiter(request, this.frontEnd.waiters, guard, (reply) => {
+    const waiter: BlockedCommand = call.createWaiter(guard, (reply) => {
       this.client.waiter = undefined;
       if (waiter.hasBlocked) this.client.commandStartedMs = this.frontEnd.monotonicMs();
       if (reply === undefined) this.end();

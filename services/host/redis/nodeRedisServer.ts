@@ -11,9 +11,6 @@ import type {
   RedisPlatform,
   RedisTlsSource,
 } from './platform.js';
-import { RedisServer, type RedisServerOptions } from './redisServer.js';
-
-export type { RedisServer, RedisServerOptions };
 
 /** Returns the SHA-256 digest in hexadecimal. */
 export const sha256 = (bytes: Uint8Array): string =>
@@ -30,11 +27,6 @@ const listenerOptions = {
 
 /** The first two bytes that a TLS client sends. */
 const [tlsHandshakeType, tlsMajorVersion] = [0x16, 3];
-
-/** Creates a server. It accepts connections once `listen` is called. */
-export function redisServer(options: RedisServerOptions): RedisServer {
-  return new RedisServer(nodeRedisPlatform(), options);
-}
 
 export function nodeRedisPlatform(): RedisPlatform {
   return {

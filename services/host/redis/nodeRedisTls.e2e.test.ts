@@ -16,11 +16,12 @@ import {
 import { tlsFiles } from '../../../actors/transport/tcp/nodeTls.js';
 import { eventually } from '../../../properties/testSupport/eventually.js';
 import { needs } from '../../../properties/testSupport/programs.js';
+import { localPort } from '../../kv/testSupport/commandPort.contract.js';
+import { redisServer } from '../../kv/testSupport/redisServer.fixture.js';
+import { runTool } from '../../kv/testSupport/redisTools.fixture.js';
 import { loadRedisUsers } from './checkRedisAuth.js';
 import { aclFile } from './nodeAclFile.js';
-import { localPort } from '../../kv/testSupport/commandPort.contract.js';
-import { runTool } from '../../kv/testSupport/redisTools.fixture.js';
-import { type RedisServerOptions, redisServer } from './nodeRedisServer.js';
+import { type RedisServerOptions } from './redisServer.js';
 
 const authority = createAuthority('redis');
 const ca = authority.cert;

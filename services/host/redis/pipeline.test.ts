@@ -1,8 +1,11 @@
 /** Monotonic reads within a connection, and backpressure for long replies. */
+
 import { describe, expect, it } from 'vitest';
+import { storeTraits } from '../../kv/redis/kvRedisService.js';
+import { operation } from '../../kv/store/kvCommand.js';
+import { encodeCommand } from '../protocol/commandEncoding.js';
 import { latin1, latin1Bytes } from '../protocol/latin1.js';
 import { aggregate, bulkText, errorReply, ok, replyType } from '../protocol/reply.js';
-import { encodeCommand, operation } from '../../kv/store/kvCommand.js';
 import type { CommandPort, PortOutcome, PortSuccess } from './commandPort.js';
 import { Pipeline } from './pipeline.js';
 import { ReplyWriter } from './respReply.js';
@@ -15,7 +18,7 @@ function pipelineWithReads(names: readonly string[]) {
     query: (query: Uint8Array, done: (outcome: PortOutcome) => void) =>
       pending.push([latin1(query), done]),
   } as unknown as CommandPort;
-  const pipeline = new Pipeline(port, () => {});
+  const pipeline = new Pipeline(port, storeTraits, () => {});
   for (const name of names) {
     pipeline.enqueueCommand(false, latin1Bytes(name), { protocol: 2, isSilent: false });
   }
@@ -119,6 +122,7 @@ describe('commands whose replies may be long', () => {
       pending.push(done);
     const pipeline = new Pipeline(
       { execute, wallMs: () => 0 } as unknown as CommandPort,
+      storeTraits,
       () => {},
       bytesMax,
     );
@@ -161,6 +165,7 @@ it('submits FLUSHALL alone, and DBSIZE of several groups only after earlier requ
     pending.push([Object.entries(operation).find(([, code]) => code === command[0])![0], done]);
   const pipeline = new Pipeline(
     { execute: submit, query: submit, wallMs: () => 0, isSharded: true } as unknown as CommandPort,
+    storeTraits,
     () => {},
   );
   const { set, clear, count, get } = operation;
@@ -183,7 +188,7 @@ it('submits FLUSHALL alone, and DBSIZE of several groups only after earlier requ
 describe('a long aggregate', () => {
   it.each([2, 3] as const)('is written in several ticks, in RESP%i', (protocol) => {
     const elements = Array.from({ length: 2_000 }, (_, n) => bulkText(`${n}`.padEnd(700, '.')));
-    const pipeline = new Pipeline({} as CommandPort, () => {});
+    const pipeline = new Pipeline({} as CommandPort, storeTraits, () => {});
     const writer = new ReplyWriter();
     for (const reply of [aggregate(replyType.pairs, elements), ok]) {
       writer.write(reply, protocol);

@@ -11,23 +11,16 @@
  *   the log offers no backpressure.
  */
 
+import { transactionOpcodes } from '../protocol/commandEncoding.js';
 import { clusterDown } from '../protocol/errors.js';
 import type { Reply } from '../protocol/reply.js';
-import {
-  examinesManyKeys,
-  isExclusive,
-  loggedQueryBytesMax,
-  mayBeLogged,
-  mayHaveLongReply,
-} from '../../kv/store/commands/commandTraits.js';
-import { operation } from '../../kv/store/kvCommand.js';
 import type { CommandPort, PortOutcome } from './commandPort.js';
 import type { CommandCounts } from './commandStats.js';
 import { type OrderedRead, ReadOrder } from './readOrder.js';
 import { ReplyWindow } from './replyWindow.js';
 import { isLongAggregate, type ReplyWriter, type RespVersion } from './respReply.js';
 import type { CommandHooks } from './session.js';
-import { WatchPlacement } from '../../kv/redis/watchPlacement.js';
+import { type CommandTraits } from './session.js';
 
 /**
  * Maximum number of consecutive reads that are sent through the log to keep them in order behind a
@@ -59,6 +52,7 @@ const unsharedMemory: SharedMemory = { bufferLimit: (usualBytes) => usualBytes, 
 
 export class Pipeline {
   readonly #port: CommandPort;
+  readonly #traits: CommandTraits;
   readonly #onReady: () => void;
   readonly #onError: (error: unknown) => void;
   /** The oldest and the newest request whose reply has not been written. */
@@ -105,7 +99,7 @@ export class Pipeline {
     },
   });
   readonly #replyWindow: ReplyWindow;
-  readonly #watchPlacement: WatchPlacement;
+  readonly #watchPlacement: ReturnType<Required<CommandTraits>['watchPlacement']> | undefined;
   /** The number of WATCH commands that were sent through the log and have not completed. */
   #loggedWatchCount = 0;
 
@@ -116,6 +110,7 @@ export class Pipeline {
    */
   constructor(
     port: CommandPort,
+    traits: CommandTraits,
     onReady: () => void,
     bytesMax = Number.POSITIVE_INFINITY,
     onError: (error: unknown) => void = rethrow,
@@ -124,10 +119,11 @@ export class Pipeline {
     this.#memory = memory;
     this.#onError = onError;
     this.#port = port;
+    this.#traits = traits;
     this.#onReady = onReady;
     this.#bytesMax = bytesMax;
     this.#replyWindow = new ReplyWindow(bytesMax);
-    this.#watchPlacement = new WatchPlacement(port);
+    this.#watchPlacement = traits.watchPlacement?.(port);
   }
 
   /** Number of requests whose replies have not been written. */
@@ -285,24 +281,24 @@ export class Pipeline {
     const isLogged = isWrite || (this.#isWriting && this.#inFlightCount > 0);
     if (
       isLogged &&
-      mayHaveLongReply(command) &&
+      this.#traits.mayHaveLongReply(command) &&
       !(this.#replyWindow.isOpen && this.#hasCapacityFor(request))
     )
       return true;
     if (this.#inFlightCount === 0) return false;
-    if (this.#isExclusive || isExclusive(command)) return true;
+    if (this.#isExclusive || this.#traits.isExclusive(command)) return true;
     // Hold back EXEC until the pending WATCH commands have returned their key versions.
     if (this.#loggedWatchCount > 0 && request.hooks?.beforeSubmit !== undefined) return true;
     if (isWrite === this.#isWriting) return false;
     if (isWrite || this.#loggedReadCount >= loggedReadsMax) return true;
-    if (command[0] !== operation.versions)
-      return !mayBeLogged(command, this.#port.isSharded !== true);
-    return command.length > loggedQueryBytesMax || !this.#watchPlacement.mayBeLogged(command);
+    if (command[0] !== transactionOpcodes.watch)
+      return !this.#traits.mayBeLogged(command, this.#port.isSharded !== true);
+    return !this.#watchPlacement?.mayBeLogged(command);
   }
 
   #submit(request: PendingRequest, command: Uint8Array): void {
     request.command = undefined;
-    this.#isExclusive = isExclusive(command);
+    this.#isExclusive = this.#traits.isExclusive(command);
     this.#isWriting = request.isWrite || (this.#isWriting && this.#inFlightCount > 0);
     this.#loggedReadCount = request.isWrite ? 0 : this.#loggedReadCount + 1;
     this.#inFlightCount++;
@@ -311,10 +307,10 @@ export class Pipeline {
       request.query = command;
       return this.#readOrder.add(request);
     }
-    if (request.isWrite) this.#watchPlacement.onWrite(command);
-    request.isLoggedWatch = command[0] === operation.versions;
+    if (request.isWrite) this.#watchPlacement?.onWrite(command);
+    request.isLoggedWatch = command[0] === transactionOpcodes.watch;
     if (request.isLoggedWatch) this.#loggedWatchCount++;
-    request.mayHaveLongReply = mayHaveLongReply(command);
+    request.mayHaveLongReply = this.#traits.mayHaveLongReply(command);
     if (request.mayHaveLongReply) this.#replyWindow.onSubmit();
     this.#port.execute(command, (outcome) => {
       try {
@@ -340,14 +336,15 @@ export class Pipeline {
       readCount = isWrite ? 0 : readCount + 1;
       if (readCount > loggedReadsMax || batch.length === batchSizeMax) break;
       if (hooks?.beforeSubmit !== undefined || runs.roleOf(command) === 'none') break;
-      if (examinesManyKeys(command)) keyCount ??= Number(this.#port.status().keys ?? 0);
+      if (this.#traits.examinesManyKeys(command))
+        keyCount ??= Number(this.#port.status().keys ?? 0);
       if (keyCount !== undefined && keyCount > batchKeysMax) break;
       batch.push(next);
     }
     if (!batch.some(({ isWrite }) => isWrite)) return false;
     const commands = batch.map(({ command }) => command!);
     for (const request of batch) {
-      if (request.isWrite) this.#watchPlacement.onWrite(request.command!);
+      if (request.isWrite) this.#watchPlacement?.onWrite(request.command!);
       request.command = undefined;
     }
     this.#nextToSubmit = batch.at(-1)!.next;
@@ -393,7 +390,7 @@ export class Pipeline {
   }
 
   #settle(request: PendingRequest, outcome: PortOutcome): void {
-    if (--this.#inFlightCount === 0) this.#watchPlacement.onIdle();
+    if (--this.#inFlightCount === 0) this.#watchPlacement?.onIdle();
     if (request.isLoggedWatch) this.#loggedWatchCount--;
     if (outcome.type === 'done') {
       request.reply = outcome.value;

@@ -1,12 +1,12 @@
 /**
  * The Redis front end: serves RESP2 and RESP3 clients over TCP, and translates their requests into
- * commands for the key-value store. It reaches the cluster only through a `CommandPort`
+ * commands for the process's service. It reaches the cluster only through a `CommandPort`
  * (`commandPort.ts`), and its sockets through a `RedisPlatform` (`platform.ts`).
  *
  * Path of a request:
  * 1. `resp.ts` parses the bytes of a connection (`connection.ts`) into requests.
- * 2. `commands/commandTable.ts` finds the command and checks arity, the user's rights (`access/`)
- *    and memory, and whether a long script holds up its keys (`commands/scriptCommands.ts`).
+ * 2. `commands/dispatch.ts` finds the command and checks arity, the user's rights (`access/`)
+ *    and memory. The host has the administrative commands, and a `RedisService` may add others.
  * 3. The handler replies directly (PING, HELLO), or encodes a store command or query.
  *    Inside MULTI, `transaction.ts` queues it instead, and EXEC submits a single command.
  * 4. `pipeline.ts` submits it to the port as early as ordering allows, and queues the reply.
@@ -27,11 +27,11 @@
  *
  * Limits: there is one database, and no eviction. Few settings have an effect (`settings.ts`).
  */
+
 import type { Cancel, Clock } from '../../../actors/time/clock.js';
 import type { RedisStatistics } from '../../operations/monitoring/observation.js';
 import { AccessControl } from './access/accessControl.js';
 import { type AclUsers, usersWithPassword } from './access/aclFile.js';
-import { Waiters } from '../../kv/redis/blocking/waiters.js';
 import { ClientMemory } from './clientMemory.js';
 import type { CommandPort } from './commandPort.js';
 import { CommandStats } from './commandStats.js';
@@ -39,13 +39,21 @@ import { type ConnectionOutput, RedisConnection } from './connection.js';
 import { ErrorCounts } from './errorCounts.js';
 import { defaultRedisLimits, type RedisLimits } from './limits.js';
 import type { ClientListener, ClientSocket, RedisPlatform, RedisTlsSource } from './platform.js';
-import { PubSub } from '../../kv/redis/pubSub/pubSub.js';
 import { ReplyWriter } from './respReply.js';
-import { type ClientState, type FrontEnd, zeroTotals } from './session.js';
+import { type ClientState, type FrontEnd, type RedisService, zeroTotals } from './session.js';
 import { ConfigSettings } from './settings.js';
 import { describeUnexpected } from './unexpectedError.js';
 
+/** What a front end provides to its service. */
+export interface RedisServiceHost {
+  readonly port: CommandPort;
+  readonly clock: Clock;
+  readonly random: () => number;
+  readonly report: (line: string) => void;
+}
+
 export interface RedisServerOptions {
+  readonly createService: (host: RedisServiceHost) => RedisService;
   readonly port: CommandPort;
   /** Address to listen on. Default 127.0.0.1, because every client has full access. */
   readonly host?: string;
@@ -144,7 +152,7 @@ export class RedisServer {
     this.#listener.close();
     this.#sockets.drain();
     this.#sockets.whenAllClosed(() => {
-      this.#frontEnd.pubSub?.stop();
+      this.#frontEnd.service.stop?.();
       done();
     });
   }
@@ -166,7 +174,7 @@ function createFrontEnd(
   tcpPort: () => number,
 ): FrontEnd {
   const limits = { ...defaultRedisLimits, ...options.limits };
-  const { memory, groupLogs } = options.port;
+  const { memory } = options.port;
   const report = (line: string) => options.report?.(line);
   const fixedSettings = {
     maxclients: String(limits.clientsMax),
@@ -200,10 +208,12 @@ function createFrontEnd(
     tcpPort,
     announce: options.announce,
     report,
-    pubSub:
-      groupLogs &&
-      new PubSub({ groupLogs, clock: platform.clock, random: () => platform.random(), report }),
-    waiters: new Waiters(options.port, platform.clock),
+    service: options.createService({
+      port: options.port,
+      clock: platform.clock,
+      random: () => platform.random(),
+      report,
+    }),
     startedMs: options.port.wallMs(),
     monotonicMs: () => platform.clock.monotonicMs(),
     memory: () => platform.memory(),

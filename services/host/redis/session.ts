@@ -1,15 +1,16 @@
 /** The state that command handlers see: their connection, and the front end that it belongs to. */
+
+import { type CommandInfo } from '../protocol/commandInfo.js';
 import type { Reply } from '../protocol/reply.js';
+import { type Request } from '../protocol/request.js';
 import type { AccessControl } from './access/accessControl.js';
 import type { AclUser } from './access/aclFile.js';
-import type { BlockingRequest } from '../../kv/redis/blocking/blockingRequest.js';
-import type { Waiter, WaiterHost } from '../../kv/redis/blocking/waiter.js';
 import type { ClientMemory } from './clientMemory.js';
 import type { CommandPort } from './commandPort.js';
+import { type OnOutcome } from './commandPort.js';
 import type { CommandCounts, CommandStats } from './commandStats.js';
 import type { ErrorCounts } from './errorCounts.js';
 import type { RedisLimits } from './limits.js';
-import type { PubSub, Subscriber } from '../../kv/redis/pubSub/pubSub.js';
 import type { RespVersion } from './respReply.js';
 import type { ConfigSettings } from './settings.js';
 import type { ClientLocation } from './slotMap.js';
@@ -47,7 +48,7 @@ export interface RedisSession {
   /** Submits a query, and replies with its result. */
   query(query: Uint8Array, hooks?: CommandHooks): void;
   /** Runs a blocking command after the earlier requests, and before any later one. */
-  block(request: BlockingRequest): void;
+  block(call: BlockingCall): void;
   /** Stops parsing requests until the returned function is called. */
   suspend(): () => void;
   /**
@@ -57,6 +58,82 @@ export interface RedisSession {
   guard<A, B>(callback: (first: A, second?: B) => void): (first: A, second?: B) => void;
   /** Stops reading, and closes once all pending replies have been sent. */
   end(): void;
+}
+
+/**
+ * Handles a command. It must make exactly one call to the session's `reply`, `execute` or `query`,
+ * and must not keep a reference to `request`.
+ */
+export type CommandHandler = (request: Request, session: RedisSession) => void;
+
+export interface RedisCommand extends CommandInfo {
+  /** The command's handler. Undefined if the command can only be called with a subcommand. */
+  readonly run: CommandHandler | undefined;
+  readonly subcommands: readonly RedisCommand[];
+}
+
+/** What a service adds to a Redis front end. */
+export interface RedisService {
+  readonly findCommand: (request: Request) => RedisCommand | undefined;
+  readonly traits: CommandTraits;
+  /** The reply to a data command, if the service has none. */
+  readonly dataRejection?: Reply;
+  /** Returns the reply to a command that a subscribed connection must not run as usual. */
+  subscriberModeReply?(
+    command: RedisCommand,
+    request: Request,
+    client: ClientState,
+  ): Reply | undefined;
+  /** Returns an error if a command would wait too long for its group. */
+  busyErrorFor?(command: RedisCommand, request: Request, session: RedisSession): Reply | undefined;
+  /** Called after the last connection has closed. */
+  stop?(): void;
+}
+
+/** What the pipeline of a connection needs to know about encoded commands. */
+export interface CommandTraits {
+  /** Whether no other command of the connection may be in flight beside this one. */
+  isExclusive(command: Uint8Array): boolean;
+  mayHaveLongReply(command: Uint8Array): boolean;
+  examinesManyKeys(query: Uint8Array): boolean;
+  /** Whether a read may go through the log, right behind the writes before it. */
+  mayBeLogged(query: Uint8Array, isSingleGroup: boolean): boolean;
+  /** Returns the object that decides the same for the WATCH commands of one connection. */
+  watchPlacement?(port: CommandPort): {
+    onWrite(command: Uint8Array): void;
+    onIdle(): void;
+    mayBeLogged(watch: Uint8Array): boolean;
+  };
+}
+
+/** A command that may block. */
+export interface BlockingCall {
+  /** The form that does not block, which a transaction runs. */
+  readonly command: Uint8Array;
+  /** `done` is called once. If its reply is undefined, the connection must close. */
+  createWaiter(
+    guard: (callback: OnOutcome) => OnOutcome,
+    done: (reply: Reply | undefined) => void,
+  ): BlockedCommand;
+}
+
+/** A blocking command in progress, as its connection sees it. */
+export interface BlockedCommand {
+  readonly request: { readonly keys: readonly string[]; readonly group?: unknown };
+  readonly hasBlocked: boolean;
+  start(): void;
+  interrupt(reply: Reply | undefined): void;
+  onInputEnd(): void;
+  shutDown(): void;
+  onClose(): void;
+}
+
+/** The subscriptions of a connection. */
+export interface Subscriptions {
+  /** The channels, patterns and shard channels. */
+  readonly active: readonly [ReadonlySet<string>, ReadonlySet<string>, ReadonlySet<string>];
+  readonly isSubscribed: boolean;
+  leave(): void;
 }
 
 /** Per-connection state and client settings. */
@@ -96,9 +173,9 @@ export interface ClientState {
   transaction: QueuedTransaction | undefined;
   watchedKeys: WatchedKeys | undefined;
   /** The connection's subscriptions. Undefined until its first SUBSCRIBE. */
-  subscriber: Subscriber | undefined;
+  subscriber: Subscriptions | undefined;
   /** The blocking command in progress, if any. */
-  waiter: Waiter | undefined;
+  waiter: BlockedCommand | undefined;
   /** Returns how many bytes of unparsed requests and of unsent replies the connection holds. */
   readonly buffered: () => { readonly requestBytes: number; readonly replyBytes: number };
   /** Closes the connection immediately. */
@@ -110,9 +187,7 @@ export interface FrontEnd {
   readonly port: CommandPort;
   readonly limits: RedisLimits;
   readonly clientMemory: ClientMemory;
-  /** The pub/sub service. Undefined if the `CommandPort` does not support subscriptions. */
-  readonly pubSub?: PubSub | undefined;
-  readonly waiters: WaiterHost;
+  readonly service: RedisService;
   /** Whether every client is treated as cluster-aware, as in Redis Cluster. */
   readonly isForClusters: boolean;
   readonly access: AccessControl;

@@ -4,8 +4,8 @@
  */
 import { type Address, isLoopback } from '../../../actors/transport/address.js';
 import type { Shards } from '../../sharding/shardable/shardRanges.js';
-import type { Reply } from '../protocol/reply.js';
 import { slotCount } from '../protocol/keySlot.js';
+import type { Reply } from '../protocol/reply.js';
 
 export interface SlotMap {
   /** This process's id; see {@link SlotProcess}. */

@@ -1,8 +1,8 @@
 /** Throws on each path that serves a connection, and checks that only that connection suffers. */
 import { expect, it } from 'vitest';
-import { array, bulkText } from '../protocol/reply.js';
 import { localPort } from '../../kv/testSupport/commandPort.contract.js';
 import { encodeWords, testFrontEnd } from '../../kv/testSupport/testClient.fixture.js';
+import { array, bulkText } from '../protocol/reply.js';
 import type { CommandPort } from './commandPort.js';
 import { standaloneSlotMap } from './slotMap.js';
 

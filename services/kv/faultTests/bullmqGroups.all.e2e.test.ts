@@ -7,9 +7,9 @@ import { TempWorkspace } from '../../../cli/testSupport/commandRun.fixture.js';
 import { runInProcess } from '../../../cli/testSupport/inProcess.fixture.js';
 import { eventually } from '../../../properties/testSupport/eventually.js';
 import { triesAll } from '../../../properties/testSupport/sampling.js';
-import type { ShardsReport } from '../../sharding/admin/shardsReport.js';
-import { latin1Bytes } from '../../host/protocol/latin1.js';
 import { keySlot } from '../../host/protocol/keySlot.js';
+import { latin1Bytes } from '../../host/protocol/latin1.js';
+import type { ShardsReport } from '../../sharding/admin/shardsReport.js';
 import { runBullmq } from './bullmq.fixture.js';
 
 const workspace = new TempWorkspace();

@@ -7,13 +7,13 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { needs } from '../../../properties/testSupport/programs.js';
 import { triesAll } from '../../../properties/testSupport/sampling.js';
 import { latin1 } from '../../host/protocol/latin1.js';
+import { ReplyWriter } from '../../host/redis/respReply.js';
 import {
   parseReplies,
   type RealRedis,
   redis70,
   startRealRedis,
 } from '../redis/differentialTests/realRedis.fixture.js';
-import { ReplyWriter } from '../../host/redis/respReply.js';
 import { chunks, scripts } from '../testSupport/corpus.fixture.js';
 import { mutate, randomChunk, seededRandom } from '../testSupport/programs.fixture.js';
 import { runLua } from '../testSupport/runLua.fixture.js';

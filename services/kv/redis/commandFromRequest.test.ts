@@ -1,8 +1,9 @@
 import { describe, expect, it } from 'vitest';
+import { commandFromRequest, encodeCommand } from '../../host/protocol/commandEncoding.js';
 import { latin1Bytes } from '../../host/protocol/latin1.js';
-import { commandFromRequest, encodeCommand, operation } from '../store/kvCommand.js';
 import { defaultRedisLimits } from '../../host/redis/limits.js';
 import { RequestParser } from '../../host/redis/resp.js';
+import { operation } from '../store/kvCommand.js';
 
 const encode = (words: readonly string[]) =>
   `*${words.length}\r\n${words.map((word) => `$${word.length}\r\n${word}\r\n`).join('')}`;

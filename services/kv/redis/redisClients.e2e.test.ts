@@ -6,11 +6,12 @@ import { afterEach, describe, expect, it } from 'vitest';
 import { hangTimeoutMs } from '../../../properties/testSupport/eventually.js';
 import { needs } from '../../../properties/testSupport/programs.js';
 import { slow } from '../../../properties/testSupport/sampling.js';
+import type { CommandPort } from '../../host/redis/commandPort.js';
+import { type RedisServer, type RedisServerOptions } from '../../host/redis/redisServer.js';
 import { type LocalPort, localPort } from '../testSupport/commandPort.contract.js';
+import { redisServer } from '../testSupport/redisServer.fixture.js';
 import { runTool } from '../testSupport/redisTools.fixture.js';
 import { encodeWords } from '../testSupport/testClient.fixture.js';
-import type { CommandPort } from '../../host/redis/commandPort.js';
-import { type RedisServer, type RedisServerOptions, redisServer } from '../../host/redis/nodeRedisServer.js';
 
 const cleanups: (() => Promise<void> | void)[] = [];
 

@@ -9,11 +9,11 @@ import { createClient, createCluster } from 'redis';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { eventually, hangTimeoutMs } from '../../../properties/testSupport/eventually.js';
 import { needs, probe } from '../../../properties/testSupport/programs.js';
+import type { CommandPort } from '../../host/redis/commandPort.js';
 import { localPort } from '../testSupport/commandPort.contract.js';
+import { redisServer } from '../testSupport/redisServer.fixture.js';
 import { runTool } from '../testSupport/redisTools.fixture.js';
 import { testFrontEnd } from '../testSupport/testClient.fixture.js';
-import type { CommandPort } from '../../host/redis/commandPort.js';
-import { redisServer } from '../../host/redis/nodeRedisServer.js';
 
 /** Starts a server whose first write takes effect but is reported with an unknown outcome. */
 async function startLosingFirstReply() {

@@ -6,10 +6,13 @@
  * only if tracking is on, or if its keys almost certainly exist. If a key is missing after all, it
  * counts as changed.
  */
+
+import { commandHeaderBytes } from '../../host/protocol/commandEncoding.js';
 import { fieldEnd } from '../../host/protocol/fields.js';
 import { integer } from '../../host/protocol/reply.js';
-import { commandHeaderBytes, operation, setFlag, versionsFlag } from '../store/kvCommand.js';
 import type { CommandPort } from '../../host/redis/commandPort.js';
+import { loggedQueryBytesMax } from '../store/commands/commandTraits.js';
+import { operation, setFlag, versionsFlag } from '../store/kvCommand.js';
 
 /** The replies to a WATCH probe, which asks if the keys exist or if key creations are tracked. */
 export const watchOutlook = {
@@ -51,6 +54,7 @@ export class WatchPlacement {
   }
 
   mayBeLogged(watch: Uint8Array): boolean {
+    if (watch.length > loggedQueryBytesMax) return false;
     if (this.#watchesKeyOfLastSet(watch)) return true;
     const probe = watch.slice();
     probe[1] = versionsFlag.outlook;

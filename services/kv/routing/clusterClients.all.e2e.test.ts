@@ -4,12 +4,12 @@ import { createCluster } from 'redis';
 import { afterEach, expect, it } from 'vitest';
 import { type Clock, systemClock } from '../../../actors/time/clock.js';
 import { eventually, hangTimeoutMs } from '../../../properties/testSupport/eventually.js';
-import type { CommandPort, OnOutcome } from '../../host/redis/commandPort.js';
-import { redisServer } from '../../host/redis/nodeRedisServer.js';
 import { slotCount } from '../../host/protocol/keySlot.js';
+import type { CommandPort, OnOutcome } from '../../host/redis/commandPort.js';
 import { slotsOf } from '../store/slots.js';
 import { clusterClientsContract } from '../testSupport/clusterClients.contract.js';
 import { MovingGroups } from '../testSupport/movingGroups.fixture.js';
+import { redisServer } from '../testSupport/redisServer.fixture.js';
 
 const names = ['main', 'main/2', 'main/3'];
 const cleanups: (() => Promise<void> | void)[] = [];

@@ -5,9 +5,10 @@
  */
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { latin1, latin1Bytes } from '../../host/protocol/latin1.js';
+import { encodeCommand } from '../../host/protocol/commandEncoding.js';
 import { keySlot } from '../../host/protocol/keySlot.js';
-import { encodeCommand, operation } from '../store/kvCommand.js';
+import { latin1, latin1Bytes } from '../../host/protocol/latin1.js';
+import { operation } from '../store/kvCommand.js';
 import { MovingGroups } from '../testSupport/movingGroups.fixture.js';
 
 const names = ['main', 'main/2', 'main/3'];

@@ -1,7 +1,8 @@
 import { expect, it } from 'vitest';
+import { commandFromFields } from '../../host/protocol/commandEncoding.js';
 import { latin1, latin1Bytes } from '../../host/protocol/latin1.js';
-import { commandFromFields, operation } from '../store/kvCommand.js';
 import { TransactionEncoder } from '../../host/protocol/transactionEncoder.js';
+import { operation } from '../store/kvCommand.js';
 import { crossGroupLimitError } from './crossGroupLimits.js';
 
 const key = latin1Bytes('k');

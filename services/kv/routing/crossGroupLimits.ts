@@ -1,7 +1,9 @@
 /** Limits the size of commands that span groups, because splitting them blocks the event loop. */
+
+import { CommandReader } from '../../host/protocol/commandEncoding.js';
 import { errorReply, type Reply } from '../../host/protocol/reply.js';
 import { countArguments } from '../store/commands/encodedFields.js';
-import { CommandReader, operation } from '../store/kvCommand.js';
+import { operation } from '../store/kvCommand.js';
 import { argumentsPerKey } from './splitCommand.js';
 
 const keysMax = 200_000;

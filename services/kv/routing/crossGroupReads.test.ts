@@ -1,14 +1,15 @@
 /** Cross-group reads, which use local replicas and write no log entries. */
 import { describe, expect, it } from 'vitest';
 import { ManualClock } from '../../../properties/testSupport/manualClock.js';
+import { encodeCommand } from '../../host/protocol/commandEncoding.js';
+import type { Reply } from '../../host/protocol/reply.js';
+import { slotCodec } from '../../host/protocol/slotCodec.js';
+import { TransactionEncoder } from '../../host/protocol/transactionEncoder.js';
+import type { PortOutcome, PortSuccess } from '../../host/redis/commandPort.js';
 import type { ShardOrder } from '../../sharding/shards/controlCommands.js';
 import { sharded } from '../../sharding/shards/sharded.js';
-import type { Reply } from '../../host/protocol/reply.js';
-import type { PortOutcome, PortSuccess } from '../../host/redis/commandPort.js';
-import { encodeCommand, operation, setFlag } from '../store/kvCommand.js';
+import { operation, setFlag } from '../store/kvCommand.js';
 import { shardableKvStateMachine } from '../store/kvStore.js';
-import { slotCodec } from '../store/slots.js';
-import { TransactionEncoder } from '../../host/protocol/transactionEncoder.js';
 import { formatReply } from '../testSupport/formatReply.fixture.js';
 import { CrossGroupReads } from './crossGroupReads.js';
 

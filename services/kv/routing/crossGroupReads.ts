@@ -5,6 +5,9 @@
  */
 import type { Clock } from '../../../actors/time/clock.js';
 import { TimeSlicer } from '../../../actors/timeSlicer.js';
+import type { Reply } from '../../host/protocol/reply.js';
+import { slotCodec } from '../../host/protocol/slotCodec.js';
+import type { OnOutcome, PortOutcome, ReadState } from '../../host/redis/commandPort.js';
 import type { ShardObjection } from '../../sharding/shardable/shardable.js';
 import {
   type PartReadResult,
@@ -14,9 +17,7 @@ import {
 } from '../../sharding/transactions/readTransaction.js';
 import { ReadValidationBatcher } from '../../sharding/transactions/readValidationBatcher.js';
 import type { ShardReading } from '../../sharding/transactions/shardChanges.js';
-import type { Reply } from '../../host/protocol/reply.js';
-import type { OnOutcome, PortOutcome, ReadState } from '../../host/redis/commandPort.js';
-import { decodeRedirect, slotCodec, slotsOf } from '../store/slots.js';
+import { decodeRedirect, slotsOf } from '../store/slots.js';
 import type { RoutingEnvironment } from './routingSupervisor.js';
 import { type SlotOwnerLookup, type SplitCommand, splitCommand } from './splitCommand.js';
 

@@ -2,13 +2,14 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { type Cluster, createCluster } from '../../../actors/cluster.js';
 import { systemClock } from '../../../actors/time/clock.js';
+import { encodeCommand } from '../../host/protocol/commandEncoding.js';
+import { keySlot } from '../../host/protocol/keySlot.js';
+import { slotCodec } from '../../host/protocol/slotCodec.js';
+import { TransactionEncoder } from '../../host/protocol/transactionEncoder.js';
 import { moveShards } from '../../sharding/shards/moveShards.js';
 import { sharded } from '../../sharding/shards/sharded.js';
-import { keySlot } from '../../host/protocol/keySlot.js';
-import { encodeCommand, operation } from '../store/kvCommand.js';
+import { operation } from '../store/kvCommand.js';
 import { bytesCodec, shardableKvStateMachine } from '../store/kvStore.js';
-import { slotCodec } from '../store/slots.js';
-import { TransactionEncoder } from '../../host/protocol/transactionEncoder.js';
 import { formatReply } from '../testSupport/formatReply.fixture.js';
 import { CrossGroupWrites } from './crossGroupWrites.js';
 

@@ -4,6 +4,18 @@
  * that spans slots.
  */
 import { capabilities, supports } from '../../../actors/capabilities.js';
+import {
+  CommandReader,
+  encodeCommand,
+  firstQueryOpcode,
+  mergeCommands,
+} from '../../host/protocol/commandEncoding.js';
+import { crossSlot } from '../../host/protocol/errors.js';
+import { latin1 } from '../../host/protocol/latin1.js';
+import { errorReply, ok, type Reply, replyType } from '../../host/protocol/reply.js';
+import { slotCodec } from '../../host/protocol/slotCodec.js';
+import type { OnOutcome, PortOutcome } from '../../host/redis/commandPort.js';
+import { defaultRedisLimits } from '../../host/redis/limits.js';
 import type { SendCommand } from '../../sharding/transactions/coordinator.js';
 import { LivenessProbe } from '../../sharding/transactions/livenessProbe.js';
 import { type TransactionOutcome, transact } from '../../sharding/transactions/transact.js';
@@ -11,25 +23,13 @@ import {
   type BatchableOptions,
   TransactionBatcher,
 } from '../../sharding/transactions/transactionBatcher.js';
-import { crossSlot } from '../../host/protocol/errors.js';
-import { latin1 } from '../../host/protocol/latin1.js';
-import { errorReply, ok, type Reply, replyType } from '../../host/protocol/reply.js';
-import type { OnOutcome, PortOutcome } from '../../host/redis/commandPort.js';
-import { defaultRedisLimits } from '../../host/redis/limits.js';
 import {
   isOpenEnded,
   mayHaveLongReply,
   needsLevel4,
   needsLevel5,
 } from '../store/commands/commandTraits.js';
-import {
-  CommandReader,
-  encodeCommand,
-  firstQueryOpcode,
-  mergeCommands,
-  operation,
-} from '../store/kvCommand.js';
-import { slotCodec } from '../store/slots.js';
+import { operation } from '../store/kvCommand.js';
 import type { CrossGroupOptions } from './crossGroupReads.js';
 import { outcomeWithReply } from './slotRouter.js';
 import { type SplitCommand, separatedSlots, splitCommand } from './splitCommand.js';

@@ -1,10 +1,11 @@
 import { describe, expect, it } from 'vitest';
+import { encodeCommand } from '../../host/protocol/commandEncoding.js';
 import { FieldReader } from '../../host/protocol/fields.js';
-import { latin1, latin1Bytes } from '../../host/protocol/latin1.js';
-import type { CommandPort, PortOutcome } from '../../host/redis/commandPort.js';
 import { keySlot } from '../../host/protocol/keySlot.js';
-import { encodeCommand, operation } from '../store/kvCommand.js';
+import { latin1, latin1Bytes } from '../../host/protocol/latin1.js';
 import { TransactionEncoder } from '../../host/protocol/transactionEncoder.js';
+import type { CommandPort, PortOutcome } from '../../host/redis/commandPort.js';
+import { operation } from '../store/kvCommand.js';
 import { commandPortContract } from '../testSupport/commandPort.contract.js';
 import { MovingGroups } from '../testSupport/movingGroups.fixture.js';
 

@@ -17,7 +17,7 @@
  *    two-phase commit (`crossGroupWrites.ts`), and reads an optimistic read with validation
  *    (`crossGroupReads.ts`).
  *
- * `../process/` supplies the local and remote groups. `groupsSlotMap.ts` describes them to
+ * The host supplies the local and remote groups. `groupsSlotMap.ts` describes them to
  * cluster-aware clients.
  *
  * Invariant: commands that share a slot take effect in submission order, wherever the slot moves.
@@ -28,8 +28,13 @@
 
 import type { Backpressure } from '../../../actors/routing/queryEvaluator.js';
 import type { Clock } from '../../../actors/time/clock.js';
-import { OwnerLoader } from '../../sharding/shards/routing/ownerLoader.js';
-import type { RoutingTable } from '../../sharding/shards/routing/routingTable.js';
+import {
+  type GroupAccess,
+  groupNamesOf,
+  type HostedGroup,
+} from '../../host/connections/hostedGroup.js';
+import { slotCount } from '../../host/protocol/keySlot.js';
+import { slotCodec } from '../../host/protocol/slotCodec.js';
 import type {
   CommandPort,
   CommandRuns,
@@ -39,10 +44,10 @@ import type {
   RunningScript,
 } from '../../host/redis/commandPort.js';
 import type { SlotMap } from '../../host/redis/slotMap.js';
-import { slotCount } from '../../host/protocol/keySlot.js';
-import { slotCodec, slotsOf } from '../store/slots.js';
+import { OwnerLoader } from '../../sharding/shards/routing/ownerLoader.js';
+import type { RoutingTable } from '../../sharding/shards/routing/routingTable.js';
+import { slotsOf } from '../store/slots.js';
 import { GroupsSlotMap } from './groupsSlotMap.js';
-import { type GroupAccess, groupNamesOf, type HostedGroup } from '../../host/connections/hostedGroup.js';
 import { runRoleOf } from './pipelinedKeyspaceReads.js';
 import { RoutingSupervisor } from './routingSupervisor.js';
 import { SentScripts } from './scriptRouting.js';

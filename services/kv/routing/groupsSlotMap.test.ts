@@ -1,15 +1,16 @@
 import { describe, expect, it } from 'vitest';
 import { ManualClock } from '../../../properties/testSupport/manualClock.js';
+import type { GroupAccess } from '../../host/connections/hostedGroup.js';
+import { encodeCommand, reservedOpcodes } from '../../host/protocol/commandEncoding.js';
+import { encodeHealth } from '../../host/protocol/groupHealth.js';
+import { latin1, latin1Bytes } from '../../host/protocol/latin1.js';
+import { slotCodec } from '../../host/protocol/slotCodec.js';
+import type { ClientLocation, SlotGroup } from '../../host/redis/slotMap.js';
 import { RoutingTable } from '../../sharding/shards/routing/routingTable.js';
 import type { ShardStatus } from '../../sharding/shards/shardStatus.js';
-import { latin1, latin1Bytes } from '../../host/protocol/latin1.js';
-import type { ClientLocation, SlotGroup } from '../../host/redis/slotMap.js';
-import { encodeHealth } from '../../host/protocol/groupHealth.js';
-import { encodeCommand, operation, reservedOpcodes } from '../store/kvCommand.js';
-import { slotCodec } from '../store/slots.js';
+import { operation } from '../store/kvCommand.js';
 import { MovingGroups } from '../testSupport/movingGroups.fixture.js';
 import { GroupsSlotMap } from './groupsSlotMap.js';
-import type { GroupAccess } from '../../host/connections/hostedGroup.js';
 
 const fronts = { s1: '10.0.0.1:7001', s2: '10.0.0.2:7001' };
 

@@ -7,12 +7,14 @@
 
 import { isLoopback } from '../../../actors/transport/address.js';
 import type { ServerId } from '../../../machines/entry.js';
-import { coalesceRanges, type Shards } from '../../sharding/shardable/shardRanges.js';
-import { memberNames } from '../../sharding/shards/identity/groupIdentity.js';
-import type { RoutingTable } from '../../sharding/shards/routing/routingTable.js';
-import type { ShardConfiguration } from '../../sharding/shards/shardConfiguration.js';
-import type { ShardStatus } from '../../sharding/shards/shardStatus.js';
+import type { HostedGroup } from '../../host/connections/hostedGroup.js';
+import {
+  decodeHealth,
+  encodeHealthQuery,
+  type GroupHealth,
+} from '../../host/protocol/groupHealth.js';
 import { errorReply, type Reply } from '../../host/protocol/reply.js';
+import { slotCodec } from '../../host/protocol/slotCodec.js';
 import {
   type ClientLocation,
   endpointOf,
@@ -20,10 +22,13 @@ import {
   type SlotMap,
   type SlotProcess,
 } from '../../host/redis/slotMap.js';
-import { decodeHealth, encodeHealthQuery, type GroupHealth } from '../../host/protocol/groupHealth.js';
-import { slotCodec, slotsOf } from '../store/slots.js';
+import { coalesceRanges, type Shards } from '../../sharding/shardable/shardRanges.js';
+import { memberNames } from '../../sharding/shards/identity/groupIdentity.js';
+import type { RoutingTable } from '../../sharding/shards/routing/routingTable.js';
+import type { ShardConfiguration } from '../../sharding/shards/shardConfiguration.js';
+import type { ShardStatus } from '../../sharding/shards/shardStatus.js';
+import { slotsOf } from '../store/slots.js';
 import { GroupQueryCache } from './groupQueryCache.js';
-import type { HostedGroup } from '../../host/connections/hostedGroup.js';
 import type { RoutingEnvironment } from './routingSupervisor.js';
 
 export interface GroupsSlotMapOptions extends RoutingEnvironment {

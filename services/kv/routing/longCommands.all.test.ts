@@ -1,11 +1,12 @@
 /** Commands and replies with more elements than a function call can take as arguments. */
 import { expect, it } from 'vitest';
 import { triesAll } from '../../../properties/testSupport/sampling.js';
+import { commandFromFields } from '../../host/protocol/commandEncoding.js';
 import { FieldReader } from '../../host/protocol/fields.js';
 import { latin1, latin1Bytes } from '../../host/protocol/latin1.js';
 import type { Reply } from '../../host/protocol/reply.js';
 import type { OnOutcome } from '../../host/redis/commandPort.js';
-import { commandFromFields, operation } from '../store/kvCommand.js';
+import { operation } from '../store/kvCommand.js';
 import { MovingGroups } from '../testSupport/movingGroups.fixture.js';
 import { GroupsPort } from './groupsPort.js';
 

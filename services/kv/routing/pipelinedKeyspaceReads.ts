@@ -6,13 +6,15 @@
  * one batch with its share of the commands in order, and a read has a part in each batch. If a
  * group redirects its batch, those commands run one after another instead.
  */
-import { clipRanges, type Shards } from '../../sharding/shardable/shardRanges.js';
-import type { RoutingTable } from '../../sharding/shards/routing/routingTable.js';
+
+import { firstQueryOpcode } from '../../host/protocol/commandEncoding.js';
+import { slotCount } from '../../host/protocol/keySlot.js';
 import { replyType } from '../../host/protocol/reply.js';
 import type { BatchRole, OnOutcome, PortOutcome } from '../../host/redis/commandPort.js';
+import { clipRanges, type Shards } from '../../sharding/shardable/shardRanges.js';
+import type { RoutingTable } from '../../sharding/shards/routing/routingTable.js';
 import { mayBeLogged, mayHaveLongReply, slotScopeOf } from '../store/commands/commandTraits.js';
-import { slotCount } from '../../host/protocol/keySlot.js';
-import { firstQueryOpcode, operation } from '../store/kvCommand.js';
+import { operation } from '../store/kvCommand.js';
 import { slotsOf } from '../store/slots.js';
 import { scatterPlanOf } from './scatterGather.js';
 import { outcomeWithReply, type SlotRouter, storeBatching } from './slotRouter.js';

@@ -1,6 +1,6 @@
 /** Round trips of pipelines that alternate between writes and reads. */
 import { describe, expect, it } from 'vitest';
-import { redisCommands } from '../../host/redis/commands/commandTable.js';
+import { redisCommands } from '../redis/commands/commandTable.js';
 import { MovingGroups } from '../testSupport/movingGroups.fixture.js';
 import { testFrontEnd } from '../testSupport/testClient.fixture.js';
 

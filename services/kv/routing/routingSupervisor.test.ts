@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import { ManualClock } from '../../../properties/testSupport/manualClock.js';
+import type { GroupAccess } from '../../host/connections/hostedGroup.js';
 import { ok } from '../../host/protocol/reply.js';
 import type { OnOutcome } from '../../host/redis/commandPort.js';
-import type { GroupAccess } from '../../host/connections/hostedGroup.js';
 import { RoutingSupervisor, type SupervisedEnvironment } from './routingSupervisor.js';
 
 type Start = (routing: SupervisedEnvironment, done: OnOutcome) => void;

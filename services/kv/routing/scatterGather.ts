@@ -5,21 +5,22 @@
  * second half goes to the slot's new owner, or backs off while the slot is migrating. The number of
  * requests thus grows with the number of ranges, not with the number of slots.
  */
-import type { ShardObjection } from '../../sharding/shardable/shardable.js';
-import type { Shards } from '../../sharding/shardable/shardRanges.js';
-import type { RoutingTable } from '../../sharding/shards/routing/routingTable.js';
-import type { ShardRequest } from '../../sharding/shards/routing/shardRequest.js';
-import { latin1 } from '../../host/protocol/latin1.js';
-import { errorReply, integer, nil, ok, type Reply, replyType } from '../../host/protocol/reply.js';
-import type { OnOutcome, PortOutcome, PortSuccess } from '../../host/redis/commandPort.js';
-import { replyBytesMax } from '../store/commands/command.js';
-import { slotCount } from '../../host/protocol/keySlot.js';
+
 import {
   CommandReader,
   commandFromFields,
   firstQueryOpcode,
-  operation,
-} from '../store/kvCommand.js';
+} from '../../host/protocol/commandEncoding.js';
+import { slotCount } from '../../host/protocol/keySlot.js';
+import { latin1 } from '../../host/protocol/latin1.js';
+import { errorReply, integer, nil, ok, type Reply, replyType } from '../../host/protocol/reply.js';
+import type { OnOutcome, PortOutcome, PortSuccess } from '../../host/redis/commandPort.js';
+import type { ShardObjection } from '../../sharding/shardable/shardable.js';
+import type { Shards } from '../../sharding/shardable/shardRanges.js';
+import type { RoutingTable } from '../../sharding/shards/routing/routingTable.js';
+import type { ShardRequest } from '../../sharding/shards/routing/shardRequest.js';
+import { replyBytesMax } from '../store/commands/command.js';
+import { operation } from '../store/kvCommand.js';
 import { rangeArguments, readRanges } from '../store/slotRanges.js';
 import { slotsOf } from '../store/slots.js';
 import { mergedResultOf, type SlotRouter } from './slotRouter.js';

@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
-import { sharded } from '../../sharding/shards/sharded.js';
+import { firstQueryOpcode } from '../../host/protocol/commandEncoding.js';
+import { keySlot } from '../../host/protocol/keySlot.js';
 import { latin1Bytes } from '../../host/protocol/latin1.js';
 import { sha1Hex } from '../../host/protocol/sha1.js';
-import type { CommandPort } from '../../host/redis/commandPort.js';
-import { keySlot } from '../../host/protocol/keySlot.js';
-import { firstQueryOpcode } from '../store/kvCommand.js';
-import { shardableKvStateMachine } from '../store/kvStore.js';
-import { slotCodec } from '../store/slots.js';
+import { slotCodec } from '../../host/protocol/slotCodec.js';
 import { TransactionEncoder } from '../../host/protocol/transactionEncoder.js';
+import type { CommandPort } from '../../host/redis/commandPort.js';
+import { sharded } from '../../sharding/shards/sharded.js';
+import { shardableKvStateMachine } from '../store/kvStore.js';
 import { MovingGroups } from '../testSupport/movingGroups.fixture.js';
 import { type PlainReply, plainReply, TestStore } from '../testSupport/testStore.fixture.js';
 

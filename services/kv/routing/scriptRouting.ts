@@ -9,6 +9,13 @@
  * A transaction may also use a source that a client of this process has sent, so it survives the
  * removal of the only group that had the script. SCRIPT LOAD, EXISTS and FLUSH go to all groups.
  */
+
+import {
+  CommandReader,
+  commandFromFields,
+  commandHeaderBytes,
+  encodeCommand,
+} from '../../host/protocol/commandEncoding.js';
 import { FieldReader } from '../../host/protocol/fields.js';
 import { latin1, latin1Bytes } from '../../host/protocol/latin1.js';
 import { array, type Reply, replyType } from '../../host/protocol/reply.js';
@@ -17,14 +24,7 @@ import type { OnOutcome, PortOutcome } from '../../host/redis/commandPort.js';
 import { nestedCommandReader, unlessMalformed } from '../store/commands/commandTraits.js';
 import { noScript, scriptOpcode, shaLength } from '../store/commands/scriptCommands.js';
 import { sourceBytesMax } from '../store/groupState/scriptSources.js';
-import {
-  CommandReader,
-  commandFromFields,
-  commandHeaderBytes,
-  encodeCommand,
-  isContainer,
-  operation,
-} from '../store/kvCommand.js';
+import { isContainer, operation } from '../store/kvCommand.js';
 import { slotsOf } from '../store/slots.js';
 import type { RoutingEnvironment } from './routingSupervisor.js';
 import { outcomeWithReply } from './slotRouter.js';

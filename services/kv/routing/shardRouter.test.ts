@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest';
+import { encodeCommand } from '../../host/protocol/commandEncoding.js';
 import { latin1, latin1Bytes } from '../../host/protocol/latin1.js';
 import type { PortOutcome } from '../../host/redis/commandPort.js';
-import { encodeCommand, operation } from '../store/kvCommand.js';
+import { operation } from '../store/kvCommand.js';
 import { MovingGroups } from '../testSupport/movingGroups.fixture.js';
 
 const slots = { first: 0, last: 16_383 };

@@ -7,14 +7,16 @@
  */
 import type { Backpressure } from '../../../actors/routing/queryEvaluator.js';
 import type { Clock } from '../../../actors/time/clock.js';
-import { type Shards, subtractRange } from '../../sharding/shardable/shardRanges.js';
-import { replyType } from '../../host/protocol/reply.js';
-import type { OnOutcome, PortOutcome, PortSuccess } from '../../host/redis/commandPort.js';
-import { scriptOpcode } from '../store/commands/scriptCommands.js';
-import { slotCount } from '../../host/protocol/keySlot.js';
-import { firstQueryOpcode, operation } from '../store/kvCommand.js';
-import { coversAllKeys, slotCodec } from '../store/slots.js';
 import type { HostedGroup } from '../../host/connections/hostedGroup.js';
+import { firstQueryOpcode } from '../../host/protocol/commandEncoding.js';
+import { slotCount } from '../../host/protocol/keySlot.js';
+import { replyType } from '../../host/protocol/reply.js';
+import { slotCodec } from '../../host/protocol/slotCodec.js';
+import type { OnOutcome, PortOutcome, PortSuccess } from '../../host/redis/commandPort.js';
+import { type Shards, subtractRange } from '../../sharding/shardable/shardRanges.js';
+import { scriptOpcode } from '../store/commands/scriptCommands.js';
+import { operation } from '../store/kvCommand.js';
+import { coversAllKeys } from '../store/slots.js';
 import type { RoutingSupervisor } from './routingSupervisor.js';
 import { coversAllScripts } from './scriptRouting.js';
 import { redirectOf, statusOf } from './slotRouter.js';

@@ -1,18 +1,20 @@
 /** Adapts the generic shard router to the redirects, errors and batches of the key-value store. */
 import { supports } from '../../../actors/capabilities.js';
 import { olderReleaseMessage } from '../../../actors/transport/requestFeatureLevels.js';
+import { commandFromFields, firstQueryOpcode } from '../../host/protocol/commandEncoding.js';
+import { FieldReader } from '../../host/protocol/fields.js';
+import { latin1 } from '../../host/protocol/latin1.js';
+import { errorReply, type Reply, replyType } from '../../host/protocol/reply.js';
+import { slotCodec } from '../../host/protocol/slotCodec.js';
+import type { PortOutcome, PortSuccess } from '../../host/redis/commandPort.js';
 import type { ShardObjection } from '../../sharding/shardable/shardable.js';
 import { ShardRouter, type ShardRouterOptions } from '../../sharding/shards/routing/shardRouter.js';
 import type { Batching } from '../../sharding/shards/routing/shardSequencer.js';
 import type { ShardStatus } from '../../sharding/shards/shardStatus.js';
-import { FieldReader } from '../../host/protocol/fields.js';
-import { latin1 } from '../../host/protocol/latin1.js';
-import { errorReply, type Reply, replyType } from '../../host/protocol/reply.js';
-import type { PortOutcome, PortSuccess } from '../../host/redis/commandPort.js';
 import { operationsByOpcode } from '../store/commands/commandTable.js';
 import { mayHaveLongReply } from '../store/commands/commandTraits.js';
-import { commandFromFields, firstQueryOpcode, operation } from '../store/kvCommand.js';
-import { decodeRedirect, slotCodec } from '../store/slots.js';
+import { operation } from '../store/kvCommand.js';
+import { decodeRedirect } from '../store/slots.js';
 
 export type SlotRouter = ShardRouter<Uint8Array, PortOutcome>;
 

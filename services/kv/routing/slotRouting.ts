@@ -1,18 +1,19 @@
 /** Dispatches each command or query to the routing component that handles its kind. */
 import type { Backpressure } from '../../../actors/routing/queryEvaluator.js';
+import { groupNamesOf, type HostedGroup } from '../../host/connections/hostedGroup.js';
+import { commandFromFields } from '../../host/protocol/commandEncoding.js';
+import { crossSlot } from '../../host/protocol/errors.js';
+import type { GroupLogs, OnOutcome, PortOutcome } from '../../host/redis/commandPort.js';
 import type { ShardObjection } from '../../sharding/shardable/shardable.js';
 import type { RoutingTable } from '../../sharding/shards/routing/routingTable.js';
 import type { ShardRequest } from '../../sharding/shards/routing/shardRequest.js';
-import { crossSlot } from '../../host/protocol/errors.js';
-import type { GroupLogs, OnOutcome, PortOutcome } from '../../host/redis/commandPort.js';
 import { needsLevel4, onlyReads } from '../store/commands/commandTraits.js';
-import { commandFromFields, operation } from '../store/kvCommand.js';
+import { operation } from '../store/kvCommand.js';
 import { rangeArguments } from '../store/slotRanges.js';
 import { coversAllKeys, slotsOf } from '../store/slots.js';
 import { crossGroupLimitError } from './crossGroupLimits.js';
 import { CrossGroupReads } from './crossGroupReads.js';
 import { CrossGroupWrites } from './crossGroupWrites.js';
-import { groupNamesOf, type HostedGroup } from '../../host/connections/hostedGroup.js';
 import { KeyspaceRuns } from './pipelinedKeyspaceReads.js';
 import type { SupervisedEnvironment } from './routingSupervisor.js';
 import { ScatterGather } from './scatterGather.js';

@@ -3,14 +3,16 @@
  * therefore walks the slots and queries the current owner of each slot. A key that exists during
  * the whole scan is returned exactly once, even if its slot migrates.
  */
-import { clipRanges, type ShardRange, type Shards } from '../../sharding/shardable/shardRanges.js';
-import type { RoutingTable } from '../../sharding/shards/routing/routingTable.js';
+
+import { CommandReader, commandFromFields } from '../../host/protocol/commandEncoding.js';
 import { FieldReader } from '../../host/protocol/fields.js';
+import { slotCount } from '../../host/protocol/keySlot.js';
 import { latin1, latin1Bytes } from '../../host/protocol/latin1.js';
 import { array, bulkText, type Reply, replyType } from '../../host/protocol/reply.js';
 import type { OnOutcome, PortOutcome, PortSuccess } from '../../host/redis/commandPort.js';
-import { slotCount } from '../../host/protocol/keySlot.js';
-import { CommandReader, commandFromFields, operation, scanFlag } from '../store/kvCommand.js';
+import { clipRanges, type ShardRange, type Shards } from '../../sharding/shardable/shardRanges.js';
+import type { RoutingTable } from '../../sharding/shards/routing/routingTable.js';
+import { operation, scanFlag } from '../store/kvCommand.js';
 import { hashRangeOf, rangeArguments, readRanges, slotOfHash } from '../store/slotRanges.js';
 import { mergedResultOf, type SlotRouter } from './slotRouter.js';
 

@@ -1,10 +1,11 @@
 import { expect, it } from 'vitest';
-import type { ShardRequest } from '../../sharding/shards/routing/shardRequest.js';
-import { ShardSequencer } from '../../sharding/shards/routing/shardSequencer.js';
+import { CommandReader, encodeCommand } from '../../host/protocol/commandEncoding.js';
 import { latin1, latin1Bytes } from '../../host/protocol/latin1.js';
 import { array, bulkText } from '../../host/protocol/reply.js';
 import type { PortOutcome } from '../../host/redis/commandPort.js';
-import { CommandReader, encodeCommand, operation } from '../store/kvCommand.js';
+import type { ShardRequest } from '../../sharding/shards/routing/shardRequest.js';
+import { ShardSequencer } from '../../sharding/shards/routing/shardSequencer.js';
+import { operation } from '../store/kvCommand.js';
 import { storeBatching } from './slotRouter.js';
 
 function keysOf(command: Uint8Array): string[] {

@@ -2,8 +2,8 @@
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import type { Request } from '../../host/protocol/request.js';
-import { redisCommands } from '../../host/redis/commands/commandTable.js';
 import type { RedisSession } from '../../host/redis/session.js';
+import { redisCommands } from '../redis/commands/commandTable.js';
 import { storeCommandsByName } from '../store/commands/commandTable.js';
 import { splitCommand } from './splitCommand.js';
 

@@ -3,21 +3,20 @@
  * groups' replies. The parts run as one transaction.
  */
 
-import { FieldReader, fieldSize, putBytes, putField } from '../../host/protocol/fields.js';
-import { latin1 } from '../../host/protocol/latin1.js';
-import { array, integer, type Reply, replyType } from '../../host/protocol/reply.js';
-import type { KeyPositions } from '../store/commands/command.js';
-import { operationsByOpcode } from '../store/commands/commandTable.js';
-import { keySlot, slotCount } from '../../host/protocol/keySlot.js';
 import {
   allocateCommand,
   CommandReader,
   commandHeaderBytes,
-  getFlag,
-  operation,
-} from '../store/kvCommand.js';
-import { coversAllKeys, slotsOf, transactionCommands } from '../store/slots.js';
+} from '../../host/protocol/commandEncoding.js';
+import { FieldReader, fieldSize, putBytes, putField } from '../../host/protocol/fields.js';
+import { keySlot, slotCount } from '../../host/protocol/keySlot.js';
+import { latin1 } from '../../host/protocol/latin1.js';
+import { array, integer, type Reply, replyType } from '../../host/protocol/reply.js';
 import { TransactionEncoder, type WatchedKey } from '../../host/protocol/transactionEncoder.js';
+import type { KeyPositions } from '../store/commands/command.js';
+import { operationsByOpcode } from '../store/commands/commandTable.js';
+import { getFlag, operation } from '../store/kvCommand.js';
+import { coversAllKeys, slotsOf, transactionCommands } from '../store/slots.js';
 
 export type SlotOwnerLookup = (slot: number) => string;
 

@@ -1,7 +1,8 @@
 import { expect, it } from 'vitest';
-import { encodeCommand, operation } from '../store/kvCommand.js';
-import { plainReply, TestStore } from '../testSupport/testStore.fixture.js';
 import type { GroupAccess } from '../../host/connections/hostedGroup.js';
+import { encodeCommand } from '../../host/protocol/commandEncoding.js';
+import { operation } from '../store/kvCommand.js';
+import { plainReply, TestStore } from '../testSupport/testStore.fixture.js';
 import { WriteCoalescer } from './writeCoalescer.js';
 
 function start(featureLevel = 4) {

@@ -5,10 +5,10 @@
  */
 import { supports } from '../../../actors/capabilities.js';
 import type { Clock } from '../../../actors/time/clock.js';
+import type { GroupAccess } from '../../host/connections/hostedGroup.js';
+import { firstQueryOpcode } from '../../host/protocol/commandEncoding.js';
 import type { OnOutcome } from '../../host/redis/commandPort.js';
 import { mayHaveLongReply, slotScopeOf } from '../store/commands/commandTraits.js';
-import { firstQueryOpcode } from '../store/kvCommand.js';
-import type { GroupAccess } from '../../host/connections/hostedGroup.js';
 import { storeBatching } from './slotRouter.js';
 
 /** How many commands of each tick are sent unbatched, so that a light load is not delayed. */

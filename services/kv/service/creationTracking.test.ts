@@ -1,12 +1,13 @@
 import { describe, expect, it } from 'vitest';
 import type { ProposedEntry } from '../../../machines/entry.js';
 import { ManualClock } from '../../../properties/testSupport/manualClock.js';
+import { groupStateMachine } from '../../host/group/groupStateMachine.js';
+import { encodeCommand } from '../../host/protocol/commandEncoding.js';
 import { latin1Bytes } from '../../host/protocol/latin1.js';
-import { encodeCommand, operation } from '../store/kvCommand.js';
+import { operation } from '../store/kvCommand.js';
 import { kvStateMachine } from '../store/kvStore.js';
 import { formatReply } from '../testSupport/formatReply.fixture.js';
 import { creationTrackingHooks } from './creationTracking.js';
-import { groupStateMachine } from '../../host/group/groupStateMachine.js';
 
 function server() {
   const store = kvStateMachine();

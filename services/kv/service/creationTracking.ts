@@ -12,11 +12,12 @@
 import type { LeaderContext } from '../../../actors/applying/leaderContext.js';
 import { capabilities } from '../../../actors/capabilities.js';
 import { type ProposedEntry, proposal } from '../../../machines/entry.js';
+import type { GroupHooks } from '../../host/group/groupStateMachine.js';
+import { encodeCommand } from '../../host/protocol/commandEncoding.js';
 import { watchOutlook } from '../redis/watchPlacement.js';
-import { encodeCommand, operation, versionsFlag } from '../store/kvCommand.js';
+import { operation, versionsFlag } from '../store/kvCommand.js';
 import type { KvStateMachine } from '../store/kvStore.js';
 import { encodeRedirect, slotsOf } from '../store/slots.js';
-import type { GroupHooks } from '../../host/group/groupStateMachine.js';
 
 export interface CreationTrackingOptions {
   readonly group: string;

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { capabilities } from '../../../actors/capabilities.js';
+import { slotCodec } from '../../host/protocol/slotCodec.js';
 import { encodeAdoption } from '../store/groupState/groupSettings.js';
-import { slotCodec } from '../store/slots.js';
 import { LimitedStore } from '../testSupport/limitedStore.fixture.js';
 import { plainReply } from '../testSupport/testStore.fixture.js';
 import { DataCeiling } from './dataCeiling.js';

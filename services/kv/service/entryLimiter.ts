@@ -7,8 +7,12 @@
  * that level 5 added always gets limits: its kind of request is rejected while a server is known to
  * be older.
  */
+
 import type { SlicedEntry } from '../../../actors/applying/slicing.js';
 import { supports } from '../../../actors/capabilities.js';
+import { type EntryEnvelope } from '../../host/group/groupStateMachine.js';
+import { reservedOpcodes } from '../../host/protocol/commandEncoding.js';
+import { slotCodec } from '../../host/protocol/slotCodec.js';
 import { withoutStamp } from '../../sharding/admin/identityStamp.js';
 import {
   changesAtLevel5,
@@ -24,9 +28,7 @@ import {
   type LimitedCommand,
   noContentLimit,
 } from '../store/entryLimits.js';
-import { reservedOpcodes } from '../store/kvCommand.js';
 import type { LimitedStore } from '../store/kvStore.js';
-import { slotCodec } from '../store/slots.js';
 import type { DataCeiling } from './dataCeiling.js';
 
 export interface EntryLimiterOptions {
@@ -47,7 +49,8 @@ const cachedBytesMax = 64 * 1024;
  */
 const committedPartFactor = 2;
 
-export class EntryLimiter {
+export class EntryLimiter implements EntryEnvelope {
+  readonly mayHaveLimits = mayHaveLimits;
   readonly #options: EntryLimiterOptions;
   /** The latest short entry, decoded. The applier passes each entry to three methods. */
   #latest: { readonly bytes: Uint8Array; readonly limited: LimitedCommand | undefined } | undefined;
@@ -114,6 +117,10 @@ export class EntryLimiter {
     }
   }
 
+  commandOf(bytes: Uint8Array): Uint8Array | undefined {
+    return decodeLimited(bytes)?.command;
+  }
+
   #decode(bytes: Uint8Array): LimitedCommand | undefined {
     if (this.#latest?.bytes === bytes) return this.#latest.limited;
     const limited = decodeLimited(bytes);
@@ -123,7 +130,7 @@ export class EntryLimiter {
 }
 
 /** Whether a log entry starts like one with limits. */
-export const mayHaveLimits = (bytes: Uint8Array): boolean => bytes[0] === reservedOpcodes.limits;
+const mayHaveLimits = (bytes: Uint8Array): boolean => bytes[0] === reservedOpcodes.limits;
 
 /** Why a command needs limits. */
 interface Need {

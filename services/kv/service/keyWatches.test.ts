@@ -2,12 +2,12 @@
 import { describe, expect, it } from 'vitest';
 import type { Status } from '../../../actors/observing/status.js';
 import { ManualClock } from '../../../properties/testSupport/manualClock.js';
+import { type GroupStateMachine, groupStateMachine } from '../../host/group/groupStateMachine.js';
+import { commandFromFields } from '../../host/protocol/commandEncoding.js';
 import { latin1Bytes } from '../../host/protocol/latin1.js';
 import { storeCommandsByName } from '../store/commands/commandTable.js';
 import { encodeKeyStateQuery, encodeKeyWatch } from '../store/commands/keyState.js';
-import { commandFromFields } from '../store/kvCommand.js';
 import { shardableKvStateMachine } from '../store/kvStore.js';
-import { type GroupStateMachine, groupStateMachine } from '../../host/group/groupStateMachine.js';
 import { keyWatchHooks } from './keyWatches.js';
 
 const key = latin1Bytes('q');

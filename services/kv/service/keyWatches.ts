@@ -14,6 +14,9 @@
 import { finalVersion, VersionedWatches } from '../../../actors/applying/versionedWatches.js';
 import type { ServerActor } from '../../../actors/serverActor.js';
 import type { Cancel, Clock } from '../../../actors/time/clock.js';
+import type { GroupHooks } from '../../host/group/groupStateMachine.js';
+import { reservedOpcodes } from '../../host/protocol/commandEncoding.js';
+import { keyHash } from '../../host/protocol/keySlot.js';
 import { latin1 } from '../../host/protocol/latin1.js';
 import { nil, type Reply, statusReply } from '../../host/protocol/reply.js';
 import {
@@ -23,11 +26,8 @@ import {
   keyStateOpcode,
   keyWatchOpcode,
 } from '../store/commands/keyState.js';
-import { keyHash } from '../../host/protocol/keySlot.js';
-import { reservedOpcodes } from '../store/kvCommand.js';
 import type { KvStateMachine, LimitedStore } from '../store/kvStore.js';
 import { regionOf } from '../store/region.js';
-import type { GroupHooks } from '../../host/group/groupStateMachine.js';
 
 /** The timeout of another process's watch, and the interval of the check for the others, in ms. */
 const watchTimeoutMs = 1_500;

@@ -1,45 +1,68 @@
 /** The key-value store as the service of a process's groups. */
+
+import type { GroupService, GroupStore, GroupStoreHost } from '../../host/groupService.js';
+import { reservedOpcodes } from '../../host/protocol/commandEncoding.js';
+import { decodeHealth, encodeHealthQuery } from '../../host/protocol/groupHealth.js';
+import { slotCodec } from '../../host/protocol/slotCodec.js';
+import { workMeter } from '../../host/protocol/workMeter.js';
 import { groupNumber } from '../../sharding/admin/groupName.js';
 import { rangeContaining, type Shards } from '../../sharding/shardable/shardRanges.js';
 import type { ProbeDestination } from '../../sharding/shards/moves/destinations.js';
 import { sharded } from '../../sharding/shards/sharded.js';
-import { workMeter } from '../../host/protocol/workMeter.js';
-import { requestKindOf } from '../store/commands/commandTraits.js';
-import { defaultEntryLimits } from '../store/entryLimits.js';
-import { decodeHealth, encodeHealthQuery } from '../../host/protocol/groupHealth.js';
-import { reservedOpcodes } from '../store/kvCommand.js';
+import { isClientWrite, requestKindOf } from '../store/commands/commandTraits.js';
+import { describeStoreCommand } from '../store/describeCommand.js';
+import { defaultEntryLimits, type EntryLimits } from '../store/entryLimits.js';
 import { bytesCodec, type LimitedStore, shardableKvStateMachine } from '../store/kvStore.js';
-import { slotCodec } from '../store/slots.js';
 import { longWorkMinDefault } from '../store/storeSlicing.js';
-import type { GroupService, GroupStore, GroupStoreHost } from '../../host/groupService.js';
-import { kvAdminCodec } from './kvAdminCodec.js';
 import { creationTrackingHooks } from './creationTracking.js';
 import { DataCeiling } from './dataCeiling.js';
 import { EntryLimiter } from './entryLimiter.js';
+import { GrowingEntries } from './growingEntries.js';
 import { keyWatchHooks } from './keyWatches.js';
+import { kvAdminCodec } from './kvAdminCodec.js';
+import { kvFrontEnd } from './kvFrontEnd.js';
 import { levelAdoptionHooks } from './levelAdoption.js';
 import { messageFeedHooks } from './messageFeed.js';
 import { trackScripts } from './scriptTracker.js';
 import { SlowCommands } from './slowCommands.js';
 
-export const kvService: GroupService = {
-  backup: { service: 'kv' },
-  codec: kvAdminCodec,
-  stampOpcode: reservedOpcodes.identityStamp,
-  kindOf: requestKindOf,
-  encodeValue: (value) => bytesCodec.encode(value),
-  createStore,
-};
+export interface StoreTuning {
+  /** Overrides the threshold at which the store splits long work into slices. */
+  readonly longWorkMin?: number | undefined;
+  /** Overrides the limits of log entries. The simulator lowers them, so that scripts reach them. */
+  readonly entryLimits?: Partial<EntryLimits> | undefined;
+}
 
-function createStore(host: GroupStoreHost): GroupStore {
+/** What the stores of one process share. */
+interface Shared {
+  readonly tuning: StoreTuning;
+  readonly growingEntries: GrowingEntries;
+}
+
+/** Returns the service for one process. */
+export function kvService(tuning: StoreTuning = {}): GroupService {
+  const shared: Shared = { tuning, growingEntries: new GrowingEntries() };
+  return {
+    backup: { service: 'kv' },
+    codec: kvAdminCodec,
+    stampOpcode: reservedOpcodes.identityStamp,
+    kindOf: requestKindOf,
+    encodeValue: (value) => bytesCodec.encode(value),
+    needsSession: isClientWrite,
+    frontEnd: kvFrontEnd,
+    createStore: (host) => createStore(host, shared),
+  };
+}
+
+function createStore(host: GroupStoreHost, shared: Shared): GroupStore {
   const { group, platform, neighbours, memory, server, propose } = host;
-  const store = shardableKvStateMachine(groupNumber(group), platform.longWorkMin);
+  const store = shardableKvStateMachine(groupNumber(group), shared.tuning.longWorkMin);
   const stateMachine = shardedStore(store, group, neighbours);
   const creationTracking = creationTrackingHooks({ group, store, propose });
   const watchOptions = { store, clock: platform.clock, server };
   const keyWatches = keyWatchHooks((query) => stateMachine.query!(query), watchOptions);
   return {
-    stateMachine: withCostControl(stateMachine, store, host),
+    stateMachine: withCostControl(stateMachine, store, host, shared),
     watchLocally: keyWatches.watchLocally,
     infoFields: () => ({
       script_steps_max: store.settings()?.scriptStepsMax || defaultEntryLimits.stepsMax,
@@ -53,7 +76,7 @@ function createStore(host: GroupStoreHost): GroupStore {
     limiter: new EntryLimiter({
       store,
       lowestFeatureLevel: () => server().lowestFeatureLevel(),
-      limits: () => platform.entryLimits,
+      limits: () => shared.tuning.entryLimits,
       dataCeiling: new DataCeiling({
         freeBytes: () => memory.leastFreeBytes,
         groupCount: () => memory.groupCountMax,
@@ -75,9 +98,11 @@ function createStore(host: GroupStoreHost): GroupStore {
 function withCostControl(
   machine: GroupStore['stateMachine'],
   store: LimitedStore,
-  { group, platform, memory, slowLog, growingEntries, log }: GroupStoreHost,
+  { group, platform, memory, slowLog, log }: GroupStoreHost,
+  { tuning, growingEntries }: Shared,
 ): GroupStore['stateMachine'] {
-  const { clock, longWorkMin = longWorkMinDefault } = platform;
+  const { clock } = platform;
+  const { longWorkMin = longWorkMinDefault } = tuning;
   const slow = new SlowCommands({ group, store, clock, slowLog, log });
   const slicing = machine.slicing!;
   const contentBytes = (): number => store.contentBytes();
@@ -86,6 +111,8 @@ function withCostControl(
   const workFactor = Math.ceil(longWorkMinDefault / longWorkMin);
   return {
     ...machine,
+    describeCommand: (command) =>
+      machine.describeCommand?.(command) ?? describeStoreCommand(command),
     workSteps: () => workFactor * (workMeter.steps - workMeter.savedSteps),
     apply(command, entry) {
       const startMs = clock.monotonicMs();

@@ -1,6 +1,7 @@
 /** Pub/sub from the bytes of a connection to the feed and back, with two processes and one log. */
 import { describe, expect, it } from 'vitest';
 import { ManualClock } from '../../../properties/testSupport/manualClock.js';
+import { type GroupStateMachine, groupStateMachine } from '../../host/group/groupStateMachine.js';
 import type { Reply } from '../../host/protocol/reply.js';
 import { workMeter } from '../../host/protocol/workMeter.js';
 import type { CommandPort, OnOutcome } from '../../host/redis/commandPort.js';
@@ -16,7 +17,6 @@ import {
 } from '../store/messagePoll.js';
 import { type TestClient, testFrontEnd } from '../testSupport/testClient.fixture.js';
 import { EntryLimiter } from './entryLimiter.js';
-import { type GroupStateMachine, groupStateMachine } from '../../host/group/groupStateMachine.js';
 import { messageFeedHooks } from './messageFeed.js';
 
 function setUp(featureLevel = 4) {

@@ -6,6 +6,7 @@
  * therefore continue at any server from the position that it has reached.
  */
 import { finalVersion, VersionedWatches } from '../../../actors/applying/versionedWatches.js';
+import type { GroupHooks } from '../../host/group/groupStateMachine.js';
 import type { Reply } from '../../host/protocol/reply.js';
 import type { StoreEvent } from '../store/commands/storeEvent.js';
 import type { KvStateMachine } from '../store/kvStore.js';
@@ -20,7 +21,6 @@ import {
   type Poll,
   pollOpcode,
 } from '../store/messagePoll.js';
-import type { GroupHooks } from '../../host/group/groupStateMachine.js';
 import type { KeyWatchesOptions } from './keyWatches.js';
 
 /** The memory limit for one process's queued messages, including those shared with other queues. */

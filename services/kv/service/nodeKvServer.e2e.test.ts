@@ -7,9 +7,10 @@ import { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { freePorts } from '../../../cli/freePorts.js';
 import { eventually } from '../../../properties/testSupport/eventually.js';
+import { type KvServer } from '../../host/hostProcess.js';
 import { foundKvServer, groupFolder } from '../../host/nodeDataFolder.js';
-import { type KvServer, kvServer } from './nodeKvServer.js';
 import type { KvServerOptions } from '../../host/serverOptions.js';
+import { kvServer } from './nodeKvServer.js';
 
 const names = ['main', 'main/2'];
 const folder = mkdtempSync(path.join(tmpdir(), 'raftchart-'));

@@ -1,18 +1,9 @@
-/** Runs a key-value process (`kvProcess.ts`) on Node's sockets, disks and clocks. */
-import { systemRandom } from '../../../actors/random.js';
-import { ServerActor } from '../../../actors/serverActor.js';
-import { nodeDisk } from '../../../actors/store/nodeDisk.js';
-import { walStore } from '../../../actors/store/wal/walStore.js';
-import { tcpClientPort } from '../../../actors/transport/tcp/nodeTcpClient.js';
-import { tcpTransport } from '../../../actors/transport/tcp/nodeTcpTransport.js';
-import { nodeRedisPlatform } from '../../host/redis/nodeRedisServer.js';
-import { KvProcess, type KvServer } from '../../host/hostProcess.js';
-import { dataBytesMax } from '../../host/nodeMemoryLimit.js';
-import { capClients, openFilesMax } from '../../host/nodeOpenFiles.js';
-import type { KvPlatform } from '../../host/platform.js';
-import type { KvServerOptions } from '../../host/serverOptions.js';
+/** Runs a key-value process on Node's sockets, disks and clocks. */
 
-export type { KvServer, Notice } from '../../host/hostProcess.js';
+import { HostProcess, type KvServer } from '../../host/hostProcess.js';
+import { nodePlatform } from '../../host/nodePlatform.js';
+import type { KvServerOptions } from '../../host/serverOptions.js';
+import { kvService } from './kvService.js';
 
 /**
  * Creates a key-value server. Call `start` to run it.
@@ -32,48 +23,5 @@ export type { KvServer, Notice } from '../../host/hostProcess.js';
  * ```
  */
 export function kvServer(options: KvServerOptions): KvServer {
-  return new KvProcess(options, nodePlatform(options));
-}
-
-export function nodePlatform(options: KvServerOptions): KvPlatform {
-  const { tls, clientToken, password, plainTextBeyondLoopback = false } = options;
-  const redisPlatform = nodeRedisPlatform();
-  const { clock } = redisPlatform;
-  // If a Redis password is set, remote clients of the Raft port must present that password too.
-  // Otherwise the Raft port would expose the data without a password.
-  const security = { tls, clientToken, remoteClientToken: password, plainTextBeyondLoopback };
-  const token = clientToken ?? (tls === undefined ? password : undefined);
-  const credentials = { ...(tls && { tls }), ...(token !== undefined && { token }) };
-  return {
-    ...redisPlatform,
-    createServer(serverOptions, { listen, folder }, warn) {
-      const transport = tcpTransport({ listen, ...security });
-      const store = walStore({ disk: nodeDisk(folder, warn) });
-      const random = systemRandom();
-      const { protocolTrace } = options;
-      const actor = new ServerActor({
-        ...serverOptions,
-        transport,
-        store,
-        clock,
-        random,
-        protocolTrace,
-      });
-      return { actor, transport };
-    },
-    connect(target, onRejected) {
-      const port = tcpClientPort({ ...target, ...credentials, plainTextBeyondLoopback });
-      port.notices$.subscribe((notice) => {
-        if (notice.type === 'refused') onRejected(notice.peer, notice.reason);
-      });
-      return port;
-    },
-    createPromise: (executor) => new Promise(executor),
-    dataBytesMax: () => dataBytesMax(),
-    capClients(wanted) {
-      const filesMax = openFilesMax();
-      const clientsMax = capClients(filesMax, wanted);
-      return { clientsMax, ...(filesMax !== undefined && { filesMax }) };
-    },
-  };
+  return new HostProcess(options, nodePlatform(options), kvService());
 }

@@ -3,8 +3,8 @@ import { afterEach, expect, it, vi } from 'vitest';
 import { ServerActor } from '../../../actors/serverActor.js';
 import { playKv } from '../../../properties/kv/playKv.js';
 import { benignGroups } from '../../../sim/groups/groupsSchedule.js';
-import { ShardSequencer } from '../../sharding/shards/routing/shardSequencer.js';
 import { latin1 } from '../../host/protocol/latin1.js';
+import { ShardSequencer } from '../../sharding/shards/routing/shardSequencer.js';
 
 const framesMax = 25;
 const root = new URL('../../..', import.meta.url).pathname;

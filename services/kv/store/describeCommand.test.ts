@@ -1,8 +1,9 @@
 import { describe, expect, it } from 'vitest';
+import { commandFromFields } from '../../host/protocol/commandEncoding.js';
 import { latin1Bytes } from '../../host/protocol/latin1.js';
+import { slotCodec } from '../../host/protocol/slotCodec.js';
 import { describeStoreCommand } from './describeCommand.js';
-import { commandFromFields, operation } from './kvCommand.js';
-import { slotCodec } from './slots.js';
+import { operation } from './kvCommand.js';
 
 const encode = (opcode: number, ...words: readonly string[]) =>
   commandFromFields(opcode, 0, words.map(latin1Bytes));

@@ -1,14 +1,16 @@
 /** Names a logged command and its keys, for the operator. */
 import { oneLine, quoted } from '../../../actors/sanitizeText.js';
+import { reservedOpcodes } from '../../host/protocol/commandEncoding.js';
 import { latin1 } from '../../host/protocol/latin1.js';
 import { sha1Hex } from '../../host/protocol/sha1.js';
+import { slotCodec } from '../../host/protocol/slotCodec.js';
 import type { Arguments } from './commands/arguments.js';
 import { keyIndexes } from './commands/command.js';
 import { operationsByOpcode, storeCommands } from './commands/commandTable.js';
 import { argumentsOf } from './commands/commandTraits.js';
 import { shaArgument } from './commands/scriptCommands.js';
-import { isContainer, operation, reservedOpcodes } from './kvCommand.js';
-import { slotCodec, transactionCommands } from './slots.js';
+import { isContainer, operation } from './kvCommand.js';
+import { transactionCommands } from './slots.js';
 
 /** How many keys of a command, and commands of a transaction or batch, are named. */
 const namedMax = 3;

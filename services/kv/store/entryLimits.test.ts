@@ -1,13 +1,14 @@
 /** Checks entries that carry limits, through the path that a leader and its applier take. */
 import { createHash } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
-import type { TransactionCommand } from '../../sharding/transactions/transactionCommand.js';
+import { encodeCommand } from '../../host/protocol/commandEncoding.js';
 import { latin1 } from '../../host/protocol/latin1.js';
+import { slotCodec } from '../../host/protocol/slotCodec.js';
+import type { TransactionCommand } from '../../sharding/transactions/transactionCommand.js';
 import { LimitedStore } from '../testSupport/limitedStore.fixture.js';
 import { plainReply } from '../testSupport/testStore.fixture.js';
 import { defaultEntryLimits, encodeLimited } from './entryLimits.js';
-import { encodeCommand, operation } from './kvCommand.js';
-import { slotCodec } from './slots.js';
+import { operation } from './kvCommand.js';
 
 const script = (source: string) => ['EVAL', source, '0'];
 const endless = script(`redis.call('SET', 'k', 'script')

@@ -9,8 +9,14 @@
  * Layout: the opcode `reservedOpcodes.limits`, the three limits as varints, then the command. Once
  * a group has adopted feature level 6, a zero and the four limits of that level precede the three.
  */
-import { FieldReader, MalformedDataError, putVarint, varintSize } from '../../host/protocol/fields.js';
-import { allocateCommand, reservedOpcodes } from './kvCommand.js';
+
+import { allocateCommand, reservedOpcodes } from '../../host/protocol/commandEncoding.js';
+import {
+  FieldReader,
+  MalformedDataError,
+  putVarint,
+  varintSize,
+} from '../../host/protocol/fields.js';
 
 export interface EntryLimits {
   /** The most steps of one command, script or transaction; see `../../host/protocol/workMeter.ts`. */

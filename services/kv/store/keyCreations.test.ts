@@ -1,10 +1,11 @@
 /** WATCH of a missing key, in the store: snapshots, slot moves and logs of earlier releases. */
 import { describe, expect, it } from 'vitest';
+import { encodeCommand } from '../../host/protocol/commandEncoding.js';
 import { latin1Bytes } from '../../host/protocol/latin1.js';
-import { formatReply } from '../testSupport/formatReply.fixture.js';
-import { encodeCommand, operation } from './kvCommand.js';
-import { shardableKvStateMachine } from './kvStore.js';
 import { TransactionEncoder } from '../../host/protocol/transactionEncoder.js';
+import { formatReply } from '../testSupport/formatReply.fixture.js';
+import { operation } from './kvCommand.js';
+import { shardableKvStateMachine } from './kvStore.js';
 
 const allSlots = { first: 0, last: 16_383 };
 

@@ -13,8 +13,9 @@
  *
  * This is replicated state, so its size and its hash function must never change.
  */
-import type { Shards } from '../../sharding/shardable/shardRanges.js';
+
 import { keySlot, slotCount } from '../../host/protocol/keySlot.js';
+import type { Shards } from '../../sharding/shardable/shardRanges.js';
 import type { ByteSpan } from './record.js';
 import { structureLimits } from './structureLimits.js';
 

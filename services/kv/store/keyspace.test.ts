@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { latin1Bytes } from '../../host/protocol/latin1.js';
 import { hashCount } from '../../host/protocol/keySlot.js';
+import { latin1Bytes } from '../../host/protocol/latin1.js';
 import { Keyspace } from './keyspace.js';
 
 const span = (text: string) => {

@@ -8,12 +8,12 @@
  * is modified. Unused views are garbage-collected.
  */
 
+import { keyHash } from '../../host/protocol/keySlot.js';
 import { charge, chargeAllocation, chargeCopy, chargeScan } from '../../host/protocol/workMeter.js';
 import { joinRecord, PartialCollection } from './collections/fragments.js';
 import { ExpiryQueue } from './expiryQueue.js';
 import { emptyGroupState, type GroupState, heldBytesOf } from './groupState/groupState.js';
 import type { KeyCreations } from './keyCreations.js';
-import { keyHash } from '../../host/protocol/keySlot.js';
 import { Leaf } from './leaf.js';
 import type { MigratedRecords } from './migratedRecords.js';
 import {

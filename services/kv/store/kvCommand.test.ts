@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { allocateCommand, operation, reservedOpcodes } from './kvCommand.js';
-import { slotCodec } from './slots.js';
+import { allocateCommand, reservedOpcodes } from '../../host/protocol/commandEncoding.js';
+import { slotCodec } from '../../host/protocol/slotCodec.js';
+import { operation } from './kvCommand.js';
 
 describe('opcodes', () => {
   const opcodes = [...Object.entries(operation), ...Object.entries(reservedOpcodes)];

@@ -1,8 +1,9 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { slow } from '../../../properties/testSupport/sampling.js';
+import { encodeCommand } from '../../host/protocol/commandEncoding.js';
 import { latin1, latin1Bytes } from '../../host/protocol/latin1.js';
-import { encodeCommand, expireFlag, expiryFlag, operation, setFlag } from './kvCommand.js';
+import { expireFlag, expiryFlag, operation, setFlag } from './kvCommand.js';
 import { type KvStateMachine, kvStateMachine } from './kvStore.js';
 
 const encode = (opcode: number, flags: number, ...parts: readonly (string | number)[]) =>

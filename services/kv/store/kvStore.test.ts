@@ -1,15 +1,9 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { CannotApply } from '../../../actors/applying/stateMachine.js';
+import { commandFromFields, encodeCommand } from '../../host/protocol/commandEncoding.js';
 import { latin1, latin1Bytes } from '../../host/protocol/latin1.js';
-import {
-  commandFromFields,
-  encodeCommand,
-  expireFlag,
-  expiryFlag,
-  operation,
-  setFlag,
-} from './kvCommand.js';
+import { expireFlag, expiryFlag, operation, setFlag } from './kvCommand.js';
 import { bytesCodec, type KvStateMachine, kvStateMachine } from './kvStore.js';
 
 const toFields = (...parts: readonly (string | number)[]) =>

@@ -5,7 +5,7 @@
  * Commands:
  * - `kvCommand.ts` defines opcodes and their encoding, `transactionEncoder.ts` that of EXEC.
  * - `commands/commandTable.ts` has one record for each command.
- * - `../protocol/` has the reply encoding, which the Redis front end shares.
+ * - `../../host/protocol/` has the reply encoding, which the Redis front end shares.
  *
  * Data structure, a shallow copy-on-write tree sorted by key hash (`keySlot.ts`):
  * - `keyspace.ts` is the root: 1,024 regions (`region.ts`) of 16 Redis Cluster slots each.
@@ -43,9 +43,10 @@ import { finishSteps } from '../../../actors/applying/slicing.js';
 import type { AppliedEntry, Codec, StateMachine } from '../../../actors/applying/stateMachine.js';
 import { capabilities, supports } from '../../../actors/capabilities.js';
 import type { ServerId } from '../../../machines/entry.js';
+import { slotCount } from '../../host/protocol/keySlot.js';
+import type { Reply } from '../../host/protocol/reply.js';
 import type { Shardable } from '../../sharding/shardable/shardable.js';
 import type { Shards } from '../../sharding/shardable/shardRanges.js';
-import type { Reply } from '../../host/protocol/reply.js';
 import { versionsPerGroup } from './commands/command.js';
 import {
   featureLevelTests,
@@ -58,7 +59,6 @@ import type { StoreEvent } from './commands/storeEvent.js';
 import { failedPrecondition, needsCreationTracking } from './commands/transaction.js';
 import { defaultEntryLimits, type EntryLimits } from './entryLimits.js';
 import type { GroupSettings } from './groupState/groupSettings.js';
-import { slotCount } from '../../host/protocol/keySlot.js';
 import type { Keyspace } from './keyspace.js';
 import { KvSnapshotReader, writeKvSnapshot } from './kvSnapshot.js';
 import { shiftExpiries } from './migratedRecords.js';

@@ -13,9 +13,9 @@ import {
   varintEnd,
   varintSize,
 } from '../../host/protocol/fields.js';
+import { keyHash } from '../../host/protocol/keySlot.js';
 import { isGroupRecord } from './collections/stream.js';
 import { blockBytesMax } from './collections/treeNodes.js';
-import { keyHash } from '../../host/protocol/keySlot.js';
 import { type ByteSpan, isRecordType, RecordReader, readValue, valueType } from './record.js';
 
 /** A leaf has room for `keys` more keys and `bytes` more bytes. Hashes must be below `end`. */

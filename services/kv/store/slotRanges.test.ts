@@ -1,11 +1,12 @@
 import { describe, expect, it } from 'vitest';
-import { latin1, latin1Bytes } from '../../host/protocol/latin1.js';
+import { encodeCommand } from '../../host/protocol/commandEncoding.js';
 import { keySlot, slotCount } from '../../host/protocol/keySlot.js';
-import { encodeCommand, operation } from './kvCommand.js';
+import { latin1, latin1Bytes } from '../../host/protocol/latin1.js';
+import { TransactionEncoder } from '../../host/protocol/transactionEncoder.js';
+import { operation } from './kvCommand.js';
 import { kvStateMachine, shardableKvStateMachine } from './kvStore.js';
 import { hashRangeOf } from './slotRanges.js';
 import { coversAllKeys, decodeRedirect, encodeRedirect, slotsOf } from './slots.js';
-import { TransactionEncoder } from '../../host/protocol/transactionEncoder.js';
 
 const command = (opcode: number, ...words: readonly (string | number)[]) =>
   encodeCommand(opcode, 0, ...words.map((word) => latin1Bytes(String(word))));

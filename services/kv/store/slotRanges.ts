@@ -1,11 +1,11 @@
 /** Encodes slot ranges as command arguments, and finds the keys in slot ranges. */
 
-import type { Shards } from '../../sharding/shardable/shardRanges.js';
+import type { CommandReader } from '../../host/protocol/commandEncoding.js';
+import { hashCount, slotCount } from '../../host/protocol/keySlot.js';
 import { latin1Bytes } from '../../host/protocol/latin1.js';
 import { charge } from '../../host/protocol/workMeter.js';
-import { hashCount, slotCount } from '../../host/protocol/keySlot.js';
+import type { Shards } from '../../sharding/shardable/shardRanges.js';
 import type { Keyspace } from './keyspace.js';
-import type { CommandReader } from './kvCommand.js';
 import type { Leaf } from './leaf.js';
 import type { ByteSpan } from './record.js';
 

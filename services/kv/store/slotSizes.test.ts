@@ -1,8 +1,9 @@
 import { expect, it } from 'vitest';
+import { encodeCommand } from '../../host/protocol/commandEncoding.js';
+import { keySlot } from '../../host/protocol/keySlot.js';
 import { latin1Bytes } from '../../host/protocol/latin1.js';
 import { errorReply } from '../../host/protocol/reply.js';
-import { keySlot } from '../../host/protocol/keySlot.js';
-import { encodeCommand, operation } from './kvCommand.js';
+import { operation } from './kvCommand.js';
 import { shardableKvStateMachine } from './kvStore.js';
 import { decodeSizes, encodeSizesQuery } from './slotSizes.js';
 

@@ -1,7 +1,14 @@
 /** Exports, imports and drops the data of slots that move between groups. */
+
+import {
+  FieldReader,
+  fieldSize,
+  putField,
+  putVarint,
+  varintSize,
+} from '../../host/protocol/fields.js';
 import type { ShardPiece } from '../../sharding/shardable/shardable.js';
 import type { Shards } from '../../sharding/shardable/shardRanges.js';
-import { FieldReader, fieldSize, putField, putVarint, varintSize } from '../../host/protocol/fields.js';
 import { compareBytes } from './byteSpan.js';
 import { sequenceOf } from './collections/collection.js';
 import { Fragment } from './collections/fragments.js';

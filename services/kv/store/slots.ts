@@ -3,36 +3,17 @@
  * finds the slots that a command touches, and encodes redirects.
  */
 
-import type { ShardObjection } from '../../sharding/shardable/shardable.js';
-import {
-  decodeShardOrder,
-  encodeShardOrder,
-  type ShardVerdict,
-} from '../../sharding/shards/controlCommands.js';
-import type { ShardCodec } from '../../sharding/shards/shardCodec.js';
-import type { ShardStatus } from '../../sharding/shards/shardStatus.js';
-import { bytesReadingsCodec } from '../../sharding/transactions/readValidationCodec.js';
-import { bytesTransactionCodec } from '../../sharding/transactions/transactionCodec.js';
+import { CommandReader, commandHeaderBytes } from '../../host/protocol/commandEncoding.js';
 import { fieldEnd, MalformedDataError, varintEnd } from '../../host/protocol/fields.js';
+import { keySlot, slotCount } from '../../host/protocol/keySlot.js';
 import { latin1 } from '../../host/protocol/latin1.js';
 import { errorReply, mayBeRedirect, type Reply } from '../../host/protocol/reply.js';
+import type { ShardObjection } from '../../sharding/shardable/shardable.js';
 import { allArgumentsKeys, keyIndexes, keysAndValues, oneKey } from './commands/command.js';
 import { operationsByOpcode } from './commands/commandTable.js';
 import { argumentsOf, nestedCommandReader, slotScopeOf } from './commands/commandTraits.js';
 import { isSettingsOpcode } from './groupState/groupSettings.js';
-import { keySlot, slotCount } from '../../host/protocol/keySlot.js';
-import {
-  CommandReader,
-  commandHeaderBytes,
-  isContainer,
-  operation,
-  reservedOpcodes,
-} from './kvCommand.js';
-
-/** First byte of the result of a transaction control command. No reply type uses it. */
-const transactionResultType = 0;
-/** First byte of the result of validating a cross-group read. No reply type uses it. */
-const readingsResultType = 1;
+import { isContainer, operation } from './kvCommand.js';
 
 /**
  * Returns the slots of the keys that a command or query names, or the slots that it is restricted
@@ -194,25 +175,5 @@ export function decodeRedirect(reply: Reply): ShardObjection | undefined {
   if (code === undefined) return undefined;
   return { why: code === 'MOVED' ? 'moved' : 'busy', shard: Number(slot), to };
 }
-
-/**
- * Encodes shard control commands among the store's commands. Their results are JSON in a bulk
- * reply.
- */
-export const slotCodec: ShardCodec<Uint8Array, Reply> = {
-  order: encodeShardOrder,
-  readOrder: decodeShardOrder,
-  statusQuery: Uint8Array.of(reservedOpcodes.shardStatus),
-  isStatusQuery: (query) => (query as Uint8Array)[0] === reservedOpcodes.shardStatus,
-  answer: (result) => new TextEncoder().encode(`$${JSON.stringify(result)}`),
-  readAnswer(result) {
-    const text = new TextDecoder().decode(result as Uint8Array);
-    return text.startsWith('${')
-      ? (JSON.parse(text.slice(1)) as ShardVerdict | ShardStatus)
-      : undefined;
-  },
-  transactions: bytesTransactionCodec(reservedOpcodes.transactionControl, transactionResultType),
-  readings: bytesReadingsCodec(reservedOpcodes.readValidation, readingsResultType),
-};
 
 export { dropSlots, exportSlots, fitSlots } from './slotTransfer.js';

@@ -4,14 +4,15 @@
  */
 import { describe, expect, it } from 'vitest';
 import { finishSteps, type Slicing } from '../../../actors/applying/slicing.js';
+import { commandFromFields } from '../../host/protocol/commandEncoding.js';
+import { latin1, latin1Bytes } from '../../host/protocol/latin1.js';
+import { slotCodec } from '../../host/protocol/slotCodec.js';
+import { TransactionEncoder } from '../../host/protocol/transactionEncoder.js';
 import type { ShardOrder } from '../../sharding/shards/controlCommands.js';
 import { sharded } from '../../sharding/shards/sharded.js';
 import type { TransactionCommand } from '../../sharding/transactions/transactionCommand.js';
-import { latin1, latin1Bytes } from '../../host/protocol/latin1.js';
-import { commandFromFields, operation, setFlag } from './kvCommand.js';
+import { operation, setFlag } from './kvCommand.js';
 import { shardableKvStateMachine } from './kvStore.js';
-import { slotCodec } from './slots.js';
-import { TransactionEncoder } from '../../host/protocol/transactionEncoder.js';
 
 const command = (opcode: number, words: readonly string[], flags = 0) =>
   commandFromFields(

@@ -1,15 +1,16 @@
 /** A group's state machine that tests drive as a leader and its applier do, with entry limits. */
 import type { Steps } from '../../../actors/applying/slicing.js';
 import { capabilities } from '../../../actors/capabilities.js';
+import { type GroupStateMachine, groupStateMachine } from '../../host/group/groupStateMachine.js';
+import { commandFromFields, firstQueryOpcode } from '../../host/protocol/commandEncoding.js';
+import type { Reply } from '../../host/protocol/reply.js';
+import { slotCodec } from '../../host/protocol/slotCodec.js';
+import { TransactionEncoder } from '../../host/protocol/transactionEncoder.js';
+import { workMeter } from '../../host/protocol/workMeter.js';
 import { sharded } from '../../sharding/shards/sharded.js';
 import { EntryLimiter } from '../service/entryLimiter.js';
-import { type GroupStateMachine, groupStateMachine } from '../../host/group/groupStateMachine.js';
-import type { Reply } from '../../host/protocol/reply.js';
-import { workMeter } from '../../host/protocol/workMeter.js';
 import type { EntryLimits } from '../store/entryLimits.js';
-import { commandFromFields, firstQueryOpcode, operation } from '../store/kvCommand.js';
-import { slotCodec } from '../store/slots.js';
-import { TransactionEncoder } from '../../host/protocol/transactionEncoder.js';
+import { operation } from '../store/kvCommand.js';
 import { TestStore } from './testStore.fixture.js';
 
 type Command = string | readonly string[];

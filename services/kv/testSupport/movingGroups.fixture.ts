@@ -5,6 +5,11 @@
 import type { Clock } from '../../../actors/time/clock.js';
 import type { ServerId } from '../../../machines/entry.js';
 import { ManualClock } from '../../../properties/testSupport/manualClock.js';
+import type { GroupAccess, HostedGroup } from '../../host/connections/hostedGroup.js';
+import { encodeCommand } from '../../host/protocol/commandEncoding.js';
+import { slotCount } from '../../host/protocol/keySlot.js';
+import { slotCodec } from '../../host/protocol/slotCodec.js';
+import type { OnOutcome } from '../../host/redis/commandPort.js';
 import type { ShardObjection } from '../../sharding/shardable/shardable.js';
 import {
   coalesceRanges,
@@ -16,13 +21,10 @@ import {
 import { type ShardConfiguration, unplanned } from '../../sharding/shards/shardConfiguration.js';
 import type { OpenMove, ShardStatus } from '../../sharding/shards/shardStatus.js';
 import { ShardTransactions } from '../../sharding/transactions/shardTransactions.js';
-import type { OnOutcome } from '../../host/redis/commandPort.js';
 import { GroupsPort } from '../routing/groupsPort.js';
-import type { GroupAccess, HostedGroup } from '../../host/connections/hostedGroup.js';
-import { slotCount } from '../../host/protocol/keySlot.js';
-import { encodeCommand, operation } from '../store/kvCommand.js';
+import { operation } from '../store/kvCommand.js';
 import { shardableKvStateMachine } from '../store/kvStore.js';
-import { encodeRedirect, slotCodec, slotsOf } from '../store/slots.js';
+import { encodeRedirect, slotsOf } from '../store/slots.js';
 
 export class MovingGroups<C extends Clock = ManualClock> {
   readonly clock: C;

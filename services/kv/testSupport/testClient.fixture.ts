@@ -5,10 +5,9 @@
 
 import { createHash } from 'node:crypto';
 import { ManualClock } from '../../../properties/testSupport/manualClock.js';
-import { loadRedisUsers } from '../../host/redis/checkRedisAuth.js';
 import { latin1, latin1Bytes } from '../../host/protocol/latin1.js';
 import { AccessControl, type AccessControlOptions } from '../../host/redis/access/accessControl.js';
-import { Waiters } from '../redis/blocking/waiters.js';
+import { loadRedisUsers } from '../../host/redis/checkRedisAuth.js';
 import { ClientMemory } from '../../host/redis/clientMemory.js';
 import type { CommandPort } from '../../host/redis/commandPort.js';
 import { CommandStats } from '../../host/redis/commandStats.js';
@@ -18,6 +17,7 @@ import { defaultRedisLimits, type RedisLimits } from '../../host/redis/limits.js
 import { ReplyWriter } from '../../host/redis/respReply.js';
 import { type ClientState, type FrontEnd, zeroTotals } from '../../host/redis/session.js';
 import { ConfigSettings } from '../../host/redis/settings.js';
+import { kvRedisService } from '../redis/kvRedisService.js';
 
 export interface FrontEndOptions {
   readonly password?: string;
@@ -81,7 +81,12 @@ export function testFrontEnd(port: CommandPort, options: FrontEndOptions = {}) {
     tcpPort: () => 6379,
     announce: options.announce,
     report: (line) => notices.push(line),
-    waiters: new Waiters(port, options.waiterClock ?? new ManualClock()),
+    service: kvRedisService({
+      port,
+      clock: options.waiterClock ?? new ManualClock(),
+      random: () => 0.5,
+      report: (line) => notices.push(line),
+    }),
     startedMs: port.wallMs(),
     monotonicMs: () => port.wallMs(),
     memory: () => ({ usedBytes: 3 * 1024 * 1024, residentBytes: 5 * 1024 * 1024 }),

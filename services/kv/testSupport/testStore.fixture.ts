@@ -1,13 +1,14 @@
 /** A store that tests drive with commands as a client would type them. */
+
+import { firstQueryOpcode } from '../../host/protocol/commandEncoding.js';
+import { hasArity } from '../../host/protocol/commandInfo.js';
+import type { Caller, Encoded } from '../../host/protocol/encodedCommand.js';
 import { wrongArity } from '../../host/protocol/errors.js';
 import { FieldReader } from '../../host/protocol/fields.js';
 import { latin1 } from '../../host/protocol/latin1.js';
 import { type Reply, replyType } from '../../host/protocol/reply.js';
 import { Arguments } from '../store/commands/arguments.js';
-import type { Caller, Encoded } from '../store/commands/command.js';
-import { hasArity } from '../../host/protocol/commandInfo.js';
 import { storeCommandsByName } from '../store/commands/commandTable.js';
-import { firstQueryOpcode } from '../store/kvCommand.js';
 import { shardableKvStateMachine } from '../store/kvStore.js';
 
 /** Aggregates are flat arrays, doubles are their text, and an error starts with `-`. */

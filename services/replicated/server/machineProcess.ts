@@ -1,9 +1,8 @@
 /**
  * One process of a cluster that hosts replicated machines, with one group or several.
  *
- * It is the process of the key-value service (`../../host/hostProcess.ts`) with another state
- * machine, so membership, shard moves, identities, backups and monitoring are the same code. Its
- * Redis port serves only those administrative commands.
+ * The host (`../../host/hostProcess.ts`) provides membership, shard moves, identities, backups and
+ * monitoring. Its Redis port serves only those administrative commands.
  *
  * Parts:
  * - `machineService.ts`: the state machine of a group, and the encoding of its requests.
@@ -20,18 +19,18 @@ import type { RequestPort } from '../../../actors/client/sessionClient.js';
 import { RequestTimer } from '../../../actors/observing/requestTimer.js';
 import type { Clock } from '../../../actors/time/clock.js';
 import { scheduleRetry } from '../../../actors/time/retry.js';
-import { defaultDrainMs, KvProcess } from '../../host/hostProcess.js';
-import type { KvPlatform } from '../../host/platform.js';
+import { defaultDrainMs, HostProcess } from '../../host/hostProcess.js';
+import type { HostPlatform } from '../../host/platform.js';
 import type { KvServerOptions } from '../../host/serverOptions.js';
 import type { MonitoredSource } from '../../operations/monitoring/source.js';
+import { ShardedClient } from '../../sharding/shards/shardedClient.js';
 import type { Instances } from '../instances.js';
 import type { Replicated } from '../replicate.js';
-import { ShardedClient } from '../../sharding/shards/shardedClient.js';
 import { machineService } from './machineService.js';
 
 type GroupClient = AsyncClient<any, any, any, any>;
 
-export class MachineProcess extends KvProcess {
+export class MachineProcess extends HostProcess {
   /** Reaches every instance, in whichever group and process it is. */
   readonly connection: ShardedClient<any, any, any, any>;
   readonly #hosted: readonly Instances[];
@@ -45,7 +44,7 @@ export class MachineProcess extends KvProcess {
   constructor(
     machines: Replicated<any>,
     options: KvServerOptions,
-    platform: KvPlatform,
+    platform: HostPlatform,
     surroundings?: Surroundings,
   ) {
     const hosted: Instances[] = [];

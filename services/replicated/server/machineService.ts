@@ -3,16 +3,16 @@
  * same JSON as under `createServer`, so native clients need nothing else. The few binary requests
  * come from other processes and start with a byte that no JSON text starts with.
  */
+
 import { toBytesStateMachine } from '../../../actors/applying/bytesStateMachine.js';
 import { type Codec, jsonCodec } from '../../../actors/applying/stateMachine.js';
 import type { ServerId } from '../../../machines/entry.js';
+import { adminFrontEnd } from '../../host/adminFrontEnd.js';
 import { errorTextOf } from '../../host/connections/commandOutcome.js';
-import type { GroupService, GroupStore, GroupStoreHost } from '../../host/groupService.js';
 import type { GroupHooks } from '../../host/group/groupStateMachine.js';
+import type { GroupService, GroupStore, GroupStoreHost } from '../../host/groupService.js';
 import { replyType } from '../../host/protocol/reply.js';
-import { slotCodec } from '../../kv/store/slots.js';
-import type { Instances } from '../instances.js';
-import { shardCount } from '../state/shardMapping.js';
+import { slotCodec } from '../../host/protocol/slotCodec.js';
 import { groupNumber } from '../../sharding/admin/groupName.js';
 import { withoutStamp } from '../../sharding/admin/identityStamp.js';
 import type { AdminCodec } from '../../sharding/admin/storeAccess.js';
@@ -20,6 +20,8 @@ import type { Shards } from '../../sharding/shardable/shardRanges.js';
 import { jsonShardCodec } from '../../sharding/shards/shardCodec.js';
 import { sharded } from '../../sharding/shards/sharded.js';
 import { jsonTransactionCodec } from '../../sharding/transactions/transactionCodec.js';
+import type { Instances } from '../instances.js';
+import { shardCount } from '../state/shardMapping.js';
 
 const opcodes = { stamp: 1, count: 3, sizes: 4 } as const;
 
@@ -74,7 +76,9 @@ export function machineService(createInstances: (serverId: ServerId) => Instance
     backup: { service: 'program', hasMachines: true },
     codec: adminCodec,
     stampOpcode: opcodes.stamp,
-    redisRejection: 'this server hosts machines, not keys; this port serves only administration',
+    frontEnd: adminFrontEnd(
+      'this server hosts machines, not keys; this port serves only administration',
+    ),
     // The leader raises the kind if the state machine requires it.
     kindOf: () => 'command',
     encodeValue: (value) => codec.encode(value),

@@ -9,11 +9,11 @@ import {
   markGroupRemoved,
   removedGroupText,
 } from '../../host/nodeRemovedGroups.js';
-import type { KvGroupOptions } from '../../host/serverOptions.js';
 import type { ClientListener } from '../../host/redis/platform.js';
+import type { KvGroupOptions } from '../../host/serverOptions.js';
 import type { HasMonitoredSource } from '../../operations/monitoring/source.js';
-import type { Replicated } from '../replicate.js';
 import { groupName, groupNumberMax, groupPort } from '../../sharding/admin/groupName.js';
+import type { Replicated } from '../replicate.js';
 import { MachineProcess } from './machineProcess.js';
 import { machinePlatform } from './nodeMachinePlatform.js';
 import { claimFolder } from './nodeMachinesFolder.js';

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import { ManualClock } from '../../../properties/testSupport/manualClock.js';
-import { kvAdminCodec } from '../../kv/service/kvAdminCodec.js';
 import { integer } from '../../host/protocol/reply.js';
-import { slotCodec } from '../../kv/store/slots.js';
+import { slotCodec } from '../../host/protocol/slotCodec.js';
+import { kvAdminCodec } from '../../kv/service/kvAdminCodec.js';
 import { type ShardConfiguration, unplanned } from '../shards/shardConfiguration.js';
 import { GroupRemoval, type RemovableGroup } from './groupRemoval.js';
 import type { GroupClient } from './storeAccess.js';

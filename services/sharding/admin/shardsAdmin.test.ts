@@ -1,9 +1,9 @@
 import { describe, expect, it, vi } from 'vitest';
 import { ManualClock } from '../../../properties/testSupport/manualClock.js';
-import { kvAdminCodec } from '../../kv/service/kvAdminCodec.js';
 import { errorReply, integer } from '../../host/protocol/reply.js';
+import { slotCodec } from '../../host/protocol/slotCodec.js';
 import type { PortOutcome } from '../../host/redis/commandPort.js';
-import { slotCodec } from '../../kv/store/slots.js';
+import { kvAdminCodec } from '../../kv/service/kvAdminCodec.js';
 import type { ShardVerdict } from '../shards/controlCommands.js';
 import type { ShardsEvent } from '../shards/planning/nextConfiguration.js';
 import type { ShardConfiguration } from '../shards/shardConfiguration.js';

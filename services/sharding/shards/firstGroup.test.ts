@@ -6,9 +6,10 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { gunzipSync } from 'node:zlib';
 import { expect, it } from 'vitest';
 import { SnapshotDecoder } from '../../../actors/snapshots/snapshotDecoder.js';
-import { encodeCommand, operation } from '../../kv/store/kvCommand.js';
+import { encodeCommand } from '../../host/protocol/commandEncoding.js';
+import { slotCodec } from '../../host/protocol/slotCodec.js';
+import { operation } from '../../kv/store/kvCommand.js';
 import { shardableKvStateMachine } from '../../kv/store/kvStore.js';
-import { slotCodec } from '../../kv/store/slots.js';
 import { sharded } from './sharded.js';
 
 const folder = new URL('../../../fixtures/395a812/keyValue/s1/', import.meta.url);

@@ -1,7 +1,7 @@
 /** Clients that read and change the shard plan, which a controller or the first group stores. */
 import { type Codec, jsonCodec } from '../../../../actors/applying/stateMachine.js';
+import { slotCodec } from '../../../../services/host/protocol/slotCodec.js';
 import { bytesCodec } from '../../../../services/kv/store/kvStore.js';
-import { slotCodec } from '../../../../services/kv/store/slots.js';
 import type { InstanceView } from '../../../../services/replicated/state/instanceCommand.js';
 import { ownerOf } from '../../../../services/sharding/shardable/shardRanges.js';
 import type { ShardsEvent } from '../../../../services/sharding/shards/planning/nextConfiguration.js';

@@ -4,9 +4,11 @@
  */
 
 import type { CallOutcome } from '../../../../machines/client/clientContext.js';
+import { encodeCommand } from '../../../../services/host/protocol/commandEncoding.js';
 import { keySlot, slotCount } from '../../../../services/host/protocol/keySlot.js';
-import { encodeCommand, operation } from '../../../../services/kv/store/kvCommand.js';
-import { decodeRedirect, slotCodec } from '../../../../services/kv/store/slots.js';
+import { slotCodec } from '../../../../services/host/protocol/slotCodec.js';
+import { operation } from '../../../../services/kv/store/kvCommand.js';
+import { decodeRedirect } from '../../../../services/kv/store/slots.js';
 import { OwnerLoader } from '../../../../services/sharding/shards/routing/ownerLoader.js';
 import { ShardRouter } from '../../../../services/sharding/shards/routing/shardRouter.js';
 import type { ShardStatus } from '../../../../services/sharding/shards/shardStatus.js';

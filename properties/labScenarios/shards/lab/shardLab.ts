@@ -4,8 +4,8 @@
  * all shards.
  */
 import type { MakeStateMachine, StateMachine } from '../../../../actors/applying/stateMachine.js';
+import { slotCodec } from '../../../../services/host/protocol/slotCodec.js';
 import { bytesCodec, shardableKvStateMachine } from '../../../../services/kv/store/kvStore.js';
-import { slotCodec } from '../../../../services/kv/store/slots.js';
 import { replicate } from '../../../../services/replicated/replicate.js';
 import { shards as shardsMachine } from '../../../../services/sharding/shards/planning/shardController.js';
 import { sharded } from '../../../../services/sharding/shards/sharded.js';

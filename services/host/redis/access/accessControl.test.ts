@@ -1,15 +1,15 @@
 /** Users of an ACL file, as a client sees them. */
 import { createHash } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
-import { checkRedisAuth, loadRedisUsers } from '../checkRedisAuth.js';
+import { redisCommands } from '../../../kv/redis/commands/commandTable.js';
 import { localPort } from '../../../kv/testSupport/commandPort.contract.js';
 import {
   type FrontEndOptions,
   type TestClient,
   testFrontEnd,
 } from '../../../kv/testSupport/testClient.fixture.js';
+import { checkRedisAuth, loadRedisUsers } from '../checkRedisAuth.js';
 import { withSubcommands } from '../commands/command.js';
-import { redisCommands } from '../commands/commandTable.js';
 import { sha256 } from '../nodeRedisServer.js';
 
 const acl = [

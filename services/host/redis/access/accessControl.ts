@@ -1,6 +1,6 @@
 /**
  * Users and logins of one Redis front end. Users are part of a process's configuration, and are not
- * replicated. `aclFile.ts` parses them, and `store/commands/permissions.ts` checks their commands.
+ * replicated. `aclFile.ts` parses them, and `../../protocol/permissions.ts` checks commands.
  *
  * Failed logins are counted for each client host and user. Each failure doubles the delay before
  * later logins get their reply, up to a second. Correct logins are delayed too, since a client

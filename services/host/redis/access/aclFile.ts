@@ -1,6 +1,7 @@
 /** Parses users in the format of Redis's ACL file. Unsupported rules are rejected, not ignored. */
-import { latin1, latin1Bytes } from '../../protocol/latin1.js';
+
 import { aclCategories } from '../../protocol/commandInfo.js';
+import { latin1, latin1Bytes } from '../../protocol/latin1.js';
 import { Permissions } from '../../protocol/permissions.js';
 import { isAbsentCategory, isAbsentCommand } from './absentCommands.js';
 

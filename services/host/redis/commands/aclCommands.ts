@@ -1,6 +1,9 @@
 /** The ACL command, and the errors for commands that a user may not run. */
+
+import { aclCategories, hasArity } from '../../protocol/commandInfo.js';
 import { wrongArity } from '../../protocol/errors.js';
 import { latin1, latin1Bytes } from '../../protocol/latin1.js';
+import type { Denial } from '../../protocol/permissions.js';
 import {
   array,
   bulk,
@@ -14,18 +17,10 @@ import {
   setReply,
 } from '../../protocol/reply.js';
 import { argument, argumentText, keyword, skipArguments } from '../../protocol/request.js';
-import { aclCategories, hasArity } from '../../protocol/commandInfo.js';
-import type { Denial } from '../../protocol/permissions.js';
 import type { AccessControl } from '../access/accessControl.js';
 import { type AclUser, fromBytewise } from '../access/aclFile.js';
-import {
-  type CommandHandler,
-  commandFactory,
-  container,
-  type RedisCommand,
-  subcommandOf,
-  withSubcommands,
-} from './command.js';
+import { type CommandHandler, type RedisCommand } from '../session.js';
+import { commandFactory, container, subcommandOf, withSubcommands } from './command.js';
 
 /** Describes why the ACL denies a command, with the same wording as Redis. */
 export function denialText(denial: Denial, commandName: string): string {

@@ -20,9 +20,9 @@ import {
 } from '../../protocol/request.js';
 import { hostOf } from '../access/accessControl.js';
 import { defaultUserName, fromBytewise } from '../access/aclFile.js';
+import type { CommandHandler } from '../session.js';
 import { type RedisSession, redisVersion } from '../session.js';
 import { redisModeOf } from '../slotMap.js';
-import type { CommandHandler } from './command.js';
 
 const noPasswordConfigured = errorReply(
   'ERR AUTH <password> called without any password configured for the default user. ' +

@@ -19,15 +19,9 @@ import { argumentText, integerArgument, keyword, type Request } from '../../prot
 import { selectCommand } from '../../protocol/utilityCommands.js';
 import { defaultUserName, fromBytewise, toBytewise } from '../access/aclFile.js';
 import type { ClientState, RedisSession } from '../session.js';
+import { type CommandHandler, type RedisCommand } from '../session.js';
 import { auth, badClientName, hello, isPrintableWord } from './authentication.js';
-import {
-  type CommandHandler,
-  commandFactory,
-  container,
-  type RedisCommand,
-  submit,
-  withHandler,
-} from './command.js';
+import { commandFactory, container, submit, withHandler } from './command.js';
 import { endTransaction } from './transactionCommands.js';
 
 type ClientFilter = (client: ClientState) => boolean;

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { latin1Bytes } from '../../protocol/latin1.js';
-import { errorReply } from '../../protocol/reply.js';
-import { keySlot } from '../../protocol/keySlot.js';
 import { localPort } from '../../../kv/testSupport/commandPort.contract.js';
 import { type FrontEndOptions, testFrontEnd } from '../../../kv/testSupport/testClient.fixture.js';
+import { keySlot } from '../../protocol/keySlot.js';
+import { latin1Bytes } from '../../protocol/latin1.js';
+import { errorReply } from '../../protocol/reply.js';
 import type { SlotGroup, SlotMap } from '../slotMap.js';
 
 const [first, second] = ['1'.repeat(40), '2'.repeat(40)];

@@ -3,10 +3,9 @@
  * leader of the group that owns the command's keys. Clients need not use them, because any process
  * can forward any command.
  */
+
 import { coalesceRanges, type Shards } from '../../../sharding/shardable/shardRanges.js';
-import { notAnInteger } from '../../protocol/errors.js';
-import { FieldReader } from '../../protocol/fields.js';
-import { latin1Bytes } from '../../protocol/latin1.js';
+import { keySlot, slotCount } from '../../protocol/keySlot.js';
 import {
   array,
   bulkText,
@@ -16,23 +15,13 @@ import {
   mapReply,
   ok,
   type Reply,
-  replyType,
   verbatim,
 } from '../../protocol/reply.js';
-import { argument, argumentText, integerArgument } from '../../protocol/request.js';
-import { keySlot, slotCount } from '../../protocol/keySlot.js';
-import { commandFromFields, encodeCommand, operation } from '../../../kv/store/kvCommand.js';
-import { hashRangeOf, rangeArguments } from '../../../kv/store/slotRanges.js';
+import { argument, argumentText } from '../../protocol/request.js';
 import type { RedisSession } from '../session.js';
+import { type CommandHandler, type RedisCommand } from '../session.js';
 import { endpointOf, type SlotGroup, type SlotProcess, standaloneSlotMap } from '../slotMap.js';
-import {
-  type CommandHandler,
-  command,
-  commandFactory,
-  container,
-  noKeys,
-  type RedisCommand,
-} from './command.js';
+import { command, commandFactory, container, noKeys } from './command.js';
 
 /** The cluster as one connection sees it. */
 export interface ClusterView {
@@ -223,49 +212,6 @@ const myId: CommandHandler = (_request, session) => session.reply(bulkText(slotM
 const keySlotOf: CommandHandler = (request, session) =>
   session.reply(integer(keySlot(argument(request, 2))));
 
-const countKeys: CommandHandler = (request, session) => {
-  const slot = integerArgument(request, 2);
-  if (slot === undefined) return session.reply(notAnInteger);
-  if (!isSlot(slot)) return session.reply(errorReply('ERR Invalid slot'));
-  const range = { first: Number(slot), last: Number(slot) };
-  session.query(commandFromFields(operation.countSlots, 0, rangeArguments([range])));
-};
-
-const getKeys: CommandHandler = (request, session) => {
-  const [slot, count] = [integerArgument(request, 2), integerArgument(request, 3)];
-  if (slot === undefined || count === undefined) return session.reply(notAnInteger);
-  if (!isSlot(slot) || count < 0) {
-    return session.reply(errorReply('ERR Invalid slot or number of keys'));
-  }
-  const slotNumber = Number(slot);
-  const { begin } = hashRangeOf({ first: slotNumber, last: slotNumber });
-  const [from, countArgument, last] = [begin, count, slotNumber].map((value) =>
-    latin1Bytes(String(value)),
-  );
-  const query = encodeCommand(operation.scan, 0, from!, countArgument!, latin1Bytes('*'), last!);
-  session.query(query, {
-    transformReply: (reply) => keysFromScan(reply, slotNumber, Number(count)),
-  });
-};
-
-/**
- * Extracts at most `countMax` keys from a SCAN reply. Hash collisions can make the reply longer.
- */
-function keysFromScan(scanReply: Reply, slot: number, countMax: number): Reply {
-  if (scanReply[0] !== replyType.array) return scanReply;
-  const scanReader = new FieldReader(scanReply, 1);
-  scanReader.next();
-  const reader = new FieldReader(scanReader.field(), 1);
-  const keys: Reply[] = [];
-  while (reader.hasMore && keys.length < countMax) {
-    const key = reader.field();
-    if (keySlot(key, 1) === slot) keys.push(key);
-  }
-  return array(keys);
-}
-
-const isSlot = (slot: number | bigint) => slot >= 0 && slot < slotCount;
-
 const replicas: CommandHandler = (request, session) => {
   const id = argumentText(request, 2);
   replyWithTopology(session, (view) => replicasReply(view, id) ?? unknownNode(id));
@@ -289,7 +235,6 @@ const markClusterAware: CommandHandler = (_request, session) => {
 };
 
 const subcommand = commandFactory('stale', 'cluster');
-const readSubcommand = commandFactory('readonly stale', 'cluster');
 /** Defines a subcommand that replies asynchronously. It cannot be queued inside MULTI. */
 const asyncSubcommand = commandFactory('stale no_multi', 'cluster');
 
@@ -315,8 +260,6 @@ export const clusterCommands: readonly RedisCommand[] = [
     asyncSubcommand('info', 2, 'Reports whether every slot is served.', info),
     subcommand('myid', 2, 'The id of this process.', myId),
     subcommand('keyslot key', 3, 'The slot of a key.', keySlotOf),
-    readSubcommand('countkeysinslot slot', 3, 'Counts the keys in a slot.', countKeys),
-    readSubcommand('getkeysinslot slot count', 4, 'Keys of a slot.', getKeys),
     asyncSubcommand('replicas node-id', 3, 'Lists the followers of a process.', replicas),
     asyncSubcommand('count-failure-reports node-id', 3, 'Always 0.', failureReports),
     subcommand('links', 2, 'Always empty: there is no cluster bus.', listLinks),

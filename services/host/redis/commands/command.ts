@@ -1,30 +1,19 @@
 /** Helpers for defining the front end's commands. A command consists of metadata and a handler. */
-import { keyword, type Request } from '../../protocol/request.js';
-import type { Caller, StoreCommand } from '../../../kv/store/commands/command.js';
+
+import { firstQueryOpcode } from '../../protocol/commandEncoding.js';
 import {
   aclCategories,
   type CommandGroup,
-  type CommandInfo,
   categoryOfGroup,
   describeCommand,
 } from '../../protocol/commandInfo.js';
+import type { Caller, EncodedCommand } from '../../protocol/encodedCommand.js';
 import { type Keys, noKeys } from '../../protocol/keyPositions.js';
-import { firstQueryOpcode } from '../../../kv/store/kvCommand.js';
+import { keyword, type Request } from '../../protocol/request.js';
 import type { RedisSession } from '../session.js';
+import { type CommandHandler, type RedisCommand } from '../session.js';
 
 export { allArgumentsKeys, noKeys } from '../../protocol/keyPositions.js';
-
-/**
- * Handles a command. It must make exactly one call to the session's `reply`, `execute` or `query`,
- * and must not keep a reference to `request`.
- */
-export type CommandHandler = (request: Request, session: RedisSession) => void;
-
-export interface RedisCommand extends CommandInfo {
-  /** The command's handler. Undefined if the command can only be called with a subcommand. */
-  readonly run: CommandHandler | undefined;
-  readonly subcommands: readonly RedisCommand[];
-}
 
 /**
  * Defines a command of the front end. `usage` is its name followed by its syntax. `flags` are
@@ -76,7 +65,7 @@ export function container(
 }
 
 /** Builds a front-end command from the metadata of a store command and the handler `run`. */
-export function withHandler(record: StoreCommand, run: CommandHandler): RedisCommand {
+export function withHandler(record: EncodedCommand, run: CommandHandler): RedisCommand {
   const { name, arity, flags, group, categories, keys, channels, syntax, summary } = record;
   const info = { name, arity, flags, group, categories, keys, channels, syntax, summary };
   return { ...info, run, subcommands: [] };
@@ -121,7 +110,7 @@ export function subcommandOf(parent: RedisCommand, request: Request): RedisComma
 }
 
 /** Encodes a request as a store command or query, and submits it. */
-export function submit(record: StoreCommand, request: Request, session: RedisSession): void {
+export function submit(record: EncodedCommand, request: Request, session: RedisSession): void {
   const encoded = record.encode(request, new SessionCaller(session));
   if (encoded instanceof Uint8Array) {
     if (encoded[0]! < firstQueryOpcode) session.execute(encoded);
@@ -133,7 +122,7 @@ export function submit(record: StoreCommand, request: Request, session: RedisSes
 
 /** Encodes a request as a store command. To avoid a copy, it may overwrite a long request. */
 export function encodeFor(
-  record: StoreCommand,
+  record: EncodedCommand,
   request: Request,
   session: RedisSession,
 ): Uint8Array {

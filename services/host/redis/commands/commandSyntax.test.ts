@@ -1,7 +1,7 @@
 /** The syntax in a command's record must agree with its arity. */
 import { describe, expect, it } from 'vitest';
+import { redisCommands } from '../../../kv/redis/commands/commandTable.js';
 import { type ArgumentSpec, commandArguments } from './commandSyntax.js';
-import { redisCommands } from './commandTable.js';
 
 /** The minimum number of words that an argument takes. */
 function wordCountMin({ type, token, parts = [], isOptional = false }: ArgumentSpec): number {

@@ -1,7 +1,9 @@
 /** COMMAND and its subcommands, with which clients discover the supported commands. */
 
+import { hasArity } from '../../protocol/commandInfo.js';
 import { syntaxError } from '../../protocol/errors.js';
 import { filterByGlobs, patternsTooExpensive } from '../../protocol/globMatch.js';
+import { keyIndexes } from '../../protocol/keyPositions.js';
 import {
   array,
   bulk,
@@ -22,17 +24,8 @@ import {
   type Request,
   skipArguments,
 } from '../../protocol/request.js';
-import { hasArity } from '../../protocol/commandInfo.js';
-import { keyIndexes } from '../../protocol/keyPositions.js';
-import {
-  type CommandHandler,
-  commandFactory,
-  container,
-  noKeys,
-  type RedisCommand,
-  subcommandOf,
-  withSubcommands,
-} from './command.js';
+import { type CommandHandler, type RedisCommand } from '../session.js';
+import { commandFactory, container, noKeys, subcommandOf, withSubcommands } from './command.js';
 import { commandArguments, documentedArguments } from './commandSyntax.js';
 
 /** The most names in COMMAND INFO or COMMAND DOCS. The reply is built without a pause. */

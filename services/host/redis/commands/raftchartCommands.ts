@@ -3,14 +3,10 @@
 import { wrongArity } from '../../protocol/errors.js';
 import { bulk, bulkText, errorReply, integer, ok, type Reply } from '../../protocol/reply.js';
 import { argumentText, keyword, type Request } from '../../protocol/request.js';
-import {
-  encodeScriptLimit,
-  invalidScriptLimit,
-  isScriptLimit,
-} from '../../../kv/store/groupState/groupSettings.js';
-import type { PortOutcome, ServerAdmin } from '../commandPort.js';
+import type { ServerAdmin } from '../commandPort.js';
 import type { RedisSession } from '../session.js';
-import { type CommandHandler, commandFactory, container, type RedisCommand } from './command.js';
+import { type CommandHandler, type RedisCommand } from '../session.js';
+import { commandFactory, container } from './command.js';
 
 /**
  * RAFTCHART TRANSFER [server [group]]. Replies once the leadership transfer has started. RAFTCHART
@@ -30,30 +26,6 @@ const finalize: CommandHandler = (_request, session) => {
   if (admin?.finalize === undefined) return session.reply(noAdminError);
   admin.finalize();
   session.reply(ok);
-};
-
-/** RAFTCHART SCRIPT-LIMIT steps. Each group logs the limit, so a failed call can be repeated. */
-const setScriptLimit: CommandHandler = (request, session) => {
-  const { groupLogs } = session.frontEnd.port;
-  if (groupLogs === undefined) return session.reply(errorReply('ERR this server runs no scripts'));
-  const text = argumentText(request, 2);
-  if (!/^\d+$/u.test(text) || !isScriptLimit(Number(text)))
-    return session.reply(invalidScriptLimit);
-  const resume = session.suspend();
-  const pending = new Set(groupLogs.names());
-  const failures: string[] = [];
-  for (const group of groupLogs.names()) {
-    const onOutcome = session.guard((outcome: PortOutcome) => {
-      if (outcome.type !== 'done') failures.push(`${group}: ${outcome.reason}`);
-      else if (outcome.value[0] !== ok[0]) failures.push(`${group}: it needs feature level 6`);
-      pending.delete(group);
-      if (pending.size > 0) return;
-      resume();
-      const error = `ERR not every group has confirmed the limit; ${failures.join('; ')}`;
-      session.reply(failures.length === 0 ? ok : errorReply(error));
-    });
-    groupLogs.execute(group, encodeScriptLimit(Number(text)), onOutcome);
-  }
 };
 
 const reportStatus: CommandHandler = (request, session) => {
@@ -173,7 +145,7 @@ function toJson(value: object): string {
 
 const subcommand = commandFactory('admin noscript loading stale', 'raftchart');
 /** Defines a subcommand that replies asynchronously. It cannot be queued inside MULTI. */
-const asyncSubcommand = commandFactory('admin noscript loading stale no_multi', 'raftchart');
+export const asyncSubcommand = commandFactory('admin noscript loading stale no_multi', 'raftchart');
 
 export const operatorCommands: readonly RedisCommand[] = [
   container('raftchart', -2, 'Administers this server.', [
@@ -187,12 +159,6 @@ export const operatorCommands: readonly RedisCommand[] = [
     ),
     subcommand('finalize', 2, "Ends this process's hold on the feature level.", finalize),
     subcommand('members [group]', -2, 'Returns the members as JSON.', members),
-    asyncSubcommand(
-      'script-limit steps',
-      3,
-      'Sets the most steps of a script in all groups. 0 restores the default.',
-      setScriptLimit,
-    ),
     asyncSubcommand(
       'change change [group]',
       -3,

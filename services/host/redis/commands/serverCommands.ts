@@ -13,16 +13,15 @@ import {
   verbatim,
 } from '../../protocol/reply.js';
 import { argumentText, keyword, type Request } from '../../protocol/request.js';
-import { type ClientState, type FrontEnd, redisVersion } from '../session.js';
-import { redisModeOf } from '../slotMap.js';
 import {
+  type ClientState,
   type CommandHandler,
-  command,
-  commandFactory,
-  container,
-  noKeys,
+  type FrontEnd,
   type RedisCommand,
-} from './command.js';
+  redisVersion,
+} from '../session.js';
+import { redisModeOf } from '../slotMap.js';
+import { command, commandFactory, container, noKeys } from './command.js';
 import { operatorCommands } from './raftchartCommands.js';
 import { slowLogCommand } from './slowLogCommands.js';
 

@@ -11,8 +11,9 @@ import {
 } from '../../protocol/reply.js';
 import { argumentText } from '../../protocol/request.js';
 import type { RedisSession } from '../session.js';
+import { type CommandHandler, type RedisCommand } from '../session.js';
 import type { SlowLogEntry } from '../slowLog.js';
-import { type CommandHandler, commandFactory, container, type RedisCommand } from './command.js';
+import { commandFactory, container } from './command.js';
 
 const invalidCount = errorReply('ERR count should be greater than or equal to -1');
 

@@ -2,6 +2,8 @@
  * MULTI, EXEC, DISCARD, WATCH and UNWATCH. A transaction runs several commands as one log entry.
  */
 
+import { commandFromRequest, transactionOpcodes } from '../../protocol/commandEncoding.js';
+import { runsInStore } from '../../protocol/commandInfo.js';
 import { execAborted } from '../../protocol/errors.js';
 import {
   emptyArray,
@@ -13,17 +15,10 @@ import {
   statusReply,
 } from '../../protocol/reply.js';
 import { copyRequest, type Request } from '../../protocol/request.js';
-import { runsInStore } from '../../protocol/commandInfo.js';
-import { commandFromRequest, operation } from '../../../kv/store/kvCommand.js';
 import type { ClientState, RedisSession } from '../session.js';
+import { type CommandHandler, type RedisCommand } from '../session.js';
 import { QueuedTransaction, WatchedKeys } from '../transaction.js';
-import {
-  allArgumentsKeys,
-  type CommandHandler,
-  command,
-  noKeys,
-  type RedisCommand,
-} from './command.js';
+import { allArgumentsKeys, command, noKeys } from './command.js';
 
 const queuedReply = statusReply('QUEUED');
 const execWithoutMulti = errorReply('ERR EXEC without MULTI');
@@ -187,7 +182,7 @@ const watch: CommandHandler = (request, session) => {
     recordVersions(reply, isLogged);
     return reply[0] === replyType.array ? ok : reply;
   };
-  session.query(commandFromRequest(operation.versions, 0, request), { transformReply });
+  session.query(commandFromRequest(transactionOpcodes.watch, 0, request), { transformReply });
 };
 
 const unwatch: CommandHandler = (_request, session) => {

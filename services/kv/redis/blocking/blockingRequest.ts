@@ -1,7 +1,10 @@
 /** Describes a blocking command: the keys that it waits for, and how to retry and undo it. */
+
+import { commandFromFields } from '../../../host/protocol/commandEncoding.js';
 import { ReplyError } from '../../../host/protocol/errors.js';
 import { latin1Bytes } from '../../../host/protocol/latin1.js';
 import type { Reply } from '../../../host/protocol/reply.js';
+import { TransactionEncoder } from '../../../host/protocol/transactionEncoder.js';
 import { formatId } from '../../store/collections/stream.js';
 import type { Arguments } from '../../store/commands/arguments.js';
 import { flatten, splitExpiry, timeoutAt } from '../../store/commands/collections/blockingPops.js';
@@ -12,9 +15,8 @@ import { parseId, parseReadOptions } from '../../store/commands/collections/stre
 import { callerFlag, rawArguments, type StoreCommand } from '../../store/commands/command.js';
 import { storeCommandsByName } from '../../store/commands/commandTable.js';
 import type { KeyState } from '../../store/commands/keyState.js';
-import { commandFromFields, operation } from '../../store/kvCommand.js';
+import { operation } from '../../store/kvCommand.js';
 import { valueType } from '../../store/record.js';
-import { TransactionEncoder } from '../../../host/protocol/transactionEncoder.js';
 
 export interface BlockingRequest {
   readonly command: Uint8Array;

@@ -1,11 +1,11 @@
 /** Tracks one blocking command, from its first attempt to its reply. See `waiters.ts` first. */
 import type { Cancel, Clock } from '../../../../actors/time/clock.js';
+import { firstQueryOpcode } from '../../../host/protocol/commandEncoding.js';
 import { clusterDown, crossSlot } from '../../../host/protocol/errors.js';
 import { latin1, latin1Bytes } from '../../../host/protocol/latin1.js';
 import { nilArray, type Reply, replyType } from '../../../host/protocol/reply.js';
-import { decodeKeyState, encodeKeyStateQuery } from '../../store/commands/keyState.js';
-import { firstQueryOpcode } from '../../store/kvCommand.js';
 import type { CommandPort, OnOutcome, PortOutcome } from '../../../host/redis/commandPort.js';
+import { decodeKeyState, encodeKeyStateQuery } from '../../store/commands/keyState.js';
 import type { BlockingRequest } from './blockingRequest.js';
 
 export interface WaiterHost {

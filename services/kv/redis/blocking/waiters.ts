@@ -27,13 +27,13 @@ import type { Clock } from '../../../../actors/time/clock.js';
 import { scheduleRetry } from '../../../../actors/time/retry.js';
 import { latin1Bytes } from '../../../host/protocol/latin1.js';
 import { replyType } from '../../../host/protocol/reply.js';
+import type { CommandPort, PortSuccess } from '../../../host/redis/commandPort.js';
 import {
   decodeKeyState,
   encodeKeyStateQuery,
   encodeKeyWatch,
   type KeyState,
 } from '../../store/commands/keyState.js';
-import type { CommandPort, PortSuccess } from '../../../host/redis/commandPort.js';
 import type { Waiter, WaiterHost } from './waiter.js';
 
 /** The blocked clients of a process, indexed by the keys that they wait for. */

@@ -1,9 +1,13 @@
 /** The handlers of the commands that can block. */
+
+import { firstQueryOpcode } from '../../../host/protocol/commandEncoding.js';
 import { errorReply } from '../../../host/protocol/reply.js';
+import { encodeFor, withHandler } from '../../../host/redis/commands/command.js';
+import { type RedisCommand } from '../../../host/redis/session.js';
 import { storeCommands } from '../../store/commands/commandTable.js';
-import { firstQueryOpcode } from '../../store/kvCommand.js';
 import { blockingRequestOf } from '../blocking/blockingRequest.js';
-import { encodeFor, type RedisCommand, withHandler } from '../../../host/redis/commands/command.js';
+import { Waiter } from '../blocking/waiter.js';
+import { serviceOf } from '../storeSession.js';
 
 /** The maximum number of keys in a blocking command. Each key needs its own read and watch. */
 const keysMax = 1_024;
@@ -20,7 +24,12 @@ export const blockingCommands: readonly RedisCommand[] = storeCommands
       const blocking = blockingRequestOf(record, command);
       if (blocking === undefined)
         return command[0]! < firstQueryOpcode ? session.execute(command) : session.query(command);
-      if (blocking.keys.length > keysMax || command.length > bytesMax) session.reply(tooLarge);
-      else session.block(blocking);
+      if (blocking.keys.length > keysMax || command.length > bytesMax)
+        return session.reply(tooLarge);
+      const { waiters } = serviceOf(session);
+      session.block({
+        command: blocking.command,
+        createWaiter: (guard, done) => new Waiter(blocking, waiters, guard, done),
+      });
     }),
   );

@@ -5,7 +5,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { freePorts } from '../../../../cli/freePorts.js';
 import { needs } from '../../../../properties/testSupport/programs.js';
 import { withSubcommands } from '../../../host/redis/commands/command.js';
-import { redisCommands } from '../../../host/redis/commands/commandTable.js';
+import { redisCommands } from './commandTable.js';
 
 type Info = [string, number, string[], number, number, number, string[]];
 

@@ -1,10 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import { latin1Bytes } from '../../../host/protocol/latin1.js';
+import { dataCommandNames } from '../../../host/redis/access/dataCommandNames.js';
+import { withSubcommands } from '../../../host/redis/commands/command.js';
+import { adminCommandTable } from '../../../host/redis/commands/hostCommands.js';
 import { localPort } from '../../testSupport/commandPort.contract.js';
 import { type FrontEndOptions, testFrontEnd } from '../../testSupport/testClient.fixture.js';
 import type { Subscriber } from '../pubSub/pubSub.js';
-import { withSubcommands } from '../../../host/redis/commands/command.js';
-import { findCommand, redisCommands } from '../../../host/redis/commands/commandTable.js';
+import { findCommand, redisCommands } from './commandTable.js';
 
 /** A client on a local port. `send` strips the final line end from replies. */
 function client(options: FrontEndOptions = {}) {
@@ -649,4 +651,10 @@ describe('the server', () => {
       ['DEBUG SLEEP 0', '+OK'],
     ]);
   });
+});
+
+it('the host knows the names of exactly the commands that the store adds', () => {
+  const hostNames = new Set(withSubcommands(adminCommandTable).map(({ name }) => name));
+  const added = withSubcommands(redisCommands).filter(({ name }) => !hostNames.has(name));
+  expect([...dataCommandNames]).toEqual(added.map(({ name }) => name).sort());
 });

@@ -8,15 +8,17 @@
  * Only commands that would wait for the script get BUSY. Those on the keys of other groups, and
  * those that need no store, such as PING and INFO, still run.
  */
-import { errorReply, ok, type Reply } from '../../../host/protocol/reply.js';
-import type { Request } from '../../../host/protocol/request.js';
+
 import { runsInStore } from '../../../host/protocol/commandInfo.js';
 import { keyIndexes } from '../../../host/protocol/keyPositions.js';
 import { keySlot } from '../../../host/protocol/keySlot.js';
-import { slotsOf } from '../../store/slots.js';
+import { errorReply, ok, type Reply } from '../../../host/protocol/reply.js';
+import type { Request } from '../../../host/protocol/request.js';
 import type { RunningScript, ScriptOutcome } from '../../../host/redis/commandPort.js';
+import { command, container, noKeys } from '../../../host/redis/commands/command.js';
 import type { ClientState, RedisSession } from '../../../host/redis/session.js';
-import { type CommandHandler, command, container, noKeys, type RedisCommand } from '../../../host/redis/commands/command.js';
+import { type CommandHandler, type RedisCommand } from '../../../host/redis/session.js';
+import { slotsOf } from '../../store/slots.js';
 
 const busy = errorReply(
   'BUSY Redis is busy running a script. Nothing was done; try again, or wait with SCRIPT KILL.',

@@ -1,9 +1,9 @@
 /** A client that ignores a rejected SELECT must not use database 0 in place of its own. */
 import { describe, expect, it } from 'vitest';
+import { noKeys } from '../../../host/redis/commands/command.js';
 import { localPort } from '../../testSupport/commandPort.contract.js';
 import { type FrontEndOptions, testFrontEnd } from '../../testSupport/testClient.fixture.js';
-import { noKeys } from '../../../host/redis/commands/command.js';
-import { redisCommands } from '../../../host/redis/commands/commandTable.js';
+import { redisCommands } from './commandTable.js';
 
 const rejected = /^-ERR this connection asked for a database other than 0/;
 

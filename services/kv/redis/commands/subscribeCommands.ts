@@ -1,4 +1,5 @@
 /** SUBSCRIBE, UNSUBSCRIBE and their variants; see `../pubSub/pubSub.ts`. */
+
 import { wrongArity } from '../../../host/protocol/errors.js';
 import { latin1 } from '../../../host/protocol/latin1.js';
 import {
@@ -12,6 +13,14 @@ import {
   type Reply,
 } from '../../../host/protocol/reply.js';
 import { argument, type Request } from '../../../host/protocol/request.js';
+import {
+  allArgumentsKeys,
+  command,
+  container,
+  noKeys,
+} from '../../../host/redis/commands/command.js';
+import type { ClientState } from '../../../host/redis/session.js';
+import { type CommandHandler, type RedisCommand } from '../../../host/redis/session.js';
 import { topicTooLong } from '../../store/commands/pubSubCommands.js';
 import {
   type TopicKind,
@@ -20,15 +29,7 @@ import {
   topicOf,
 } from '../../store/groupState/subscriptions.js';
 import { nameReplyOf, Subscriber } from '../pubSub/pubSub.js';
-import type { ClientState } from '../../../host/redis/session.js';
-import {
-  allArgumentsKeys,
-  type CommandHandler,
-  command,
-  container,
-  noKeys,
-  type RedisCommand,
-} from '../../../host/redis/commands/command.js';
+import { serviceOf } from '../storeSession.js';
 
 const unsupportedError = errorReply('ERR this server does not support subscriptions');
 
@@ -47,13 +48,13 @@ function subscriptionHandler(
 ): CommandHandler {
   const word = bulkText(name);
   return (request, session) => {
-    const { client, frontEnd } = session;
-    const { pubSub } = frontEnd;
+    const { client } = session;
+    const { pubSub } = serviceOf(session);
     if (pubSub === undefined) return session.reply(unsupportedError);
     const subscriber = (client.subscriber ??= new Subscriber(pubSub, {
       pushMessage: (message) => session.pushMessage(message),
       kill: () => client.kill(),
-    }));
+    })) as Subscriber;
     const topics = request.count === 1 ? [...subscriber.active[kind]] : [];
     for (let index = 1; index < request.count; index++) {
       const topicName = argument(request, index);

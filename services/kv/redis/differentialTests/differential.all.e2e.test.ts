@@ -9,11 +9,12 @@ import { isDeepStrictEqual } from 'node:util';
 import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { needs } from '../../../../properties/testSupport/programs.js';
+import { encodeCommand } from '../../../host/protocol/commandEncoding.js';
+import { transactionCommands } from '../../../host/redis/commands/transactionCommands.js';
 import { storeCommands } from '../../store/commands/commandTable.js';
-import { encodeCommand, operation } from '../../store/kvCommand.js';
+import { operation } from '../../store/kvCommand.js';
 import { localPort } from '../../testSupport/commandPort.contract.js';
 import { testFrontEnd } from '../../testSupport/testClient.fixture.js';
-import { transactionCommands } from '../../../host/redis/commands/transactionCommands.js';
 import { differences } from './differences.fixture.js';
 import {
   parseReplies,

@@ -5,6 +5,7 @@ import type { Cancel, Clock } from '../../../../actors/time/clock.js';
 import { backoffMs, scheduleRetry } from '../../../../actors/time/retry.js';
 import { latin1 } from '../../../host/protocol/latin1.js';
 import { type Reply, replyType } from '../../../host/protocol/reply.js';
+import type { GroupLogs, PortOutcome } from '../../../host/redis/commandPort.js';
 import { encodeUpdate } from '../../store/commands/pubSubCommands.js';
 import type { TopicCount } from '../../store/groupState/subscriptions.js';
 import {
@@ -14,7 +15,6 @@ import {
   type FeedPosition,
   gapReply,
 } from '../../store/messagePoll.js';
-import type { GroupLogs, PortOutcome } from '../../../host/redis/commandPort.js';
 
 export interface GroupLinkOptions {
   readonly group: string;

@@ -32,8 +32,8 @@ import { Glob } from '../../../host/protocol/globMatch.js';
 import { latin1Bytes } from '../../../host/protocol/latin1.js';
 import { bulk, bulkText, errorReply, pushReply, type Reply } from '../../../host/protocol/reply.js';
 import { isPauseDue, withPauses } from '../../../host/protocol/workMeter.js';
-import { type TopicKind, topicKind } from '../../store/groupState/subscriptions.js';
 import type { GroupLogs } from '../../../host/redis/commandPort.js';
+import { type TopicKind, topicKind } from '../../store/groupState/subscriptions.js';
 import { GroupLink, type OnConfirmed } from './groupLink.js';
 
 export interface PubSubOptions {

@@ -1,9 +1,9 @@
 /** Large collections in snapshots and moves. */
 import { createHash } from 'node:crypto';
 import { expect, it } from 'vitest';
+import { keyHash } from '../../../host/protocol/keySlot.js';
 import { TestStore } from '../../testSupport/testStore.fixture.js';
 import { fill, numbers, typeNames } from '../../testSupport/transcript.fixture.js';
-import { keyHash } from '../../../host/protocol/keySlot.js';
 import { hasCollections } from '../migratedRecords.js';
 
 const allSlots = { first: 0, last: 16_383 };

@@ -25,7 +25,12 @@
  * - A key never holds an empty sequence.
  */
 
-import { fieldEnd, MalformedDataError, putBytes, varintEnd } from '../../../host/protocol/fields.js';
+import {
+  fieldEnd,
+  MalformedDataError,
+  putBytes,
+  varintEnd,
+} from '../../../host/protocol/fields.js';
 import { charge, chargeAllocation, chargeScan } from '../../../host/protocol/workMeter.js';
 import { type ByteSpan, spanOf } from '../byteSpan.js';
 import type { UndoLog } from '../undoLog.js';

@@ -9,9 +9,15 @@
  * quarters of one, so memory stays proportional to the content.
  */
 
-import { fieldEnd, fieldSize, putBytes, putField, varintEnd } from '../../../host/protocol/fields.js';
-import { type ByteSpan, compareBytes } from '../byteSpan.js';
+import {
+  fieldEnd,
+  fieldSize,
+  putBytes,
+  putField,
+  varintEnd,
+} from '../../../host/protocol/fields.js';
 import { temporaryBytes } from '../../../host/protocol/slab.js';
+import { type ByteSpan, compareBytes } from '../byteSpan.js';
 import { structureLimits } from '../structureLimits.js';
 
 /** The size limit for a block, in bytes. Only a block with a single entry may exceed it. */

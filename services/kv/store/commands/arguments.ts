@@ -4,9 +4,9 @@ import { FieldReader, MalformedDataError } from '../../../host/protocol/fields.j
 import { parseInteger } from '../../../host/protocol/integer.js';
 import { latin1, putLatin1 } from '../../../host/protocol/latin1.js';
 import type { Request } from '../../../host/protocol/request.js';
+import { temporaryBytes } from '../../../host/protocol/slab.js';
 import { charge, chargeScan } from '../../../host/protocol/workMeter.js';
 import type { ByteSpan } from '../record.js';
-import { temporaryBytes } from '../../../host/protocol/slab.js';
 
 /** Bytes left free before each argument, where `commandFromRequest` can write its length prefix. */
 const gapBytes = 6;

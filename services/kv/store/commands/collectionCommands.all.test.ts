@@ -2,11 +2,12 @@
 import { describe, expect, it } from 'vitest';
 import { finishSteps } from '../../../../actors/applying/slicing.js';
 import { sampleOf, triesAll } from '../../../../properties/testSupport/sampling.js';
+import { commandFromFields } from '../../../host/protocol/commandEncoding.js';
 import { latin1, latin1Bytes } from '../../../host/protocol/latin1.js';
+import { TransactionEncoder } from '../../../host/protocol/transactionEncoder.js';
 import { plainReply, TestStore } from '../../testSupport/testStore.fixture.js';
 import { fill, type TypeName, typeNames, wrongType } from '../../testSupport/transcript.fixture.js';
-import { commandFromFields, operation } from '../kvCommand.js';
-import { TransactionEncoder } from '../../../host/protocol/transactionEncoder.js';
+import { operation } from '../kvCommand.js';
 
 /** For each type: read everything, change it, and a write that changes nothing. */
 const commandsOf: Record<TypeName, readonly [string, string, string]> = {

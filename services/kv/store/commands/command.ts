@@ -8,31 +8,34 @@
 
 import type { Steps } from '../../../../actors/applying/slicing.js';
 import { capabilities } from '../../../../actors/capabilities.js';
-import type { Shards } from '../../../sharding/shardable/shardRanges.js';
-import { limitError, wrongArity } from '../../../host/protocol/errors.js';
-import { FieldReader } from '../../../host/protocol/fields.js';
-import { latin1, latin1Bytes } from '../../../host/protocol/latin1.js';
-import { integer, type Reply } from '../../../host/protocol/reply.js';
-import { argument, type Request } from '../../../host/protocol/request.js';
-import type { Keyspace } from '../keyspace.js';
 import {
   type CommandReader,
   commandFromFields,
   commandFromRequest,
   commandHeaderBytes,
   firstQueryOpcode,
-} from '../kvCommand.js';
-import type { ByteSpan } from '../record.js';
-import { Arguments } from './arguments.js';
-import type { Budget } from './budget.js';
+} from '../../../host/protocol/commandEncoding.js';
 import {
   type CommandDescription,
-  type CommandInfo,
   describeCommand,
   hasArity,
   runsInStore,
 } from '../../../host/protocol/commandInfo.js';
+import {
+  type Caller,
+  type EncodedCommand,
+  type Encoder,
+} from '../../../host/protocol/encodedCommand.js';
+import { limitError, wrongArity } from '../../../host/protocol/errors.js';
+import { FieldReader } from '../../../host/protocol/fields.js';
 import type { Keys } from '../../../host/protocol/keyPositions.js';
+import { latin1, latin1Bytes } from '../../../host/protocol/latin1.js';
+import { integer, type Reply } from '../../../host/protocol/reply.js';
+import { argument, type Request } from '../../../host/protocol/request.js';
+import type { Keyspace } from '../keyspace.js';
+import type { ByteSpan } from '../record.js';
+import { Arguments } from './arguments.js';
+import type { Budget } from './budget.js';
 import type { LongStrings } from './longStrings.js';
 import type { StoreEvent } from './storeEvent.js';
 
@@ -178,29 +181,7 @@ export interface SlotScope {
   readonly coversKeyspace: boolean;
 }
 
-/** The connection or script that sends a command. */
-export interface Caller {
-  /** The wall clock of a connection, or the log time of a script, in ms. */
-  nowMs(): number;
-  random(): number;
-  /** The slots to which commands such as KEYS are limited, or undefined if there is no limit. */
-  ownSlots(): readonly Shards[] | undefined;
-  /** The rules that restrict the caller's user, or undefined if the user may do everything. */
-  aclRules(): string | undefined;
-  isMemoryFull(): boolean;
-}
-
-/** An encoder's result: a store command (optionally with a reply conversion), or a ready reply. */
-export type Encoded =
-  | Uint8Array
-  | { readonly command: Uint8Array; readonly transformReply: (reply: Reply) => Reply }
-  | { readonly reply: Reply };
-
-/** Encodes a request whose arity has been checked. May overwrite the buffer of a long request. */
-export type Encoder = (request: Request, caller: Caller) => Encoded;
-
-export interface StoreCommand extends CommandInfo {
-  readonly encode: Encoder;
+export interface StoreCommand extends EncodedCommand {
   /** The command's own operation. This field and `run` are set only by `defineCommand`. */
   readonly operation?: Operation;
   readonly run?: CommandDefinition['run'];
@@ -274,13 +255,6 @@ export function hasArityIn(
 /** Whether an operation exists by the rules of the running entry's feature level. */
 export const existsIn = (context: CommandContext, { level }: Operation): boolean =>
   level < capabilities.level5Commands || context.hasLevel5;
-
-/** Defines a command that the Redis front end parses with `encode`, and may answer by itself. */
-export function encodedCommand(
-  definition: CommandDescription & { readonly encode: Encoder },
-): StoreCommand {
-  return { ...describeCommand(definition), encode: definition.encode };
-}
 
 /** An encoder that passes the arguments to an operation unchanged. */
 export function passThroughEncoder(opcode: number, flags = 0): Encoder {

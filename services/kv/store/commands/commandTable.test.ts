@@ -1,12 +1,13 @@
 /** What the store and the routing derive from the command table. */
 import { describe, expect, it } from 'vitest';
-import { encodeShardOrder, type ShardOrder } from '../../../sharding/shards/controlCommands.js';
-import { latin1Bytes } from '../../../host/protocol/latin1.js';
-import { TestStore } from '../../testSupport/testStore.fixture.js';
+import { commandFromFields } from '../../../host/protocol/commandEncoding.js';
 import { keySlot } from '../../../host/protocol/keySlot.js';
-import { commandFromFields, operation } from '../kvCommand.js';
-import { decodeRedirect, slotsOf } from '../slots.js';
+import { latin1Bytes } from '../../../host/protocol/latin1.js';
 import { TransactionEncoder } from '../../../host/protocol/transactionEncoder.js';
+import { encodeShardOrder, type ShardOrder } from '../../../sharding/shards/controlCommands.js';
+import { TestStore } from '../../testSupport/testStore.fixture.js';
+import { operation } from '../kvCommand.js';
+import { decodeRedirect, slotsOf } from '../slots.js';
 import { constantWork, defineCommand, oneKey, zeroReply } from './command.js';
 import { storeCommandsByName } from './commandTable.js';
 import { mayHaveLongReply, requestKindOf } from './commandTraits.js';

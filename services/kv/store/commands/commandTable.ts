@@ -16,10 +16,10 @@
  * Parts:
  * - `execution.ts` runs encoded commands, `transaction.ts` EXEC and batches, and `scriptCaller.ts`
  *   the commands that a script calls.
- * - `commandTraits.ts` and `commandSlots.ts` tell the pipeline, the routing and the log what they
+ * - `commandTraits.ts` and `../slots.ts` tell the pipeline, the routing and the log what they
  *   need to know about an encoded command.
- * - `../../../host/redis/commands/commandTable.ts` adds the commands of the connection and the server, and
- *   dispatches requests. COMMAND, the ACL and the manual's list read that table.
+ * - `../../redis/commands/commandTable.ts` adds the commands of the connection and the server.
+ *   COMMAND, the ACL and the manual's list read that table.
  *
  * Invariants:
  * - An opcode never changes its meaning, because logs contain it. Writes are below 120, and reads
@@ -28,7 +28,10 @@
  *   refuses. A server that meets an unknown opcode all the same stops, instead of diverging.
  * - A command that fails has changed nothing. Scripts are the exception, as in Redis.
  */
-import { isContainer, reservedOpcodes } from '../kvCommand.js';
+
+import { reservedOpcodes } from '../../../host/protocol/commandEncoding.js';
+import { utilityCommands } from '../../../host/protocol/utilityCommands.js';
+import { isContainer } from '../kvCommand.js';
 import { bitCommands } from './bitCommands.js';
 import { bitFieldCommands } from './bitFields.js';
 import { collectionCommands } from './collectionCommands.js';
@@ -44,7 +47,6 @@ import { pubSubCommands, pubSubOperations } from './pubSubCommands.js';
 import { scriptCommands, scriptOperations } from './scriptCommands.js';
 import { stringCommands } from './stringCommands.js';
 import { stringOperations } from './stringOperations.js';
-import { utilityCommands } from '../../../host/protocol/utilityCommands.js';
 
 export const storeCommands: readonly StoreCommand[] = [
   ...stringCommands,

@@ -2,17 +2,16 @@
 
 import { commandKindOf } from '../../../../actors/applying/stateMachine.js';
 import { capabilities } from '../../../../actors/capabilities.js';
-import { decodeShardOrder } from '../../../sharding/shards/controlCommands.js';
-import { MalformedDataError } from '../../../host/protocol/fields.js';
-import type { Keyspace } from '../keyspace.js';
 import {
   CommandReader,
   commandHeaderBytes,
   firstQueryOpcode,
-  isContainer,
-  operation,
   reservedOpcodes,
-} from '../kvCommand.js';
+} from '../../../host/protocol/commandEncoding.js';
+import { MalformedDataError } from '../../../host/protocol/fields.js';
+import { decodeShardOrder } from '../../../sharding/shards/controlCommands.js';
+import type { Keyspace } from '../keyspace.js';
+import { isContainer, operation } from '../kvCommand.js';
 import { hasCollections, hasConsumerGroups } from '../migratedRecords.js';
 import { Arguments } from './arguments.js';
 import {
@@ -298,4 +297,10 @@ function workOfContainer(keyspace: Keyspace, container: Uint8Array): number {
       work += workOf(keyspace, container.subarray(reader.start, reader.end));
   }
   return work;
+}
+
+/** Whether a command is a write of the store. Reads and control commands need no session. */
+export function isClientWrite([opcode = 0]: Uint8Array): boolean {
+  const isOfStore = isContainer(opcode) || operationsByOpcode[opcode] !== undefined;
+  return isOfStore && opcode < firstQueryOpcode;
 }

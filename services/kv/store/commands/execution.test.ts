@@ -1,12 +1,13 @@
 /** The guarantees of SCAN across servers, and the atomicity of transactions. */
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { encodeCommand } from '../../../host/protocol/commandEncoding.js';
 import { FieldReader } from '../../../host/protocol/fields.js';
-import { latin1, latin1Bytes } from '../../../host/protocol/latin1.js';
 import { keyHash } from '../../../host/protocol/keySlot.js';
-import { encodeCommand, operation } from '../kvCommand.js';
-import { type KvStateMachine, kvStateMachine } from '../kvStore.js';
+import { latin1, latin1Bytes } from '../../../host/protocol/latin1.js';
 import { TransactionEncoder } from '../../../host/protocol/transactionEncoder.js';
+import { operation } from '../kvCommand.js';
+import { type KvStateMachine, kvStateMachine } from '../kvStore.js';
 
 const command = (opcode: number, ...parts: readonly (string | number)[]) =>
   encodeCommand(opcode, 0, ...parts.map((part) => latin1Bytes(String(part))));

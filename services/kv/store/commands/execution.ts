@@ -1,6 +1,11 @@
 /** Runs encoded commands on a keyspace. */
 import { finishSteps, type Steps } from '../../../../actors/applying/slicing.js';
 import { CannotApply } from '../../../../actors/applying/stateMachine.js';
+import {
+  CommandReader,
+  firstQueryOpcode,
+  reservedOpcodes,
+} from '../../../host/protocol/commandEncoding.js';
 import { ReplyError } from '../../../host/protocol/errors.js';
 import { MalformedDataError } from '../../../host/protocol/fields.js';
 import { errorReply, markFinal, type Reply } from '../../../host/protocol/reply.js';
@@ -8,13 +13,7 @@ import { charge, chargeScan, workMeter } from '../../../host/protocol/workMeter.
 import { defaultEntryLimits, type EntryLimits } from '../entryLimits.js';
 import { changeSettings, isSettingsOpcode } from '../groupState/groupSettings.js';
 import type { Keyspace } from '../keyspace.js';
-import {
-  CommandReader,
-  firstQueryOpcode,
-  isContainer,
-  operation as opcodes,
-  reservedOpcodes,
-} from '../kvCommand.js';
+import { isContainer, operation as opcodes } from '../kvCommand.js';
 import { UndoLog } from '../undoLog.js';
 import { Budget, LimitReached, TrialTooLong } from './budget.js';
 import {

@@ -1,22 +1,19 @@
 /** The commands that work on keys of any type, such as EXPIRE, TTL and RENAME. */
 
+import { commandFromRequest, encodeCommand } from '../../../host/protocol/commandEncoding.js';
+import { type Encoder, encodedCommand } from '../../../host/protocol/encodedCommand.js';
 import { databaseOutOfRange, notAnInteger, syntaxError } from '../../../host/protocol/errors.js';
 import { latin1, latin1Bytes } from '../../../host/protocol/latin1.js';
 import { errorReply, ok, type Reply, replyType } from '../../../host/protocol/reply.js';
-import { argument, integerArgument, keyword, type Request } from '../../../host/protocol/request.js';
 import {
-  commandFromRequest,
-  copyFlag,
-  encodeCommand,
-  expireFlag,
-  expiryFlag,
-  operation,
-  renameFlag,
-} from '../kvCommand.js';
+  argument,
+  integerArgument,
+  keyword,
+  type Request,
+} from '../../../host/protocol/request.js';
+import { copyFlag, expireFlag, expiryFlag, operation, renameFlag } from '../kvCommand.js';
 import {
   allArgumentsKeys,
-  type Encoder,
-  encodedCommand,
   oneKey,
   passThroughEncoder,
   type StoreCommand,

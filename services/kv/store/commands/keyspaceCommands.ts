@@ -1,4 +1,7 @@
 /** Commands on the whole keyspace: SCAN, KEYS, RANDOMKEY, DBSIZE and FLUSHALL. */
+
+import { commandFromFields } from '../../../host/protocol/commandEncoding.js';
+import { type Encoder, encodedCommand } from '../../../host/protocol/encodedCommand.js';
 import { notAnInteger, syntaxError } from '../../../host/protocol/errors.js';
 import { latin1Bytes } from '../../../host/protocol/latin1.js';
 import {
@@ -18,9 +21,9 @@ import {
   keyword,
   type Request,
 } from '../../../host/protocol/request.js';
-import { commandFromFields, operation, scanFlag, scanTypeFlags } from '../kvCommand.js';
+import { operation, scanFlag, scanTypeFlags } from '../kvCommand.js';
 import { rangeArguments } from '../slotRanges.js';
-import { type Encoder, encodedCommand, noKeys, type StoreCommand } from './command.js';
+import { noKeys, type StoreCommand } from './command.js';
 
 /**
  * The largest valid cursor. Redis accepts 64-bit cursors. This server only returns key hashes as

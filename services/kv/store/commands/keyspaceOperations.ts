@@ -2,15 +2,15 @@
 
 import type { Steps } from '../../../../actors/applying/slicing.js';
 import { capabilities } from '../../../../actors/capabilities.js';
-import type { Shards } from '../../../sharding/shardable/shardRanges.js';
 import { ArrayBuilder } from '../../../host/protocol/arrayBuilder.js';
 import { limitError } from '../../../host/protocol/errors.js';
 import { Glob } from '../../../host/protocol/globMatch.js';
+import { slotCount } from '../../../host/protocol/keySlot.js';
 import { latin1 } from '../../../host/protocol/latin1.js';
 import { array, bulk, bulkText, integer, nil, ok } from '../../../host/protocol/reply.js';
 import { isPauseDue } from '../../../host/protocol/workMeter.js';
+import type { Shards } from '../../../sharding/shardable/shardRanges.js';
 import { KeyCreations } from '../keyCreations.js';
-import { slotCount } from '../../../host/protocol/keySlot.js';
 import type { Keyspace } from '../keyspace.js';
 import { operation, scanFlag, scannedTypeOf } from '../kvCommand.js';
 import { type ByteSpan, typeName } from '../record.js';

@@ -2,7 +2,14 @@
 
 import type { Steps } from '../../../../actors/applying/slicing.js';
 import { limitError, syntaxError } from '../../../host/protocol/errors.js';
-import { array, bulk, errorReply, integer, mapReply, type Reply } from '../../../host/protocol/reply.js';
+import {
+  array,
+  bulk,
+  errorReply,
+  integer,
+  mapReply,
+  type Reply,
+} from '../../../host/protocol/reply.js';
 import { charge, chargeAllocation } from '../../../host/protocol/workMeter.js';
 import type { Keyspace } from '../keyspace.js';
 import type { Arguments } from './arguments.js';

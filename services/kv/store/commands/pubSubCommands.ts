@@ -2,10 +2,16 @@
 
 import type { Steps } from '../../../../actors/applying/slicing.js';
 import { capabilities } from '../../../../actors/capabilities.js';
+import { type CommandReader, commandFromFields } from '../../../host/protocol/commandEncoding.js';
 import { Glob } from '../../../host/protocol/globMatch.js';
 import { latin1, latin1Bytes } from '../../../host/protocol/latin1.js';
 import { array, bulk, errorReply, integer, type Reply } from '../../../host/protocol/reply.js';
-import { charge, chargeAllocation, chargeScan, isPauseDue } from '../../../host/protocol/workMeter.js';
+import {
+  charge,
+  chargeAllocation,
+  chargeScan,
+  isPauseDue,
+} from '../../../host/protocol/workMeter.js';
 import {
   type Registration,
   type TopicCount,
@@ -16,7 +22,6 @@ import {
   topicOf,
 } from '../groupState/subscriptions.js';
 import type { Keyspace } from '../keyspace.js';
-import { type CommandReader, commandFromFields } from '../kvCommand.js';
 import type { Arguments } from './arguments.js';
 import {
   type CommandContext,

@@ -1,16 +1,21 @@
 /** Runs the commands that a script calls, after the checks that a connection would make. */
 import type { Steps } from '../../../../actors/applying/slicing.js';
+import { CommandReader } from '../../../host/protocol/commandEncoding.js';
+import { type Caller } from '../../../host/protocol/encodedCommand.js';
 import { outOfMemoryError, ReplyError } from '../../../host/protocol/errors.js';
+import { keySlot } from '../../../host/protocol/keySlot.js';
+import {
+  type Denial,
+  type Permissions,
+  permissionsOf,
+} from '../../../host/protocol/permissions.js';
 import { errorReply, type Reply } from '../../../host/protocol/reply.js';
 import { charge, chargeCopy } from '../../../host/protocol/workMeter.js';
 import type { GroupState } from '../groupState/groupState.js';
-import { keySlot } from '../../../host/protocol/keySlot.js';
-import { CommandReader } from '../kvCommand.js';
 import type { ByteSpan } from '../record.js';
 import { UndoLog } from '../undoLog.js';
 import { Arguments } from './arguments.js';
 import {
-  type Caller,
   type CallerFields,
   type CommandContext,
   existsIn,
@@ -22,7 +27,6 @@ import {
   type StoreCommand,
 } from './command.js';
 import { operationsByOpcode, storeCommandsByName } from './commandTable.js';
-import { type Denial, type Permissions, permissionsOf } from '../../../host/protocol/permissions.js';
 
 export interface StoreScriptCallerOptions extends Omit<CallerFields, 'seed'> {
   readonly context: CommandContext;

@@ -1,9 +1,10 @@
 import { describe, expect, it } from 'vitest';
+import { commandFromFields } from '../../../host/protocol/commandEncoding.js';
 import { latin1Bytes } from '../../../host/protocol/latin1.js';
 import { sha1Hex } from '../../../host/protocol/sha1.js';
-import { plainReply, TestStore } from '../../testSupport/testStore.fixture.js';
-import { commandFromFields, operation } from '../kvCommand.js';
 import { TransactionEncoder } from '../../../host/protocol/transactionEncoder.js';
+import { plainReply, TestStore } from '../../testSupport/testStore.fixture.js';
+import { operation } from '../kvCommand.js';
 import { encodeUpdate } from './pubSubCommands.js';
 
 const shaOf = (source: string) => sha1Hex(latin1Bytes(source));

@@ -11,8 +11,6 @@
 
 import type { Steps } from '../../../../actors/applying/slicing.js';
 import { capabilities } from '../../../../actors/capabilities.js';
-import type { CompiledScript, ScriptHost, ScriptInput } from '../../lua/engine.js';
-import { loadEngine } from '../../lua/loadEngine.js';
 import {
   isLimitError,
   limitError,
@@ -21,9 +19,19 @@ import {
   ReplyError,
 } from '../../../host/protocol/errors.js';
 import { latin1, latin1Bytes } from '../../../host/protocol/latin1.js';
-import { array, bulk, errorReply, nil, ok, type Reply, replyType } from '../../../host/protocol/reply.js';
+import {
+  array,
+  bulk,
+  errorReply,
+  nil,
+  ok,
+  type Reply,
+  replyType,
+} from '../../../host/protocol/reply.js';
 import { sha1Hex } from '../../../host/protocol/sha1.js';
 import { charge, workMeter } from '../../../host/protocol/workMeter.js';
+import type { CompiledScript, ScriptHost, ScriptInput } from '../../lua/engine.js';
+import { loadEngine } from '../../lua/loadEngine.js';
 import { ScriptSources, type StoredScript, sourceBytesMax } from '../groupState/scriptSources.js';
 import type { Keyspace } from '../keyspace.js';
 import type { Arguments } from './arguments.js';

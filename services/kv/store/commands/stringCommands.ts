@@ -1,4 +1,11 @@
 /** Commands on strings, and the parsing of the options of SET and GETEX. */
+
+import { commandFromRequest, encodeCommand } from '../../../host/protocol/commandEncoding.js';
+import {
+  type Encoded,
+  type Encoder,
+  encodedCommand,
+} from '../../../host/protocol/encodedCommand.js';
 import {
   notAFloat,
   notAnInteger,
@@ -16,13 +23,10 @@ import {
   keyword,
   type Request,
 } from '../../../host/protocol/request.js';
-import { commandFromRequest, encodeCommand, operation, setFlag } from '../kvCommand.js';
+import { operation, setFlag } from '../kvCommand.js';
 import { infinityPattern } from './collections/parsing.js';
 import {
   allArgumentsKeys,
-  type Encoded,
-  type Encoder,
-  encodedCommand,
   keysAndValues,
   oneKey,
   passThroughEncoder,

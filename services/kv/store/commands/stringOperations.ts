@@ -3,6 +3,7 @@
 import type { Steps } from '../../../../actors/applying/slicing.js';
 import { capabilities } from '../../../../actors/capabilities.js';
 import { ArrayBuilder } from '../../../host/protocol/arrayBuilder.js';
+import { type CommandReader } from '../../../host/protocol/commandEncoding.js';
 import {
   notAFloat,
   notAnInteger,
@@ -24,7 +25,7 @@ import {
   noteSavedCopy,
 } from '../../../host/protocol/workMeter.js';
 import type { Keyspace } from '../keyspace.js';
-import { type CommandReader, getFlag, operation, setFlag } from '../kvCommand.js';
+import { getFlag, operation, setFlag } from '../kvCommand.js';
 import {
   type ByteSpan,
   noExpiry,

@@ -8,13 +8,14 @@
 
 import type { Steps } from '../../../../actors/applying/slicing.js';
 import { ArrayBuilder } from '../../../host/protocol/arrayBuilder.js';
+import { CommandReader, firstQueryOpcode } from '../../../host/protocol/commandEncoding.js';
 import { isLimitError } from '../../../host/protocol/errors.js';
 import { fieldSize, MalformedDataError } from '../../../host/protocol/fields.js';
 import { latin1 } from '../../../host/protocol/latin1.js';
 import { errorReply, nilArray, type Reply } from '../../../host/protocol/reply.js';
 import { isPauseDue } from '../../../host/protocol/workMeter.js';
 import type { Keyspace } from '../keyspace.js';
-import { CommandReader, firstQueryOpcode, isContainer, operation } from '../kvCommand.js';
+import { isContainer, operation } from '../kvCommand.js';
 import type { ByteSpan } from '../record.js';
 import { LimitReached } from './budget.js';
 import { type Result, replyBytesMax, replyTooLong, zeroReply } from './command.js';

@@ -5,9 +5,13 @@
  * for an upgrade. Before it, the commands here get the error reply that those releases give.
  */
 
+import {
+  CommandReader,
+  encodeCommand,
+  reservedOpcodes,
+} from '../../../host/protocol/commandEncoding.js';
 import { latin1Bytes } from '../../../host/protocol/latin1.js';
 import { errorReply, ok, type Reply } from '../../../host/protocol/reply.js';
-import { CommandReader, encodeCommand, reservedOpcodes } from '../kvCommand.js';
 
 export interface GroupSettings {
   /** The operator's limit on the steps of a script; 0 for the default. */

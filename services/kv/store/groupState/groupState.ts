@@ -4,10 +4,11 @@
  *
  * In a snapshot it is a list of frames, each encoded like a command: a tag, a zero, and fields.
  */
+
+import { CommandReader, commandFromFields } from '../../../host/protocol/commandEncoding.js';
 import { MalformedDataError } from '../../../host/protocol/fields.js';
 import { latin1, latin1Bytes } from '../../../host/protocol/latin1.js';
 import { sha1Hex } from '../../../host/protocol/sha1.js';
-import { CommandReader, commandFromFields } from '../kvCommand.js';
 import type { GroupSettings } from './groupSettings.js';
 import { ScriptSources, type StoredScript } from './scriptSources.js';
 import {

@@ -6,8 +6,8 @@
  * that generates scripts does not displace those of other clients.
  */
 
-import type { CompiledScript } from '../../lua/engine.js';
 import { charge } from '../../../host/protocol/workMeter.js';
+import type { CompiledScript } from '../../lua/engine.js';
 
 export interface StoredScript {
   readonly sha: string;

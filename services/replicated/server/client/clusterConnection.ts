@@ -11,8 +11,6 @@ import type { ReadOptions } from '../../../../actors/server.js';
 import type { Cancel, Clock } from '../../../../actors/time/clock.js';
 import { scheduleRetry } from '../../../../actors/time/retry.js';
 import type { GroupConnection } from '../../../host/connections/remoteGroup.js';
-import type { ActorConnection } from '../../changes/followChanges.js';
-import { shardsOfRequest } from '../../sharding/shardsOfRequest.js';
 import { memberNames } from '../../../sharding/shards/identity/groupIdentity.js';
 import { shardsAt } from '../../../sharding/shards/moveShards.js';
 import { jsonShardCodec } from '../../../sharding/shards/shardCodec.js';
@@ -25,6 +23,8 @@ import {
 } from '../../../sharding/shards/shardConfiguration.js';
 import { ShardedClient } from '../../../sharding/shards/shardedClient.js';
 import type { ShardStatus } from '../../../sharding/shards/shardStatus.js';
+import type { ActorConnection } from '../../changes/followChanges.js';
+import { shardsOfRequest } from '../../sharding/shardsOfRequest.js';
 
 export interface ClusterConnectionOptions {
   /** The name of the group that has the addresses `seeds`. */

@@ -17,11 +17,7 @@ import {
 } from 'xstate';
 import { createCluster } from '../../../../actors/cluster.js';
 import { eventually } from '../../../../properties/testSupport/eventually.js';
-import {
-  type ActivityCall,
-  type ActivityOptions,
-  activity,
-} from '../../activities/activity.js';
+import { type ActivityCall, type ActivityOptions, activity } from '../../activities/activity.js';
 import { actorAdmin } from '../../admin/createActorAdmin.js';
 import type { ActorConnection } from '../../changes/followChanges.js';
 import { sendToInstance } from '../../messages/sendToInstance.js';

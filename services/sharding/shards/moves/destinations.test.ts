@@ -1,11 +1,12 @@
 /** Rebalances a store between two groups on a virtual clock, under the limits on moves. */
 import { describe, expect, it } from 'vitest';
 import { ManualClock } from '../../../../properties/testSupport/manualClock.js';
+import { encodeCommand } from '../../../host/protocol/commandEncoding.js';
 import { latin1, latin1Bytes } from '../../../host/protocol/latin1.js';
+import { slotCodec } from '../../../host/protocol/slotCodec.js';
 import { storeCommandsByName } from '../../../kv/store/commands/commandTable.js';
-import { encodeCommand, operation, setFlag } from '../../../kv/store/kvCommand.js';
+import { operation, setFlag } from '../../../kv/store/kvCommand.js';
 import { shardableKvStateMachine } from '../../../kv/store/kvStore.js';
-import { slotCodec } from '../../../kv/store/slots.js';
 import type { Shards } from '../../shardable/shardRanges.js';
 import type { ShardOrder } from '../controlCommands.js';
 import { type ShardedStateMachine, sharded } from '../sharded.js';

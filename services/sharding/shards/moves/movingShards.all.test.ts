@@ -1,9 +1,10 @@
 /** Moves slots back and forth between two in-process groups while clients increment keys. */
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { type Cluster, createCluster } from '../../../../actors/cluster.js';
-import { encodeCommand, operation } from '../../../kv/store/kvCommand.js';
+import { encodeCommand } from '../../../host/protocol/commandEncoding.js';
+import { slotCodec } from '../../../host/protocol/slotCodec.js';
+import { operation } from '../../../kv/store/kvCommand.js';
 import { bytesCodec, shardableKvStateMachine } from '../../../kv/store/kvStore.js';
-import { slotCodec } from '../../../kv/store/slots.js';
 import { moveShards } from '../moveShards.js';
 import { sharded } from '../sharded.js';
 

@@ -1,5 +1,6 @@
 /** Helpers to define commands on collections, open their keys, and split long work into slices. */
 
+import type { CommandGroup } from '../../../../host/protocol/commandInfo.js';
 import { ReplyError, stringTooLong, wrongType } from '../../../../host/protocol/errors.js';
 import { isPauseDue } from '../../../../host/protocol/workMeter.js';
 import type { ByteSpan } from '../../byteSpan.js';
@@ -17,7 +18,6 @@ import {
   stringBytesMax,
   type Work,
 } from '../command.js';
-import type { CommandGroup } from '../../../../host/protocol/commandInfo.js';
 import type { RankRange } from './parsing.js';
 
 export type CollectionDefinition = Omit<CommandDefinition, 'group'>;

@@ -4,8 +4,15 @@
  * (`../../../redis/blocking/waiters.ts`).
  */
 import type { Steps } from '../../../../../actors/applying/slicing.js';
+import { hasArity } from '../../../../host/protocol/commandInfo.js';
 import { FieldReader } from '../../../../host/protocol/fields.js';
-import { array, errorReply, integer, type Reply, replyType } from '../../../../host/protocol/reply.js';
+import {
+  array,
+  errorReply,
+  integer,
+  type Reply,
+  replyType,
+} from '../../../../host/protocol/reply.js';
 import { noExpiry } from '../../record.js';
 import type { Arguments } from '../arguments.js';
 import {
@@ -19,7 +26,6 @@ import {
   type StoreCommand,
   twoKeys,
 } from '../command.js';
-import { hasArity } from '../../../../host/protocol/commandInfo.js';
 import {
   type CollectionDefinition,
   defineCommands,

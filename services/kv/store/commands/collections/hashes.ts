@@ -9,7 +9,14 @@ import {
 } from '../../../../host/protocol/errors.js';
 import { addIntegers, parseInteger } from '../../../../host/protocol/integer.js';
 import { latin1, latin1Bytes } from '../../../../host/protocol/latin1.js';
-import { bulk, errorReply, integer, ok, type Reply, replyType } from '../../../../host/protocol/reply.js';
+import {
+  bulk,
+  errorReply,
+  integer,
+  ok,
+  type Reply,
+  replyType,
+} from '../../../../host/protocol/reply.js';
 import { type ByteSpan, spanOf } from '../../byteSpan.js';
 import { MemberTable, memberOfEntry, valueOfEntry } from '../../collections/memberTable.js';
 import { valueType } from '../../record.js';

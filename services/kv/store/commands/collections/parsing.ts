@@ -1,5 +1,10 @@
 /** Parses the arguments of commands on collections, and throws the same errors as Redis. */
-import { notAFloat, notAnInteger, ReplyError, syntaxError } from '../../../../host/protocol/errors.js';
+import {
+  notAFloat,
+  notAnInteger,
+  ReplyError,
+  syntaxError,
+} from '../../../../host/protocol/errors.js';
 import { integerMax, integerMin } from '../../../../host/protocol/integer.js';
 import { errorReply, type Reply } from '../../../../host/protocol/reply.js';
 import type { Arguments } from '../arguments.js';

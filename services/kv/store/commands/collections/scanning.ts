@@ -8,7 +8,13 @@ import type { Steps } from '../../../../../actors/applying/slicing.js';
 import { syntaxError } from '../../../../host/protocol/errors.js';
 import { Glob, mayBeSlowGlob } from '../../../../host/protocol/globMatch.js';
 import { latin1 } from '../../../../host/protocol/latin1.js';
-import { array, bulkText, emptyArray, errorReply, type Reply } from '../../../../host/protocol/reply.js';
+import {
+  array,
+  bulkText,
+  emptyArray,
+  errorReply,
+  type Reply,
+} from '../../../../host/protocol/reply.js';
 import { chargeScan, isPauseDue } from '../../../../host/protocol/workMeter.js';
 import type { ByteSpan } from '../../byteSpan.js';
 import { newEntry, readUint32 } from '../../collections/entryBuilder.js';

@@ -4,7 +4,13 @@ import type { Steps } from '../../../../../actors/applying/slicing.js';
 import { syntaxError } from '../../../../host/protocol/errors.js';
 import { FieldReader } from '../../../../host/protocol/fields.js';
 import { parseInteger } from '../../../../host/protocol/integer.js';
-import { errorReply, integer, nil, type Reply, replyType } from '../../../../host/protocol/reply.js';
+import {
+  errorReply,
+  integer,
+  nil,
+  type Reply,
+  replyType,
+} from '../../../../host/protocol/reply.js';
 import { charge } from '../../../../host/protocol/workMeter.js';
 import { areSpansEqual, type ByteSpan } from '../../byteSpan.js';
 import { MemberTable, memberOfEntry } from '../../collections/memberTable.js';

@@ -1,6 +1,11 @@
 /** The commands on the entries of streams. */
 import type { Steps } from '../../../../../actors/applying/slicing.js';
-import { noSuchKey, notAnInteger, syntaxError, wrongArity } from '../../../../host/protocol/errors.js';
+import {
+  noSuchKey,
+  notAnInteger,
+  syntaxError,
+  wrongArity,
+} from '../../../../host/protocol/errors.js';
 import {
   errorReply,
   integer,

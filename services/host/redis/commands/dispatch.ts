@@ -1,9 +1,9 @@
 /**
- * The front end's command table, which extends the store's, and the dispatcher. The dispatcher
- * looks up a request's command, checks its arity, the ACL, the memory limit and whether a script
- * keeps its group busy, and then runs and counts it.
+ * Dispatches a request: looks up its command, checks the arity, the ACL, the memory limit and
+ * whether a script keeps its group busy, and then runs and counts the command.
  */
 
+import { hasArity, runsInStore } from '../../protocol/commandInfo.js';
 import {
   authenticationRequired,
   databaseNotSelected,
@@ -13,46 +13,18 @@ import {
 } from '../../protocol/errors.js';
 import { array, errorReply, type Reply, replyType, statusReply } from '../../protocol/reply.js';
 import { argumentText, keyword, type Request } from '../../protocol/request.js';
-import { hasArity, runsInStore } from '../../protocol/commandInfo.js';
-import { storeCommands } from '../../../kv/store/commands/commandTable.js';
+import { dataCommandNames } from '../access/dataCommandNames.js';
 import type { ClientState, RedisSession } from '../session.js';
-import { aclCommands, denialText } from './aclCommands.js';
-import { blockingCommands } from '../../../kv/redis/commands/blockingCommands.js';
-import { clientCommands, recordSelect } from './clientCommands.js';
-import { clusterCommands } from './clusterCommands.js';
-import {
-  inGroup,
-  mergeCommands,
-  type RedisCommand,
-  subcommandOf,
-  submit,
-  withHandler,
-} from './command.js';
-import { introspectionCommands } from './introspectionCommands.js';
-import { busyErrorFor, scriptCommands } from '../../../kv/redis/commands/scriptCommands.js';
-import { serverCommands } from './serverCommands.js';
-import { subscribeCommands, subscriberModeReply } from '../../../kv/redis/commands/subscribeCommands.js';
-import { endTransaction, transactionCommands, tryQueue } from './transactionCommands.js';
-
-/** All top-level commands. A front-end command overrides a store command of the same name. */
-export const redisCommands: readonly RedisCommand[] = mergeCommands([
-  ...storeCommands.map((record) => withHandler(record, submit.bind(undefined, record))),
-  ...blockingCommands,
-  ...inGroup('scripting', scriptCommands),
-  ...inGroup('pubsub', subscribeCommands),
-  ...inGroup('transactions', transactionCommands),
-  ...inGroup('connection', clientCommands),
-  ...inGroup('cluster', clusterCommands),
-  ...inGroup('server', [
-    ...serverCommands,
-    ...introspectionCommands(() => redisCommands),
-    ...aclCommands(() => redisCommands),
-  ]),
-]);
+import { type RedisCommand } from '../session.js';
+import { denialText } from './aclCommands.js';
+import { recordSelect } from './clientCommands.js';
+import { subcommandOf } from './command.js';
+import { endTransaction, tryQueue } from './transactionCommands.js';
 
 /** Runs the request's command, or replies with an error. */
 export function runCommand(request: Request, session: RedisSession): void {
-  const parent = findCommand(request);
+  const { service } = session.frontEnd;
+  const parent = service.findCommand(request);
   if (parent === undefined) return rejectUnknown(request, session);
   const command = subcommandOf(parent, request);
   if (command === undefined) return reject(unknownSubcommand(parent, request), session);
@@ -73,7 +45,8 @@ export function runCommand(request: Request, session: RedisSession): void {
       session,
     );
   }
-  const subscriberReply = client.subscriber && subscriberModeReply(command, request, client);
+  const subscriberReply =
+    client.subscriber && service.subscriberModeReply?.(command, request, client);
   if (subscriberReply !== undefined) {
     if (subscriberReply[0] === replyType.error)
       return rejectCounted(command, subscriberReply, session);
@@ -85,7 +58,7 @@ export function runCommand(request: Request, session: RedisSession): void {
   if (mayGrow(command, client) && session.frontEnd.port.memory?.isFull === true) {
     return rejectCommand(command, outOfMemoryError, session);
   }
-  const busyError = busyErrorFor(command, request, session);
+  const busyError = service.busyErrorFor?.(command, request, session);
   if (busyError !== undefined) return rejectCommand(command, busyError, session);
   if (client.transaction !== undefined && command.flags.includes('no_multi')) {
     return rejectCounted(command, notAllowedInTransaction, session);
@@ -165,6 +138,9 @@ function rejectUnknown(request: Request, session: RedisSession): void {
     session.end();
     return;
   }
+  const { dataRejection } = session.frontEnd.service;
+  if (dataRejection !== undefined && dataCommandNames.has(lowerCaseName))
+    return reject(dataRejection, session);
   let quotedArguments = '';
   for (let index = 1; index < request.count && quotedArguments.length < quotedLengthMax; index++) {
     const argument = argumentText(request, index).slice(
@@ -177,47 +153,3 @@ function rejectUnknown(request: Request, session: RedisSession): void {
   const prefix = `ERR unknown command '${shownName}', with args beginning with: `;
   reject(errorReply(prefix + quotedArguments), session);
 }
-
-/** Looks up the request's command, ignoring case, without allocating a string. */
-export function findCommand(request: Request): RedisCommand | undefined {
-  const start = request.starts[0]!;
-  const end = request.ends[0]!;
-  const { bytes } = request;
-  let hash = end - start;
-  if (hash > nameLengthMax) return undefined;
-  for (let offset = start; offset < end; offset++) hash = nextHash(hash, bytes[offset]! | 0x20);
-  const match = commandsByHash.get(hash);
-  if (match === undefined) return undefined;
-  const { name } = match;
-  if (name.length !== end - start) return undefined;
-  for (let offset = start; offset < end; offset++) {
-    if (lowerCase(bytes[offset]!) !== name.charCodeAt(offset - start)) return undefined;
-  }
-  return match;
-}
-
-/**
- * Adds a byte to the hash of a command name. The mask keeps the hash a small integer, which V8 does
- * not box.
- */
-const nextHash = (hash: number, byte: number) => (hash * 31 + byte) & 0xfffffff;
-
-const lowerCase = (byte: number) => (byte >= 0x41 && byte <= 0x5a ? byte | 0x20 : byte);
-
-const nameLengthMax = redisCommands.reduce((max, { name }) => Math.max(max, name.length), 0);
-
-const commandsByHash: ReadonlyMap<number, RedisCommand> = (() => {
-  const table = new Map<number, RedisCommand>();
-  for (const entry of redisCommands) {
-    let hash = entry.name.length;
-    for (const character of entry.name) hash = nextHash(hash, character.charCodeAt(0) | 0x20);
-    const collidingCommand = table.get(hash);
-    if (collidingCommand !== undefined) {
-      throw new Error(
-        `'${entry.name}' and '${collidingCommand.name}' have the same hash: change nextHash.`,
-      );
-    }
-    table.set(hash, entry);
-  }
-  return table;
-})();

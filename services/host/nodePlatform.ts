@@ -1,0 +1,55 @@
+/** Node's sockets, disks and clocks for a process. */
+import { systemRandom } from '../../actors/random.js';
+import { ServerActor } from '../../actors/serverActor.js';
+import { nodeDisk } from '../../actors/store/nodeDisk.js';
+import { walStore } from '../../actors/store/wal/walStore.js';
+import { tcpClientPort } from '../../actors/transport/tcp/nodeTcpClient.js';
+import { tcpTransport } from '../../actors/transport/tcp/nodeTcpTransport.js';
+import { dataBytesMax } from './nodeMemoryLimit.js';
+import { capClients, openFilesMax } from './nodeOpenFiles.js';
+import type { HostPlatform } from './platform.js';
+import { nodeRedisPlatform } from './redis/nodeRedisServer.js';
+import type { KvServerOptions } from './serverOptions.js';
+
+export function nodePlatform(options: KvServerOptions): HostPlatform {
+  const { tls, clientToken, password, plainTextBeyondLoopback = false } = options;
+  const redisPlatform = nodeRedisPlatform();
+  const { clock } = redisPlatform;
+  // If a Redis password is set, remote clients of the Raft port must present that password too.
+  // Otherwise the Raft port would expose the data without a password.
+  const security = { tls, clientToken, remoteClientToken: password, plainTextBeyondLoopback };
+  const token = clientToken ?? (tls === undefined ? password : undefined);
+  const credentials = { ...(tls && { tls }), ...(token !== undefined && { token }) };
+  return {
+    ...redisPlatform,
+    createServer(serverOptions, { listen, folder }, warn) {
+      const transport = tcpTransport({ listen, ...security });
+      const store = walStore({ disk: nodeDisk(folder, warn) });
+      const random = systemRandom();
+      const { protocolTrace } = options;
+      const actor = new ServerActor({
+        ...serverOptions,
+        transport,
+        store,
+        clock,
+        random,
+        protocolTrace,
+      });
+      return { actor, transport };
+    },
+    connect(target, onRejected) {
+      const port = tcpClientPort({ ...target, ...credentials, plainTextBeyondLoopback });
+      port.notices$.subscribe((notice) => {
+        if (notice.type === 'refused') onRejected(notice.peer, notice.reason);
+      });
+      return port;
+    },
+    createPromise: (executor) => new Promise(executor),
+    dataBytesMax: () => dataBytesMax(),
+    capClients(wanted) {
+      const filesMax = openFilesMax();
+      const clientsMax = capClients(filesMax, wanted);
+      return { clientsMax, ...(filesMax !== undefined && { filesMax }) };
+    },
+  };
+}

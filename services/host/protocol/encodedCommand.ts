@@ -1,0 +1,36 @@
+import type { Shards } from '../../sharding/shardable/shardRanges.js';
+import { type CommandDescription, type CommandInfo, describeCommand } from './commandInfo.js';
+import { type Reply } from './reply.js';
+import { type Request } from './request.js';
+
+/** The connection or script that sends a command. */
+export interface Caller {
+  /** The wall clock of a connection, or the log time of a script, in ms. */
+  nowMs(): number;
+  random(): number;
+  /** The slots to which commands such as KEYS are limited, or undefined if there is no limit. */
+  ownSlots(): readonly Shards[] | undefined;
+  /** The rules that restrict the caller's user, or undefined if the user may do everything. */
+  aclRules(): string | undefined;
+  isMemoryFull(): boolean;
+}
+
+/** An encoder's result: a store command (optionally with a reply conversion), or a ready reply. */
+export type Encoded =
+  | Uint8Array
+  | { readonly command: Uint8Array; readonly transformReply: (reply: Reply) => Reply }
+  | { readonly reply: Reply };
+
+/** Encodes a request whose arity has been checked. May overwrite the buffer of a long request. */
+export type Encoder = (request: Request, caller: Caller) => Encoded;
+
+export interface EncodedCommand extends CommandInfo {
+  readonly encode: Encoder;
+}
+
+/** Defines a command that the Redis front end parses with `encode`, and may answer by itself. */
+export function encodedCommand(
+  definition: CommandDescription & { readonly encode: Encoder },
+): EncodedCommand {
+  return { ...describeCommand(definition), encode: definition.encode };
+}

@@ -1,0 +1,28 @@
+import {
+  inGroup,
+  mergeCommands,
+  submit,
+  withHandler,
+} from '../../../host/redis/commands/command.js';
+import { type CommandLookup, commandLookup } from '../../../host/redis/commands/commandLookup.js';
+import { hostCommands } from '../../../host/redis/commands/hostCommands.js';
+import { type RedisCommand } from '../../../host/redis/session.js';
+import { storeCommands } from '../../store/commands/commandTable.js';
+import { blockingCommands } from './blockingCommands.js';
+import { scriptCommands } from './scriptCommands.js';
+import { scriptLimitCommand } from './scriptLimitCommand.js';
+import { slotKeyCommands } from './slotKeyCommands.js';
+import { subscribeCommands } from './subscribeCommands.js';
+
+/** All top-level commands. A front-end command overrides a store command of the same name. */
+export const redisCommands: readonly RedisCommand[] = mergeCommands([
+  ...storeCommands.map((record) => withHandler(record, submit.bind(undefined, record))),
+  ...blockingCommands,
+  ...inGroup('scripting', scriptCommands),
+  ...inGroup('pubsub', subscribeCommands),
+  ...hostCommands(() => redisCommands),
+  ...inGroup('cluster', slotKeyCommands),
+  scriptLimitCommand,
+]);
+
+export const findCommand: CommandLookup = commandLookup(redisCommands);
