@@ -6,20 +6,18 @@
 
 import type { commandKindOf } from '../../actors/applying/stateMachine.js';
 import type { ServerActor } from '../../actors/serverActor.js';
-import { type Cancel, type Clock } from '../../actors/time/clock.js';
+import type { Cancel, Clock } from '../../actors/time/clock.js';
 import type { ProposedEntry, ServerId } from '../../machines/entry.js';
 import type { BackupHeader } from '../operations/backup/backupFormat.js';
 import type { AdminCodec, GroupClient } from '../sharding/admin/storeAccess.js';
 import type { ShardNeighbours } from '../sharding/shards/planning/planExchange.js';
 import type { ShardedStateMachine } from '../sharding/shards/sharded.js';
-import { type GroupAccess, type HostedGroup } from './connections/hostedGroup.js';
-import type { GroupHooks, GroupStateMachine } from './group/groupStateMachine.js';
-import { type EntryEnvelope } from './group/groupStateMachine.js';
+import type { GroupAccess, HostedGroup } from './connections/hostedGroup.js';
+import type { EntryEnvelope, GroupHooks, GroupStateMachine } from './group/groupStateMachine.js';
 import type { MemoryLimit } from './group/memoryLimit.js';
 import type { HostPlatform } from './platform.js';
-import type { RunningScript } from './redis/commandPort.js';
-import { type CommandPort, type GroupLogs } from './redis/commandPort.js';
-import { type RedisServerOptions } from './redis/redisServer.js';
+import type { CommandPort, GroupLogs, RunningScript } from './redis/commandPort.js';
+import type { RedisServerOptions } from './redis/redisServer.js';
 import type { SlowLog } from './redis/slowLog.js';
 
 export interface GroupService {

@@ -6,7 +6,7 @@ import { checkShards, type ShardsCheckOptions } from '../sharding/admin/shardsCh
 import { isGroupLost } from '../sharding/shards/shardConfiguration.js';
 import type { GroupServer } from './group/groupServer.js';
 import type { KvReport } from './group/serverReport.js';
-import { type ProcessGroups, type ServiceFrontEnd } from './groupService.js';
+import type { ProcessGroups, ServiceFrontEnd } from './groupService.js';
 import { GroupsMemory, type RemoteMemory } from './groupsMemoryLimit.js';
 import type { ProcessBackups } from './processBackups.js';
 import type { CommandPort, ProcessAdmin, RunningScript } from './redis/commandPort.js';

@@ -1,6 +1,6 @@
 /** Writes the manual's list of Redis commands from the command table. */
 import { withSubcommands } from '../../services/host/redis/commands/command.js';
-import { type RedisCommand } from '../../services/host/redis/session.js';
+import type { RedisCommand } from '../../services/host/redis/session.js';
 import { redisCommands } from '../../services/kv/redis/commands/commandTable.js';
 
 const introduction = `\`npm run reference\` generates this page from the command table.

@@ -72,10 +72,5 @@ it('npm test runs no slow file, and a test of each subsystem', () => {
   const subsystems = new Set(testFiles.filter((file) => product.test(file)).map(subsystemOf));
   for (const file of quickFiles) subsystems.delete(subsystemOf(file));
   // Each test of these folders needs a browser, a cluster of processes or many restarts.
-  expect([...subsystems]).toEqual([
-    'cli/worker',
-    'diagram/page',
-    'services/kv/faultTests',
-    'services/replicated/server/dev',
-  ]);
+  expect([...subsystems]).toEqual(['cli/worker', 'diagram/page', 'services/kv/faultTests']);
 });

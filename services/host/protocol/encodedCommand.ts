@@ -1,7 +1,8 @@
+/** A command that the Redis front end encodes for the log, or answers by itself. */
 import type { Shards } from '../../sharding/shardable/shardRanges.js';
 import { type CommandDescription, type CommandInfo, describeCommand } from './commandInfo.js';
-import { type Reply } from './reply.js';
-import { type Request } from './request.js';
+import type { Reply } from './reply.js';
+import type { Request } from './request.js';
 
 /** The connection or script that sends a command. */
 export interface Caller {

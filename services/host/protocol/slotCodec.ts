@@ -10,7 +10,7 @@ import type { ShardStatus } from '../../sharding/shards/shardStatus.js';
 import { bytesReadingsCodec } from '../../sharding/transactions/readValidationCodec.js';
 import { bytesTransactionCodec } from '../../sharding/transactions/transactionCodec.js';
 import { reservedOpcodes } from './commandEncoding.js';
-import { type Reply } from './reply.js';
+import type { Reply } from './reply.js';
 
 /** First byte of the result of a transaction control command. No reply type uses it. */
 const transactionResultType = 0;

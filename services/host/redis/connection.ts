@@ -1,3 +1,15 @@
+/**
+ * Handles one client connection. It consumes and produces bytes, and does not use the socket
+ * itself.
+ *
+ * Store commands go through the pipeline, which preserves the order of effects and replies.
+ * Commands that only concern the connection run as soon as they are parsed, and their replies wait
+ * in the same queue. A write with an unknown outcome gets no reply: the earlier replies are sent,
+ * and the connection is closed.
+ *
+ * An unexpected exception in any method or callback closes this connection at once, and is logged.
+ * It never reaches the caller, which serves other connections too.
+ */
 import { errorReply, type Reply } from '../protocol/reply.js';
 import type { MemoryHolder } from './clientMemory.js';
 import type { OnOutcome } from './commandPort.js';
@@ -5,8 +17,14 @@ import { runCommand } from './commands/dispatch.js';
 import { Pipeline } from './pipeline.js';
 import { RequestParser } from './resp.js';
 import type { ReplyWriter } from './respReply.js';
-import type { ClientState, CommandHooks, FrontEnd, RedisSession } from './session.js';
-import { type BlockedCommand, type BlockingCall } from './session.js';
+import type {
+  BlockedCommand,
+  BlockingCall,
+  ClientState,
+  CommandHooks,
+  FrontEnd,
+  RedisSession,
+} from './session.js';
 import { locateClient } from './slotMap.js';
 import { describeUnexpected } from './unexpectedError.js';
 

@@ -21,7 +21,7 @@ import { redisServer } from '../../kv/testSupport/redisServer.fixture.js';
 import { runTool } from '../../kv/testSupport/redisTools.fixture.js';
 import { loadRedisUsers } from './checkRedisAuth.js';
 import { aclFile } from './nodeAclFile.js';
-import { type RedisServerOptions } from './redisServer.js';
+import type { RedisServerOptions } from './redisServer.js';
 
 const authority = createAuthority('redis');
 const ca = authority.cert;

@@ -19,8 +19,7 @@ import type { CommandCounts } from './commandStats.js';
 import { type OrderedRead, ReadOrder } from './readOrder.js';
 import { ReplyWindow } from './replyWindow.js';
 import { isLongAggregate, type ReplyWriter, type RespVersion } from './respReply.js';
-import type { CommandHooks } from './session.js';
-import { type CommandTraits } from './session.js';
+import type { CommandHooks, CommandTraits } from './session.js';
 
 /**
  * Maximum number of consecutive reads that are sent through the log to keep them in order behind a

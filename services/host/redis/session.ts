@@ -1,13 +1,12 @@
 /** The state that command handlers see: their connection, and the front end that it belongs to. */
 
-import { type CommandInfo } from '../protocol/commandInfo.js';
+import type { CommandInfo } from '../protocol/commandInfo.js';
 import type { Reply } from '../protocol/reply.js';
-import { type Request } from '../protocol/request.js';
+import type { Request } from '../protocol/request.js';
 import type { AccessControl } from './access/accessControl.js';
 import type { AclUser } from './access/aclFile.js';
 import type { ClientMemory } from './clientMemory.js';
-import type { CommandPort } from './commandPort.js';
-import { type OnOutcome } from './commandPort.js';
+import type { CommandPort, OnOutcome } from './commandPort.js';
 import type { CommandCounts, CommandStats } from './commandStats.js';
 import type { ErrorCounts } from './errorCounts.js';
 import type { RedisLimits } from './limits.js';

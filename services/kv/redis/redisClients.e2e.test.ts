@@ -7,7 +7,7 @@ import { hangTimeoutMs } from '../../../properties/testSupport/eventually.js';
 import { needs } from '../../../properties/testSupport/programs.js';
 import { slow } from '../../../properties/testSupport/sampling.js';
 import type { CommandPort } from '../../host/redis/commandPort.js';
-import { type RedisServer, type RedisServerOptions } from '../../host/redis/redisServer.js';
+import type { RedisServer, RedisServerOptions } from '../../host/redis/redisServer.js';
 import { type LocalPort, localPort } from '../testSupport/commandPort.contract.js';
 import { redisServer } from '../testSupport/redisServer.fixture.js';
 import { runTool } from '../testSupport/redisTools.fixture.js';

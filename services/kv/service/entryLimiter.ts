@@ -10,7 +10,7 @@
 
 import type { SlicedEntry } from '../../../actors/applying/slicing.js';
 import { supports } from '../../../actors/capabilities.js';
-import { type EntryEnvelope } from '../../host/group/groupStateMachine.js';
+import type { EntryEnvelope } from '../../host/group/groupStateMachine.js';
 import { reservedOpcodes } from '../../host/protocol/commandEncoding.js';
 import { slotCodec } from '../../host/protocol/slotCodec.js';
 import { withoutStamp } from '../../sharding/admin/identityStamp.js';

@@ -1,7 +1,7 @@
 /** The store on the Redis port of a process: each command goes to the group of its keys. */
 
 import type { GroupAccess } from '../../host/connections/hostedGroup.js';
-import { type ServiceFrontEnd } from '../../host/groupService.js';
+import type { ServiceFrontEnd } from '../../host/groupService.js';
 import { kvRedisService } from '../redis/kvRedisService.js';
 import { GroupsPort } from '../routing/groupsPort.js';
 import { outcomeWithReply } from '../routing/slotRouter.js';

@@ -62,7 +62,7 @@ function setUp(featureLevel = 4) {
           ),
       },
     });
-    Object.assign(frontEnd, { pubSub });
+    Object.assign(frontEnd.service, { pubSub });
     return { connect, notices, link };
   }
   /** Returns what a client has received after 100 ms, with spaces for the line ends and lengths. */

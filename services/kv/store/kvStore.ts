@@ -16,8 +16,8 @@
  * - `expiryQueue.ts` orders the leaves by their earliest expiry.
  * - `kvSnapshot.ts` streams a frozen view, which is taken in constant time, while writes continue.
  *
- * All work is metered (`../../host/protocol/workMeter.ts`). An entry whose work may exceed a multiple of
- * its size carries limits (`entryLimits.ts`), and is rolled back beyond them
+ * All work is metered (`../../host/protocol/workMeter.ts`). An entry whose work may exceed a
+ * multiple of its size carries limits (`entryLimits.ts`), and is rolled back beyond them
  * (`commands/budget.ts`).
  *
  * Long work runs in slices (`storeSlicing.ts`): a read on a frozen view, and a log entry in advance

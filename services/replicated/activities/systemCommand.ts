@@ -121,7 +121,10 @@ export interface OperatorCommand {
   readonly key: string;
 }
 
-/** A repair from the administration interface; see `../applying/repairs.ts`. It needs feature level 5. */
+/**
+ * A repair from the administration interface; see `../applying/repairs.ts`. It needs feature level
+ * 5.
+ */
 export interface RepairCommand extends Pick<SendCommand, 'machine' | 'key' | 'id' | 'release'> {
   readonly kind: 'repair';
   readonly operation: RepairOperation;

@@ -19,7 +19,7 @@ import {
 import { argument, argumentText, keyword, skipArguments } from '../../protocol/request.js';
 import type { AccessControl } from '../access/accessControl.js';
 import { type AclUser, fromBytewise } from '../access/aclFile.js';
-import { type CommandHandler, type RedisCommand } from '../session.js';
+import type { CommandHandler, RedisCommand } from '../session.js';
 import { commandFactory, container, subcommandOf, withSubcommands } from './command.js';
 
 /** Describes why the ACL denies a command, with the same wording as Redis. */

@@ -18,8 +18,7 @@ import {
 import { argumentText, integerArgument, keyword, type Request } from '../../protocol/request.js';
 import { selectCommand } from '../../protocol/utilityCommands.js';
 import { defaultUserName, fromBytewise, toBytewise } from '../access/aclFile.js';
-import type { ClientState, RedisSession } from '../session.js';
-import { type CommandHandler, type RedisCommand } from '../session.js';
+import type { ClientState, CommandHandler, RedisCommand, RedisSession } from '../session.js';
 import { auth, badClientName, hello, isPrintableWord } from './authentication.js';
 import { commandFactory, container, submit, withHandler } from './command.js';
 import { endTransaction } from './transactionCommands.js';

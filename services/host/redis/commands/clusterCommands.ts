@@ -18,8 +18,7 @@ import {
   verbatim,
 } from '../../protocol/reply.js';
 import { argument, argumentText } from '../../protocol/request.js';
-import type { RedisSession } from '../session.js';
-import { type CommandHandler, type RedisCommand } from '../session.js';
+import type { CommandHandler, RedisCommand, RedisSession } from '../session.js';
 import { endpointOf, type SlotGroup, type SlotProcess, standaloneSlotMap } from '../slotMap.js';
 import { command, commandFactory, container, noKeys } from './command.js';
 

@@ -10,8 +10,7 @@ import {
 import type { Caller, EncodedCommand } from '../../protocol/encodedCommand.js';
 import { type Keys, noKeys } from '../../protocol/keyPositions.js';
 import { keyword, type Request } from '../../protocol/request.js';
-import type { RedisSession } from '../session.js';
-import { type CommandHandler, type RedisCommand } from '../session.js';
+import type { CommandHandler, RedisCommand, RedisSession } from '../session.js';
 
 export { allArgumentsKeys, noKeys } from '../../protocol/keyPositions.js';
 

@@ -1,7 +1,7 @@
 /** Finds the command of a request, ignoring case, without allocating a string. */
 
-import { type Request } from '../../protocol/request.js';
-import { type RedisCommand } from '../session.js';
+import type { Request } from '../../protocol/request.js';
+import type { RedisCommand } from '../session.js';
 
 export type CommandLookup = (request: Request) => RedisCommand | undefined;
 

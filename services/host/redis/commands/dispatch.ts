@@ -14,8 +14,7 @@ import {
 import { array, errorReply, type Reply, replyType, statusReply } from '../../protocol/reply.js';
 import { argumentText, keyword, type Request } from '../../protocol/request.js';
 import { dataCommandNames } from '../access/dataCommandNames.js';
-import type { ClientState, RedisSession } from '../session.js';
-import { type RedisCommand } from '../session.js';
+import type { ClientState, RedisCommand, RedisSession } from '../session.js';
 import { denialText } from './aclCommands.js';
 import { recordSelect } from './clientCommands.js';
 import { subcommandOf } from './command.js';

@@ -1,7 +1,7 @@
 /** The commands that every process serves: those of connections, users and administration. */
 
 import { utilityCommands } from '../../protocol/utilityCommands.js';
-import { type RedisCommand } from '../session.js';
+import type { RedisCommand } from '../session.js';
 import { aclCommands } from './aclCommands.js';
 import { clientCommands } from './clientCommands.js';
 import { clusterCommands } from './clusterCommands.js';

@@ -24,7 +24,7 @@ import {
   type Request,
   skipArguments,
 } from '../../protocol/request.js';
-import { type CommandHandler, type RedisCommand } from '../session.js';
+import type { CommandHandler, RedisCommand } from '../session.js';
 import { commandFactory, container, noKeys, subcommandOf, withSubcommands } from './command.js';
 import { commandArguments, documentedArguments } from './commandSyntax.js';
 

@@ -4,8 +4,7 @@ import { wrongArity } from '../../protocol/errors.js';
 import { bulk, bulkText, errorReply, integer, ok, type Reply } from '../../protocol/reply.js';
 import { argumentText, keyword, type Request } from '../../protocol/request.js';
 import type { ServerAdmin } from '../commandPort.js';
-import type { RedisSession } from '../session.js';
-import { type CommandHandler, type RedisCommand } from '../session.js';
+import type { CommandHandler, RedisCommand, RedisSession } from '../session.js';
 import { commandFactory, container } from './command.js';
 
 /**

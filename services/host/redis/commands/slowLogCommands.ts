@@ -10,8 +10,7 @@ import {
   type Reply,
 } from '../../protocol/reply.js';
 import { argumentText } from '../../protocol/request.js';
-import type { RedisSession } from '../session.js';
-import { type CommandHandler, type RedisCommand } from '../session.js';
+import type { CommandHandler, RedisCommand, RedisSession } from '../session.js';
 import type { SlowLogEntry } from '../slowLog.js';
 import { commandFactory, container } from './command.js';
 

@@ -15,8 +15,7 @@ import {
   statusReply,
 } from '../../protocol/reply.js';
 import { copyRequest, type Request } from '../../protocol/request.js';
-import type { ClientState, RedisSession } from '../session.js';
-import { type CommandHandler, type RedisCommand } from '../session.js';
+import type { ClientState, CommandHandler, RedisCommand, RedisSession } from '../session.js';
 import { QueuedTransaction, WatchedKeys } from '../transaction.js';
 import { allArgumentsKeys, command, noKeys } from './command.js';
 

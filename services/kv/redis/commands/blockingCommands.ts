@@ -3,7 +3,7 @@
 import { firstQueryOpcode } from '../../../host/protocol/commandEncoding.js';
 import { errorReply } from '../../../host/protocol/reply.js';
 import { encodeFor, withHandler } from '../../../host/redis/commands/command.js';
-import { type RedisCommand } from '../../../host/redis/session.js';
+import type { RedisCommand } from '../../../host/redis/session.js';
 import { storeCommands } from '../../store/commands/commandTable.js';
 import { blockingRequestOf } from '../blocking/blockingRequest.js';
 import { Waiter } from '../blocking/waiter.js';

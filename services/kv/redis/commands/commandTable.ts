@@ -1,3 +1,4 @@
+/** The command table of the store's Redis port: the data commands, and those of the host. */
 import {
   inGroup,
   mergeCommands,
@@ -6,7 +7,7 @@ import {
 } from '../../../host/redis/commands/command.js';
 import { type CommandLookup, commandLookup } from '../../../host/redis/commands/commandLookup.js';
 import { hostCommands } from '../../../host/redis/commands/hostCommands.js';
-import { type RedisCommand } from '../../../host/redis/session.js';
+import type { RedisCommand } from '../../../host/redis/session.js';
 import { storeCommands } from '../../store/commands/commandTable.js';
 import { blockingCommands } from './blockingCommands.js';
 import { scriptCommands } from './scriptCommands.js';

@@ -16,8 +16,12 @@ import { errorReply, ok, type Reply } from '../../../host/protocol/reply.js';
 import type { Request } from '../../../host/protocol/request.js';
 import type { RunningScript, ScriptOutcome } from '../../../host/redis/commandPort.js';
 import { command, container, noKeys } from '../../../host/redis/commands/command.js';
-import type { ClientState, RedisSession } from '../../../host/redis/session.js';
-import { type CommandHandler, type RedisCommand } from '../../../host/redis/session.js';
+import type {
+  ClientState,
+  CommandHandler,
+  RedisCommand,
+  RedisSession,
+} from '../../../host/redis/session.js';
 import { slotsOf } from '../../store/slots.js';
 
 const busy = errorReply(

@@ -1,8 +1,9 @@
+/** RAFTCHART SCRIPT-LIMIT steps. */
 import { errorReply, ok } from '../../../host/protocol/reply.js';
 import { argumentText } from '../../../host/protocol/request.js';
 import type { PortOutcome } from '../../../host/redis/commandPort.js';
 import { asyncSubcommand } from '../../../host/redis/commands/raftchartCommands.js';
-import { type CommandHandler, type RedisCommand } from '../../../host/redis/session.js';
+import type { CommandHandler, RedisCommand } from '../../../host/redis/session.js';
 import {
   encodeScriptLimit,
   invalidScriptLimit,

@@ -8,7 +8,7 @@ import { latin1Bytes } from '../../../host/protocol/latin1.js';
 import { array, errorReply, type Reply, replyType } from '../../../host/protocol/reply.js';
 import { integerArgument } from '../../../host/protocol/request.js';
 import { commandFactory } from '../../../host/redis/commands/command.js';
-import { type CommandHandler, type RedisCommand } from '../../../host/redis/session.js';
+import type { CommandHandler, RedisCommand } from '../../../host/redis/session.js';
 import { operation } from '../../store/kvCommand.js';
 import { hashRangeOf, rangeArguments } from '../../store/slotRanges.js';
 

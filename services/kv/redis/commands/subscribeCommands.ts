@@ -19,8 +19,7 @@ import {
   container,
   noKeys,
 } from '../../../host/redis/commands/command.js';
-import type { ClientState } from '../../../host/redis/session.js';
-import { type CommandHandler, type RedisCommand } from '../../../host/redis/session.js';
+import type { ClientState, CommandHandler, RedisCommand } from '../../../host/redis/session.js';
 import { topicTooLong } from '../../store/commands/pubSubCommands.js';
 import {
   type TopicKind,

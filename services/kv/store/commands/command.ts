@@ -21,11 +21,7 @@ import {
   hasArity,
   runsInStore,
 } from '../../../host/protocol/commandInfo.js';
-import {
-  type Caller,
-  type EncodedCommand,
-  type Encoder,
-} from '../../../host/protocol/encodedCommand.js';
+import type { Caller, EncodedCommand, Encoder } from '../../../host/protocol/encodedCommand.js';
 import { limitError, wrongArity } from '../../../host/protocol/errors.js';
 import { FieldReader } from '../../../host/protocol/fields.js';
 import type { Keys } from '../../../host/protocol/keyPositions.js';

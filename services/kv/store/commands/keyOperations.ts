@@ -2,7 +2,7 @@
 
 import type { Steps } from '../../../../actors/applying/slicing.js';
 import { capabilities } from '../../../../actors/capabilities.js';
-import { type CommandReader } from '../../../host/protocol/commandEncoding.js';
+import type { CommandReader } from '../../../host/protocol/commandEncoding.js';
 import { noSuchKey } from '../../../host/protocol/errors.js';
 import { array, integer, ok, type Reply, statusReply } from '../../../host/protocol/reply.js';
 import { isPauseDue } from '../../../host/protocol/workMeter.js';

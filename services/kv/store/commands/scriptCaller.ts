@@ -1,7 +1,7 @@
 /** Runs the commands that a script calls, after the checks that a connection would make. */
 import type { Steps } from '../../../../actors/applying/slicing.js';
 import { CommandReader } from '../../../host/protocol/commandEncoding.js';
-import { type Caller } from '../../../host/protocol/encodedCommand.js';
+import type { Caller } from '../../../host/protocol/encodedCommand.js';
 import { outOfMemoryError, ReplyError } from '../../../host/protocol/errors.js';
 import { keySlot } from '../../../host/protocol/keySlot.js';
 import {

@@ -3,7 +3,7 @@
 import type { Steps } from '../../../../actors/applying/slicing.js';
 import { capabilities } from '../../../../actors/capabilities.js';
 import { ArrayBuilder } from '../../../host/protocol/arrayBuilder.js';
-import { type CommandReader } from '../../../host/protocol/commandEncoding.js';
+import type { CommandReader } from '../../../host/protocol/commandEncoding.js';
 import {
   notAFloat,
   notAnInteger,
