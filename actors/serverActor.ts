@@ -4,17 +4,18 @@
  * and callbacks; `server.ts` adds types and promises.
  *
  * The path of a write:
- * 1. `propose` passes admission control, and queues the proposal in the mailbox (`mailbox.ts`). The
+ * 1. `propose` passes `admissionControl.ts`, and queues the proposal in `mailbox.ts`. The
  *    proposals of one event-loop tick become one `ClientRequest`.
  * 2. The statechart appends them, and returns `persist` and `send` effects.
  * 3. `durability/` passes the write to the store, and holds each message until the write that it
  *    depends on is durable. The message then goes to the transport's stream (`observing/rpcs.ts`).
- * 4. Once a quorum holds the entries, an `apply` effect runs them through `applying/applier.ts`.
+ * 4. Once a quorum holds the entries, `applyLoop.ts` runs them through `applying/applier.ts`.
  * 5. `pending/pendingProposals.ts` reports each outcome to its proposer.
  *
  * Other parts: `startup.ts` recovers the store and opens the transport; `serverTime.ts` provides
  * the clock and timers; `pending/leaderReads.ts` serves linearizable reads; `snapshots/` takes,
- * sends and restores snapshots; `membership/` tracks the members; `observing/` reports status.
+ * sends and restores snapshots; `membership/` tracks the members; `observing/` reports status;
+ * `lookAhead.ts` lets the leader's state machine run entries before they commit.
  *
  * Invariants:
  * - The statechart is never re-entered: an event posted during a step is queued.
@@ -30,7 +31,7 @@
 import type { Unsubscribable } from 'rxjs';
 import { pushAll } from '../machines/arrays.js';
 import { decodeConfiguration, serversOf } from '../machines/configuration.js';
-import type { DiskCondition, ServerContext, ServerEvent, Snapshot } from '../machines/context.js';
+import type { ServerContext, ServerEvent, Snapshot } from '../machines/context.js';
 import type { Effect } from '../machines/effects.js';
 import {
   type Entry,
@@ -39,20 +40,20 @@ import {
   proposal as proposalOf,
   type ServerId,
 } from '../machines/entry.js';
-import type { Leadership } from '../machines/leadership.js';
-import { toEntries } from '../machines/rules/leading.js';
 import type { ServerSnapshot } from '../machines/server.js';
 import { defaultSettings, leaseMsMax, type Settings, settingsFlaw } from '../machines/settings.js';
 import { createStepper } from '../machines/stepper.js';
+import { AdmissionControl, type ProposalRejection } from './admissionControl.js';
 import { Applier } from './applying/applier.js';
 import { ApplyProgress } from './applying/applyProgress.js';
 import type { BytesStateMachine } from './applying/bytesStateMachine.js';
 import { LeaderHooks } from './applying/leaderHooks.js';
-import { decisionEntry, isDecision, type LogAhead } from './applying/logAhead.js';
 import type { SnapshotContent } from './applying/snapshotContent.js';
+import { ApplyLoop } from './applyLoop.js';
 import { ownRelease } from './capabilities.js';
 import { connectTransport } from './connectTransport.js';
 import { DiskWrites } from './durability/diskWrites.js';
+import { LookAhead } from './lookAhead.js';
 import { Mailbox, type MailboxOptions } from './mailbox.js';
 import type { MembersChange, MembersReport, ViewUrl } from './membersFormat.js';
 import { FeatureLevels } from './membership/featureLevels.js';
@@ -75,7 +76,7 @@ import { PendingProposals } from './pending/pendingProposals.js';
 import type { ReadCallback } from './pending/readQueue.js';
 import { WritePause } from './pending/writePause.js';
 import { ProtocolTrace } from './protocolTrace.js';
-import { asError, type RaftErrorCode } from './raftError.js';
+import { asError } from './raftError.js';
 import type { ServerActorOptions } from './serverActorOptions.js';
 import { createServerTime, type ServerTime } from './serverTime.js';
 import { Snapshots } from './snapshots/snapshots.js';
@@ -97,11 +98,6 @@ export interface ServerStep {
 export interface Applied {
   readonly entry: Entry;
   readonly outcome: EntryOutcome;
-}
-
-export interface ProposalRejection {
-  readonly refusal: RaftErrorCode;
-  readonly reason: string;
 }
 
 /** The log position of an accepted proposal, or why it was rejected. */
@@ -127,6 +123,8 @@ export class ServerActor {
   readonly #reads: LeaderReads;
   readonly #leaderHooks: LeaderHooks;
   readonly #applier: Applier;
+  readonly #applyLoop: ApplyLoop;
+  readonly #lookAhead: LookAhead;
   readonly #applyWaiters = new IndexWaiters();
   readonly #members: MembershipManager;
   readonly #disk: DiskWrites;
@@ -139,17 +137,8 @@ export class ServerActor {
   readonly #events = new Subject<RaftEvent>();
   readonly #syncLatencies = new Subject<number>();
   readonly #subscriptions: Unsubscribable[] = [];
-  #progress: ApplyProgress | undefined;
-  /** The state machine's listener of `LogAhead.beforeAppend`, and the entries that it may read. */
-  #appendListener: ((nextIndex: number) => void) | undefined;
-  #entriesToAppend: readonly Entry[] = [];
-  /** Whether such a state machine has proposed an entry whose commit followers may not know of. */
-  #isCommitUnannounced = false;
   /** The index of the latest `tick` entry that this leader has proposed for a due timer. */
   #lastTickIndex = 0;
-  #isApplying = false;
-  #isBlockUnreported = false;
-  #isApplyDeferred = false;
   #isStopped = false;
 
   constructor(options: ServerActorOptions) {
@@ -182,7 +171,7 @@ export class ServerActor {
       propose: (proposal, settle) => this.#proposeAfterPause(proposal, settle),
       onTickDue: () => {
         // While a tick waits for its decision, further ones would only cost commits.
-        if (this.#appendListener !== undefined && this.#lastTickIndex > this.lastApplied) return;
+        if (this.#lookAhead.isActive && this.#lastTickIndex > this.lastApplied) return;
         this.#mailbox.post({ type: 'tickDue', atMs: clock.monotonicMs() });
       },
       runGuarded: (run) => this.#runGuarded(run),
@@ -191,7 +180,7 @@ export class ServerActor {
       time,
       reads: this.#reads.queue,
       onStep: this.#onStep,
-      beforeAppend: (proposals, wallMs) => this.#beforeAppend(proposals, wallMs),
+      beforeAppend: (proposals, wallMs) => this.#lookAhead.beforeAppend(proposals, wallMs),
       onError: (thrown) => this.#fail(asError(thrown)),
     });
     this.featureLevels = new FeatureLevels({
@@ -213,6 +202,16 @@ export class ServerActor {
       clock.defer(() => this.#emit({ type: 'instanceFailed', ...failed })),
     );
     stateMachine.whenWarned?.((warning) => clock.defer(() => this.#emit(warning)));
+    this.#lookAhead = new LookAhead({
+      server: this,
+      clock,
+      mailbox: this.#mailbox,
+      admission: this.#admission,
+      applier: () => this.#applier,
+      applyLoop: () => this.#applyLoop,
+      hasPeers: () => this.#peerIds().length > 0,
+      pollVersions: (done) => this.#pollVersions(done),
+    });
     this.#applier = new Applier({
       stateMachine,
       encodeValue: options.encodeValue ?? ((value) => value as Uint8Array),
@@ -220,7 +219,19 @@ export class ServerActor {
       sessionLimits: options.sessionLimits,
       entriesPerTurnMax: options.turnLimits?.entriesPerTurnMax,
       monotonicMs: () => clock.monotonicMs(),
-      gate: stateMachine.lookAhead?.(this.#createLogAhead()),
+      gate: stateMachine.lookAhead?.(this.#lookAhead.createLogAhead()),
+    });
+    this.#applyLoop = new ApplyLoop({
+      applier: this.#applier,
+      clock,
+      requestClock: this.requestClock,
+      heartbeatMs: this.#settings.heartbeatMs,
+      context: () => this.#context!,
+      isLeader: () => this.isLeader,
+      isRestoring: () => this.#snapshots.isRestoring,
+      post: (event) => this.#mailbox.post(event),
+      onBatch: () => this.#onBatchApplied(),
+      onError: (error) => this.#fail(error),
     });
     this.#members = new MembershipManager({
       id: options.id,
@@ -264,7 +275,7 @@ export class ServerActor {
       onEntriesReplaced: (index) => this.#proposals.onSnapshotInstalled(index),
       onRestored: () => {
         this.#members.onApplied(this.#context!.snapshot.configuration);
-        this.#runGuarded(() => this.#applyCommitted());
+        this.#applyLoop.resume();
       },
       onFailed: (error) => this.#fail(error),
     });
@@ -412,7 +423,7 @@ export class ServerActor {
 
   /** Like `#proposeAfterPause`, but first waits for the next group commit. */
   #proposeInGroup(proposal: ProposedEntry, settle: SettleCallback): boolean {
-    this.#isCommitUnannounced = this.#appendListener !== undefined;
+    this.#lookAhead.onOwnProposal();
     if (!this.groupCommit.isHolding) return this.#proposeAfterPause(proposal, settle);
     this.groupCommit.hold(() => {
       if (!this.#proposeAfterPause(proposal, settle))
@@ -618,7 +629,7 @@ export class ServerActor {
     // Term 1 is that of the bootstrap, and has no leader.
     const earlierLeaseMs = currentTerm > 1 ? (this.#options.earlierLeaseMs ?? leaseMsMax) : 0;
     const input = { id, settings, currentTerm, votedFor, base, entries, snapshot, nowMs };
-    this.#progress =
+    this.#applyLoop.progress =
       store.progressNote &&
       new ApplyProgress({
         note: store.progressNote,
@@ -715,7 +726,7 @@ export class ServerActor {
         return this.#time.timers.clear(effect.timer);
       case 'apply':
         this.#options.store.committed?.(effect.commitIndex);
-        return this.#applyCommitted();
+        return this.#applyLoop.run();
       case 'confirmReads':
         this.#reads.queue.confirm(effect.batch, effect.readIndex);
         return this.#reads.serveReady(this.#applier.lastApplied);
@@ -733,132 +744,25 @@ export class ServerActor {
     }
   }
 
-  /** Reports a blocking entry to the statechart, but not in the middle of applying entries. */
-  #onEntryBlocked(ms: number): void {
-    this.#isBlockUnreported = this.#isApplying;
-    if (this.#isApplying) return;
-    this.#mailbox.post({ type: 'entryBlocked', ms, atMs: this.#time.clock.monotonicMs() });
-  }
-
-  /**
-   * Applies a batch of committed entries. Does nothing if a batch is already scheduled or a
-   * snapshot is being restored.
-   */
-  #applyCommitted(): void {
-    if (this.#isApplyDeferred) return;
-    if (this.#snapshots.isRestoring) return this.requestClock.setPaused(false);
-    const { log, commitIndex } = this.#context!;
-    const { clock } = this.#time;
-    const { lastApplied, isInLongEntry: wasInLongEntry } = this.#applier;
-    const startMs = wasInLongEntry ? clock.monotonicMs() : 0;
-    this.#isApplying = true;
-    const hasMoreEntries = this.#applier.apply(log, commitIndex, this.#progress);
-    this.#isApplying = false;
-    // The entry blocks the other servers too, which may be slower, so their silence is expected.
-    const blockedMs = wasInLongEntry ? clock.monotonicMs() - startMs : 0;
-    if (blockedMs > this.#settings.heartbeatMs) this.#onEntryBlocked(blockedMs);
-    else if (this.#isBlockUnreported) this.#onEntryBlocked(0);
-    const beginsLongEntry =
-      this.#applier.isInLongEntry && (!wasInLongEntry || this.#applier.lastApplied > lastApplied);
-    if (beginsLongEntry && this.isLeader)
-      this.#mailbox.post({ type: 'heartbeatOverdue', atMs: clock.monotonicMs() });
-    this.#progress?.onPause(hasMoreEntries);
-    this.requestClock.setPaused(this.#applier.isInLongEntry);
-    this.#reads.serveReady(this.#applier.lastApplied);
-    this.#applyWaiters.advanceTo(this.#applier.lastApplied);
-    if (this.isLeader) this.#runLeaderTasks();
-    this.#snapshots.takeIfDue();
-    if (!hasMoreEntries) return;
-    this.#isApplyDeferred = true;
-    const resume = () => {
-      this.#isApplyDeferred = false;
-      if (!this.#isStopped) this.#runGuarded(() => this.#applyCommitted());
-    };
-    // The heartbeat that carries the commit index must leave before the entry can block.
-    if (beginsLongEntry && this.isLeader) clock.defer(() => clock.defer(resume));
-    else clock.defer(resume);
-  }
-
-  #beforeAppend(proposals: readonly ProposedEntry[], wallMs: number): void {
-    if (this.#appendListener === undefined || !this.isLeader) return;
-    // After a crash, entries must reach the log before they run, so that an operator can skip one.
-    if (this.#isApplying || this.#snapshots.isRestoring || this.#progress?.isRecording) return;
-    const { lastApplied, commitIndex, lastIndex } = this;
-    if (lastApplied < commitIndex || lastApplied === lastIndex + proposals.length) return;
-    this.#entriesToAppend = toEntries(this.#context!, proposals, wallMs);
-    this.#appendListener(lastApplied + 1);
-    this.#entriesToAppend = [];
-  }
-
   #pollVersions(done: Parameters<typeof pollVersions>[1]): void {
     const [{ transport }, { clock }] = [this.#options, this.#time];
     const own = () => [this.id, this.#versions()] as const;
     pollVersions({ transport, clock, term: this.term, peerIds: this.#peerIds(), own }, done);
   }
 
-  #createLogAhead(): LogAhead<Uint8Array> {
-    const entryAt = (index: number) =>
-      this.#context!.log.entryAt(index) ?? this.#entriesToAppend[index - this.lastIndex - 1];
-    return {
-      clock: this.#time.clock,
-      commitIndex: () => this.commitIndex,
-      term: () => this.term,
-      hasPeers: () => this.#peerIds().length > 0,
-      lowestKnownLevel: () => this.featureLevels.lowestAssuming(Number.POSITIVE_INFINITY),
-      pollVersions: (done) => this.#pollVersions(done),
-      handOver: (to) => {
-        if (!this.isLeader || this.#context!.leadership!.transfer !== undefined) return false;
-        // A gate may call this, and no event may reach the statechart while entries are applied.
-        this.#time.clock.defer(() => this.#isStopped || this.transferLeadership(to));
-        return true;
-      },
-      entryAt,
-      callsAt: (index) => ({ commands: [this.#applier.commandOf(entryAt(index)!)] }),
-      decisionAt: (index) => {
-        const entry = entryAt(index)!;
-        return isDecision(entry) ? entry.bytes : undefined;
-      },
-      role: () => {
-        if (this.isLeader) return this.committedTerm === this.term ? 'deciding' : 'leading';
-        return this.leaderId === undefined ? 'leaderless' : 'following';
-      },
-      decide: (command) => {
-        if (!this.isLeader || this.#context!.leadership!.transfer !== undefined) return;
-        if (this.#mailbox.pendingProposals.some(isDecision)) return;
-        this.groupCommit.onDecision(this.#mailbox.propose(decisionEntry(command)));
-        this.#admission.onProposed(command.length);
-        this.#mailbox.flushSoon();
-      },
-      beforeAppend: (listener) => {
-        this.#appendListener = listener;
-      },
-      onRunAhead: (index) => {
-        if (this.#progress?.isRecording) this.#progress.onEntry(entryAt(index)!);
-      },
-      resume: () => {
-        if (!this.#isStopped) this.#runGuarded(() => this.#applyCommitted());
-      },
-      excusePause: () => this.#onEntryBlocked(0),
-    };
+  #onBatchApplied(): void {
+    this.#reads.serveReady(this.lastApplied);
+    this.#applyWaiters.advanceTo(this.lastApplied);
+    if (this.isLeader) this.#runLeaderTasks();
+    this.#snapshots.takeIfDue();
   }
 
   #runLeaderTasks(): void {
     this.groupCommit.onApplied(this.lastApplied);
-    if (this.#isCommitUnannounced) this.#announceCommitIfIdle();
+    this.#lookAhead.announceCommitIfIdle();
     this.#reads.scheduleTick();
     const { currentTerm } = this.#context!;
     if (this.#applier.lastAppliedTerm === currentTerm) this.#leaderHooks.startLeading(currentTerm);
-  }
-
-  /** Sends an early heartbeat unless entries follow, since watchers may wait at a follower. */
-  #announceCommitIfIdle(): void {
-    const [{ lastIndex }, { clock }] = [this, this.#time];
-    if (this.lastApplied < lastIndex || this.groupCommit.isHolding) return;
-    this.#isCommitUnannounced = false;
-    clock.schedule(announceDelayMs, () => {
-      if (this.isLeader && this.lastIndex === lastIndex)
-        this.#mailbox.post({ type: 'heartbeatOverdue', atMs: clock.monotonicMs() });
-    });
   }
 
   readonly #onEntryApplied = (entry: Entry, outcome: EntryOutcome): void => {
@@ -913,7 +817,7 @@ export class ServerActor {
     if (this.#isStopped) return;
     this.#isStopped = true;
     this.#mailbox.close();
-    this.#progress?.stop();
+    this.#applyLoop.stop();
     for (const subscription of this.#subscriptions) subscription.unsubscribe();
     this.#time.timers.stop();
     this.#disk.stop();
@@ -942,76 +846,4 @@ function isSuperseded(effect: Effect, effects: readonly Effect[]): boolean {
   return effects.some(
     (later) => later.type === 'persist' && later.isVote && later.number > effect.number,
   );
-}
-
-/** How long a leader waits for a further entry that would carry its commit index, in ms. */
-const announceDelayMs = 2;
-
-/** A leader has stalled if it commits none of its entries for this many ms. */
-const commitStallMs = 5_000;
-
-/**
- * Admission control for proposals. A leader rejects them during a leadership transfer, while its
- * disk is full, while it cannot commit, and while too many bytes are uncommitted (backpressure).
- */
-class AdmissionControl {
-  readonly #id: ServerId;
-  readonly #uncommittedBytesMax: number;
-  /** Total payload size of the unapplied log entries. Meaningful only on a leader. */
-  #uncommittedBytes = 0;
-  /** When the leader last committed an entry, or had none to commit, in monotonic ms. */
-  #lastProgressMs = 0;
-  isCommitStalled = false;
-
-  constructor(id: ServerId, uncommittedBytesMax: number) {
-    this.#id = id;
-    this.#uncommittedBytesMax = uncommittedBytesMax;
-  }
-
-  get uncommittedBytes(): number {
-    return this.#uncommittedBytes;
-  }
-
-  /** Returns why a proposal must be rejected, if at all. `leadership` is set only on a leader. */
-  check(leadership: Leadership | undefined, disk: DiskCondition): ProposalRejection | undefined {
-    if (leadership === undefined) {
-      return { refusal: 'RAFT_NOT_LEADER', reason: `server ${this.#id} does not lead` };
-    }
-    if (leadership.transfer !== undefined) {
-      const reason = `server ${this.#id} is handing leadership over to ${leadership.transfer.to}`;
-      const cause = disk === 'full' ? ', because its disk is full' : '';
-      return { refusal: 'RAFT_NOT_LEADER', reason: reason + cause };
-    }
-    if (disk === 'full') {
-      return { refusal: 'RAFT_OVERLOADED', reason: `the disk of server ${this.#id} is full` };
-    }
-    if (this.isCommitStalled) {
-      const reason = `server ${this.#id} cannot commit: the disks of a majority are full or hang`;
-      return { refusal: 'RAFT_OVERLOADED', reason };
-    }
-    if (this.#uncommittedBytes < this.#uncommittedBytesMax) return undefined;
-    const backlogText = `${this.#uncommittedBytes} bytes wait to be committed`;
-    const reason = `${backlogText}, and no more than ${this.#uncommittedBytesMax} may`;
-    return { refusal: 'RAFT_OVERLOADED', reason };
-  }
-
-  /** Sets the count of uncommitted bytes. A new leader passes the size of its unapplied entries. */
-  reset(uncommittedBytes: number): void {
-    this.#uncommittedBytes = uncommittedBytes;
-  }
-
-  onStep(before: ServerContext, after: ServerContext, nowMs: number): void {
-    const wasWaiting = before.leadership !== undefined && before.log.lastIndex > before.commitIndex;
-    const isWaiting = after.leadership !== undefined && after.commitIndex === before.commitIndex;
-    if (!wasWaiting || !isWaiting) this.#lastProgressMs = nowMs;
-    this.isCommitStalled = nowMs - this.#lastProgressMs >= commitStallMs;
-  }
-
-  onProposed(bytes: number): void {
-    this.#uncommittedBytes += bytes;
-  }
-
-  onApplied(bytes: number): void {
-    this.#uncommittedBytes = Math.max(0, this.#uncommittedBytes - bytes);
-  }
 }

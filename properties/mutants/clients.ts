@@ -129,7 +129,7 @@ export const clientMutants: readonly Mutant[] = [
     bug: 'Entries left over at the end of a tick are applied only after the next commit.',
     breaks: ['Every Request Settles'],
     text: replaceIn(
-      'actors/serverActor.ts',
+      'actors/applyLoop.ts',
       'if (!hasMoreEntries) return;',
       'if (hasMoreEntries !== undefined) return;',
     ),
@@ -151,10 +151,8 @@ export const clientMutants: readonly Mutant[] = [
     breaks: ['Fresh Reads', 'Linearizability'],
     text: replaceIn(
       'actors/serverActor.ts',
-      `this.requestClock.setPaused(this.#applier.isInLongEntry);
-          this.#reads.serveReady(this.#applier.lastApplied);`,
-      `this.requestClock.setPaused(this.#applier.isInLongEntry);
-          this.#reads.serveReady(commitIndex);`,
+      'this.#reads.serveReady(this.lastApplied);',
+      'this.#reads.serveReady(this.commitIndex);',
     ),
   },
   {
@@ -162,8 +160,8 @@ export const clientMutants: readonly Mutant[] = [
     bug: 'Entries are applied to the old state while a snapshot is being restored.',
     breaks: ['State Machine Safety', 'Recovery'],
     text: replaceIn(
-      'actors/serverActor.ts',
-      'if (this.#snapshots.isRestoring) return this.requestClock.setPaused(false);',
+      'actors/applyLoop.ts',
+      'if (isRestoring()) return requestClock.setPaused(false);',
       '',
     ),
     unitTest: 'actors/serverActorInstalling.test.ts',

@@ -165,7 +165,7 @@ export const replicationMutants: readonly Mutant[] = [
     breaks: ['Progress'],
     unitTest: 'actors/serverActorLeadership.test.ts',
     text: replaceIn(
-      'actors/serverActor.ts',
+      'actors/admissionControl.ts',
       'this.#uncommittedBytes = Math.max(0, this.#uncommittedBytes - bytes);',
       '',
     ),

@@ -24,7 +24,11 @@ export const transferMutants: readonly Mutant[] = [
         "ClientRequest: { actions: 'ignore' }",
         "ClientRequest: { actions: 'clientRequest' }",
       ),
-      ...replaceIn('actors/serverActor.ts', '.transfer !== undefined) {', '.transfer === 0) {'),
+      ...replaceIn(
+        'actors/admissionControl.ts',
+        '.transfer !== undefined) {',
+        '.transfer === 0) {',
+      ),
     ],
   },
   {

@@ -6,7 +6,7 @@ import type { Address } from '../../../actors/transport/address.js';
 import { tlsFiles } from '../../../actors/transport/tcp/nodeTls.js';
 import type { ServerId } from '../../../machines/entry.js';
 import type { Settings } from '../../../machines/settings.js';
-import { type KvServer } from '../../../services/host/hostProcess.js';
+import type { KvServer } from '../../../services/host/hostProcess.js';
 import { hasMachinesMarker } from '../../../services/host/nodeDataFolder.js';
 import {
   isGroupRemoved,

@@ -6,7 +6,7 @@ import { Redis } from 'ioredis';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { eventually } from '../../../properties/testSupport/eventually.js';
 import { triesAll } from '../../../properties/testSupport/sampling.js';
-import { type KvServer } from '../../../services/host/hostProcess.js';
+import type { KvServer } from '../../../services/host/hostProcess.js';
 import { foundKvServer } from '../../../services/host/nodeDataFolder.js';
 import type { KvGroupOptions } from '../../../services/host/serverOptions.js';
 import { kvServer } from '../../../services/kv/service/nodeKvServer.js';

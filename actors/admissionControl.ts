@@ -1,0 +1,79 @@
+/**
+ * Admission control for proposals. A leader rejects them during a leadership transfer, while its
+ * disk is full, while it cannot commit, and while too many bytes are uncommitted (backpressure).
+ */
+
+import type { DiskCondition, ServerContext } from '../machines/context.js';
+import type { ServerId } from '../machines/entry.js';
+import type { Leadership } from '../machines/leadership.js';
+import type { RaftErrorCode } from './raftError.js';
+
+export interface ProposalRejection {
+  readonly refusal: RaftErrorCode;
+  readonly reason: string;
+}
+
+/** A leader has stalled if it commits none of its entries for this many ms. */
+const commitStallMs = 5_000;
+
+export class AdmissionControl {
+  readonly #id: ServerId;
+  readonly #uncommittedBytesMax: number;
+  /** Total payload size of the unapplied log entries. Meaningful only on a leader. */
+  #uncommittedBytes = 0;
+  /** When the leader last committed an entry, or had none to commit, in monotonic ms. */
+  #lastProgressMs = 0;
+  isCommitStalled = false;
+
+  constructor(id: ServerId, uncommittedBytesMax: number) {
+    this.#id = id;
+    this.#uncommittedBytesMax = uncommittedBytesMax;
+  }
+
+  get uncommittedBytes(): number {
+    return this.#uncommittedBytes;
+  }
+
+  /** Returns why a proposal must be rejected, if at all. `leadership` is set only on a leader. */
+  check(leadership: Leadership | undefined, disk: DiskCondition): ProposalRejection | undefined {
+    if (leadership === undefined) {
+      return { refusal: 'RAFT_NOT_LEADER', reason: `server ${this.#id} does not lead` };
+    }
+    if (leadership.transfer !== undefined) {
+      const reason = `server ${this.#id} is handing leadership over to ${leadership.transfer.to}`;
+      const cause = disk === 'full' ? ', because its disk is full' : '';
+      return { refusal: 'RAFT_NOT_LEADER', reason: reason + cause };
+    }
+    if (disk === 'full') {
+      return { refusal: 'RAFT_OVERLOADED', reason: `the disk of server ${this.#id} is full` };
+    }
+    if (this.isCommitStalled) {
+      const reason = `server ${this.#id} cannot commit: the disks of a majority are full or hang`;
+      return { refusal: 'RAFT_OVERLOADED', reason };
+    }
+    if (this.#uncommittedBytes < this.#uncommittedBytesMax) return undefined;
+    const backlogText = `${this.#uncommittedBytes} bytes wait to be committed`;
+    const reason = `${backlogText}, and no more than ${this.#uncommittedBytesMax} may`;
+    return { refusal: 'RAFT_OVERLOADED', reason };
+  }
+
+  /** Sets the count of uncommitted bytes. A new leader passes the size of its unapplied entries. */
+  reset(uncommittedBytes: number): void {
+    this.#uncommittedBytes = uncommittedBytes;
+  }
+
+  onStep(before: ServerContext, after: ServerContext, nowMs: number): void {
+    const wasWaiting = before.leadership !== undefined && before.log.lastIndex > before.commitIndex;
+    const isWaiting = after.leadership !== undefined && after.commitIndex === before.commitIndex;
+    if (!wasWaiting || !isWaiting) this.#lastProgressMs = nowMs;
+    this.isCommitStalled = nowMs - this.#lastProgressMs >= commitStallMs;
+  }
+
+  onProposed(bytes: number): void {
+    this.#uncommittedBytes += bytes;
+  }
+
+  onApplied(bytes: number): void {
+    this.#uncommittedBytes = Math.max(0, this.#uncommittedBytes - bytes);
+  }
+}

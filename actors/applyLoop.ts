@@ -1,0 +1,103 @@
+/**
+ * Runs committed entries through the applier, one batch in each event-loop tick, and tells the
+ * statechart when an entry blocks the thread.
+ */
+
+import type { ServerContext, ServerEvent } from '../machines/context.js';
+import { Applier } from './applying/applier.js';
+import { ApplyProgress } from './applying/applyProgress.js';
+import { asError } from './raftError.js';
+import type { Clock } from './time/clock.js';
+import { RequestClock } from './time/requestClock.js';
+
+export interface ApplyLoopOptions {
+  readonly applier: Applier;
+  readonly clock: Clock;
+  readonly requestClock: RequestClock;
+  readonly heartbeatMs: number;
+  readonly context: () => ServerContext;
+  readonly isLeader: () => boolean;
+  readonly isRestoring: () => boolean;
+  readonly post: (event: ServerEvent) => void;
+  /** Called after each batch. */
+  readonly onBatch: () => void;
+  readonly onError: (error: Error) => void;
+}
+
+export class ApplyLoop {
+  /** Records the running entry on disk, if the store allows that. Set at startup. */
+  progress: ApplyProgress | undefined;
+  readonly #options: ApplyLoopOptions;
+  #isApplying = false;
+  #isBlockUnreported = false;
+  #isDeferred = false;
+  #isStopped = false;
+
+  constructor(options: ApplyLoopOptions) {
+    this.#options = options;
+  }
+
+  /** Whether the state machine may run entries that are not yet in the log. */
+  get mayRunAhead(): boolean {
+    // After a crash, entries must reach the log before they run, so that an operator can skip one.
+    return !this.#isApplying && !this.#options.isRestoring() && !this.progress?.isRecording;
+  }
+
+  /**
+   * Applies a batch of committed entries. Does nothing if a batch is already scheduled or a
+   * snapshot is being restored.
+   */
+  run(): void {
+    if (this.#isDeferred) return;
+    const { applier, clock, requestClock, heartbeatMs, isLeader, isRestoring, post } =
+      this.#options;
+    if (isRestoring()) return requestClock.setPaused(false);
+    const { log, commitIndex } = this.#options.context();
+    const { lastApplied, isInLongEntry: wasInLongEntry } = applier;
+    const startMs = wasInLongEntry ? clock.monotonicMs() : 0;
+    this.#isApplying = true;
+    const hasMoreEntries = applier.apply(log, commitIndex, this.progress);
+    this.#isApplying = false;
+    // The entry blocks the other servers too, which may be slower, so their silence is expected.
+    const blockedMs = wasInLongEntry ? clock.monotonicMs() - startMs : 0;
+    if (blockedMs > heartbeatMs) this.reportBlock(blockedMs);
+    else if (this.#isBlockUnreported) this.reportBlock(0);
+    const beginsLongEntry =
+      applier.isInLongEntry && (!wasInLongEntry || applier.lastApplied > lastApplied);
+    if (beginsLongEntry && isLeader())
+      post({ type: 'heartbeatOverdue', atMs: clock.monotonicMs() });
+    this.progress?.onPause(hasMoreEntries);
+    requestClock.setPaused(applier.isInLongEntry);
+    this.#options.onBatch();
+    if (!hasMoreEntries) return;
+    this.#isDeferred = true;
+    const runNext = (): void => {
+      this.#isDeferred = false;
+      this.resume();
+    };
+    // The heartbeat that carries the commit index must leave before the entry can block.
+    if (beginsLongEntry && isLeader()) clock.defer(() => clock.defer(runNext));
+    else clock.defer(runNext);
+  }
+
+  /** Like `run`, for callers outside a step of the statechart. An exception goes to `onError`. */
+  resume(): void {
+    try {
+      if (!this.#isStopped) this.run();
+    } catch (error) {
+      this.#options.onError(asError(error));
+    }
+  }
+
+  /** Reports a blocking entry to the statechart, but not in the middle of applying entries. */
+  reportBlock(ms: number): void {
+    const { post, clock } = this.#options;
+    this.#isBlockUnreported = this.#isApplying;
+    if (!this.#isApplying) post({ type: 'entryBlocked', ms, atMs: clock.monotonicMs() });
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.progress?.stop();
+  }
+}

@@ -1,0 +1,140 @@
+/**
+ * The server's side of `LogAhead` (`applying/logAhead.ts`): lets a state machine run entries on the
+ * leader before they commit, and log its decisions about them.
+ */
+
+import type { ServerContext } from '../machines/context.js';
+import type { Entry, ProposedEntry, ServerId } from '../machines/entry.js';
+import { toEntries } from '../machines/rules/leading.js';
+import type { AdmissionControl } from './admissionControl.js';
+import { Applier } from './applying/applier.js';
+import { decisionEntry, isDecision, type LogAhead } from './applying/logAhead.js';
+import type { ApplyLoop } from './applyLoop.js';
+import { Mailbox } from './mailbox.js';
+import { FeatureLevels } from './membership/featureLevels.js';
+import { GroupCommit } from './pending/groupCommit.js';
+import type { Clock } from './time/clock.js';
+
+export interface LookAheadOptions extends Pick<LogAhead<Uint8Array>, 'hasPeers' | 'pollVersions'> {
+  readonly server: {
+    readonly isLeader: boolean;
+    readonly isStopped: boolean;
+    readonly leaderId: ServerId | undefined;
+    readonly term: number;
+    readonly committedTerm: number;
+    readonly commitIndex: number;
+    readonly lastApplied: number;
+    readonly lastIndex: number;
+    readonly featureLevels: FeatureLevels;
+    readonly groupCommit: GroupCommit;
+    transferLeadership(to: ServerId | undefined): unknown;
+  };
+  readonly clock: Clock;
+  readonly mailbox: Mailbox;
+  readonly admission: AdmissionControl;
+  /** Returns the applier and its loop, which are created after this object. */
+  readonly applier: () => Applier;
+  readonly applyLoop: () => ApplyLoop;
+}
+
+/** How long a leader waits for a further entry that would carry its commit index, in ms. */
+const announceDelayMs = 2;
+
+export class LookAhead {
+  readonly #options: LookAheadOptions;
+  /** The state machine's listener of `LogAhead.beforeAppend`, and the entries that it may read. */
+  #appendListener: ((nextIndex: number) => void) | undefined;
+  #entriesToAppend: readonly Entry[] = [];
+  /** Whether the state machine has proposed an entry whose commit followers may not know of. */
+  #isCommitUnannounced = false;
+
+  constructor(options: LookAheadOptions) {
+    this.#options = options;
+  }
+
+  /** Whether the state machine runs entries before they are appended. */
+  get isActive(): boolean {
+    return this.#appendListener !== undefined;
+  }
+
+  get #context(): ServerContext {
+    return this.#options.mailbox.snapshot!.context;
+  }
+
+  get #mayPropose(): boolean {
+    return this.#options.server.isLeader && this.#context.leadership!.transfer === undefined;
+  }
+
+  createLogAhead(): LogAhead<Uint8Array> {
+    const { server, clock, mailbox, admission, applier, applyLoop } = this.#options;
+    const entryAt = (index: number): Entry | undefined =>
+      this.#context.log.entryAt(index) ?? this.#entriesToAppend[index - server.lastIndex - 1];
+    return {
+      clock,
+      commitIndex: () => server.commitIndex,
+      term: () => server.term,
+      hasPeers: this.#options.hasPeers,
+      lowestKnownLevel: () => server.featureLevels.lowestAssuming(Number.POSITIVE_INFINITY),
+      pollVersions: this.#options.pollVersions,
+      handOver: (to) => {
+        if (!this.#mayPropose) return false;
+        // A gate may call this, and no event may reach the statechart while entries are applied.
+        clock.defer(() => server.isStopped || server.transferLeadership(to));
+        return true;
+      },
+      entryAt,
+      callsAt: (index) => ({ commands: [applier().commandOf(entryAt(index)!)] }),
+      decisionAt: (index) => {
+        const entry = entryAt(index)!;
+        return isDecision(entry) ? entry.bytes : undefined;
+      },
+      role: () => {
+        if (server.isLeader) return server.committedTerm === server.term ? 'deciding' : 'leading';
+        return server.leaderId === undefined ? 'leaderless' : 'following';
+      },
+      decide: (command) => {
+        if (!this.#mayPropose || mailbox.pendingProposals.some(isDecision)) return;
+        server.groupCommit.onDecision(mailbox.propose(decisionEntry(command)));
+        admission.onProposed(command.length);
+        mailbox.flushSoon();
+      },
+      beforeAppend: (listener) => {
+        this.#appendListener = listener;
+      },
+      onRunAhead: (index) => {
+        const { progress } = applyLoop();
+        if (progress?.isRecording) progress.onEntry(entryAt(index)!);
+      },
+      resume: () => applyLoop().resume(),
+      excusePause: () => applyLoop().reportBlock(0),
+    };
+  }
+
+  beforeAppend(proposals: readonly ProposedEntry[], wallMs: number): void {
+    const { server, applyLoop } = this.#options;
+    if (this.#appendListener === undefined || !server.isLeader || !applyLoop().mayRunAhead) return;
+    const { lastApplied, commitIndex, lastIndex } = server;
+    if (lastApplied < commitIndex || lastApplied === lastIndex + proposals.length) return;
+    this.#entriesToAppend = toEntries(this.#context, proposals, wallMs);
+    this.#appendListener(lastApplied + 1);
+    this.#entriesToAppend = [];
+  }
+
+  /** Call this when the state machine proposes an entry. */
+  onOwnProposal(): void {
+    this.#isCommitUnannounced = this.isActive;
+  }
+
+  /** Sends an early heartbeat unless entries follow, since watchers may wait at a follower. */
+  announceCommitIfIdle(): void {
+    if (!this.#isCommitUnannounced) return;
+    const { server, clock, mailbox } = this.#options;
+    const { lastIndex } = server;
+    if (server.lastApplied < lastIndex || server.groupCommit.isHolding) return;
+    this.#isCommitUnannounced = false;
+    clock.schedule(announceDelayMs, () => {
+      if (server.isLeader && server.lastIndex === lastIndex)
+        mailbox.post({ type: 'heartbeatOverdue', atMs: clock.monotonicMs() });
+    });
+  }
+}
