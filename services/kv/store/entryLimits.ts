@@ -19,7 +19,7 @@ import {
 } from '../../host/protocol/fields.js';
 
 export interface EntryLimits {
-  /** The most steps of one command, script or transaction; see `../../host/protocol/workMeter.ts`. */
+  /** The most steps of one command, script or transaction; see `workMeter.ts`. */
   readonly stepsMax: number;
   /** The most bytes that one command, script or transaction may allocate in the store. */
   readonly allocatedBytesMax: number;
