@@ -49,11 +49,16 @@ function excludedIn(mode: string): string[] {
   return testFilesIn('').filter((file) => !file.includes('.all.') && !isSampled(file));
 }
 
-/** Starts the sampled files first. They are the longest, so no core idles at the end of a run. */
-class SampledFirstSequencer extends BaseSequencer {
+/** The files that take minutes, from the list at the end of `npm run test:all`. */
+const longestFiles =
+  /\/(?:deploy|deployments|documentCommands|documents|jobQueues|folders|shardScenarios)\.all\./u;
+
+/** Starts the longest files first, and then the sampled ones, so that no core idles at the end. */
+class LongestFirstSequencer extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
     const sampled = new Set(files.filter(({ moduleId }) => isSampled(moduleId)));
-    const rank = (file: TestSpecification) => Number(sampled.has(file));
+    const rank = (file: TestSpecification) =>
+      longestFiles.test(file.moduleId) ? 2 : Number(sampled.has(file));
     return (await super.sort(files)).sort((a, b) => rank(b) - rank(a));
   }
 }
@@ -104,7 +109,7 @@ export default defineConfig(({ mode }) => ({
     reporters: ['default', './tools/testSupport/summaryReporter.ts'],
     // Use every core. By default vitest leaves one free, which is half of a two-core machine.
     maxWorkers: '100%',
-    sequence: { sequencer: SampledFirstSequencer },
+    sequence: { sequencer: LongestFirstSequencer },
     teardownTimeout: timeoutMsOf('compiled'),
     projects: projectsOf(mode),
   },

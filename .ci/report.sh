@@ -32,3 +32,17 @@ fail() {
   echo "$*" >&2
   return 1
 }
+
+# Runs commands concurrently, and prints their output in order. Fails if one of them has failed.
+side_by_side() {
+  local command index pids=() status=0
+  for command in "$@"; do
+    $command >"$scratch/output${#pids[@]}" 2>&1 &
+    pids+=($!)
+  done
+  for index in "${!pids[@]}"; do
+    wait "${pids[index]}" || status=$?
+    cat "$scratch/output$index"
+  done
+  return "$status"
+}

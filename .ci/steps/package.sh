@@ -2,7 +2,8 @@
 install_nodes
 
 step 'the package'
-npm pack --silent --pack-destination "$scratch"
+# Other steps are using the build, so `prepack` must not delete it. The install from Git builds afresh.
+npm pack --ignore-scripts --silent --pack-destination "$scratch"
 tarball=$(ls "$scratch"/raftchart-*.tgz)
 npx --no-install publint "$tarball"
 npx --no-install attw "$tarball" --profile esm-only

@@ -2,4 +2,4 @@
 install_programs
 
 step 'npm test'
-npm test 2>&1 | tee "$log"
+npm test 2>&1 | tee -a "$log"
