@@ -85,9 +85,9 @@ export function startWorkers(options: SimulatedWorkersOptions, context: Workload
       for (const run of callbacks) run();
       retire();
     };
-    const lifeMs = 500 + choose(0, 3_000);
-    if (context.clock.nowMs + lifeMs >= faultsEndMs) return;
-    base.schedule(lifeMs, () => {
+    const lifetimeMs = 500 + choose(0, 3_000);
+    if (context.clock.nowMs + lifetimeMs >= faultsEndMs) return;
+    base.schedule(lifetimeMs, () => {
       const fault = (['crash', 'freeze', 'stop'] as const)[choose(1, 3)];
       if (fault === 'stop') retire();
       else held = [];

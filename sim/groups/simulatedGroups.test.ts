@@ -1,7 +1,9 @@
 /** Tests the multi-group simulation with a state machine that sends commands to another group. */
+
 import { describe, expect, it } from 'vitest';
 import type { LeaderContext } from '../../actors/applying/leaderContext.js';
 import { jsonCodec, type StateMachine } from '../../actors/applying/stateMachine.js';
+import { invariant } from '../../machines/invariant.js';
 import { slow } from '../../properties/testSupport/sampling.js';
 import type { Directions } from './groupClients.js';
 import { benignGroups, type GroupsSchedule } from './groupsSchedule.js';
@@ -47,6 +49,17 @@ function sumOf(groups: SimulatedGroups, group: string): number {
 }
 
 describe('groups on one virtual clock', () => {
+  it('report a violated invariant of a service, although it fails only one request', () => {
+    const apply = (add: number) => {
+      invariant(add !== 1, 'NeverOne');
+      return add;
+    };
+    const stateMachine = (server: GroupServer) => ({ ...sums(server), apply });
+    const groups = new SimulatedGroups({ schedule: quiet, seed: 1, stateMachine, directions });
+    groups.runUntil(3_000);
+    expect(groups.violation).toMatchObject({ law: 'NeverOne' });
+  });
+
   it('produce a run that is determined by the schedule and the seed', slow, () => {
     const fault = { kind: 'crash', server: 'leader' } as const;
     const windows = [{ at: 900, dur: 300, group: 'east', fault }];

@@ -6,10 +6,11 @@
  * By default each server has a process of its own. A workload (`workload.ts`) can instead launch
  * whole programs, each with a server of several groups (`groupPlacement.ts`).
  */
+
 import type { StateMachine } from '../../actors/applying/stateMachine.js';
 import { maxOf } from '../../machines/arrays.js';
 import type { ServerId } from '../../machines/entry.js';
-import { InvariantBroken } from '../../machines/invariant.js';
+import { InvariantBroken, latestViolation } from '../../machines/invariant.js';
 import type { server as serverMachine } from '../../machines/server.js';
 import { Digest } from '../digest.js';
 import type { Heal } from '../faults/heal.js';
@@ -187,7 +188,20 @@ export class SimulatedGroups<C = any, R = any> {
 
   /** Runs one event. Returns false if no event was pending, or if an invariant is violated. */
   step(): boolean {
-    return this.violation === undefined && this.#clock.step() && this.violation === undefined;
+    const earlier = latestViolation();
+    if (this.violation !== undefined || !this.#clock.step()) return false;
+    const caught = latestViolation();
+    if (caught !== earlier && this.violation === undefined) {
+      const { law, message: detail } = caught!;
+      this.#violations.push({
+        ...noExceptionLaw,
+        law,
+        detail,
+        at: this.nowMs,
+        server: 'a process',
+      });
+    }
+    return this.violation === undefined;
   }
 
   /** Runs until the given virtual time, or the first violation. */

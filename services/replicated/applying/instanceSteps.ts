@@ -2,9 +2,11 @@
  * Applies events, messages, timers and activity outcomes to the instances of one server. Each step
  * is computed as a draft and stored only if it succeeds. Every change follows from the log.
  */
+
 import { CannotApply } from '../../../actors/applying/stateMachine.js';
 import { supports } from '../../../actors/capabilities.js';
 import { asError } from '../../../actors/raftError.js';
+import { invariant } from '../../../machines/invariant.js';
 import type { HistoryCause } from '../../operations/admin/actorAdmin.js';
 import {
   type ClaimEntry,
@@ -506,6 +508,7 @@ export class InstanceSteps extends InstanceViews {
     this.upgrader.adapt(this.store.activities.get(outcome.number));
     const pending = findClaimedActivity(this.store, outcome);
     if (pending === undefined) return;
+    invariant(pending.activity.claim?.token === outcome.token, 'OnlyLatestClaimSettles');
     if (outcome.retryInMs !== undefined && this.store.hasActorSystems) {
       const { lastError: error = { name: 'Error', message: 'unknown' } } = outcome;
       scheduleRetry(this.store, pending, logTimeMs + outcome.retryInMs, error);
@@ -632,6 +635,7 @@ export class InstanceSteps extends InstanceViews {
       if (!this.store.hasDueTimer(logTimeMs) || this.store.isOverBudget) return;
       const due = this.store.earliestTimer()!;
       if (due.timer.number > lastNumber) return;
+      invariant(due.timer.dueMs <= logTimeMs, 'TimerFiresByLogTime');
       const adaptation = this.upgrader.tryAdapt(due.instance.address);
       if (adaptation === 'waits') return;
       if (adaptation === 'needless') this.#fireTimer(due.instance, due.timer);
@@ -698,6 +702,7 @@ export class InstanceSteps extends InstanceViews {
     }
     const delivery = { event: timer.event, to: timer.to };
     const timers = removeTimer(instance.timers, timer);
+    invariant(timers.length < instance.timers.length, 'TimerFiresOnce');
     const source = { number: timer.number, cause: 'timer' } as const;
     // A timer may fire on the way to another step, whose cause it does not share.
     const [trace, isFromClient] = [this.trace, this.#isFromClient];

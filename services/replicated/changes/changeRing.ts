@@ -5,7 +5,9 @@
  *
  * All watchers share the buffer, and a slow watcher never causes backpressure.
  */
+
 import type { EventObject } from 'xstate';
+import { invariant } from '../../../machines/invariant.js';
 import type { Shards } from '../../sharding/shardable/shardRanges.js';
 import { pack } from '../packing/pack.js';
 import { parseState } from '../packing/packedState.js';
@@ -104,6 +106,7 @@ export class ChangeRing {
     for (let index = first; index < this.#changes.length; index++) {
       const stored = this.#changes[index]!;
       if (stored.address !== address) continue;
+      invariant(stored.version > version, 'ChangesInLogOrder');
       // The watcher has missed nothing if it has seen the version that preceded this change.
       isComplete ||= stored.previous !== undefined && stored.previous <= version;
       if (!isComplete) return undefined;

@@ -17,8 +17,10 @@
  *   evaluate it with whatever code it has.
  * - A step without a logged result has no effect on any server, and is tried again later.
  */
+
 import type { UpcomingCalls, UpcomingEntry } from '../../../actors/applying/logAhead.js';
 import { CannotApply } from '../../../actors/applying/stateMachine.js';
+import { invariant } from '../../../machines/invariant.js';
 import type { NoticeCommand, ResultsCommand } from '../activities/systemCommand.js';
 import { toStored } from '../state/commandCodec.js';
 import type { Activation } from '../state/storedCharts.js';
@@ -145,6 +147,7 @@ export class ResultGate {
     if (seal.loggedAt > this.#host.log.commitIndex()) return false;
     const { index, entries, activation, wasSlow } = seal.command;
     const [key, steps] = entries[entry.index - index]!;
+    invariant(index <= entry.index && entry.index < seal.loggedAt, 'SealFollowsItsEntries');
     if (activation !== undefined && index === entry.index) this.#host.activate(activation, entry);
     if (wasSlow === true) this.#slowSteps.onSlowEntry(entry);
     const own = this.#evaluator.ownSteps(seal, entry.index, key);

@@ -15,6 +15,7 @@
  *
  * Invariant: the receiver applies each channel's messages once and in order.
  */
+import { invariant } from '../../../machines/invariant.js';
 import type { Packed } from '../packing/pack.js';
 import { digestOf, type Message } from './instance.js';
 import { shardCount, shardOfAddress } from './shardMapping.js';
@@ -219,6 +220,7 @@ export class Outbox {
   }
 
   markReceived(message: NumberedMessage): void {
+    invariant(!this.isReceived(message), 'MessageAppliedOnce');
     this.#watermarks.set(channelOf(message), message.number);
   }
 

@@ -7,6 +7,7 @@
  * destination that has been declared permanently lost, or that has lost entries of its log.
  */
 
+import { invariant } from '../../../machines/invariant.js';
 import type { ShardHolder } from '../shardable/shardable.js';
 import {
   clipRanges,
@@ -354,6 +355,7 @@ export class ShardTable {
       return reject(`cannot go to ${to}: no such group`);
     if (pendingRecoveryOf(this.#plan) !== undefined)
       return reject('cannot move during recovery from a lost group');
+    invariant(rangeContaining(this.#openMoves, first) === undefined, 'OneMovePerShard');
     this.#openMoves = [...this.#openMoves, { move: index, at, to, first, last }];
     this.#nextMove = index + 1;
     return { verdict: 'begun', move: index };
@@ -372,6 +374,7 @@ export class ShardTable {
       // has not ended yet.
       if (!mayAccept || this.#ownedRanges.some((ownedRange) => overlap(ownedRange, command)))
         return false;
+      invariant(!this.#ownedRanges.some((range) => overlap(range, command)), 'OneOwnerPerShard');
       for (const chunk of chunks) this.#holder.take(chunk, index);
       const { first, last } = command;
       this.#ownedRanges = coalesceRanges([...this.#ownedRanges, { first, last }]);

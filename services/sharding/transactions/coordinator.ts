@@ -7,6 +7,7 @@
 import { type Actor, createActor, type SnapshotFrom } from 'xstate';
 import type { Cancel, Clock } from '../../../actors/time/clock.js';
 import { backoffMs } from '../../../actors/time/retry.js';
+import { invariant } from '../../../machines/invariant.js';
 import { getActorOwner, setActorOwner } from '../shardable/actorOwner.js';
 import { type CoordinatorEvent, coordinatorMachine } from './coordinatorMachine.js';
 import type {
@@ -195,21 +196,26 @@ export function middleParticipants<C>({ parts }: TransactionRecord<C>): readonly
 /** Returns the commands that a coordinator sends in a state. `floor` is the low watermark. */
 export function commandsToSend<C, R>(
   { value, context }: Pick<SnapshotFrom<typeof coordinatorMachine>, 'value' | 'context'>,
-  { transaction, life, parts }: TransactionRecord<C>,
+  { transaction, life: incarnation, parts }: TransactionRecord<C>,
   floor: number,
 ): CommandsByGroup<C, R> {
   const from = parts[0]!.group;
-  const identity = { from, transaction, life, floor };
+  const identity = { from, transaction, life: incarnation, floor };
   const isDone = context.isCommitted === true;
   switch (value) {
     case 'holding': {
       const [group] = context.toPrepare;
+      invariant(
+        context.toPrepare.every((later) => from < later && group! <= later),
+        'LocksInGroupOrder',
+      );
       const { commands } = parts.find((part) => part.group === group)!;
       return [[group!, { order: 'hold', ...identity, commands }]];
     }
     case 'deciding': {
       const { group, commands } = parts.at(-1)!;
       const isReady = !context.mustAbort;
+      invariant(!isReady || context.toPrepare.length === 0, 'CommitNeedsAllVotes');
       // A request to abort does not need to carry the participant's commands.
       return [
         [group, { order: 'decide', ...identity, commands: isReady ? commands : [], isReady }],

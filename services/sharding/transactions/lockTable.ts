@@ -1,6 +1,8 @@
 /** Holds one group's transaction locks, and validates and runs the commands of a transaction. */
+
 import type { AppliedEntry } from '../../../actors/applying/stateMachine.js';
 import { ShortLivedMap } from '../../../actors/shortLivedMap.js';
+import { invariant } from '../../../machines/invariant.js';
 import type { ShardObjection } from '../shardable/shardable.js';
 import type { CommandResult, ParticipantResult } from './transactionCommand.js';
 
@@ -81,6 +83,17 @@ export class LockTable<C, R> {
       if (refusal !== undefined) return { verdict: 'refused', why: { refusal } };
     }
     return undefined;
+  }
+
+  /** Locks the shards of commands that have passed `validate`. */
+  prepare(commands: readonly C[], lock: ShardLock): void {
+    const shards = this.#shardsOf(commands);
+    invariant(!shards.some((shard) => this.#locks.has(shard)), 'LocksAreExclusive');
+    this.lock(commands, lock);
+    invariant(
+      shards.every((shard) => this.#locks.has(shard)),
+      'PreparedShardsAreLocked',
+    );
   }
 
   lock(commands: readonly C[], lock: ShardLock): void {

@@ -6,8 +6,10 @@
  * transaction. An outcome is kept until the first participant reports that the transaction and all
  * earlier ones have finished. Keeping outcomes makes late and duplicate commands harmless.
  */
+
 import type { AppliedEntry } from '../../../actors/applying/stateMachine.js';
 import { SequenceMap } from '../../../actors/pending/sequenceMap.js';
+import { invariant } from '../../../machines/invariant.js';
 import { LockTable, type ParticipantHost, type ShardLock } from './lockTable.js';
 import type {
   AbortReason,
@@ -187,7 +189,7 @@ export class Participant<C, R> {
     const incarnation = this.#host.incarnation();
     this.#openTransactions.set(index, { transaction: index, life: incarnation, at, parts });
     this.#nextId = index + 1;
-    this.#locks.lock(ownPart.commands, { from: ownPart.group, transaction: index, at });
+    this.#locks.prepare(ownPart.commands, { from: ownPart.group, transaction: index, at });
     return { verdict: 'begun', transaction: index, life: incarnation, floor: this.lowWatermark };
   }
 
@@ -202,7 +204,7 @@ export class Participant<C, R> {
     const failure = this.#locks.validate(commands);
     if (failure !== undefined) return failure;
     known.set(transaction, { state: 'held', commands, at });
-    this.#locks.lock(commands, { from, transaction, at });
+    this.#locks.prepare(commands, { from, transaction, at });
     return { verdict: 'held' };
   }
 
@@ -213,6 +215,7 @@ export class Participant<C, R> {
   ): ParticipantResult<R> {
     const existing = known.get(transaction);
     if (existing !== undefined && existing.state !== 'held') return decisionResult(existing);
+    assertUndecided(known.get(transaction));
     const failure = isReady ? this.#locks.validate(commands) : undefined;
     if (failure?.verdict === 'busy') return failure;
     const decision: ParticipantRecord<C, R> =
@@ -232,6 +235,7 @@ export class Participant<C, R> {
     if (existing !== undefined && existing.state !== 'held') {
       return { verdict: 'ended', answers: existing.answers };
     }
+    assertUndecided(known.get(transaction));
     const answers =
       existing === undefined
         ? undefined
@@ -293,6 +297,10 @@ export class Participant<C, R> {
     }
     origin.known = remaining;
   }
+}
+
+function assertUndecided(record: ParticipantRecord<unknown, unknown> | undefined): void {
+  invariant(record === undefined || record.state === 'held', 'TransactionDecisionIsFinal');
 }
 
 function decisionResult<C, R>(

@@ -124,8 +124,8 @@ class RetryLoop<C, R> {
     const { group } = parts[0]!;
     switch (response.verdict) {
       case 'begun': {
-        const { transaction, life, floor: lowWatermark } = response;
-        return this.#coordinate({ transaction, life, parts }, lowWatermark);
+        const { transaction, life: incarnation, floor: lowWatermark } = response;
+        return this.#coordinate({ transaction, life: incarnation, parts }, lowWatermark);
       }
       case 'decided':
         return this.#finish({ type: 'done', answers: { [group]: response.answers ?? [] } });

@@ -3,6 +3,7 @@
  * decision to accept or reject each move. A decision is kept until the source reports that the move
  * has ended. Late and duplicate commands are therefore harmless.
  */
+import { invariant } from '../../../../machines/invariant.js';
 import type { ShardOrderOf, ShardVerdict } from '../controlCommands.js';
 
 interface SourceState {
@@ -91,6 +92,7 @@ export class IncomingMoves {
       staged?.attempt === attempt ? staged.pieces : new Map<number, Uint8Array>();
     if (stagedChunks.size !== pieces - 1) return { verdict: 'incomplete' };
     const verdict = tryInstall([...stagedChunks.values(), bytes]) ? 'taken' : 'refused';
+    invariant(!source.decided.has(move), 'MoveDecisionIsFinal');
     source.decided.set(move, verdict);
     source.staged.delete(move);
     return { verdict };
@@ -120,6 +122,7 @@ export class IncomingMoves {
 }
 
 function advanceLowWatermark(source: SourceState, floor: number): void {
+  invariant(floor > source.floor, 'LowWatermarkRises');
   source.floor = floor;
   for (const moves of [source.decided, source.staged]) {
     for (const move of moves.keys()) if (move < floor) moves.delete(move);

@@ -8,6 +8,7 @@ import { type Actor, createActor } from 'xstate';
 import type { LeaderContext } from '../../../../actors/applying/leaderContext.js';
 import type { Cancel } from '../../../../actors/time/clock.js';
 import { scheduleRetry } from '../../../../actors/time/retry.js';
+import { invariant } from '../../../../machines/invariant.js';
 import { getActorOwner, setActorOwner } from '../../shardable/actorOwner.js';
 import type { Shardable } from '../../shardable/shardable.js';
 import type { Shards } from '../../shardable/shardRanges.js';
@@ -175,6 +176,7 @@ class Transfer<C> {
 
   #stageChunk(chunkIndex: number): void {
     const { machine } = this.#options;
+    invariant(!this.#options.isLocked(this.#move), 'LockedShardsStay');
     const offsetMs = this.#clockOffsetMs;
     const { piece, next } = machine.give(this.#move, this.#cursor, chunkBytesMax, offsetMs);
     this.#cursor = next;
