@@ -1,8 +1,8 @@
 import { InvalidArgumentError } from 'commander';
 import { describe, expect, it } from 'vitest';
+import { addressText } from '../actors/transport/address.js';
 import {
   addressesValue,
-  addressText,
   addressValue,
   announcedAddressValue,
   basePortValue,

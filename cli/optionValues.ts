@@ -1,7 +1,13 @@
 /** Parsers for option values. Each throws InvalidArgumentError, which becomes a usage error. */
+
 import { InvalidArgumentError } from 'commander';
 import { isSupportedEncoding } from '../actors/textEncoding.js';
-import { type Address, parseAddress, validateAddress } from '../actors/transport/address.js';
+import {
+  type Address,
+  addressText,
+  parseAddress,
+  validateAddress,
+} from '../actors/transport/address.js';
 import type { ServerId } from '../machines/entry.js';
 import { workersMax } from '../services/mapReduce/node/nodeWorkerCount.js';
 import { parseSize } from '../services/operations/memory/parseSize.js';
@@ -197,11 +203,6 @@ export function shardValue(text: string): { readonly index: number; readonly of:
   const [, index = '', of = ''] = /^(\d{1,6})\/(\d{1,6})$/u.exec(text) ?? [];
   if (of !== '' && Number(index) < Number(of)) return { index: Number(index), of: Number(of) };
   throw new InvalidArgumentError('Give the number of a part, from 0 on, and of how many: 0/4.');
-}
-
-/** Formats an address, with an IPv6 host in brackets. */
-export function addressText({ host, port }: Address): string {
-  return `${host.includes(':') ? `[${host}]` : host}:${port}`;
 }
 
 /** Parses a field separator. The two characters `\t` stand for a tab. */

@@ -1,5 +1,6 @@
 /** Defines the commands, options and help of `raftchart`. `Actions` implements the commands. */
 import { Command, Option } from 'commander';
+import { addressText } from '../actors/transport/address.js';
 import { logFormats, logLevels } from '../services/operations/monitoring/logger.js';
 import type { Actions } from './actions.js';
 import { addActorsCommands } from './actors/actorsCommands.js';
@@ -35,7 +36,6 @@ import { addDev } from './machines/devCommand.js';
 import { addMapReduce } from './mapReduce/mapReduceCommands.js';
 import {
   addressesValue,
-  addressText,
   addressValue,
   announcedAddressValue,
   basePortValue,

@@ -63,3 +63,8 @@ export function isSameAddress(a: string, b: string): boolean {
 export function isLoopback({ host }: Address): boolean {
   return /^(?:localhost|::1|127(?:\.\d{1,3}){3})$/iu.test(host);
 }
+
+/** Formats an address, with an IPv6 host in brackets. */
+export function addressText({ host, port }: Address): string {
+  return `${host.includes(':') ? `[${host}]` : host}:${port}`;
+}

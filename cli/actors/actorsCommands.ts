@@ -1,5 +1,6 @@
 /** Defines the subcommands of `raftchart actors` and their help. */
 import { type Command, InvalidArgumentError, Option } from 'commander';
+import { addressText } from '../../actors/transport/address.js';
 import {
   type AdminEvent,
   type ContextFilter,
@@ -7,7 +8,7 @@ import {
   type RepairOperation,
 } from '../../services/operations/admin/actorAdmin.js';
 import type { Actions } from '../actions.js';
-import { addressText, addressValue, countValue } from '../optionValues.js';
+import { addressValue, countValue } from '../optionValues.js';
 import type { AdminOptions } from './adminClient.js';
 import type { CheckActorsOptions } from './checkActors.js';
 import type { RepairActorsOptions } from './repairActors.js';

@@ -1,4 +1,6 @@
 /** Connects to a cluster that coordinates MapReduce jobs, using the command-line options. */
+
+import { addressText } from '../../actors/transport/address.js';
 import {
   connectTo,
   type Entrance,
@@ -6,7 +8,6 @@ import {
 } from '../../services/mapReduce/node/nodeConnect.js';
 import { throwAsCliError } from '../cliError.js';
 import { readTokenFile, tlsPathsOf } from '../cluster/config/securityOptions.js';
-import { addressText } from '../optionValues.js';
 import type { JobClusterOptions } from './mapReduceOptions.js';
 
 /** Builds the options for `connectTo`. Throws a `CliError` if the token file is unreadable. */

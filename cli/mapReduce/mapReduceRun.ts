@@ -4,6 +4,7 @@
  */
 import process from 'node:process';
 import { RaftError } from '../../actors/raftError.js';
+import { addressText } from '../../actors/transport/address.js';
 import type { JobProgress } from '../../services/mapReduce/job/jobProgress.js';
 import { JobRefused } from '../../services/mapReduce/job/jobRefused.js';
 import {
@@ -16,7 +17,6 @@ import {
 import { WorkersFailed } from '../../services/mapReduce/node/nodeRunWorkers.js';
 import { AppRefused } from '../../services/mapReduce/tasks/nodeLoadApp.js';
 import { throwAsCliError } from '../cliError.js';
-import { addressText } from '../optionValues.js';
 import { StopSignals } from '../terminal/stopSignals.js';
 import { connectionOptionsOf } from './mapReduceClient.js';
 import type { MapReduceRunOptions } from './mapReduceOptions.js';

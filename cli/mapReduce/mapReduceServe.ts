@@ -6,6 +6,7 @@
 
 import { createServer } from '../../actors/server.js';
 import { directoryStore } from '../../actors/store/nodeDirectoryStore.js';
+import { addressText } from '../../actors/transport/address.js';
 import { tcpTransport } from '../../actors/transport/tcp/nodeTcpTransport.js';
 import { tlsFiles } from '../../actors/transport/tcp/nodeTls.js';
 import { mapReduceMachines } from '../../services/mapReduce/mapReduceMachines.js';
@@ -13,7 +14,6 @@ import { CliError, throwAsCliError } from '../cliError.js';
 import { assertBootstrapped } from '../cluster/config/dataFolder.js';
 import { readTokenFile, tlsPathsOf } from '../cluster/config/securityOptions.js';
 import { bootstrapFolder } from '../cluster/serve/init.js';
-import { addressText } from '../optionValues.js';
 import { StopSignals } from '../terminal/stopSignals.js';
 import type { MapReduceServeOptions } from './mapReduceOptions.js';
 

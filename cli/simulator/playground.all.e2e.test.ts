@@ -73,7 +73,9 @@ describe('raftchart playground', () => {
 
   it.skipIf(isSampling)('says why it cannot listen or write', async () => {
     const { port } = new URL(await serve());
-    expect(raftchart('playground', '--port', port).stderr).toContain('the port is in use');
+    expect(raftchart('playground', '--port', port).stderr).toContain(
+      'another program listens there',
+    );
     expect(raftchart('playground', '--out', folder).stderr).toContain('it is a folder');
   });
 

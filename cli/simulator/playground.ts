@@ -1,11 +1,12 @@
 /** `raftchart playground`: serves the playground, or writes it to a file. */
+
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
-import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
-import type { AddressInfo } from 'node:net';
+import type { IncomingMessage, ServerResponse } from 'node:http';
 import { gunzipSync } from 'node:zlib';
-import { CliError } from '../cliError.js';
-import { addressText } from '../optionValues.js';
+import { addressText } from '../../actors/transport/address.js';
+import { HttpListener } from '../../services/operations/http/nodeHttpListener.js';
+import { throwAsCliError } from '../cliError.js';
 import { writeOutputFile } from '../outputFile.js';
 import { StopSignals } from '../terminal/stopSignals.js';
 
@@ -27,26 +28,31 @@ export async function playground({ out, host, port }: PlaygroundOptions): Promis
     console.log(`Wrote ${out}. Open it in a browser; it needs no network.`);
     return;
   }
-  const server = createServer((request, response) => respond(request, response, page, gzipped));
-  await listen(server, host, port);
+  const server = new HttpListener((request, response) => respond(request, response, page, gzipped));
+  const boundPort = await listen(server, host, port);
   const stopSignals = new StopSignals();
-  const address = addressText({ host, port: (server.address() as AddressInfo).port });
+  const address = addressText({ host, port: boundPort });
   console.log(`The playground is at http://${address}/ (Ctrl-C stops it)`);
   await once(stopSignals.signal, 'abort');
   stopSignals.dispose();
-  server.close();
-  server.closeAllConnections();
+  server.destroy();
 }
 
-async function listen(server: Server, host: string, port: number | undefined): Promise<void> {
+async function listen(
+  server: HttpListener,
+  host: string,
+  port: number | undefined,
+): Promise<number> {
   try {
-    await once(server.listen(port ?? defaultPort, host), 'listening');
-  } catch (cause) {
-    const { code, message } = cause as NodeJS.ErrnoException;
-    if (code === 'EADDRINUSE' && port === undefined) return listen(server, host, 0);
-    const reason = code === 'EADDRINUSE' ? 'the port is in use; pick another with --port' : message;
-    const address = addressText({ host, port: port ?? defaultPort });
-    throw new CliError(`cannot listen on ${address}: ${reason}`, { cause });
+    return await server.listen(
+      { host, port: port ?? defaultPort },
+      'choose another with --host or --port',
+    );
+  } catch (error) {
+    const { code } = ((error as Error).cause ?? {}) as NodeJS.ErrnoException;
+    return code === 'EADDRINUSE' && port === undefined
+      ? listen(server, host, 0)
+      : throwAsCliError(error);
   }
 }
 

@@ -1,8 +1,7 @@
 /** `raftchart get` and `raftchart set`: read or write one key through any server. */
 import process from 'node:process';
-import { type Address, parseAddress } from '../../../actors/transport/address.js';
+import { type Address, addressText, parseAddress } from '../../../actors/transport/address.js';
 import { CliError } from '../../cliError.js';
-import { addressText } from '../../optionValues.js';
 import { assertNoError, type RedisAccess, sendRedisCommands } from '../client/redisClient.js';
 import type { RedisReply } from '../client/resp.js';
 

@@ -2,8 +2,8 @@
 
 import process from 'node:process';
 import { oneLine } from '../../../actors/sanitizeText.js';
+import { addressText } from '../../../actors/transport/address.js';
 import type { KvReport } from '../../../services/host/group/serverReport.js';
-import { addressText } from '../../optionValues.js';
 import { repeatUntilAborted } from '../../polling.js';
 import type { JsonOption } from '../../terminal/printResult.js';
 import { LinesInPlace } from '../../terminal/redrawLines.js';

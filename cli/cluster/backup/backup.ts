@@ -2,13 +2,13 @@
 
 import { createHash } from 'node:crypto';
 import type { Address } from '../../../actors/transport/address.js';
+import { addressText } from '../../../actors/transport/address.js';
 import { verifyBackup } from '../../../services/operations/backup/backup.js';
 import {
   BackupDecoder,
   type BackupHeader,
 } from '../../../services/operations/backup/backupFormat.js';
 import { CliError, throwAsCliError } from '../../cliError.js';
-import { addressText } from '../../optionValues.js';
 import { countText } from '../../terminal/formatCount.js';
 import { errorCodeOf } from '../client/errorCodes.js';
 import { ConnectionError, RedisConnection, replyError } from '../client/redisClient.js';

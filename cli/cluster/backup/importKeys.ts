@@ -6,10 +6,10 @@ import { unescape as percentDecoded } from 'node:querystring';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { backoffMs } from '../../../actors/time/retry.js';
 import type { Address } from '../../../actors/transport/address.js';
+import { addressText } from '../../../actors/transport/address.js';
 import { keySlot } from '../../../services/host/protocol/keySlot.js';
 import { stringBytesMax } from '../../../services/kv/store/commands/command.js';
 import { badInput, CliError, throwAsCliError } from '../../cliError.js';
-import { addressText } from '../../optionValues.js';
 import { countText } from '../../terminal/formatCount.js';
 import { errorCodeOf } from '../client/errorCodes.js';
 import {

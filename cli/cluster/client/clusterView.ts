@@ -3,14 +3,18 @@
  * single-group cluster that has never had a shard plan, only the given processes are used.
  */
 import type { MembersReport } from '../../../actors/membersFormat.js';
-import { type Address, isSameAddress, parseAddress } from '../../../actors/transport/address.js';
+import {
+  type Address,
+  addressText,
+  isSameAddress,
+  parseAddress,
+} from '../../../actors/transport/address.js';
 import type { ServerId } from '../../../machines/entry.js';
 import type { KvReport } from '../../../services/host/group/serverReport.js';
 import { isUsableFrom } from '../../../services/sharding/admin/adminClient.js';
 import type { GroupDirectory } from '../../../services/sharding/admin/groupDirectory.js';
 import { groupNumber } from '../../../services/sharding/admin/groupName.js';
 import { CliError } from '../../cliError.js';
-import { addressText } from '../../optionValues.js';
 import { defaultReplyTimeoutMs, type RedisAccess, sendAdminCommand } from './redisClient.js';
 import { jsonOf } from './resp.js';
 import {

@@ -3,10 +3,10 @@ import { setMaxListeners } from 'node:events';
 import { connect, isIP, type Socket } from 'node:net';
 import { type ConnectionOptions, connect as connectTls } from 'node:tls';
 import type { Address } from '../../../actors/transport/address.js';
+import { addressText } from '../../../actors/transport/address.js';
 import { lookup } from '../../../actors/transport/tcp/nodeHostResolver.js';
 import { parseTls, readTlsFiles } from '../../../actors/transport/tcp/nodeTlsFiles.js';
 import { CliError } from '../../cliError.js';
-import { addressText } from '../../optionValues.js';
 import type { ClientTlsOptions } from './redisOptions.js';
 import { encodeCommands, type RedisCommand, type RedisReply, ReplyParser, textOf } from './resp.js';
 

@@ -1,9 +1,9 @@
 /** Fetches the status reports of servers, and finds the leader among them. */
 
 import type { Address } from '../../../actors/transport/address.js';
+import { addressText } from '../../../actors/transport/address.js';
 import type { KvReport } from '../../../services/host/group/serverReport.js';
 import { CliError } from '../../cliError.js';
-import { addressText } from '../../optionValues.js';
 import { errorCodeOf } from './errorCodes.js';
 import { assertNoError, type RedisAccess, sendAdminCommand } from './redisClient.js';
 import { jsonOf } from './resp.js';

@@ -1,8 +1,9 @@
 /** The command-line options of the live view, the web page that `--http` serves. */
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import type { Address } from '../../../actors/transport/address.js';
+import { addressText } from '../../../actors/transport/address.js';
 import type { LiveViewOptions } from '../../../services/operations/monitoring/live/nodeLiveRoutes.js';
-import { addressesValue, addressText } from '../../optionValues.js';
+import { addressesValue } from '../../optionValues.js';
 
 export interface LiveViewFlags {
   readonly httpToken?: string | undefined;

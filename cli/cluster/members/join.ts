@@ -11,7 +11,7 @@ import { joinServer } from '../../../actors/server.js';
 import { nodeDisk } from '../../../actors/store/nodeDisk.js';
 import { walStore } from '../../../actors/store/wal/walStore.js';
 import { backoffMs } from '../../../actors/time/retry.js';
-import { isSameAddress } from '../../../actors/transport/address.js';
+import { addressText, isSameAddress } from '../../../actors/transport/address.js';
 import { type TcpClientPort, tcpClientPort } from '../../../actors/transport/tcp/nodeTcpClient.js';
 import { tlsFiles } from '../../../actors/transport/tcp/nodeTls.js';
 import { groupFolder } from '../../../services/host/nodeDataFolder.js';
@@ -23,7 +23,6 @@ import {
 } from '../../../services/sharding/shards/shardConfiguration.js';
 import type { ShardStatus } from '../../../services/sharding/shards/shardStatus.js';
 import { CliError, throwAsCliError } from '../../cliError.js';
-import { addressText } from '../../optionValues.js';
 import { groupAddress, groupAddresses } from '../client/groupPorts.js';
 import { type ProtectionOptions, readTokenFile, tlsPathsOf } from '../config/securityOptions.js';
 import { type JoiningServer, validateJoin } from './joinAdvice.js';

@@ -1,8 +1,13 @@
 /** Builds the commands that `serve --join` suggests. Each must work exactly as printed. */
 import type { MembersReport } from '../../../actors/membersFormat.js';
-import { type Address, isSameAddress, parseAddress } from '../../../actors/transport/address.js';
+import {
+  type Address,
+  addressText,
+  isSameAddress,
+  parseAddress,
+} from '../../../actors/transport/address.js';
 import type { ServerId } from '../../../machines/entry.js';
-import { addressText, raftPortOffset } from '../../optionValues.js';
+import { raftPortOffset } from '../../optionValues.js';
 import { nextServerId, shellWord } from '../config/localClusterLayout.js';
 
 export interface JoiningServer {

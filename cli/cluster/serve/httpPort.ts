@@ -1,10 +1,10 @@
-/** The HTTP listener of `--http`. It opens before the server starts, to answer health probes. */
-import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
-import type { Socket } from 'node:net';
+/** The port of `--http`. It opens before the server starts, to answer health probes. */
+
+import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Address } from '../../../actors/transport/address.js';
+import { HttpListener } from '../../../services/operations/http/nodeHttpListener.js';
 import type { MonitoringHandler } from '../../../services/operations/monitoring/nodeMonitoringHandler.js';
-import { CliError } from '../../cliError.js';
-import { addressText } from '../../optionValues.js';
+import { throwAsCliError } from '../../cliError.js';
 
 /** Maximum number of HTTP connections, so that clients cannot use up the file descriptors. */
 export const connectionsMax = 128;
@@ -15,19 +15,16 @@ export class HttpPort {
   handler: MonitoringHandler | undefined;
   /** Describes what the process is doing, for responses that are sent before `handler` is set. */
   #activity = 'is starting';
-  readonly #server: Server;
-  readonly #sockets = new Set<Socket>();
+  readonly #listener = new HttpListener((request, response) => this.#respond(request, response), {
+    connectionsMax,
+    requestTimeoutMs,
+  });
 
-  constructor() {
-    const timeouts = { headersTimeout: requestTimeoutMs, requestTimeout: requestTimeoutMs };
-    this.#server = createServer({ ...timeouts, connectionsCheckingInterval: 1_000 });
-    this.#server.on('request', (request, response) => this.#respond(request, response));
-    this.#server.on('connection', (socket) => this.#track(socket));
-  }
-
-  /** Starts listening. Rejects with a {@link CliError} if the port cannot be opened. */
-  listen(address: Address): Promise<void> {
-    return listenForHttp(this.#server, address, '--http');
+  /** Starts listening. Rejects with a `CliError` if the port cannot be opened. */
+  async listen(address: Address): Promise<void> {
+    await this.#listener
+      .listen(address, 'choose another address with --http')
+      .catch(throwAsCliError);
   }
 
   /** Responds as a process without a server, which is live but not ready. */
@@ -38,7 +35,7 @@ export class HttpPort {
   }
 
   close(): void {
-    this.#server.close().closeAllConnections();
+    this.#listener.destroy();
     this.handler?.close();
   }
 
@@ -48,27 +45,4 @@ export class HttpPort {
     response.writeHead(status, { 'content-type': 'text/plain; charset=utf-8' });
     response.end(`the server ${this.#activity}\n`);
   }
-
-  /** Tracks a socket. At the limit, closes the oldest, so that health probes can connect. */
-  #track(socket: Socket): void {
-    this.#sockets.add(socket);
-    socket.on('close', () => this.#sockets.delete(socket));
-    if (this.#sockets.size <= connectionsMax) return;
-    const [oldest] = this.#sockets;
-    this.#sockets.delete(oldest!);
-    oldest!.destroy();
-  }
-}
-
-/** Opens the port that `flag` names. Rejects with a {@link CliError} if that fails. */
-export function listenForHttp(server: Server, address: Address, flag: string): Promise<void> {
-  return new Promise((resolve, reject) => {
-    // This listener is never removed, because a failed `accept` must not end the process.
-    server.on('error', (cause: NodeJS.ErrnoException) => {
-      const reason = cause.code === 'EADDRINUSE' ? 'another program listens there' : cause.message;
-      const problem = `cannot serve HTTP on ${addressText(address)}: ${reason}`;
-      reject(new CliError(`${problem}; choose another address with ${flag}`, { cause }));
-    });
-    server.listen(address, resolve);
-  });
 }

@@ -1,6 +1,7 @@
 /** `raftchart init`: creates one server of a new or running cluster without starting it. */
 import { promisify } from 'node:util';
 import type { Address } from '../../../actors/transport/address.js';
+import { addressText } from '../../../actors/transport/address.js';
 import type { ServerId } from '../../../machines/entry.js';
 import {
   foundKvServer,
@@ -9,7 +10,6 @@ import {
 } from '../../../services/host/nodeDataFolder.js';
 import { groupName, groupNumber } from '../../../services/sharding/admin/groupName.js';
 import { CliError, throwAsCliError } from '../../cliError.js';
-import { addressText } from '../../optionValues.js';
 import { assertNoPortCollisions, groupAddresses } from '../client/groupPorts.js';
 import { readFolderContent } from '../config/dataFolder.js';
 import type { JoinClusterOptions } from '../members/join.js';

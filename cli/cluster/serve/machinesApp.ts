@@ -1,9 +1,10 @@
 /** What `raftchart serve --machines` adds to `serve`: the module, its process, and its web port. */
-import { createServer, type Server } from 'node:http';
+
 import type { Address } from '../../../actors/transport/address.js';
 import type { KvServer } from '../../../services/host/hostProcess.js';
 import type { KvServerOptions } from '../../../services/host/serverOptions.js';
 import type { ActorAdmin } from '../../../services/operations/admin/actorAdmin.js';
+import { HttpListener } from '../../../services/operations/http/nodeHttpListener.js';
 import { logStrayRejections } from '../../../services/replicated/activities/nodeActivityScope.js';
 import { actorAdmin } from '../../../services/replicated/admin/createActorAdmin.js';
 import { MachineProcess } from '../../../services/replicated/server/machineProcess.js';
@@ -12,12 +13,11 @@ import { claimFolder } from '../../../services/replicated/server/nodeMachinesFol
 import { createWebHandler, type WebHandler } from '../../../services/replicated/web/webHandler.js';
 import { badInput, throwAsCliError } from '../../cliError.js';
 import { loadMachinesModule, type MachinesModule } from '../../machines/machinesModule.js';
-import { listenForHttp } from './httpPort.js';
 
 export class MachinesApp {
   readonly #module: MachinesModule;
   #process: MachineProcess | undefined;
-  #webServer: Server | undefined;
+  #webServer: HttpListener | undefined;
   #webHandler: WebHandler | undefined;
   /** The administration interface, once the server exists. */
   admin: ActorAdmin | undefined;
@@ -37,11 +37,11 @@ export class MachinesApp {
     if (web === undefined) return app;
     if (typeof app.#module.access?.authorize !== 'function')
       throw badInput(`--web would refuse every request: export access = { authorize } in ${file}`);
-    app.#webServer = createServer((request, response) => {
+    app.#webServer = new HttpListener((request, response) => {
       if (app.#webHandler !== undefined) app.#webHandler.node(request, response);
       else response.writeHead(503, { 'retry-after': '1' }).end();
     });
-    await listenForHttp(app.#webServer, web, '--web');
+    await app.#webServer.listen(web, 'choose another address with --web').catch(throwAsCliError);
     return app;
   }
 
@@ -66,6 +66,6 @@ export class MachinesApp {
   /** Ends the open web requests, so that their clients move to another server. */
   close(): void {
     this.#webHandler?.close();
-    this.#webServer?.close();
+    void this.#webServer?.close();
   }
 }

@@ -3,6 +3,7 @@ import process from 'node:process';
 import { promisify } from 'node:util';
 import { ownFeatureLevel, ownRelease } from '../../../actors/capabilities.js';
 import type { Address } from '../../../actors/transport/address.js';
+import { addressText } from '../../../actors/transport/address.js';
 import { tlsFiles } from '../../../actors/transport/tcp/nodeTls.js';
 import type { ServerId } from '../../../machines/entry.js';
 import type { Settings } from '../../../machines/settings.js';
@@ -18,7 +19,7 @@ import type { LogLevel, LogRecord } from '../../../services/operations/monitorin
 import { sourceOf } from '../../../services/operations/monitoring/source.js';
 import { firstGroup } from '../../../services/sharding/admin/groupName.js';
 import { CliError, throwAsCliError } from '../../cliError.js';
-import { type AnnouncedAddress, addressText } from '../../optionValues.js';
+import type { AnnouncedAddress } from '../../optionValues.js';
 import { groupAddress, groupAddresses } from '../client/groupPorts.js';
 import {
   assertBootstrapped,

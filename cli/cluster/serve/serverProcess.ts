@@ -1,10 +1,10 @@
 /** Manages a server process of `raftchart start`. Status and stop requests travel over IPC. */
 import process from 'node:process';
 import type { Status } from '../../../actors/observing/status.js';
+import { addressText } from '../../../actors/transport/address.js';
 import { nodeOptions } from '../../../services/host/nodeProcessFlags.js';
 import type { LogRecord } from '../../../services/operations/monitoring/logger.js';
 import { compiledMainPath, ManagedProcess } from '../../managedProcess.js';
-import { addressText } from '../../optionValues.js';
 import { type RedisProtectionOptions, redisProtectionArguments } from '../client/redisOptions.js';
 import { type LiveViewFlags, liveViewArguments } from '../config/liveViewOptions.js';
 import {

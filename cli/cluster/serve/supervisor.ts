@@ -4,6 +4,7 @@
  */
 import process from 'node:process';
 import type { Address } from '../../../actors/transport/address.js';
+import { addressText } from '../../../actors/transport/address.js';
 import type { ServerId } from '../../../machines/entry.js';
 import { StateChangeTracker } from '../../../services/operations/monitoring/eventLogging.js';
 import type {
@@ -12,7 +13,6 @@ import type {
   LogRecord,
 } from '../../../services/operations/monitoring/logger.js';
 import { nodeLogger } from '../../../services/operations/monitoring/nodeLogging.js';
-import { addressText } from '../../optionValues.js';
 import type { ServerMessage, SupervisorCommand } from './supervisorMessages.js';
 
 /** How a server stops: `handOver` transfers leadership first, and `now` does not. */

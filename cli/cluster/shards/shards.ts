@@ -4,7 +4,7 @@
  */
 
 import { systemClock } from '../../../actors/time/clock.js';
-import { parseAddress } from '../../../actors/transport/address.js';
+import { addressText, parseAddress } from '../../../actors/transport/address.js';
 import { slotCount } from '../../../services/host/protocol/keySlot.js';
 import {
   AdminClient,
@@ -22,7 +22,6 @@ import {
   unsettledSlots,
 } from '../../../services/sharding/admin/shardsReport.js';
 import { CliError } from '../../cliError.js';
-import { addressText } from '../../optionValues.js';
 import { type JsonOption, printResult } from '../../terminal/printResult.js';
 import { createProgressPrinter } from '../../terminal/progressPrinter.js';
 import { StopSignals } from '../../terminal/stopSignals.js';

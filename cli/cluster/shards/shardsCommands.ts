@@ -1,9 +1,10 @@
 /** Defines the subcommands of `raftchart shards` and their help. */
 import { type Command, InvalidArgumentError } from 'commander';
+import { addressText } from '../../../actors/transport/address.js';
 import type { Shards } from '../../../services/sharding/shardable/shardRanges.js';
 import type { ShardGroups } from '../../../services/sharding/shards/shardConfiguration.js';
 import type { Actions } from '../../actions.js';
-import { addressesValue, addressText, groupValue, memorySizeValue } from '../../optionValues.js';
+import { addressesValue, groupValue, memorySizeValue } from '../../optionValues.js';
 import type { RepairOptions } from './repair.js';
 import type { ShardsOptions } from './shards.js';
 

@@ -11,13 +11,18 @@ import process from 'node:process';
 import { promisify } from 'node:util';
 import { surveyFolder } from '../../../actors/membership/inspectDataFolder.js';
 import { nodeDisk } from '../../../actors/store/nodeDisk.js';
-import { type Address, isLoopback, parseAddress } from '../../../actors/transport/address.js';
+import {
+  type Address,
+  addressText,
+  isLoopback,
+  parseAddress,
+} from '../../../actors/transport/address.js';
 import type { Configuration, Member } from '../../../machines/configuration.js';
 import { dataBytesMax } from '../../../services/host/nodeMemoryLimit.js';
 import type { LogRecord } from '../../../services/operations/monitoring/logger.js';
 import { CliError, throwAsCliError } from '../../cliError.js';
 import { probePort } from '../../freePorts.js';
-import { addressText, raftPortOffset } from '../../optionValues.js';
+import { raftPortOffset } from '../../optionValues.js';
 import { groupAddress } from '../client/groupPorts.js';
 import { readFolderContent } from '../config/dataFolder.js';
 import {

@@ -1,9 +1,17 @@
 /** Decides who may see the live view, and who may repair: checks tokens, `Host` and `Origin`. */
+
 import { createHash, timingSafeEqual } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import { isIP, type Server } from 'node:net';
 import { isLoopback } from '../../../../actors/transport/address.js';
 import type { WebRequest } from '../../http/httpExchange.js';
+import {
+  hostHeaderOf,
+  hostNameOf,
+  hostOfOrigin,
+  isCrossOrigin,
+  isLocalHost,
+} from '../../http/requestOrigin.js';
 import type { RouteRequest, RouteResponse } from '../routes.js';
 import { isHttpUrl, type PeerViews } from './peerViews.js';
 
@@ -87,13 +95,10 @@ export class LiveAccess {
   /** Refuses a page of another origin, even if the app's CORS middleware has admitted it. */
   originRejectionOf(request: WebRequest): RouteResponse | undefined {
     const origin = request.header('origin');
-    // A proxy may rewrite `Host`, but no page can set `Sec-Fetch-Site`.
-    if (origin === undefined || request.header('sec-fetch-site') === 'same-origin')
-      return undefined;
-    const host = URL.canParse(origin) ? new URL(origin).host : '';
+    if (origin === undefined || !isCrossOrigin(request)) return undefined;
+    const host = hostOfOrigin(origin);
     // A listed name stands for a proxy on the default port.
-    const isListed = this.#hosts.has(host) && !isLoopback({ host, port: 0 });
-    if (host === hostHeaderOf(request) || isListed) return undefined;
+    if (this.#hosts.has(host) && !isLocalHost(host)) return undefined;
     return { status: 403, body: 'a page of this origin may not use the console\n' };
   }
 
@@ -108,9 +113,8 @@ export class LiveAccess {
     if (this.#tokenDigest !== undefined) return true;
     if (!URL.canParse(origin)) return false;
     const { host, port } = new URL(origin);
-    const isLocal = isLoopback({ host: hostNameOf(host) ?? '', port: 0 });
     const peers = [...this.#peers, ...this.#peerViews.viewerUrls];
-    const isPeer = isLocal && peers.some((peer) => new URL(peer).port === port);
+    const isPeer = isLocalHost(host) && peers.some((peer) => new URL(peer).port === port);
     return host === hostHeaderOf(request) || isPeer;
   }
 
@@ -126,17 +130,6 @@ function bearerOf(request: WebRequest): string {
 
 function digestOf(text: string): Buffer {
   return createHash('sha256').update(text).digest();
-}
-
-function hostHeaderOf(request: WebRequest): string {
-  if (request.raw instanceof Request) return new URL(request.raw.url).host;
-  return request.header('host') ?? request.header(':authority') ?? '';
-}
-
-/** Returns the name or IP address in `host[:port]`, or undefined if the text has another form. */
-function hostNameOf(text: string): string | undefined {
-  const match = /^(?:\[([\d.:a-f]+)\]|([\w.-]+))(?::\d+)?$/u.exec(text.toLowerCase());
-  return match?.[1] ?? match?.[2];
 }
 
 /** Whether the HTTP server listens only on loopback, and no proxy has passed the request on. */

@@ -1,8 +1,9 @@
 /** The port of a development server: native clients, the web handler, and the live view. */
-import { once } from 'node:events';
-import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
-import type { AddressInfo } from 'node:net';
+
+import type { IncomingMessage, ServerResponse } from 'node:http';
 import { internalsOf, type Server } from '../../../../actors/server.js';
+import { HttpListener } from '../../../operations/http/nodeHttpListener.js';
+import { hostOfOrigin, isLocalHost } from '../../../operations/http/requestOrigin.js';
 import { createMonitoringHandler } from '../../../operations/monitoring/nodeMonitoringHandler.js';
 import { actorAdmin } from '../../admin/createActorAdmin.js';
 import type { ActorConnection } from '../../changes/followChanges.js';
@@ -30,9 +31,6 @@ const openAccess: WebHandlerOptions<any, any> = {
   explain: ({ message }) => message,
 };
 
-/** Matches a `Host` or an `Origin` on this machine. */
-const local = /^(?:https?:\/\/)?(?:localhost|127\.0\.0\.1|\[::1\])(?::\d{1,5})?$/u;
-
 export async function listenForDevelopment(options: DevHttpOptions): Promise<DevHttp> {
   const { machines, server, connection, access = openAccess, port } = options;
   // The app's page comes from another port, which is not known in advance.
@@ -42,34 +40,27 @@ export async function listenForDevelopment(options: DevHttpOptions): Promise<Dev
   const monitoring = createMonitoringHandler(server, { liveView });
   const serveWeb = (request: IncomingMessage, response: ServerResponse): void => {
     const { host = '', origin = '' } = request.headers;
-    // Another site can make its own name resolve to this machine (DNS rebinding).
-    if (!local.test(host)) return void response.writeHead(403).end('use the host localhost\n');
-    if (local.test(origin) && !origins.includes(origin)) origins.push(origin);
+    if (!isLocalHost(host)) return void response.writeHead(403).end('use the host localhost\n');
+    if (isLocalHost(hostOfOrigin(origin)) && !origins.includes(origin)) origins.push(origin);
     web.node(request, response);
   };
-  const http = createServer((request, response) =>
+  const http = new HttpListener((request, response) =>
     /^\/web\/?(?:\?|$)/u.test(request.url ?? '')
       ? serveWeb(request, response)
       : monitoring.node(request, response),
   );
-  const closeSockets = acceptNativeClients(http, internalsOf(server).port);
+  const closeSockets = acceptNativeClients(http.server, internalsOf(server).port);
   const close = async (): Promise<void> => {
     web.close();
     monitoring.close();
-    await new Promise((resolve) => {
-      http.close(resolve);
-      closeSockets();
-    });
+    const closed = http.close();
+    closeSockets();
+    await closed;
   };
   try {
-    await once(http.listen(port, '127.0.0.1'), 'listening');
-  } catch (cause) {
+    return { port: await http.listen({ host: '127.0.0.1', port }, 'choose another port'), close };
+  } catch (error) {
     await close();
-    const { code, message } = cause as NodeJS.ErrnoException;
-    const reason = code === 'EADDRINUSE' ? 'another program listens there' : message;
-    throw new Error(`cannot listen on 127.0.0.1:${port}: ${reason}; choose another port`, {
-      cause,
-    });
+    throw error;
   }
-  return { port: (http.address() as AddressInfo).port, close };
 }

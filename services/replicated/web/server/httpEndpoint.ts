@@ -7,6 +7,7 @@ import type {
   ResponseHeaders,
   WebRequest,
 } from '../../../operations/http/httpExchange.js';
+import { isCrossOrigin } from '../../../operations/http/requestOrigin.js';
 import { RejectedRequest, toWireError } from '../clientError.js';
 import { parseRequest } from '../parseRequest.js';
 import { hostHeader, statusOf, type WireError } from '../protocol.js';
@@ -90,7 +91,7 @@ export class HttpEndpoint {
 
   /** Validates the method and headers. Returns a reply if the request ends here, else undefined. */
   #checkHeaders({ method, request }: HttpExchange): Reply | undefined {
-    if (!this.#isAllowedOrigin(request) && isCrossOrigin(request)) {
+    if (!this.#isAllowedOrigin(request) && isCrossOrigin(request, request.header(hostHeader))) {
       return rejectionReply(
         'RAFT_FORBIDDEN',
         'this origin is not in the option origins of the handler',
@@ -229,17 +230,6 @@ export class HttpEndpoint {
     const { clock, limits } = this.#options;
     return transfer.finally(clock.schedule(limits.transferMs, () => exchange.disconnect()));
   }
-}
-
-/** Whether a browser sent the request on behalf of a page from another origin. */
-function isCrossOrigin(request: WebRequest): boolean {
-  const site = request.header('sec-fetch-site');
-  if (site !== undefined) return site !== 'same-origin' && site !== 'none';
-  // Browsers send `Sec-Fetch-Site` only to HTTPS servers and to localhost.
-  const origin = request.header('origin');
-  if (origin === undefined) return false;
-  const host = origin.replace(/^https?:\/\//u, '');
-  return host !== request.header('host') && host !== request.header(hostHeader);
 }
 
 function errorReply(error: WireError): Reply {

@@ -1,0 +1,62 @@
+/** The HTTP listener of `--http`, `--web`, the development server and the playground. */
+import { createServer, type RequestListener, type Server } from 'node:http';
+import type { AddressInfo, Socket } from 'node:net';
+import { type Address, addressText } from '../../../actors/transport/address.js';
+
+export interface HttpLimits {
+  /** Above this many connections the oldest is closed, so that health probes can connect. */
+  readonly connectionsMax?: number;
+  /** How long a whole request may take to arrive, in ms. */
+  readonly requestTimeoutMs?: number;
+}
+
+export class HttpListener {
+  readonly server: Server;
+
+  constructor(respond: RequestListener, { connectionsMax, requestTimeoutMs }: HttpLimits = {}) {
+    const timeouts = {
+      headersTimeout: requestTimeoutMs,
+      requestTimeout: requestTimeoutMs,
+      connectionsCheckingInterval: 1_000,
+    };
+    this.server = createServer(requestTimeoutMs === undefined ? {} : timeouts, respond);
+    if (connectionsMax !== undefined) limitConnections(this.server, connectionsMax);
+  }
+
+  /** Resolves with the bound port. The message of an error ends with `remedy`. */
+  listen(address: Address, remedy: string): Promise<number> {
+    const { server } = this;
+    return new Promise((resolve, reject) => {
+      // This listener is never removed, because a failed `accept` must not end the process.
+      server.on('error', (cause: NodeJS.ErrnoException) => {
+        const reason =
+          cause.code === 'EADDRINUSE' ? 'another program listens there' : cause.message;
+        const problem = `cannot serve HTTP on ${addressText(address)}: ${reason}`;
+        reject(new Error(`${problem}; ${remedy}`, { cause }));
+      });
+      server.listen(address, () => resolve((server.address() as AddressInfo).port));
+    });
+  }
+
+  /** Stops listening. Resolves when the requests in flight have ended. */
+  close(): Promise<void> {
+    return new Promise((resolve) => void this.server.close(() => resolve()));
+  }
+
+  /** Stops listening, and drops all connections. */
+  destroy(): void {
+    this.server.close().closeAllConnections();
+  }
+}
+
+function limitConnections(server: Server, countMax: number): void {
+  const sockets = new Set<Socket>();
+  server.on('connection', (socket) => {
+    sockets.add(socket);
+    socket.on('close', () => sockets.delete(socket));
+    if (sockets.size <= countMax) return;
+    const [oldest] = sockets;
+    sockets.delete(oldest!);
+    oldest!.destroy();
+  });
+}
