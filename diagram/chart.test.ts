@@ -19,7 +19,7 @@ import { clientMachine } from '../machines/client/client.js';
 import { progressMachine } from '../machines/progress.js';
 import { roleMachine, server } from '../machines/server.js';
 import { installationMachine } from '../machines/snapshotInstallation.js';
-import { TransitionCounter } from '../properties/search/transitionCounter.js';
+import { TransitionCounter } from '../properties/laws/transitionCounter.js';
 import { type ChartState, chartOf, statesOf } from './chart.js';
 
 /** The parts of a state's config that the tests read. */

@@ -14,7 +14,7 @@ import * as leading from '../machines/rules/leading.js';
 import * as reading from '../machines/rules/reads.js';
 import { type KvCommand, kvMachine } from './labScenarios/lab/kvMachine.js';
 import { playScenario } from './labScenarios/lab/runScenario.js';
-import type { Scenario } from './labScenarios/raft/scenario.js';
+import type { Scenario } from './labScenarios/lab/scenario.js';
 import { scenarios } from './labScenarios/raft/scenarios.js';
 import { type Mutant, provide, withMutant } from './mutants/mutant.js';
 

@@ -1,6 +1,6 @@
 /** Checks the project's rules on imports, determinism and tests. */
 import { readdirSync, readFileSync } from 'node:fs';
-import { basename, dirname, join, relative } from 'node:path';
+import { basename, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
 
@@ -204,11 +204,11 @@ describe('imports', () => {
     expect(violations).toEqual([]);
   });
 
-  it('go one way between the folders of actors, services, ui and cli, at every depth', () => {
+  it('go one way between folders, at every depth', () => {
     const graph = new Map<string, Set<string>>();
-    for (const file of shipped.filter(({ folder }) => /^(actors|services|ui|cli)$/u.test(folder))) {
-      for (const target of localImports(file).filter((path) => folderOf(path) === file.folder)) {
-        const [from, to] = [dirname(file.path).split('/'), dirname(target).split('/')];
+    for (const file of shipped) {
+      for (const target of localImports(file)) {
+        const [from, to] = [file.path.split('/').slice(0, -1), target.split('/').slice(0, -1)];
         const depth = from.findIndex((name, i) => name !== to[i]) + 1;
         // Imports between a folder and its own subfolders are internal to that folder.
         if (depth === 0 || depth > to.length) continue;

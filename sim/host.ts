@@ -25,7 +25,7 @@ import { DataFolder, type FolderContents } from './disks/dataFolder.js';
 import { SectorDisk } from './disks/disk.js';
 import type { DiskImage, DiskOperation } from './disks/diskPolicies.js';
 import { watchLog } from './disks/logFileWatcher.js';
-import { addOneShotFault, type Heal, noopHeal, type OnFaultEffect } from './faults/heal.js';
+import { addOneShotFault, type Heal, noopHeal, type OnFaultEffect } from './heal.js';
 import type { HostEnvironment } from './hostEnvironment.js';
 import {
   announceOldPeers,

@@ -16,7 +16,7 @@ import type { Settings } from '../machines/settings.js';
 import { withLongEntries, withTimers } from './addedWork.js';
 import { Digest } from './digest.js';
 import type { SectorDisk } from './disks/disk.js';
-import { type OnFaultEffect, reportFaultEffect } from './faults/heal.js';
+import { type OnFaultEffect, reportFaultEffect } from './heal.js';
 import type { HostEnvironment } from './hostEnvironment.js';
 import { serverRandom } from './random.js';
 import type { Schedule } from './schedule.js';

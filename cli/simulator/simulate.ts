@@ -4,6 +4,7 @@ import process from 'node:process';
 import { oneLine } from '../../actors/sanitizeText.js';
 import { kvSchedules } from '../../properties/kv/kvSchedules.js';
 import { type KvCase, playKv } from '../../properties/kv/playKv.js';
+import { TransitionCounter } from '../../properties/laws/transitionCounter.js';
 import {
   type Campaign,
   campaign,
@@ -13,7 +14,6 @@ import {
 import { writeReport } from '../../properties/search/nodeFailureReport.js';
 import { play, withTransitionCounter } from '../../properties/search/play.js';
 import { always, schedules } from '../../properties/search/schedules.js';
-import { TransitionCounter } from '../../properties/search/transitionCounter.js';
 import { defaultForkCount } from '../../sim/analysis/defaultForkCount.js';
 import type { Futures } from '../../sim/analysis/forkAnalysis.js';
 import type { Film } from '../../sim/analysis/runRecording.js';

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
+import { unreachable } from '../../properties/laws/unreachableTransitions.js';
 import { type Campaign, campaign } from '../../properties/search/campaign.js';
 import { play } from '../../properties/search/play.js';
 import { schedules } from '../../properties/search/schedules.js';
-import { unreachable } from '../../properties/search/unreachableTransitions.js';
 import { campaignLines, transitionLines, verdictExitCode } from './simulationReport.js';
 
 /** Returns a campaign of one run with one server, with `overrides` applied. */

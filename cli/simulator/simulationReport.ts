@@ -1,6 +1,7 @@
 /** Formats the results of `simulate` and `replay`, as text and as JSON. */
+
+import { unreachable } from '../../properties/laws/unreachableTransitions.js';
 import type { Campaign, Case, Failure } from '../../properties/search/campaign.js';
-import { unreachable } from '../../properties/search/unreachableTransitions.js';
 import type { Violation } from '../../sim/law.js';
 import type { FaultCount, Run } from '../../sim/run.js';
 import { countText } from '../terminal/formatCount.js';

@@ -11,8 +11,6 @@
  */
 import { setup } from 'xstate';
 import { rule } from '../rule.js';
-import * as calling from '../rules/requests.js';
-import * as sessions from '../rules/sessions.js';
 import {
   type ClientContext,
   type ClientEffect,
@@ -22,6 +20,8 @@ import {
   initialClientContext,
 } from './clientContext.js';
 import { closeRequestId, keepWaiting } from './clientRequests.js';
+import * as calling from './rules/requests.js';
+import * as sessions from './rules/sessions.js';
 
 interface GuardArguments {
   readonly context: ClientContext;

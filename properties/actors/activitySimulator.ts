@@ -13,7 +13,7 @@ import type { OfferedAttempt } from '../../services/replicated/activities/activi
 import { type MachineRelease, publicAddressOf } from '../../services/replicated/machineVersions.js';
 import type { ActivityFault } from '../../sim/groups/groupsSchedule.js';
 import { draw, purposes, textHash } from '../../sim/random.js';
-import { activityNameOf } from './asyncActivities.js';
+import { activityNameOf } from '../search/asyncActivities.js';
 
 /** A generator, or a function that chooses one for each call. */
 type Generated<T> = fc.Arbitrary<T> | ((call: ActivityCall<any>) => fc.Arbitrary<T>);

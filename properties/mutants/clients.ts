@@ -74,7 +74,7 @@ export const clientMutants: readonly Mutant[] = [
       "return state === 'sent' || isUncertain;",
       'return isUncertain;',
     ),
-    unitTest: 'machines/rules/requests.test.ts',
+    unitTest: 'machines/client/rules/requests.test.ts',
   },
   {
     id: 'client-acknowledges',
@@ -85,21 +85,21 @@ export const clientMutants: readonly Mutant[] = [
       'inFlight.find(({ sequence }) => sequence > 0)?.sequence ?? nextSequence;',
       'nextSequence;',
     ),
-    unitTest: 'machines/rules/requests.test.ts',
+    unitTest: 'machines/client/rules/requests.test.ts',
   },
   {
     id: 'client-new-sequence',
     bug: 'A client retries a command under a new sequence number.',
     breaks: ['Once Per Request', 'Linearizability'],
     text: replaceIn(
-      'machines/rules/requests.ts',
+      'machines/client/rules/requests.ts',
       'const updated = { ...remaining, inFlight };',
       `let { nextSequence } = remaining;
           for (const request of retries)
             if (request.sequence > 0) request.sequence = nextSequence++;
           const updated = { ...remaining, inFlight, nextSequence };`,
     ),
-    unitTest: 'machines/rules/requests.test.ts',
+    unitTest: 'machines/client/rules/requests.test.ts',
   },
   {
     id: 'client-late',
@@ -110,7 +110,7 @@ export const clientMutants: readonly Mutant[] = [
       "request.state === 'sent' && request.attempts === attempt",
       "request.state === 'sent' && attempt > 0",
     ),
-    unitTest: 'machines/rules/requests.test.ts',
+    unitTest: 'machines/client/rules/requests.test.ts',
   },
   {
     id: 'session-table',

@@ -1,14 +1,14 @@
 /** Runs a scenario of the labs on a user's Raft, and records its actions as a schedule. */
 import type { Fault } from '../../sim/faults/fault.js';
-import type { Heal } from '../../sim/faults/heal.js';
 import type { Case } from '../../sim/format/scheduleFormat.js';
+import type { Heal } from '../../sim/heal.js';
 import type { NetworkFault } from '../../sim/network/activeFaults.js';
 import type { Run } from '../../sim/run.js';
 import { benign, type Deviation, type LoadItem } from '../../sim/schedule.js';
 import { type AcceptedCommand, type AppliedLog, Lab } from '../labScenarios/lab/lab.js';
 import { failureOf } from '../labScenarios/lab/labTime.js';
+import type { Scenario } from '../labScenarios/lab/scenario.js';
 import { ScenarioFailed } from '../labScenarios/lab/scenarioAssertions.js';
-import type { Scenario } from '../labScenarios/raft/scenario.js';
 import type { NodeListeners } from '../protocols/nodeCluster.js';
 import { allServers, createPeerCluster, type PeerCluster } from './peerCluster.js';
 import type { PeerNode } from './peerNode.js';

@@ -38,9 +38,10 @@ import type { Law, Violation } from '../../sim/law.js';
 import type { Model } from '../../sim/linearizability/model.js';
 import { spaceTime } from '../../sim/spaceTimeDiagram.js';
 import { failureReport, type ReportOptions, reportName } from '../../ui/runPage/failureReport.js';
-import { rejectingAsyncActivities } from '../actors/asyncActivities.js';
 import { allLaws, lawsFor } from '../laws/allLaws.js';
+import { TransitionCounter, type Transitions } from '../laws/transitionCounter.js';
 import { type OptionNames, type WarningOptions, Warnings } from '../warnings.js';
+import { rejectingAsyncActivities } from './asyncActivities.js';
 import {
   type Campaign,
   type CampaignOptions,
@@ -53,7 +54,6 @@ import { writeReport } from './nodeFailureReport.js';
 import { type PlayOptions, play, playOn, runningSum, withTransitionCounter } from './play.js';
 import { recordCase } from './recordCase.js';
 import { type ScheduleOptions, schedules } from './schedules.js';
-import { TransitionCounter, type Transitions } from './transitionCounter.js';
 
 export interface Search<C = number, R = unknown> extends ScheduleOptions<C>, WarningOptions {
   /** The state machine to replicate (default: a running sum). Requires `command`. */

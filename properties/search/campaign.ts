@@ -9,8 +9,8 @@ import type { Violation } from '../../sim/law.js';
 import type { FaultCount, Run } from '../../sim/run.js';
 import type { Schedule } from '../../sim/schedule.js';
 import { missedSituations } from '../laws/requiredSituations.js';
+import { mergeCoverage, type Transitions } from '../laws/transitionCounter.js';
 import { minimize } from './minimize.js';
-import { mergeCoverage, type Transitions } from './transitionCounter.js';
 
 export type { Case } from '../../sim/format/scheduleFormat.js';
 

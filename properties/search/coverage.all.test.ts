@@ -3,6 +3,8 @@
  * reachable transition.
  */
 import { describe, expect, it } from 'vitest';
+import { mergeCoverage, TransitionCounter } from '../laws/transitionCounter.js';
+import { assertCovered, unreachable } from '../laws/unreachableTransitions.js';
 import { search } from './assertLaws.js';
 import { drawn } from './campaign.js';
 import {
@@ -16,8 +18,6 @@ import { forMsDefault } from './faultTemplates.js';
 import { play, withTransitionCounter } from './play.js';
 import { schedules } from './schedules.js';
 import { targetedSchedules, targetedSeedCount } from './targetedSchedules.js';
-import { mergeCoverage, TransitionCounter } from './transitionCounter.js';
-import { assertCovered, unreachable } from './unreachableTransitions.js';
 
 const targetedResults = new Map<string, TargetedResult>();
 /** No invariants: other tests check them on such runs. */

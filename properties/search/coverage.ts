@@ -4,10 +4,10 @@
  */
 
 import { allLaws } from '../laws/allLaws.js';
+import { TransitionCounter, type Transitions } from '../laws/transitionCounter.js';
+import { assertCovered, unreachableAreNotTaken } from '../laws/unreachableTransitions.js';
 import { play, withTransitionCounter } from './play.js';
 import { targetedSchedules, targetedSeedCount } from './targetedSchedules.js';
-import { TransitionCounter, type Transitions } from './transitionCounter.js';
-import { assertCovered, unreachableAreNotTaken } from './unreachableTransitions.js';
 
 /** Transitions taken by at most one random run in 200. A hand-written schedule targets each. */
 export const rareTransitions: readonly string[] = [

@@ -8,9 +8,9 @@ import type { Run } from '../../sim/run.js';
 import { Simulation, simulate } from '../../sim/simulation.js';
 import type { TraceEvent } from '../../sim/trace.js';
 import { allLaws } from '../laws/allLaws.js';
+import type { TransitionCounter } from '../laws/transitionCounter.js';
 import type { Case } from './campaign.js';
 import { subchartCoverage } from './subchartCoverage.js';
-import type { TransitionCounter } from './transitionCounter.js';
 
 /** A small state machine in which every result depends on all earlier commands. */
 export const runningSum = fromReducer({

@@ -11,7 +11,7 @@ import { changeMachine, changeState } from '../../machines/membershipChange.js';
 import { type Progress, progressMachine } from '../../machines/progress.js';
 import { installationMachine } from '../../machines/snapshotInstallation.js';
 import type { Law } from '../../sim/law.js';
-import type { TransitionCounter } from './transitionCounter.js';
+import type { TransitionCounter } from '../laws/transitionCounter.js';
 
 /** Returns an observer that counts the subcharts' transitions. It never reports a violation. */
 export function subchartCoverage(counter: TransitionCounter): Law {

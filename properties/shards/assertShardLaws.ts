@@ -17,10 +17,10 @@ import {
   simulateGroups,
 } from '../../sim/groups/simulatedGroups.js';
 import type { Model } from '../../sim/linearizability/model.js';
-import { rejectingAsyncActivities } from '../actors/asyncActivities.js';
 import { moveLaws, statusView } from '../laws/shards/moveLaws.js';
 import { perGroupLaws } from '../laws/shards/perGroupLaws.js';
 import { brokenLaw, runSearch, type Search, type SearchResult } from '../search/assertLaws.js';
+import { rejectingAsyncActivities } from '../search/asyncActivities.js';
 import type { Case } from '../search/campaign.js';
 import { type OptionNames, Warnings } from '../warnings.js';
 import { clusterFaults, draftTime } from './clusterFaults.js';

@@ -6,7 +6,7 @@ import {
   type Heal,
   type OnFaultEffect,
   reportFaultEffect,
-} from '../faults/heal.js';
+} from '../heal.js';
 import type { VirtualClock } from '../time/virtualClock.js';
 import type { SectorDisk } from './disk.js';
 import type { DiskOperation } from './diskPolicies.js';

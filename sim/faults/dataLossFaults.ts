@@ -13,10 +13,10 @@ import {
 } from '../disks/corruption.js';
 import { emptyFolder } from '../disks/dataFolder.js';
 import type { DiskImage } from '../disks/diskPolicies.js';
+import { noopHeal } from '../heal.js';
 import { draw, purposes } from '../random.js';
 import type { Fault } from './fault.js';
 import type { FaultContext, FaultOf, FaultRules, FaultTable } from './faultContext.js';
-import { noopHeal } from './heal.js';
 
 type SwapContext = Pick<FaultContext<FaultOf<'swap'>>, 'fault' | 'host' | 'hosts'>;
 

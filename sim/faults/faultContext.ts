@@ -1,10 +1,10 @@
 /** The interface that each fault kind implements, and the context in which a fault starts. */
 
+import type { Heal } from '../heal.js';
 import type { Host } from '../host.js';
 import type { ActiveFaults } from '../network/activeFaults.js';
 import type { VirtualClock } from '../time/virtualClock.js';
 import type { Fault, FaultKind } from './fault.js';
-import type { Heal } from './heal.js';
 
 export type FaultOf<K extends FaultKind> = Extract<Fault, { kind: K }>;
 

@@ -1,6 +1,7 @@
 /** Starts each fault of a simulation at its scheduled time or trigger event, and ends it later. */
 import type { ServerStep } from '../../actors/serverActor.js';
 import { maxOf } from '../../machines/arrays.js';
+import { type Heal, noopHeal } from '../heal.js';
 import type { Host } from '../host.js';
 import type { MembershipTracker } from '../membershipTracker.js';
 import type { ActiveFaults } from '../network/activeFaults.js';
@@ -12,7 +13,6 @@ import type { Tracer } from '../tracer.js';
 import { durabilityTriggersOf, isVote, triggersOf } from './detectTriggers.js';
 import { type Fault, type FaultWindow, targetOf } from './fault.js';
 import { beginFault, isSurvivable } from './faults.js';
-import { type Heal, noopHeal } from './heal.js';
 import { requestMembers } from './memberChangeRequests.js';
 import { type Deed, isTrigger } from './trigger.js';
 

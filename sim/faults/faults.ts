@@ -1,11 +1,11 @@
 /** Maps each fault kind to its implementation. */
 
 import { type Halves, isQuorum } from '../../machines/quorum.js';
+import type { Heal } from '../heal.js';
 import type { MembershipTracker } from '../membershipTracker.js';
 import { dataLossFaults } from './dataLossFaults.js';
 import type { FaultKind } from './fault.js';
 import type { FaultContext, FaultRules, FaultTable } from './faultContext.js';
-import type { Heal } from './heal.js';
 import { hostFaults } from './hostFaults.js';
 import { networkFaults } from './networkFaults.js';
 

@@ -4,9 +4,9 @@
  */
 
 import type { DiskOperation } from '../disks/diskPolicies.js';
+import { addFaultCallback, type Heal, noopHeal } from '../heal.js';
 import type { Fault } from './fault.js';
 import type { FaultRules, FaultTable } from './faultContext.js';
-import { addFaultCallback, type Heal, noopHeal } from './heal.js';
 
 const runningDescription = 'the process was running';
 const clockReadDescription = 'the server read its wall clock while it was wrong';

@@ -4,9 +4,9 @@ import type { MembersChange } from '../../actors/membersFormat.js';
 import type { Configuration } from '../../machines/configuration.js';
 import type { ServerId } from '../../machines/entry.js';
 import { votersOf } from '../../machines/membershipChange.js';
+import type { Heal, OnFaultEffect } from '../heal.js';
 import { leaderOf, type SimulatedServer } from '../simulatedServer.js';
 import type { VirtualClock } from '../time/virtualClock.js';
-import type { Heal, OnFaultEffect } from './heal.js';
 
 const retryIntervalMs = 10;
 

@@ -2,7 +2,7 @@
 import { jsonCodec } from '../../actors/applying/stateMachine.js';
 import type { Clock } from '../../actors/time/clock.js';
 import type { ServerId } from '../../machines/entry.js';
-import { addActiveFault, type Heal } from '../faults/heal.js';
+import { addActiveFault, type Heal } from '../heal.js';
 import type { Simulation } from '../simulation.js';
 import { exactClock } from '../time/exactClock.js';
 import type { VirtualClock } from '../time/virtualClock.js';

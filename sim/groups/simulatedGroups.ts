@@ -13,7 +13,7 @@ import type { ServerId } from '../../machines/entry.js';
 import { InvariantBroken, latestViolation } from '../../machines/invariant.js';
 import type { server as serverMachine } from '../../machines/server.js';
 import { Digest } from '../digest.js';
-import type { Heal } from '../faults/heal.js';
+import type { Heal } from '../heal.js';
 import type { Law, Violation, Watch } from '../law.js';
 import { draw, purposes, withSeedSalt } from '../random.js';
 import type { FaultCount, Operation, Run, ServerView } from '../run.js';

@@ -9,7 +9,7 @@ import {
   type Heal,
   type OnFaultEffect,
   reportFaultEffect,
-} from '../faults/heal.js';
+} from '../heal.js';
 import type { VirtualClock } from './virtualClock.js';
 
 /** The kinds of queued work, in the order they run after a pause. Outputs are unsent messages. */

@@ -126,7 +126,7 @@ function printSummary(searches: readonly RunningSearch[], seed: number, totals: 
 async function isRaftCovered({ counts: { runs }, sometimes }: RunningSearch): Promise<boolean> {
   const { missedSituations } = await import('../../properties/laws/requiredSituations.js');
   const { assertCampaignCovered } = await import('../../properties/search/coverage.js');
-  const { NotCovered } = await import('../../properties/search/unreachableTransitions.js');
+  const { NotCovered } = await import('../../properties/laws/unreachableTransitions.js');
   try {
     assertCampaignCovered({ runs, transitions: raftTransitions.result });
   } catch (error) {

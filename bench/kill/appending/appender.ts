@@ -8,7 +8,7 @@ import { sleep } from '../../../cli/polling.js';
 import { Clerk, KvError } from '../../../services/kv/clerk.js';
 import { bytesCodec } from '../../../services/kv/store/kvStore.js';
 import { ioredisClient, singleConnection } from '../../harness/ioredisClient.js';
-import { EtcdClient } from '../cases/etcdClient.js';
+import { EtcdClient } from './etcdClient.js';
 
 /**
  * The outcome of an append. *Done*: applied exactly once; `length` is the value's new length, if

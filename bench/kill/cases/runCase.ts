@@ -6,13 +6,13 @@ import { EtcdCluster, etcdVersion } from '../../harness/etcdCluster.js';
 import { withCluster } from '../../harness/processCluster.js';
 import { RaftchartCluster } from '../../harness/raftchartCluster.js';
 import { type Print, tableLines } from '../../table.js';
+import { EtcdClient } from '../appending/etcdClient.js';
 import { addAppenders, addEtcdAppenders, tagKeys } from '../appending/workers.js';
 import { gapMs, gapsWithin } from '../availabilityGaps.js';
 import type { KillOptions } from '../killOptions.js';
 import { takeReadings } from '../readFinalValues.js';
 import { runTrial, type TrialResult, withCleanup } from '../trial.js';
 import { type ValuesReading, verifyReadings } from '../verify.js';
-import { EtcdClient } from './etcdClient.js';
 import type { BackgroundContext, EtcdSetup, KillCase, SystemClient } from './killCases.js';
 
 /** Runs one case in `folder`, and returns a message for each violated guarantee. */

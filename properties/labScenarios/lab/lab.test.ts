@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import type { Scenario } from '../raft/scenario.js';
 import { LabCluster } from './labCluster.js';
+import type { Scenario } from './scenario.js';
 import { ScenarioFailed } from './scenarioAssertions.js';
 
 function labOf(overrides: Partial<Scenario> = {}): LabCluster {

@@ -2,7 +2,7 @@
 
 import { maxOf } from '../../../machines/arrays.js';
 import type { Fault } from '../../../sim/faults/fault.js';
-import type { Heal } from '../../../sim/faults/heal.js';
+import type { Heal } from '../../../sim/heal.js';
 import type { NetworkFault } from '../../../sim/network/activeFaults.js';
 import { reorderingNetwork, unreliableNetwork } from './labNetwork.js';
 import type { LabSettings } from './labSettings.js';

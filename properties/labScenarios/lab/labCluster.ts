@@ -14,7 +14,7 @@ import { ByteWriter } from '../../../actors/wire/bytes.js';
 import { type Entry, proposal, type ServerId } from '../../../machines/entry.js';
 import type { server as serverMachine } from '../../../machines/server.js';
 import type { Fault } from '../../../sim/faults/fault.js';
-import type { Heal } from '../../../sim/faults/heal.js';
+import type { Heal } from '../../../sim/heal.js';
 import type { Law, Watch } from '../../../sim/law.js';
 import type { NetworkFault } from '../../../sim/network/activeFaults.js';
 import type { Run } from '../../../sim/run.js';

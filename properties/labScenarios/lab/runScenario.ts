@@ -1,9 +1,9 @@
 /** Runs one scenario with one seed. */
 import type { server as serverMachine } from '../../../machines/server.js';
 import type { Law } from '../../../sim/law.js';
-import type { Scenario } from '../raft/scenario.js';
 import { LabCluster } from './labCluster.js';
 import { failureOf } from './labTime.js';
+import type { Scenario } from './scenario.js';
 
 export interface ScenarioResult {
   readonly seed: number;

@@ -1,6 +1,6 @@
 /** Unique tokens that clients append, to detect lost, duplicated and reordered appends. */
 import type { KvValue } from '../../../sim/linearizability/kv.js';
-import type { Clerk } from '../raft/clerks.js';
+import type { Clerk } from './clerks.js';
 import { assertThat } from './scenarioAssertions.js';
 import type { Task } from './task.js';
 

@@ -1,13 +1,13 @@
 /** The key-value store tests of the MIT 6.824 labs, which are scenarios K1 to K22. */
 
+import { type Clerk, Clerks } from '../lab/clerks.js';
 import { kvMachine } from '../lab/kvMachine.js';
 import { labElectionTimeoutMs } from '../lab/lab.js';
 import type { LabCluster } from '../lab/labCluster.js';
+import { type Scenario, scenario } from '../lab/scenario.js';
 import { assertThat } from '../lab/scenarioAssertions.js';
 import type { Task } from '../lab/task.js';
 import { appendTokens, checkTokens, token } from '../lab/tokens.js';
-import { type Clerk, Clerks } from './clerks.js';
-import { type Scenario, scenario } from './scenario.js';
 
 const roundCount = 3;
 const roundMs = 5_000;

@@ -1,8 +1,8 @@
 /** The Raft tests of the MIT 6.824 labs, which are scenarios R1 to R28. */
 import { type Lab, labElectionTimeoutMs } from '../lab/lab.js';
+import { type Scenario, scenario } from '../lab/scenario.js';
 import { assertThat } from '../lab/scenarioAssertions.js';
 import type { Task } from '../lab/task.js';
-import { type Scenario, scenario } from './scenario.js';
 
 /** A server takes a snapshot when the index of its next command is a multiple of this. */
 const snapshotEvery = 10;

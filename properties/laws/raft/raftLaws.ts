@@ -1,6 +1,6 @@
 /** The protocol invariants: the five of Figure 3, and others that every server must satisfy. */
 import type { Law } from '../../../sim/law.js';
-import { unreachableAreNotTaken } from '../../search/unreachableTransitions.js';
+import { unreachableAreNotTaken } from '../unreachableTransitions.js';
 import { configurationFollowsTheLog } from './configurationFollowsTheLog.js';
 import { electionSafety } from './electionSafety.js';
 import { leaderAppendOnly } from './leaderAppendOnly.js';

@@ -10,7 +10,7 @@ import type { ServerEvent, ServerInput } from '../../../machines/context.js';
 import type { Effect } from '../../../machines/effects.js';
 import { type Role, roleMachine, type ServerSnapshot } from '../../../machines/server.js';
 import { onTransitionsTaken } from '../../../machines/xstateInternals.js';
-import { transitionNames } from '../../search/transitionCounter.js';
+import { transitionNames } from '../../laws/transitionCounter.js';
 
 /** A snapshot of the chart, with the effects of the step that led to it. */
 export type ChartState = Snapshot<unknown> & {

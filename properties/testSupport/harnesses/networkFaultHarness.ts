@@ -1,7 +1,7 @@
 /** For network tests: a set of active faults without a cluster, for three servers by default. */
 import type { Fault } from '../../../sim/faults/fault.js';
 import { beginFault } from '../../../sim/faults/faults.js';
-import type { Heal } from '../../../sim/faults/heal.js';
+import type { Heal } from '../../../sim/heal.js';
 import { ActiveFaults } from '../../../sim/network/activeFaults.js';
 import type { VirtualClock } from '../../../sim/time/virtualClock.js';
 

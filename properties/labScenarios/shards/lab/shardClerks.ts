@@ -15,10 +15,10 @@ import type { ShardStatus } from '../../../../services/sharding/shards/shardStat
 import type { KvInput, KvValue } from '../../../../sim/linearizability/kv.js';
 import { exactClock } from '../../../../sim/time/exactClock.js';
 import { CallHistory } from '../../lab/callHistory.js';
+import { type Clerk, clerkOf } from '../../lab/clerks.js';
 import type { LabClient } from '../../lab/labClient.js';
 import { assertThat } from '../../lab/scenarioAssertions.js';
 import type { Task } from '../../lab/task.js';
-import { type Clerk, clerkOf } from '../../raft/clerks.js';
 import { groupName } from './controllerClients.js';
 import type { ShardLab } from './shardLab.js';
 

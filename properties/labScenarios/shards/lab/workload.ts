@@ -3,10 +3,10 @@
  * value, or several clients share the keys.
  */
 
+import type { Clerk } from '../../lab/clerks.js';
 import { assertThat } from '../../lab/scenarioAssertions.js';
 import type { Task, TaskHandle } from '../../lab/task.js';
 import { token } from '../../lab/tokens.js';
-import type { Clerk } from '../../raft/clerks.js';
 import { ShardClerks } from './shardClerks.js';
 import type { ShardLab } from './shardLab.js';
 

@@ -4,7 +4,7 @@ import type {
   ClientContext,
   ClientEventOf,
   ClientRuleResult,
-} from '../client/clientContext.js';
+} from '../clientContext.js';
 import {
   abandonedOutcome,
   closeRequestId,
@@ -19,7 +19,7 @@ import {
   sendRequests,
   settleEffect,
   withoutRequests,
-} from '../client/clientRequests.js';
+} from '../clientRequests.js';
 
 // ---- guards
 

@@ -1,7 +1,7 @@
 /** Defines a scenario: a scripted test, ported from the MIT 6.824 labs. */
-import type { Lab } from '../lab/lab.js';
-import type { LabCluster } from '../lab/labCluster.js';
-import type { LabSettings } from '../lab/labSettings.js';
+import type { Lab } from './lab.js';
+import type { LabCluster } from './labCluster.js';
+import type { LabSettings } from './labSettings.js';
 
 export interface Scenario<L extends Lab = LabCluster> extends LabSettings {
   run(lab: L): void;

@@ -7,8 +7,8 @@ import {
   noBytes,
   refused,
   threw,
-} from '../../properties/testSupport/harnesses/clientHarness.js';
-import { openRequestId } from '../client/clientRequests.js';
+} from '../../../properties/testSupport/harnesses/clientHarness.js';
+import { openRequestId } from '../clientRequests.js';
 
 describe('a command', () => {
   it('completes with its result, or with the state machine’s error', () => {

@@ -3,10 +3,10 @@ import { describe, expect, it } from 'vitest';
 import { createActor, setup } from 'xstate';
 import { initialProgress, progressMachine } from '../../machines/progress.js';
 import { server } from '../../machines/server.js';
+import { play, search } from '../search/assertLaws.js';
+import { subchartCoverage } from '../search/subchartCoverage.js';
 import { ScriptedDiskRun } from '../testSupport/runs/scriptedDiskRun.js';
 import { slow } from '../testSupport/sampling.js';
-import { play, search } from './assertLaws.js';
-import { subchartCoverage } from './subchartCoverage.js';
 import { mergeCoverage, TransitionCounter } from './transitionCounter.js';
 import { assertCovered, NotCovered, unreachable } from './unreachableTransitions.js';
 

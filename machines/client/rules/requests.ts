@@ -3,14 +3,14 @@
  * retried with the same session id and sequence number until they have a result (§8, thesis §6.3).
  */
 
-import { minOf } from '../arrays.js';
+import { minOf } from '../../arrays.js';
 import type {
   CallOutcome,
   ClientContext,
   ClientEventOf,
   ClientRequest,
   ClientRuleResult,
-} from '../client/clientContext.js';
+} from '../clientContext.js';
 import {
   abandonedOutcome,
   findInFlight,
@@ -29,7 +29,7 @@ import {
   withoutInFlight,
   withoutRequests,
   withRequestBytes,
-} from '../client/clientRequests.js';
+} from '../clientRequests.js';
 
 // ---- guards
 

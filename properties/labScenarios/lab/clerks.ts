@@ -6,11 +6,11 @@
 
 import { jsonCodec } from '../../../actors/applying/stateMachine.js';
 import type { KvInput, KvValue } from '../../../sim/linearizability/kv.js';
-import { CallHistory } from '../lab/callHistory.js';
-import { LabClient } from '../lab/labClient.js';
-import type { LabCluster } from '../lab/labCluster.js';
-import { assertThat } from '../lab/scenarioAssertions.js';
-import type { Task } from '../lab/task.js';
+import { CallHistory } from './callHistory.js';
+import { LabClient } from './labClient.js';
+import type { LabCluster } from './labCluster.js';
+import { assertThat } from './scenarioAssertions.js';
+import type { Task } from './task.js';
 
 /** One key-value client. Each call returns a task that completes when the store responds. */
 export interface Clerk {
