@@ -85,6 +85,21 @@ describe('a module that is drawn', () => {
     },
   );
 
+  it('may replicate its machines, which causes no message', async () => {
+    fs.symlinkSync(fileURLToPath(new URL('../..', import.meta.url)), at('node_modules/raftchart'));
+    write(
+      'served.ts',
+      `import { replicate } from 'raftchart';
+      import { createMachine } from 'xstate';
+      const door = createMachine({ initial: 'a', states: { a: { on: { pull: 'a' } } } });
+      export const machines = replicate({ door });`,
+    );
+    expect(await draw('served.ts')).toEqual({
+      stdout: expect.stringContaining(': pull'),
+      stderr: '',
+    });
+  });
+
   it('is selected by its syntax, and a function that nothing calls deletes nothing', async () => {
     write('src/note.ts', "console.log('it runs', 'createMachine({})'); // Coffee Machine (all)");
     write('src/cloud.ts', "console.log('it runs'); cloud.createMachine({ region: 'north' });");

@@ -243,7 +243,8 @@ export class ModuleRunner {
       const isOwn = /^raftchart(?:\/|$)/u.test(source);
       const isPackage =
         (isOwn || file.split(path.sep).includes('node_modules')) && file.endsWith('js');
-      return isPackage ? createRequire(importer)(file) : this.#load(file).exports;
+      const exports = isPackage ? createRequire(importer)(file) : this.#load(file).exports;
+      return source === 'raftchart' && isRestricted() ? withoutReplication(exports) : exports;
     } catch (error) {
       return replace(`cannot be loaded: ${messageOf(error)}`);
     }
@@ -263,6 +264,12 @@ export class ModuleRunner {
       return undefined;
     }
   }
+}
+
+/** Replaces `replicate`, which validates machines by starting them, and adds nothing to a chart. */
+function withoutReplication(exports: Exports): Exports {
+  const replicate = placeholder('replicate', 'machines are not replicated for a diagram');
+  return { ...exports, replicate, replicateStrict: replicate };
 }
 
 const esModuleFlag = { value: true, writable: true, configurable: true };
