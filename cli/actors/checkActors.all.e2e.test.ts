@@ -48,11 +48,13 @@ it('lists the instances of a backup or a cluster that could not follow a module'
   ]) {
     expect(await runInProcess('actors', 'check', fitting, ...source)).toMatchObject({
       exitCode: 0,
-      stdout: expect.stringContaining('2 instances can follow version 1\n'),
+      stdout: '2 instances can follow version 1\n',
     });
     expect(await runInProcess('actors', 'check', unfit, ...source)).toMatchObject({
       exitCode: 1,
-      stdout: expect.stringContaining('order/b in packing: the new chart lacks this state\n'),
+      stdout: expect.stringContaining(
+        'order/b in packing: the new chart lacks this state\nto convert them',
+      ),
       stderr: expect.stringContaining('1 of 2 instances cannot follow'),
     });
   }

@@ -42,10 +42,7 @@ export async function checkActors(file: string, options: CheckActorsOptions): Pr
     : `from version ${version} to ${machines.version}`;
   const total = countText(instanceCount, 'instance');
   if (unfit.length === 0) lines.push(`${total} can follow ${target}`);
-  if (isSameVersion)
-    lines.push(
-      'the data has the same version: an edit that changes a past result needs a higher one',
-    );
+  else if (isSameVersion) lines.push('to convert them, raise `version` and add `migrate`');
   printInstances(options, report, lines);
   if (unfit.length > 0) throw new CliError(`${unfit.length} of ${total} cannot follow ${target}`);
 }
