@@ -126,10 +126,11 @@ describe('imports', () => {
       '@microsoft/api-extractor',
       'rolldown',
       'playwright-core',
+      'xstate',
       'vitepress',
       'github-slugger',
     ],
-    '': ['machines', 'actors', 'services', 'tools', 'vitest'],
+    '': ['machines', 'actors', 'services', 'exports', 'tools', 'vitest'],
   };
   /** Packages that the tests of any folder may import. */
   const forTests = ['@xstate/test', 'vitest', 'fast-check', '@fast-check/vitest', 'xstate', 'rxjs'];

@@ -10,6 +10,7 @@ const programs = [
   'transactionPicture',
   'quickstartPicture',
   'playgroundPicture',
+  'consolePicture',
 ];
 for (const name of programs) {
   const file = fileURLToPath(new URL(`${name}.js`, import.meta.url));

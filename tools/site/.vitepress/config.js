@@ -73,7 +73,11 @@ function homePage(readme) {
     { text: 'Read the manual', link: '/docs/' },
     { ...playground, text: 'Open the playground', theme: 'alt' },
   ];
-  const hero = { name: 'raftchart', tagline: summary, actions };
+  const image = {
+    src: '/docs/pictures/console.png',
+    alt: 'The console: the chart of an order, with the number of instances in each state',
+  };
+  const hero = { name: 'raftchart', tagline: summary, actions, image };
   const frontmatter = JSON.stringify({ layout: 'home', hero, features });
   return `---\n${frontmatter}\n---\n${readme.replace(/^# .*\n/u, '')}`;
 }
