@@ -7,8 +7,6 @@ export { fromReducer, type Reducer } from './actors/applying/fromReducer.js';
 export type {
   LeaderCleanup,
   LeaderContext,
-  LeaveOffice,
-  Office,
 } from './actors/applying/leaderContext.js';
 export {
   type AppliedEntry,
@@ -49,7 +47,6 @@ export {
   type Connection,
   createServer,
   type FoundOptions,
-  foundServer,
   type JoinOptions,
   joinServer,
   type Outcome,
@@ -101,6 +98,7 @@ export type {
 export type { WatchLimits } from './actors/transport/watches.js';
 export type { ServerVersions, VersionStatus } from './actors/versionStatus.js';
 export type { SkippedEntry } from './actors/wire/skippedEntries.js';
+export { foundServer, type LeaveOffice, now, type Office } from './exports/deprecated.js';
 export type { ClientSettings } from './machines/client/clientContext.js';
 export type { DiskCondition } from './machines/context.js';
 export type { Entry, EntryKind, ServerId } from './machines/entry.js';
@@ -167,7 +165,7 @@ export {
   type ReplicateOptions,
   replicate,
 } from './services/replicated/replicate.js';
-export { now, random } from './services/replicated/sandbox/stepContext.js';
+export { random } from './services/replicated/sandbox/stepContext.js';
 export {
   type InstanceOf,
   type LogicWithInput,

@@ -8,7 +8,6 @@ import {
   bootstrapServer,
   bootstrapStore,
   firstEntry,
-  foundServer,
   joinServer,
   randomStoreId,
   recoveredConfiguration,
@@ -77,10 +76,6 @@ describe('bootstrap', () => {
       ['a', 'b', 'a'].map((id) => openStore(bootstrappedStore(id).store).identity!.storeId),
     );
     expect(names.size).toBe(3);
-  });
-
-  it('is also available as foundServer', () => {
-    expect(foundServer).toBe(bootstrapServer);
   });
 
   it('fails if the store is already bootstrapped', () => {

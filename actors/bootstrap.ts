@@ -52,9 +52,6 @@ export function bootstrapServer(options: FoundOptions): Promise<void> {
   });
 }
 
-/** Bootstraps an initial member of a new cluster. An alias of {@link bootstrapServer}. */
-export const foundServer = bootstrapServer;
-
 /**
  * Initializes the empty store of a server that will join a cluster through `server.changeMembers`.
  * Writes only its identity, since the log comes from the leader. Call it once, before the first

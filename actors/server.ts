@@ -43,7 +43,6 @@ import type { WatchLimits } from './transport/watches.js';
 export {
   bootstrapServer,
   type FoundOptions,
-  foundServer,
   type JoinOptions,
   joinServer,
 } from './bootstrap.js';

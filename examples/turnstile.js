@@ -5,7 +5,7 @@
  */
 import * as fc from 'fast-check';
 import { createCluster, replicate } from 'raftchart';
-import { assertLaws, clientLaws } from 'raftchart/properties';
+import { assertActorLaws } from 'raftchart/properties';
 import { createActor, setup, waitFor } from 'xstate';
 
 const turnstile = setup({}).createMachine({
@@ -18,12 +18,12 @@ const turnstile = setup({}).createMachine({
 
 const machines = replicate({ turnstile });
 
-// Under any fault, each event must be applied exactly once, in one order that all clients see.
-const { runs } = assertLaws({
-  stateMachine: machines,
+// Under any fault, the servers must agree on the turnstile's state, and no instance may fail.
+const { runs } = assertActorLaws({
+  strict: true,
+  machines,
   servers: [3, 5],
   runs: 10,
-  laws: clientLaws,
   command: fc.record({
     machine: fc.constant('turnstile'),
     key: fc.constant('north'),

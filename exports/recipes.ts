@@ -33,7 +33,6 @@ export {
   type Leadership,
   lead,
   leaderOf,
-  type Office,
 } from '../services/replicated/recipes/leaderElection.js';
 export { type Lease, LeaseLost, type LeaseTimes } from '../services/replicated/recipes/lease.js';
 export {
@@ -91,3 +90,4 @@ export {
   shards,
 } from '../services/sharding/shards/planning/shardController.js';
 export type { ShardConfiguration } from '../services/sharding/shards/shardConfiguration.js';
+export type { ElectionOffice as Office } from './deprecated.js';

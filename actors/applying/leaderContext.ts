@@ -39,9 +39,3 @@ export function mapProposals<C, E>(
     propose: (command, onSettled) => context.propose(encode(command), onSettled),
   };
 }
-
-/** @deprecated Use {@link LeaderContext}. */
-export interface Office<C> extends LeaderContext<C> {}
-
-/** @deprecated Use {@link LeaderCleanup}. */
-export type LeaveOffice = LeaderCleanup;

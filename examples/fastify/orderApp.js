@@ -1,7 +1,5 @@
 /** The HTTP API of the order service: orders, health checks and metrics. */
 import fastify from 'fastify';
-import { Metrics } from './metrics.js';
-import { Readiness } from './readiness.js';
 
 const eventSchema = {
   type: 'object',
@@ -14,11 +12,9 @@ const eventSchema = {
 };
 
 /** Creates the app for one server of the cluster. The caller starts listening. */
-export function orderApp({ server, machines }) {
-  const readiness = new Readiness(server);
-  const metrics = new Metrics(server);
+export function orderApp({ server, machines, monitoring }) {
   const app = fastify();
-  app.decorate('beginStopping', () => readiness.beginStopping());
+  app.register(monitoring.fastify); // /live, /ready and /metrics
   app.setErrorHandler(handleError);
 
   app.post('/orders/:key/events', { schema: { body: eventSchema } }, async (request) => {
@@ -32,21 +28,6 @@ export function orderApp({ server, machines }) {
     const snapshot = await order.read();
     if (snapshot.matches('empty')) return reply.code(404).send({ error: 'no such order' });
     return toResponse(snapshot);
-  });
-
-  // The liveness probe. It fails only if the process hangs, the one problem that a restart could
-  // fix.
-  app.get('/live', () => ({ live: true }));
-
-  app.get('/ready', (_, reply) => {
-    const reason = readiness.notReadyReason();
-    reply.code(reason === undefined ? 200 : 503);
-    return { ready: reason === undefined, reason };
-  });
-
-  app.get('/metrics', (_, reply) => {
-    reply.type('text/plain; version=0.0.4');
-    return metrics.text();
   });
 
   return app;

@@ -1,6 +1,5 @@
 /** A MapReduce app that finds anagrams: `raftchart mapreduce run --app anagrams.js`. */
 
-/** @type {import('raftchart/mapreduce').MapReduceApp<string>} */
 export const anagrams = {
   map(_, contents, emit) {
     for (const word of new Set(contents.match(/[a-z]+/gu))) {

@@ -6,7 +6,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { JobRefused, runMapReduce } from 'raftchart/mapreduce/node';
+import { runMapReduce } from 'raftchart/mapreduce/node';
 
 const folder = mkdtempSync(path.join(tmpdir(), 'anagrams-'));
 const inputFile = path.join(folder, 'words.txt');
@@ -32,7 +32,7 @@ try {
 
   // A second run is rejected, because existing outputs are never overwritten.
   await runMapReduce(job).catch((error) => {
-    console.log(error instanceof JobRefused ? 'refused: outputs exist already' : error);
+    console.log(error.name === 'JobRefused' ? 'refused: outputs exist already' : error);
   });
 
   // An AbortSignal cancels a job, as it does a `fetch`. A cancelled job leaves no output.

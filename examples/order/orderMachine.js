@@ -3,7 +3,6 @@
  * This is an ordinary XState machine that knows nothing about servers. Once it is replicated, its
  * `after` timers survive crashes, restarts and leader changes, and fire once.
  */
-import { now } from 'raftchart';
 import { assign, setup } from 'xstate';
 
 /**
@@ -19,9 +18,9 @@ export function orderMachine({ remindMs, giveUpMs, packMs }) {
     delays: { remind: remindMs, giveUp: giveUpMs, pack: packMs },
     actions: {
       keepItem: assign({ item: ({ event }) => event.item }),
-      // `now()` is the time of the log entry, the same on every server and at every replay.
+      // During a step, `Date.now()` is the time of the step's log entry.
       note: assign({
-        journal: ({ context }, step) => [...context.journal, { step, atMs: now() }],
+        journal: ({ context }, step) => [...context.journal, { step, atMs: Date.now() }],
       }),
     },
   }).createMachine({

@@ -4,7 +4,7 @@
  * without repeating a tick.
  */
 import { createCluster, replicate } from 'raftchart';
-import { cron, election, every, lead, leaderOf, runCron } from 'raftchart/recipes';
+import { cron, election, every, lead, runCron } from 'raftchart/recipes';
 
 const machines = replicate({ election, cron });
 const cluster = await createCluster({ servers: 3, stateMachine: machines });
@@ -14,6 +14,7 @@ const job = machines.actor(cluster, 'cron', 'reports');
 /** Formats a time like 12:00:00.200. */
 const timeOf = (ms) => new Date(ms).toISOString().slice(11, -1);
 
+let leaderName;
 let reportCount = 0;
 /** Waits until the workers together have written `count` more reports. */
 async function waitForReports(count) {
@@ -25,6 +26,7 @@ async function waitForReports(count) {
 function startWorker(name) {
   const controller = new AbortController();
   const work = async ({ token, signal }) => {
+    leaderName = name;
     console.log(`${name} leads, with token ${token}`);
     const report = (run) => {
       console.log(`${name} writes the report of ${timeOf(run.tickMs)}, with token ${run.token}`);
@@ -52,9 +54,8 @@ try {
   await cluster.leader()?.stop();
 
   await waitForReports(3);
-  const { name } = leaderOf(await reportElection.read());
-  console.log(`worker ${name} is shut down`);
-  workers.find((worker) => worker.name === name).end.abort(new Error('it was shut down'));
+  console.log(`worker ${leaderName} is shut down`);
+  workers.find((worker) => worker.name === leaderName).end.abort(new Error('it was shut down'));
   await waitForReports(3);
 } finally {
   for (const { end: controller } of workers) controller.abort(new Error('the example is over'));

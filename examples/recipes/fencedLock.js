@@ -3,7 +3,7 @@
  * than its lease, and then writes, believing that it still holds the lock. No lock can prevent that
  * alone, so the printer rejects any token lower than the highest it has seen.
  */
-import { createCluster, replicate, systemClock } from 'raftchart';
+import { createCluster, replicate } from 'raftchart';
 import { acquire, lock } from 'raftchart/recipes';
 
 /** The protected resource. It knows no locks, and only remembers the highest token it has seen. */
@@ -23,7 +23,12 @@ class Printer {
 }
 
 /** Simulates a stalled process: its timers never fire, so it never renews its lease. */
-const stalledClock = { ...systemClock(), schedule: () => () => {} };
+const stalledClock = {
+  monotonicMs: () => performance.now(),
+  wallMs: Date.now,
+  defer: setImmediate,
+  schedule: () => () => {},
+};
 
 const machines = replicate({ lock });
 const cluster = await createCluster({ servers: 3, stateMachine: machines });

@@ -1,7 +1,7 @@
 /** Creates the documented number of instances in a cluster, each by its first event. */
 import { expect, it } from 'vitest';
 import { setup } from 'xstate';
-import { createServer, foundServer, type RaftEvent } from '../../actors/server.js';
+import { bootstrapServer, createServer, type RaftEvent } from '../../actors/server.js';
 import { memoryStore } from '../../actors/store/memoryStore.js';
 import { systemClock } from '../../actors/time/clock.js';
 import { memoryNetwork } from '../../actors/transport/memoryTransport.js';
@@ -26,7 +26,7 @@ const instancesById = new Map<string, Instances>();
 async function bootstrap(id: string) {
   const options = { id, cluster: 'memory', servers: { s1: 's1', s2: 's2', s3: 's3' } };
   const store = memoryStore({ defer });
-  await foundServer({ ...options, store });
+  await bootstrapServer({ ...options, store });
   return createServer({
     ...options,
     store,

@@ -91,3 +91,15 @@ export function commandsOf(text: string): readonly string[] {
   const lines = text.replaceAll(/\\\n\s*/gu, '').split('\n');
   return lines.map((line) => line.replace(/\s+#.*/u, '').trim()).filter((line) => line !== '');
 }
+
+/**
+ * Returns each value or type that a text imports from the package, as `entry name`. An import that
+ * does not list its names, such as a namespace or a dynamic import, has the name `*`.
+ */
+export function importsOf(text: string): readonly string[] {
+  const pattern =
+    /(?:\{([^{}]*)\}\s*from|\bfrom|\b(?:import|require)\()\s*['"](raftchart[\w/]*)['"]/gu;
+  return [...text.matchAll(pattern)].flatMap(([, names = '*', entry]) =>
+    [...names.matchAll(/(?:type )?(\w+|\*)(?: as \w+)?/gu)].map(([, name]) => `${entry} ${name}`),
+  );
+}

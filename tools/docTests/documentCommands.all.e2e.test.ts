@@ -31,6 +31,7 @@ const expectedOutputs: Readonly<Record<string, RegExp>> = {
   'redis-cli -p 7002 MGET ann zoe': /^50\n70\n$/u,
   'cat revenue/mr-out-0': /^ann 42\n$/u,
   'npx raftchart diagram upload.ts --format mermaid': /upload_idle --> upload_sending : choose/u,
+  'npx raftchart actors show order 8 --http 127.0.0.1:7202': /\bopen\b/u,
   'node client.js': /^1\n$/u,
   'node shipOrder.js':
     /^order 7 is paid\nthe leader has stopped\nbooking a courier\norder 7 is shipped\n$/u,
@@ -38,7 +39,7 @@ const expectedOutputs: Readonly<Record<string, RegExp>> = {
 
 /** Commands that query a cluster. They are retried, because an election may interrupt them. */
 const queriesCluster =
-  /^(?:redis-cli|curl) |^(?:npx )?raftchart (?:get|member|set|shards|snapshot|status|transfer)\b/u;
+  /^(?:redis-cli|curl) |\braftchart (?:actors|get|member|set|shards|snapshot|status|transfer)\b/u;
 
 /** Commands that are expected to fail, with their error messages. */
 const expectedErrors: Readonly<Record<string, RegExp>> = {

@@ -31,7 +31,7 @@ beforeAll(async () => {
   folder = mkdtempSync(path.join(tmpdir(), 'raftchart-fastify-'));
   const ports = await freePorts(6);
   const servers = [0, 1, 2].map((i) => `s${i + 1}=127.0.0.1:${ports[i]}`).join(',');
-  running = [0, 1, 2].map((i) => start(`s${i + 1}`, servers, ports[3 + i]!));
+  running = [0, 1, 2].map((i) => start(`s${i + 1}`, servers, ports[3 + i]!, '--bootstrap'));
   await Promise.all(running.map((server) => untilReady(server)));
 });
 
@@ -41,9 +41,9 @@ afterAll(async () => {
   rmSync(folder, { recursive: true, force: true, maxRetries: 5 });
 });
 
-function start(id: string, servers: string, port: number): AppProcess {
+function start(id: string, servers: string, port: number, ...flags: string[]): AppProcess {
   const { NODE_OPTIONS: _, NODE_ENV: __, ...env } = process.env;
-  const cluster = ['--found', '--id', id, '--servers', servers, '--folder', path.join(folder, id)];
+  const cluster = [...flags, '--id', id, '--servers', servers, '--folder', path.join(folder, id)];
   const args = [...cluster, '--http', String(port), '--drain-ms', String(drainMs)];
   const child = spawn(process.execPath, [program, ...args], { env });
   const ended = new Promise<number | NodeJS.Signals>((resolve) => {
@@ -72,7 +72,8 @@ async function request(
   const body = JSON.stringify(event);
   const options = event === undefined ? {} : { method: 'POST', headers, body };
   const response = await fetch(`${url}${urlPath}`, options);
-  return { status: response.status, body: (await response.json()) as HttpResponse['body'] };
+  const text = await response.text();
+  return { status: response.status, body: text.startsWith('{') ? JSON.parse(text) : { text } };
 }
 
 function untilReady(server: AppProcess): Promise<void> {
@@ -89,7 +90,7 @@ async function metricsOf({ url }: AppProcess): Promise<string> {
 function leader(): Promise<AppProcess> {
   return eventually(async () => {
     for (const server of running) {
-      if ((await metricsOf(server)).includes('raftchart_role{role="leader"} 1')) return server;
+      if (/^raftchart_is_leader\{.*\} 1$/mu.test(await metricsOf(server))) return server;
     }
     throw new Error('no leader yet');
   });
@@ -101,7 +102,7 @@ async function shutDown(server: AppProcess): Promise<AppProcess> {
   await eventually(async () => {
     const { status, body } = await request(server, '/ready');
     expect(status).toBe(503);
-    expect(body).toMatchObject({ ready: false, reason: 'shutting down' });
+    expect(body['text']).toContain('is draining');
   });
   expect(await server.ended, server.output).toBe(0);
   return server;
@@ -143,25 +144,17 @@ describe('the order service', () => {
 
   it('exposes Prometheus metrics', async () => {
     const text = await metricsOf(await leader());
-    for (const name of ['term', 'commit_index', 'last_applied', 'log_entries', 'sessions']) {
-      expect(text).toMatch(new RegExp(`^raftchart_${name} [1-9]\\d*$`, 'mu'));
+    for (const name of ['term', 'commit_index', 'applied_index', 'log_entries']) {
+      expect(text).toMatch(new RegExp(`^raftchart_${name}\\{.*\\} [1-9]\\d*$`, 'mu'));
     }
-    expect(text).toContain('raftchart_disk{condition="ok"} 1');
-    expect(text).toMatch(/^raftchart_events_total\{type="electionWon"\} \d+$/mu);
-    expect(text).toMatch(/^# TYPE raftchart_events_total counter$/mu);
+    expect(text).toMatch(/^raftchart_disk_full\{.*\} 0$/mu);
+    expect(text).toMatch(/^# TYPE raftchart_elections_total counter$/mu);
   });
 
   it('loses no request when its leader shuts down and restarts', async () => {
     const load = new LoadGenerator(running);
     await eventually(() => expect(load.placed).toBeGreaterThan(20));
-    let oldLeader = await shutDown(await leader());
-    // A newly elected leader may have no follower that is ready to take over.
-    while (!oldLeader.output.includes(`${oldLeader.id} has handed leadership over`)) {
-      const restarted = oldLeader.restart();
-      running[running.indexOf(oldLeader)] = restarted;
-      await untilReady(restarted);
-      oldLeader = await shutDown(await leader());
-    }
+    const oldLeader = await shutDown(await leader());
     const others = running.filter((server) => server !== oldLeader);
     const before = load.placed;
     await eventually(() => expect(load.placed).toBeGreaterThan(before + 20));

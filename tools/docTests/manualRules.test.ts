@@ -1,7 +1,8 @@
 /** Checks the rules that keep the README and the user's part of the manual short and current. */
+import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { manualPages } from './documentBlocks.fixture.js';
+import { documentBlocks, importsOf, manualPages } from './documentBlocks.fixture.js';
 
 const textOf = (page: string) => readFileSync(new URL(`../../${page}`, import.meta.url), 'utf8');
 const userPages = manualPages().filter((page) => !page.startsWith('docs/internals/'));
@@ -28,4 +29,61 @@ it('the comments of the manual hold only directives for its tests, and no code',
   );
   const directive = /^<!-- (?:file: \S+|checked only: [\w ]+) -->$/u;
   expect(comments.filter((comment) => !directive.test(comment))).toEqual([]);
+});
+
+/** All that a newcomer imports. To add a name, move the material of another to the reference. */
+const recommendedNames: Readonly<Record<string, string>> = {
+  raftchart:
+    'replicate activity sendToInstance createCluster RaftError ' +
+    'fromReducer bootstrapServer createServer createClient',
+  'raftchart/node':
+    'connect serveMachines createMonitoringHandler tlsFiles ' +
+    'directoryStore tcpTransport tcpClientPort',
+  'raftchart/web': 'createWebClient createWebHandler WebHandlerOptions',
+  'raftchart/recipes': 'lock acquire election lead cron every runCron queue queueOf',
+  'raftchart/testing': 'testPaths paths propertyTest coverageText checkChart createTestCluster',
+  'raftchart/properties': 'assertActorLaws assertLaws assertProtocol assertRaft',
+  'raftchart/sim': 'reducerModel',
+  'raftchart/mapreduce/node': 'runMapReduce',
+};
+
+describe('the README, the quickstarts, the guides and the examples', () => {
+  const listing = ['ls-files', '-co', '--exclude-standard', 'examples', ':!examples/reference'];
+  const cwd = new URL('../..', import.meta.url);
+  const examples = execFileSync('git', listing, { cwd, encoding: 'utf8' }).trim().split('\n');
+  const programs = [
+    ...documentBlocks().filter(({ page }) => !/^docs\/(?:3-reference|internals)\//u.test(page)),
+    ...examples.map((page) => ({ page, text: textOf(page) })),
+  ];
+
+  it('import exactly the recommended names, which are at most 40', () => {
+    const recommended = Object.entries(recommendedNames).flatMap(([entry, names]) =>
+      names.split(' ').map((name) => `${entry} ${name}`),
+    );
+    expect(new Set(programs.flatMap(({ text }) => importsOf(text)))).toEqual(new Set(recommended));
+    expect(recommended.length).toBeLessThanOrEqual(40);
+  });
+
+  it('use the functions for plain state machines only where that is the subject', () => {
+    const isLowLevel = (name: string) => / (?:createServer|createClient|assertLaws)$/u.test(name);
+    const users = programs.filter(({ text }) => importsOf(text).some(isLowLevel));
+    expect(new Set(users.map(({ page }) => page))).toEqual(
+      new Set([
+        'docs/2-guides/actors/state-machines.md',
+        'docs/2-guides/testing/simulator-api.md',
+        'examples/bank/bankUnderNode.test.js',
+        'examples/bank/bankUnderVitest.all.test.js',
+      ]),
+    );
+  });
+
+  it.each([
+    ['import { type A,\n b as c } from "ENTRY"', ['A', 'b']],
+    ['import * as all from "ENTRY"', ['*']],
+    ['const { a } = await import("ENTRY")', ['*']],
+  ])('cannot hide a name in %j', (text, names) => {
+    expect(importsOf(text.replace('ENTRY', 'raftchart'))).toEqual(
+      names.map((name) => `raftchart ${name}`),
+    );
+  });
 });

@@ -56,7 +56,7 @@ describe('the counter', () => {
 
 describe('the isolated leader', () => {
   it('is replaced by votes that the example prints', async () => {
-    const lines = (await outputOf('isolateLeader.js')).trim().split('\n');
+    const lines = (await outputOf('reference/isolateLeader.js')).trim().split('\n');
     const [oldLeader, newLeader] = [lines[0]!.slice(0, 2), lines.at(-1)!.slice(0, 2)];
     expect(newLeader).not.toBe(oldLeader);
     expect(lines.at(-2)).toMatch(new RegExp(`→ ${newLeader} RequestVoteResponse`, 'u'));
@@ -87,7 +87,7 @@ describe('the check of a minimal Raft', () => {
 describe('the bank', () => {
   it('moves money between accounts of two clusters, or aborts the transfer', async () => {
     const lines = ['ann and zoe have [ 30, 20 ]', 'ann has too little'];
-    expect(await outputOf('bank/transfers.js')).toBe(`${lines.join('\n')}\n`);
+    expect(await outputOf('reference/transfers.js')).toBe(`${lines.join('\n')}\n`);
   });
 });
 

@@ -12,7 +12,7 @@ import {
   openPage,
 } from '../../services/replicated/testSupport/reactPage.fixture.js';
 
-const folder = fileURLToPath(new URL('../../examples/react', import.meta.url));
+const folder = fileURLToPath(new URL('../../examples/reference/react', import.meta.url));
 
 let built: BuiltPage;
 beforeAll(async () => {

@@ -51,7 +51,7 @@ describe('the recipes', () => {
   });
 
   it('lose no job when a worker stalls', () => {
-    const lines = linesOf('workers.js');
+    const lines = linesOf('../reference/workers.js');
     expect(lines[0]).toBe('ann takes "fold no. 1" under token 1, and stalls');
     expect(lines.find((line) => line.startsWith('bob did "fold no. 1"'))).toMatch(/ token [2-9]$/u);
     expect(lines.find((line) => line.startsWith('ann is rejected'))).toContain('under token 1');

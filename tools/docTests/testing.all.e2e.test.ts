@@ -95,7 +95,7 @@ describe('the guide to testing user interfaces', needs(browserProgram), () => {
 
 describe('a custom disk', () => {
   it('passes its contract under the test runner of Node, and a faulty disk fails it', () => {
-    const { status, stdout } = runNodeTest('contracts/mapDiskUnderNode.test.js');
+    const { status, stdout } = runNodeTest('reference/contracts/mapDiskUnderNode.test.js');
     expect(stdout).toContain('synced');
     expect(stdout).toContain('no write before it is durable');
     expect(stdout).toContain('fails the disk contract');

@@ -1,6 +1,7 @@
 /**
  * The names that most programs need, in the order in which the API reference shows them. The
- * reference marks every other export as advanced, and the guides import only names of this table.
+ * reference marks every other export as advanced, and the manual imports only names of this table.
+ * The guides use fewer still, which `tools/docTests/manualRules.test.ts` lists.
  */
 
 import { defaultSettings } from '../../machines/settings.js';
@@ -39,7 +40,6 @@ export const commonNames: Readonly<Record<string, EntryTopics>> = {
       ),
       topic('activity', 'ActivityOptions RetryOptions', 'ActivityCall'),
       topic('sendToInstance', 'MessageOptions', 'UndeliveredEvent'),
-      topic('now', '', 'random'),
       topic('replicateStrict', '', 'typedSendToInstance'),
       topic('actorAdmin', '', 'ActorAdmin'),
       topic('createCluster', 'ClusterOptions', 'Cluster'),

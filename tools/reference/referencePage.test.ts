@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { apiExamples, documentBlocks } from '../docTests/documentBlocks.fixture.js';
+import { apiExamples, documentBlocks, importsOf } from '../docTests/documentBlocks.fixture.js';
 import type { ApiItem } from './apiItem.js';
 import { commonNames, namesOf } from './commonNames.js';
 import { entryPage } from './referencePage.js';
@@ -124,14 +124,6 @@ describe('a page of the reference', () => {
   });
 });
 
-/** Returns each name that a program imports from the package, as `entry name`. */
-function importsOf(text: string): readonly string[] {
-  const statements = text.matchAll(/import (?:type )?\{([^}]*)\} from '(raftchart[^']*)'/gu);
-  return [...statements].flatMap(([, names = '', entry]) =>
-    [...names.matchAll(/(?:type )?(\w+)(?: as \w+)?/gu)].map(([, name]) => `${entry} ${name}`),
-  );
-}
-
 describe('the common names', () => {
   const entries = Object.entries(commonNames);
 
@@ -143,7 +135,7 @@ describe('the common names', () => {
     expect(names.filter((name) => !shown.has(name))).toEqual([]);
   });
 
-  it('include every name that the README, the quickstarts and the guides import', () => {
+  it('include every name that the user’s part of the manual imports', () => {
     const common = entries.flatMap(([entry, { topics }]) =>
       topics.flatMap(namesOf).map((name) => `${entry} ${name}`),
     );

@@ -31,7 +31,9 @@ export function entryPage(
   topics: readonly Topic[],
 ): string {
   const common = new Set(topics.flatMap(namesOf));
-  const advanced = items.filter((item) => isExported(item) && !common.has(item.name!));
+  const others = items.filter((item) => isExported(item) && !common.has(item.name!));
+  const deprecated = others.filter(({ docComment }) => docComment?.includes('@deprecated'));
+  const advanced = others.filter((item) => !deprecated.includes(item));
   const sections = Object.entries(sectionTitles).flatMap(([kind, title]) => {
     const itemsOfKind = advanced.filter((item) => item.kind === kind).toSorted(byName);
     return itemsOfKind.length === 0 ? [] : [`## ${title}`, ...formatGroups(itemsOfKind)];
@@ -49,6 +51,9 @@ export function entryPage(
     'The names in the sections marked as advanced are equally stable, but few programs need them.',
     ...topics.flatMap((topic) => formatTopic(topic, items)),
     ...sections,
+    ...(deprecated.length === 0
+      ? []
+      : ['## Deprecated', ...formatGroups(deprecated.toSorted(byName))]),
   ];
   return `${paragraphs.filter((text) => text !== '').join('\n\n')}\n`;
 }

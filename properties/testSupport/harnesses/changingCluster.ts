@@ -1,7 +1,7 @@
 /** A cluster on a manual clock for membership tests, with initial members and joining servers. */
 import {
+  bootstrapServer,
   createServer,
-  foundServer,
   internalsOf,
   joinServer,
   type Server,
@@ -50,7 +50,7 @@ export async function changingCluster(
     const store = memoryStore({ defer });
     const identity = { id, cluster: 'proof', store };
     if (joiningServers.includes(id)) await wait(joinServer(identity));
-    else await wait(foundServer({ ...identity, servers: addresses(initialMembers, 'old ') }));
+    else await wait(bootstrapServer({ ...identity, servers: addresses(initialMembers, 'old ') }));
     const knownServers = addresses(joiningServers.includes(id) ? [id] : initialMembers);
     const transport = network.transport(id);
     const server = createServer({

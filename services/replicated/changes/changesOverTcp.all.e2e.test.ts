@@ -2,7 +2,7 @@
 import { afterEach, describe, expect, it } from 'vitest';
 import { assign, createActor, emit, setup, waitFor } from 'xstate';
 import { createClient } from '../../../actors/client/createClient.js';
-import { createServer, foundServer, type Server } from '../../../actors/server.js';
+import { bootstrapServer, createServer, type Server } from '../../../actors/server.js';
 import { memoryStore } from '../../../actors/store/memoryStore.js';
 import { loopback } from '../../../actors/testSupport/nodeTcpPair.fixture.js';
 import { systemClock } from '../../../actors/time/clock.js';
@@ -55,7 +55,7 @@ async function startServers() {
     await server.start();
   };
   const stop = (index: number) => running.get(ids[index]!)!.stop();
-  for (const options of serverOptions) await foundServer(options);
+  for (const options of serverOptions) await bootstrapServer(options);
   await Promise.all(ids.map((_, index) => start(index)));
   cleanups.push(async () => {
     await Promise.all([...running.values()].map((server) => server.stop()));

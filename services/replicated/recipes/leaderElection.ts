@@ -19,9 +19,6 @@ export interface Leadership {
   readonly signal: AbortSignal;
 }
 
-/** @deprecated Use {@link Leadership}. */
-export interface Office extends Leadership {}
-
 /**
  * Waits to be elected leader, and then runs `work`. When `work` ends, resigns and returns the
  * result of `work` or rethrows its error. If leadership is lost, `work` must stop, and `lead` waits

@@ -29,15 +29,6 @@ let drawCount = 0;
 /**
  * Returns the time in ms since the Unix epoch: the timestamp of the log entry during a step of a
  * replicated machine, and the system time elsewhere.
- *
- * @example
- * ```ts
- * import { now, random, replicate } from 'raftchart';
- * import { createMachine } from 'xstate';
- *
- * const ticket = createMachine({ context: () => ({ boughtAtMs: now(), wins: random() < 0.1 }) });
- * export const machines = replicate({ ticket });
- * ```
  */
 export function now(): number {
   return currentContext === undefined ? clock.wallMs() : currentContext.at;

@@ -1,6 +1,6 @@
 /** Test fixture: an in-process cluster whose servers can be restarted with other machines. */
 
-import { createServer, foundServer, type Server } from '../../../actors/server.js';
+import { bootstrapServer, createServer, type Server } from '../../../actors/server.js';
 import { memoryStore } from '../../../actors/store/memoryStore.js';
 import { systemClock } from '../../../actors/time/clock.js';
 import { memoryNetwork } from '../../../actors/transport/memoryTransport.js';
@@ -22,7 +22,7 @@ export class RollingCluster {
   static async start(machines: Replicated<any>): Promise<RollingCluster> {
     const cluster = new RollingCluster();
     for (const [id, store] of cluster.#stores)
-      await foundServer({ ...bootstrapOptions(id), store });
+      await bootstrapServer({ ...bootstrapOptions(id), store });
     for (const id of serverIds) await cluster.restart(id, machines);
     return cluster;
   }

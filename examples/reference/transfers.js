@@ -1,4 +1,7 @@
-/** Atomic transfers between accounts on two sharded clusters: `node examples/bank/transfers.js`. */
+/**
+ * Atomic transfers between accounts on two sharded clusters:
+ * `node examples/reference/transfers.js`.
+ */
 import { createCluster, fromShardReducer, ShardedClient, sharded } from 'raftchart';
 
 const accounts = fromShardReducer({

@@ -1,4 +1,7 @@
-/** Isolates the leader and watches the election, with RxJS: `node examples/isolateLeader.js`. */
+/**
+ * Isolates the leader and watches the election, with RxJS:
+ * `node examples/reference/isolateLeader.js`.
+ */
 import { fromReducer } from 'raftchart';
 import { createTestCluster, isolateServer } from 'raftchart/testing';
 import { filter, Subject } from 'rxjs';

@@ -8,7 +8,7 @@ import {
   systemClock,
 } from 'raftchart';
 import { createActor } from 'xstate';
-import { orderMachine } from '../order/orderMachine.js';
+import { orderMachine } from '../../order/orderMachine.js';
 
 const cluster = 'shop';
 const ids = ['s1', 's2', 's3'];
@@ -31,7 +31,7 @@ export class Shop {
   #listeners = new Set();
   #view = { servers: ids.map((id) => ({ id, role: 'stopped' })), orders: [], news: [] };
 
-  /** @param {import('../order/orderMachine.js').Delays} delays */
+  /** @param {import('../../order/orderMachine.js').Delays} delays */
   constructor(delays) {
     this.delays = delays;
     this.#machines = replicate({ order: orderMachine(delays) });

@@ -1,5 +1,5 @@
 /**
- * A work queue that survives the loss of a worker: `node examples/recipes/workers.js`. A worker
+ * A work queue that survives the loss of a worker: `node examples/reference/workers.js`. A worker
  * holds a job for as long as it renews its lease. If the lease expires, the job goes to another
  * worker with a higher token. A counter numbers the jobs, and a map records the results.
  */

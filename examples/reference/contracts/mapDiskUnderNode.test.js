@@ -1,6 +1,6 @@
 /**
  * Runs the contract suites against a custom disk and a log store on it, with Node's test runner:
- * `node --test examples/contracts/mapDiskUnderNode.test.js`.
+ * `node --test examples/reference/contracts/mapDiskUnderNode.test.js`.
  */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
