@@ -8,11 +8,8 @@ import { inject, vi } from 'vitest';
 export const hangTimeoutMs = inject('isQuickRun') ? 45_000 : 240_000;
 
 /** Retries `attempt` until it does not throw. On timeout, rejects with its last error. */
-export function eventually<T>(
-  attempt: () => T | Promise<T>,
-  { intervalMs = 20 }: { readonly intervalMs?: number } = {},
-): Promise<T> {
-  return vi.waitFor(attempt, { timeout: hangTimeoutMs, interval: intervalMs });
+export function eventually<T>(attempt: () => T | Promise<T>): Promise<T> {
+  return vi.waitFor(attempt, { timeout: hangTimeoutMs, interval: 20 });
 }
 
 /** Sleeps briefly between two attempts. Tests must not depend on the duration. */

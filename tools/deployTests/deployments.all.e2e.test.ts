@@ -4,7 +4,6 @@
  */
 import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import process from 'node:process';
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { Redis } from 'ioredis';
 import { afterEach, describe, expect, it } from 'vitest';
 import { createAuthority } from '../../actors/testSupport/nodeTlsCertificates.fixture.js';
@@ -21,9 +20,6 @@ import {
 } from './deployFiles.fixture.js';
 import { type Host, Network } from './hosts.fixture.js';
 import { isWaiting, manualBlock, perform } from './manualSteps.fixture.js';
-
-/** The pause before a writer dials a server again, which takes about a second to start. */
-const reconnectMs = 100;
 
 let network: Network;
 let load: Load | undefined;
@@ -73,7 +69,7 @@ class Load {
       const key = `${host.spec.names[0]} ${number}`;
       const isDone = (await client.set(key, key).catch(() => undefined)) === 'OK';
       if (isDone) this.#acknowledged.push(key);
-      else if (client.status === 'end') client = await sleep(reconnectMs).then(() => connect(host));
+      else if (client.status === 'end') client = connect(host);
     }
   }
 }

@@ -124,13 +124,11 @@ export class Host {
 
   /** Waits until the response for a path matches. */
   async responds(urlPath: string, pattern: RegExp): Promise<void> {
-    const check = async () => {
+    await eventually(async () => {
       if (!this.main.isRunning) return;
       const response = await this.get(urlPath);
       if (!pattern.test(response)) throw new Error(`${response}\n${this.main.lastLines(10)}`);
-    };
-    // A request costs milliseconds on both sides, so faster polling slows a starting server.
-    await eventually(check, { intervalMs: 100 });
+    });
     this.main.assertRunning();
   }
 
