@@ -11,7 +11,9 @@ import { now as stepTimeMs } from '../services/replicated/sandbox/stepContext.js
 export const foundServer: typeof bootstrapServer = bootstrapServer;
 
 /** @deprecated Use `Date.now()`, which also returns the time of the log entry during a step. */
-export const now: () => number = stepTimeMs;
+export function now(): number {
+  return stepTimeMs();
+}
 
 /** @deprecated Use {@link LeaderContext}. */
 export interface Office<C> extends LeaderContext<C> {}

@@ -7,7 +7,7 @@ export const anagrams = {
     }
   },
   reduce(_, words) {
-    const distinct = [...new Set(words)].sort();
+    const distinct = [...new Set(words)].sort((a, b) => a.localeCompare(b));
     // Returning undefined writes no line. Most words have no anagram.
     return distinct.length > 1 ? distinct.join(' ') : undefined;
   },
