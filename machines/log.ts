@@ -142,6 +142,9 @@ export class Log {
     const droppedChunks = Math.floor((index + 1 - this.#firstChunkIndex) / chunkLength);
     const chunks = this.#chunks.slice(droppedChunks);
     const firstChunkIndex = this.#firstChunkIndex + droppedChunks * chunkLength;
+    // The first chunk must not keep compacted entries in memory, since each may have megabytes.
+    if (chunks.length > 0)
+      chunks[0] = chunks[0]!.slice().fill(undefined as never, 0, index + 1 - firstChunkIndex);
     return new Log(
       { index, term, stampMs },
       this.lastIndex,
