@@ -15,7 +15,7 @@ import { encodeSnapshot } from './snapshotFormat.js';
 const sliceBytes = 64 * 1024;
 
 /** Creates a localSnapshots, and a state generator that counts the slices pulled from it. */
-function startTaking({ isSynchronous = false } = {}) {
+function startTaking({ isSynchronous = false, dueBytes = 0 } = {}) {
   const clock = new ManualClock();
   const defer = (run: () => void) => (isSynchronous ? run() : clock.defer(run));
   const store = new WatchedStore(memoryStore({ defer }));
@@ -24,6 +24,7 @@ function startTaking({ isSynchronous = false } = {}) {
   const localSnapshots = new LocalSnapshots({
     store,
     clock,
+    dueBytes: () => dueBytes,
     onTaken: (snapshot, bytes) => taken.push([snapshot, bytes]),
     onFailed: ({ message }) => failures.push(message),
   });
@@ -73,6 +74,20 @@ describe('taking a snapshot', () => {
       expect(pulled.slices).toBe(20);
       expect(turns).toBeGreaterThanOrEqual(20);
     }
+  });
+
+  it('catches up with a growing log in parts of at most 2 MiB, and writes the same bytes', () => {
+    const options = { isSynchronous: true, dueBytes: 40 * sliceBytes };
+    const { clock, localSnapshots, pulled, contentOf, bytesOf } = startTaking(options);
+    localSnapshots.take(contentOf(7, 43));
+    const counts = [pulled.slices];
+    for (let turn = 0; turn < 3; turn++) {
+      clock.turn();
+      counts.push(pulled.slices);
+    }
+    expect(counts).toEqual([32, 40, 41, 42]);
+    clock.settle();
+    expect(Buffer.concat([...encodeSnapshot(contentOf(7, 43))]).equals(bytesOf(7)!)).toBe(true);
   });
 
   const failing: readonly FailingCall[] = ['createSnapshot', 'write', 'commit'];

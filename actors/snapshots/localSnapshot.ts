@@ -1,21 +1,29 @@
 /**
- * Takes a snapshot (§7). It writes a point-in-time view of the state, one frame per event-loop
- * tick, while the server continues to apply entries.
+ * Takes a snapshot (§7). It writes a point-in-time view of the state in small parts, while the server
+ * continues to apply entries. A part is one frame, or several if the log is growing fast: the log
+ * stays in memory until the snapshot ends, and a restart replays it.
  */
 import type { Snapshot } from '../../machines/context.js';
 import type { SnapshotContent } from '../applying/snapshotContent.js';
 import type { LogStore, SnapshotWriter } from '../store/logStore.js';
 import type { Clock } from '../time/clock.js';
+import { concatChunks } from '../wire/bytes.js';
 import { encodeSnapshot } from './snapshotFormat.js';
 
 export interface LocalSnapshotsOptions {
   readonly store: LogStore;
   readonly clock: Clock;
+  /** Returns how many bytes the snapshot in progress should have, to stay ahead of the log. */
+  readonly dueBytes: () => number;
   /** Called once the snapshot is durable. `bytes` is its size. */
   readonly onTaken: (snapshot: Snapshot, bytes: number) => void;
   /** Called if the snapshot could not be written. The previous snapshot remains valid. */
   readonly onFailed: (error: Error) => void;
 }
+
+/** A part takes no further frame once it has this many bytes, or has taken this many ms. */
+const partBytesMax = 2 * 1024 * 1024;
+const partMsMax = 10;
 
 export class LocalSnapshots {
   readonly #options: LocalSnapshotsOptions;
@@ -59,27 +67,41 @@ export class LocalSnapshots {
     };
     const writeNext = (bytesWritten: number): void => {
       if (this.#isStopped) return;
-      let frame: IteratorResult<Uint8Array>;
+      let part: Uint8Array | undefined;
       try {
-        frame = frames.next();
+        part = this.#nextPart(frames, bytesWritten);
       } catch (error) {
         writer.abandon();
         return fail(error as Error);
       }
-      if (frame.done === true) {
+      if (part === undefined) {
         return writer.commit((failure) => {
           if (failure === undefined)
             this.#finishAttempt(() => onTaken({ base, configuration }, bytesWritten));
           else fail(failure);
         });
       }
-      const totalBytes = bytesWritten + frame.value.length;
-      writer.write(frame.value, (failure) => {
+      const totalBytes = bytesWritten + part.length;
+      writer.write(part, (failure) => {
         if (failure === undefined) clock.defer(() => writeNext(totalBytes));
         else fail(failure);
       });
     };
     writeNext(0);
+  }
+
+  #nextPart(frames: Iterator<Uint8Array>, bytesWritten: number): Uint8Array | undefined {
+    const { clock, dueBytes } = this.#options;
+    const bytesMin = Math.min(partBytesMax, dueBytes() - bytesWritten);
+    const endMs = clock.monotonicMs() + partMsMax;
+    const chunks: Uint8Array[] = [];
+    let bytes = 0;
+    for (let frame = frames.next(); frame.done !== true; frame = frames.next()) {
+      chunks.push(frame.value);
+      bytes += frame.value.length;
+      if (bytes >= bytesMin || clock.monotonicMs() >= endMs) break;
+    }
+    return chunks.length > 1 ? concatChunks(chunks, bytes) : chunks[0];
   }
 
   #finishAttempt(notify: () => void): void {

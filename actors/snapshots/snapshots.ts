@@ -80,6 +80,8 @@ export interface SnapshotsOptions {
 const snapshotAfterSteps = 50_000_000;
 /** A large state waits for more work, so that snapshots take a small share of the time. */
 const stepsPerSnapshotByte = 4;
+/** At this pace, a snapshot ends within a quarter of the log that makes the next one due. */
+const snapshotBytesPerLogByte = 4;
 
 export class Snapshots {
   readonly #options: SnapshotsOptions;
@@ -111,6 +113,7 @@ export class Snapshots {
     this.#localSnapshots = new LocalSnapshots({
       store,
       clock,
+      dueBytes: () => this.#dueBytes(),
       onTaken: (snapshot, bytes) => this.#onTaken(snapshot, bytes),
       onFailed: (error) => {
         this.#retryAtMs = clock.monotonicMs() + backoffMs('background');
@@ -176,6 +179,12 @@ export class Snapshots {
       entries >= settings.snapshotAfterEntries ||
       bytes >= Math.max(settings.snapshotAfterBytes, bytesMin);
     if (isDue && !this.isBusy && clock.monotonicMs() >= this.#retryAtMs) this.take();
+  }
+
+  #dueBytes(): number {
+    const { applier, stateMachine } = this.#options;
+    const logBytes = applier.appliedSinceSnapshot.bytes - this.#appliedSizeAtStart.bytes;
+    return snapshotBytesPerLogByte * (stateMachine.replayCostFactor?.() ?? 1) * logBytes;
   }
 
   readonly #retry = (): void => {
