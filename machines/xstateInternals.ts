@@ -16,6 +16,8 @@ import {
   createMachine,
   type EventObject,
   type InspectionEvent,
+  spawnChild,
+  stopChild,
 } from 'xstate';
 
 /** An action as XState passes it to the action executor. */
@@ -408,6 +410,23 @@ export interface ScheduledEvent {
   readonly id: string | undefined;
 }
 
+interface HostedActorOptions {
+  readonly id: string;
+  readonly src: string | AnyActorLogic;
+  readonly parent: AnyActorRef | undefined;
+  readonly input?: unknown;
+  readonly syncSnapshot?: boolean | undefined;
+}
+
+export const blankSnapshot = { status: 'active', output: undefined, error: undefined } as const;
+
+/** Placeholder logic for an actor that gets its real logic and snapshot later. */
+export const blankLogic: AnyActorLogic = {
+  transition: (snapshot) => snapshot,
+  getInitialSnapshot: () => blankSnapshot,
+  getPersistedSnapshot: (snapshot) => snapshot,
+};
+
 let defaultLogger: unknown;
 
 /** Replaces XState's actor system, so that `host` controls ids, event delivery and timers. */
@@ -420,7 +439,29 @@ export class HostedSystem {
   }
 
   createRoot(logic: AnyActorLogic, id: string, input: unknown): AnyActorRef {
-    return createActor(logic, { id, input, parent: { system: this } as never });
+    return this.createActor(logic, { id, src: logic, parent: undefined, input });
+  }
+
+  /**
+   * Like XState's `createActor`, which is several times slower if it gets options: V8 builds a
+   * hidden class for each option of each call. So this method sets the fields itself.
+   */
+  createActor(logic: AnyActorLogic, options: HostedActorOptions): AnyActorRef {
+    const reference = createActor(blankLogic);
+    const actor = internalsOf(reference);
+    const scope = actor._actorScope;
+    actor.system = scope.system = this;
+    actor.sessionId = scope.sessionId = this._bookId();
+    actor.id = scope.id = options.id;
+    actor.logic = logic;
+    actor.options = options;
+    actor.src = options.src;
+    actor._parent = options.parent;
+    actor._syncSnapshot = options.syncSnapshot;
+    actor._snapshot = undefined;
+    this.host.onCreated(reference);
+    actor._initState();
+    return reference;
   }
 
   get(systemId: string): AnyActorRef | undefined {
@@ -432,7 +473,7 @@ export class HostedSystem {
   }
 
   clearSystemIds(): void {
-    this.#bySystemId.clear();
+    if (this.#bySystemId.size > 0) this.#bySystemId.clear();
   }
 
   systemIdOf(actor: AnyActorRef): string | undefined {
@@ -497,9 +538,6 @@ export class HostedSystem {
       const { actorRef, event, _transitions } = inspected;
       this.host.onMicrostep(actorRef as AnyActorRef, event, _transitions);
     } else if (inspected.type === '@xstate.actor') {
-      const actor = internalsOf(inspected.actorRef as AnyActorRef);
-      // Remove the fake parent. `createRoot` passes it only so that the actor inherits this system.
-      if (actor._parent?.sessionId === undefined) actor._parent = undefined;
       this.host.onCreated(inspected.actorRef as AnyActorRef);
     }
   }
@@ -507,19 +545,27 @@ export class HostedSystem {
 
 interface ActorInternals {
   id: string;
+  sessionId: string;
+  system: unknown;
+  options: object;
+  src: unknown;
   logic: AnyActorLogic;
   _snapshot: unknown;
   _parent: AnyActorRef | undefined;
   _processingStatus: number;
   readonly observers: ReadonlySet<unknown>;
   readonly eventListeners: ReadonlyMap<string, unknown>;
-  readonly _syncSnapshot: boolean | undefined;
+  _syncSnapshot: boolean | undefined;
   readonly systemId: string | undefined;
   readonly _actorScope: {
+    id: string;
+    sessionId: string;
+    system: unknown;
     actionExecutor: (action: BoundAction) => void;
     emit: (event: EventObject) => void;
   };
   _send(event: EventObject): void;
+  _initState(): void;
 }
 
 function internalsOf(actor: AnyActorRef): ActorInternals {
@@ -566,7 +612,10 @@ export const hostedActor = {
   ): void {
     const scope = internalsOf(actor)._actorScope;
     const execute = scope.actionExecutor;
-    scope.actionExecutor = (action) => execute(mapAction(action));
+    // V8 allocates a function literal that is assigned to a property in the old generation. From
+    // there it would keep the whole actor system alive until a full collection.
+    const executeMapped = (action: BoundAction): void => execute(mapAction(action));
+    scope.actionExecutor = executeMapped;
     scope.emit = emit;
   },
 };
@@ -583,7 +632,7 @@ interface BuiltInAction {
   resolve(
     scope: AnyActorScope,
     snapshot: AnyMachineSnapshot,
-    info: object,
+    info: { readonly context: any; readonly event: EventObject },
     params: unknown,
     action: BuiltInAction,
     extra: object,
@@ -611,12 +660,70 @@ export function runBuiltInAction(
     const stateless = { machine, context, children, _nodes: [] } as unknown as AnyMachineSnapshot;
     const [assigned] = action.resolve(scope, stateless, info, actionParams, action, {});
     const next = withContext(snapshot, assigned.context);
-    return assigned.children === children ? next : { ...next, children: assigned.children };
+    return assigned.children === children ? next : withChildren(next, assigned.children);
   }
   const [next, resolved] = action.resolve(scope, snapshot, info, actionParams, action, {});
   if (action.execute === undefined) return next;
   const exec = () => action.execute!(scope, resolved);
   scope.actionExecutor({ type: action.type, info, params: resolved, exec } as never);
+  return next;
+}
+
+export type Invocation = AnyStateNode['invoke'][number];
+
+/** Returns the action that starts an invocation without a `systemId` in a {@link HostedSystem}. */
+export function startAction(invocation: Invocation, logic: AnyActorLogic): PlannedAction {
+  const { id, src, input: given } = invocation;
+  const syncSnapshot = Boolean(invocation.onSnapshot);
+  const resolve: BuiltInAction['resolve'] = ({ self, system }, snapshot, { context, event }) => {
+    const input: unknown = typeof given === 'function' ? given({ context, event, self }) : given;
+    const options = { id, src, parent: self, input, syncSnapshot };
+    const actorRef = (system as unknown as HostedSystem).createActor(logic, options);
+    const children = Object.assign({}, snapshot.children);
+    children[id] = actorRef;
+    return [withChildren(snapshot, children), { id, actorRef, src, input }];
+  };
+  return { implementation: Object.assign(spawnChild(src), { resolve }), params: undefined };
+}
+
+/** Returns the action that stops an invocation. */
+export function stopAction({ id }: Invocation): PlannedAction {
+  const resolve: BuiltInAction['resolve'] = (_, snapshot) => {
+    const child: AnyActorRef | undefined = snapshot.children[id];
+    const children: Record<string, unknown> = {};
+    for (const other of Object.keys(snapshot.children))
+      if (other !== child?.id) children[other] = snapshot.children[other];
+    return [withChildren(snapshot, children), child];
+  };
+  return { implementation: Object.assign(stopChild(id), { resolve }), params: undefined };
+}
+
+/** Ends a machine that has entered a top-level final state without an `output` of its own. */
+export function finishMachine(
+  snapshot: AnyMachineSnapshot,
+  finalState: AnyStateNode,
+  event: EventObject,
+  scope: AnyActorScope,
+): AnyMachineSnapshot {
+  const { context, children } = snapshot;
+  const mapper: unknown = finalState.machine.root.output;
+  const doneEvent = { type: `xstate.done.state.${finalState.id}`, output: undefined };
+  const output: unknown =
+    typeof mapper === 'function' ? mapper({ context, event: doneEvent, self: scope.self }) : mapper;
+  // As in XState, the stopped children stay in the snapshot.
+  for (const child of Object.values<AnyActorRef>(children))
+    runBuiltInAction(
+      { implementation: stopChild(child), params: undefined },
+      snapshot,
+      event,
+      scope,
+    );
+  return Object.assign(withContext(snapshot, context), { status: 'done', output });
+}
+
+function withChildren(snapshot: AnyMachineSnapshot, children: object): AnyMachineSnapshot {
+  const next = withContext(snapshot, snapshot.context);
+  next.children = children;
   return next;
 }
 

@@ -2,10 +2,19 @@
  * Tests at run time that the installed XState has the internals that `xstateInternals.ts` uses. A
  * minor release may change them, and a server would then compute and store wrong states.
  */
-import { type AnyMachineSnapshot, assign, createMachine, emit, fromPromise } from 'xstate';
+import {
+  type AnyActorRef,
+  type AnyMachineSnapshot,
+  type AnyStateNode,
+  assign,
+  createMachine,
+  emit,
+  fromPromise,
+} from 'xstate';
 import {
   activeNodes,
   afterEventType,
+  blankLogic,
   builtInActionTypes,
   defaultInvokeId,
   HostedSystem,
@@ -16,6 +25,8 @@ import {
   parseBuiltInEvent,
   runBuiltInAction,
   selectTransitions,
+  startAction,
+  stopAction,
   transitionsByEvent,
   withContext,
 } from './xstateInternals.js';
@@ -29,6 +40,24 @@ export function changedXstateInternal(): string | undefined {
   } catch (error) {
     return String(error);
   }
+}
+
+/** Whether the planned actions of a state's invocation start and stop the child. */
+function canInvoke({ invoke: [invocation] }: AnyStateNode, self: AnyActorRef): boolean {
+  const calls: string[] = [];
+  const scope = {
+    self,
+    system: self.system,
+    actionExecutor: ({ exec }: { readonly exec: () => void }) => exec(),
+    defer: (run: () => void) => run(),
+    stopChild: ({ id }: AnyActorRef) => calls.push(id),
+  } as never;
+  const logic = { ...blankLogic, start: () => void calls.push('start') };
+  const renamed = { ...invocation!, id: selfTestActorId };
+  let snapshot = self.getSnapshot() as AnyMachineSnapshot;
+  for (const action of [startAction(renamed, logic), stopAction(renamed)])
+    snapshot = runBuiltInAction(action, snapshot, { type: 'go' }, scope);
+  return calls.join() === `start,${selfTestActorId}`;
 }
 
 function runChecks(): Readonly<Record<string, boolean>> {
@@ -86,6 +115,7 @@ function runChecks(): Readonly<Record<string, boolean>> {
     'the status of actors': wasRunning && hostedActor.isStopped(actor),
     'the fields of actors': actor.sessionId === 'session' && actor.getSnapshot() === first,
     'the events of actors': parseBuiltInEvent(doneType)?.about === defaultInvokeId('m.c', 0),
+    invocations: canInvoke(machine.states['c']!, actor),
     promises: isPromiseLogic(fromPromise(async () => {})),
   };
 }

@@ -11,6 +11,7 @@
  * the topic is already past the caller's version. `watches.ts` adds the limits and the timeout of
  * watches that arrive as requests.
  */
+import { ShortLivedMap } from '../shortLivedMap.js';
 import type { Cancel } from '../time/clock.js';
 
 /** The version of a topic that has ended or moved elsewhere. It ends every watch of the topic. */
@@ -24,7 +25,7 @@ interface Watch<Change> {
 }
 
 export class VersionedWatches<Topic, Change = void> {
-  readonly #watchesByTopic = new Map<Topic, Set<Watch<Change>>>();
+  readonly #watchesByTopic = new ShortLivedMap<Topic, Set<Watch<Change>>>();
 
   /** The number of topics that have a watch. */
   get topicCount(): number {
@@ -33,7 +34,7 @@ export class VersionedWatches<Topic, Change = void> {
 
   /** Returns a copy of the list of topics that have a watch. */
   topics(): Topic[] {
-    return [...this.#watchesByTopic.keys()];
+    return [...this.#watchesByTopic.all.keys()];
   }
 
   /** Calls `done` once, with the first change whose version is greater than `after`. */

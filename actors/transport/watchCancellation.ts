@@ -15,7 +15,7 @@ export const cancelledResponse: ForwardAnswer = {
 };
 
 export function withCancellation(request: ForwardRequest, register: Register): ForwardRequest {
-  return { ...request, [hookKey]: register } as ForwardRequest;
+  return Object.assign({}, request, { [hookKey]: register });
 }
 
 /** Calls `cancel` if the caller gives the watch up, or has done so. It replaces an earlier one. */

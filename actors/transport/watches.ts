@@ -8,6 +8,7 @@
 
 import { errorMessageOf } from '../applying/applier.js';
 import type { BytesStateMachine } from '../applying/bytesStateMachine.js';
+import { ShortLivedMap } from '../shortLivedMap.js';
 import type { Cancel, Clock } from '../time/clock.js';
 import type { ForwardAnswer } from './transport.js';
 
@@ -46,7 +47,7 @@ export class Watches {
   readonly #options: WatchesOptions;
   readonly #limits: WatchLimits;
   /** Pending watches by id. They are in arrival order, so the first one times out first. */
-  readonly #pendingWatches = new Map<number, PendingWatch>();
+  readonly #pendingWatches = new ShortLivedMap<number, PendingWatch>();
   #lastId = 0;
   #queryByteCount = 0;
   #cancelTimeoutCheck: Cancel | undefined;
@@ -86,7 +87,7 @@ export class Watches {
 
   stop(): void {
     this.#isStopped = true;
-    for (const id of this.#pendingWatches.keys()) this.#finish(id, stoppedResponse);
+    for (const id of this.#pendingWatches.all.keys()) this.#finish(id, stoppedResponse);
   }
 
   #rejectionReason(query: Uint8Array): string | undefined {
@@ -144,11 +145,11 @@ export class Watches {
     this.#cancelTimeoutCheck = undefined;
     const { clock } = this.#options;
     const nowMs = clock.monotonicMs();
-    for (const [id, { query, deadlineMs: watchDeadlineMs }] of this.#pendingWatches) {
+    for (const [id, { query, deadlineMs: watchDeadlineMs }] of this.#pendingWatches.all) {
       if (watchDeadlineMs > nowMs) break;
       this.#finish(id, this.#queryNow(query));
     }
-    const [next] = this.#pendingWatches.values();
+    const [next] = this.#pendingWatches.all.values();
     if (next === undefined) return;
     this.#cancelTimeoutCheck ??= clock.schedule(next.deadlineMs - nowMs, () =>
       this.#completeTimedOut(),

@@ -1,4 +1,5 @@
 /** Lets a result carry a part whose JSON is known, so that encoding it only copies that text. */
+import { withLazyFields } from './lazyFields.js';
 
 const placeholder = '\u0000raw';
 
@@ -14,11 +15,9 @@ export function rawJson<T>(text: string, names: readonly string[], knownFields: 
   const parse = () => (parsed ??= JSON.parse(text) as Record<string, unknown>);
   const toJSON = () => (rawTexts?.push(text) === undefined ? parse() : placeholder);
   const object = Object.defineProperty({}, 'toJSON', { value: toJSON });
-  for (const name of names) {
-    const get = () => (name in knownFields ? knownFields[name as keyof T] : parse()[name]);
-    Object.defineProperty(object, name, { get, enumerable: true });
-  }
-  return object as T;
+  return withLazyFields(object, names, (name) =>
+    name in knownFields ? knownFields[name as keyof T] : parse()[name],
+  );
 }
 
 /** Returns the same text as `JSON.stringify`. */

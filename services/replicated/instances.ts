@@ -247,7 +247,9 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
         if (systemCommand.kind === 'batch')
           return steps.sendBatch(systemCommand, index, logTimeMs) as never;
         const result = steps.sendAll(systemCommand, index, logTimeMs);
-        return (steps.store.logsResults ? { ...result, isBatchable: true } : result) as never;
+        return (
+          steps.store.logsResults ? Object.assign(result, { isBatchable: true }) : result
+        ) as never;
       }
       if (level6Kinds.has(systemCommand.kind) && !this.#steps.store.logsResults)
         throw new Error(`${systemCommand.kind}: ${earlierReleaseReason}`);

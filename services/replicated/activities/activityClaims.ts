@@ -75,14 +75,17 @@ export function claimActivities(
     // A retry and a move both release the claim, so only a former leader leaves one behind.
     const isHandedOver = isTransferred === true && activity.claim?.term === entry.term - 1;
     const wasLost = activity.claim !== undefined && !isHandedOver;
-    claimed.activities.set(number, withClaim(store, { ...claimed, activity }, entry, wasLost));
+    claimed.activities.set(
+      number,
+      withClaim(store, { instance: claimed.instance, activity }, entry, wasLost),
+    );
     claimed.version = store.reserveVersion();
     claims.push([address, claimed.activities.get(number)!]);
   }
   const { lastNumber } = store;
   for (const { instance, activities, version } of byAddress.values()) {
     if (version === 0) continue;
-    store.change({ ...instance, activities: [...activities.values()], lastNumber }, version);
+    store.change({ lastNumber, ...instance, activities: [...activities.values()] }, version);
   }
   return claims.map(([address, activity]) => ({ instance: store.get(address)!, activity }));
 }
@@ -119,14 +122,21 @@ export function withClaim(
 ): Activity {
   const claim = { term, token: index + store.tokenOffset };
   if (!store.hasActorSystems) return { ...pending.activity, claim };
-  const { notBeforeMs: _, ...activity } = withAttemptFields(pending.activity, pending.instance);
+  const activity = withoutDelay(withAttemptFields(pending.activity, pending.instance));
   const {
     uid = `${idempotencyKeyOf(activity, pending.instance)}-${at.toString(36)}`,
     attempt = 0,
     interruptions = 0,
   } = activity;
-  const count = wasLost && store.isBounded && { interruptions: interruptions + 1 };
-  return { ...activity, claim, uid, attempt: attempt + 1, ...count };
+  const count = wasLost && store.isBounded ? { interruptions: interruptions + 1 } : undefined;
+  // Adding fields after a spread would build hidden classes for each claim.
+  return Object.assign({}, activity, { claim, uid, attempt: attempt + 1 }, count);
+}
+
+function withoutDelay(activity: Activity): Activity {
+  if (!('notBeforeMs' in activity)) return activity;
+  const { notBeforeMs: _, ...rest } = activity;
+  return rest;
 }
 
 /** Forgets an activity's interrupted attempts, because its current attempt has run for long. */
@@ -142,9 +152,9 @@ export function replaceActivity(
 ): PendingActivity {
   const { activities } = pending.instance;
   const instance = store.change({
+    lastNumber: store.lastNumber,
     ...pending.instance,
     activities: activities.map((other) => (other === pending.activity ? activity : other)),
-    lastNumber: store.lastNumber,
   });
   return { instance, activity };
 }

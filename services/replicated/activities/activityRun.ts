@@ -8,6 +8,7 @@ import type { AnyActorLogic, EventObject } from 'xstate';
 import { supports } from '../../../actors/capabilities.js';
 import type { Cancel, Clock } from '../../../actors/time/clock.js';
 import { scheduleRetry } from '../../../actors/time/retry.js';
+import { withLazyFields } from '../../../actors/wire/lazyFields.js';
 import type { ErrorDescription } from '../../operations/admin/actorAdmin.js';
 import { errorLengthMax } from '../listing/instanceSummary.js';
 import { copyJson, type Extension, type Packed, pack } from '../packing/pack.js';
@@ -173,17 +174,18 @@ export class ActivityRun {
     const report = (kind: ActivityReport['kind'], value: unknown) =>
       this.#abortController === controller && runDetached(() => this.#report(kind, value));
     const relay = (delivery: Delivery) => report('delivery', delivery);
-    const call: ActivityCall = {
+    const callFields: Omit<ActivityCall, 'signal'> = {
       // Pass a copy, so that the activity cannot mutate the input in the replicated state.
       input:
         activity.input === undefined
           ? undefined
           : unpackActivityInput(copyJson(activity.input), relay),
       token: this.token,
-      signal: controller.signal,
       id: idempotencyKeyOf(activity, instance),
       attempt: (activity.attempt ?? 1) + this.#localFailureCount,
     };
+    // Node creates the signal when it is first read, which costs as much as the rest of an attempt.
+    const call = withLazyFields<ActivityCall>(callFields, ['signal'], () => controller.signal);
     const [pending, logic] = [this.#pending, this.#logic];
     if (isTracing()) this.#startSpan(call);
     const isTakenOver = () =>

@@ -131,11 +131,10 @@ class UpdateQueue {
   put(update: InstanceUpdate): void {
     if (this.#isClosed || update.version <= this.#version) return;
     this.#version = update.version;
-    const { isCompacted, ...uncompactedUpdate } = update;
     // Skip updates for an instance that does not exist yet. Clear `isCompacted` (changes were
     // skipped) on the first update, because a new subscriber has missed nothing.
     if (update.state === undefined && !this.#instanceExists) return;
-    const queuedUpdate = this.#instanceExists && isCompacted === true ? update : uncompactedUpdate;
+    const queuedUpdate = this.#instanceExists ? update : withoutCompaction(update);
     this.#instanceExists = update.state !== undefined;
     if (this.#pendingUpdates.push(queuedUpdate) === 1) this.#clock.defer(() => this.#deliver());
   }
@@ -158,6 +157,10 @@ class UpdateQueue {
   }
 }
 
+function withoutCompaction({ isCompacted: _, ...update }: InstanceUpdate): InstanceUpdate {
+  return update;
+}
+
 function longPoll(
   connection: ActorConnection,
   query: InstanceQuery,
@@ -167,13 +170,17 @@ function longPoll(
   const abortController = new AbortController();
   const { signal } = abortController;
   let cancelRetry: Unsubscribe = () => {};
-  const poll = (after?: number) => {
+  const poll = (after?: number): void => {
     const { machine, key } = query;
     connection.watch({ machine, key, watch: true, after } as never, { signal }).then(
       (response) => {
         const changes = response as InstanceChanges;
-        for (const update of updatesOf(changes)) queue.put(update);
-        if (!signal.aborted) poll(changes.version);
+        const updates = updatesOf(changes);
+        for (const update of updates) queue.put(update);
+        const pollAgain = () => signal.aborted || poll(changes.version);
+        // An actor unsubscribes when it gets a final state, so a poll before that would be wasted.
+        if (updates.at(-1)?.state?.status === 'done') clock.defer(pollAgain);
+        else pollAgain();
       },
       (error: unknown) => {
         if (signal.aborted) return;

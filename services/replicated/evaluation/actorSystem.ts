@@ -22,9 +22,12 @@ import {
   createActor,
   type EventObject,
 } from 'xstate';
+import { withLazyFields } from '../../../actors/wire/lazyFields.js';
 import {
   activeNodes,
   type BoundAction,
+  blankLogic,
+  blankSnapshot,
   builtInActionTypes,
   HostedSystem,
   hostedActor,
@@ -128,7 +131,7 @@ export class ActorSystem implements SystemHost {
   /** The first error that rejects the step. It is stored because XState catches thrown errors. */
   #stepError: Error | undefined;
   /** The actors that are reachable from the state that is being serialized. */
-  readonly #reached = new Set<ActorRecord>();
+  #reached = new Set<ActorRecord>();
   /** Receives the events that the leader's side effects send after the step has ended. */
   #sendLater: ((delivery: Delivery) => void) | undefined;
 
@@ -269,17 +272,21 @@ export class ActorSystem implements SystemHost {
     return spare;
   }
 
-  #restoreChild({ number, parent: parentNumber, id, src, ...flags }: PackedActor): ActorRecord {
+  #restoreChild(packed: PackedActor): ActorRecord {
+    const { number, parent: parentNumber, id, src, hasEnded } = packed;
     const parent = this.#members.get(parentNumber)!;
     const logic = childLogic(parent.logic, src);
-    if (logic === undefined && flags.hasEnded !== true) {
+    if (logic === undefined && hasEnded !== true) {
       throw new Error(`the child ${id} runs ${src}, which this version of the machine lacks`);
     }
     this.#newActorNumber = number;
-    const { systemId, isSynced: syncSnapshot } = flags;
+    const { systemId, isSynced: syncSnapshot } = packed;
     const options = { id, src, parent: parent.actor, systemId, syncSnapshot };
-    const actor = createActor(blankLogic, options as never);
-    if (flags.hasEnded === true) hostedActor.markStopped(actor);
+    const actor =
+      systemId === undefined
+        ? this.#system.createActor(blankLogic, options)
+        : createActor(blankLogic, options as never);
+    if (hasEnded === true) hostedActor.markStopped(actor);
     else actor.start();
     return this.#add({ number, actor, parent, src, logic });
   }
@@ -289,14 +296,16 @@ export class ActorSystem implements SystemHost {
     const { logic } = member;
     const { extension } = this.#references;
     if (packed.state === undefined) {
-      const stored = {
-        ...blankSnapshot,
-        ...Object(unpack(packed.snapshot, 'snapshot', extension)),
-      };
+      const stored: any = Object.assign(
+        {},
+        blankSnapshot,
+        unpack(packed.snapshot, 'snapshot', extension),
+      );
       const restored = logic?.kind === 'reducer' ? restoreReducer(logic.original, stored) : stored;
       // Decode the input on demand: an instance may have many large ones, and few steps read any.
-      if (input !== undefined)
+      if (typeof input === 'object')
         defineLazily(restored, 'input', () => unpack(copyPacked(input), 'input', extension));
+      else if (input !== undefined) restored.input = input;
       return this.#setSnapshot(member, restored);
     }
     try {
@@ -482,13 +491,13 @@ export class ActorSystem implements SystemHost {
   /** Returns stub logic whose snapshots mirror an activity that runs on the leader. */
   #activityStub(actor: number): AnyActorLogic {
     const transition = (snapshot: object, event: ReportEvent, { self }: AnyActorScope): object => {
-      if (event.type === 'xstate.stop') return { ...snapshot, status: 'stopped', input: undefined };
+      if (event.type === 'xstate.stop') return ended(snapshot, { status: 'stopped' });
       const type = event === this.#deliveredEvent && self === this.#receiver ? event.type : '';
       switch (parseBuiltInEvent(type)?.kind ?? type) {
         case 'done':
-          return { ...snapshot, status: 'done', output: event.output, input: undefined };
+          return ended(snapshot, { status: 'done', output: event.output });
         case 'error':
-          return { ...snapshot, status: 'error', error: event.error, input: undefined };
+          return ended(snapshot, { status: 'error', error: event.error });
         case activityEventTypes.snapshot:
           return { ...snapshot, context: event.value };
         default:
@@ -518,7 +527,8 @@ export class ActorSystem implements SystemHost {
     const activityEvents = this.#activityEvents.length === 0 ? emptyList : this.#activityEvents;
     // An event for an activity may contain actor references, to which the activity can send later.
     if (activityEvents.length > 0) this.#effects.push((send) => void (this.#sendLater = send));
-    if (this.#reached.size > 0) this.#reached.clear();
+    // A cleared Set would keep its actors alive until the next full garbage collection.
+    if (this.#reached.size > 0) this.#reached = new Set();
     const timers = this.#timers.map((timer) => ('type' in timer ? timer : this.#packTimer(timer)));
     return {
       state: isChanged ? this.#packState(root, base?.timers ?? []) : base.state,
@@ -616,26 +626,20 @@ export class ActorSystem implements SystemHost {
   }
 
   #packChild(member: ActorRecord): PackedActor {
-    const { number, actor, src, logic, unresolvedActor, restoredFrom } = member;
-    // The stored form of a running `activity()` never changes.
-    const isUnchanged =
-      logic?.kind === 'activity' && actor.getSnapshot() === member.previousSnapshot;
-    if (
-      isUnchanged &&
-      restoredFrom !== undefined &&
-      isOrdinary(restoredFrom) &&
-      hostedActor.isRunning(actor)
-    ) {
+    const { number, actor, src, logic, unresolvedActor } = member;
+    const systemId = this.#system.systemIdOf(actor);
+    const isPlainActivity =
+      logic?.kind === 'activity' && systemId === undefined && !hostedActor.isSynced(actor);
+    if (isPlainActivity && hostedActor.isRunning(actor)) {
       this.#reached.add(member.parent!);
       return {
         number,
         parent: member.parent!.number,
         id: actor.id,
         src,
-        snapshot: { status: 'active' },
+        snapshot: { status: actor.getSnapshot().status },
       };
     }
-    const systemId = this.#system.systemIdOf(actor);
     const header = {
       number,
       parent: this.#markReachable(member.parent!.actor)!,
@@ -648,7 +652,7 @@ export class ActorSystem implements SystemHost {
     if (unresolvedActor !== undefined) return unresolvedActor;
     try {
       const isMachineActor = logic?.kind === 'machine' && 'machine' in actor.getSnapshot();
-      if (isMachineActor) return { ...header, state: this.#packMachine(member) };
+      if (isMachineActor) return Object.assign(header, { state: this.#packMachine(member) });
       return Object.assign(header, { snapshot: this.#packOtherSnapshot(member) });
     } catch (error) {
       if (error instanceof Error) error.message = `child ${actor.id}: ${error.message}`;
@@ -689,14 +693,10 @@ interface ReportEvent extends EventObject {
   readonly value?: unknown;
 }
 
-const blankSnapshot = { status: 'active', output: undefined, error: undefined } as const;
-
-/** Placeholder logic for restoring a stored actor without starting its real logic again. */
-const blankLogic: AnyActorLogic = {
-  transition: (snapshot) => snapshot,
-  getInitialSnapshot: () => blankSnapshot,
-  getPersistedSnapshot: (snapshot) => snapshot,
-};
+/** Returns the last snapshot of an activity's stub. */
+function ended(snapshot: object, outcome: object): object {
+  return Object.assign({}, snapshot, outcome, { input: undefined });
+}
 
 /** An observer that ignores errors. Without it, XState throws a root actor's error globally. */
 const errorObserver = { error: () => {} };
@@ -778,7 +778,7 @@ function copyPlainParts<T>(value: T): T {
 function defineLazily(target: object, name: string, compute: () => unknown): void {
   let cached: { readonly value: unknown } | undefined;
   const get = () => (cached ??= { value: compute() }).value;
-  Object.defineProperty(target, name, { get, enumerable: true, configurable: true });
+  withLazyFields(target, [name], get);
 }
 
 function restoreReducer(logic: AnyActorLogic, persisted: AnyMachineSnapshot): object {

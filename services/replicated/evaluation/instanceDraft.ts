@@ -103,8 +103,8 @@ function stepState(
 /** Joins two consecutive drafts, so that they are stored as one change. */
 export function joinDrafts(first: Draft, second: Draft): Draft {
   return {
-    ...second,
     initialState: first.state,
+    ...second,
     isChanged: first.isChanged || second.isChanged,
     emitted: [...first.emitted, ...second.emitted],
     effects: [...first.effects, ...second.effects],
@@ -166,11 +166,15 @@ function nextWork(base: DraftBase, result: StepResult, options: DraftOptions): P
       ? keptActivities
       : keptActivities.concat(
           started.map(
-            (activity): Activity => ({
-              ...activity,
-              number: nextNumber(),
-              ...(supports(options.rules, 'boundedSteps') && payloadDigestOf(activity.input)),
-            }),
+            (activity): Activity =>
+              Object.assign(
+                {},
+                activity,
+                { number: nextNumber() },
+                supports(options.rules, 'boundedSteps')
+                  ? payloadDigestOf(activity.input)
+                  : undefined,
+              ),
           ),
         );
   assertCount('activities', activities.length, limits.activitiesPerInstanceMax);

@@ -45,8 +45,21 @@ export function summaryOf(instance: Instance, state = statusAndValueOf(instance)
 /** Returns the JSON of an event, unless the event is malformed or longer than `lengthMax`. */
 export function wholeEventJson(event: Packed, lengthMax: number): string | undefined {
   if (lengthMax === 0 || typeof (Object(event) as AdminEvent).type !== 'string') return undefined;
+  if (lengthLeftAfter(event, lengthMax) < 0) return undefined;
   const json = JSON.stringify(event);
   return json.length <= lengthMax ? json : undefined;
+}
+
+/** Subtracts a lower bound of the length of a value's JSON. Stops once the result is negative. */
+function lengthLeftAfter(value: unknown, length: number): number {
+  if (typeof value === 'string') return length - value.length - 2;
+  let left = length - 1;
+  if (typeof value !== 'object' || value === null) return value === undefined ? length : left;
+  for (const item of Array.isArray(value) ? value : Object.values(value)) {
+    if (left < 0) break;
+    left = lengthLeftAfter(item, left);
+  }
+  return left;
 }
 
 /** Returns the event, or only its type if its JSON is longer than `lengthMax`. */

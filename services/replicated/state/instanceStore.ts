@@ -288,7 +288,7 @@ export class InstanceStore {
   readonly #table = new InstanceTable();
   readonly #timerQueue = new TimerQueue();
   readonly activities: ActivityIndex;
-  readonly index = new InstanceIndex();
+  #index: InstanceIndex | undefined;
   /** Undefined if no machine has an indexed field. */
   fieldIndex: FieldIndex | undefined;
   #instanceBytes = 0;
@@ -336,6 +336,11 @@ export class InstanceStore {
     this.release = release;
     this.rules = rules;
     this.charts = counters.charts;
+  }
+
+  /** It is created on demand, because each rehearsal creates a store that needs none. */
+  get index(): InstanceIndex {
+    return (this.#index ??= new InstanceIndex());
   }
 
   /** Whether the log may use the commands and fields of feature level 4. */

@@ -1,0 +1,12 @@
+import { expect, it, vi } from 'vitest';
+import { withLazyFields } from './lazyFields.js';
+
+it('a lazy field is computed when it is read, and can be copied and assigned like any other', () => {
+  const read = vi.fn((name: string) => `${name}!`);
+  const first = withLazyFields<{ b: string }>({ a: 1 }, ['b'], read);
+  const second = withLazyFields<{ b: string }>({ a: 2 }, ['b'], () => 'other');
+  expect(read).not.toHaveBeenCalled();
+  expect({ ...first }).toStrictEqual({ a: 1, b: 'b!' });
+  first.b = 'assigned';
+  expect(JSON.stringify([first, second])).toBe('[{"a":1,"b":"assigned"},{"a":2,"b":"other"}]');
+});
