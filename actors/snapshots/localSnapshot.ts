@@ -1,7 +1,7 @@
 /**
- * Takes a snapshot (§7). It writes a point-in-time view of the state in small parts, while the server
- * continues to apply entries. A part is one frame, or several if the log is growing fast: the log
- * stays in memory until the snapshot ends, and a restart replays it.
+ * Takes a snapshot (§7). It writes a point-in-time view of the state in small parts, while the
+ * server continues to apply entries. A part is one frame, or several if the log is growing fast:
+ * the log stays in memory until the snapshot ends, and a restart replays it.
  */
 import type { Snapshot } from '../../machines/context.js';
 import type { SnapshotContent } from '../applying/snapshotContent.js';

@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
 import { withLazyFields } from './lazyFields.js';
 
-it('a lazy field is computed when it is read, and can be copied and assigned like any other', () => {
+it('a lazy field is computed when it is read, and can be copied and assigned', () => {
   const read = vi.fn((name: string) => `${name}!`);
   const first = withLazyFields<{ b: string }>({ a: 1 }, ['b'], read);
   const second = withLazyFields<{ b: string }>({ a: 2 }, ['b'], () => 'other');

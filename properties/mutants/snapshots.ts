@@ -55,8 +55,8 @@ export const snapshotMutants: readonly Mutant[] = [
     text: [
       ...replaceIn(
         'actors/snapshots/localSnapshot.ts',
-        'if (frame.done === true) {',
-        'if (frame.done === true) { onTaken({ base, configuration }, bytesWritten);',
+        'if (part === undefined) {',
+        'if (part === undefined) { onTaken({ base, configuration }, bytesWritten);',
       ),
       ...replaceIn(
         'actors/store/wal/walCompaction.ts',
