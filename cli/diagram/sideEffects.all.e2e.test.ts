@@ -1,4 +1,5 @@
 /** Tests that drawing a module has no side effects, with real files, processes and sockets. */
+
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
 import fs from 'node:fs';
@@ -7,7 +8,7 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import process from 'node:process';
-import { fileURLToPath } from 'node:url';
+import { fileURLToPath, pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { afterAll, beforeEach, describe, expect, it } from 'vitest';
 import { mainPath } from '../testSupport/commandRun.fixture.js';
@@ -114,6 +115,20 @@ describe('a module that is drawn', () => {
     );
     expect((await draw('src/*.ts')).stderr).toMatch(/^[^\n]*build.ts: blocked fs.rmSync.*\n$/u);
     expect(fs.readdirSync(at('data'))).toEqual(['stock']);
+  });
+
+  it('may call replicate without a note', async () => {
+    write(
+      'replicated.mjs',
+      `import { replicate } from '${pathToFileURL('dist/index.js').href}';
+      import { createMachine } from 'xstate';
+      export const lamp = createMachine({ initial: 'off', states: { off: {} } });
+      export default replicate({ lamp });`,
+    );
+    expect(await draw('replicated.mjs')).toMatchObject({
+      stderr: '',
+      stdout: expect.stringContaining('off'),
+    });
   });
 
   it('has every effect with --allow-side-effects', async () => {

@@ -25,7 +25,8 @@ interface Rule {
   readonly allows?: (args: readonly unknown[], self: unknown) => boolean;
   /** Returns the result of a blocked call. Default: a placeholder. */
   readonly result?: (operation: string, self: object) => unknown;
-  readonly isSilent?: boolean;
+  /** Whether a blocked call goes unreported. */
+  readonly isSilent?: (self: unknown) => boolean;
 }
 
 const require = createRequire(import.meta.url);
@@ -66,7 +67,7 @@ export function unlessRestricted<F extends object>(original: F, name: string, ru
     const onBlocked = currentListener();
     if (onBlocked === undefined || rule.allows?.(args, self)) return proceed();
     const operation = name + subjectOf(args);
-    if (!rule.isSilent) onBlocked(operation);
+    if (!rule.isSilent?.(self)) onBlocked(operation);
     return (rule.result ?? unknownResult)(operation, self as object);
   };
   return new Proxy(original, {
@@ -168,7 +169,7 @@ function blockProcesses(): void {
     Reflect.set(
       process,
       name,
-      unlessRestricted(original, name, { ...returnsThis, isSilent: true }),
+      unlessRestricted(original, name, { ...returnsThis, isSilent: () => true }),
     );
   }
 }
@@ -200,6 +201,8 @@ function blockActors(): void {
       ...returnsThis,
       // The application's own copy of this package tests XState when it is imported.
       allows: (_, actor) => (actor as { readonly id: string }).id === selfTestActorId,
+      // `replicate` tries each machine in a `HostedSystem`, which may be that of another copy.
+      isSilent: (actor) => 'createRoot' in Object((actor as { readonly system?: object }).system),
     });
   };
   for (const module of Object.values(require.cache)) patch(module!);
