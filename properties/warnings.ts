@@ -74,3 +74,14 @@ export function namesText(names: readonly string[]): string {
   const rest = names.length > listedNamesMax ? `; and ${names.length - listedNamesMax} more` : '';
   return names.slice(0, listedNamesMax).join('; ') + rest;
 }
+
+/** Yields a warning for each kind of thing that no run reached, and that `unreachable` lacks. */
+export function* unreachedWarnings(
+  unreached: Readonly<Record<string, readonly string[]>>,
+  unreachable: Readonly<Record<string, string>> = {},
+): Generator<string> {
+  for (const [kind, names] of Object.entries(unreached)) {
+    const unexplained = names.filter((name) => !Object.hasOwn(unreachable, name));
+    if (unexplained.length > 0) yield `no run reached these ${kind}: ${namesText(unexplained)}`;
+  }
+}

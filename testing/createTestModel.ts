@@ -3,7 +3,6 @@
  * the paths, because such a suite can perform an event only in the states that accept it.
  */
 import {
-  type AnyMachineSnapshot,
   type AnyStateMachine,
   createMachine,
   type EventFromLogic,
@@ -19,11 +18,10 @@ import {
   type TestPathResult,
 } from 'xstate/graph';
 import { type WarningOptions, Warnings } from '../properties/warnings.js';
-import { runChecks } from './adaptSystem.js';
+import { awaitEach, awaitNone, checkState, testGraphPath } from './graphReplay.js';
 import { ModelPlatform } from './modelPlatform.js';
 import { EventAudit } from './modelSearch.js';
-import { type AnyHandlers, auditHandlers, checksOf, perform } from './stateHandlers.js';
-import { isThenable } from './systemUnderTest.js';
+import { type AnyHandlers, perform, type StateMatcher } from './stateHandlers.js';
 
 const pathGetters = [
   'getPaths',
@@ -35,13 +33,18 @@ const pathGetters = [
 type GraphModel<M extends AnyStateMachine> = TestModel<SnapshotFrom<M>, EventFromLogic<M>, unknown>;
 type GraphHandlers<M extends AnyStateMachine> = TestParam<SnapshotFrom<M>, EventFromLogic<M>> & {
   readonly testContext?: unknown;
+  /** Called at the end of each path, whether it passed or failed. */
+  stop?(): unknown;
 };
 type GraphPath<M extends AnyStateMachine> = Omit<
   TestPath<SnapshotFrom<M>, EventFromLogic<M>>,
   'test'
 > & {
-  readonly test: (handlers: GraphHandlers<M>) => Promise<TestPathResult>;
-  readonly testSync: (handlers: GraphHandlers<M>) => void;
+  /** Pass a function that creates or resets the system, so that a failure can be shrunk. */
+  readonly test: (
+    handlers: GraphHandlers<M> | (() => GraphHandlers<M> | Promise<GraphHandlers<M>>),
+  ) => Promise<TestPathResult>;
+  readonly testSync: (handlers: GraphHandlers<M> | (() => GraphHandlers<M>)) => void;
 };
 
 /** The model of `xstate/graph`, whose paths also have the `testSync` of `@xstate/test`. */
@@ -84,7 +87,7 @@ export const createTestMachine: typeof createMachine = createMachine;
  *   states: { open: { on: { pay: 'paid' } }, paid: {} },
  * });
  * for (const path of createTestModel(order, { strict: true }).getShortestPaths())
- *   await path.test({ events: { pay() {} }, states: { open() {}, paid() {} } });
+ *   await path.test(() => ({ events: { pay() {} }, states: { open() {}, paid() {} } }));
  * ```
  */
 export function createTestModel<M extends AnyStateMachine>(
@@ -101,51 +104,49 @@ export function createTestModel<M extends AnyStateMachine>(
     return listed;
   };
   const model = createGraphModel(machine, { ...options, events }) as TestModel<any, any, unknown>;
-  const check = (
-    handlers: AnyHandlers,
-    state: AnyMachineSnapshot,
-    matches = options.stateMatcher,
-  ): unknown => {
-    const own = warnings.forOneTest();
-    // A custom matcher gives the keys of `states` another meaning.
-    auditHandlers(machine, matches === undefined ? handlers : { events: handlers.events }, own);
-    const checks = checksOf(handlers, state, own, matches as never);
-    own.assertNone();
-    return runChecks(checks, own);
-  };
-  const send = (handlers: AnyHandlers, step: Parameters<typeof perform>[1]): unknown => {
-    const own = warnings.forOneTest();
-    const result = perform(handlers, step, own);
-    own.assertNone();
-    return result;
-  };
-  model.testState = async (handlers, state, own) =>
-    void (await check(handlers as AnyHandlers, state, own?.stateMatcher));
-  model.testTransition = async (handlers, step) => void (await send(handlers as AnyHandlers, step));
-
   const platform = new ModelPlatform();
+  const testOf = (own?: Partial<typeof model.options>) => ({
+    traversal: { ...model.options, ...own },
+    matches: (own?.stateMatcher ?? options.stateMatcher) as StateMatcher | undefined,
+    warnings: warnings.forOneTest(),
+    platform,
+  });
+  model.testState = async (handlers, state, own) => {
+    const test = testOf(own);
+    await checkState(handlers as AnyHandlers, state, test);
+    test.warnings.assertNone();
+  };
+  model.testTransition = async (handlers, step) => {
+    const own = warnings.forOneTest();
+    await perform(handlers as AnyHandlers, step, own);
+    own.assertNone();
+  };
+  model.testPath = async ({ steps }, system, own) => {
+    await awaitEach(testGraphPath({ ...testOf(own), steps }, system));
+    const passed = { error: null };
+    return { steps: steps.map((step) => ({ step, state: passed, event: passed })), state: passed };
+  };
+
   // A description contains the context, and must be the same in every process.
   const timestamp = new RegExp(
     `\\b(?:${platform.startMs}|${new Date(platform.startMs).toISOString()})\\b`,
     'gu',
   );
-  const extend = (path: TestPath<any, any>) => ({
+  const extend = (path: TestPath<any, any>, own?: object) => ({
     ...path,
     description:
       platform.startMs > 1e12 ? path.description.replaceAll(timestamp, 'now') : path.description,
-    testSync(handlers: AnyHandlers): void {
-      for (const step of path.steps)
-        if (isThenable(send(handlers, step)) || isThenable(check(handlers, step.state)))
-          throw new TypeError(`a handler returned a promise at ${step.event.type}; use \`test\``);
-    },
+    test: (system: TestParam<any, any>) => model.testPath(path, system, own),
+    testSync: (system: unknown) =>
+      awaitNone(testGraphPath({ ...testOf(own), steps: path.steps }, system)),
   });
   for (const name of pathGetters) {
     const getPaths = model[name].bind(model) as (...args: unknown[]) => TestPath<any, any>[];
-    model[name] = (source: unknown, pathOptions?: unknown) => {
+    model[name] = (source: unknown, pathOptions?: object) => {
       const found = platform.runStep(0, () => getPaths(source, pathOptions));
       if (found.length === 0) warnings.add('no path was found, so nothing is tested');
       warnings.assertNone();
-      return found.map(extend);
+      return found.map((path) => extend(path, pathOptions));
     };
   }
   return model as CheckedModel<M>;

@@ -21,7 +21,7 @@ import { PathFailed } from './pathFailedError.js';
 import { boundaryPaths, lateResultPaths } from './probePaths.js';
 import { type LateResultOptions, replayPath } from './replay.js';
 import { separatingPaths } from './separatingPaths.js';
-import { shrinkFailure } from './shrink.js';
+import { shrinkFailure, withShrinkingHint } from './shrink.js';
 import { type TestEvent, withWarnings } from './systemUnderTest.js';
 import { hasTimers, movesWithWaits, replayTimed, type TimingOptions } from './timedPaths.js';
 
@@ -56,8 +56,8 @@ export interface Path<M extends AnyStateMachine> {
   /** A unique title: the path's events and final state, as in `coin → push: locked`. */
   readonly description: string;
   /**
-   * Replays the path on a system. Rejects with {@link PathFailed}. Pass a function that creates a
-   * fresh system, so that a failure can be shrunk.
+   * Replays the path on a system. Rejects with {@link PathFailed}. Pass a function that creates
+   * or resets the system, so that a failure can be shrunk.
    */
   readonly test: (sut: System<M> | (() => System<M> | Promise<System<M>>)) => Promise<void>;
 }
@@ -186,8 +186,9 @@ export function planTests(
     try {
       await run(testCase);
     } catch (error) {
-      if (!(error instanceof PathFailed) || typeof sut !== 'function') throw error;
-      throw await shrinkFailure(testCase.path, error, {
+      if (!(error instanceof PathFailed)) throw error;
+      if (typeof sut !== 'function') throw withShrinkingHint(error);
+      throw await shrinkFailure(testCase, error, {
         search,
         mayWait: options.timing !== false,
         run,

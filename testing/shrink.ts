@@ -28,43 +28,90 @@ export interface ShrinkOptions {
   run(this: void, testCase: TestCase): Promise<void>;
 }
 
-/** Returns the failure of the shortest part of `path` that was found to fail. */
+/** Yields each test to replay, and receives its failure. Returns the shortest failure. */
+type Shrinking<Test> = Generator<Test, PathFailed, PathFailed | undefined>;
+
+interface Shrinkable {
+  readonly path: { readonly steps: readonly unknown[] };
+}
+
+/** Returns the tests that take only the kept steps of `test`, and a key that identifies them. */
+type Shorten<Test> = (
+  test: Test,
+  isKept: (index: number) => boolean,
+) => { readonly key: string; readonly tests: readonly Test[] };
+
+/** Delta debugging. It is a generator, so that replays may be synchronous or asynchronous. */
+export function* shrinking<Test extends Shrinkable>(
+  test: Test,
+  failure: PathFailed,
+  shorten: Shorten<Test>,
+): Shrinking<Test> {
+  let shortest = { test, failure };
+  let [replays, modelSteps] = [0, 0];
+  const tried = new Set<string>();
+  for (let before: unknown; before !== shortest && failure.events.length > 0; ) {
+    before = shortest;
+    const { length } = shortest.test.path.steps;
+    for (const isKept of removals(length)) {
+      if ((modelSteps += length) > modelStepsMax) return shortest.failure;
+      const { key, tests } = shorten(shortest.test, isKept);
+      for (const candidate of tried.has(key) ? [] : tests) {
+        if (replays++ >= replaysMax) return shortest.failure;
+        const error = yield candidate;
+        // The first system passed the check of the initial state, so this one is not fresh.
+        if (error?.events.length === 0) return withShrinkingHint(failure);
+        // A slow path fires timers after its last step, so its failure can be the longer one.
+        if (error === undefined || eventCount(error) > eventCount(shortest.failure)) continue;
+        shortest = { test: candidate, failure: error };
+        break;
+      }
+      tried.add(key);
+      if (before !== shortest) break;
+    }
+  }
+  return shortest.failure;
+}
+
+/** Adds to a failure that could not be replayed how to get it shrunk. */
+export function withShrinkingHint(failure: PathFailed): PathFailed {
+  if (failure.events.length <= 1) return failure;
+  const { message, stack } = failure;
+  failure.message +=
+    '\nThis failure is not shrunk, because each replay needs a fresh system. Pass a function that ' +
+    'creates or resets it, such as () => { reset(); return system; }';
+  if (stack !== undefined) failure.stack = stack.replace(message, () => failure.message);
+  return failure;
+}
+
+/** Returns the failure of a path, and throws any other error. */
+function asPathFailed(error: unknown): PathFailed {
+  if (error instanceof PathFailed) return error;
+  throw error;
+}
+
+/** Returns the failure of the shortest part of a test that was found to fail. */
 export async function shrinkFailure(
-  path: ModelPath,
+  testCase: TestCase,
   failure: PathFailed,
   { search, mayWait, run }: ShrinkOptions,
 ): Promise<PathFailed> {
-  let shortest = { path, failure };
-  let [replays, modelSteps] = [0, 0];
-  const tried = new Set<string>();
-  const shrinkOnce = async (): Promise<boolean> => {
-    for (const isKept of removals(shortest.path.steps.length)) {
-      modelSteps += shortest.path.steps.length;
-      if (modelSteps > modelStepsMax) return false;
-      const candidate = retake(search, shortest.path, isKept);
-      const { initial, steps } = candidate;
-      const key = jsonText(steps.map(({ event, clock }) => [event, clock.nowMs]));
-      if (tried.has(key)) continue;
-      tried.add(key);
-      const canBeSlow =
-        mayWait && hasTimers([initial, ...steps]) && !steps.some(({ isLate }) => isLate);
-      for (const kind of canBeSlow ? (['shortest', 'slow'] as const) : (['shortest'] as const)) {
-        if (replays++ >= replaysMax) return false;
-        try {
-          await run({ path: candidate, kind });
-        } catch (error) {
-          if (!(error instanceof PathFailed)) throw error;
-          // A slow path fires timers after its last step, so its failure can be the longer one.
-          if (kind === 'slow' && eventCount(error) > eventCount(shortest.failure)) continue;
-          shortest = { path: candidate, failure: error };
-          return true;
-        }
-      }
-    }
-    return false;
+  const shorten: Shorten<TestCase> = (test, isKept) => {
+    const path = retake(search, test.path, isKept);
+    const { initial, steps } = path;
+    const canBeSlow =
+      mayWait && hasTimers([initial, ...steps]) && !steps.some(({ isLate }) => isLate);
+    const kinds = canBeSlow ? (['shortest', 'slow'] as const) : (['shortest'] as const);
+    return {
+      key: jsonText(steps.map(({ event, clock }) => [event, clock.nowMs])),
+      tests: kinds.map((kind) => ({ path, kind })),
+    };
   };
-  while (await shrinkOnce());
-  return shortest.failure;
+  const replays = shrinking(testCase, failure, shorten);
+  let next = replays.next();
+  while (next.done !== true)
+    next = replays.next(await run(next.value).then(() => undefined, asPathFailed));
+  return next.value;
 }
 
 const eventCount = ({ replay }: PathFailed): number =>

@@ -22,6 +22,7 @@
  * - probePaths.ts tries the boundaries of guards, and late results of cancelled actors.
  * - budget.ts selects the most valuable paths.
  * - replay.ts sends a path to the system, and shrink.ts shortens a path that failed.
+ * - graphReplay.ts sends a path of `xstate/graph`.
  * - coverage.ts counts transitions.
  * - systemUnderTest.ts and stateHandlers.ts are the two forms of a SUT; adaptSystem.ts joins them.
  *

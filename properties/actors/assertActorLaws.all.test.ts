@@ -55,6 +55,7 @@ const search: ActorSearch<{ order: typeof order }> = {
   activities: { charge: { output: fc.integer({ min: 1, max: 9 }) }, print: { error: false } },
   runs: 12,
   servers: 1,
+  onWarning() {},
 };
 
 describe('the search of replicated actors', () => {
@@ -88,8 +89,9 @@ describe('the search of replicated actors', () => {
   });
 
   it('reaches the states behind outputs, errors and timeouts, and names the others', () => {
-    const { unreached } = assertActorLaws({
+    const { unreached, warnings } = assertActorLaws({
       ...search,
+      unreachable: { 'order.refunded': 'no client asks for it' },
       invariants: {
         'the amount was charged': ({ instances, attempts }) =>
           instances.every(
@@ -112,15 +114,18 @@ describe('the search of replicated actors', () => {
       states: ['order.refunded'],
       transitions: ['order.open: refund line 1'],
     });
+    expect(warnings).toEqual(['no run reached these transitions: order.open: refund line 1']);
+    expect(() => searchActors({ ...search, runs: 1, strict: true })).toThrow('order.refunded');
   });
 
-  it('shrinks a violation to one event and one fault, and replays its message', () => {
+  // Another event delays the attempt into its fault with seed 1, and speeds it up with seed 5.
+  it.each([1, 5])('shrinks to one event and one fault, and replays its message (%i)', (seed) => {
     const invariants: typeof search.invariants = {
       'never late': ({ instances }) => instances.every(({ snapshot }) => !snapshot.matches('late')),
     };
     let error: unknown;
     try {
-      assertActorLaws({ ...search, invariants, faults: [], seed: 2 });
+      assertActorLaws({ ...search, invariants, faults: [], seed });
     } catch (thrown) {
       error = thrown;
     }

@@ -42,7 +42,7 @@ import { brokenLaw, runSearch, type Search, type SearchResult } from '../search/
 import type { Case } from '../search/campaign.js';
 import { snapshotSituations } from '../shards/groupSituations.js';
 import { MachineWorkload } from '../shards/machineWorkload.js';
-import { type OptionNames, Warnings } from '../warnings.js';
+import { type OptionNames, unreachedWarnings, Warnings } from '../warnings.js';
 import { type ActivityModel, ActivitySimulator } from './activitySimulator.js';
 import { actorSchedules } from './actorSchedules.js';
 import { ChartCoverage, type Unreached } from './chartCoverage.js';
@@ -100,10 +100,13 @@ export interface ActorSearch<Ms extends MachinesByName>
   readonly faults?: readonly FaultKind[];
   /** Number of schedules to run (default 100). */
   readonly runs?: number;
+  /** The states and transitions that no run needs to reach, each with the reason. */
+  readonly unreachable?: Readonly<Record<string, string>>;
 }
 
 export interface ActorSearchResult extends SearchResult<readonly unknown[]> {
   readonly unreached: Unreached;
+  readonly warnings: readonly string[];
 }
 
 const defaultSettleMs = 15_000;
@@ -129,6 +132,7 @@ const optionNames: OptionNames<ActorSearch<MachinesByName>> = {
   wrap: true,
   workers: true,
   groups: true,
+  unreachable: true,
 };
 
 /** Searches for a schedule in which replicated actors violate an invariant. */
@@ -183,7 +187,11 @@ export function searchActors<Ms extends MachinesByName>(
   });
   const play = (testCase: Case<Requests>) => runCase(search, testCase, simulateGroups, coverage);
   const result = runSearch({ failuresMax: 1, runs: 100, ...search, schedules, play });
-  return { ...result, unreached: coverage.unreached };
+  const { unreached } = coverage;
+  if (result.found === undefined)
+    for (const text of unreachedWarnings({ ...unreached }, search.unreachable)) warnings.add(text);
+  warnings.assertNone();
+  return { ...result, unreached, warnings: warnings.messages };
 }
 
 /**
@@ -207,6 +215,8 @@ export function searchActors<Ms extends MachinesByName>(
  *     key: fc.constantFrom('a', 'b'),
  *     event: fc.constant({ type: 'pay' }),
  *   }),
+ *   unreachable: { 'order.refunded': 'no transition leads there' },
+ *   strict: true,
  *   runs: 1, // Use hundreds in a real test.
  * });
  * console.log(unreached.states.join()); // order.refunded

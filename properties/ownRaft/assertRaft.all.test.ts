@@ -4,6 +4,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { createActor, createMachine } from 'xstate';
 import { parseSchedule } from '../../sim/format/scheduleFormat.js';
 import type { PageRun } from '../../ui/runPage/runViewModel.js';
+import { raftScenarios } from '../labScenarios/raft/raftScenarios.js';
 import { LawBroken } from '../search/assertLaws.js';
 import { assertRaft, type RaftTestOptions } from './assertRaft.js';
 import { bugs, Raft } from './exampleRaft.fixture.js';
@@ -70,6 +71,26 @@ describe('a failure', () => {
     const { message, report } = failureOf({ ...options, reportDirectory: temporaryFolder() });
     expect(message).toMatch(/has \d+ bytes[^]*scenarios: \['SnapshotBasic'\], runs: 0, seed: \d/u);
     expect(readdirSync(report!)).toEqual(['page.html']);
+  });
+
+  it("of a scenario's own assertion keeps only the rounds that cause it", () => {
+    const deafAfterRestart = (host: RaftHost) =>
+      host.persister.readRaftState() ? changed({ receive() {} })(host) : new Raft(host);
+    const options = { make: deafAfterRestart, runs: 0, scenarios: ['Figure8'] };
+    const { message, found } = failureOf(options);
+    const rounds = JSON.parse(/rounds: (\[.*\])/u.exec(message)![1]!);
+    expect(rounds).toHaveLength(1);
+    const replay = { ...options, seed: found.case.seed, rounds };
+    expect(failureOf(replay).message).toContain('5 servers did not agree');
+    expect(assertRaft({ ...replay, make: example() }).scenarios).toEqual(['Figure8']);
+  });
+
+  it('is never caused by leaving out rounds', () => {
+    for (const { name } of raftScenarios)
+      for (const rounds of [[], [1, 4, 60, 200]])
+        expect(() =>
+          assertRaft({ make: example(), runs: 0, scenarios: [name], rounds }),
+        ).not.toThrow();
   });
 });
 

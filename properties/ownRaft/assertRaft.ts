@@ -24,7 +24,7 @@ import type { Scenario } from '../labScenarios/lab/scenario.js';
 import { raftScenarios } from '../labScenarios/raft/raftScenarios.js';
 import { reportRun } from '../protocols/reportRun.js';
 import { type LawBroken, runSearch } from '../search/assertLaws.js';
-import { minimize } from '../search/minimize.js';
+import { minimize, removeElements } from '../search/minimize.js';
 import { type OptionNames, suggestion, type WarningOptions, Warnings } from '../warnings.js';
 import {
   createPeerCluster,
@@ -45,6 +45,8 @@ export interface RaftTestOptions extends WarningOptions {
   readonly lab?: '2A' | '2B' | '2C' | '2D';
   /** The names of the scenarios to run, such as `Figure8` (default: all up to `lab`). */
   readonly scenarios?: readonly string[];
+  /** Runs only these rounds of a scenario's loops, as a shrunk failure prints them. */
+  readonly rounds?: readonly number[];
   /** Number of random schedules (default 2,000). 0 skips the search. */
   readonly runs?: number;
   /** Random seed (default 1). */
@@ -70,6 +72,7 @@ const optionNames: OptionNames<RaftTestOptions> = {
   make: true,
   lab: true,
   scenarios: true,
+  rounds: true,
   runs: true,
   seed: true,
   replay: true,
@@ -124,9 +127,12 @@ export function assertRaft(options: RaftTestOptions): RaftTestResult {
   const scenarios = selectScenarios(test);
   if (runs + scenarios.length === 0)
     throw new RangeError('there is nothing to test: no run and no scenario');
+  if (test.rounds !== undefined && !(Array.isArray(test.rounds) && scenarios.length === 1))
+    throw new RangeError('rounds must be a list of numbers, and needs exactly one of `scenarios`');
   const sometimes = runs > 0 ? search(test, runs, warnings) : {};
   for (const scenario of scenarios)
-    if (!new PeerLab(make, scenario, seed).play().ok) throw scenarioFailure(test, scenario);
+    if (!new PeerLab(make, scenario, seed).play(test.rounds).ok)
+      throw scenarioFailure(test, scenario);
   warnings.assertNone();
   return {
     runs,
@@ -200,7 +206,7 @@ function measureElectionMs(make: MakePeer): number {
 
 /**
  * Shrinks the failure of a scenario. A violated invariant becomes a minimal schedule. A failed
- * assertion belongs to its script, so only the seed with the shortest run can be chosen.
+ * assertion belongs to its script, which is replayed with ever fewer rounds of its loops.
  */
 function scenarioFailure(test: Test, scenario: Scenario<Lab>): LawBroken {
   const { make, lab } = test;
@@ -208,7 +214,7 @@ function scenarioFailure(test: Test, scenario: Scenario<Lab>): LawBroken {
     { length: scenarioSeeds },
     (_, n) => new PeerLab(make, scenario, test.seed + n),
   )
-    .map((peerLab) => ({ run: peerLab.play(), ...peerLab.recordedCase }))
+    .map((peerLab) => ({ run: peerLab.play(test.rounds), ...peerLab.recordedCase }))
     .filter(({ run }) => !run.ok)
     .sort((a, b) => a.run.events - b.run.events);
   for (const { run, schedule, seed } of failures) {
@@ -224,13 +230,38 @@ function scenarioFailure(test: Test, scenario: Scenario<Lab>): LawBroken {
     });
   }
   const { seed } = failures[0] ?? test;
-  const replay = `Replay with { scenarios: ['${scenario.name}'], runs: 0, seed: ${seed} }`;
+  const rounds = neededRounds({ ...test, seed }, scenario);
+  const roundsText = rounds === undefined ? '' : `, rounds: [${rounds.join(', ')}]`;
+  const replay = `Replay with { scenarios: ['${scenario.name}'], runs: 0, seed: ${seed}${roundsText} }`;
   const recorder = new PeerRecorder();
-  const run = new PeerLab(make, scenario, seed, recorder).play();
+  const run = new PeerLab(make, scenario, seed, recorder).play(rounds);
   return report(test, { schedule: benign(scenario.servers, 0), seed }, run, recorder, {
     number: 0,
     replay,
   });
+}
+
+/** Returns the fewest rounds that were found to fail the same assertion; undefined for all. */
+function neededRounds({ make, seed, rounds }: Test, scenario: Scenario<Lab>): Test['rounds'] {
+  let stepsLeft = shrinkStepsMax;
+  const play = (kept: Test['rounds']) => {
+    const lab = new PeerLab(make, scenario, seed);
+    const { violations, events } = lab.play(kept);
+    stepsLeft -= events;
+    const assertion = violations[0]?.detail.replaceAll(/\d+/gu, '');
+    return { kept, begun: lab.begunRounds, assertion };
+  };
+  let shortest = play(rounds);
+  removeElements(
+    () => shortest.begun,
+    (rest) => {
+      if (stepsLeft <= 0) return false;
+      const candidate = play(rest);
+      if (candidate.assertion === shortest.assertion) shortest = candidate;
+      return shortest === candidate;
+    },
+  );
+  return shortest.kept && shortest.begun;
 }
 
 function failureOf(test: Test, { schedule: shrunk, seed }: Case<unknown>, number = 0): LawBroken {

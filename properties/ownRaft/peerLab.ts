@@ -56,8 +56,9 @@ export class PeerLab extends Lab {
     this.setUpNetwork(scenario);
   }
 
-  /** Runs the scenario. A failed assertion becomes a violation with the scenario's name. */
-  play(): Run {
+  /** Runs the scenario, or some of its rounds. A failed assertion is a violation of its name. */
+  play(rounds?: readonly number[]): Run {
+    this.keptRounds = rounds && new Set(rounds);
     const { cluster } = this.#peers;
     const { name } = this.#scenario;
     return cluster.run(() => {

@@ -25,9 +25,9 @@ import { protocolPageRun } from '../../ui/runPage/protocolViewModel.js';
 import { assertTried, runSearch, type SearchResult } from '../search/assertLaws.js';
 import type { Case, Failure } from '../search/campaign.js';
 import {
-  namesText,
   type OptionNames,
   suggestion,
+  unreachedWarnings,
   type WarningOptions,
   Warnings,
 } from '../warnings.js';
@@ -142,11 +142,8 @@ function* coverageWarnings(
   coverage: ProtocolCoverage,
   faults: SearchResult['faults'],
 ): Generator<string> {
-  const { unreachable = {}, nodes } = options;
-  for (const [kind, names] of Object.entries<readonly string[]>({ ...coverage.unreached })) {
-    const unexplained = names.filter((name) => !Object.hasOwn(unreachable, name));
-    if (unexplained.length > 0) yield `no run reached these ${kind}: ${namesText(unexplained)}`;
-  }
+  const { unreachable, nodes } = options;
+  yield* unreachedWarnings({ ...coverage.unreached }, unreachable);
   for (const type of coverage.unknownTypes)
     yield `no machine has a transition for the message ${type}`;
   if (Object.keys(nodes).length > 1 && !coverage.hasMessages)

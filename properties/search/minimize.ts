@@ -15,6 +15,12 @@ import { progress } from '../laws/progress.js';
 export type FindViolation<C> = (schedule: Schedule<C>) => Violation | undefined;
 
 /**
+ * Removing a request shifts the attempts of other requests' activities by a few ms. Without this
+ * margin, an attempt would miss its fault, or time out after the end of the truncated run.
+ */
+const slackMs = 50;
+
+/**
  * Returns a smaller schedule that still fails. The result is minimal (no single part of it can be
  * removed), unless the budget of `playsMax` runs is used up first.
  */
@@ -25,12 +31,15 @@ export function minimize<C>(
 ): Schedule<C> {
   let smallestFailing = failing;
   let playCount = 0;
+  const activityFaults = () => groupFieldsOf(smallestFailing).activityFaults ?? [];
   const tryCandidate = (candidate: Schedule<C>): boolean => {
     if (playCount >= playsMax) return false;
     playCount++;
-    const violation = findViolation(candidate);
+    const forMs = Math.min(failing.forMs, candidate.forMs + slackMs);
+    const played = activityFaults().length > 0 ? { ...candidate, forMs } : candidate;
+    const violation = findViolation(played);
     if (violation === undefined) return false;
-    smallestFailing = truncateAt(candidate, violation);
+    smallestFailing = truncateAt(played, violation);
     return true;
   };
   const windows = () => smallestFailing.windows;
@@ -51,6 +60,17 @@ export function minimize<C>(
       removeElements<unknown>(
         () => groupFieldsOf(smallestFailing)[name] ?? [],
         (rest) => tryCandidate({ ...smallestFailing, [name]: rest }),
+      );
+    }
+    if (activityFaults().length > 0 && smallestFailing.load.length > 1) {
+      const wider = activityFaults().map(({ at, dur, ...fault }) => ({
+        at: Math.max(0, at - slackMs),
+        dur: dur + 2 * slackMs,
+        ...fault,
+      }));
+      removeElements(
+        () => smallestFailing.load,
+        (load) => tryCandidate({ ...smallestFailing, load, activityFaults: wider } as Schedule<C>),
       );
     }
     for (const name of groupOptions) {
@@ -112,7 +132,7 @@ function truncateAt<C>(schedule: Schedule<C>, { at, law }: Violation): Schedule<
 }
 
 /** Shrinks a list by removing each half, then each quarter, down to single elements. */
-function removeElements<T>(
+export function removeElements<T>(
   list: () => readonly T[],
   tryCandidate: (rest: readonly T[]) => boolean,
 ): void {

@@ -40,6 +40,11 @@ export abstract class Lab extends LabTime {
   #healReordering: Heal | undefined;
   #healPartition: Heal | undefined;
   #rpcCount = 0;
+  #roundCount = 0;
+  /** The numbers of the only rounds that run, in a shrunk scenario. */
+  keptRounds: ReadonlySet<number> | undefined;
+  /** The numbers of the rounds that have begun. */
+  readonly begunRounds: number[] = [];
 
   abstract get sent(): { readonly messages: number; readonly bytes: number };
   abstract isLeader(server: number): boolean;
@@ -57,6 +62,20 @@ export abstract class Lab extends LabTime {
     };
     this.addNetworkFault({ touches, mattered: () => {} });
     if (unreliable === true) this.setUnreliable(true);
+  }
+
+  /**
+   * Counts the rounds of a loop from 0. Shrinking leaves rounds out, so a correct Raft must pass the
+   * scenario with any subset of them.
+   */
+  *rounds(count: number): Generator<number> {
+    const first = this.#roundCount;
+    this.#roundCount += count;
+    for (let round = 0; round < count; round++) {
+      if (this.keptRounds?.has(first + round) === false) continue;
+      this.begunRounds.push(first + round);
+      yield round;
+    }
   }
 
   // ---- Faults

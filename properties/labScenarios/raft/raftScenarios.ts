@@ -44,7 +44,7 @@ export const raftScenarios: readonly Scenario<Lab>[] = [
   /** Tests that there is a leader whenever a majority is connected. */
   scenario('R3', 'ManyElections', { servers: 7 }, (lab) => {
     lab.checkOneLeader();
-    for (let round = 0; round < 9; round++) {
+    for (const _ of lab.rounds(9)) {
       const disconnected = [lab.draw(7), lab.draw(7), lab.draw(7)];
       lab.disconnect(...disconnected);
       lab.checkOneLeader();
@@ -240,7 +240,7 @@ export const raftScenarios: readonly Scenario<Lab>[] = [
   /** Tests that committed entries survive when two majorities that share one server take turns. */
   scenario('R15', 'Persist2', { servers: 5 }, (lab) => {
     let command = 10;
-    for (let round = 0; round < 5; round++) {
+    for (const _ of lab.rounds(5)) {
       lab.agreeOn(++command, 5, true);
       const leader = lab.checkOneLeader();
       const [a, b, c, d] = [1, 2, 3, 4].map((offset) => lab.serverAfter(leader, offset));
@@ -274,7 +274,7 @@ export const raftScenarios: readonly Scenario<Lab>[] = [
   /** Tests that committed entries survive repeated leader crashes (Figure 8 of the Raft paper). */
   scenario('R17', 'Figure8', { servers: 5 }, (lab) => {
     lab.agreeOn(lab.draw(10_000), 1, true);
-    for (let i = 0; i < figure8Iterations; i++) {
+    for (const _ of lab.rounds(figure8Iterations)) {
       const leader = submitEverywhere(lab);
       lab.sleep(pauseMs(lab));
       if (leader !== undefined) lab.crash(leader);
@@ -288,7 +288,8 @@ export const raftScenarios: readonly Scenario<Lab>[] = [
   /** Tests that servers agree after rounds of five concurrent commands on an unreliable network. */
   scenario('R18', 'UnreliableAgree', fiveUnreliableServers, (lab) => {
     const backgroundTasks = [];
-    for (let round = 1; round < 50; round++) {
+    for (const i of lab.rounds(49)) {
+      const round = i + 1;
       for (const j of [0, 1, 2, 3])
         backgroundTasks.push(lab.spawn(lab.agreementTask(100 * round + j, 1, true)));
       lab.agreeOn(round, 1, true);
@@ -301,7 +302,7 @@ export const raftScenarios: readonly Scenario<Lab>[] = [
   /** Tests agreement while leaders are often disconnected and the network reorders responses. */
   scenario('R19', 'Figure8Unreliable', fiveUnreliableServers, (lab) => {
     lab.agreeOn(lab.draw(10_000), 1, true);
-    for (let i = 0; i < figure8Iterations; i++) {
+    for (const i of lab.rounds(figure8Iterations)) {
       if (i === 200) lab.setReordering(true);
       const leader = submitEverywhere(lab);
       lab.sleep(pauseMs(lab));
@@ -333,7 +334,7 @@ export const raftScenarios: readonly Scenario<Lab>[] = [
   /** Tests that no snapshot or entry is lost when all servers crash. */
   scenario('R27', 'SnapshotAllCrash', snapshotSettings, (lab) => {
     agreeOnRandomCommand(lab, 3);
-    for (let i = 0; i < 5; i++) {
+    for (const _ of lab.rounds(5)) {
       agreeRepeatedly(lab, randomCommandCount(lab), 3);
       const baseline = agreeOnRandomCommand(lab, 3);
       lab.crash(...lab.numbers);
@@ -345,8 +346,8 @@ export const raftScenarios: readonly Scenario<Lab>[] = [
 
   /** Tests that a restarted server keeps its snapshot when it persists further entries. */
   scenario('R28', 'SnapshotInit', snapshotSettings, (lab) => {
-    for (let i = 0; i < 1 + snapshotEvery + 1; i++) agreeOnRandomCommand(lab, 3);
-    for (let restarts = 0; restarts < 2; restarts++) {
+    for (const _ of lab.rounds(1 + snapshotEvery + 1)) agreeOnRandomCommand(lab, 3);
+    for (const _ of lab.rounds(2)) {
       lab.crash(...lab.numbers);
       lab.restart(...lab.numbers);
       agreeOnRandomCommand(lab, 3);
@@ -402,12 +403,13 @@ function randomText(lab: Lab, length: number): string {
 }
 
 function agreeRepeatedly(lab: Lab, count: number, servers: number): void {
-  for (let i = 0; i < count; i++) agreeOnRandomCommand(lab, servers);
+  agreeOnRandomCommand(lab, servers);
+  for (const _ of lab.rounds(count - 1)) agreeOnRandomCommand(lab, servers);
 }
 
 /** Submits commands to a leader that cannot commit them. */
 function submitUncommittable(lab: Lab, leader: number, count: number): void {
-  for (let i = 0; i < count; i++) lab.startOrFail(leader, lab.draw(2 ** 31));
+  for (const _ of lab.rounds(count)) lab.startOrFail(leader, lab.draw(2 ** 31));
 }
 
 /** Submits a command to all servers. Returns the last server that accepted it, if any. */
@@ -425,7 +427,7 @@ function runChurnTest(lab: Lab): void {
   const committed: number[] = [];
   const load = { isOver: false };
   const clients = [0, 1, 2].map((client) => lab.spawn(submitLoop(lab, client, committed, load)));
-  for (let i = 0; i < 20; i++) {
+  for (const _ of lab.rounds(20)) {
     if (lab.draw(1_000) < 200) lab.disconnect(lab.draw(5));
     if (lab.draw(1_000) < 500) lab.restart(lab.draw(5));
     if (lab.draw(1_000) < 200) lab.crash(lab.draw(5));
@@ -441,7 +443,8 @@ function runChurnTest(lab: Lab): void {
   assertThat(lab.applied.serversAt(last) === 5, 'a server has not applied all commands');
   const finalCommands = new Set(lab.applied.commands.slice(0, last));
   const lostCommands = committed.filter((command) => !finalCommands.has(command));
-  assertThat(committed.length > 0, 'no client has seen anything committed');
+  if (lab.keptRounds === undefined)
+    assertThat(committed.length > 0, 'no client has seen anything committed');
   assertThat(
     lostCommands.length === 0,
     `${lostCommands.length} of ${committed.length} committed commands are lost`,
@@ -482,11 +485,12 @@ function snapshotScenario(row: string, name: string, fault: VictimFault, unrelia
   return scenario<Lab>(row, name, { ...snapshotSettings, unreliable }, (lab) => {
     agreeOnRandomCommand(lab, 3);
     let leader = lab.checkOneLeader();
-    for (let i = 0; i < 30; i++) {
+    for (const i of lab.rounds(30)) {
       runSnapshotIteration(lab, leader, i, fault);
       if (fault !== 'none') leader = lab.checkOneLeader();
     }
-    assertThat(lab.applied.snapshots > 0, 'no snapshot was taken');
+    if (lab.applied.commands.length > 2 * snapshotEvery)
+      assertThat(lab.applied.snapshots > 0, 'no snapshot was taken');
   });
 }
 
