@@ -8,7 +8,7 @@
  */
 import { type Frame, fail, thread } from './callStack.js';
 import { Closure, completion, type Execute, type Prototype } from './closure.js';
-import { hasNoExit } from './endlessLoops.js';
+import { hasNoExit, reachableTurnsMax } from './endlessLoops.js';
 import { callFrames, type Evaluate, ExpressionCompiler, isMultiValued } from './expressions.js';
 import {
   allocate,
@@ -292,18 +292,20 @@ class FunctionCompiler extends ExpressionCompiler {
     return (frame) => {
       const startsWithTest = thread.isResuming ? findPart(frame) === 0 : isWhile;
       if (startsWithTest && isTrue(test(frame)) !== isWhile) return normal;
-      do {
+      for (;;) {
         const completionKind = body(frame);
         if (completionKind !== normal)
           return completionKind === completion.break ? normal : completionKind;
         charge(testSteps);
-        if (isEndless && --meter.endlessTurnsLeft < 0) throw new LimitExceeded('loop');
-      } while (isTrue(test(frame)) === isWhile);
-      return normal;
+        if (isTrue(test(frame)) !== isWhile) return normal;
+        if (isEndless) countEndlessTurn();
+      }
     };
   }
 
-  #numericFor({ variables, values, block, line }: ForLoop): Execute {
+  #numericFor(loop: ForLoop): Execute {
+    const { variables, values, block, line } = loop;
+    const mustCountToEnd = hasNoExit(loop);
     const operands = values.map((value) => this.value(value));
     if (operands.length < 3) operands.push(() => 1);
     const site = this.site(line);
@@ -323,12 +325,14 @@ class FunctionCompiler extends ExpressionCompiler {
       slots[slot + 2] = step;
       // Subtract the step and add it back, as Lua 5.1 does, to get the same rounding.
       let i = first < 3 ? start - step + step : start;
+      const isEndless = mustCountToEnd && Math.abs((limit - i) / step) > reachableTurnsMax;
       for (; step > 0 ? i <= limit : i >= limit; i += step) {
         slots[slot] = i;
         if (!thread.isResuming) initialize(frame, i);
         const completionKind = body(frame);
         if (completionKind !== normal)
           return completionKind === completion.break ? normal : completionKind;
+        if (isEndless) countEndlessTurn();
       }
       return normal;
     };
@@ -376,6 +380,10 @@ class FunctionCompiler extends ExpressionCompiler {
       return completion.return;
     };
   }
+}
+
+function countEndlessTurn(): void {
+  if (--meter.endlessTurnsLeft < 0) throw new LimitExceeded('loop');
 }
 
 /** Makes a tail call. A library function is called directly, so its errors cite the `return`. */

@@ -3,11 +3,20 @@
  * incremented. They get a much lower limit than other code, which may need a billion steps for what
  * Redis does in a second.
  *
- * Such a loop has no `break` or `return`, calls only pure library functions, and assigns nothing
- * that its condition reads. Only an error or a metamethod could end it. The answer decides results,
- * so changing it needs a new feature level.
+ * Such a loop calls only pure library functions, and assigns nothing that its condition reads, or
+ * the conditions around its `break` and `return`. Once it has begun a second turn, only a
+ * runtime error or a metamethod could end it. The answer decides results, so changing it needs a new
+ * feature level. `repeatedState.ts` finds other endless scripts while they run.
  */
-import type { Call, ConditionLoop, Expression, Statement, Variable } from './syntax.js';
+import type {
+  Block,
+  Call,
+  ConditionLoop,
+  Expression,
+  ForLoop,
+  Statement,
+  Variable,
+} from './syntax.js';
 
 type Node = Expression | Statement;
 
@@ -17,30 +26,65 @@ const nodesMax = 200;
 const pureFunction =
   /^(?:to(?:string|number)|type|bit\.\w+|math\.(?!random)\w+|string\.(?!gsub)\w+)$/u;
 
-export function hasNoExit({ condition, block }: ConditionLoop): boolean {
-  const [inCondition, inBody] = [descendantsOf([condition]), descendantsOf(block)];
-  if (inCondition === undefined || inBody === undefined) return false;
-  if (inCondition.some(mayExit) || inBody.some(mayExit)) return false;
-  const assigned = new Set<Variable>();
+/** A `for` loop with more turns than this cannot reach its end within any limit of steps. */
+export const reachableTurnsMax = 10_000_000_000;
+
+/** For a numeric `for`, returns whether only its counter can end it. */
+export function hasNoExit(loop: ConditionLoop | ForLoop): boolean {
+  const own = 'condition' in loop ? [loop.condition] : [];
+  const nodes = descendantsOf([...own, ...loop.block]);
+  if (nodes === undefined || nodes.some(hasUnknownEffect)) return false;
+  const assigned = new Set<Variable>('variables' in loop ? loop.variables : []);
+  const initialValues = new Map<Variable, readonly Expression[]>();
   let changesTables = false;
-  for (const node of inBody) {
-    if (node.kind === 'local') for (const variable of node.variables) assigned.add(variable);
+  for (const node of nodes) {
+    if (node.kind === 'local')
+      for (const variable of node.variables) initialValues.set(variable, node.values);
+    if (node.kind === 'numericFor') assigned.add(node.variables[0]!);
     for (const target of node.kind === 'assign' ? node.targets : []) {
       if (target.kind === 'variable') assigned.add(target.variable);
       else changesTables = true;
     }
   }
-  return !inCondition.some((node) =>
-    node.kind === 'variable' ? assigned.has(node.variable) : changesTables && readsTable(node),
-  );
+  const inputs = new Set<Node>([...own, ...(exitConditions(loop.block) ?? [])]);
+  for (const node of inputs) {
+    if (node.kind === 'variable' ? assigned.has(node.variable) : changesTables && readsTable(node))
+      return false;
+    // Each turn creates another object.
+    if (node.kind === 'table' || node.kind === 'function') return false;
+    const sources = node.kind === 'variable' ? initialValues.get(node.variable) : childrenOf(node);
+    for (const source of sources ?? []) inputs.add(source);
+  }
+  return true;
+}
+
+/**
+ * Returns the expressions that decide whether a block takes an exit, or undefined if it has none.
+ * The `break` of an inner loop counts too, because it can skip a `return`.
+ */
+function exitConditions(block: Block): Expression[] | undefined {
+  const found = block.map((node): Expression[] | undefined => {
+    if (node.kind === 'break' || node.kind === 'return') return [];
+    const isIf = node.kind === 'if';
+    if (!isIf && !('block' in node)) return undefined;
+    const inner = exitConditions(
+      isIf
+        ? [...node.branches.flatMap((branch) => branch.block), ...(node.otherwise ?? [])]
+        : node.block,
+    );
+    if (inner === undefined || node.kind === 'do') return inner;
+    if (isIf) return [...inner, ...node.branches.map(({ condition }) => condition)];
+    return [...inner, ...('condition' in node ? [node.condition] : node.values)];
+  });
+  return found.some(Boolean) ? found.flatMap((conditions) => conditions ?? []) : undefined;
 }
 
 const readsTable = (node: Node): boolean =>
   node.kind === 'index' || (node.kind === 'unary' && node.operator === '#');
 
-function mayExit(node: Node): boolean {
+function hasUnknownEffect(node: Node): boolean {
   if (node.kind === 'call') return !pureFunction.test(globalNameOf(node));
-  return node.kind === 'break' || node.kind === 'return' || node.kind === 'genericFor';
+  return node.kind === 'genericFor';
 }
 
 /** Returns a name such as `math.floor`. Globals and libraries are read-only, so it is reliable. */

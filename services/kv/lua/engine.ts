@@ -10,6 +10,7 @@
  * - `values.ts` has tables, `operators.ts` coercions and metamethods, `callStack.ts` errors.
  * - `library/` has one file for each of Redis's libraries.
  * - `meter.ts` counts steps, memory and depth, and `reachable.ts` the memory still in use.
+ * - `endlessLoops.ts` and `repeatedState.ts` end scripts early that can never finish.
  * - `pausing.ts` spreads a long run over several event-loop ticks.
  *
  * Invariants:
@@ -48,6 +49,7 @@ import { allocatedBytesMax, LimitExceeded, meter, resetMeter } from './meter.js'
 import { callFromLibrary, toText } from './operators.js';
 import { pauseSignal, resume, runSteps, type Suspension, takeSuspension } from './pausing.js';
 import { countReachable, referencesPerStep } from './reachable.js';
+import { RepeatedState } from './repeatedState.js';
 import { firstOf, type Results, Table, type Value } from './values.js';
 
 export { compileStepsPerByte } from './compiler.js';
@@ -139,6 +141,7 @@ class ScriptRun implements ScriptClient {
   #bytesLeft: number;
   #endlessTurnsLeft: number;
   #pinnedBytes = 0;
+  #repeatedState: RepeatedState | undefined;
   /** The next refund is due when `#bytesLeft` falls below this number. */
   #refundAt: number;
   /** Whether the main function has returned, and its result is being converted. */
@@ -186,10 +189,10 @@ class ScriptRun implements ScriptClient {
         this.#bytesLeft = meter.bytesLeft;
         this.#endlessTurnsLeft = meter.endlessTurnsLeft;
         this.#pinnedBytes = meter.pinnedBytes;
-        return stepsMax - meter.stepsLeft;
-      }
-      if (!(error instanceof LimitExceeded)) throw error;
-      const reply = errorReply(`ERR ${limitMessages(this.#bytesMax)[error.limit]} script: ${sha}`);
+        if (!this.#isRepeating()) return stepsMax - meter.stepsLeft;
+      } else if (!(error instanceof LimitExceeded)) throw error;
+      const limit = error instanceof LimitExceeded ? error.limit : 'loop';
+      const reply = errorReply(`ERR ${limitMessages(this.#bytesMax)[limit]} script: ${sha}`);
       return { reply, steps: stepsMax - Math.max(meter.stepsLeft, 0), isAborted: true };
     } finally {
       resetMeter(Infinity);
@@ -201,6 +204,20 @@ class ScriptRun implements ScriptClient {
       thread.isResuming = false;
       currentRun = undefined;
     }
+  }
+
+  #isRepeating(): boolean {
+    if (!meter.hasLevel6 || meter.hiddenStateUses > 0) {
+      this.#repeatedState = undefined;
+      return false;
+    }
+    const roots = () => [
+      this.#keys,
+      this.#args,
+      this.#objectNumbers?.size,
+      Object.values(this.json),
+    ];
+    return (this.#repeatedState ??= new RepeatedState()).isRepeated(this.#suspension!, roots);
   }
 
   #enter(globals: Table): void {

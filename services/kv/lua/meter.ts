@@ -33,6 +33,8 @@ export const meter = {
   hasLevel6: false,
   /** How many more turns the loops without an exit may take (`endlessLoops.ts`). */
   endlessTurnsLeft: Infinity,
+  /** Counts the uses of state outside Lua's values: commands, random numbers and `gmatch`. */
+  hiddenStateUses: 0,
   depth: 0,
   /** The allocated bytes that are never refunded. */
   pinnedBytes: 0,
@@ -47,6 +49,7 @@ export function resetMeter(steps: number, bytesMax = allocatedBytesMax): void {
   meter.bytesLeft = meter.bytesMax = bytesMax;
   meter.hasLevel6 = false;
   meter.endlessTurnsLeft = Infinity;
+  meter.hiddenStateUses = 0;
   meter.depth = 0;
   meter.pinnedBytes = 0;
   meter.libraryPauseAt = meter.blockPauseAt = -Infinity;

@@ -1,7 +1,7 @@
 /** Lua's `math` library. */
 import { fail } from '../callStack.js';
 import * as real from '../deterministicMath.js';
-import { charge } from '../meter.js';
+import { charge, meter } from '../meter.js';
 import { decompose, scaleByPowerOfTwo } from '../numbers.js';
 import type { Results, Table, Value } from '../values.js';
 import { Builtin, failOnArgument, int32At, library, numberAt } from './builtin.js';
@@ -22,6 +22,7 @@ export class RandomNumbers {
 
   next(): number {
     charge(30);
+    meter.hiddenStateUses++;
     if (this.#state === undefined) this.seed(this.entropy() * 0x1_0000_0000);
     this.#state = BigInt.asUintN(48, this.#state! * 0x5_deec_e66dn + 11n);
     return (Number(this.#state >> 17n) % randomMax) / randomMax;

@@ -4,7 +4,7 @@ import { latin1Bytes } from '../../../host/protocol/latin1.js';
 import { type Reply, replyType } from '../../../host/protocol/reply.js';
 import { sha1Hex } from '../../../host/protocol/sha1.js';
 import { LuaError } from '../callStack.js';
-import { allocate, charge } from '../meter.js';
+import { allocate, charge, meter } from '../meter.js';
 import { numberToString } from '../numbers.js';
 import { toNumber, toText } from '../operators.js';
 import { isPauseDue, runSteps } from '../pausing.js';
@@ -66,6 +66,7 @@ function runCommand({ host, version }: ScriptClient, args: Value[], shouldRaise:
     return command;
   }
   charge(callSteps);
+  meter.hiddenStateUses++;
   const result = host.call(command, charge);
   if (result instanceof Uint8Array && result.length <= shortReplyBytesMax && !isPauseDue())
     return raiseIfError(result, toValue(version, result), shouldRaise);

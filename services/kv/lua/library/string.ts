@@ -2,7 +2,7 @@
 import type { Steps } from '../../../../actors/applying/slicing.js';
 import { latin1, latin1Bytes } from '../../../host/protocol/latin1.js';
 import { fail } from '../callStack.js';
-import { allocate, allocateString, charge, StringBuilder } from '../meter.js';
+import { allocate, allocateString, charge, meter, StringBuilder } from '../meter.js';
 import { callFromLibrary, index, toText } from '../operators.js';
 import { isPauseDue } from '../pausing.js';
 import {
@@ -120,6 +120,7 @@ function gmatch(args: Value[]): Results {
   let from = 0;
   allocate(512);
   return new Builtin(() => {
+    meter.hiddenStateUses++;
     for (let start = from; start <= subject.length; start++) {
       const end = matcher.matchAt(start);
       if (end < 0) continue;
