@@ -373,6 +373,8 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources, Process
   createServer(options: ProgramServerOptions): CreatedServer {
     const { transport, ...hostProcess } = this.#beginProcess();
     const { isAlive } = hostProcess;
+    if (options.holdLevel !== undefined)
+      Object.defineProperty(transport, 'featureLevels', { get: this.#environment.announcedLevels });
     const serverOptions = withHostResources(this.#environment, this, hostProcess, options);
     const actor = new ServerActor({ ...serverOptions, transport });
     this.actor = actor;

@@ -29,6 +29,8 @@ export interface HostEnvironment<C, R> {
   readonly codec: Codec;
   readonly machine: typeof serverMachine | undefined;
   readonly protocolTrace?: ((line: string) => void) | undefined;
+  /** Returns the feature level that each running server announces. */
+  readonly announcedLevels: () => ReadonlyMap<ServerId, number>;
   /** Called after each step of a server. */
   readonly onStep: (server: number, step: ServerStep) => void;
   /** Reports a fault trigger that cannot be detected from a server step. */

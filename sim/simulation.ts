@@ -216,6 +216,12 @@ export class Simulation<C = unknown, R = unknown> {
         this.#faultScheduler.onTriggers(this.#hosts[number]!, [trigger]),
       onOperationsLost: (operations: readonly Operation<C, R>[]) =>
         this.#clients.markUnknown(operations),
+      announcedLevels: () =>
+        new Map(
+          this.#hosts.flatMap(({ id, actor }) =>
+            actor ? [[id, actor.featureLevels.announced] as const] : [],
+          ),
+        ),
       onStartRefused: (refusal: Refusal) => this.#startRefusals.push(refusal),
     };
     this.#network = network;

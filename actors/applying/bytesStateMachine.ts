@@ -16,6 +16,15 @@ export interface BytesStateMachine extends StateMachine<Uint8Array, unknown, Uin
    * entry that holds the command and the limits on its work, or undefined to append it unchanged.
    */
   withLimits?(command: Uint8Array): Uint8Array | undefined;
+  /** Whether a leader should apply more of its entries before it appends this command. */
+  shouldDelay?(command: Uint8Array): boolean;
+  /** `isKeptOpen` says that the watch needs no timeout, because its connection has heartbeats. */
+  watch?(
+    query: Uint8Array,
+    answer: (answer: unknown) => void,
+    fail?: (error: Error) => void,
+    isKeptOpen?: boolean,
+  ): () => void;
   /**
    * Returns a counter of work, in steps of about 20 ns. What it gains while entries are applied
    * counts towards the next snapshot.

@@ -16,7 +16,13 @@ export interface CallOptions {
   readonly timeoutMs?: number | undefined;
 }
 
-export type WatchOptions = Pick<CallOptions, 'signal'>;
+export type WatchOptions = Pick<CallOptions, 'signal'> & {
+  /**
+   * Lets the watch wait beyond `holdMs`, so that it costs nothing while it is idle. It may still
+   * resolve with an unchanged result. The option is ignored without a `signal` to end the watch.
+   */
+  readonly keepOpen?: boolean | undefined;
+};
 
 export interface AsyncClientOptions extends SessionClientOptions {
   /** Serializes commands, queries and results. Defaults to JSON. */
@@ -80,7 +86,7 @@ export class AsyncClient<C, R, Q = never, A = never> implements AsyncDisposable 
    * To avoid missing a change, start the next watch from the returned state. Rejects with
    * RAFT_APPLY_THREW, the signal's reason or RAFT_STOPPED.
    */
-  async watch(query: Q, { signal }: WatchOptions = {}): Promise<A> {
+  async watch(query: Q, { signal, keepOpen }: WatchOptions = {}): Promise<A> {
     signal?.throwIfAborted();
     const bytes = this.encode('watch', query);
     return new Promise((resolve, reject) => {
@@ -90,10 +96,14 @@ export class AsyncClient<C, R, Q = never, A = never> implements AsyncDisposable 
         reject(signal?.reason as Error);
       };
       signal?.addEventListener('abort', abort, { once: true });
-      cancel = this.#watches.add(bytes, (outcome) => {
-        signal?.removeEventListener('abort', abort);
-        this.#settle(outcome, { signal, resolve, reject });
-      });
+      cancel = this.#watches.add(
+        bytes,
+        (outcome) => {
+          signal?.removeEventListener('abort', abort);
+          this.#settle(outcome, { signal, resolve, reject });
+        },
+        keepOpen === true && signal !== undefined,
+      );
     });
   }
 

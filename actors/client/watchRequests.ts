@@ -5,11 +5,14 @@ import type { Cancel, Clock } from '../time/clock.js';
 import { scheduleRetry } from '../time/retry.js';
 import type { ForwardAnswer } from '../transport/transport.js';
 import { withCancellation } from '../transport/watchCancellation.js';
+import { watchLimits } from '../transport/watches.js';
 import type { OutcomeCallback, RequestPort } from './sessionClient.js';
 
 interface PendingWatch {
   readonly bytes: Uint8Array;
   readonly done: OutcomeCallback;
+  /** The interval of the connection's heartbeats in ms, or 0 if the watch times out by itself. */
+  readonly heartbeatMs: number;
   retryCount: number;
   /** Cancels the request in flight, or the wait before its retry. */
   cancel: Cancel | undefined;
@@ -27,8 +30,9 @@ export class WatchRequests {
   }
 
   /** Starts a watch and returns a cancel function. Unless cancelled, calls `done` exactly once. */
-  add(bytes: Uint8Array, done: OutcomeCallback): Cancel {
-    const watch: PendingWatch = { bytes, done, retryCount: 0, cancel: undefined };
+  add(bytes: Uint8Array, done: OutcomeCallback, keepOpen = false): Cancel {
+    const heartbeatMs = keepOpen ? watchLimits.holdMs : 0;
+    const watch: PendingWatch = { bytes, done, heartbeatMs, retryCount: 0, cancel: undefined };
     if (this.#isStopped) {
       done(stoppedOutcome);
       return () => {};
@@ -46,7 +50,7 @@ export class WatchRequests {
 
   #send(watch: PendingWatch): void {
     const request = withCancellation(
-      { kind: 'watch', ...noSession, bytes: watch.bytes },
+      { kind: 'watch', ...noSession, sequence: watch.heartbeatMs, bytes: watch.bytes },
       (cancel) => {
         if (this.#watches.has(watch)) watch.cancel = cancel;
         else cancel();
@@ -69,7 +73,7 @@ export class WatchRequests {
   }
 }
 
-const noSession = { sessionId: 0, sequence: 0, firstUnacknowledged: 0 } as const;
+const noSession = { sessionId: 0, firstUnacknowledged: 0 } as const;
 const stoppedOutcome = {
   type: 'notDone',
   cause: 'stopped',

@@ -26,9 +26,10 @@ import type {
   Transport,
 } from '../transport/transport.js';
 import { whenCancelled } from '../transport/watchCancellation.js';
-import { Watches, type WatchLimits } from '../transport/watches.js';
+import { type KeepOpen, Watches, type WatchLimits } from '../transport/watches.js';
 import { decoder } from '../wire/utf8.js';
 import { BackupRequests } from './backupRequests.js';
+import { DelayedRequests } from './delayedRequests.js';
 import { forwardedResultBytesMax, type QueryEvaluator, type Respond } from './queryEvaluator.js';
 
 /** Omits a large result from the response if the forwarding server can compute it locally. */
@@ -59,6 +60,7 @@ export class RequestHandler {
   readonly #options: RequestHandlerOptions;
   readonly #watches: Watches;
   readonly #backups: BackupRequests;
+  readonly #delayed: DelayedRequests;
 
   constructor(options: RequestHandlerOptions) {
     this.#options = options;
@@ -67,23 +69,32 @@ export class RequestHandler {
     const lastApplied = () => actor.lastApplied;
     this.#watches = new Watches({ stateMachine, clock, lastApplied, encodeValue, limits });
     this.#backups = new BackupRequests(actor, clock);
+    this.#delayed = new DelayedRequests(actor, clock, (request, respond) =>
+      this.handle(request, respond, 'memory'),
+    );
   }
 
   stop(): void {
     this.#watches.stop();
     this.#backups.stop();
+    this.#delayed.rejectAll('the server stopped');
   }
 
   /**
    * Handles a request. For a query, it responds with only the read index, not the result.
-   * `waitedFor` says what a request has waited for: a group commit, or then a write pause.
+   * `waitedFor` says what a request has waited for: memory or a group commit, or then a write pause.
    */
-  handle(request: ForwardRequest, respond: Respond, waitedFor?: 'group' | 'pause'): void {
+  handle(
+    request: ForwardRequest,
+    respond: Respond,
+    waitedFor?: 'memory' | 'group' | 'pause',
+  ): void {
     const { kind } = request;
     const { pause, groupCommit } = this.#options.actor;
     if (kind === 'watch') this.#watch(request, respond);
     else if (kind === 'members') this.#reportMembers(request, respond);
     else if (kind === 'backup' || kind === 'pause') this.#backups.handle(request, respond);
+    else if (waitedFor === undefined && this.#delayed.delay(request, respond)) return;
     else if (groupCommit.isHolding && waitedFor === undefined && kind !== 'query')
       this.#hold(request, respond, 'group');
     else if (pause.isHolding && waitedFor !== 'pause') this.#hold(request, respond, 'pause');
@@ -94,10 +105,13 @@ export class RequestHandler {
 
   #watch(request: ForwardRequest, respond: Respond): void {
     let isPending = true;
-    const cancel = this.#watches.add(request.bytes, (response) => {
+    const onResponse: Respond = (response) => {
       isPending = false;
       respond(response);
-    });
+    };
+    // The callers in this process count as one connection. A relayed request names its own.
+    const keepOpen = keepOpenOf({ link: this, ...request });
+    const cancel = this.#watches.add(request.bytes, onResponse, keepOpen);
     if (isPending) whenCancelled(request, cancel);
   }
 
@@ -132,7 +146,7 @@ export class RequestHandler {
     if (request.kind === 'backup') return this.#backups.handle(request, respond);
     const cancel =
       request.kind === 'watch'
-        ? this.#watches.add(request.bytes, respond)
+        ? this.#watches.add(request.bytes, respond, keepOpenOf(request))
         : this.#reportMembers(request, respond);
     request.whenGone(cancel);
   }
@@ -231,6 +245,13 @@ export function encodeResult(
     const reason = `applied at ${index}, but its result cannot be encoded: ${cause}`;
     return { type: 'unknown', reason };
   }
+}
+
+function keepOpenOf({
+  link,
+  sequence,
+}: Pick<Forwarded, 'link' | 'sequence'>): KeepOpen | undefined {
+  return link !== undefined && sequence > 0 ? { link, heartbeatMs: sequence } : undefined;
 }
 
 /** Whether any server can serve the request from its local state. */

@@ -139,6 +139,9 @@ export interface ForwardRequest {
    *
    * In a `members` request, this is the configuration index that the requester already knows.
    * Unless it is 0, the server responds only once its own index differs.
+   *
+   * In a `watch`, a number above 0 asks to keep the watch open. It is the longest time between two
+   * responses to such watches on one connection, in ms.
    */
   readonly sequence: number;
   /** The session's lowest unacknowledged sequence number; 0 without a session. */
@@ -157,6 +160,8 @@ export interface ForwardRequest {
 export interface Forwarded extends ForwardRequest {
   /** Only the leader of this term may process the request. Undefined means any leader. */
   readonly term: number | undefined;
+  /** @internal Identifies the connection. Without it, no watch is kept open. */
+  readonly link?: object;
   /** Sends the response, unless one was sent already or the requester is gone. */
   answer(answer: ForwardAnswer): void;
   /** Calls `run` once if the requester disconnects, or already has, before the response is sent. */

@@ -22,3 +22,5 @@ export function withCancellation(request: ForwardRequest, register: Register): F
 export function whenCancelled(request: ForwardRequest, cancel: () => void): void {
   (Reflect.get(request, hookKey) as Register | undefined)?.(cancel);
 }
+
+export const isCancellable = (request: ForwardRequest): boolean => hookKey in request;

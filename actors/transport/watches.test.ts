@@ -198,3 +198,17 @@ describe('watches', () => {
     expect(clock.timers).toBe(1);
   });
 });
+
+it('completes one kept-open watch for each connection and interval, oldest first', () => {
+  const { clock, watches, waiting } = startWatches();
+  const links = [{}, {}];
+  const completed: number[] = [];
+  const cancels = Array.from({ length: 1_000 }, (_, n) =>
+    watches.add(queryBytes, () => completed.push(n), { link: links[n % 2]!, heartbeatMs: 20_000 }),
+  );
+  clock.advance(60_000);
+  expect(completed).toEqual([0, 1, 2, 3, 4, 5]);
+  for (const cancel of cancels) cancel();
+  clock.advance(60_000);
+  expect([completed.length, waiting.size, watches.size]).toEqual([6, 0, 0]);
+});

@@ -4,6 +4,9 @@
  *
  * After `holdMs` a watch completes with the current result, which shows the client that the server
  * is alive and how far it has applied.
+ *
+ * One such response is enough for a whole connection. So of the watches that a connection asks to
+ * keep open, only the oldest completes in each interval, as a heartbeat. The others cost nothing.
  */
 
 import { errorMessageOf } from '../applying/applier.js';
@@ -36,18 +39,32 @@ export interface WatchesOptions {
   readonly limits?: Partial<WatchLimits> | undefined;
 }
 
+/** Asks to keep a watch open, while some watch of `link` completes every `heartbeatMs`. */
+export interface KeepOpen {
+  readonly link: object;
+  readonly heartbeatMs: number;
+}
+
+interface LinkWatches {
+  /** The ids in arrival order. */
+  readonly ids: Set<number>;
+  cancelHeartbeat: Cancel;
+}
+
 interface PendingWatch {
   readonly query: Uint8Array;
   readonly respond: (response: ForwardAnswer) => void;
-  readonly deadlineMs: number;
+  readonly link: object | undefined;
   cancel: Cancel;
 }
 
 export class Watches {
   readonly #options: WatchesOptions;
   readonly #limits: WatchLimits;
-  /** Pending watches by id. They are in arrival order, so the first one times out first. */
   readonly #pendingWatches = new ShortLivedMap<number, PendingWatch>();
+  /** The deadlines of the watches that are not kept open, by id, earliest first. */
+  readonly #deadlinesMs = new Map<number, number>();
+  readonly #links = new Map<object, LinkWatches>();
   #lastId = 0;
   #queryByteCount = 0;
   #cancelTimeoutCheck: Cancel | undefined;
@@ -66,23 +83,38 @@ export class Watches {
    * Registers a watch and returns an idempotent cancel function. Calls `respond` at most once:
    * synchronously or later, possibly while an entry is being applied.
    */
-  add(query: Uint8Array, respond: (response: ForwardAnswer) => void): Cancel {
+  add(query: Uint8Array, respond: (response: ForwardAnswer) => void, keepOpen?: KeepOpen): Cancel {
     const reason = this.#rejectionReason(query);
     if (reason !== undefined) {
       respond({ type: 'notDone', reason });
       return () => {};
     }
     const id = ++this.#lastId;
-    const { clock } = this.#options;
-    const deadlineMs = clock.monotonicMs() + this.#limits.holdMs;
-    const watch: PendingWatch = { query, respond, deadlineMs, cancel: () => {} };
+    const watch: PendingWatch = { query, respond, link: keepOpen?.link, cancel: () => {} };
     this.#pendingWatches.set(id, watch);
     this.#queryByteCount += query.length;
-    this.#cancelTimeoutCheck ??= clock.schedule(this.#limits.holdMs, () =>
-      this.#completeTimedOut(),
-    );
+    if (keepOpen === undefined) this.#setDeadline(id);
+    else (this.#links.get(keepOpen.link) ?? this.#addLink(keepOpen)).ids.add(id);
     this.#startWatch(id, watch);
     return () => this.#finish(id);
+  }
+
+  #setDeadline(id: number): void {
+    const [{ clock }, { holdMs }] = [this.#options, this.#limits];
+    this.#deadlinesMs.set(id, clock.monotonicMs() + holdMs);
+    this.#cancelTimeoutCheck ??= clock.schedule(holdMs, () => this.#completeTimedOut());
+  }
+
+  #addLink({ link, heartbeatMs }: KeepOpen): LinkWatches {
+    const scheduleHeartbeat = (): Cancel =>
+      this.#options.clock.schedule(Math.min(heartbeatMs, this.#limits.holdMs), () => {
+        watches.cancelHeartbeat = scheduleHeartbeat();
+        const [oldest] = watches.ids;
+        this.#finish(oldest!, this.#queryNow(oldest!));
+      });
+    const watches: LinkWatches = { ids: new Set(), cancelHeartbeat: scheduleHeartbeat() };
+    this.#links.set(link, watches);
+    return watches;
   }
 
   stop(): void {
@@ -112,7 +144,7 @@ export class Watches {
     const fail = (error: unknown) =>
       this.#finish(id, { type: 'threw', message: errorMessageOf(error) });
     try {
-      watch.cancel = stateMachine.watch(watch.query, answer, fail);
+      watch.cancel = stateMachine.watch(watch.query, answer, fail, watch.link !== undefined);
     } catch (error) {
       fail(error);
     }
@@ -132,7 +164,12 @@ export class Watches {
     if (watch === undefined) return;
     this.#pendingWatches.delete(id);
     this.#queryByteCount -= watch.query.length;
-    if (this.#pendingWatches.size === 0) {
+    const siblings = watch.link && this.#links.get(watch.link);
+    if (siblings?.ids.delete(id) && siblings.ids.size === 0) {
+      siblings.cancelHeartbeat();
+      this.#links.delete(watch.link!);
+    }
+    if (this.#deadlinesMs.delete(id) && this.#deadlinesMs.size === 0) {
       this.#cancelTimeoutCheck?.();
       this.#cancelTimeoutCheck = undefined;
     }
@@ -145,18 +182,17 @@ export class Watches {
     this.#cancelTimeoutCheck = undefined;
     const { clock } = this.#options;
     const nowMs = clock.monotonicMs();
-    for (const [id, { query, deadlineMs: watchDeadlineMs }] of this.#pendingWatches.all) {
-      if (watchDeadlineMs > nowMs) break;
-      this.#finish(id, this.#queryNow(query));
+    for (const [id, deadlineMs] of this.#deadlinesMs) {
+      if (deadlineMs > nowMs) break;
+      this.#finish(id, this.#queryNow(id));
     }
-    const [next] = this.#pendingWatches.all.values();
-    if (next === undefined) return;
-    this.#cancelTimeoutCheck ??= clock.schedule(next.deadlineMs - nowMs, () =>
-      this.#completeTimedOut(),
-    );
+    const [nextMs] = this.#deadlinesMs.values();
+    if (nextMs === undefined) return;
+    this.#cancelTimeoutCheck ??= clock.schedule(nextMs - nowMs, () => this.#completeTimedOut());
   }
 
-  #queryNow(query: Uint8Array): ForwardAnswer {
+  #queryNow(id: number): ForwardAnswer {
+    const { query } = this.#pendingWatches.get(id)!;
     try {
       return this.#toResponse(this.#options.stateMachine.query?.(query));
     } catch (error) {

@@ -4,6 +4,7 @@
  * commands and keys. `loadWriter.ts` writes the requests.
  */
 import * as fc from 'fast-check';
+import { holdLevelMin } from '../../actors/capabilities.js';
 import { slotCount } from '../../services/host/protocol/keySlot.js';
 import { groupName } from '../../services/sharding/admin/groupName.js';
 import type { ShardsEvent } from '../../services/sharding/shards/planning/nextConfiguration.js';
@@ -45,6 +46,9 @@ export interface KvScheduleOptions {
 }
 
 const operatorClient = 9;
+const firstFinalizingClient = 20;
+/** Each limit lets the model's finite scripts finish. 0 restores the default. */
+const scriptLimits = [0, 8_000_000, 30_000_000];
 
 const themes: readonly Theme[] = [
   ...(['strings', 'strings', 'strings', 'strings', 'scripts', 'listAppend'] as const),
@@ -177,8 +181,29 @@ function featureOf(
       return groups.length === 1 || losses.length > 0 ? {} : { load };
     }
     default:
-      return {};
+      return choice % 2 === 0 ? {} : upgradeOf(chores, schedule, timeOf);
   }
+}
+
+/** Holds the feature level, finalizes it process by process, and changes the limit on scripts. */
+function upgradeOf(
+  chores: Workload['chores'],
+  { servers, sites = [[]] }: Omit<KvSchedule, 'load'>,
+  timeOf: ClusterFaults['timeOf'],
+): Partial<KvSchedule> {
+  const limits = chores.map(({ time, group }) => ({
+    at: timeOf(time) + 100,
+    client: operatorClient - 1,
+    command: [`RAFTCHART SCRIPT-LIMIT ${scriptLimits[group % scriptLimits.length]}`],
+  }));
+  if (chores[0]!.group % 4 === 1) return { load: limits };
+  // Consecutive clients connect to consecutive processes.
+  const finalizations = Array.from({ length: servers * sites.length }, (_, n) => ({
+    at: timeOf(chores[n % chores.length]!.time),
+    client: firstFinalizingClient + n,
+    command: ['RAFTCHART FINALIZE'],
+  }));
+  return { holdLevel: holdLevelMin, load: [...finalizations, ...limits] };
 }
 
 /** Returns the operator's requests to repair each group that was recovered from one server. */

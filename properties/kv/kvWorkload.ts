@@ -1,6 +1,8 @@
 /** The clients and the operator of a simulated key-value cluster, and the checks on replies. */
 
+import { invariant } from '../../machines/invariant.js';
 import { HostProcess } from '../../services/host/hostProcess.js';
+import { reservedOpcodes } from '../../services/host/protocol/commandEncoding.js';
 import { slotCount } from '../../services/host/protocol/keySlot.js';
 import type { CommandPort } from '../../services/host/redis/commandPort.js';
 import { kvService } from '../../services/kv/service/kvService.js';
@@ -171,6 +173,12 @@ export class KvWorkload implements Workload<Pipeline> {
     this.#appliedIndexes.set(group, index);
     for (const token of tokenNamesIn(decoder.decode(bytes))) this.#loggedTokens.add(token);
     this.#keyChanges.onApplied(applied);
+    const { holdLevel, servers, losses = [] } = this.#schedule;
+    if (bytes?.[0] === reservedOpcodes.adoptLevel6 && holdLevel !== undefined) {
+      const finalizations = this.history.filter(({ input }) => input === 'RAFTCHART FINALIZE');
+      // A recovered group has one member.
+      invariant(finalizations.length >= (losses.length > 0 ? 1 : servers), 'HeldUntilAllFinalize');
+    }
   }
 
   #onLoss(loss: GroupLoss): void {

@@ -33,7 +33,7 @@ export const redisPortOf = (index: number): number => 7_001 + index;
  */
 export function launchKvProcess(
   siteProcess: SiteProcess,
-  { settings, bufferBytes, sliceKeys, dataBytes = 2 ** 30, clientBytes }: GroupsSchedule,
+  { settings, bufferBytes, sliceKeys, dataBytes = 2 ** 30, clientBytes, holdLevel }: GroupsSchedule,
   { onStateMachine, clock }: WorkloadContext,
   { onSliced = () => {}, onCommandPort }: ProcessObservers = {},
   create = (options: KvServerOptions, platform: HostPlatform & StoreTuning) =>
@@ -70,7 +70,7 @@ export function launchKvProcess(
     },
   };
   const redisPort = redisPortOf(siteProcess.number);
-  const server = create({ ...first!, groups, id, redisPort, settings }, platform);
+  const server = create({ ...first!, groups, id, redisPort, settings, holdLevel }, platform);
   server.onNotice(({ line }) => {
     if (!exceptionPattern.test(line)) return;
     clock.schedule(0, () => {

@@ -92,7 +92,7 @@ export function minimize<C>(
 /** The options of a schedule of several groups that can be left out. */
 const groupOptions = [
   ...(['clockSkewsMs', 'bufferBytes', 'sliceKeys', 'tinyStructures'] as const),
-  ...(['dataBytes', 'clientBytes', 'oldPeers'] as const),
+  ...(['dataBytes', 'clientBytes', 'oldPeers', 'holdLevel'] as const),
 ];
 
 /** Returns the fields that only a schedule of several groups has. */

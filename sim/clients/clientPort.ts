@@ -4,6 +4,7 @@
  */
 import type { RequestPort } from '../../actors/client/sessionClient.js';
 import type { ForwardAnswer, ForwardRequest } from '../../actors/transport/transport.js';
+import { watchLimits } from '../../actors/transport/watches.js';
 import type { SimulatedConnection } from '../network/connection.js';
 import type { Network } from '../network/network.js';
 import { watchOptions } from '../processOptions.js';
@@ -11,8 +12,13 @@ import type { VirtualClock } from '../time/virtualClock.js';
 
 /** The client fails over if a request has no response after this time, in ms. */
 const responseTimeoutMs = 250;
-/** The timeout for a watch, in ms. It is longer because the server may hold a watch open. */
-const watchTimeoutMs = responseTimeoutMs + watchOptions.holdMs;
+
+/** A watch gets longer: the interval that it asks for, or else the simulated servers' `holdMs`. */
+function timeoutMsOf({ kind, sequence }: ForwardRequest): number {
+  if (kind !== 'watch') return responseTimeoutMs;
+  const hasOwnInterval = sequence > 0 && sequence < watchLimits.holdMs;
+  return responseTimeoutMs + (hasOwnInterval ? sequence : watchOptions.holdMs);
+}
 
 export interface ClientPortOptions {
   readonly client: number;
@@ -30,6 +36,7 @@ export interface ClientPortOptions {
 
 export class ClientPort implements RequestPort {
   readonly #options: ClientPortOptions;
+  readonly #lastResponseMs = new WeakMap<SimulatedConnection, number>();
   #serverNumber: number;
   #connection: SimulatedConnection | undefined;
 
@@ -41,18 +48,24 @@ export class ClientPort implements RequestPort {
   request(request: ForwardRequest, done: (response: ForwardAnswer) => void): void {
     this.#options.onSend?.(request);
     const connection = (this.#connection ??= this.#connect());
+    const { clock } = this.#options;
     let hasResponse = false;
     connection.request(request, (response) => {
       hasResponse = true;
+      this.#lastResponseMs.set(connection, clock.nowMs);
       if (response.type === 'notDone') this.#failOver(connection);
       done(response);
     });
-    const timeoutMs = request.kind === 'watch' ? watchTimeoutMs : responseTimeoutMs;
-    this.#options.clock.schedule(timeoutMs, () => {
+    const timeoutMs = timeoutMsOf(request);
+    const isKeptOpen = request.kind === 'watch' && request.sequence > 0;
+    const check = (): void => {
       if (hasResponse) return;
+      const leftMs = (this.#lastResponseMs.get(connection) ?? 0) + timeoutMs - clock.nowMs;
+      if (isKeptOpen && leftMs >= 1) return void clock.schedule(leftMs, check);
       this.#failOver(connection);
       connection.close();
-    });
+    };
+    clock.schedule(timeoutMs, check);
   }
 
   #connect(): SimulatedConnection {

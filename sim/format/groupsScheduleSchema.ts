@@ -66,6 +66,7 @@ export function withGroupFields(base: Schema): Schema {
     tinyStructures: { type: 'boolean', description: 'The store splits data at tiny sizes.' },
     dataBytes: { type: 'integer', minimum: 1, description: 'Limits the data of a process.' },
     clientBytes: { type: 'integer', minimum: 1, description: 'Limits all buffers of a process.' },
+    holdLevel: { type: 'integer', minimum: 5, description: 'Processes hold this feature level.' },
     oldPeers: {
       type: 'object',
       description: 'Until this time, each server sees its peers at this feature level.',

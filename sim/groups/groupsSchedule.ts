@@ -65,6 +65,8 @@ export interface GroupsSchedule<C = unknown> extends Schedule<C> {
   readonly sliceKeys?: number;
   /** Whether the store splits its structures at tiny sizes. Needs whole-process simulation. */
   readonly tinyStructures?: boolean;
+  /** Every process starts with this hold on the feature level. Needs whole-process simulation. */
+  readonly holdLevel?: number;
   /** The limits on a process's data and on all its clients' buffers, in bytes. */
   readonly dataBytes?: number;
   readonly clientBytes?: number;

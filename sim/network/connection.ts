@@ -186,7 +186,13 @@ export class SimulatedConnection implements ForwardStream {
       if (this.#isBroken) run();
       else this.#disconnectCallbacks.set(id, run);
     };
-    const forwarded = { ...request, term: term === 0 ? undefined : term, answer, whenGone };
+    const forwarded = {
+      ...request,
+      term: term === 0 ? undefined : term,
+      answer,
+      whenGone,
+      link: this,
+    };
     const rejection = this.#latch.rejectionOf(request);
     if (rejection !== undefined) answer(rejection);
     else if (!this.#options.onRequest(forwarded)) answer(transportResponses.noHandler);

@@ -27,6 +27,8 @@ export interface ForwardReceiverOptions {
 
 /** Emits the requests of one connection, and sends their responses back on it. */
 export class TcpForwardReceiver implements ConnectionHandler {
+  /** Identifies the connection, without keeping its buffers in memory. */
+  readonly link: object = {};
   readonly #connection: TcpConnection;
   readonly #options: ForwardReceiverOptions;
   readonly #reportError: (reason: string) => void;
@@ -191,6 +193,7 @@ class TcpForwardedRequest implements Forwarded {
   readonly answerBytesMax: number | undefined;
   readonly term: number | undefined;
   readonly id: number;
+  readonly link: object;
   #source: TcpForwardReceiver | undefined;
 
   constructor(source: TcpForwardReceiver, request: ForwardedRequest) {
@@ -202,6 +205,7 @@ class TcpForwardedRequest implements Forwarded {
     this.answerBytesMax = request.answerBytesMax;
     this.term = request.term === 0 ? undefined : request.term;
     this.#source = source;
+    this.link = source.link;
     this.id = request.id;
   }
 

@@ -13,7 +13,7 @@ import { PendingRequests, type ResponseCallback, transportResponses } from '../p
 import { RejectionLatch } from '../rejectionLatch.js';
 import { olderReleaseMessage, requiredFeatureLevel } from '../requestFeatureLevels.js';
 import type { ForwardAnswer, ForwardRequest, ForwardStream } from '../transport.js';
-import { whenCancelled } from '../watchCancellation.js';
+import { isCancellable, whenCancelled } from '../watchCancellation.js';
 import type { TcpConnection } from './nodeTcpConnection.js';
 import type { OutgoingConnection } from './nodeTcpDial.js';
 import { runDialerHandshake } from './nodeTcpHandshake.js';
@@ -115,7 +115,8 @@ export class TcpForwardStream implements ForwardStream {
     const { bytes } = request;
     const { length } = bytes;
     const hasLargePayload = length >= largePayloadBytesMin;
-    encodeForwardRequest(connection.beginFrame(), id, this.#term, request, !hasLargePayload);
+    const sent = request.kind === 'watch' ? this.#withSafeLifetime(request) : request;
+    encodeForwardRequest(connection.beginFrame(), id, this.#term, sent, !hasLargePayload);
     if (hasLargePayload ? connection.endLongFrame(bytes) : connection.endFrame()) {
       if (request.kind === 'watch') whenCancelled(request, () => this.#cancelWatch(id));
       return;
@@ -130,6 +131,13 @@ export class TcpForwardStream implements ForwardStream {
     this.#connection.close(reason);
   }
 
+  /** A watch that cannot be cancelled is not kept open, since abandoned ones would pile up. */
+  #withSafeLifetime(watch: ForwardRequest): ForwardRequest {
+    const canCancel =
+      isCancellable(watch) && supports(this.#handshake.featureLevel, 'watchCancellation');
+    return canCancel || watch.sessionId !== 0 ? watch : { ...watch, sequence: 0 };
+  }
+
   /** An earlier release keeps the watch until its result changes or its time is up. */
   #cancelWatch(id: number): void {
     const connection = this.#connection;
@@ -140,7 +148,8 @@ export class TcpForwardStream implements ForwardStream {
   }
 
   /** Whether a request needs the peer's level, or would overtake a request that does. */
-  #mustAwaitHandshake({ kind }: ForwardRequest): boolean {
+  #mustAwaitHandshake({ kind, sequence }: ForwardRequest): boolean {
+    if (kind === 'watch' && sequence > 0) return true;
     const hasHeldRequest = this.#heldRequests.some(([, , isBackground]) => !isBackground);
     return requiredFeatureLevel(kind) > 0 || hasHeldRequest;
   }

@@ -17,9 +17,13 @@ import type { HostPlatform } from '../platform.js';
 import type { OnOutcome } from '../redis/commandPort.js';
 import { toPortOutcome } from './commandOutcome.js';
 import { type GroupConnection, RemoteGroup } from './remoteGroup.js';
+import { RemoteWatches, type RouteOptions } from './remoteWatches.js';
 import { VerifiedRoute } from './verifiedRoute.js';
 
-type HostedServer = GroupClient & Pick<RemoteGroup, 'watch'> & { readonly requests: RequestPort };
+type HostedServer = GroupClient & {
+  readonly requests: RequestPort;
+  watch(query: Uint8Array, done: OnOutcome): (() => void) | void;
+};
 
 export interface GroupConnectionsOptions {
   readonly platform: HostPlatform;
@@ -36,8 +40,6 @@ export interface GroupConnectionsOptions {
 
 /** The limit on concurrent requests to a remote group, for all Redis clients together. */
 const requestsMax = 100_000;
-/** The timeout of a long-polling request, in ms. It is then resent, possibly to another server. */
-const watchTimeoutMs = 3_000;
 /** A command in a session is retried for this long, in ms. */
 const sessionTimeoutMs = 30_000;
 /**
@@ -49,7 +51,7 @@ const sessionSettings = { patienceMs: 7_000, unansweredMax: 100_000 } as const;
 export class GroupConnections implements ShardNeighbours<Uint8Array> {
   readonly #options: GroupConnectionsOptions;
   readonly #remoteGroups = new Map<string, RemoteGroup>();
-  readonly #watchedGroups = new Map<string, RemoteGroup>();
+  readonly #watchedGroups = new Map<string, RemoteWatches>();
   /** A client session with each group, so that commands can be retried across leader changes. */
   readonly #sessions = new Map<string, SessionClient>();
   #isClosed = false;
@@ -60,19 +62,38 @@ export class GroupConnections implements ShardNeighbours<Uint8Array> {
 
   /** Returns the shared connection to a hosted or remote group. */
   connectionTo(group: string): GroupClient {
-    return this.#options.hosted(group) ?? this.#remote(group, this.#remoteGroups);
+    return this.#options.hosted(group) ?? this.#remote(group);
   }
 
   watch(group: string, query: Uint8Array, done: OnOutcome): (() => void) | void {
-    const server =
-      this.#options.hosted(group) ?? this.#remote(group, this.#watchedGroups, watchTimeoutMs);
+    const server = this.#options.hosted(group) ?? this.#watchesAt(group);
     return server.watch(query, done);
   }
 
-  #remote(group: string, connections: Map<string, RemoteGroup>, timeoutMs?: number): RemoteGroup {
-    const { plan, obstacle, platform, service, log } = this.#options;
-    const existing = connections.get(group);
+  #remote(group: string): RemoteGroup {
+    const { plan, service } = this.#options;
+    const existing = this.#remoteGroups.get(group);
     if (existing !== undefined) return existing;
+    const remote = new RemoteGroup({
+      ...this.#routeTo(group),
+      kindOf: service.kindOf,
+      needsSession: service.needsSession,
+      isGivenUp: () => isGroupLost(plan(), group),
+    });
+    if (this.#isClosed) remote.close();
+    this.#remoteGroups.set(group, remote);
+    return remote;
+  }
+
+  #watchesAt(group: string): RemoteWatches {
+    const watches = this.#watchedGroups.get(group) ?? new RemoteWatches(this.#routeTo(group));
+    if (this.#isClosed) watches.close();
+    this.#watchedGroups.set(group, watches);
+    return watches;
+  }
+
+  #routeTo(group: string): RouteOptions {
+    const { plan, obstacle, platform, service, log } = this.#options;
     const { clock } = platform;
     const route = new VerifiedRoute({
       group,
@@ -82,19 +103,12 @@ export class GroupConnections implements ShardNeighbours<Uint8Array> {
       connect: (servers) => this.connect(group, servers),
       log: (line) => log(group, line),
     });
-    const remote = new RemoteGroup({
+    return {
       connect: () => route.connect(),
       obstacle: () => obstacle() ?? route.obstacle,
       isOutdated: () => route.isOutdated,
       clock,
-      kindOf: service.kindOf,
-      timeoutMs,
-      needsSession: service.needsSession,
-      isGivenUp: () => isGroupLost(plan(), group),
-    });
-    if (this.#isClosed) remote.close();
-    connections.set(group, remote);
-    return remote;
+    };
   }
 
   /**
@@ -147,9 +161,7 @@ export class GroupConnections implements ShardNeighbours<Uint8Array> {
         const kind = request.kind === 'command' ? service.kindOf(request.bytes) : request.kind;
         const target =
           hosted(group)?.requests ??
-          (kind === 'watch'
-            ? this.#remote(group, this.#watchedGroups, watchTimeoutMs)
-            : this.#remote(group, this.#remoteGroups));
+          (kind === 'watch' ? this.#watchesAt(group) : this.#remote(group));
         target.request({ ...request, kind }, done);
       },
     };

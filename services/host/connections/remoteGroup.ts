@@ -96,11 +96,6 @@ export class RemoteGroup implements Pick<CommandPort, 'execute' | 'query'>, Requ
     whenWritable(() => this.#enqueue('query', bytes, done));
   }
 
-  /** Sends a long-polling query. Use a separate `RemoteGroup` for these: they delay all retries. */
-  watch(bytes: Uint8Array, done: OnOutcome): void {
-    this.#enqueue('watch', bytes, done);
-  }
-
   /** Fetches the group's members. `done` receives undefined if no server responds. */
   members(done: (report: MembersReport | undefined) => void): void {
     this.#enqueue('members', new Uint8Array(0), (outcome) => {

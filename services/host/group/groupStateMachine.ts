@@ -29,6 +29,14 @@ export interface GroupStateMachine extends StateMachine<Uint8Array, Reply, Uint8
   /** Whether a command is stamped for another group, so that it must not count in a session. */
   isMisdirected?(command: Uint8Array): boolean;
   withLimits?(command: Uint8Array): Uint8Array | undefined;
+  shouldDelay?(command: Uint8Array): boolean;
+  /** `isKeptOpen` says that the watch needs no timeout, because its connection has heartbeats. */
+  watch?(
+    query: Uint8Array,
+    answer: (answer: Reply) => void,
+    fail?: (error: Error) => void,
+    isKeptOpen?: boolean,
+  ): () => void;
   workSteps?(): number;
 }
 
@@ -45,6 +53,7 @@ export interface GroupHooks {
     query: Uint8Array,
     answer: (reply: Reply) => void,
     fail?: (error: Error) => void,
+    isKeptOpen?: boolean,
   ): (() => void) | undefined;
   /** Called after a snapshot has replaced the store's state. */
   afterRestore?(): void;
@@ -55,6 +64,7 @@ export interface GroupHooks {
 /** Wraps commands in limits on the leader, and unwraps them on every server. */
 export interface EntryEnvelope {
   withLimits(request: Uint8Array): Uint8Array | undefined;
+  shouldDelay(request: Uint8Array): boolean;
   /** Whether a log entry starts like one with limits. */
   mayHaveLimits(bytes: Uint8Array): boolean;
   /** Returns the command inside an entry with limits. */
@@ -122,7 +132,10 @@ export function groupStateMachine(
     apply: (bytes, entry) => (isLimited(bytes) ? applyLimited : applyRequest)(bytes, entry),
     recovered: (id, entry) => void apply(codec.order({ order: 'recovered', id }), entry),
     isMisdirected: (request) => removeStamp(limiter?.commandOf(request) ?? request) === undefined,
-    ...(limiter && { withLimits: (request) => limiter.withLimits(request) }),
+    ...(limiter && {
+      withLimits: (request) => limiter.withLimits(request),
+      shouldDelay: (request) => limiter.shouldDelay(request),
+    }),
     ...(store.describeCommand && {
       describeCommand(bytes) {
         const request = limiter?.commandOf(bytes) ?? bytes;
@@ -141,14 +154,14 @@ export function groupStateMachine(
       }
       return store.query!(query);
     },
-    watch(request, answer, fail) {
+    watch(request, answer, fail, isKeptOpen) {
       const query = removeStamp(request);
       if (query === undefined) {
         answer(stampMismatch());
         return () => {};
       }
       for (const hook of hooks) {
-        const cancel = hook.startWatch?.(query, answer, fail);
+        const cancel = hook.startWatch?.(query, answer, fail, isKeptOpen);
         if (cancel !== undefined) return cancel;
       }
       throw new Error('this query cannot be watched');

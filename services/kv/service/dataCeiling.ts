@@ -13,7 +13,8 @@
  * in Redis. The commands in flight behind that one may then add only little.
  *
  * A ceiling costs a copy and an undo log. A plain write, which adds about its own size, goes
- * without one while everything in flight clearly fits.
+ * without one while everything in flight clearly fits. Otherwise it waits for the entries in
+ * flight, so that a burst is slowed down and not refused.
  */
 import type { Level6Limits } from '../store/entryLimits.js';
 
@@ -65,6 +66,14 @@ export class DataCeiling {
     // As in Redis, a server that is not full accepts one more write of any size.
     const growthBytes = shareBytes + (freeBytes >= 0 ? commandBytes : 0);
     return Math.max(0, Math.floor(this.#options.contentBytes() + growthBytes));
+  }
+
+  /** Whether the writes in flight could make this one cross its ceiling, although memory is free. */
+  isCrowded(commandBytes: number): boolean {
+    const unappliedBytes = this.#options.unappliedBytes();
+    if (unappliedBytes <= uncheckedBytesMax) return false;
+    const freeBytes = this.freeBytesPerGroup;
+    return freeBytes >= 0 && (unappliedBytes + commandBytes) * memoryPerCommandByte > freeBytes;
   }
 
   /** The free memory, divided among the groups that share it. */

@@ -59,6 +59,12 @@ export class EntryLimiter implements EntryEnvelope {
     this.#options = options;
   }
 
+  /** Implements `BytesStateMachine.shouldDelay`. */
+  shouldDelay(request: Uint8Array): boolean {
+    const isCrowded = this.#options.dataCeiling?.isCrowded(request.length) === true;
+    return isCrowded && needOf(withoutStamp(request)).mayAddData;
+  }
+
   /** Implements `BytesStateMachine.withLimits`. */
   withLimits(request: Uint8Array): Uint8Array | undefined {
     const { store, lowestFeatureLevel, dataCeiling } = this.#options;

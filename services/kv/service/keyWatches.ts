@@ -8,8 +8,8 @@
  * The keyspace reports the hashes that change, and the server checks only their watches. After a
  * shard control command it checks all, so that a watch also ends when its slot moves away.
  *
- * A watch of this process has no timeout. One timer ends all of them if the server cannot follow
- * the log. Another process could not tell silence from a failure, so its watches time out.
+ * A watch has no timeout. One timer ends all of them if the server cannot follow the log. Only a
+ * watch whose connection has no heartbeats, such as one from an earlier release, times out.
  */
 import { finalVersion, VersionedWatches } from '../../../actors/applying/versionedWatches.js';
 import type { ServerActor } from '../../../actors/serverActor.js';
@@ -29,7 +29,7 @@ import {
 import type { KvStateMachine, LimitedStore } from '../store/kvStore.js';
 import { regionOf } from '../store/region.js';
 
-/** The timeout of another process's watch, and the interval of the check for the others, in ms. */
+/** The timeout of a watch that is not kept open, and the interval of the health check, in ms. */
 const watchTimeoutMs = 1_500;
 /** A check of many watches waits `count / watchesPerMs` ms, to bound its share of CPU time. */
 const watchesPerMs = 100;
@@ -82,7 +82,7 @@ class KeyWatches {
     this.#options = options;
   }
 
-  add({ key, seen, index, group }: KeyWatch, answer: () => void, isLocal: boolean): Cancel {
+  add({ key, seen, index, group }: KeyWatch, answer: () => void, isKeptOpen: boolean): Cancel {
     const hash = keyHash(key, 0, key.length);
     const watched = {
       key,
@@ -101,13 +101,13 @@ class KeyWatches {
       answer();
     };
     const { clock, store } = this.#options;
-    const cancelTimeout = isLocal ? undefined : clock.schedule(watchTimeoutMs, end);
+    const cancelTimeout = isKeptOpen ? undefined : clock.schedule(watchTimeoutMs, end);
     const cancelWait = this.#watches.wait(watched, index, end);
     const byHash = this.#byRegion.get(regionOf(hash)) ?? new Map<number, Set<WatchedKey>>();
     this.#byRegion.set(regionOf(hash), byHash);
     byHash.set(hash, (byHash.get(hash) ?? new Set<WatchedKey>()).add(watched));
     store.whenKeysChange(this.#markChanged);
-    if (isLocal) this.#scheduleHealthCheck();
+    if (isKeptOpen) this.#scheduleHealthCheck();
     this.#check(watched);
     return cancel;
   }
@@ -217,20 +217,19 @@ export interface KeyWatchHooks extends GroupHooks {
 /** Returns the hooks that serve key watches. A response tells the client to reread. */
 export function keyWatchHooks(read: Read, options: KeyWatchHooksOptions): KeyWatchHooks {
   const watches = new KeyWatches(read, options);
-  const start =
-    (isLocal: boolean): KeyWatchHooks['watchLocally'] =>
-    (query, answer) =>
-      query[0] === keyWatchOpcode
-        ? watches.add(decodeKeyWatch(query), () => answer(nil), isLocal)
-        : undefined;
+  const start = (query: Uint8Array, answer: (reply: Reply) => void, isKeptOpen: boolean) =>
+    query[0] === keyWatchOpcode
+      ? watches.add(decodeKeyWatch(query), () => answer(nil), isKeptOpen)
+      : undefined;
   return {
     beforeApply: (entry, command) => watches.onApply(entry.index, command),
     afterRestore: () => watches.scheduleCheck(true),
     answerQuery(query) {
       if (query[0] === keyStateOpcode) watches.hasWaiters = true;
-      return undefined;
+      // A heartbeat completes a watch with the result of its query.
+      return query[0] === keyWatchOpcode ? nil : undefined;
     },
-    startWatch: start(false),
-    watchLocally: start(true),
+    startWatch: (query, answer, _fail, isKeptOpen = false) => start(query, answer, isKeptOpen),
+    watchLocally: (query, answer) => start(query, answer, true),
   };
 }

@@ -12,6 +12,7 @@ import { sharded } from '../../sharding/shards/sharded.js';
 import { isClientWrite, requestKindOf } from '../store/commands/commandTraits.js';
 import { describeStoreCommand } from '../store/describeCommand.js';
 import { defaultEntryLimits, type EntryLimits } from '../store/entryLimits.js';
+import { encodeScriptLimit, inheritedFlag } from '../store/groupState/groupSettings.js';
 import { bytesCodec, type LimitedStore, shardableKvStateMachine } from '../store/kvStore.js';
 import { longWorkMinDefault } from '../store/storeSlicing.js';
 import { creationTrackingHooks } from './creationTracking.js';
@@ -147,7 +148,7 @@ function shardedStore(
   neighbours: GroupStoreHost['neighbours'],
 ) {
   const isFirst = groupNumber(group) === 1;
-  const probe: ProbeDestination = (destination, done) =>
+  const queryHealth: ProbeDestination = (destination, done) =>
     neighbours.connectionTo(destination).query(encodeHealthQuery(group), (outcome) => {
       if (outcome.type !== 'done') return done(undefined);
       const health = decodeHealth(outcome.value);
@@ -163,5 +164,15 @@ function shardedStore(
       };
       done({ ...health, obstacleFor });
     });
+  // A new group inherits the limit on scripts before it gets any slots.
+  const probe: ProbeDestination = (destination, done) => {
+    const limit = store.settings()?.scriptStepsMax;
+    if (!limit) return queryHealth(destination, done);
+    neighbours
+      .connectionTo(destination)
+      .execute(encodeScriptLimit(limit, inheritedFlag), ({ type }) =>
+        type === 'done' ? queryHealth(destination, done) : done(undefined),
+      );
+  };
   return sharded(store, { group, isFirst, neighbours, probe, codec: slotCodec });
 }

@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { LimitedStore } from '../testSupport/limitedStore.fixture.js';
 import { plainReply } from '../testSupport/testStore.fixture.js';
-import { encodeAdoption, encodeScriptLimit } from './groupState/groupSettings.js';
+import { encodeAdoption, encodeScriptLimit, inheritedFlag } from './groupState/groupSettings.js';
 
 function storeAt(level: 5 | 6): LimitedStore {
   const store = new LimitedStore();
@@ -36,6 +36,12 @@ describe('a script', () => {
   it.each([
     'while true do end',
     'repeat until false',
+    'local t, i, n = { 1 }, 1, 0 while true do local v = t[i] if not v then break end n = n + v end',
+    'for i = 1, math.huge do end',
+    'local a, b = 0, 1 while a < b do local m = math.floor((a + b) / 2) a = m end',
+    "local s, i = 'a b', 1 while i do i = s:find(' ', i) end",
+    'local function walk(n) if n then return walk(n.next) end end local n = {} n.next = { next = n } walk(n)',
+    'pcall(function() while true do for _, v in ipairs(ARGV) do return v end end end)',
     'local i, sum = 1, 0 while i <= 10 do sum = sum + math.abs(i) end',
     'local t = { 1 } pcall(function() while #t > 0 do local _ = t[1] end end)',
   ])('ends early, and is rolled back, in %s', (loop) => {
@@ -46,9 +52,12 @@ describe('a script', () => {
   });
 
   it.each([
-    'while i < n do i = i + 1 end',
-    'while true do i = i + 1 if i == n then break end end',
-    'repeat i = i + 1 local done = i == n until done',
+    'for _ = 1, n do repeat until true end',
+    'for j = 1, math.huge do if j == n then break end end',
+    "for _ in ('a'):rep(2e5):gmatch('a') do end",
+    "redis.call('SET', 'n', 200) while redis.call('DECR', 'n') > 0 do for _ = 1, 1e4 do end end",
+    'math.randomseed(1) while math.random(2e5) > 1 do end',
+    'while true do i = i + 1 local done = i == n if done then break end end',
     'local t = { 0 } while t[1] < n do t[1] = t[1] + 1 end',
     'local function type() i = i + 1 end while i < n do type() end',
   ])('finishes %s', (loop) => {
@@ -80,6 +89,7 @@ describe('a script', () => {
     restored.group.restore(store.group.snapshot());
     expect(run(restored, loop)).toContain('limit of steps');
     restored.submit(encodeScriptLimit(0));
+    restored.submit(encodeScriptLimit(100_000, inheritedFlag));
     expect(run(restored, loop)).toBe(1);
   });
 });

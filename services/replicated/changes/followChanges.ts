@@ -169,10 +169,11 @@ function longPoll(
 ): Unsubscribe {
   const abortController = new AbortController();
   const { signal } = abortController;
+  const options = { signal, keepOpen: true };
   let cancelRetry: Unsubscribe = () => {};
   const poll = (after?: number): void => {
     const { machine, key } = query;
-    connection.watch({ machine, key, watch: true, after } as never, { signal }).then(
+    connection.watch({ machine, key, watch: true, after } as never, options).then(
       (response) => {
         const changes = response as InstanceChanges;
         const updates = updatesOf(changes);

@@ -16,7 +16,10 @@ import { errorReply, ok, type Reply } from '../../../host/protocol/reply.js';
 export interface GroupSettings {
   /** The operator's limit on the steps of a script; 0 for the default. */
   readonly scriptStepsMax: number;
-  /** The highest such limit so far. A transaction that has voted under it must still commit. */
+  /**
+   * The highest such limit so far. A transaction that has voted under it must still commit. It is 0
+   * only if the group has never been given a limit.
+   */
   readonly highestScriptStepsMax: number;
 }
 
@@ -34,8 +37,11 @@ export const isSettingsOpcode = (opcode: number | undefined): boolean =>
 
 export const encodeAdoption = (): Uint8Array => encodeCommand(reservedOpcodes.adoptLevel6, 0);
 
-export const encodeScriptLimit = (steps: number): Uint8Array =>
-  encodeCommand(reservedOpcodes.setScriptLimit, 0, latin1Bytes(String(steps)));
+/** Marks a limit from another group. It has no effect on a group that was given one before. */
+export const inheritedFlag = 1;
+
+export const encodeScriptLimit = (steps: number, flags = 0): Uint8Array =>
+  encodeCommand(reservedOpcodes.setScriptLimit, flags, latin1Bytes(String(steps)));
 
 /** Returns the settings after a command, and its reply. Throws `MalformedDataError`. */
 export function changeSettings(
@@ -43,8 +49,10 @@ export function changeSettings(
   settings: GroupSettings = { scriptStepsMax: 0, highestScriptStepsMax: 0 },
 ): readonly [GroupSettings, Reply] {
   if (command[0] === reservedOpcodes.adoptLevel6) return [settings, ok];
-  const scriptStepsMax = Number(new CommandReader(command).integer());
+  const reader = new CommandReader(command);
+  if (reader.flags === inheritedFlag && settings.highestScriptStepsMax > 0) return [settings, ok];
+  const scriptStepsMax = Number(reader.integer());
   if (!isScriptLimit(scriptStepsMax)) return [settings, invalidScriptLimit];
-  const highestScriptStepsMax = Math.max(settings.highestScriptStepsMax, scriptStepsMax);
+  const highestScriptStepsMax = Math.max(settings.highestScriptStepsMax, scriptStepsMax, 1);
   return [{ scriptStepsMax, highestScriptStepsMax }, ok];
 }

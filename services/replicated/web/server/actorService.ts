@@ -59,6 +59,8 @@ export class ActorService {
   readonly #clock: Clock;
   /** How far the cluster's time was ahead of the local clock in the latest result, in ms. */
   #clockOffsetMs = 0;
+  /** When the read of an idle poll last reached the cluster's leader, in monotonic ms. */
+  lastProbeMs = Number.NEGATIVE_INFINITY;
 
   constructor(
     machines: Replicated<any>,
@@ -69,7 +71,7 @@ export class ActorService {
     this.#clock = clock;
     this.#machines = machines;
     this.connection = connection;
-    this.watches = new SharedWatches(connection);
+    this.watches = new SharedWatches(connection, clock);
     this.#rules = rules;
   }
 

@@ -30,6 +30,8 @@ export interface PollOptions {
 
 /** How many instances are read concurrently. This bounds the memory that one poll needs. */
 const concurrentReadsMax = 32;
+/** One successful read shows to all idle polls for this long that the cluster is reachable, in ms. */
+const probeIntervalMs = 1_000;
 
 export class ChangePoll {
   readonly #options: PollOptions;
@@ -65,11 +67,15 @@ export class ChangePoll {
   }
 
   async #readAll(caller: Caller): Promise<void> {
+    const { watches } = this.#options.service;
     const read = (index: number) =>
       this.#deliver(caller, index, async ({ access }) => {
         await access.assertAllowed({ action: 'read' });
+        const { after, ...address } = this.#cursors[index]!;
+        if (after !== undefined && this.#waitMs > 0 && watches.covers({ ...address, after }))
+          return { version: after, changes: [] };
         // Read the initial state linearizably, so that a reloaded page never shows an older state.
-        return this.#query(index, this.#cursors[index]!.after === undefined);
+        return this.#query(index, after === undefined);
       });
     const indexes = [...this.#cursors.keys()];
     for (let from = 0; from < indexes.length; from += concurrentReadsMax) {
@@ -86,13 +92,22 @@ export class ChangePoll {
     const caller = await service.identify(request);
     // A server that is cut off from its cluster sees no changes. A linearizable read fails there,
     // which sends the client to another server.
-    if (outcomes.size === 0) return this.#deliver(caller, 0, () => this.#query(0, true));
+    if (outcomes.size === 0) return this.#deliver(caller, 0, () => this.#probe());
     for (const [index, outcome] of outcomes) {
       await this.#deliver(caller, index, async () => {
         if ('error' in outcome) throw outcome.error;
         return outcome.changes;
       });
     }
+  }
+
+  async #probe(): Promise<InstanceChanges> {
+    const { service, clock } = this.#options;
+    if (clock.monotonicMs() < service.lastProbeMs + probeIntervalMs)
+      return { version: this.#cursors[0]!.after!, changes: [] };
+    const changes = await this.#query(0, true);
+    service.lastProbeMs = clock.monotonicMs();
+    return changes;
   }
 
   /** Watches all instances. Resolves with the first results by cursor index, or none on timeout. */

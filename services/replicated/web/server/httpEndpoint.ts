@@ -87,6 +87,7 @@ export class HttpEndpoint {
   close(): void {
     this.#isClosed = true;
     for (const controller of this.#openRequests) controller.abort();
+    this.#options.service.watches.cancelUnused(0);
   }
 
   /** Validates the method and headers. Returns a reply if the request ends here, else undefined. */
