@@ -78,8 +78,8 @@ export function withShrinkingHint(failure: PathFailed): PathFailed {
   if (failure.events.length <= 1) return failure;
   const { message, stack } = failure;
   failure.message +=
-    '\nThis failure is not shrunk, because each replay needs a fresh system. Pass a function that ' +
-    'creates or resets it, such as () => { reset(); return system; }';
+    '\nThis failure is not shrunk, because each replay needs a fresh system. Pass a function ' +
+    'that creates or resets it, such as () => { reset(); return system; }';
   if (stack !== undefined) failure.stack = stack.replace(message, () => failure.message);
   return failure;
 }

@@ -82,7 +82,7 @@ export class RequestHandler {
 
   /**
    * Handles a request. For a query, it responds with only the read index, not the result.
-   * `waitedFor` says what a request has waited for: memory or a group commit, or then a write pause.
+   * `waitedFor` is what a request has waited for: memory or a group commit, or then a write pause.
    */
   handle(
     request: ForwardRequest,

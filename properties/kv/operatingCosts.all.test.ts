@@ -10,7 +10,7 @@ import { launchKvProcess } from './simulatedProcess.js';
 
 type Request = readonly [atMs: number, words: readonly string[]];
 
-/** Sends each request to the first process, on its own connection. A second group joins at 1.5 s. */
+/** Sends each request to the first process, on a new connection. A second group joins at 1.5 s. */
 function play(schedule: Omit<KvSchedule, 'load'>, requests: readonly Request[]) {
   const full = { ...schedule, load: [], quietMs: 0, sites: schedule.groups.map((name) => [name]) };
   const watchTimesMs: number[] = [];

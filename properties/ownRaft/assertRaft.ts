@@ -206,7 +206,7 @@ function measureElectionMs(make: MakePeer): number {
 
 /**
  * Shrinks the failure of a scenario. A violated invariant becomes a minimal schedule. A failed
- * assertion belongs to its script, which is replayed with ever fewer rounds of its loops.
+ * assertion belongs to its script, which is replayed with ever fewer rounds.
  */
 function scenarioFailure(test: Test, scenario: Scenario<Lab>): LawBroken {
   const { make, lab } = test;

@@ -5,6 +5,7 @@ import {
   openPair,
   sessionlessRequest,
 } from '../../../testing/contracts/transportPair.js';
+import { createClient } from '../../client/createClient.js';
 import { startSilentServer } from '../../testSupport/nodeTcpFakePeers.fixture.js';
 import { loopback, pairOf } from '../../testSupport/nodeTcpPair.fixture.js';
 import type { ForwardAnswer, Forwarded, Transport } from '../transport.js';
@@ -30,7 +31,7 @@ function clientOf(port: number, options: Partial<TcpClientOptions> = {}) {
     );
     return responses;
   };
-  return { sendRequest, close, reasons };
+  return { client, sendRequest, close, reasons };
 }
 
 /** Keeps watches pending, and echoes all other requests. */
@@ -44,6 +45,22 @@ function holdWatches({ clients$ }: Transport): Forwarded[] {
 }
 
 describe('watches', () => {
+  it('are kept open only if their caller asks for it and can cancel them', async () => {
+    const pair = await pairOf({});
+    await openPair(pair);
+    const pending = holdWatches(pair.a);
+    const { client: port } = clientOf(pair.ports.a);
+    const client = createClient<never, never, number>({ port });
+    onTestFinished(() => client.stop());
+    const { signal } = new AbortController();
+    for (const options of [{ signal, keepOpen: true }, { keepOpen: true }, { signal }])
+      client.watch(1, options).catch(() => {});
+    port.request({ ...sessionlessRequest('watch', new Uint8Array(1)), sequence: 5 }, () => {});
+    await eventually(() => pending.length === 4, 'they arrive');
+    expect(pending.map(({ sequence }) => sequence)).toEqual([25_000, 0, 0, 0]);
+    expect(pending[0]!.link).toBe(pending[1]!.link ?? 'a link');
+  });
+
   it('do not count towards the request limits, and do not block other requests', async () => {
     const pair = await pairOf({ client: { requestsMax: 1, queueBytesMax: 1_000 } });
     await openPair(pair);

@@ -65,8 +65,8 @@ export abstract class Lab extends LabTime {
   }
 
   /**
-   * Counts the rounds of a loop from 0. Shrinking leaves rounds out, so a correct Raft must pass the
-   * scenario with any subset of them.
+   * Counts the rounds of a loop from 0. Shrinking leaves rounds out, so a correct Raft must pass
+   * the scenario with any subset of them.
    */
   *rounds(count: number): Generator<number> {
     const first = this.#roundCount;

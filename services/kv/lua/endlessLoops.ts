@@ -5,8 +5,8 @@
  *
  * Such a loop calls only pure library functions, and assigns nothing that its condition reads, or
  * the conditions around its `break` and `return`. Once it has begun a second turn, only a
- * runtime error or a metamethod could end it. The answer decides results, so changing it needs a new
- * feature level. `repeatedState.ts` finds other endless scripts while they run.
+ * runtime error or a metamethod could end it. The answer decides results, so changing it needs a
+ * new feature level. `repeatedState.ts` finds other endless scripts while they run.
  */
 import type {
   Block,

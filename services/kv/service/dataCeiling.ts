@@ -68,7 +68,7 @@ export class DataCeiling {
     return Math.max(0, Math.floor(this.#options.contentBytes() + growthBytes));
   }
 
-  /** Whether the writes in flight could make this one cross its ceiling, although memory is free. */
+  /** Whether writes in flight could make this one cross its ceiling, although memory is free. */
   isCrowded(commandBytes: number): boolean {
     const unappliedBytes = this.#options.unappliedBytes();
     if (unappliedBytes <= uncheckedBytesMax) return false;

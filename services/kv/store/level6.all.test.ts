@@ -36,11 +36,11 @@ describe('a script', () => {
   it.each([
     'while true do end',
     'repeat until false',
-    'local t, i, n = { 1 }, 1, 0 while true do local v = t[i] if not v then break end n = n + v end',
+    'local t, n = { 1 }, 0 while true do local v = t[1] if not v then break end n = n + v end',
     'for i = 1, math.huge do end',
     'local a, b = 0, 1 while a < b do local m = math.floor((a + b) / 2) a = m end',
     "local s, i = 'a b', 1 while i do i = s:find(' ', i) end",
-    'local function walk(n) if n then return walk(n.next) end end local n = {} n.next = { next = n } walk(n)',
+    'local function f(n) if n then return f(n[1]) end end local n = {} n[1] = { n } f(n)',
     'pcall(function() while true do for _, v in ipairs(ARGV) do return v end end end)',
     'local i, sum = 1, 0 while i <= 10 do sum = sum + math.abs(i) end',
     'local t = { 1 } pcall(function() while #t > 0 do local _ = t[1] end end)',

@@ -30,7 +30,7 @@ export interface PollOptions {
 
 /** How many instances are read concurrently. This bounds the memory that one poll needs. */
 const concurrentReadsMax = 32;
-/** One successful read shows to all idle polls for this long that the cluster is reachable, in ms. */
+/** One successful read shows all idle polls for this many ms that the cluster is reachable. */
 const probeIntervalMs = 1_000;
 
 export class ChangePoll {
