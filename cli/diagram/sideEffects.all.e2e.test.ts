@@ -8,7 +8,7 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import process from 'node:process';
-import { fileURLToPath, pathToFileURL } from 'node:url';
+import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { afterAll, beforeEach, describe, expect, it } from 'vitest';
 import { mainPath } from '../testSupport/commandRun.fixture.js';
@@ -118,14 +118,16 @@ describe('a module that is drawn', () => {
   });
 
   it('may call replicate without a note', async () => {
+    fs.mkdirSync(at('app/node_modules'), { recursive: true });
+    fs.symlinkSync(process.cwd(), at('app/node_modules/raftchart'));
     write(
-      'replicated.mjs',
-      `import { replicate } from '${pathToFileURL('dist/index.js').href}';
+      'app/replicated.mjs',
+      `import { replicate } from 'raftchart';
       import { createMachine } from 'xstate';
       export const lamp = createMachine({ initial: 'off', states: { off: {} } });
       export default replicate({ lamp });`,
     );
-    expect(await draw('replicated.mjs')).toMatchObject({
+    expect(await draw('app/replicated.mjs')).toMatchObject({
       stderr: '',
       stdout: expect.stringContaining('off'),
     });
