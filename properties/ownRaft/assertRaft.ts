@@ -232,7 +232,8 @@ function scenarioFailure(test: Test, scenario: Scenario<Lab>): LawBroken {
   const { seed } = failures[0] ?? test;
   const rounds = neededRounds({ ...test, seed }, scenario);
   const roundsText = rounds === undefined ? '' : `, rounds: [${rounds.join(', ')}]`;
-  const replay = `Replay with { scenarios: ['${scenario.name}'], runs: 0, seed: ${seed}${roundsText} }`;
+  const { name } = scenario;
+  const replay = `Replay with { scenarios: ['${name}'], runs: 0, seed: ${seed}${roundsText} }`;
   const recorder = new PeerRecorder();
   const run = new PeerLab(make, scenario, seed, recorder).play(rounds);
   return report(test, { schedule: benign(scenario.servers, 0), seed }, run, recorder, {
