@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type * as XState from 'xstate';
 import { createTurnstile } from './charts.js';
+import { untilSuccess } from './systems/system.js';
 
 export interface LargeStateOptions {
   readonly task: keyof typeof tasks;
@@ -17,7 +18,7 @@ export interface LargeStateOptions {
   readonly instanceCount: number;
 }
 
-/** Figures in ms, by name. */
+/** Figures by name, in ms unless the name has another unit. */
 export type Figures = Readonly<Record<string, number>>;
 
 const options = JSON.parse(process.argv[2]!) as LargeStateOptions;
@@ -132,7 +133,8 @@ const tasks = {
     await raftchart.foundServer(member());
     const server = await startServer(() => stateMachine);
     await machines.actor(server, 'turnstile', 'gate0').execute({ type: 'turn' });
-    await server.takeSnapshot();
+    // The server may have begun a snapshot by itself.
+    await untilSuccess([], () => server.takeSnapshot());
     await server.stop();
     return {};
   },
@@ -143,7 +145,11 @@ const tasks = {
     const { total } = await machines.count(server, { timeoutMs: 120_000 });
     if (total !== instanceCount) throw new Error(`the restart found ${total} instances`);
     const { user, system } = process.cpuUsage();
-    return { 'until the first read': performance.now(), 'processor time': (user + system) / 1_000 };
+    return {
+      'until the first read': performance.now(),
+      'processor time': (user + system) / 1_000,
+      'resident MB': process.memoryUsage.rss() / 1e6,
+    };
   },
 };
 
