@@ -8,7 +8,7 @@ import type { SnapshotContent } from '../applying/snapshotContent.js';
 import type { LogStore, SnapshotWriter } from '../store/logStore.js';
 import type { Clock } from '../time/clock.js';
 import { concatChunks } from '../wire/bytes.js';
-import { encodeSnapshot } from './snapshotFormat.js';
+import { encodeSnapshot, snapshotFormat } from './snapshotFormat.js';
 
 export interface LocalSnapshotsOptions {
   readonly store: LogStore;
@@ -92,7 +92,8 @@ export class LocalSnapshots {
 
   #nextPart(frames: Iterator<Uint8Array>, bytesWritten: number): Uint8Array | undefined {
     const { clock, dueBytes } = this.#options;
-    const bytesMin = Math.min(partBytesMax, dueBytes() - bytesWritten);
+    const lagBytes = dueBytes() - bytesWritten;
+    const bytesMin = lagBytes > snapshotFormat.bodyBytesMax ? Math.min(partBytesMax, lagBytes) : 0;
     const endMs = clock.monotonicMs() + partMsMax;
     const chunks: Uint8Array[] = [];
     let bytes = 0;
