@@ -3,8 +3,8 @@ import { withLazyFields } from './lazyFields.js';
 
 it('a lazy field is computed when it is read, and can be copied and assigned', () => {
   const read = vi.fn((name: string) => `${name}!`);
-  const first = withLazyFields<{ b: string }>({ a: 1 }, ['b'], read);
-  const second = withLazyFields<{ b: string }>({ a: 2 }, ['b'], () => 'other');
+  const first = withLazyFields<{ a: number; b: string }>({ a: 1 }, ['b'], read);
+  const second = withLazyFields<{ a: number; b: string }>({ a: 2 }, ['b'], () => 'other');
   expect(read).not.toHaveBeenCalled();
   expect({ ...first }).toStrictEqual({ a: 1, b: 'b!' });
   first.b = 'assigned';

@@ -12,7 +12,11 @@ const readerKey = '_readLazyField';
 const descriptors = new Map<string, PropertyDescriptor>();
 
 /** Adds enumerable fields whose values `read` returns. Call it at most once for an object. */
-export function withLazyFields<T>(target: object, names: readonly string[], read: ReadField): T {
+export function withLazyFields<T>(
+  target: Partial<T>,
+  names: readonly string[],
+  read: ReadField,
+): T {
   Object.defineProperty(target, readerKey, { value: read });
   for (const name of names) Object.defineProperty(target, name, descriptorOf(name));
   return target as T;

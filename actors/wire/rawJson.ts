@@ -15,7 +15,7 @@ export function rawJson<T>(text: string, names: readonly string[], knownFields: 
   const parse = () => (parsed ??= JSON.parse(text) as Record<string, unknown>);
   const toJSON = () => (rawTexts?.push(text) === undefined ? parse() : placeholder);
   const object = Object.defineProperty({}, 'toJSON', { value: toJSON });
-  return withLazyFields(object, names, (name) =>
+  return withLazyFields<T>(object, names, (name) =>
     name in knownFields ? knownFields[name as keyof T] : parse()[name],
   );
 }

@@ -157,8 +157,9 @@ class UpdateQueue {
   }
 }
 
-function withoutCompaction({ isCompacted: _, ...update }: InstanceUpdate): InstanceUpdate {
-  return update;
+function withoutCompaction(update: InstanceUpdate): InstanceUpdate {
+  const { isCompacted: _, ...rest } = update;
+  return rest;
 }
 
 function longPoll(
