@@ -108,5 +108,5 @@ export class SequenceMap<T extends object> {
 }
 
 function emptySlots<T>(length: number): (T | undefined)[] {
-  return Array.from<T | undefined>({ length });
+  return new Array<T | undefined>(length).fill(undefined);
 }

@@ -13,16 +13,27 @@ export interface ClientStepper {
   step(event: ClientEvent): readonly ClientEffect[];
 }
 
+/** The effects of each client's latest step. */
+const effectsByActor = new WeakMap<object, ClientEffect[]>();
+const collectingMachines = new WeakMap<object, typeof clientMachine>();
+
+function perform({ self }: { self: object }, params: { effects: readonly ClientEffect[] }): void {
+  pushAll(effectsByActor.get(self) ?? [], params.effects);
+}
+
+/** Clients share the result, because `provide` builds every state node again. */
+function collectingMachineOf(machine: typeof clientMachine): typeof clientMachine {
+  const collecting = collectingMachines.get(machine) ?? machine.provide({ actions: { perform } });
+  collectingMachines.set(machine, collecting);
+  return collecting;
+}
+
 /** Starts a client. Tests may pass an instrumented or mutated `machine`. */
 export function createClientStepper(
   settings: Partial<ClientSettings> = {},
   machine: typeof clientMachine = clientMachine,
 ): ClientStepper {
-  let effects: ClientEffect[] = [];
-  const perform = (_: unknown, params: { effects: readonly ClientEffect[] }) => {
-    pushAll(effects, params.effects);
-  };
-  const actor = createActor(machine.provide({ actions: { perform } }), { input: settings }).start();
+  const actor = createActor(collectingMachineOf(machine), { input: settings }).start();
   return {
     get state() {
       return actor.getSnapshot().value as ClientState;
@@ -31,7 +42,8 @@ export function createClientStepper(
       return actor.getSnapshot().context;
     },
     step(event) {
-      effects = [];
+      const effects: ClientEffect[] = [];
+      effectsByActor.set(actor, effects);
       actor.send(event);
       const snapshot = actor.getSnapshot();
       if (snapshot.status === 'error') throw snapshot.error;

@@ -289,7 +289,8 @@ class Sharded<C, R, Q, A> {
     machine.whenServing?.(this.#servesShard, () => this.#servesAllShards);
   }
 
-  readonly #servesShard = (shard: number): boolean => this.#ownershipRedirect(shard) === undefined;
+  readonly #servesShard = (shard: number): boolean =>
+    this.#metadata.table.redirectFor(shard) === undefined;
 
   /** Returns the sharded machine. It reuses the inner methods that sharding does not affect. */
   asMachine(): ShardedStateMachine<C, R, Q, A> {

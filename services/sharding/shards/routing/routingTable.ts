@@ -58,7 +58,7 @@ export class RoutingTable {
     this.shardCount = shardCount;
     this.#options = options;
     this.#hostedGroups = hosted;
-    this.#owners = Array.from<string>({ length: shardCount }).fill('');
+    this.#owners = new Array<string>(shardCount).fill('');
     this.#generations = new Uint32Array(shardCount);
     this.#changeVersions = new Float64Array(shardCount);
   }

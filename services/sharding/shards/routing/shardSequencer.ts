@@ -77,7 +77,7 @@ export class ShardSequencer<M, O> {
 
   constructor(options: ShardSequencerOptions<M, O>) {
     this.#options = options;
-    this.#queues = Array.from({ length: options.shardCount });
+    this.#queues = new Array<undefined>(options.shardCount).fill(undefined);
   }
 
   /** Queues a command on each of its shards. `shards` must be non-empty and free of duplicates. */
