@@ -146,7 +146,7 @@ export class KvWorkload implements Workload<Pipeline> {
   }
 
   /** Checks the history so far for linearizability. `isOrdered` also enforces pipeline order. */
-  linearize(isOrdered = true): Linearization {
+  linearize(isOrdered = true, workMax?: number): Linearization {
     const isJump = (kind: string) => kind === 'clockJump' || kind === 'strobe';
     return checkKvHistory(this.history, {
       isOrdered,
@@ -155,6 +155,7 @@ export class KvWorkload implements Workload<Pipeline> {
       lostKeys: this.#lostKeys,
       loggedTokens: this.#loggedTokens,
       commits: this.#keyChanges.commits,
+      ...(workMax !== undefined && { workMax }),
     });
   }
 
