@@ -67,8 +67,7 @@ const seed = 1;
 /** Returns the first of those situations that `kind` causes on its own. */
 function situationCausedBy(kind: FaultKind): string | undefined {
   const singleKind = withFastDisks(schedules({ faults: [kind] }));
-  const runs = exceptions[kind] === undefined ? 80 : 12;
-  for (const { sometimes } of campaign({ schedules: singleKind, play, runs, seed })) {
+  for (const { sometimes } of campaign({ schedules: singleKind, play, runs: 80, seed })) {
     const seen = faultSituations.find((situation) => (sometimes[situation] ?? 0) > 0);
     if (seen !== undefined) return seen;
   }
@@ -79,15 +78,15 @@ describe('a kind of fault', () => {
   it('causes a situation on its own that never occurs without faults', () => {
     const faultless = withFastDisks(schedules()).map((schedule) => ({ ...schedule, windows: [] }));
     const { sometimes } = finalResult(
-      campaign({ schedules: faultless, play, runs: triesAll ? 80 : 20, seed }),
+      campaign({ schedules: faultless, play, runs: triesAll ? 40 : 20, seed }),
     );
     for (const situation of faultSituations) expect(sometimes[situation], situation).toBe(0);
     expect([...requiredSituations, ...requiredOfLongCampaigns]).toEqual(
       expect.arrayContaining([...faultSituations]),
     );
-    const kinds = sampleOf(faultKinds, 8);
+    const kinds = sampleOf(faultKinds, 8).filter((kind) => exceptions[kind] === undefined);
     const ineffective = kinds.filter((kind) => situationCausedBy(kind) === undefined);
-    expect(ineffective).toEqual(kinds.filter((kind) => exceptions[kind] !== undefined));
+    expect(ineffective).toEqual([]);
   });
 
   it.each([

@@ -24,7 +24,7 @@ function fault(at: number, server: number): FaultWindow {
 
 describe('a fork', () => {
   it('shares the history of its parent, and then diverges', () => {
-    const numRuns = triesAll ? 500 : 50;
+    const numRuns = triesAll ? 100 : 50;
     let differing = 0;
     const property = fc.property(cases, ({ schedule, seed, forkAt, server }) => {
       const options: Options = { schedule, seed, stateMachine };

@@ -39,15 +39,15 @@ describe('the Raft invariants', () => {
   it('hold with thrifty leaders, whose runs differ', slow, () => {
     const numRuns = triesAll ? 100 : 30;
     const arbitraryCase = fc.record({ schedule: schedules(), seed: fc.nat(2 ** 30) });
-    const differingRuns = fc
-      .sample(arbitraryCase, { seed: 3, numRuns })
-      .filter(({ schedule, seed }) => {
-        const settings = { ...schedule.settings, thrifty: true };
-        const { violations, digest } = play({ schedule: { ...schedule, settings }, seed });
-        expect(violations, `seed ${seed}`).toEqual([]);
-        return digest !== play({ schedule, seed }, { laws: [] }).digest;
-      });
-    expect(differingRuns.length).toBeGreaterThan(numRuns / 3);
+    let differingCount = 0;
+    for (const { schedule, seed } of fc.sample(arbitraryCase, { seed: 3, numRuns })) {
+      const settings = { ...schedule.settings, thrifty: true };
+      const { violations, digest } = play({ schedule: { ...schedule, settings }, seed });
+      expect(violations, `seed ${seed}`).toEqual([]);
+      if (differingCount < 10 && digest !== play({ schedule, seed }, { laws: [] }).digest)
+        differingCount++;
+    }
+    expect(differingCount).toBe(10);
   });
 
   for (const file of readdirSync(counterexamples).filter((name) => name.endsWith('.json'))) {

@@ -95,9 +95,10 @@ export function withHostResources<C, R, O extends ProgramServerOptions>(
   const wake = (run: () => void) => scheduler.dispatch('timers', () => isAlive() && run());
   const beforeApply = (entry: AppliedEntry) => isAlive() && host.beforeApply(entry);
   const timed = withTimers(options.stateMachine, timersAtMs, () => host.actor?.logTimeMs ?? 0);
+  const hooked = withApplyHook(withLongEntries(timed, host.longEntryHooks), beforeApply);
   return {
     ...options,
-    stateMachine: withApplyHook(withLongEntries(timed, host.longEntryHooks), beforeApply),
+    stateMachine: withDecisionsOfProcess(hooked, isAlive),
     store: withNoteOfProcess(hostStore(environment, host), isAlive),
     random: hostRandom(random, host),
     clock: processClock(environment.clock, time, { isAlive, wake, turnMs: turns?.turnMs }),
@@ -180,6 +181,19 @@ function withApplyHook(machine: BytesStateMachine, beforeApply: (entry: AppliedE
     return machine.apply(bytes, entry);
   };
   return { ...machine, apply };
+}
+
+/** A process that has died in `apply` has skipped an entry, so it must decide nothing more. */
+function withDecisionsOfProcess(
+  machine: BytesStateMachine,
+  isAlive: () => boolean,
+): BytesStateMachine {
+  if (machine.lookAhead === undefined) return machine;
+  return {
+    ...machine,
+    lookAhead: (log) =>
+      machine.lookAhead!({ ...log, decide: (command) => void (isAlive() && log.decide(command)) }),
+  };
 }
 
 /** Patches `store` so that a process which has died in a step no longer changes the note. */

@@ -220,7 +220,7 @@ function repairsOf({ losses = [], forMs }: Omit<KvSchedule, 'load'>): KvSchedule
 }
 
 /** Returns the operator's request for a change of the plan, with the addresses of new groups. */
-function planRequest(schedule: Omit<KvSchedule, 'load'>, event: ShardsEvent): string {
+export function planRequest(schedule: Omit<KvSchedule, 'load'>, event: ShardsEvent): string {
   const fullEvent =
     event.type === 'join' ? joinEventFor(schedule, Object.keys(event.groups)) : event;
   return `RAFTCHART PLAN ${JSON.stringify(fullEvent)}`;

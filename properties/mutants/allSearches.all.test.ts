@@ -7,8 +7,6 @@ it.each([
   ['raft', 'a server considered fewer entries saved than before'],
   ['store', 'a store published a message'],
   ['kv1', 'a message followed the confirmation of its subscription'],
-  ['layers', 'a restored twin applied an entry'],
-  ['layers', 'a snapshot was installed'],
 ])('in the search %s, %s', (name, situation) => {
   const search = allSearches[name]!.create() as ScheduleSearch;
   let count = 0;

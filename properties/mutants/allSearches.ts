@@ -43,6 +43,8 @@ export type SeedSearch = (seed: number) => Promise<string | undefined>;
 export interface ListedSearch {
   /** The search's share of the processor time, relative to the others. */
   readonly share: number;
+  /** Whether every run is drawn afresh. Otherwise some are mutations of earlier ones. */
+  readonly isUnguided?: true;
   create(): ScheduleSearch | SeedSearch;
 }
 
@@ -125,7 +127,8 @@ export const allSearches: Readonly<Record<string, ListedSearch>> = {
   kv1: { share: 2, create: () => kvSearch(1) },
   kv3: { share: 4, create: () => kvSearch(3) },
   shards: { share: 1, create: shardSearch },
-  layers: { share: 6, create: () => layerSearch() },
+  // Mutations would spend most of the time on the two workloads that count the most situations.
+  layers: { share: 6, isUnguided: true, create: () => layerSearch() },
   actors: { share: 3, create: actorSearch },
   clients: { share: 1.5, create: () => playClients },
   recipes: { share: 0.5, create: recipeSearch },

@@ -1,84 +1,96 @@
 /**
  * The search `layers`: many short runs of the code above Raft, on the abstract log
- * (`sim/abstractLog/`). Each run has one workload: moves, transactions, routing or actors.
+ * (`sim/abstractLog/`). Each run has one workload. `shortRuns/` writes the schedules.
  */
 import * as fc from 'fast-check';
+import type { GroupsLaw } from '../../sim/groups/groupsLaw.js';
 import type { GroupsSchedule } from '../../sim/groups/groupsSchedule.js';
 import type { Run } from '../../sim/run.js';
 import type { Case } from '../search/campaign.js';
-import { peerSchedules, playPeers, withBusyMoves } from '../testSupport/actorSearch/actorSearch.js';
-import { denseKvSchedules, playDenseKv } from '../testSupport/kvSearch/kvSearch.js';
-import { withFaultBursts } from '../testSupport/runs/faultBursts.js';
-import { type ExcerptOptions, excerpts } from '../testSupport/runs/shortRuns.js';
+import { shardCampaign } from '../shards/assertShardLaws.js';
+import { playPeers } from '../testSupport/actorSearch/actorSearch.js';
+import { playDenseKv } from '../testSupport/kvSearch/kvSearch.js';
+import { Dice } from '../testSupport/runs/dice.js';
 import { RestoredTwins } from '../testSupport/snapshots/restoredTwins.js';
-import { playShards } from './shardSearch/runShardSchedule.js';
-import { shardSchedules } from './shardSearch/shardSchedules.js';
+import { playShards, shardLaws } from './shardSearch/runShardSchedule.js';
 import { UnreliableLinks } from './shardSearch/unreliableLinks.js';
-import { playTransactions } from './transactionSearch/runTransactionSchedule.js';
-import {
-  transactionSchedules,
-  withContendedMoves,
-  withSlowClients,
-} from './transactionSearch/transactionSchedules.js';
+import { actorRun } from './shortRuns/actorRuns.js';
+import { forwardingRun, routingRun } from './shortRuns/processRuns.js';
+import { clientRun, moveRun, transactionRun } from './shortRuns/shardRuns.js';
+import { allReads, playTransactions } from './transactionSearch/runTransactionSchedule.js';
+import { shardedLists } from './transactionSearch/shardedLists.js';
 
-const workloadNames = ['moves', 'transactions', 'routing', 'actors'] as const;
-type WorkloadName = (typeof workloadNames)[number];
+const workloadNames = [
+  'moves',
+  'transactions',
+  'client',
+  'forwarding',
+  'routing',
+  'actors',
+] as const;
+export type WorkloadName = (typeof workloadNames)[number];
 
-interface Workload extends ExcerptOptions {
-  /** The workload's share of the runs. Costly ones have fewer. */
+interface Workload {
+  /** The workload's share of the runs. Costly ones have fewer runs, but more of the time. */
   readonly weight: number;
-  schedules(): fc.Arbitrary<GroupsSchedule<any>>;
+  draw(dice: Dice): GroupsSchedule<any>;
   play(testCase: any): Run;
 }
 
-/** Twins slow a run down and need no rare schedule, so only every third run has them. */
+/** Twins slow a run down and need no rare schedule, so only every fifth run has them. */
 function additionsFor({ seed }: Case) {
   return {
-    twins: seed % 3 === 0 ? new RestoredTwins() : undefined,
+    twins: seed % 5 === 0 ? new RestoredTwins() : undefined,
     links: seed % 2 === 0 ? new UnreliableLinks(seed) : undefined,
   };
 }
 
+const callsEnd: GroupsLaw = {
+  name: 'Calls End',
+  sentence: 'Once the faults are over, every call gets an outcome.',
+  watch: () => ({
+    sometimes: {},
+    ended(history) {
+      const call = history.find(({ returned }) => returned === undefined);
+      return call && `${JSON.stringify(call.input)} has waited since ${call.called} ms`;
+    },
+  }),
+};
+
+const lists = shardCampaign({
+  stateMachine: shardedLists,
+  command: fc.constantFrom(...allReads),
+  laws: [callsEnd],
+});
+const groupsLaws = [...shardLaws, callsEnd];
+
 const workloads: Readonly<Record<WorkloadName, Workload>> = {
   moves: {
-    weight: 3,
-    readyMs: 501,
-    lengths: [12, 24, 99],
-    schedules: shardSchedules,
-    play: (testCase) => playShards(testCase, additionsFor(testCase)),
+    weight: 7,
+    draw: moveRun,
+    play: (testCase) => playShards(testCase, { ...additionsFor(testCase), groupsLaws }),
   },
   transactions: {
-    weight: 4,
-    readyMs: 800,
-    lengths: [8, 16, 32],
-    schedules: () => withContendedMoves(withSlowClients(transactionSchedules({ isDense: true }))),
+    weight: 6,
+    draw: transactionRun,
     play: (testCase) => playTransactions(testCase, additionsFor(testCase)),
   },
-  routing: {
-    weight: 3,
-    readyMs: 1_000,
-    lengths: [10, 20, 30],
-    schedules: () => fc.oneof(denseKvSchedules(2, [2]), denseKvSchedules(3, [1, 2])),
-    play: playDenseKv,
-  },
-  actors: {
-    weight: 1,
-    readyMs: 1_000,
-    lengths: [4, 8, 12],
-    schedules: () => withFaultBursts(withBusyMoves(peerSchedules({ isDense: true }))),
-    play: playPeers,
-  },
+  client: { weight: 3, draw: clientRun, play: lists.play },
+  forwarding: { weight: 3, draw: forwardingRun, play: playDenseKv },
+  routing: { weight: 2, draw: routingRun, play: playDenseKv },
+  actors: { weight: 2, draw: actorRun, play: playPeers },
 };
 
 export function layerSearch(names: readonly WorkloadName[] = workloadNames) {
-  const choices = names.map((name) => {
-    const workload = workloads[name];
-    const schedules = excerpts(workload.schedules(), workload);
-    const arbitrary = schedules.map((schedule) => ({ ...schedule, workload: name }));
-    return { weight: workload.weight, arbitrary };
-  });
+  const choices = names.flatMap((name) =>
+    new Array<WorkloadName>(workloads[name].weight).fill(name),
+  );
   return {
-    schedules: fc.noBias(fc.oneof(...choices)),
+    schedules: fc.noBias(fc.nat()).map((seed) => {
+      const dice = new Dice(seed);
+      const workload = dice.pick(choices);
+      return { ...workloads[workload].draw(dice), workload };
+    }),
     play(testCase: Case<any>): Run {
       const { workload } = testCase.schedule as { readonly workload?: WorkloadName };
       return workloads[workload ?? names[0]!].play(testCase);

@@ -1,19 +1,12 @@
 /** Mutants of replicated actors: bugs in messages, activities, upgrades and moves of instances. */
 
-import type { Schedules } from '../search/schedules.js';
 import { actorLawNames } from '../testSupport/actorSearch/actorLaws.js';
-import { peerSchedules, playPeers } from '../testSupport/actorSearch/actorSearch.js';
 import { repairLawName } from '../testSupport/actorSearch/repairs.js';
 import type { Mutant } from './mutant.js';
-import type { SearchSpace } from './searchSpace.js';
+import { layerSpace, type SearchSpace } from './searchSpace.js';
 import { replaceIn } from './sourceReplacement.js';
 
-const actorSpace: SearchSpace = {
-  schedules: peerSchedules() as Schedules<unknown> as Schedules,
-  msMin: 30_000,
-  shrinkRunsMax: 30,
-  play: (testCase) => playPeers(testCase as never),
-};
+const actorSpace: SearchSpace = { ...layerSpace('actors'), msMin: 30_000 };
 
 const { events, messages, timers, activities, progress } = actorLawNames;
 const transferFile = 'sharding/shardTransfer.ts';

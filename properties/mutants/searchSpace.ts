@@ -8,12 +8,14 @@ import { play } from '../search/play.js';
 import { type Schedules, schedules } from '../search/schedules.js';
 import { storeSchedules } from '../testSupport/storeSearch/storeSchedules.js';
 import { playStore } from '../testSupport/storeSearch/storeSearch.js';
-import { layerSearch } from './layerSearch.js';
+import { layerSearch, type WorkloadName } from './layerSearch.js';
 
 export interface SearchSpace {
   readonly schedules: Schedules;
   /** The minimum search time per seed, in ms of CPU time. Set if the simulated runs are slow. */
   readonly msMin?: number;
+  /** The minimum number of runs per seed. Set if the simulated runs are short. */
+  readonly runsMin?: number;
   /** The most runs to spend on shrinking a failure. Set if the simulated runs are slow. */
   readonly shrinkRunsMax?: number;
   /** Plays a case to its end or first violation. `machine` is the servers' statechart. */
@@ -26,11 +28,16 @@ export const singleClusterSpace: SearchSpace = {
   play: (testCase, machine) => play(testCase, { machine }),
 };
 
+/** Returns the search space of one workload above the abstract log. */
+export function layerSpace(name: WorkloadName): SearchSpace {
+  return { ...layerSearch([name]), runsMin: 3_000, shrinkRunsMax: 20 };
+}
+
 /** The search space of several groups that move shards between them. */
-export const shardMoveSpace: SearchSpace = layerSearch(['moves']);
+export const shardMoveSpace: SearchSpace = layerSpace('moves');
 
 /** The search space of several groups that run cross-group transactions and move shards. */
-export const transactionSpace: SearchSpace = layerSearch(['transactions']);
+export const transactionSpace: SearchSpace = layerSpace('transactions');
 
 /** The search space of `raftchart simulate --groups 3`, which simulates key-value servers. */
 export const keyValueSpace: SearchSpace = {

@@ -1,6 +1,4 @@
-/**
- * Checks the invariants of shard moves in random runs, and with a fault at every step of a move.
- */
+/** Checks the invariants of shard moves with a fault at every step of a move. */
 import { describe, expect, it } from 'vitest';
 import { jsonShardCodec } from '../../services/sharding/shards/shardCodec.js';
 import type { Fault } from '../../sim/faults/fault.js';
@@ -10,41 +8,11 @@ import { movesFinish } from '../laws/shards/moveLaws.js';
 import {
   moveCommand,
   playShards,
-  type ShardsCase,
   shardDirections,
   shardedSums,
   shardView,
 } from '../mutants/shardSearch/runShardSchedule.js';
-import { shardSchedules } from '../mutants/shardSearch/shardSchedules.js';
-import { campaign } from '../search/campaign.js';
 import { sampleOf, triesAll } from '../testSupport/sampling.js';
-
-/** The situations that the random runs must cover. */
-const required = [
-  'a shard was on its way',
-  'a shard came to another group',
-  'a shard came back to where it had been',
-  'two moves were under way at once',
-  'all moves had ended when groups were left alone',
-  'a history was linearizable',
-  'operations overlapped',
-  'an answer showed an operation of unknown outcome',
-];
-
-it('the invariants hold in random runs, which exercise them', () => {
-  const steps = campaign<unknown>({
-    schedules: shardSchedules(),
-    play: (testCase) => playShards(testCase as ShardsCase),
-    runs: triesAll ? 300 : 8,
-    failuresMax: 1,
-    shrinkRunsMax: 100,
-  });
-  const { failures, sometimes } = [...steps].at(-1)!;
-  expect(failures).toEqual([]);
-  // Rare situations only occur when there are many runs.
-  const missed = required.filter((situation) => !sometimes[situation]);
-  expect(missed.length).toBeLessThanOrEqual(triesAll ? 0 : 3);
-});
 
 /** Picks `count` evenly spaced moments. */
 function pickEvenly(moments: readonly number[], count: number): readonly number[] {
@@ -53,16 +21,17 @@ function pickEvenly(moments: readonly number[], count: number): readonly number[
 }
 
 describe('one move', () => {
-  const beginMs = 700;
+  const beginMs = 200;
   const move = { first: 0, last: 3, to: 'east' };
-  const adds = Array.from({ length: 60 }, (_, n) => {
-    const item = { at: 500 + n * 10, client: n % 3 };
+  const adds = Array.from({ length: 16 }, (_, n) => {
+    const item = { at: 115 + n * 8, client: n % 2 };
     return n % 5 === 0
       ? { ...item, query: { shard: n % 4 } }
       : { ...item, command: { shard: n % 4, by: 1 } };
   });
   const schedule: GroupsSchedule = {
-    ...benignGroups(['west', 'east'], 3, 1_200),
+    ...benignGroups(['west', 'east'], 2, 400),
+    abstractLog: true,
     quietMs: 4_000,
     load: [...adds, { at: beginMs, client: 9, group: 'west', command: moveCommand(move) }],
   };
@@ -121,7 +90,7 @@ describe('one move', () => {
     ({ fault, group }) => {
       const candidates = fault.kind === 'crash' ? entries : pickEvenly(moments, 20);
       for (const at of triesAll ? candidates : pickEvenly(candidates, 2)) {
-        const windows = [{ at, dur: 400, group, fault }];
+        const windows = [{ at, dur: 160, group, fault }];
         const run = playShards({ schedule: { ...schedule, windows }, seed: 1 });
         expect(run.violations, `at ${at} ms`).toEqual([]);
         expect(run.sometimes['a shard came to another group'], `at ${at} ms`).toBe(4);

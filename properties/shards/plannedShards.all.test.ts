@@ -72,8 +72,20 @@ describe('groups with a plan', () => {
         group: names[randomBelow(3)]!,
         fault: { kind: kinds[randomBelow(5)]!, server: 'leader', everyMs: 0 } as Fault,
       }));
-      const load = [planEventAt(600, joinAll), ...events, ...counterLoad(600, 2_500)];
-      const schedule = { ...benignGroups(names, 3, 2_500), quietMs: 6_000, windows, load };
+      const load = [
+        planEventAt(600, joinAll),
+        ...events,
+        ...counterLoad(600, 2_500).filter((_, n) => n % 5 === 0),
+      ];
+      // Every fifth run has real Raft groups.
+      const abstractLog = seed % 5 > 0;
+      const schedule = {
+        ...benignGroups(names, abstractLog ? 2 : 3, 2_500),
+        abstractLog,
+        quietMs: 6_000,
+        windows,
+        load,
+      };
       const run = playShards({ schedule, seed }, { groupsLaws: laws });
       expect(run.violations).toEqual([]);
       expect(run.sometimes['every shard was where the plan had it']).toBe(1);
@@ -81,10 +93,14 @@ describe('groups with a plan', () => {
   );
 });
 
-/** Creates a simulation under load, with helpers to query it. */
+/** Creates a simulation under load, with helpers to query it. Seeds 1 and 2 run on Raft. */
 function createSimulation(seed: number) {
   const groups = new SimulatedGroups({
-    schedule: { ...benignGroups(names, 3, 20_000), load: counterLoad(600, 3_000) },
+    schedule: {
+      ...benignGroups(names, 3, 20_000),
+      abstractLog: seed > 2,
+      load: counterLoad(600, 3_000),
+    },
     seed,
     stateMachine: shardedSums('west'),
     directions: shardDirections,

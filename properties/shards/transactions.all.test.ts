@@ -1,40 +1,9 @@
-/** Checks the invariants of cross-group transactions in random runs, and recovery time. */
-import * as fc from 'fast-check';
+/** Checks how long the recovery of a cross-group transaction takes under Raft. */
 import { describe, expect, it } from 'vitest';
 import { defaultSettings } from '../../machines/settings.js';
 import { benignGroups } from '../../sim/groups/groupsSchedule.js';
 import { moveCommand } from '../mutants/shardSearch/runShardSchedule.js';
-import {
-  allReads,
-  playTransactions,
-  transactionsRun,
-} from '../mutants/transactionSearch/runTransactionSchedule.js';
-import { transactionSchedules } from '../mutants/transactionSearch/transactionSchedules.js';
-import { triesAll } from '../testSupport/sampling.js';
-
-/** The situations that the random runs must cover. */
-const required = [
-  'a shard was held by a transaction',
-  'a transaction was done in several groups',
-  'a transaction was not done',
-  'a history of transactions was strictly serializable',
-  'several transactions were carried out as one',
-  'several groups were read without their logs',
-  'and that took more than one attempt',
-];
-
-it('the invariants hold in random runs, which exercise them', () => {
-  const sometimes: Record<string, number> = {};
-  const property = fc.property(transactionSchedules(), fc.nat(2 ** 30), (schedule, seed) => {
-    const run = playTransactions({ schedule, seed });
-    for (const [situation, count] of Object.entries(run.sometimes)) {
-      sometimes[situation] = (sometimes[situation] ?? 0) + count;
-    }
-    expect(run.violations).toEqual([]);
-  });
-  fc.assert(property, { seed: 1, numRuns: triesAll ? 300 : 20 });
-  expect(required.filter((situation) => !sometimes[situation])).toEqual([]);
-});
+import { allReads, transactionsRun } from '../mutants/transactionSearch/runTransactionSchedule.js';
 
 describe('a transaction whose coordinator crashes', () => {
   const groups = ['east', 'north', 'west'];

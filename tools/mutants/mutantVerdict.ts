@@ -97,9 +97,14 @@ async function searchVerdict(
   mutant: Mutant,
   requestedLimits: SearchLimits,
 ): Promise<MutantVerdict> {
-  const { msMin = 0, shrinkRunsMax = Number.POSITIVE_INFINITY } = mutant.searchSpace ?? {};
+  const {
+    msMin = 0,
+    runsMin = 0,
+    shrinkRunsMax = Number.POSITIVE_INFINITY,
+  } = mutant.searchSpace ?? {};
   const limits = {
     ...requestedLimits,
+    runsMax: Math.max(requestedLimits.runsMax, runsMin),
     msMax: Math.max(requestedLimits.msMax, msMin),
     shrinkRunsMax: Math.min(requestedLimits.shrinkRunsMax, shrinkRunsMax),
   };
@@ -161,6 +166,7 @@ function searchInChildProcess(
   return new Promise((resolve) => {
     const child = fork(path.join(distFolder, 'tools/mutants/mutantProcess.js'), {
       stdio: ['ignore', 2, 2, 'ipc'],
+      execArgv: ['--max-semi-space-size=64', '--no-turbo-inlining'],
       serialization: 'advanced',
     });
     const timer = setTimeout(() => {

@@ -63,6 +63,7 @@ export class RunningSearch {
       this.sometimes[situation] = (this.sometimes[situation] ?? 0) + count;
     if (violations[0]?.law === undecidedLawName) this.counts.undecided++;
     if (violations.length > 0) return this.#saveFailure(search, testCase, violations[0]!);
+    if (this.#options.listed.isUnguided === true) return;
     this.#cases!.record(testCase, [
       ...situationFeatures(sometimes),
       ...(search.features?.() ?? []),

@@ -8,12 +8,17 @@
  */
 import { readFileSync } from 'node:fs';
 import process from 'node:process';
+import { setFlagsFromString } from 'node:v8';
 import { Command, CommanderError } from 'commander';
 import { FunctionCoverage, type FunctionTotals } from './functionCoverage.js';
 import type { RunningSearch } from './runningSearch.js';
 
-const coverage = new FunctionCoverage();
-await coverage.start();
+// A search runs much code a few times each, so inlining costs the compiler more than it saves.
+setFlagsFromString('--no-turbo-inlining');
+// The measurement slows the runs down, and says little about a part of the searches.
+const isPartial = process.argv.some((argument) => argument.startsWith('--only'));
+const coverage = isPartial ? undefined : new FunctionCoverage();
+await coverage?.start();
 const { durationValue, seedFromClock, seedValue, shardValue } = await import(
   '../../cli/optionValues.js'
 );
@@ -70,16 +75,16 @@ async function search(options: SearchOptions): Promise<boolean> {
     await new Promise(setImmediate);
     // V8 optimizes a function only after an update, so update more often at first.
     if (processorMs() >= nextUpdateMs) {
-      await coverage.update();
+      await coverage?.update();
       nextUpdateMs = processorMs() + Math.min(progressIntervalMs, processorMs() / 8);
     }
     if (startMs - progressShownMs < progressIntervalMs) continue;
     progressShownMs = startMs;
     process.stderr.write(`${sum('runs')} runs, ${sum('failures')} failed; seed ${seed}\n`);
   } while (!isOver() && sum('failures') < failuresMax);
-  await coverage.update();
-  if (options.only === undefined) printUnexecuted(coverage.totals);
-  printSummary(searches, seed, coverage.totals);
+  await coverage?.update();
+  if (coverage !== undefined) printUnexecuted(coverage.totals);
+  printSummary(searches, seed, coverage?.totals);
   const raft = searches.find(({ name }) => name === 'raft');
   return (raft === undefined || (await isRaftCovered(raft))) && sum('failures') === 0;
 }
@@ -104,7 +109,7 @@ function printUnexecuted({ unexecuted }: FunctionTotals): void {
   for (const [file, names] of unexecuted) console.log(`  ${file}: ${names.join(', ')}`);
 }
 
-function printSummary(searches: readonly RunningSearch[], seed: number, totals: FunctionTotals) {
+function printSummary(searches: readonly RunningSearch[], seed: number, totals?: FunctionTotals) {
   const rows = searches.map(
     ({ name, usedMs, counts: { runs, faults, operations, failures, undecided } }) =>
       [name, (usedMs / 1_000).toFixed(1), runs, faults, operations, failures, undecided].map(
@@ -115,6 +120,7 @@ function printSummary(searches: readonly RunningSearch[], seed: number, totals: 
     rightColumn,
   );
   for (const line of textTable([leftColumn('search'), ...numbers], rows)) console.log(line);
+  if (totals === undefined) return console.log(`Seed ${seed}.`);
   const { executed, total } = totals;
   const percent = ((100 * executed) / total).toFixed(1);
   console.log(

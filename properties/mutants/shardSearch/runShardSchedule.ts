@@ -51,16 +51,23 @@ export const shardDirections: Directions = {
   },
 };
 
+/** Returns the answer to a query, or undefined if the machine redirects it. */
+export function servedAnswer(machine: StateMachine<any, any, any, any>, query: unknown): unknown {
+  // The stack trace of a redirect costs far more than the query.
+  const { stackTraceLimit } = Error;
+  Error.stackTraceLimit = 0;
+  try {
+    return machine.query!(query);
+  } catch {
+    return undefined;
+  } finally {
+    Error.stackTraceLimit = stackTraceLimit;
+  }
+}
+
 export const shardView: ShardView = {
   ...statusView(sumShardCount),
-  serves(machine, shard) {
-    try {
-      machine.query!({ shard });
-      return true;
-    } catch {
-      return false;
-    }
-  },
+  serves: (machine, shard) => servedAnswer(machine, { shard }) !== undefined,
 };
 
 /** Returns the command that makes a group start moving shards to the group `to`. */

@@ -1,33 +1,41 @@
 /**
- * Loses responses between groups, and repeats old commands. A client's session hides most faults of
- * the network, so a move or a recovery would otherwise rarely need a second attempt.
+ * Loses responses between groups, repeats old commands, and lets commands arrive after their
+ * timeout. A client's session hides most faults of the network, so a move or a recovery would
+ * otherwise rarely need a second attempt.
  */
 import type { GroupServer } from '../../../sim/groups/simulatedGroups.js';
-import { serverRandom } from '../../../sim/random.js';
+import { SyncPromise } from '../../../sim/groups/syncPromise.js';
+import { Dice } from '../../testSupport/runs/dice.js';
+
+type Call = Parameters<GroupServer['execute']>;
 
 /** A run has at most this many such faults, so that its work can end. */
-const faultsMax = 40;
+const faultsMax = 5;
 
 export class UnreliableLinks {
-  readonly #random: ReturnType<typeof serverRandom>;
+  readonly #dice: Dice;
+  /** The commands of all servers, so that those of a dead leader reach its successor's time. */
+  readonly #sent: Call[] = [];
+  readonly #delayed: Call[] = [];
   #faultCount = 0;
 
   constructor(seed: number) {
-    this.#random = serverRandom(seed, 0);
+    this.#dice = new Dice(seed);
   }
 
   /** Returns the server with an `execute` that disturbs every third command, on average. */
   wrap(server: GroupServer): GroupServer {
-    const sent: Parameters<GroupServer['execute']>[] = [];
+    const dice = this.#dice;
+    const sendStray = (call: Call) => server.execute(...call).catch(() => {});
     const execute: GroupServer['execute'] = (...call) => {
-      const roll = this.#faultCount < faultsMax ? this.#random.integer(6, 'process') : 2;
-      sent.push(call);
-      const result = server.execute(...call);
-      if (roll > 1) return result;
-      this.#faultCount++;
-      if (roll === 0) return result.then(loseResponse);
-      server.execute(...sent[this.#random.integer(sent.length, 'process')]!).catch(() => {});
-      return result;
+      if (this.#delayed.length > 0 && dice.oneIn(3)) sendStray(this.#delayed.shift()!);
+      this.#sent.push(call);
+      if (!dice.oneIn(3) || ++this.#faultCount > faultsMax) return server.execute(...call);
+      const fault = dice.pick(['lost', 'late', 'repeated']);
+      if (fault === 'lost') return server.execute(...call).then(loseResponse);
+      this.#delayed.push(fault === 'late' ? call : dice.pick(this.#sent));
+      if (fault === 'repeated') return server.execute(...call);
+      return new SyncPromise((_, reject) => reject(new Error('the simulator delayed the command')));
     };
     return { ...server, execute };
   }

@@ -66,6 +66,6 @@ class AllOrNothingWatch implements GroupsWatch {
       if (count === 0) this.sometimes['a transaction was not done']++;
       if (groupCounts.get(name)! > 1) this.sometimes['a transaction was done in several groups']++;
     }
-    return undefined;
+    return this.#view.isWaiting() ? 'a client still waits for its transaction' : undefined;
   }
 }

@@ -12,22 +12,25 @@ import type { AppliedInGroup, GroupsLaw, GroupsWatch } from '../../../sim/groups
 import type { GroupLoadItem, GroupsSchedule } from '../../../sim/groups/groupsSchedule.js';
 import { type GroupServer, SimulatedGroups } from '../../../sim/groups/simulatedGroups.js';
 import type { Run } from '../../../sim/run.js';
-import type { ListStep, ListValue } from '../../../sim/transactions/transaction.js';
+import type { ListStep, ListValue, Transaction } from '../../../sim/transactions/transaction.js';
 import { perGroupLaws } from '../../laws/shards/perGroupLaws.js';
 import {
   type PlayShardsOptions,
   type ShardsCase,
+  servedAnswer,
   shardDirections,
 } from '../shardSearch/runShardSchedule.js';
 import { allOrNothing, type TransactionView } from './allOrNothing.js';
+import { atomicVisibility } from './atomicVisibility.js';
 import { listShardCount, listShardOf, shardedLists, transactionOf } from './shardedLists.js';
 import { strictSerializability } from './strictSerializability.js';
-import { TransactionClients, type TransactionRequest } from './transactionClients.js';
+import {
+  type TransactionClientOptions,
+  TransactionClients,
+  type TransactionRequest,
+} from './transactionClients.js';
 
-export interface TransactionSchedule extends GroupsSchedule {
-  /** The coordinators lose one response in this many. Default: none. */
-  readonly lossPeriod?: number;
-}
+export type TransactionSchedule = GroupsSchedule & TransactionClientOptions;
 
 /** Load items with `steps` are run as transactions. */
 const stepsOf = ({ command }: GroupLoadItem) => (command as Partial<TransactionRequest>)?.steps;
@@ -70,7 +73,11 @@ export function transactionsRun(
   const groupsLaws: readonly GroupsLaw[] = [
     { name: 'Noted', sentence: '', watch: () => observer },
     allOrNothing(view),
-    strictSerializability(() => clients.history),
+    atomicVisibility(requests.flatMap((item) => stepsOf(item)!)),
+    strictSerializability(() => [
+      ...clients.history,
+      finalRead([...lastAppliedByGroup.values()], groups.nowMs),
+    ]),
     ...(twins === undefined ? [] : [twins.law]),
   ];
   const plainLoad = load.filter((item) => stepsOf(item) === undefined);
@@ -82,11 +89,7 @@ export function transactionsRun(
     laws: perGroupLaws,
     groupsLaws,
   });
-  const clients = new TransactionClients(
-    groups,
-    names,
-    (schedule as TransactionSchedule).lossPeriod,
-  );
+  const clients = new TransactionClients(groups, names, schedule as TransactionSchedule);
   for (const { at, client, command } of requests) {
     groups.clock.schedule(at, () => clients.submit(client, command as TransactionRequest));
   }
@@ -100,9 +103,22 @@ export function transactionsRun(
 
 /** Runs one case to its end, or to the first violation. */
 export function playTransactions(testCase: ShardsCase, additions?: Additions): Run {
-  const { groups } = transactionsRun(testCase, undefined, additions);
+  const { groups, askers } = transactionsRun(testCase, undefined, additions);
   groups.finish();
-  return groups.result();
+  const history = askers.history.map((item) => ({ ...item, kind: 'command' as const }));
+  return { ...groups.result(), history };
+}
+
+/** Returns a read of every list that is served, straight from the groups' newest states. */
+function finalRead(newest: readonly AppliedInGroup[], nowMs: number): Transaction {
+  const reads = allReads.flatMap((step) =>
+    newest.flatMap(({ machine }) => {
+      const list = servedAnswer(machine, step) as readonly ListValue[] | undefined;
+      return list === undefined ? [] : { step, list };
+    }),
+  );
+  const [steps, output] = [reads.map(({ step }) => step), reads.map(({ list }) => list)];
+  return { client: 9, input: { steps }, called: nowMs, returned: nowMs, outcome: 'done', output };
 }
 
 function transactionViewOf(
@@ -143,11 +159,7 @@ function statusOf(machine: Machine) {
 
 /** Returns a shard's list, or an empty list while `machine` does not serve the shard. */
 function listOf(machine: Machine, shard: number): readonly ListValue[] {
-  try {
-    return machine.query!({ key: String(shard) }) as readonly ListValue[];
-  } catch {
-    return [];
-  }
+  return (servedAnswer(machine, { key: String(shard) }) ?? []) as readonly ListValue[];
 }
 
 /** The steps of a transaction that reads all lists. */

@@ -42,6 +42,13 @@ export interface TransactionRequest {
   readonly timeoutMs?: number | undefined;
 }
 
+export interface TransactionClientOptions {
+  /** One response in this many is lost, although its command was applied. Default: none. */
+  readonly lossPeriod?: number;
+  /** The group in which the clients expect each shard at first. Default: the first group. */
+  readonly knownOwners?: readonly string[];
+}
+
 type Steps = readonly ListStep[];
 /** Calls `send` once the client's next message has been delayed. */
 type Delayer = (send: () => void) => void;
@@ -72,8 +79,11 @@ export class TransactionClients {
   readonly #routingTable: RoutingTable;
   readonly #reads: ReadClients;
 
-  /** One response in `lossPeriod` is lost, although its command was applied. */
-  constructor(groups: SimulatedGroups, names: readonly string[], lossPeriod = Infinity) {
+  constructor(
+    groups: SimulatedGroups,
+    names: readonly string[],
+    { lossPeriod = Infinity, knownOwners = [] }: TransactionClientOptions,
+  ) {
     this.#groups = groups;
     this.#lossPeriod = lossPeriod;
     const routingTable = new RoutingTable({
@@ -84,6 +94,7 @@ export class TransactionClients {
         routingTable.learnOwner(shard, names[next % names.length]!);
       },
     });
+    for (const [shard, group] of knownOwners.entries()) routingTable.learnOwner(shard, group);
     this.#routingTable = routingTable;
     this.#reads = new ReadClients(groups, routingTable);
   }

@@ -224,6 +224,11 @@ function timerLaw(observer: PeerObserver): GroupsLaw {
       const isLate = timer !== undefined && (machine.dueMs!() ?? Infinity) > firesAtMs(timer);
       return isLate ? `no tick is due when the timer of ${key} expires` : undefined;
     });
+  const findSharedNumber = () => {
+    const timers = observer.servedKeys.flatMap((key) => observer.peers.get(key)?.timers ?? []);
+    const isUnique = new Set(timers.map(({ number }) => number)).size === timers.length;
+    return isUnique ? undefined : 'two timers of one group have the same number';
+  };
   const findOutdated = () =>
     firstProblem(observer.peers.values(), ({ key, release, group, isEdited }) => {
       if (release < observer.releases.get(group)!) return `${key} is still at version ${release}`;
@@ -235,7 +240,8 @@ function timerLaw(observer: PeerObserver): GroupsLaw {
     sentence: 'An instance has exactly the timers that its version of the chart prescribes.',
     watch: () => ({
       sometimes,
-      appliedIn: (applied) => firstProblem(observer.changes, check) ?? findUnscheduled(applied),
+      appliedIn: (applied) =>
+        firstProblem(observer.changes, check) ?? findUnscheduled(applied) ?? findSharedNumber(),
       isWaiting: () => findOutdated() !== undefined,
       allLeftAlone: findOutdated,
     }),
@@ -269,6 +275,7 @@ function activityLaw(observer: PeerObserver, allAttempts: readonly ActivityAttem
   };
   const checkOutcomes = ({ key, context: { tokens } }: Peer) =>
     firstProblem(tokens.entries(), ([position, token]) => {
+      if (token <= (tokens[position - 1] ?? 0)) return `${key} had the tokens ${tokens.join()}`;
       const last = sortedAttempts(invocationOf(key, position)).at(-1)?.token;
       if (token === last) return undefined;
       return `job ${position} of ${key} took the outcome of token ${token} instead of ${last}`;

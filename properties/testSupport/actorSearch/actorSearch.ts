@@ -103,10 +103,7 @@ export function peerSchedules({ isDense = false } = {}): fc.Arbitrary<GroupsSche
     const { schedule, timeOf } = drawnFaults;
     const load: GroupLoadItem<Requests>[] = [
       ...operatorLoad(drawnFaults),
-      ...idleKeys.map((idleKey, client) => {
-        const start = { machine: 'peer', key: idleKey, start: {}, events: [] };
-        return { at: 900, client, command: [toStored<SendCommand>({ kind: 'send', ...start })] };
-      }),
+      ...idleKeys.map((idleKey, client) => ({ at: 900, client, command: [startCommand(idleKey)] })),
       ...upgrades.map(({ time, group, release }) => {
         const command = [toStored({ kind: 'upgrade', release, since: 0 })];
         return { at: timeOf(time), client: upgradeClientId, group, command };
@@ -117,15 +114,7 @@ export function peerSchedules({ isDense = false } = {}): fc.Arbitrary<GroupsSche
       }),
       ...repairs.map(({ time, repair }) => ({ at: timeOf(time), client: 0, command: [repair] })),
       ...workRequests.flatMap(({ time, client, key: to, route, job }) => {
-        const id = `job${job}`;
-        const events = [{ type: 'work', job: id, route }];
-        const command = toStored<SendCommand>({
-          kind: 'send',
-          machine: 'peer',
-          key: to,
-          id,
-          events,
-        });
+        const command = workCommand(to, job, route);
         const timesMs = isDense ? [timeOf(time), schedule.forMs] : [timeOf(time)];
         return timesMs.map((at) => ({ at, client, command: [command] }));
       }),
@@ -135,7 +124,23 @@ export function peerSchedules({ isDense = false } = {}): fc.Arbitrary<GroupsSche
   });
 }
 
-interface PeerSchedule extends GroupsSchedule<Requests> {
+export function startCommand(key: string): unknown {
+  return toStored<SendCommand>({ kind: 'send', machine: 'peer', key, start: {}, events: [] });
+}
+
+/** Returns the command that makes a peer send a message along `route`. */
+export function noteCommand(key: string, route: readonly string[]): unknown {
+  const events = [{ type: 'note', from: 'client', number: 0, route }];
+  return toStored<SendCommand>({ kind: 'send', machine: 'peer', key, events });
+}
+
+export function workCommand(key: string, job: number, route: readonly string[]): unknown {
+  const id = `job${job}`;
+  const events = [{ type: 'work', job: id, route }];
+  return toStored<SendCommand>({ kind: 'send', machine: 'peer', key, id, events });
+}
+
+export interface PeerSchedule extends GroupsSchedule<Requests> {
   /** All groups are upgraded to version 3 when the moves have sent this many partial chunks. */
   readonly upgradeAtChunk?: number;
   /** The number of empty chunks at the end of each move. */
@@ -215,7 +220,7 @@ function play(testCase: Case<Requests>): Run {
     const slowness = n % 7 === 6 ? 0.05 : 1 + (n % 3) / 5;
     return new SimulatedInterrupter({ slowness, stallEvery: 41 + 10 * (n % 5) });
   };
-  const { upgradeAtChunk, emptyChunks, workers } = testCase.schedule as PeerSchedule;
+  const { groups: names, upgradeAtChunk, emptyChunks, workers } = testCase.schedule as PeerSchedule;
   const isChunked = seed % 2 !== 0 || upgradeAtChunk !== undefined;
   const chunkBytesMax = isChunked ? 1 : Number.POSITIVE_INFINITY;
   const latestDeliveries = new Map<unknown, unknown>();
@@ -237,7 +242,7 @@ function play(testCase: Case<Requests>): Run {
       const observed = observer.wrap(withResumes(repeating), chunkBytesMax, () => {
         if (observer.partialChunks !== upgradeAtChunk) return;
         const upgrade = toStored({ kind: 'upgrade', release: 3, since: 0 });
-        for (const name of groups) execute(name, upgrade).then(undefined, () => {});
+        for (const name of names) execute(name, upgrade).then(undefined, () => {});
       });
       return emptyChunks === undefined ? observed : withEmptyChunks(observed, emptyChunks);
     },

@@ -16,12 +16,12 @@ export const repairLawName = 'Pauses and Histories Hold';
 const resumeIntervalMs = 500;
 
 /** Peers are paused, resumed and retried. One hazard of its own is created and forgotten. */
-export function repairCommands(): fc.Arbitrary<unknown> {
+export function repairCommands(keys: readonly string[] = peerKeys): fc.Arbitrary<unknown> {
   const peerShards = peerKeys.map((key) => shardOf('peer', key));
   const ofPeer = fc.record({
     operation: fc.constantFrom('pause', 'pause', 'pause', 'resume', 'retry'),
     machine: fc.constant('peer'),
-    key: fc.constantFrom(...peerKeys),
+    key: fc.constantFrom(...keys),
   });
   const ofHazard = fc.record({
     operation: fc.constantFrom('send', 'forget'),
