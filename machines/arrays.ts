@@ -17,3 +17,9 @@ export function maxOf(values: Iterable<number>): number {
   for (const value of values) max = Math.max(max, value);
   return max;
 }
+
+/** Returns `length` copies of a value. `Array.from({ length })` is many times slower. */
+export function filledArray<T>(length: number, value: T): T[] {
+  // oxlint-disable-next-line unicorn/no-new-array
+  return new Array<T>(length).fill(value);
+}

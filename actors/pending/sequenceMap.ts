@@ -7,6 +7,7 @@
  * generation, all later ones survive until a full collection. That can cost a quarter of a server's
  * CPU time.
  */
+import { filledArray } from '../../machines/arrays.js';
 import { ShortLivedMap } from '../shortLivedMap.js';
 
 const slotsMin = 64;
@@ -108,5 +109,5 @@ export class SequenceMap<T extends object> {
 }
 
 function emptySlots<T>(length: number): (T | undefined)[] {
-  return new Array<T | undefined>(length).fill(undefined);
+  return filledArray(length, undefined);
 }

@@ -2,7 +2,9 @@
  * The search `layers`: many short runs of the code above Raft, on the abstract log
  * (`sim/abstractLog/`). Each run has one workload. `shortRuns/` writes the schedules.
  */
+
 import * as fc from 'fast-check';
+import { filledArray } from '../../machines/arrays.js';
 import type { GroupsLaw } from '../../sim/groups/groupsLaw.js';
 import type { GroupsSchedule } from '../../sim/groups/groupsSchedule.js';
 import type { Run } from '../../sim/run.js';
@@ -48,13 +50,19 @@ function additionsFor({ seed }: Case) {
 const callsEnd: GroupsLaw = {
   name: 'Calls End',
   sentence: 'Once the faults are over, every call gets an outcome.',
-  watch: () => ({
-    sometimes: {},
-    ended(history) {
-      const call = history.find(({ returned }) => returned === undefined);
-      return call && `${JSON.stringify(call.input)} has waited since ${call.called} ms`;
-    },
-  }),
+  watch() {
+    let hasRecovered = false;
+    return {
+      sometimes: {},
+      allLeftAlone(): undefined {
+        hasRecovered = true;
+      },
+      ended(history) {
+        const call = history.find(({ returned }) => hasRecovered && returned === undefined);
+        return call && `${JSON.stringify(call.input)} has waited since ${call.called} ms`;
+      },
+    };
+  },
 };
 
 const lists = shardCampaign({
@@ -82,9 +90,7 @@ const workloads: Readonly<Record<WorkloadName, Workload>> = {
 };
 
 export function layerSearch(names: readonly WorkloadName[] = workloadNames) {
-  const choices = names.flatMap((name) =>
-    new Array<WorkloadName>(workloads[name].weight).fill(name),
-  );
+  const choices = names.flatMap((name) => filledArray(workloads[name].weight, name));
   return {
     schedules: fc.noBias(fc.nat()).map((seed) => {
       const dice = new Dice(seed);

@@ -5,6 +5,7 @@
  * within a short time, and one or two kinds of fault (swarm testing). Each fault begins just after
  * a request, or at the next commit of a command.
  */
+import { filledArray } from '../../../machines/arrays.js';
 import type { ShardsEvent } from '../../../services/sharding/shards/planning/nextConfiguration.js';
 import type {
   GroupLoadItem,
@@ -109,7 +110,7 @@ export class DirectMoves {
   constructor(dice: Dice, groups: readonly string[], shardCount: number) {
     this.#dice = dice;
     this.#groups = groups;
-    this.#owners = new Array<string>(shardCount).fill(groups[0]!);
+    this.#owners = filledArray(shardCount, groups[0]!);
   }
 
   move(at: number, first: number, last: number, to: string): GroupLoadItem {

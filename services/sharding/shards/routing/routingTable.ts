@@ -4,6 +4,7 @@
  * request then reaches the wrong group, and that group redirects the request.
  */
 
+import { filledArray } from '../../../../machines/arrays.js';
 import type { ServerId } from '../../../../machines/entry.js';
 import type { ShardObjection } from '../../shardable/shardable.js';
 import {
@@ -58,7 +59,7 @@ export class RoutingTable {
     this.shardCount = shardCount;
     this.#options = options;
     this.#hostedGroups = hosted;
-    this.#owners = new Array<string>(shardCount).fill('');
+    this.#owners = filledArray(shardCount, '');
     this.#generations = new Uint32Array(shardCount);
     this.#changeVersions = new Float64Array(shardCount);
   }

@@ -11,7 +11,7 @@
  * shards do not block each other.
  */
 import type { Clock } from '../../../../actors/time/clock.js';
-import { pushAll } from '../../../../machines/arrays.js';
+import { filledArray, pushAll } from '../../../../machines/arrays.js';
 import type { ShardRequest } from './shardRequest.js';
 
 /** The maximum size of a batch, in bytes. A server applies a whole batch without yielding. */
@@ -77,7 +77,7 @@ export class ShardSequencer<M, O> {
 
   constructor(options: ShardSequencerOptions<M, O>) {
     this.#options = options;
-    this.#queues = new Array<undefined>(options.shardCount).fill(undefined);
+    this.#queues = filledArray(options.shardCount, undefined);
   }
 
   /** Queues a command on each of its shards. `shards` must be non-empty and free of duplicates. */
