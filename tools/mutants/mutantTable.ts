@@ -11,31 +11,53 @@ import { type MutantVerdict, removalTests, type ScheduleSize } from './mutantVer
 
 type Verdicts = ReadonlyMap<string, MutantVerdict>;
 
-export interface SearchBudget {
-  readonly seeds: number;
-  readonly runs: number;
-  readonly seconds: number;
-}
+/** The budget of each seed, with which the rows of the page are measured. */
+export const defaultBudget = { runs: 1_000, seconds: 20 } as const;
 
 const tableHeader = `| id | bug | found by | how | runs | seconds | reduced to |
 | --- | --- | --- | --- | ---: | ---: | --- |`;
 
+/** The result columns of a page, by the mutant's id. */
+type Results = ReadonlyMap<string, readonly string[]>;
+
 export function mutantTable(mutants: readonly Mutant[], verdicts: Verdicts): string {
+  return tableOf(mutants, resultsOf(verdicts));
+}
+
+/** Returns `docs/internals/mutants.md`. A mutant without a verdict keeps its row of `oldPage`. */
+export function mutantPage(verdicts: Verdicts, oldPage: string): string {
+  const results = new Map([...parseResults(oldPage), ...resultsOf(verdicts)]);
+  const topics = Object.entries(mutantTopics).map(
+    ([topic, mutants]) => `## ${topic}\n\n${tableOf(mutants, results)}\n`,
+  );
+  return [introduction(results), ...topics, removalSection()].join('\n');
+}
+
+function resultsOf(verdicts: Verdicts): Results {
+  return new Map([...verdicts].map(([id, verdict]) => [id, resultCells(verdict)]));
+}
+
+function parseResults(page: string): Results {
+  const rows = page.split('\n').map((line) =>
+    line
+      .split('|')
+      .slice(1, -1)
+      .map((cell) => cell.trim()),
+  );
+  return new Map(
+    rows.filter((cells) => cells.length > 0).map((cells) => [cells[0]!, cells.slice(2)]),
+  );
+}
+
+function tableOf(mutants: readonly Mutant[], results: Results): string {
+  const untried = resultCells({ by: undefined, why: 'not tried' });
   const rows = mutants.map(
-    (mutant) => `| ${rowCells(mutant, verdicts.get(mutant.id)).join(' | ')} |`,
+    ({ id, bug }) => `| ${[id, bug, ...(results.get(id) ?? untried)].join(' | ')} |`,
   );
   return [tableHeader, ...rows].join('\n');
 }
 
-/** Returns the content of `docs/internals/mutants.md`. */
-export function mutantPage(verdicts: Verdicts, budget: SearchBudget): string {
-  const topics = Object.entries(mutantTopics).map(
-    ([topic, mutants]) => `## ${topic}\n\n${mutantTable(mutants, verdicts)}\n`,
-  );
-  return [introduction(verdicts, budget), ...topics, removalSection()].join('\n');
-}
-
-export function removalSection(): string {
+function removalSection(): string {
   const rows = Object.entries(redundantParts).flatMap(([role, parts]) =>
     Object.entries(parts).map(([part, reason]) => `| ${role} | ${part} | ${reason} |`),
   );
@@ -49,19 +71,21 @@ export function removalSection(): string {
   ].join('\n');
 }
 
-function introduction(verdicts: Verdicts, { seeds, runs, seconds }: SearchBudget): string {
+function introduction(results: Results): string {
+  const { runs, seconds } = defaultBudget;
   const files = removalTests.map((file) => `\`${file}\``).join(', ');
   const redundantPartCount = Object.values(redundantParts).flatMap(Object.keys).length;
   const paragraphs = [
-    summary(verdicts),
+    summary(results),
     `A search that finds nothing proves something only if it would have found a bug. So known bugs
     of Raft implementations are injected, one at a time, and the ordinary search looks for each
-    with its usual schedules and invariants; bugs in shard moves are searched for above an abstract
-    log. An injected bug is called a mutant. Ids that start with B are common bugs of Raft
+    with its usual schedules and invariants; bugs in shard moves, transactions and actors are
+    searched for above an abstract log.
+    An injected bug is called a mutant. Ids that start with B are common bugs of Raft
     implementations; the others are specific to this one.`,
-    `\`npm run test:mutants -- --write\` writes this page. Each mutant is searched for with
-    ${countText(seeds, 'seed')}: up to ${runs} runs for each, started within ${seconds} seconds
-    (at least 30 for replicated actors, and 60 for whole key-value processes).
+    `\`npm run test:mutants -- --write\` writes this page; with \`--ids\`, it updates only those
+    rows. Each seed gets up to ${runs} runs (3000 short ones), started within ${seconds} seconds
+    (30 for replicated actors, 60 for whole key-value processes, or more with \`--seconds\`).
     The search plays every schedule that it draws, whether or not it suits the bug. Runs and
     processor seconds are medians over the seeds that found it, and the last column is the size of
     the smallest schedule after shrinking. A mutant that random search misses is *pinned* by a fixed
@@ -83,12 +107,13 @@ function introduction(verdicts: Verdicts, { seeds, runs, seconds }: SearchBudget
   return `# Mutants: does the search find known bugs?\n\n${body}\n`;
 }
 
-function summary(verdicts: Verdicts): string {
-  const countBy = (method: MutantVerdict['by']) =>
-    allMutants.filter(({ id }) => verdicts.get(id)?.by === method).length;
-  return `Of ${allMutants.length} mutants, search finds ${countBy('search')}, fixed schedules
-    ${countBy('pinned')} and unit tests ${countBy('unitTest')}.
-    ${countBy(undefined)} are not found.`;
+function summary(results: Results): string {
+  const countBy = (method: string) =>
+    allMutants.filter(({ id }) => results.get(id)?.[1]?.startsWith(method)).length;
+  const [search, pinned, test] = [countBy('search'), countBy('pinned'), countBy('test')];
+  const missed = allMutants.length - search - pinned - test;
+  return `The random search finds ${search} of ${allMutants.length} known bugs. Of the others, fixed
+    schedules find ${pinned}, and unit tests ${test}.${missed > 0 ? ` Not found: ${missed}.` : ''}`;
 }
 
 const columnsMax = 120;
@@ -97,17 +122,16 @@ function wrapParagraph(text: string): string {
   return wrapText(text.replaceAll(/\s+/gu, ' '), '', columnsMax).join('\n');
 }
 
-function rowCells({ id, bug }: Mutant, verdict: MutantVerdict | undefined): string[] {
-  if (verdict === undefined || verdict.by === undefined) {
-    return [id, bug, `**not found**: ${verdict?.why ?? 'not tried'}`, '', '', '', ''];
+function resultCells(verdict: MutantVerdict): string[] {
+  if (verdict.by === undefined) {
+    return [`**not found**: ${verdict.why}`, '', '', '', ''];
   }
-  if (verdict.by === 'unitTest') return [id, bug, `\`${verdict.file}\``, 'test', '', '', ''];
+  if (verdict.by === 'unitTest') return [`\`${verdict.file}\``, 'test', '', '', ''];
   const { laws, size } = verdict;
-  if (verdict.by !== 'search')
-    return [id, bug, laws.join(', '), verdict.by, '', '', formatSize(size)];
+  if (verdict.by !== 'search') return [laws.join(', '), verdict.by, '', '', formatSize(size)];
   const { caught, seeds, runs, seconds } = verdict;
   const method = `search, ${caught} of ${seeds}`;
-  return [id, bug, laws.join(', '), method, String(runs), seconds.toFixed(1), formatSize(size)];
+  return [laws.join(', '), method, String(runs), seconds.toFixed(1), formatSize(size)];
 }
 
 function formatSize({ faults, requests }: ScheduleSize): string {

@@ -12,17 +12,17 @@
  * - `--within N`: start no mutant after N seconds, and list those that were not tried
  * - `--first N` (1): start at this position of the list, and wrap around
  * - `--check`: only check that each change matches
- * - `--write`: write the table to docs/internals/mutants.md
+ * - `--write`: update the rows of the tried mutants in docs/internals/mutants.md
  *
  * Exit codes: 0 all were killed, 1 a mutant survived, 2 bad input.
  */
-import { writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
 import { parseArgs } from 'node:util';
 import { allMutants } from '../../properties/mutants/allMutants.js';
 import type { Mutant } from '../../properties/mutants/mutant.js';
-import { mutantPage, mutantTable } from './mutantTable.js';
+import { defaultBudget, mutantPage, mutantTable } from './mutantTable.js';
 import {
   judgeMutant,
   judgeQuickly,
@@ -56,7 +56,8 @@ async function main(options: ReturnType<typeof parseOptions>): Promise<number> {
   const tried = mutants.filter(({ id }) => verdicts.has(id));
   const untried = mutants.flatMap(({ id }) => (verdicts.has(id) ? [] : id));
   const survivors = [...verdicts].flatMap(([id, { by }]) => (by === undefined ? id : []));
-  if (options.shouldWrite) writeFileSync(pagePath, mutantPage(verdicts, { seeds, runs, seconds }));
+  if (options.shouldWrite)
+    writeFileSync(pagePath, mutantPage(verdicts, readFileSync(pagePath, 'utf8')));
   else process.stderr.write(`\n${mutantTable(tried, verdicts)}\n`);
   const removalFailure = options.isAllMutants && !isFast ? await runRemovalTests() : undefined;
   if (removalFailure !== undefined)
@@ -125,16 +126,14 @@ function parseOptions(args: string[]) {
     },
   });
   const mutants = selectMutants(values.ids);
-  if (values.write && (values.fast || (values.ids ?? values.within) !== undefined)) {
-    throw new RangeError(
-      '--write needs a full search of all mutants; omit --fast, --ids and --within',
-    );
+  if (values.write && (values.fast || values.runs !== undefined)) {
+    throw new RangeError('--write needs a full search; omit --fast and --runs');
   }
   return {
     mutants,
     seeds: parseCount('seeds', values.seeds, 3),
-    runs: parseCount('runs', values.runs, 1_000),
-    seconds: parseCount('seconds', values.seconds, 20),
+    runs: parseCount('runs', values.runs, defaultBudget.runs),
+    seconds: parseCount('seconds', values.seconds, defaultBudget.seconds),
     concurrency: parseCount('at-once', values['at-once'], 2),
     withinSeconds: parseCount('within', values.within, Number.POSITIVE_INFINITY),
     first: parseCount('first', values.first, 1),
