@@ -30,6 +30,7 @@ export function minimize<C>(
   playsMax = 1_000,
 ): Schedule<C> {
   let smallestFailing = failing;
+  let lastPlayed = failing;
   let playCount = 0;
   const activityFaults = () => groupFieldsOf(smallestFailing).activityFaults ?? [];
   const tryCandidate = (candidate: Schedule<C>): boolean => {
@@ -39,6 +40,7 @@ export function minimize<C>(
     const played = activityFaults().length > 0 ? { ...candidate, forMs } : candidate;
     const violation = findViolation(played);
     if (violation === undefined) return false;
+    lastPlayed = played;
     smallestFailing = truncateAt(played, violation);
     return true;
   };
@@ -86,7 +88,9 @@ export function minimize<C>(
   shortenFaults(windows, tryWindows);
   // Try again: now that the faults are shorter, some of them may have become redundant.
   removeElements(windows, tryWindows);
-  return smallestFailing;
+  // The workload of several groups may depend on the run's length, which `truncateAt` has changed.
+  const isUnchecked = smallestFailing !== lastPlayed && isGroupsSchedule(failing);
+  return isUnchecked && findViolation(smallestFailing) === undefined ? lastPlayed : smallestFailing;
 }
 
 /** The options of a schedule of several groups that can be left out. */
