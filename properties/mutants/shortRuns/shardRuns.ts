@@ -90,11 +90,9 @@ export function transactionRun(dice: Dice): TransactionSchedule {
   }));
   // Calls that one client makes at the same moment share their messages.
   const burstMs = dice.pick(transactions).at + dice.between(0, 25);
-  const areReads = !dice.oneIn(3);
-  const burst = dice.list(0, dice.pick([0, 4]), (n) => {
-    const steps = areReads
-      ? dice.subset(2, 2, shards).map(readOf)
-      : drawSteps(dice, shards, 10 + n);
+  const [areReads, ends] = [dice.oneIn(2), [shards[0]!, shards.at(-1)!]];
+  const burst = (dice.oneIn(3) ? [10, 11, 12] : []).map((id) => {
+    const steps = areReads ? dice.subset(2, 2, shards).map(readOf) : drawSteps(dice, ends, id);
     return { at: burstMs, client: 0, command: { steps } };
   });
   const moveTimesMs = dice.list(
