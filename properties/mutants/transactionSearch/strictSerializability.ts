@@ -13,7 +13,11 @@ export function strictSerializability(history: () => readonly Transaction[]): Gr
       return {
         sometimes,
         ended() {
-          const verdict = checkTransactions(history());
+          const transactions = history();
+          const mismatch = transactions.find(hasForeignResult);
+          if (mismatch !== undefined)
+            return `results do not fit steps: ${JSON.stringify(mismatch)}`;
+          const verdict = checkTransactions(transactions);
           if (verdict.verdict === 'violated') return `${verdict.anomaly}: ${verdict.explanation}`;
           sometimes['a history of transactions was strictly serializable']++;
           return undefined;
@@ -21,4 +25,10 @@ export function strictSerializability(history: () => readonly Transaction[]): Gr
       };
     },
   };
+}
+
+/** Whether a read has returned no list, or an append has returned one. */
+function hasForeignResult({ input, output, outcome }: Transaction): boolean {
+  if (outcome !== 'done') return false;
+  return input.steps.some(({ type }, n) => (type === 'read') !== Array.isArray(output?.[n]));
 }
