@@ -86,6 +86,8 @@ export interface GroupStore {
   ) => Cancel | undefined;
   /** Returns the service's own fields of INFO. */
   readonly infoFields?: () => Readonly<Record<string, number>>;
+  /** Returns what another group must know before it moves shards here, as a JSON value. */
+  readonly health?: () => unknown;
   /** Evaluates a query on the local state, which may be stale. */
   peek(query: Uint8Array): Uint8Array;
   /** Returns the memory that counts against the process's limit, in bytes. */

@@ -80,6 +80,7 @@ import {
   type ReleaseAndRules,
   rulesUpgradeCommand,
 } from './semanticsVersions.js';
+import { type ChartsInUse, chartsInUse } from './sharding/chartsInUse.js';
 import { shardsOfRequest } from './sharding/shardsOfRequest.js';
 import {
   dropShards,
@@ -640,6 +641,14 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
 
   measure(shards: Shards): { readonly keys: number; readonly bytes: number } {
     return measureShards(this.#steps.store, shards);
+  }
+
+  bytesOf(shards: Shards): number {
+    return this.measure(shards).bytes;
+  }
+
+  chartsInUse(): ChartsInUse | undefined {
+    return chartsInUse(this.#steps.store);
   }
 
   take(chunk: Uint8Array, index: number): void {

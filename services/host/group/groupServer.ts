@@ -315,9 +315,9 @@ export class GroupServer implements HostedGroup, ReconciledGroup, IdentifiedGrou
 
   /** Returns the state machine of the Raft server. The hooks run in the order of this list. */
   #createStateMachine(): GroupStateMachine {
-    const { stateMachine, hooks: storeHooks, limiter } = this.#store;
+    const { stateMachine, hooks: storeHooks, limiter, health: service } = this.#store;
     const { codec, stampOpcode } = this.#service;
-    const health = healthHooks({ server: () => this.actor, memory: this.memory });
+    const health = healthHooks({ server: () => this.actor, memory: this.memory, service });
     const hooks = [this.#identity, health, this.memory, ...storeHooks];
     const removeStamp = stampRemover(this.name, () => this.shardStatus(), stampOpcode);
     return groupStateMachine(stateMachine, hooks, removeStamp, limiter, codec);

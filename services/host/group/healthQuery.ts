@@ -16,10 +16,11 @@ export interface HealthQueryOptions {
     lowestFeatureLevel(): number;
   };
   readonly memory: Pick<MemoryLimit, 'freeMemoryFor'>;
+  readonly service?: (() => unknown) | undefined;
 }
 
 /** Returns the hook that answers the health query. */
-export function healthHooks({ server, memory }: HealthQueryOptions): GroupHooks {
+export function healthHooks({ server, memory, service }: HealthQueryOptions): GroupHooks {
   const answer = (query: Uint8Array) => {
     const followers = Object.entries(server().status().followers);
     const silentServers = followers.flatMap(([id, { silentMs }]) =>
@@ -34,7 +35,8 @@ export function healthHooks({ server, memory }: HealthQueryOptions): GroupHooks 
     const storesCollections = level === 0 || supports(level, 'collections');
     const storesConsumerGroups = level === 0 || supports(level, 'level5Commands');
     const wallMs = server().wallMs();
-    return encodeHealth({ wallMs, room, silentServers, storesCollections, storesConsumerGroups });
+    const health = { wallMs, room, silentServers, storesCollections, storesConsumerGroups };
+    return encodeHealth({ ...health, service: service?.() });
   };
   return {
     answerQuery: (query) => (query[0] === reservedOpcodes.health ? answer(query) : undefined),

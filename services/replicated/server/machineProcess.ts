@@ -10,8 +10,6 @@
  * - `nodeMachinesFolder.ts`: keeps machines and keys out of each other's data folders.
  * - `client/`: `connect`, and `startWorker`, which runs activities in another process.
  * - `dev/`: the development server, which is a single server that reloads its machines.
- *
- * Limits: a shard move does not check the memory of its destination.
  */
 import type { Surroundings } from '../../../actors/applying/stateMachine.js';
 import { AsyncClient } from '../../../actors/client/asyncClient.js';

@@ -11,16 +11,19 @@ import { adminFrontEnd } from '../../host/adminFrontEnd.js';
 import { errorTextOf } from '../../host/connections/commandOutcome.js';
 import type { GroupHooks } from '../../host/group/groupStateMachine.js';
 import type { GroupService, GroupStore, GroupStoreHost } from '../../host/groupService.js';
+import { decodeHealth, encodeHealthQuery } from '../../host/protocol/groupHealth.js';
 import { replyType } from '../../host/protocol/reply.js';
 import { slotCodec } from '../../host/protocol/slotCodec.js';
 import { groupNumber } from '../../sharding/admin/groupName.js';
 import { withoutStamp } from '../../sharding/admin/identityStamp.js';
 import type { AdminCodec } from '../../sharding/admin/storeAccess.js';
 import type { Shards } from '../../sharding/shardable/shardRanges.js';
+import type { ProbeDestination } from '../../sharding/shards/moves/destinations.js';
 import { jsonShardCodec } from '../../sharding/shards/shardCodec.js';
 import { sharded } from '../../sharding/shards/sharded.js';
 import { jsonTransactionCodec } from '../../sharding/transactions/transactionCodec.js';
 import type { Instances } from '../instances.js';
+import { type ChartsInUse, describeMismatch } from '../sharding/chartsInUse.js';
 import { shardCount } from '../state/shardMapping.js';
 
 const opcodes = { stamp: 1, count: 3, sizes: 4 } as const;
@@ -94,6 +97,7 @@ function createStore(instances: Instances, host: GroupStoreHost): GroupStore {
     group,
     isFirst,
     neighbours: jsonNeighbours(host),
+    probe: destinationProbe(instances, host),
   });
   // Monitoring reads members of the typed machine that the adapter does not have.
   const stateMachine = {
@@ -114,10 +118,26 @@ function createStore(instances: Instances, host: GroupStoreHost): GroupStore {
   return {
     stateMachine,
     hooks: [hooks],
+    health: () => instances.chartsInUse(),
     peek: (query) => codec.encode(stateMachine.query!(query)),
     heldBytes: () => instances.bytes,
     counts: () => ({ keys: instances.size.instances, expires: 0 }),
   };
+}
+
+/** Asks a destination for its free memory and its charts. Timers keep their deadlines in a move. */
+function destinationProbe(instances: Instances, host: GroupStoreHost): ProbeDestination {
+  return (destination, done) =>
+    host.neighbours.connectionTo(destination).query(encodeHealthQuery(host.group), (outcome) => {
+      if (outcome.type !== 'done') return done(undefined);
+      const { room, service } = decodeHealth(outcome.value);
+      const obstacleFor = (): string | undefined => {
+        const theirs = service as ChartsInUse | undefined;
+        const mismatch = describeMismatch(instances.chartsInUse(), theirs);
+        return mismatch && `${destination} has ${mismatch}; finish the deploy or the upgrade`;
+      };
+      done({ room, obstacleFor, isVolatile: true });
+    });
 }
 
 /** Sends commands to other groups. An error that a group throws, such as a redirect, rejects. */

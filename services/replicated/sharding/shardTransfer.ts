@@ -16,6 +16,7 @@ import type { Shards } from '../../sharding/shardable/shardRanges.js';
 import { withoutClaim } from '../activities/activityClaims.js';
 import type { ShardArrival } from '../changes/changeRing.js';
 import type { Activity, Instance, Timer } from '../state/instance.js';
+import { bytesOf } from '../state/instanceBytes.js';
 import type { InstanceStore } from '../state/instanceStore.js';
 import { instanceLine, parseInstanceLine, restoreRecord } from '../state/instancesSnapshot.js';
 import { shardOfAddress } from '../state/shardMapping.js';
@@ -142,14 +143,15 @@ export function lastShardThatFits(store: InstanceStore, { first, last }: Shards,
   return last;
 }
 
-/** Returns the number of instances in the shards, and about how many bytes a move would send. */
+/** Returns the number of instances in the shards, and their estimated bytes with histories. */
 export function measureShards(store: InstanceStore, { first, last }: Shards) {
   let [keys, bytes] = [0, 0];
   for (let shard = first; shard <= last; shard++) {
-    for (const { address, text } of store.table.instancesOfShard(shard)) {
+    for (const instance of store.table.instancesOfShard(shard)) {
       keys++;
-      bytes += address.length + text.length;
+      bytes += bytesOf(instance);
     }
+    bytes += store.histories.lengthOfShard(shard);
   }
   return { keys, bytes };
 }

@@ -47,7 +47,7 @@ export class Histories {
   set(address: string, lines: string): void {
     const page = this.#writablePage(address);
     this.#delete(page, address);
-    this.#add(page, address, lines, lines.length + overheadLength);
+    this.#add(page, address, lines, lengthOf(lines));
   }
 
   /** Appends a line that ends in a line feed, and keeps the last `countMax` lines. */
@@ -75,7 +75,15 @@ export class Histories {
   }
 
   ofShard(shard: number): Iterable<StoredHistory> {
-    return historiesOf(this.#pages.slice(shard * pagesPerShard, (shard + 1) * pagesPerShard));
+    return historiesOf(this.#pagesOf(shard));
+  }
+
+  /** Returns a shard's part of `length`. */
+  lengthOfShard(shard: number): number {
+    let length = 0;
+    for (const page of this.#pagesOf(shard))
+      for (const lines of page?.values() ?? []) length += lengthOf(lines);
+    return length;
   }
 
   /** Returns an immutable view, without copying any history. */
@@ -83,6 +91,10 @@ export class Histories {
     const pages = this.#pages.slice();
     this.#isOwnPage.fill(0);
     return { [Symbol.iterator]: () => historiesOf(pages) };
+  }
+
+  #pagesOf(shard: number): (Page | undefined)[] {
+    return this.#pages.slice(shard * pagesPerShard, (shard + 1) * pagesPerShard);
   }
 
   #add(page: Page, address: string, lines: Lines, addedLength: number): void {
@@ -100,7 +112,7 @@ export class Histories {
     const lines = page.get(address);
     if (lines === undefined) return;
     page.delete(address);
-    this.#length -= textOf(lines).length + overheadLength;
+    this.#length -= lengthOf(lines);
   }
 
   #writablePage(address: string): Page {
@@ -111,6 +123,11 @@ export class Histories {
     for (const [other, lines] of this.#pages[index] ?? []) page.set(other, lines.slice());
     return (this.#pages[index] = page);
   }
+}
+
+function lengthOf(lines: Lines): number {
+  if (typeof lines === 'string') return overheadLength + lines.length;
+  return lines.reduce((sum, line) => sum + line.length, overheadLength);
 }
 
 function textOf(lines: Lines): string {

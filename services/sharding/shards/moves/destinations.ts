@@ -14,6 +14,8 @@ export interface DestinationReport {
   readonly room?: DestinationMemory | undefined;
   /** Returns why the destination could not store the data of these shards, if there is a reason. */
   readonly obstacleFor?: ((shards: Shards) => string | undefined) | undefined;
+  /** @internal Set if an obstacle can appear at any time, so that each move needs a new probe. */
+  readonly isVolatile?: boolean | undefined;
 }
 
 export interface DestinationMemory {
@@ -46,11 +48,14 @@ interface Destination {
   clockOffsetMs: number;
   room: DestinationReport['room'];
   obstacleFor?: DestinationReport['obstacleFor'];
+  isVolatile?: DestinationReport['isVolatile'];
+  /** Whether the report was requested for a move, and no move has used it yet. */
+  isUnused?: boolean;
   /** The memory that moves have reserved since the latest probe was sent, in bytes. */
   reservedBytes: number;
   blockedReason: string | undefined;
   /** The callbacks that wait for the probe in flight. Undefined if there is none. */
-  waiters: (() => void)[] | undefined;
+  waiters: ((report: DestinationReport | undefined) => void)[] | undefined;
 }
 
 export class Destinations {
@@ -108,13 +113,20 @@ export class Destinations {
       this.#refresh(group);
       return 'unknown';
     }
+    if (destination.isVolatile === true && destination.isUnused !== true) {
+      this.#refresh(group, (report) => (destination.isUnused = report !== undefined));
+      return 'unknown';
+    }
+    destination.isUnused = false;
     destination.reservedBytes += neededBytes;
     return 'reserved';
   }
 
   /** Removes a group from `blocked`. Call it when no more shards must move to that group. */
   unblock(group: string): void {
-    this.#destination(group).blockedReason = undefined;
+    const destination = this.#destination(group);
+    destination.blockedReason = undefined;
+    destination.isUnused = false;
   }
 
   #isFresh({ receivedMs }: Destination): boolean {
@@ -134,7 +146,7 @@ export class Destinations {
     return destination;
   }
 
-  #refresh(group: string, done?: () => void): void {
+  #refresh(group: string, done?: (report: DestinationReport | undefined) => void): void {
     const destination = this.#destination(group);
     const isInFlight = destination.waiters !== undefined;
     const waiters = (destination.waiters ??= []);
@@ -149,9 +161,10 @@ export class Destinations {
         destination.clockOffsetMs = clockOffsetOf(report, sentMs, this.#clock.wallMs());
         destination.room = report.room;
         destination.obstacleFor = report.obstacleFor;
+        destination.isVolatile = report.isVolatile;
         destination.reservedBytes -= reservedBytes;
       }
-      for (const waiter of waiters) waiter();
+      for (const waiter of waiters) waiter(report);
     });
   }
 }

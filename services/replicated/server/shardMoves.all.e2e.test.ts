@@ -1,0 +1,75 @@
+/** Moves of instances between two groups, each in a server with its own machines and memory. */
+import { describe, expect, it } from 'vitest';
+import { createMachine } from 'xstate';
+import { redisClient } from '../../../cli/testSupport/processes.fixture.js';
+import { eventually } from '../../../properties/testSupport/eventually.js';
+import { replicate } from '../replicate.js';
+import { serveMachines } from './nodeServeMachines.js';
+import { localServer, patient, stoppedLater } from './testSupport/localServer.fixture.js';
+
+const machinesWith = (states: Record<string, object>) =>
+  replicate({
+    cart: createMachine({ context: { note: 'x'.repeat(20_000) }, initial: 'open', states }),
+  });
+const machines = machinesWith({ open: { on: { hold: 'held' } }, held: {} });
+const keys = Array.from({ length: 100 }, (_, number) => `c${number}`);
+
+async function twoGroups(secondOptions = {}) {
+  const first = await localServer(machines);
+  const second = await localServer(machines, { cluster: 'shop/2', ...secondOptions });
+  const redis = redisClient(first.redisPort);
+  const plan = (change: object) =>
+    eventually(() => redis.call('RAFTCHART', 'PLAN', JSON.stringify(change)));
+  const report = async () => (await redis.call('RAFTCHART', 'SHARDS')) as string;
+  return {
+    first,
+    second,
+    plan,
+    join: () => plan({ type: 'join', groups: { 'shop/2': [second.address] } }),
+    expectReason: (text: string) => eventually(async () => expect(await report()).toContain(text)),
+    expectSlots: (...counts: number[]) =>
+      eventually(async () =>
+        expect(JSON.parse(await report()).groups).toMatchObject(counts.map((slots) => ({ slots }))),
+      ),
+  };
+}
+
+describe('a move of instances', () => {
+  it('waits until its destination has the memory for it', async () => {
+    const { first, second, ...cluster } = await twoGroups({ dataBytesMax: 300_000 });
+    await Promise.all(keys.map((key) => machines.actor(first.server, 'cart', key).start(patient)));
+    await cluster.join();
+    await cluster.expectReason('shop/2 has too little memory on s1');
+    expect((await machines.count(first.server, patient)).total).toBe(100);
+
+    await second.server.stop();
+    stoppedLater(await serveMachines(machines, { ...second.options, dataBytesMax: 1e8 }));
+    await cluster.expectSlots(128, 128);
+    expect((await machines.count(first.server, patient)).total).toBe(100);
+  });
+
+  it('waits while a deploy has reached only its destination, and fails no instance', async () => {
+    const { first, second, ...cluster } = await twoGroups();
+    let { server } = second;
+    const deploy = async (next: typeof machines, key: string) => {
+      await server.stop();
+      server = stoppedLater(await serveMachines(next, second.options));
+      await eventually(() => next.actor(server, 'cart', key).start(patient));
+    };
+    await cluster.join();
+    await cluster.expectSlots(128, 128);
+    const isInFirst = (key: string) => machines.shardOf('cart', key) < 128;
+    const held = keys.find(isInFirst)!;
+    const others = keys.filter((key) => !isInFirst(key));
+    await machines.actor(first.server, 'cart', held).execute({ type: 'hold' }, patient);
+
+    await deploy(machinesWith({ open: {} }), others[0]!);
+    await cluster.plan({ type: 'leave', groups: ['shop'] });
+    await cluster.expectReason('shop/2 has another chart for cart; finish the deploy');
+
+    await deploy(machines, others[1]!);
+    await first.server.stopped;
+    const { snapshot } = await machines.actor(server, 'cart', held).start(patient);
+    expect([snapshot.value, snapshot.status]).toEqual(['held', 'active']);
+  });
+});
