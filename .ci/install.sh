@@ -21,10 +21,10 @@ download_programs() {
     command -v "${package#*:}" >/dev/null || echo "${package%:*} is not available: continuing without it"
   done
 
-  step 'Celery, RQ and Sidekiq, for the tests that run them'
+  step 'Celery, RQ, Sidekiq and Django, for the tests that run them'
   if [ "$(id -u)" -eq 0 ] && command -v apt-get >/dev/null; then
     DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends \
-      python3-celery python3-redis python3-rq ruby-sidekiq >/dev/null 2>&1 ||
+      python3-celery python3-django-redis python3-redis python3-rq ruby-sidekiq >/dev/null 2>&1 ||
       echo 'they are not available: continuing without them'
   fi
 

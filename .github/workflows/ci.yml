@@ -14,11 +14,15 @@ concurrency:
 
 jobs:
   checks:
-    name: ${{ matrix.step }}
+    name: ${{ matrix.step }}${{ matrix.slow-tests-node == 20 && ' on Node 20' || '' }}
     strategy:
       fail-fast: false
       matrix:
         step: [check, test, slow-tests, specification, docs, runtimes, package, mutants]
+        slow-tests-node: [24]
+        include:
+          - step: slow-tests
+            slow-tests-node: 20
     runs-on: ubuntu-latest
     timeout-minutes: 90
     # .ci/run installs Debian's packages, and only as root. Debian 12 also has the Redis 7.0 with
@@ -45,3 +49,5 @@ jobs:
           init-shell: none
           generate-run-shell: false
       - run: .ci/run ${{ matrix.step }}
+        env:
+          SLOW_TESTS_NODE: ${{ matrix.slow-tests-node }}
