@@ -5,10 +5,12 @@
  * the commands of a batch one by one, and reads their keys in between. The servers are not touched,
  * and nothing here depends on how a request was routed, split or repeated.
  */
+
 import type { AppliedEntry } from '../../actors/applying/stateMachine.js';
 import type { GroupService } from '../../services/host/groupService.js';
 import { CommandReader } from '../../services/host/protocol/commandEncoding.js';
 import type { Caller } from '../../services/host/protocol/encodedCommand.js';
+import { FieldReader } from '../../services/host/protocol/fields.js';
 import { ok, type Reply, replyType } from '../../services/host/protocol/reply.js';
 import { slotCodec } from '../../services/host/protocol/slotCodec.js';
 import { ReplyWriter } from '../../services/host/redis/respReply.js';
@@ -53,8 +55,8 @@ export class KeyChanges {
   readonly #keys = new Map<string, KeyRecord>();
   /** The pairs of a key and a value that a later pair of the same MSET overwrites. */
   readonly #overwrittenPairs = new Set<string>();
-  /** For each group, the command that one of its servers has applied last. */
-  readonly #latestCalls = new Map<string, readonly [Uint8Array, AppliedEntry]>();
+  /** For each group, the command that one of its servers has applied last, and its reply. */
+  readonly #latestCalls = new Map<string, readonly [Uint8Array, AppliedEntry, Reply]>();
   #transaction: string | undefined;
 
   constructor(clock: { readonly nowMs: number }) {
@@ -66,8 +68,9 @@ export class KeyChanges {
     const createStore: GroupService['createStore'] = (host) => {
       const { stateMachine, ...rest } = service.createStore(host);
       const apply = (command: Uint8Array, entry: AppliedEntry): Reply => {
-        this.#latestCalls.set(host.group, [command, entry]);
-        return stateMachine.apply(command, entry);
+        const reply = stateMachine.apply(command, entry);
+        this.#latestCalls.set(host.group, [command, entry, reply]);
+        return reply;
       };
       return { ...rest, stateMachine: { ...stateMachine, apply } };
     };
@@ -121,7 +124,8 @@ export class KeyChanges {
     const store = shardableKvStateMachine(groupNumber(group));
     const apply = (command: Uint8Array, entry: AppliedEntry): Reply => {
       if (command[0] !== operation.batch) return this.#apply(replica, command, entry);
-      for (const part of fieldsOf(command)) this.#apply(replica, part, entry);
+      for (const part of fieldsOf(command).slice(0, this.#executedCount(group)))
+        this.#apply(replica, part, entry);
       return ok;
     };
     const neighbours = { execute: () => Promise.reject(new Error('this replica never leads')) };
@@ -129,6 +133,13 @@ export class KeyChanges {
     const replica: Replica = { store, machine: sharded({ ...store, apply }, options) };
     this.#replicas.set(group, replica);
     return replica;
+  }
+
+  /** A batch ends early once it has used its budget. Only the commands with a reply have run. */
+  #executedCount(group: string): number | undefined {
+    const [command, , reply] = this.#latestCalls.get(group)!;
+    if (command[0] !== operation.batch || reply[0] !== replyType.array) return undefined;
+    return remainingFields(new FieldReader(reply, 1)).length;
   }
 
   #apply({ store, machine }: Replica, command: Uint8Array, entry: AppliedEntry): Reply {
@@ -186,7 +197,11 @@ function expiryOf(store: Store, key: string): number | undefined {
 }
 
 function fieldsOf(command: Uint8Array): Uint8Array[] {
-  const [reader, fields] = [new CommandReader(command), [] as Uint8Array[]];
+  return remainingFields(new CommandReader(command));
+}
+
+function remainingFields(reader: FieldReader): Uint8Array[] {
+  const fields: Uint8Array[] = [];
   while (reader.hasMore) fields.push(reader.field());
   return fields;
 }
