@@ -71,6 +71,12 @@ describe('a server whose clock is wrong from the start', () => {
     expect(clock.wallMs()).toBe(trueTimeMs);
   });
 
+  it('is outvoted by a peer whose time is slightly behind the log', () => {
+    const { clock, time } = start(dayMs, trueTimeMs - 500);
+    time.onPeerTime('s2', trueTimeMs - 900);
+    expect(clock.wallMs()).toBe(trueTimeMs - 900);
+  });
+
   it('ignores other clocks once it has been leader', () => {
     const { clock, time } = start(dayMs);
     time.onLeadershipGained();

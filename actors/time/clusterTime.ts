@@ -4,7 +4,7 @@
  *
  * Once an entry with a recent timestamp arrives from the leader, log time is authoritative, so the
  * next leader continues from log time. Until then the server uses the median of its own and its
- * peers' clocks, ignoring clocks that are behind log time. If there are two middle values, the
+ * peers' clocks, ignoring clocks that are far behind log time. If there are two middle values, the
  * server picks the earlier one, since a late expiry does less harm than an early expiry.
  */
 import type { Entry, ServerId } from '../../machines/entry.js';
@@ -62,7 +62,9 @@ export class ClusterTime {
     const times = [ownOffsetMs, ...this.#peerOffsetsMs.values()].map(
       (offsetMs) => nowMs + offsetMs,
     );
-    const plausibleTimes = times.filter((ms) => ms >= this.#lastStampMs()).sort((a, b) => a - b);
+    // After a quick restart, even a correct peer's time can precede the last entry.
+    const earliestMs = this.#lastStampMs() - handshakeDelayMsMax;
+    const plausibleTimes = times.filter((ms) => ms >= earliestMs).sort((a, b) => a - b);
     const medianMs = plausibleTimes[(plausibleTimes.length - 1) >> 1] ?? ownOffsetMs + nowMs;
     if (Math.abs(medianMs - clock.wallMs()) > handshakeDelayMsMax) this.#adoptTime(medianMs);
   }
