@@ -70,7 +70,7 @@ export interface Schedule<C = unknown> {
   readonly latencyMs?: number;
   /**
    * Whether servers get the signals of TCP: closed connections, fragments of messages with entries,
-   * and the time in a handshake. Default false.
+   * and the time in a handshake. Simulated whole processes always get the last. Default false.
    */
   readonly connectionSignals?: boolean;
   /** The times at which the state machine has extra timers, in virtual ms. They change nothing. */

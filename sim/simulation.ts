@@ -191,7 +191,9 @@ export class Simulation<C = unknown, R = unknown> {
     const dispatch = (to: number, deliver: () => void) => this.#hosts[to]!.whenRunning(deliver);
     const network = new Network(clock, seed, activeFaults, ids, schedule.deviations, dispatch);
     network.meetings.areTold = schedule.founders !== undefined;
-    network.meetings.carriesTime = network.hasSignals = schedule.connectionSignals === true;
+    network.hasSignals = schedule.connectionSignals === true;
+    // Whole processes always use TCP, and rely on its handshake to outvote a wrong clock.
+    network.meetings.carriesTime = network.hasSignals || site !== undefined;
     network.messageLatencyMs = schedule.latencyMs ?? network.messageLatencyMs;
     network.delayScale = schedule.delayScale ?? 1;
     network.onLoss = ({ from, to, message }) => tracer.lost(ids[from]!, ids[to]!, message.type);

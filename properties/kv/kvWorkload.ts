@@ -147,10 +147,9 @@ export class KvWorkload implements Workload<Pipeline> {
 
   /** Checks the history so far for linearizability. `isOrdered` also enforces pipeline order. */
   linearize(isOrdered = true, workMax?: number): Linearization {
-    const isJump = (kind: string) => kind === 'clockJump' || kind === 'strobe';
     return checkKvHistory(this.history, {
       isOrdered,
-      hasSteadyClocks: !this.#schedule.windows.some(({ fault }) => isJump(fault.kind)),
+      hasSteadyClocks: this.#clockFaultCount === 0,
       settledMs: this.#settledMs,
       lostKeys: this.#lostKeys,
       loggedTokens: this.#loggedTokens,
@@ -269,6 +268,11 @@ export class KvWorkload implements Workload<Pipeline> {
     this.#clients.send(finalReader, requests, { abortAfterMs: attemptTimeoutMs, done });
   }
 
+  get #clockFaultCount(): number {
+    const kinds = this.#schedule.windows.map(({ fault }) => fault.kind);
+    return kinds.filter((kind) => kind === 'clockJump' || kind === 'strobe').length;
+  }
+
   #deliveryLaw(): GroupsLaw {
     const watch: GroupsWatch = {
       sometimes: {},
@@ -278,8 +282,12 @@ export class KvWorkload implements Workload<Pipeline> {
         const deliveries = new Deliveries(this.history, this.#lostKeys);
         // If a group is lost, so are the results of its pops, and their clients may be dropped.
         // So may a client whose buffers exceed the limit, or whose pop has an unknown outcome.
-        const { losses = [], clientBytes } = this.#schedule;
-        const mayDrop = losses.length > 0 || (clientBytes ?? this.#options.failCalls) !== undefined;
+        // Wrong clocks that no server outvotes can expire the session of a pop.
+        const { losses = [], clientBytes, servers } = this.#schedule;
+        const mayDrop =
+          losses.length > 0 ||
+          this.#clockFaultCount >= Math.min(2, servers) ||
+          (clientBytes ?? this.#options.failCalls) !== undefined;
         return deliveries.findDuplicate() ?? (mayDrop ? undefined : deliveries.findDroppedClient());
       },
     };
