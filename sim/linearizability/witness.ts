@@ -233,11 +233,16 @@ class Pass<S, I, O> {
     let rest = commit.changes;
     while (rest.length > 0) {
       const next = this.#nextOperation(rest);
-      const change = next?.changes[0] ?? rest[0]!;
+      const isLogged = (made: Change) => rest.some(({ part }) => part === made.part);
+      const change = next?.changes.find(isLogged) ?? rest[0]!;
       const early = this.#ineffective.findLast((index) => this.#mayMake(index, change, commit));
       if (next !== undefined) {
+        // A change that no log has may mean that this operation is the wrong one.
+        const unlogged = next.changes.filter((made) => !isLogged(made));
+        for (const { part } of unlogged) this.#unexplainedParts.add(part);
         if (early !== undefined)
-          this.#contested.push({ part: change.part, rival: early, at: this.#commitNumber });
+          for (const { part } of [change, ...unlogged])
+            this.#contested.push({ part, rival: early, at: this.#commitNumber });
         rest = this.#without(rest, next.changes)!;
         this.#place(next);
         continue;
