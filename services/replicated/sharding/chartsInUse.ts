@@ -1,5 +1,5 @@
 /**
- * Delays shard moves between groups that a deploy has not both reached. A group checks its
+ * Delays a shard move while a deploy has reached only one of its groups. A group checks its
  * instances before it switches charts, and instances that arrive later would bypass that check.
  */
 import type { InstanceStore } from '../state/instanceStore.js';
