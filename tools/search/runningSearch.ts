@@ -86,16 +86,17 @@ export class RunningSearch {
         ({ law }) => law === found.law,
       );
     console.log(`${this.name}: ${violationLines(found).join('\n')}`);
-    const smallest = minimize(schedule, findViolation, this.#options.shrinkRunsMax);
     // Tests replay the files of these folders.
     const folder = join('properties', 'counterexamples', this.name === 'raft' ? '' : this.name);
     const law = found.law.toLowerCase().replaceAll(/[^a-z]+/gu, '-');
     const file = join(folder, `${law}-${this.#options.seed}-${this.counts.runs}.json`);
     mkdirSync(folder, { recursive: true });
-    writeFileSync(file, scheduleText({ schedule: smallest, seed }));
-    console.log(
-      `To replay the shrunk schedule:\n  npm run search -- --only ${this.name} --replay ${file}`,
-    );
+    const save = (failing: typeof schedule) =>
+      writeFileSync(file, scheduleText({ schedule: failing, seed }));
+    // Shrinking can take minutes, and the case must survive if the search is killed meanwhile.
+    save(schedule);
+    console.log(`To replay it:\n  npm run search -- --only ${this.name} --replay ${file}`);
+    save(minimize(schedule, findViolation, this.#options.shrinkRunsMax));
   }
 }
 
