@@ -51,28 +51,33 @@ export interface ListedSearch {
 /** Counts the transitions of the Raft statecharts that the search `raft` takes. */
 export const raftTransitions = new TransitionCounter();
 
+/** Gives the servers the signals of TCP in half of the runs, unless the schedule decides that. */
+function withSignals<S extends Schedule<unknown>>(arbitrary: fc.Arbitrary<S>): fc.Arbitrary<S> {
+  return fc
+    .tuple(arbitrary, fc.boolean())
+    .map(([schedule, connectionSignals]) => ({ connectionSignals, ...schedule }));
+}
+
 function raftSearch(): ScheduleSearch {
   const options = withTransitionCounter(raftTransitions, { laws: [...allLaws, savedEntries] });
   const sometimesThrifty = fc
     .tuple(
       withCatchUps(fc.oneof(schedules(), deposedLeaders())),
       fc.constantFrom(false, false, true),
-      fc.boolean(),
     )
-    .map(([schedule, thrifty, connectionSignals]) => ({
-      connectionSignals,
+    .map(([schedule, thrifty]) => ({
       ...schedule,
       settings: { ...schedule.settings, thrifty },
     }));
   return {
-    schedules: sometimesThrifty,
+    schedules: withSignals(sometimesThrifty),
     play: (testCase: Case) => play(testCase, options),
     features: () => [`${raftTransitions.result.taken} transitions`],
   };
 }
 
 function kvSearch(groups: number): ScheduleSearch {
-  return { schedules: withOutages(denseKvSchedules(groups)), play: playDenseKv };
+  return { schedules: withSignals(withOutages(denseKvSchedules(groups))), play: playDenseKv };
 }
 
 function actorSearch(): ScheduleSearch {
@@ -80,7 +85,7 @@ function actorSearch(): ScheduleSearch {
   const withWorkers = fc
     .tuple(withFaultBursts(dense), fc.constantFrom(0, 0, 2))
     .map(([schedule, workers]) => ({ ...schedule, workers }));
-  return { schedules: withWorkers, play: playPeers };
+  return { schedules: withSignals(withWorkers), play: playPeers };
 }
 
 function shardSearch(): ScheduleSearch {
@@ -92,7 +97,7 @@ function shardSearch(): ScheduleSearch {
   });
   const command = fc.record({ shard: fc.nat(15), amount: fc.nat(100) });
   const campaign = shardCampaign({ stateMachine, command, query: fc.nat(15) });
-  return { ...campaign, schedules: withFaultBursts(campaign.schedules) };
+  return { ...campaign, schedules: withSignals(withFaultBursts(campaign.schedules)) };
 }
 
 function recipeSearch(): ScheduleSearch {
