@@ -147,6 +147,8 @@ export class KeyChanges {
     const records = [...this.#keys.values()].filter(({ slot }) =>
       slots === 'all' ? contains(machine.shardStatus().owned, slot) : slots.includes(slot),
     );
+    const keys = records.map(({ key }) => key);
+    if (this.#transaction !== undefined) this.#recorder.absorb(this.#transaction, keys);
     store.tick(entry.at, entry.index);
     this.#recorder.add(expire(store, records), this.#transaction);
     const expiriesMs = records.map(({ key, ttlMs }) => ttlMs && expiryOf(store, key));

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { historyOf, type Row } from '../testSupport/runs/history.fixture.js';
+import { missingLabel, stringLabelOf } from './keyLabels.js';
 import { checkKvHistory, type KvCheckOptions } from './kvHistory.js';
 
 function verdictOf(rows: readonly Row[], options: Partial<KvCheckOptions> = {}): string {
@@ -35,6 +36,22 @@ describe('the check of a Redis history', () => {
     expect(verdictOf(rows('b'))).toBe('linearizable');
     expect(verdictOf(rows('{a}2'))).toBe('violated');
     expect(verdictOf(rows('{a}2'), { isOrdered: false })).toBe('linearizable');
+  });
+
+  it.each(['a', '{a}2'])('requires that order of KEYS and FLUSHALL for the key %s', (key) => {
+    const bothKeys: Row = [1, 0, 1, 'MGET a {a}2', [null, null]];
+    const set: Row = [0, 2, 9, `SET ${key} v1.`, 'OK'];
+    const flush: Row = [0, 2, 9, 'FLUSHALL', 'OK'];
+    const reordered: Row[][] = [
+      [set, [0, 2, 9, 'KEYS *', []]],
+      [[0, 2, 9, 'KEYS *', [key]], set],
+      [set, flush, [1, 10, 11, `GET ${key}`, 'v1.']],
+      [flush, set, [1, 10, 11, `GET ${key}`, null]],
+    ];
+    for (const rows of reordered) {
+      expect(verdictOf([bothKeys, ...rows])).toBe('violated');
+      expect(verdictOf([bothKeys, ...rows], { isOrdered: false })).toBe('linearizable');
+    }
   });
 
   it('rejects a commit after a watched, missing key was created and deleted', () => {
@@ -104,6 +121,22 @@ describe('the check of a Redis history', () => {
     const rows: Row[] = [...writes, [9, 2, 3, 'GET n', '5']];
     expect(verdictOf(rows)).toBe('violated');
     expect(verdictOf(rows, { workMax: 5 })).toBe('undecided');
+  });
+
+  it('follows the logs if an aborted EXEC without a reply could have made a change', () => {
+    const rows: Row[] = [
+      [0, 0, 1, 'WATCH a', 'OK'],
+      [0, 2, 3, 'MULTI; DEL a; EXEC'],
+      [1, 4, 6, 'SET a v1.', 'OK'],
+      [2, 7, 8, 'DEL a'],
+      [1, 10, 11, 'GET a', null],
+    ];
+    const commits = [
+      { atMs: 5, changes: [{ part: 'a', label: stringLabelOf('v1.') }] },
+      { atMs: 9, changes: [{ part: 'a', label: missingLabel }] },
+    ];
+    expect(verdictOf(rows, { commits, workMax: 0 })).toBe('linearizable');
+    expect(verdictOf(rows.toSpliced(3, 1), { commits })).toBe('violated');
   });
 
   it('forgives only the keys of a lost group, and only after the loss', () => {

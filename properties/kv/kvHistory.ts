@@ -238,7 +238,6 @@ function followWitness(
     const store = new Store(new Map(state.has(key) ? [[key, state.get(key)!]] : []));
     return labelOf(key, (words) => runCommand(store, words), ttlOf(state, key));
   };
-  const predecessors = new Map<number, readonly number[]>();
   const witness: Witness<State, Step> = {
     commits: allCommits
       .map(({ atMs, changes }) => ({ atMs, changes: changes.filter(({ part }) => keys.has(part)) }))
@@ -251,24 +250,35 @@ function followWitness(
         const label = labelIn(after, key);
         return label === labelIn(before, key) ? [] : { part: key, label };
       }),
-    predecessors,
   };
-  for (let passes = 0; ; passes++) {
-    const result = orderByWitness(steps, lenientModel, witness);
+  let repairCount = 0;
+  const follow = (predecessors: ReadonlyMap<number, readonly number[]>): WitnessResult => {
+    const result = orderByWitness(steps, lenientModel, { ...witness, predecessors });
     if (result.stuckAt !== undefined) return result;
     const stuckAt = firstInvalidStep(steps, model, result.order);
     if (stuckAt === undefined) return result;
-    const pair = passes < steps.length && watchRepairOf(steps, result.order, stuckAt);
-    if (!pair) return { ...result, stuckAt };
-    predecessors.set(pair.later, [...(predecessors.get(pair.later) ?? []), pair.earlier]);
-  }
+    for (const { earlier, later } of watchRepairsOf(steps, result.order, stuckAt)) {
+      if (repairCount++ >= steps.length) break;
+      const required = [...(predecessors.get(later) ?? []), earlier];
+      const repaired = follow(new Map(predecessors).set(later, required));
+      if (repaired.stuckAt === undefined) return repaired;
+    }
+    return { ...result, stuckAt };
+  };
+  return follow(new Map());
 }
 
 /**
- * Finds the write that has broken a WATCH of the step `exec`. The logs do not show when a WATCH
- * ran, so it may follow that write. If it had returned by then, the write must follow the EXEC.
+ * Finds the write that has broken a WATCH of the step `exec`, and returns the constraints that
+ * could each avoid that. The logs do not show when a WATCH ran, so it may follow the write, unless
+ * it had returned by then. The write may follow the EXEC. An EXEC without a reply may also have
+ * aborted, which is expressed as a step that must follow itself.
  */
-function watchRepairOf(steps: readonly StepOperation[], order: readonly number[], exec: number) {
+function watchRepairsOf(
+  steps: readonly StepOperation[],
+  order: readonly number[],
+  exec: number,
+): readonly { readonly earlier: number; readonly later: number }[] {
   const marks = steps[exec]!.input.needs.filter(isWatchMark);
   let [state, nowMs] = [model.initial, 0];
   for (const index of order.slice(0, order.indexOf(exec))) {
@@ -279,9 +289,13 @@ function watchRepairOf(steps: readonly StepOperation[], order: readonly number[]
     if (mark === undefined) continue;
     const watch = steps.findIndex((step) => step.input.grants.includes(mark));
     const hasReturned = steps[watch]!.returned! < nowMs;
-    return hasReturned ? { earlier: exec, later: index } : { earlier: index, later: watch };
+    return [
+      ...(hasReturned ? [] : [{ earlier: index, later: watch }]),
+      ...(steps[exec]!.outcome === 'done' ? [] : [{ earlier: exec, later: exec }]),
+      { earlier: exec, later: index },
+    ];
   }
-  return undefined;
+  return [];
 }
 
 function linearizationOf(
@@ -356,12 +370,13 @@ class StepBuilder {
   readonly #keys: readonly string[];
   readonly #options: KvCheckOptions;
   readonly #steps: StepOperation[] = [];
-  /** The latest completed step of each connection on each slot. */
-  readonly #latestSteps = new Map<string, StepOperation>();
+  /** The steps of the latest completed request of each connection on each slot. */
+  readonly #latestSteps = new Map<string, readonly StepOperation[]>();
   /** For each command that set an expiry (by id), the latest time at which it is due, in ms. */
   readonly #dueMs = new Map<string, number>();
   /** The WATCH operations whose transaction may have committed. */
   readonly #relevantWatches: ReadonlySet<KvOperation>;
+  #orderMarkCount = 0;
 
   constructor(history: readonly KvOperation[], keys: readonly string[], options: KvCheckOptions) {
     this.#history = history;
@@ -376,11 +391,14 @@ class StepBuilder {
   build(): readonly StepOperation[] {
     for (const [index, operation] of this.#history.entries()) {
       if (operation.outcome === 'notDone' || this.#wasNeverLogged(operation)) continue;
-      const name = nameOf(operation);
+      const [name, firstStep] = [nameOf(operation), this.#steps.length];
       if (name === 'WATCH') this.#addWatch(index, operation);
       else if (name === 'FLUSHALL' || isListing(operation)) this.#addForEachKey(index, operation);
       else if (blockingOf(operation.commands)) this.#addBlocking(index, operation);
       else if (name === 'MULTI' || name in kvCommands) this.#addCommands(index, operation);
+      if (this.#options.isOrdered) this.#enforceOrder(this.#steps.slice(firstStep), operation);
+      for (const [position, words] of bodyOf(operation.commands).entries())
+        this.#addExpiry(index, position, words);
     }
     return this.#steps;
   }
@@ -442,11 +460,10 @@ class StepBuilder {
     const watchedKeys = watches.flatMap((watch) => keysOf(watch.commands));
     const step = this.#add(index, [...keys, ...watchedKeys], run, output);
     for (const mark of watches.flatMap((watch) => this.#marksOf(watch))) step?.needs.push(mark);
-    for (const [position, words] of commands.entries()) this.#addExpiry(index, position, words);
   }
 
   #addExpiry(index: number, position: number, [name, ...args]: Words): void {
-    const ttlMs = kvCommands[name!]!.ttlMs?.(args);
+    const ttlMs = kvCommands[name!]?.ttlMs?.(args);
     if (ttlMs === undefined) return;
     const { client, called, returned, outcome } = this.#history[index]!;
     const [key, commandId] = [args[0]!, `${index}.${position}`];
@@ -487,23 +504,26 @@ class StepBuilder {
       ? { client, input, called, returned, output: output!, outcome }
       : { client, input, called, outcome: 'unknown' };
     this.#steps.push(step);
-    if (this.#options.isOrdered) this.#enforceOrder(step, operation);
     return input;
   }
 
-  #enforceOrder(step: StepOperation, operation: KvOperation): void {
-    const { input, called, outcome } = step;
-    for (const slot of input.slots) {
+  /** Makes every step of a request follow every step of the previous request on the same slot. */
+  #enforceOrder(steps: readonly StepOperation[], operation: KvOperation): void {
+    for (const slot of new Set(steps.flatMap(({ input }) => input.slots))) {
       const name = `${operation.connection} ${slot}`;
-      const earlierStep = this.#latestSteps.get(name);
-      const isSameOperation = earlierStep?.input.index === input.index;
-      if (earlierStep !== undefined && earlierStep.returned! >= called && !isSameOperation) {
-        const mark = `order ${this.#steps.length} ${slot}`;
-        earlierStep.input.grants.push(mark);
-        input.needs.push(mark);
+      const stepsOfSlot = steps.filter(({ input }) => input.slots.includes(slot));
+      for (const earlier of this.#latestSteps.get(name) ?? []) {
+        if (earlier.returned! < operation.called) continue;
+        for (const { input } of stepsOfSlot) {
+          const mark = `order ${this.#orderMarkCount++}`;
+          earlier.input.grants.push(mark);
+          input.needs.push(mark);
+        }
       }
+      const completed = stepsOfSlot.filter(({ outcome }) => outcome === 'done');
       // Later requests need not follow a SCAN, since they are sent before its remaining pages.
-      if (outcome === 'done' && nameOf(operation) !== 'SCAN') this.#latestSteps.set(name, step);
+      if (completed.length > 0 && nameOf(operation) !== 'SCAN')
+        this.#latestSteps.set(name, completed);
     }
   }
 }

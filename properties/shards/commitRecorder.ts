@@ -7,7 +7,7 @@ import type { TransactionCommand } from '../../services/sharding/transactions/tr
 import type { Change, Commit } from '../../sim/linearizability/witness.js';
 
 export class CommitRecorder {
-  readonly commits: Commit[] = [];
+  readonly commits: (Commit & { readonly changes: Change[] })[] = [];
   readonly #clock: { readonly nowMs: number };
   readonly #changesByTransaction = new Map<string, Change[]>();
 
@@ -23,6 +23,21 @@ export class CommitRecorder {
     const commit = { atMs: this.#clock.nowMs, changes: [...changes] };
     this.commits.push(commit);
     if (transaction !== undefined) this.#changesByTransaction.set(transaction, commit.changes);
+  }
+
+  /**
+   * Moves the changes of `parts` since a transaction's decision into its commit. Call it before a
+   * participant applies its part, which sees those changes: a key can expire while it is locked.
+   */
+  absorb(transaction: string, parts: readonly string[]): void {
+    const own = this.#changesByTransaction.get(transaction);
+    if (own === undefined) return;
+    const { commits } = this;
+    const isLocked = ({ part }: Change): boolean => parts.includes(part);
+    const decision = commits.findLastIndex(({ changes }) => changes === own);
+    for (const { changes } of commits.slice(decision + 1)) {
+      for (const change of changes.splice(0)) (isLocked(change) ? own : changes).push(change);
+    }
   }
 
   /** Forgets the transactions that a lost group has begun, because it may reuse their ids. */

@@ -88,7 +88,10 @@ export class RunningSearch {
     console.log(`${this.name}: ${violationLines(found).join('\n')}`);
     // Tests replay the files of these folders.
     const folder = join('properties', 'counterexamples', this.name === 'raft' ? '' : this.name);
-    const law = found.law.toLowerCase().replaceAll(/[^a-z]+/gu, '-');
+    const law = found.law
+      .toLowerCase()
+      .replaceAll(/[^a-z]+/gu, '-')
+      .replace(/-$/u, '');
     const file = join(folder, `${law}-${this.#options.seed}-${this.counts.runs}.json`);
     mkdirSync(folder, { recursive: true });
     const save = (failing: typeof schedule) =>
