@@ -45,22 +45,27 @@ export interface WitnessResult {
 /** The most passes over one history. */
 const passesMax = 200;
 
-/** Returns the order that the witness proposes, or the longest start of one. */
+/**
+ * Returns the order that the witness proposes, or the start of one that explains the most commits.
+ * The search is best-first: each pass changes one guess of the pass that has come furthest.
+ */
 export function orderByWitness<S, I, O>(
   history: readonly Operation<I, O>[],
   model: Model<S, I, O>,
   witness: Witness<S, I>,
 ): WitnessResult {
-  const guesses: Guesses = { choices: new Map(), earliestCommits: new Map() };
-  let best: WitnessResult | undefined;
-  for (let count = 0; count < passesMax; count++) {
-    const pass = new Pass(history, model, witness, guesses);
+  let guesses: Guesses | undefined = { choices: new Map(), earliestCommits: new Map() };
+  const failures: { result: WitnessResult; progress: number; revisions: Iterator<Guesses> }[] = [];
+  for (let count = 1; count <= passesMax && guesses !== undefined; count++) {
+    const pass: Pass<S, I, O> = new Pass(history, model, witness, guesses);
     const result = pass.run();
     if (result.stuckAt === undefined) return result;
-    if (best === undefined || result.order.length > best.order.length) best = result;
-    if (!pass.revise(result.stuckAt)) break;
+    failures.push({ result, progress: pass.progress, revisions: pass.revisions(result.stuckAt) });
+    failures.sort((a, b) => b.progress - a.progress);
+    guesses = pass.correction;
+    for (const { revisions } of failures) guesses ??= revisions.next().value;
   }
-  return best!;
+  return failures[0]!.result;
 }
 
 /**
@@ -93,12 +98,18 @@ function stepOf<S, I, O>(model: Model<S, I, O>, state: S, operation: Operation<I
   return model.step(state, operation.input, isDone(operation) ? operation.output : undefined);
 }
 
-/** What the failed passes have taught. */
+/** The decisions in which a pass departs from the defaults. */
 interface Guesses {
   /** For a change that several operations can make, the number of the one to take. Default 0. */
-  readonly choices: Map<Change, number>;
+  readonly choices: ReadonlyMap<Change, number>;
   /** For an operation that changes nothing if it runs too early, the commit that it waits for. */
-  readonly earliestCommits: Map<number, number>;
+  readonly earliestCommits: ReadonlyMap<number, number>;
+}
+
+/** Another operation that could have made a change of `part`, as the guesses that choose it. */
+interface Alternative {
+  readonly part: string;
+  readonly guesses: () => Guesses;
 }
 
 interface Candidate<S> {
@@ -108,6 +119,8 @@ interface Candidate<S> {
 }
 
 class Pass<S, I, O> {
+  /** The guesses for the next pass, if this one has ended at an operation that ran too early. */
+  correction: Guesses | undefined;
   readonly #history: readonly Operation<I, O>[];
   readonly #model: Model<S, I, O>;
   readonly #witness: Witness<S, I>;
@@ -119,17 +132,12 @@ class Pass<S, I, O> {
   readonly #pending = new Set<number>();
   /** The operations in the order that have changed nothing, but might have done so later. */
   readonly #ineffective: number[] = [];
-  /** The changes so far that several operations could make, with the number of those. */
-  readonly #ambiguous: { readonly change: Change; readonly count: number }[] = [];
-  /** The changes so far that one of `#ineffective` could have made in place of another. */
-  readonly #contested: { readonly part: string; readonly rival: number; readonly at: number }[] =
-    [];
+  readonly #alternatives: Alternative[] = [];
   /** For each part, the number of the last commit that changes it. */
   readonly #lastCommits = new Map<string, number>();
   readonly #unexplainedParts = new Set<string>();
   #state: S;
   #commitNumber = -1;
-  #hasLearned = false;
 
   constructor(
     history: readonly Operation<I, O>[],
@@ -161,27 +169,29 @@ class Pass<S, I, O> {
     return { order: [...this.#order] };
   }
 
-  /** Changes the guesses after a failure. Returns false if there is nothing else to try. */
-  revise(stuckAt: number): boolean {
-    if (this.#hasLearned) return true;
-    const { choices, earliestCommits } = this.#guesses;
+  /** The number of commits that the pass has reached. */
+  get progress(): number {
+    return this.#commitNumber;
+  }
+
+  /** Yields the guesses that differ from this pass's in one decision, the most promising first. */
+  *revisions(stuckAt: number): Generator<Guesses> {
     const parts = this.#partsOf(stuckAt);
     // A change may lack its operation because that one has been used up for an earlier change.
-    const contest = this.#contested.findLast(
-      ({ part }) => parts.includes(part) && this.#unexplainedParts.has(part),
-    );
-    if (contest !== undefined) {
-      earliestCommits.set(contest.rival, contest.at);
-      return true;
-    }
-    const latestFirst = this.#ambiguous.toReversed();
-    const related = latestFirst.filter(({ change }) => parts.includes(change.part));
-    for (const { change, count } of new Set([...related, ...latestFirst])) {
-      const next = (choices.get(change) ?? 0) + 1;
-      choices.set(change, next < count ? next : 0);
-      if (next < count) return true;
-    }
-    return false;
+    const suspicionOf = ({ part }: Alternative): number =>
+      2 * Number(parts.includes(part)) + Number(this.#unexplainedParts.has(part));
+    const latestFirst = this.#alternatives.toReversed();
+    for (const { guesses } of latestFirst.sort((a, b) => suspicionOf(b) - suspicionOf(a)))
+      yield guesses();
+  }
+
+  #withDelay(index: number, commitNumber: number): Guesses {
+    const earliestCommits = new Map(this.#guesses.earliestCommits).set(index, commitNumber);
+    return { ...this.#guesses, earliestCommits };
+  }
+
+  #withChoice(change: Change, choice: number): Guesses {
+    return { ...this.#guesses, choices: new Map(this.#guesses.choices).set(change, choice) };
   }
 
   #partsOf(index: number): readonly string[] {
@@ -230,6 +240,7 @@ class Pass<S, I, O> {
 
   /** Gives each change of a commit to an operation. Returns one that was placed too early. */
   #explain(commit: Commit): number | undefined {
+    const number = this.#commitNumber;
     let rest = commit.changes;
     while (rest.length > 0) {
       const next = this.#nextOperation(rest);
@@ -242,14 +253,13 @@ class Pass<S, I, O> {
         for (const { part } of unlogged) this.#unexplainedParts.add(part);
         if (early !== undefined)
           for (const { part } of [change, ...unlogged])
-            this.#contested.push({ part, rival: early, at: this.#commitNumber });
+            this.#alternatives.push({ part, guesses: () => this.#withDelay(early, number) });
         rest = this.#without(rest, next.changes)!;
         this.#place(next);
         continue;
       }
       if (early !== undefined) {
-        this.#guesses.earliestCommits.set(early, this.#commitNumber);
-        this.#hasLearned = true;
+        this.correction = this.#withDelay(early, number);
         return early;
       }
       // The change matters only if an operation has seen it, and that one will find no place.
@@ -281,9 +291,13 @@ class Pass<S, I, O> {
           (candidate) => this.#without(changes, candidate.changes)?.includes(change) === false,
         )
         .sort((a, b) => fitOf(b) - fitOf(a) || urgencyOf(a) - urgencyOf(b));
-      const count = candidates.length;
-      if (count > 1) this.#ambiguous.push({ change, count });
-      if (count > 0) return candidates[(this.#guesses.choices.get(change) ?? 0) % count];
+      if (candidates.length === 0) continue;
+      const choice = this.#guesses.choices.get(change) ?? 0;
+      for (let other = candidates.length - 1; other > choice; other--) {
+        const guesses = (): Guesses => this.#withChoice(change, other);
+        this.#alternatives.push({ part: change.part, guesses });
+      }
+      return candidates[choice % candidates.length];
     }
     return undefined;
   }
