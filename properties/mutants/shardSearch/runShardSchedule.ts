@@ -5,13 +5,15 @@
  * two moves compete and a destination rejects one. Those searches miss the mutants that need this,
  * such as `shards-begun-twice` and `shards-refusal-unheard`.
  */
+
 import type { StateMachine } from '../../../actors/applying/stateMachine.js';
 import type { server as serverMachine } from '../../../machines/server.js';
 import { parseRedirect } from '../../../services/sharding/shardable/shardable.js';
 import type { Shards } from '../../../services/sharding/shardable/shardRanges.js';
+import type { ProbeDestination } from '../../../services/sharding/shards/moves/destinations.js';
 import { jsonShardCodec } from '../../../services/sharding/shards/shardCodec.js';
 import { sharded } from '../../../services/sharding/shards/sharded.js';
-import { type Directions } from '../../../sim/groups/groupClients.js';
+import type { Directions } from '../../../sim/groups/groupClients.js';
 import type { GroupsLaw } from '../../../sim/groups/groupsLaw.js';
 import type { GroupsSchedule } from '../../../sim/groups/groupsSchedule.js';
 import { type GroupServer, simulateGroups } from '../../../sim/groups/simulatedGroups.js';
@@ -93,16 +95,16 @@ export const shardLaws: readonly GroupsLaw[] = [
 ];
 
 /** Returns a factory of sharded state machines. The group `first` initially owns all shards. */
-export function shardedSums(first: string) {
+export function shardedSums(first: string, probe?: ProbeDestination) {
   return ({ group, execute }: GroupServer): StateMachine<any, any, any, any> =>
-    sharded(expiringSums(), { group, isFirst: group === first, neighbours: { execute } });
+    sharded(expiringSums(), { group, isFirst: group === first, neighbours: { execute }, probe });
 }
 
 /** Runs one case to its end, or to the first violation. */
 export function playShards({ schedule, seed }: ShardsCase, options: PlayShardsOptions = {}): Run {
   const { laws = perGroupLaws, machine, twins, links } = options;
   const groupsLaws = [...(options.groupsLaws ?? shardLaws), ...(twins ? [twins.law] : [])];
-  const create = shardedSums(schedule.groups[0]!);
+  const create = shardedSums(schedule.groups[0]!, seed % 4 === 0 ? links?.probe : undefined);
   const stateMachine = (server: GroupServer) => {
     const linked = links?.wrap(server) ?? server;
     return twins?.wrap(server.group, () => create(linked)) ?? create(linked);

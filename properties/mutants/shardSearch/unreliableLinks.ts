@@ -3,6 +3,10 @@
  * timeout. A client's session hides most faults of the network, so a move or a recovery would
  * otherwise rarely need a second attempt.
  */
+import type {
+  DestinationReport,
+  ProbeDestination,
+} from '../../../services/sharding/shards/moves/destinations.js';
 import type { GroupServer } from '../../../sim/groups/simulatedGroups.js';
 import { SyncPromise } from '../../../sim/groups/syncPromise.js';
 import { Dice } from '../../testSupport/runs/dice.js';
@@ -11,6 +15,12 @@ type Call = Parameters<GroupServer['execute']>;
 
 /** A run has at most this many such faults, so that its work can end. */
 const faultsMax = 5;
+const badReportsMax = 2;
+const badReports: readonly (DestinationReport | undefined)[] = [
+  undefined,
+  { isVolatile: true, obstacleFor: () => 'the simulator has blocked the move' },
+  { isVolatile: true, room: { bytes: 0, server: 's1', isPending: true } },
+];
 
 export class UnreliableLinks {
   readonly #dice: Dice;
@@ -18,10 +28,18 @@ export class UnreliableLinks {
   readonly #sent: Call[] = [];
   readonly #delayed: Call[] = [];
   #faultCount = 0;
+  #badReportCount = 0;
 
   constructor(seed: number) {
     this.#dice = new Dice(seed);
   }
+
+  /** Reports on a move's destination, which at first may be silent or unable to accept shards. */
+  readonly probe: ProbeDestination = (_group, done) => {
+    const isFaulty = this.#badReportCount < badReportsMax && this.#dice.oneIn(2);
+    if (isFaulty) this.#badReportCount++;
+    done(isFaulty ? this.#dice.pick(badReports) : { isVolatile: true });
+  };
 
   /** Returns the server with an `execute` that disturbs every third command, on average. */
   wrap(server: GroupServer): GroupServer {
