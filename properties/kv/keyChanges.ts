@@ -19,7 +19,7 @@ import { storeCommandsByName } from '../../services/kv/store/commands/commandTab
 import { decodeLimited } from '../../services/kv/store/entryLimits.js';
 import { operation } from '../../services/kv/store/kvCommand.js';
 import { shardableKvStateMachine } from '../../services/kv/store/kvStore.js';
-import { slotsOf } from '../../services/kv/store/slots.js';
+import { slotsOf, transactionCommands } from '../../services/kv/store/slots.js';
 import { groupNumber } from '../../services/sharding/admin/groupName.js';
 import type { Shards } from '../../services/sharding/shardable/shardRanges.js';
 import { type ShardedStateMachine, sharded } from '../../services/sharding/shards/sharded.js';
@@ -154,10 +154,14 @@ export class KeyChanges {
     const expiriesMs = records.map(({ key, ttlMs }) => ttlMs && expiryOf(store, key));
     const reply = store.apply(command, entry);
     const isMset = command[0] === operation.setAll && reply[0] === replyType.status;
+    const hasRun = reply[0] !== replyType.error && reply[0] !== replyType.nilArray;
     const changes = isMset ? this.#changesOfMset(command) : [];
     for (const [n, record] of records.entries()) {
       const expiryMs = expiryOf(store, record.key);
-      if (expiryMs !== expiriesMs[n]) record.ttlMs = expiryMs && expiryMs - Math.floor(entry.at);
+      // A new time to live can end at the same moment as the previous one.
+      const isRenewed = hasRun && expiryMs !== undefined && setsExpiry(command, record.key);
+      if (isRenewed || expiryMs !== expiriesMs[n])
+        record.ttlMs = expiryMs && expiryMs - Math.floor(entry.at);
       const label = labelOf(record.key, (words) => read(store, words), record.ttlMs);
       if (label !== record.label) changes.push(relabel(record, label));
     }
@@ -196,6 +200,15 @@ function expire(store: Store, records: readonly KeyRecord[]): Change[] {
 function expiryOf(store: Store, key: string): number | undefined {
   const ms = store.dueMs() === undefined ? -1 : (read(store, ['PEXPIRETIME', key]) as number);
   return ms < 0 ? undefined : ms;
+}
+
+function setsExpiry(command: Uint8Array, key: string): boolean {
+  const [opcode] = command;
+  if (opcode === operation.transaction)
+    return transactionCommands(command).some((part) => setsExpiry(part, key));
+  if (opcode !== operation.expire && opcode !== operation.set) return false;
+  const [name, ...rest] = fieldsOf(command);
+  return abbreviated(name!) === key && (opcode === operation.expire || rest.length > 1);
 }
 
 function fieldsOf(command: Uint8Array): Uint8Array[] {

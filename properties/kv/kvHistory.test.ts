@@ -74,6 +74,17 @@ describe('the check of a Redis history', () => {
     expect(verdictOf([set, [1, 6_000, 6_001, 'GET t', 'v1.']])).toBe('violated');
   });
 
+  it('lets a key expire during a transaction, unless it is seen beside the writes', () => {
+    const rows = (read: Row): Row[] => [
+      [0, 0, 1, 'SET t v1. PX 400', 'OK'],
+      [0, 100, 500, 'MULTI; GET t; INCR n; EXEC', [null, 1]],
+      read,
+    ];
+    expect(verdictOf(rows([1, 200, 201, 'GET n', '1']))).toBe('linearizable');
+    expect(verdictOf(rows([1, 200, 201, 'MGET t n', ['v1.', '1']]))).toBe('violated');
+    expect(verdictOf(rows([1, 50, 51, 'GET t', null]))).toBe('violated');
+  });
+
   it('rejects a listing that misses a key or repeats it', () => {
     const set: Row = [0, 0, 1, 'SET a v1.', 'OK'];
     expect(verdictOf([set, [1, 2, 3, 'KEYS *', ['a']]])).toBe('linearizable');

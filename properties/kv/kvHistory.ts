@@ -477,9 +477,24 @@ class StepBuilder {
     this.#steps.push({
       client,
       input,
-      called: called + Math.max(0, lifetimeMinMs),
+      called: this.#earliestExpiryMs(key, called, called + lifetimeMinMs),
       outcome: 'unknown',
     });
+  }
+
+  /**
+   * Time advances during a transaction across groups: one group may show its writes before another
+   * finds that a key has expired. Such an expiry takes effect as early as the transaction does.
+   */
+  #earliestExpiryMs(key: string, setMs: number, dueMs: number): number {
+    const transactions = this.#history.filter(({ commands, kind, outcome, returned = dueMs }) => {
+      const mayEndLater =
+        outcome === 'done' ? returned >= dueMs : kind === 'command' && returned >= setMs;
+      const keys = outcome !== 'notDone' && mayEndLater ? keysOf(commands) : [];
+      return keys.includes(key) && new Set(keys.map(slotOfKey)).size > 1;
+    });
+    const earliestMs = transactions.reduce((ms, { called }) => Math.min(ms, called), dueMs);
+    return Math.max(setMs, earliestMs);
   }
 
   /** Adds a step of an operation, unless the step has neither an effect nor a known result. */

@@ -32,6 +32,17 @@ const writeOnStalledDisk: KvSchedule = {
   ],
 };
 
+/** The coordinator pauses after the decision, until the key that it has locked has expired. */
+const expiryAfterDecision: KvSchedule = {
+  ...benignGroups(['main', 'main/2'], 3, 2_000),
+  windows: [{ at: 1_547, dur: 110, group: 'main', fault: { kind: 'pause', server: 2 } }],
+  load: [
+    { at: 1_500, client: 2, command: ['SET b 1 PX 120'] },
+    { at: 1_530, client: 2, command: ['MULTI; GET b; INCR a; EXEC'] },
+    { at: 1_560, client: 0, command: ['MGET b a'] },
+  ],
+};
+
 const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text' | 'pinned'>>> = {
   'routed-twice': {
     bug: 'After a redirect, the router sends a command to the new owner twice.',
@@ -65,6 +76,16 @@ const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text' | 
       'services/kv/routing/crossGroupReads.ts',
       'onResponse(isUnchanged);',
       'onResponse(true);',
+    ),
+  },
+  'read-lock-ignores-expiry': {
+    bug: 'A query ignores the read lock on a key that can expire.',
+    breaks: [serializabilityLaw],
+    pinned: expiryAfterDecision as never,
+    text: replaceIn(
+      'services/sharding/transactions/shardTransactions.ts',
+      '!this.#options.mayAge(candidate)',
+      'true',
     ),
   },
   'half-scattered': {

@@ -98,6 +98,25 @@ export function laggingServer(): fc.Arbitrary<Episode> {
 }
 
 /**
+ * A transaction reads a key that is about to expire, and writes another. Its coordinator pauses
+ * around the decision, while a rival reads both keys.
+ */
+export function expiryUnderLock(): fc.Arbitrary<Episode> {
+  return fc.integer({ min: 8, max: 20 }).map((pauseAtMs) => (stage) => {
+    const { at, key, group, server, client, rival } = stage;
+    const [startMs, pause] = [at + 30, { kind: 'pause', server } as const];
+    return {
+      load: [
+        request(at, client, key, 'SET #.a 1 PX 120'),
+        request(startMs, client, key, 'MULTI; GET #.a; INCR #.n; EXEC'),
+        request(startMs + 30, rival, key, 'MGET #.a #.n'),
+      ],
+      windows: [{ at: startMs + pauseAtMs, dur: 110, group, fault: pause }],
+    };
+  });
+}
+
+/**
  * A backup begins while a client writes to all groups. One group is slow to freeze, and another
  * changes its leader, which ends that group's pause.
  */

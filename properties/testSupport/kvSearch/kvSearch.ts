@@ -21,6 +21,7 @@ import {
   contendedWatch,
   disturbedBackup,
   type Episode,
+  expiryUnderLock,
   handOver,
   laggingServer,
 } from './episodes.js';
@@ -63,6 +64,7 @@ export function denseKvSchedules(
     /** Whether only the episodes bring faults, so that no other fault disturbs their sequence. */
     isCalm: fc.constantFrom(true, false, false),
     subscribers: fc.option(fc.array(subscriber, { minLength: 2, maxLength: 6 }), { freq: 4 }),
+    expiries: placed(expiryUnderLock(), groups > 1 ? 3 : 0),
   });
   return fc
     .tuple(

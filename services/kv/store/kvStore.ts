@@ -66,7 +66,13 @@ import { PreparedKeyspace } from './preparedKeyspace.js';
 import { slotOfHash } from './slotRanges.js';
 import { measureSlots } from './slotSizes.js';
 import { encodeRedirect, slotsOf } from './slots.js';
-import { exportSlots, fitSlots, holdsCollections, holdsConsumerGroups } from './slotTransfer.js';
+import {
+  exportSlots,
+  fitSlots,
+  holdsCollections,
+  holdsConsumerGroups,
+  mayHoldExpiringKeys,
+} from './slotTransfer.js';
 import { longWorkMinDefault, storeSlicing } from './storeSlicing.js';
 
 /**
@@ -171,6 +177,7 @@ export function shardableKvStateMachine(
     whenServing: (_serves, servesAllShards = () => false) =>
       void (servesAllCallback = servesAllShards),
     whenAged: (listener) => void (onSlotsExpired = listener),
+    mayAge: (slot) => mayHoldExpiringKeys(keyspace.visible, { first: slot, last: slot }),
     shardCount: slotCount,
     shardsOf: slotsOf,
     give(shards, from, bytesMax, clockOffsetMs = 0) {

@@ -143,6 +143,18 @@ export function holdsConsumerGroups(keyspace: Keyspace, slots: Shards): boolean 
   );
 }
 
+/** Whether the slots share a leaf with a key that has an expiry. It reads no record. */
+export function mayHoldExpiringKeys(keyspace: Keyspace, slots: Shards): boolean {
+  if (keyspace.expiringCount === 0) return false;
+  const { begin, end } = hashRangeOf(slots);
+  const isFound = keyspace.visitLeaves(begin, (leaf, first) => {
+    const endIndex = leaf.indexOf(end);
+    if (first < endIndex && leaf.expiringCount > 0) return true;
+    return endIndex < leaf.size ? false : undefined;
+  });
+  return isFound === true;
+}
+
 function holdsValue(
   keyspace: Keyspace,
   slots: Shards,

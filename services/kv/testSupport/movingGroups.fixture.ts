@@ -133,6 +133,7 @@ class MovingGroup {
       codec: slotCodec.transactions,
       neighbours: { execute: () => Promise.reject(new Error('This group has no leader.')) },
       redirectFor: (slot) => this.#redirectFor(slot),
+      mayAge: (slot) => this.#store.mayAge!(slot),
       incarnation: () => undefined,
     });
   }

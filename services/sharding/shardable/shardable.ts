@@ -71,7 +71,7 @@ export interface Shardable<C, R, Q = never, A = never>
   refuses?(command: C): R | undefined;
   /**
    * Whether a command is read-only. Queries need not wait for a transaction that only reads their
-   * shards. If absent, every command counts as a write.
+   * shards, unless the machine has `whenAged`. If absent, every command counts as a write.
    */
   onlyReads?(command: C): boolean;
   /**
@@ -85,6 +85,8 @@ export interface Shardable<C, R, Q = never, A = never>
    * time. This method is called only once.
    */
   whenAged?(listener: (shards: Shards) => void): void;
+  /** @internal Whether time alone can change a shard. Default: whether `whenAged` exists. */
+  mayAge?(shard: number): boolean;
   /**
    * Tells the machine which shards its group serves, which are those that it owns and that are not
    * migrating. Called at construction, and after every control command and restore. A machine with

@@ -279,6 +279,7 @@ class Sharded<C, R, Q, A> {
       },
       codec: this.#codec.transactions,
       redirectFor: (shard) => this.#ownershipRedirect(shard),
+      mayAge: (shard) => machine.mayAge?.(shard) ?? machine.whenAged !== undefined,
       incarnation: () => incarnationsOf(this.#metadata.table.plan)?.[options.group],
     });
     this.#watches = new ShardedWatches({

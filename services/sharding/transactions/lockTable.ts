@@ -33,7 +33,7 @@ export interface ShardLock {
   readonly transaction: number;
   /** When the lock was taken, in log time (ms since 1970). */
   readonly at: number;
-  /** True for a read lock, which does not block queries. */
+  /** True for a read lock, which blocks queries only if the shard can age. */
   readonly isRead?: boolean;
 }
 

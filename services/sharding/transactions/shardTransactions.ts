@@ -28,6 +28,8 @@ export interface ShardTransactionsOptions<C, R> {
   readonly neighbours: GroupExecutor<C>;
   /** Returns a redirect if the shard is migrating or owned by another group. Ignores locks. */
   readonly redirectFor: (shard: number) => ShardObjection | undefined;
+  /** Whether time alone can change the shard. Servers may differ in this. */
+  readonly mayAge: (shard: number) => boolean;
   /** Returns how many times this group has left the shard plan. Undefined means 0. */
   readonly incarnation: () => number | undefined;
 }
@@ -95,12 +97,17 @@ export class ShardTransactions<C, R> {
     };
   }
 
-  /** Returns a `busy` redirect if one of the shards is locked. Read locks do not block queries. */
+  /**
+   * Returns a `busy` redirect if one of the shards is locked. A read lock blocks queries only if
+   * the shard can age. The transaction reads it after the commit point, so a query could otherwise
+   * see the transaction's writes together with data that the transaction later finds expired.
+   */
   lockConflict(shards: readonly number[] | 'all', isQuery = false): ShardObjection | undefined {
     const { locks } = this.#participant;
     if (locks.size === 0) return undefined;
     const isBlocked = (candidate: number) =>
-      locks.has(candidate) && !(isQuery && locks.get(candidate)!.isRead);
+      locks.has(candidate) &&
+      !(isQuery && locks.get(candidate)!.isRead && !this.#options.mayAge(candidate));
     const shard = (shards === 'all' ? [...locks.keys()] : shards).find(isBlocked);
     return shard === undefined ? undefined : { why: 'busy', shard, to: this.#options.group };
   }
