@@ -120,6 +120,7 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources, Process
   #syncCount = 0;
   /** The entry that a process of this host has most recently begun or finished. */
   #lastRunIndex = 0;
+  #blamedIndex = 0;
   /** Active `impatient` faults, which make every randomized timer as short as possible. */
   readonly shortTimerFaults = new Set<OnFaultEffect>();
   /** Callbacks that run once: in the server's next step, or when it applies its next command. */
@@ -475,9 +476,15 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources, Process
     else if (event.type === 'persisted' && event.lastIndex > 0) this.durableIndex = event.lastIndex;
   }
 
-  /** Checks that the entry which a starting server blames is the one that it ran last. */
+  /**
+   * Checks that the entry which a starting server blames is the one that it ran last. A process
+   * that dies before it reaches the entry which it has blamed leaves that report in place.
+   */
   #checkReportedEntry(message: string): void {
-    if (message.includes(` in entry ${this.#lastRunIndex} (`)) return;
+    const index = Number(/ in entry (\d+) \(/u.exec(message)?.[1]);
+    const isRepeated = index === this.#blamedIndex && this.#lastRunIndex < index;
+    this.#blamedIndex = index;
+    if (index === this.#lastRunIndex || isRepeated) return;
     const detail = `the last process ended in entry ${this.#lastRunIndex}, but: ${message}`;
     this.#environment.observer.failed(this, new Error(detail));
   }
