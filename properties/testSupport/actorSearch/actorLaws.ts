@@ -209,10 +209,9 @@ function timerLaw(observer: PeerObserver): GroupsLaw {
     if (actual !== expected)
       return `${key} has the deadlines [${actual}], but version ${release} needs [${expected}]`;
     // A resume first fires the timers that were due when a held message arrived, which may have
-    // been in a group whose clock is ahead. The entry that begins a move also fires due timers, and
-    // the observer sees that only at the destination.
+    // been in a group whose clock is ahead.
     const heldMs = (previous.pause?.inbox ?? []).map(({ atMs }) => atMs);
-    const reachedMs = maxOf([nowMs, observer.logTimesMs.get(previous.group)!, ...heldMs]);
+    const reachedMs = maxOf([nowMs, ...heldMs]);
     const earlyMs = isUpgraded || actual !== '' ? 0 : (deadlineOf(previous) ?? 0) - reachedMs;
     return earlyMs > 0 ? `a timer of ${key} fired ${earlyMs} ms early` : undefined;
   };

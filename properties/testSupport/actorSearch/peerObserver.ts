@@ -58,6 +58,7 @@ export class PeerObserver {
   servedKeys: readonly string[] = [];
   #inspect: Inspectable['inspect'] | undefined;
   readonly #lastIndexes = new Map<string, number>();
+  readonly #keysByGroup = new Map<string, readonly string[]>();
   readonly #lines = new Map<string, string>();
 
   /**
@@ -117,7 +118,10 @@ export class PeerObserver {
       const shard = shardOf('peer', key);
       return rangeContaining(owned, shard) && !rangeContaining(open, shard);
     });
-    this.changes = this.servedKeys.flatMap((key) => {
+    // The entry that begins a move can still fire the timers of its peers, or adapt them.
+    const changeableKeys = new Set([...this.servedKeys, ...(this.#keysByGroup.get(group) ?? [])]);
+    this.#keysByGroup.set(group, this.servedKeys);
+    this.changes = [...changeableKeys].flatMap((key) => {
       const { release, charts } = inspect.store();
       const instance = inspect.store().get(`peer/${key}`);
       const line = instance && instanceLine(instance);
