@@ -96,7 +96,7 @@ export function assignActivity(
   assignment: Assignment,
   entry: ClaimEntry,
 ): void {
-  const { number, replaces, worker, wasLost } = assignment;
+  const { number, replaces, worker, leaseMs, wasLost } = assignment;
   const pending = findPendingActivity(store, number);
   if (pending === undefined || !store.isServed(pending.instance.address)) return;
   const { activity, instance } = pending;
@@ -104,7 +104,8 @@ export function assignActivity(
   if (worker === undefined)
     return void replaceActivity(store, pending, withoutClaim(activity, instance));
   const claimed = withClaim(store, pending, entry, wasLost === true);
-  replaceActivity(store, pending, { ...claimed, claim: { ...claimed.claim!, worker } });
+  const claim = { ...claimed.claim!, worker, ...(leaseMs !== undefined && { leaseMs }) };
+  replaceActivity(store, pending, { ...claimed, claim });
 }
 
 /** An activity that a step has invoked. Its instance may not be stored yet. */

@@ -107,11 +107,18 @@ export class WorkerDispatcher {
   #renew(id: string, heartbeat: Heartbeat | undefined, ageMs: number): void {
     const { clock } = this.#options.leaderContext;
     this.#leases.get(id)?.cancelExpiry();
-    const cancelExpiry = clock.schedule(heartbeat?.leaseMs ?? workerLimits.leaseMsDefault, () => {
+    const cancelExpiry = clock.schedule(heartbeat?.leaseMs ?? this.#claimedLeaseMs(id), () => {
       this.#leases.delete(id);
       this.#reclaim(id);
     });
     this.#leases.set(id, { heartbeat, heardMs: clock.monotonicMs() - ageMs, cancelExpiry });
+  }
+
+  /** A snapshot has no heartbeats, so the claims also record the length of a worker's lease. */
+  #claimedLeaseMs(id: string): number {
+    const [number] = this.#heldBy(id);
+    const { activity } = findPendingActivity(this.#options.getStore(), number!)!;
+    return activity.claim!.leaseMs ?? workerLimits.leaseMsDefault;
   }
 
   #reclaim(id: string): void {
@@ -200,7 +207,8 @@ export class WorkerDispatcher {
     if (best === undefined) return undefined;
     best.load++;
     if (isSuspect) best.hasSuspect = true;
-    return { number, replaces: claim?.token ?? 0, worker: best.heartbeat.worker, wasLost };
+    const { worker, leaseMs } = best.heartbeat;
+    return { number, replaces: claim?.token ?? 0, worker, leaseMs, wasLost };
   }
 
   #hasSuspect(candidate: Candidate): boolean {

@@ -54,6 +54,7 @@ export interface Assignment {
   readonly replaces: number;
   /** Without a worker, the claim is only released. */
   readonly worker?: string;
+  readonly leaseMs?: number;
   /** Whether the attempt under the replaced claim counts as interrupted. */
   readonly wasLost?: boolean;
 }
@@ -97,6 +98,7 @@ export function isHeartbeat({
 }
 
 export function isAssignment(value: unknown): boolean {
-  const { number, replaces, worker = '' } = Object(value) as Assignment;
-  return isCount(number) && isCount(replaces) && isWorkerId(worker);
+  const { number, replaces, worker = '', leaseMs = 0 } = Object(value) as Assignment;
+  const hasCounts = [number, replaces, leaseMs].every(isCount);
+  return isWorkerId(worker) && hasCounts && leaseMs <= workerLimits.leaseMsMax;
 }

@@ -49,6 +49,8 @@ export interface Activity {
     readonly token: number;
     readonly reports?: number;
     readonly worker?: string;
+    /** The length of the worker's lease, for a leader that has seen none of its heartbeats. */
+    readonly leaseMs?: number;
   };
   /** The `traceparent` of the call that has caused the activity; see `../tracing.ts`. */
   readonly trace?: string;
