@@ -489,9 +489,10 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources, Process
     this.#environment.observer.failed(this, new Error(detail));
   }
 
-  beforeApply(entry: AppliedEntry): void {
+  beforeApply(entry: AppliedEntry, command: Uint8Array): void {
     this.#lastRunIndex = entry.index;
-    if (this.#applyHooks.size === 0) return this.#environment.observer.executed(this, entry);
+    if (this.#applyHooks.size === 0)
+      return this.#environment.observer.executed(this, entry, command);
     for (const hook of this.#applyHooks) hook();
     throw new Error('out of memory');
   }

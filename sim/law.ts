@@ -67,6 +67,8 @@ export interface Watch {
   changesOver?(areOver: boolean): string | undefined;
   /** Checks the `operations` that are still pending after every client timeout has passed. */
   stillWaiting?(operations: readonly Operation[]): string | undefined;
+  /** @internal Called before `executed`, with the encoded command and the virtual time. */
+  commandSeen?(index: number, command: Uint8Array, atMs: number): void;
   /** Called when the run ends without a violation so far. `history` has all client operations. */
   ended?(history: readonly Operation[]): string | undefined;
   /** Called when a server has started from the state on its disk. */

@@ -102,8 +102,15 @@ export class Observer {
   }
 
   /** Reports that a server's state machine is about to execute the command of this log entry. */
-  executed(server: EventSource, { index, term }: Record<'index' | 'term', number>) {
-    this.ask(server, (watch) => watch.executed?.(server.id, index, term));
+  executed(
+    server: EventSource,
+    { index, term }: Record<'index' | 'term', number>,
+    command: Uint8Array,
+  ): void {
+    this.ask(server, (watch) => {
+      watch.commandSeen?.(index, command, this.#clock.nowMs);
+      return watch.executed?.(server.id, index, term);
+    });
   }
 
   client(event: ObservedClientEvent): void {

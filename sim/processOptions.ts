@@ -50,7 +50,7 @@ export interface HostResources {
   /** The random part of the election timeout that the server set last, in ms. */
   electionJitterMs: number;
   /** Called before a command is applied. Throws to simulate the death of the process. */
-  beforeApply(entry: AppliedEntry): void;
+  beforeApply(entry: AppliedEntry, command: Uint8Array): void;
 }
 
 /** One process of a host. `number` increases with each restart. */
@@ -93,7 +93,8 @@ export function withHostResources<C, R, O extends ProgramServerOptions>(
   const { protocolTrace } = environment;
   const random = serverRandom(environment.seed, number + hostProcess.number * 64);
   const wake = (run: () => void) => scheduler.dispatch('timers', () => isAlive() && run());
-  const beforeApply = (entry: AppliedEntry) => isAlive() && host.beforeApply(entry);
+  const beforeApply = (entry: AppliedEntry, command: Uint8Array) =>
+    isAlive() && host.beforeApply(entry, command);
   const timed = withTimers(options.stateMachine, timersAtMs, () => host.actor?.logTimeMs ?? 0);
   const hooked = withApplyHook(withLongEntries(timed, host.longEntryHooks), beforeApply);
   return {
@@ -175,9 +176,9 @@ function hostRandom(random: Random, host: HostResources): Random {
 }
 
 /** Wraps a state machine to call `beforeApply` for each command that it executes. */
-function withApplyHook(machine: BytesStateMachine, beforeApply: (entry: AppliedEntry) => void) {
+function withApplyHook(machine: BytesStateMachine, beforeApply: HostResources['beforeApply']) {
   const apply: BytesStateMachine['apply'] = (bytes, entry) => {
-    beforeApply(entry);
+    beforeApply(entry, bytes);
     return machine.apply(bytes, entry);
   };
   return { ...machine, apply };

@@ -140,7 +140,7 @@ function assertReturnsAfterCall({ called, returned = called }: Operation, i: num
   );
 }
 
-function partitionsOf<S, I, O>(
+export function partitionsOf<S, I, O>(
   history: readonly Operation<I, O>[],
   model: Model<S, I, O>,
 ): Map<string | undefined, number[]> {

@@ -1,5 +1,7 @@
 /** Tests of the two linearizability invariants. */
+
 import { describe, expect, it } from 'vitest';
+import { jsonCodec } from '../../../actors/applying/stateMachine.js';
 import { runningSum } from '../../../sim/linearizability/runningSum.js';
 import type { Operation } from '../../../sim/run.js';
 import { linearizability } from './linearizability.js';
@@ -58,6 +60,22 @@ describe('Linearizability', () => {
       'operations overlapped': 1,
       'an answer showed an operation of unknown outcome': 1,
     });
+  });
+
+  it('needs no search if the log explains the history, and does not trust the log', () => {
+    const check = (history: readonly SumOperation[], model = runningSum) => {
+      const watches = linearizability(model, { states: 1 }).map((law) => law.watch());
+      for (const [n, amount] of [3, 5].entries())
+        watches[0]!.commandSeen!(n + 1, jsonCodec.encode(amount), 5);
+      return watches.every((watch) => watch.ended!(history) === undefined);
+    };
+    const writes = [add(5, 8, 0, 10), add(3, 3, 0, 10)];
+    expect(check([...writes, read(3, 0, 30)])).toBe(true);
+    expect(check([...writes, read(3, 20, 30)])).toBe(false);
+    expect(check([add(5, 8, 0, 1), add(3, 3, 2, 10)])).toBe(false);
+    const sumByAmount = { ...runningSum, key: String };
+    expect(check(writes, sumByAmount)).toBe(false);
+    expect(check([add(5, 5, 0, 10), add(3, 3, 0, 10)], sumByAmount)).toBe(true);
   });
 
   it('reports an undecided check as a separate violation', () => {

@@ -1,9 +1,10 @@
 /**
  * Linearizability (Herlihy and Wing 1990): some total order of all client operations explains every
  * result. That order must place each operation between its call and its response. The whole history
- * is checked at the end of a run. If the checker exceeds its limits, a separate violation is
- * reported.
+ * is checked at the end of a run. The order of the log is tried first, and then the general
+ * checker. If that exceeds its limits, a separate violation is reported.
  */
+
 import type { Law } from '../../../sim/law.js';
 import {
   checkLinearizable,
@@ -13,6 +14,7 @@ import {
 import type { Model } from '../../../sim/linearizability/model.js';
 import type { Verdict } from '../../../sim/linearizability/verdict.js';
 import type { Operation } from '../../../sim/run.js';
+import { LogWitness } from './logWitness.js';
 
 /** Returns two invariants: the history is linearizable, and the check ends within `limits`. */
 export function linearizability<S, I, O>(
@@ -20,23 +22,24 @@ export function linearizability<S, I, O>(
   limits: Limits = defaultLimits,
 ): readonly Law[] {
   const verdicts = new WeakMap<readonly Operation[], Verdict>();
-  const verdictOf = (history: readonly Operation[]): Verdict => {
+  const verdictOf: VerdictOf = (history, witness) => {
     const cached = verdicts.get(history);
     if (cached !== undefined) return cached;
     // A query without a response has no result and no effect, so it can be dropped.
     const relevantOperations = history.filter((item) => item.kind === 'command' || isDone(item));
-    const verdict = checkLinearizable(
-      relevantOperations as readonly Operation<I, O>[],
-      model,
-      limits,
-    );
+    const operations = relevantOperations as readonly Operation<I, O>[];
+    const order = witness?.orderOf(operations, model);
+    const verdict: Verdict =
+      order === undefined
+        ? checkLinearizable(operations, model, limits)
+        : { verdict: 'linearizable', order };
     verdicts.set(history, verdict);
     return verdict;
   };
   return [linearizabilityLaw(verdictOf), decidabilityLaw(verdictOf)];
 }
 
-type VerdictOf = (history: readonly Operation[]) => Verdict;
+type VerdictOf = (history: readonly Operation[], witness?: LogWitness) => Verdict;
 
 function linearizabilityLaw(verdictOf: VerdictOf): Law {
   return {
@@ -48,10 +51,12 @@ function linearizabilityLaw(verdictOf: VerdictOf): Law {
         'operations overlapped': 0,
         'an answer showed an operation of unknown outcome': 0,
       };
+      const witness = new LogWitness();
       return {
         sometimes,
+        commandSeen: (index, command, atMs) => witness.add(index, command, atMs),
         ended(history) {
-          const verdict = verdictOf(history);
+          const verdict = verdictOf(history, witness);
           if (verdict.verdict === 'violated') return verdict.explanation;
           if (verdict.verdict === 'undecided') return undefined;
           sometimes['a history was linearizable']++;
