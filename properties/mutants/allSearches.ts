@@ -52,7 +52,7 @@ export interface ListedSearch {
 export const raftTransitions = new TransitionCounter();
 
 /** Gives the servers the signals of TCP in half of the runs, unless the schedule decides that. */
-function withSignals<S extends Schedule<unknown>>(arbitrary: fc.Arbitrary<S>): fc.Arbitrary<S> {
+function withSignals<S extends Schedule>(arbitrary: fc.Arbitrary<S>): fc.Arbitrary<S> {
   return fc
     .tuple(arbitrary, fc.boolean())
     .map(([schedule, connectionSignals]) => ({ connectionSignals, ...schedule }));
