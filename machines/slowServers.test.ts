@@ -116,6 +116,15 @@ export const slowServers: Cases = {
     expect(s1.answer).toMatchObject({ type: 'PreVoteResponse', voteGranted: true });
   },
 
+  'the timeout stays random when the connection of a long silent leader closes': (start) => {
+    const heartbeat = appendEntries({ from: 'S2', term: 1, prevIndex: 1, prevTerm: 1 });
+    for (const silenceMs of [200, 399, 700]) {
+      const s1 = start().isSlow(0, 0, 400).receives(heartbeat);
+      s1.step({ type: 'connectionEnded', from: 'S2', atMs: s1.nowMs + silenceMs });
+      expect(s1.timers).toEqual(electionTimers(0, 200));
+    }
+  },
+
   'a paused leader sends heartbeats first, and checks its quorum on the next timer': (start) => {
     const s1 = start().asServing();
     s1.nowMs += 5_000;

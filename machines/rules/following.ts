@@ -133,7 +133,8 @@ export function waitOn(context: ServerContext, event: EventOf<'pieceArrived'>): 
 /**
  * Shortens the election timeout after the leader's connection has closed. A closed connection means
  * that the leader is down rather than slow, so the extra time for a busy leader and any grace
- * period end. The timeout still counts from the last contact.
+ * period end. The fixed part of the timeout counts from the last contact. The random part stays
+ * whole, because all followers lose their connections at the same moment (§5.2).
  */
 export function waitNoLonger(
   context: ServerContext,
@@ -142,10 +143,10 @@ export function waitNoLonger(
   const { settings, leaderContactMs } = context;
   const pace = { ...context.pace, crowdMs: 0, silenceMs: 0 };
   const timer = followerTimer({ settings, pace });
-  const remainingMs = (ms: number) => Math.max(0, ms - Math.floor(atMs - leaderContactMs));
+  const elapsedMs = Math.min(timer.minMs, Math.floor(atMs - leaderContactMs));
   return {
     patch: { leaderId: undefined, pace, graceEndMs: Number.NEGATIVE_INFINITY },
-    effects: [{ ...timer, minMs: remainingMs(timer.minMs), maxMs: remainingMs(timer.maxMs) }],
+    effects: [{ ...timer, minMs: timer.minMs - elapsedMs, maxMs: timer.maxMs - elapsedMs }],
   };
 }
 
