@@ -38,6 +38,8 @@ type Store = ReturnType<typeof shardableKvStateMachine>;
 interface Replica {
   readonly store: Store;
   readonly machine: ShardedStateMachine<Uint8Array, Reply, Uint8Array, Reply>;
+  /** Owning a slot is not enough: a recovered group may own slots that have since moved away. */
+  readonly serves: (slot: number) => boolean;
 }
 
 interface KeyRecord {
@@ -103,7 +105,7 @@ export class KeyChanges {
 
   /** Must be called once for each entry, when the first server has applied it. */
   onApplied({ group, index, bytes, stampMs, machine: applied }: AppliedInGroup): void {
-    const { store, machine } = this.#replicas.get(group) ?? this.#createReplica(group);
+    const { store, machine, serves } = this.#replicas.get(group) ?? this.#createReplica(group);
     if (this.#lostGroups.delete(group))
       return machine.restore(Array.from(applied.snapshot(), (chunk) => chunk.slice()));
     const [command, entry] = this.#latestCalls.get(group) ?? [];
@@ -114,10 +116,8 @@ export class KeyChanges {
       store.useLimits(undefined);
     } else machine.tick!(stampMs!, index);
     const expiring = [...this.#keys.values()].filter(({ ttlMs }) => ttlMs !== undefined);
-    if (expiring.length === 0) return;
-    const { owned, open } = machine.shardStatus();
-    const isServed = ({ slot }: KeyRecord) => contains(owned, slot) && !contains(open, slot);
-    this.#recorder.add(expire(store, expiring.filter(isServed)));
+    const served = expiring.filter(({ slot }) => serves(slot));
+    this.#recorder.add(expire(store, served));
   }
 
   #createReplica(group: string): Replica {
@@ -130,7 +130,13 @@ export class KeyChanges {
     };
     const neighbours = { execute: () => Promise.reject(new Error('this replica never leads')) };
     const options = { group, isFirst: groupNumber(group) === 1, neighbours, codec: slotCodec };
-    const replica: Replica = { store, machine: sharded({ ...store, apply }, options) };
+    let serves: Replica['serves'];
+    const whenServing: Store['whenServing'] = (servesSlot, servesAllSlots) => {
+      serves = servesSlot;
+      store.whenServing!(servesSlot, servesAllSlots);
+    };
+    const machine = sharded({ ...store, apply, whenServing }, options);
+    const replica: Replica = { store, machine, serves: (slot) => serves(slot) };
     this.#replicas.set(group, replica);
     return replica;
   }
