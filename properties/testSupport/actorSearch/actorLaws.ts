@@ -189,12 +189,16 @@ function timerLaw(observer: PeerObserver): GroupsLaw {
     const owner = peer.state.value === 'working' ? 'a child' : 'an instance';
     sometimes[`an upgrade changed the timer of ${owner}`]++;
   };
-  /** The start time of each timer, by peer key and the time when the peer entered the state. */
+  /**
+   * The start time of each timer, by peer, job, actor and entry time. The entry time alone is not
+   * unique: a peer that moves to a group with a lagging clock passes the same times again.
+   */
   const startsMs = new Map<string, number>();
   const deadlineOf = (peer: Peer, upgradeMs = Number.POSITIVE_INFINITY) => {
     const timer = expectedTimer(peer);
     if (timer === undefined) return undefined;
-    const name = `${peer.key} ${timer.enteredMs}`;
+    const actor = peer.state.value === 'working' ? 'child' : 'root';
+    const name = `${peer.key} ${peer.context.tokens.length} ${actor} ${timer.enteredMs}`;
     // With clock skew between groups, the upgrade's timestamp can precede the state's entry time.
     startsMs.set(name, Math.min(startsMs.get(name) ?? timer.enteredMs, upgradeMs));
     return startsMs.get(name)! + timer.delayMs + (peer.isEdited ? editedDelayMs : 0);
