@@ -3,7 +3,9 @@ import {
   cpSync,
   existsSync,
   mkdirSync,
+  readdirSync,
   readFileSync,
+  renameSync,
   rmSync,
   symlinkSync,
   utimesSync,
@@ -151,6 +153,18 @@ describe('the command in a checkout', () => {
     await run();
     rmSync(pathOf('cli/word.ts'));
     expect((await run()).stderr).toContain("Cannot find module './word.js'");
+  });
+
+  it('keeps only the current module of a source that is renamed, and renamed back', async () => {
+    await run();
+    for (const [from, to] of [
+      ['page', 'view'],
+      ['view', 'page'],
+    ]) {
+      renameSync(pathOf(`sim/${from}.ts`), pathOf(`sim/${to}.ts`));
+      expect(await run()).toEqual(outputWithBuild('one'));
+      expect(readdirSync(pathOf('.build/sim'))).toEqual([`${to}.js`]);
+    }
   });
 
   it('builds once for concurrent commands, which all run', async () => {

@@ -61,6 +61,7 @@ function build() {
   if (!runScript(compiler, '-p', 'tsconfig.build.json', '--noEmitOnError')) {
     return reportFailure('the sources do not compile: nothing was built');
   }
+  removeStaleModules();
   rmSync(dist, { recursive: true, force: true });
   // A pass of their own keeps the comments in the declarations, but out of the JavaScript.
   // With several threads, the order of inferred properties can differ from one build to the next.
@@ -73,6 +74,19 @@ function build() {
   }
   writeFileSync(stampFile, String(startedMs));
   return true;
+}
+
+/**
+ * Removes the modules that have no source. The compiler leaves them behind, and `npm run search`
+ * imports whole folders. Bundling writes the generated modules again.
+ */
+function removeStaleModules() {
+  for (const name of readdirSync(modules, { recursive: true, encoding: 'utf8' })) {
+    if (!name.endsWith('.js')) continue;
+    const stem = path.join(root, name.slice(0, -'.js'.length));
+    const hasSource = ['.ts', '.tsx', '.js'].some((extension) => existsSync(stem + extension));
+    if (!hasSource) rmSync(path.join(modules, name));
+  }
 }
 
 /**
