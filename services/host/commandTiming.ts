@@ -11,10 +11,10 @@ import type { CommandPort } from './redis/commandPort.js';
 export function instrumentPort(port: CommandPort, clock: Clock): RequestTimer {
   const timer = new RequestTimer(clock);
   const [execute, query] = [port.execute.bind(port), port.query.bind(port)];
-  port.execute = (command, done) => {
+  port.execute = (command, done, connection) => {
     // A read that follows a write in a pipeline also goes through `execute`.
     const kind = command[0]! < firstQueryOpcode ? 'write' : 'read';
-    execute(command, timer.time(kind, done));
+    execute(command, timer.time(kind, done), connection);
   };
   port.query = (bytes, done, whenWritable) => query(bytes, timer.time('read', done), whenWritable);
   return timer;

@@ -27,7 +27,8 @@ export function injectPortFaults(
   };
   const { ordinary, rare } = failurePercents;
   const [execute, query] = [port.execute.bind(port), port.query.bind(port)];
-  port.execute = (bytes, done) => call(ordinary, (next) => execute(bytes, next), done);
+  port.execute = (bytes, done, connection) =>
+    call(ordinary, (next) => execute(bytes, next, connection), done);
   port.query = (bytes, done, whenWritable) =>
     call(ordinary, (next) => query(bytes, next, whenWritable), done);
   const executeOnce = port.executeOnce?.bind(port);

@@ -10,9 +10,10 @@ import type { SlowLog } from './slowLog.js';
 export interface CommandPort {
   /**
    * Appends a command to the log. `done` receives the state machine's result once the command is
-   * applied, or the reason for a failure. Commands take effect in the order of the calls.
+   * applied, or the reason for a failure. Commands take effect in the order of the calls, unless
+   * they come from different connections. Any object may identify a connection.
    */
-  execute(command: Uint8Array, done: OnOutcome): void;
+  execute(command: Uint8Array, done: OnOutcome, connection?: object): void;
   /**
    * Like `execute`, but the result survives a change of leader, and the command may overtake
    * earlier ones. It must have keys, all in one group. Keys in several groups yield `crossSlot`.

@@ -311,14 +311,15 @@ export class Pipeline {
     if (request.isLoggedWatch) this.#loggedWatchCount++;
     request.mayHaveLongReply = this.#traits.mayHaveLongReply(command);
     if (request.mayHaveLongReply) this.#replyWindow.onSubmit();
-    this.#port.execute(command, (outcome) => {
+    const done = (outcome: PortOutcome): void => {
       try {
         this.#settle(request, outcome);
         this.#reportGrowth(outcome);
       } catch (error) {
         this.#onError(error);
       }
-    });
+    };
+    this.#port.execute(command, done, this);
   }
 
   /** Submits a batch that starts at `first`, if `first` is a keyspace-wide read before a write. */

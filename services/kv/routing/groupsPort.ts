@@ -20,7 +20,8 @@
  * The host supplies the local and remote groups. `groupsSlotMap.ts` describes them to
  * cluster-aware clients.
  *
- * Invariant: commands that share a slot take effect in submission order, wherever the slot moves.
+ * Invariant: the commands of a connection that share a slot take effect in submission order,
+ * wherever the slot moves.
  *
  * Limits: FLUSHALL, DBSIZE and KEYS are not atomic across groups. RENAME and COPY across groups,
  * and EXEC with a command on the whole keyspace, fail with CROSSSLOT.
@@ -129,9 +130,9 @@ export class GroupsPort implements CommandPort {
     this.slots = new GroupsSlotMap({ hosted, routingTable, access, clock });
   }
 
-  execute(command: Uint8Array, done: OnOutcome): void {
+  execute(command: Uint8Array, done: OnOutcome, connection: object = this): void {
     const onOutcome = this.#sentScripts.track(command, done);
-    if (!this.#singleGroup.tryExecute(command, onOutcome))
+    if (!this.#singleGroup.tryExecute(command, onOutcome, connection))
       this.#routing.run('execute', command, onOutcome);
   }
 

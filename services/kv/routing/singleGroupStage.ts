@@ -4,6 +4,9 @@
  *
  * Once the cluster has more groups, the stage lets the commands in flight complete. It hands those
  * that were redirected to the next stage, ahead of all later commands, and then declines requests.
+ *
+ * The group may redirect one command and accept the next, for example `MSET a 1 b 1` and `SET b 2`
+ * after `a` has moved. A retry would undo the later write, so such a command fails without effect.
  */
 import type { Backpressure } from '../../../actors/routing/queryEvaluator.js';
 import type { Clock } from '../../../actors/time/clock.js';
@@ -17,6 +20,7 @@ import { type Shards, subtractRange } from '../../sharding/shardable/shardRanges
 import { scriptOpcode } from '../store/commands/scriptCommands.js';
 import { operation } from '../store/kvCommand.js';
 import { coversAllKeys } from '../store/slots.js';
+import { type NumberedCommand, OvertakenCommands } from './overtakenCommands.js';
 import type { RoutingSupervisor } from './routingSupervisor.js';
 import { coversAllScripts } from './scriptRouting.js';
 import { redirectOf, statusOf } from './slotRouter.js';
@@ -36,21 +40,32 @@ const allSlots: readonly Shards[] = [{ first: 0, last: slotCount - 1 }];
 const coverageReason = 'some keys or scripts may be in another group';
 const unconfirmedRead: PortOutcome = { type: 'notDone', reason: coverageReason };
 const unconfirmedWrite: PortOutcome = { type: 'unknown', reason: coverageReason };
+const overtakenOutcome: PortOutcome = {
+  type: 'notDone',
+  reason: 'a slot has moved or is locked, and a later command of this connection ran first',
+};
 
-type PendingCommand = readonly [command: Uint8Array, done: OnOutcome];
+interface PendingCommand {
+  readonly command: Uint8Array;
+  readonly done: OnOutcome;
+}
+
+interface SentCommand extends PendingCommand, NumberedCommand {}
 
 export class SingleGroupStage {
   readonly #hosted: readonly HostedGroup[];
   readonly #next: RoutingSupervisor<SlotRouting>;
   readonly #coalescer: WriteCoalescer;
+  readonly #overtaken = new OvertakenCommands();
   #hasOtherGroups = false;
+  #sentCount = 0;
   #inFlightCount = 0;
   /**
    * The number of commands that the next stage is retrying while the group has no shard plan.
    * This happens after the group was recovered from the loss of its majority.
    */
   #retriedCount = 0;
-  #redirected: PendingCommand[] = [];
+  #redirected: SentCommand[] = [];
   #queued: PendingCommand[] = [];
 
   constructor(hosted: readonly HostedGroup[], clock: Clock, next: RoutingSupervisor<SlotRouting>) {
@@ -73,9 +88,9 @@ export class SingleGroupStage {
   }
 
   /** Takes a command, or returns false if the caller must give it to the next stage. */
-  tryExecute(command: Uint8Array, done: OnOutcome): boolean {
-    if (this.isActive) this.#execute(command, done);
-    else if (this.#inFlightCount > 0) this.#queued.push([command, done]);
+  tryExecute(command: Uint8Array, done: OnOutcome, connection: object): boolean {
+    if (this.isActive) this.#execute({ command, done, connection, number: ++this.#sentCount });
+    else if (this.#inFlightCount > 0) this.#queued.push({ command, done });
     else if (this.#hasPlan) return false;
     else this.#handOver(command, done);
     return true;
@@ -101,18 +116,18 @@ export class SingleGroupStage {
     return this.#hosted[0]!.shardStatus().plan.number > 0;
   }
 
-  #execute(command: Uint8Array, done: OnOutcome): void {
+  #execute(sent: SentCommand): void {
+    const { command } = sent;
     this.#inFlightCount++;
     this.#coalescer.execute(command, (outcome) => {
-      if (isRedirect(outcome)) return this.#finish(command, done, undefined);
-      if (!isClusterWideResult(command, outcome)) return this.#finish(command, done, outcome);
+      if (isRedirect(outcome)) return this.#finish(sent, undefined);
+      if (!isClusterWideResult(command, outcome)) return this.#finish(sent, outcome);
       this.#checkCoverage(command, outcome, (coverage) => {
         // Only a flush may be repeated. A repeated read would see writes that were sent after it.
-        const isFlush = command[0] === operation.clear || command[0] === scriptOpcode.flush;
-        const mustRepeat = coverage === 'part' && isFlush;
+        const mustRepeat = coverage === 'part' && isFlush(command);
         const failure = command[0]! < firstQueryOpcode ? unconfirmedWrite : unconfirmedRead;
-        if (mustRepeat) this.#finish(command, done, undefined);
-        else this.#finish(command, done, coverage === 'all' ? outcome : failure);
+        if (mustRepeat) this.#finish(sent, undefined);
+        else this.#finish(sent, coverage === 'all' ? outcome : failure);
       });
     });
   }
@@ -140,19 +155,30 @@ export class SingleGroupStage {
   }
 
   /** Ends a command that was in flight. Without an outcome, the command goes to the next stage. */
-  #finish(command: Uint8Array, done: OnOutcome, outcome: PortOutcome | undefined): void {
+  #finish(sent: SentCommand, outcome: PortOutcome | undefined): void {
     if (outcome === undefined) {
       this.#hasOtherGroups = true;
-      this.#redirected.push([command, done]);
-    } else done(outcome);
+      this.#redirected.push(sent);
+    } else {
+      this.#overtaken.end(sent, outcome.type !== 'notDone');
+      sent.done(outcome);
+    }
     // Decrement after `done`, so that a command submitted by `done` cannot overtake queued ones.
     this.#inFlightCount--;
     if (this.#inFlightCount === 0 && this.#hasOtherGroups) this.#drain();
   }
 
   #drain(): void {
-    const pending = [...this.#redirected.splice(0), ...this.#queued.splice(0)];
-    for (const [command, done] of pending) this.#handOver(command, done);
+    const [retried, failed]: [SentCommand[], SentCommand[]] = [[], []];
+    for (const sent of this.#redirected.splice(0).sort((a, b) => a.number - b.number)) {
+      // A flush may have run in this group, so it cannot be reported as having had no effect.
+      (this.#overtaken.has(sent) && !isFlush(sent.command) ? failed : retried).push(sent);
+      this.#overtaken.end(sent, false);
+    }
+    for (const { command, done } of [...retried, ...this.#queued.splice(0)])
+      this.#handOver(command, done);
+    // Call back last, so that a command submitted by `done` cannot overtake the others.
+    for (const { done } of failed) done(overtakenOutcome);
   }
 
   #handOver(command: Uint8Array, done: OnOutcome): void {
@@ -163,6 +189,10 @@ export class SingleGroupStage {
       done(outcome);
     });
   }
+}
+
+function isFlush([opcode]: Uint8Array): boolean {
+  return opcode === operation.clear || opcode === scriptOpcode.flush;
 }
 
 function isRedirect(outcome: PortOutcome): boolean {
