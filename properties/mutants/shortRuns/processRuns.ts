@@ -132,5 +132,28 @@ export function routingRun(dice: Dice): DenseKvSchedule {
     client: operatorClient,
     command: [planRequest(schedule, planEvent(dice, groups, ['a', 'b'].map(slotOfKey)))],
   }));
-  return { ...schedule, load: [...schedule.load, ...changes].sort(byTime) };
+  const restarts = sites.length > 1 && dice.oneIn(2) ? restartsBefore(requests, schedule) : [];
+  return {
+    ...schedule,
+    windows: [...schedule.windows, ...restarts],
+    load: [...schedule.load, ...changes].sort(byTime),
+  };
+}
+
+/**
+ * Restarts the first group just before the longest pipeline. Its processes then take requests
+ * before they have replayed the plan, and so believe that there is only one group.
+ */
+function restartsBefore(
+  requests: readonly GroupLoadItem<Pipeline>[],
+  { groups, servers }: DenseKvSchedule,
+): DenseKvSchedule['windows'] {
+  const lengthOf = ({ command = [] }: GroupLoadItem<Pipeline>) => command.length;
+  const { at } = requests.reduce((a, b) => (lengthOf(b) > lengthOf(a) ? b : a));
+  return Array.from({ length: servers }, (_, server) => ({
+    at: at - 3,
+    dur: 1,
+    group: groups[0]!,
+    fault: { kind: 'crash', server },
+  }));
 }
