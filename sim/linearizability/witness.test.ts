@@ -19,10 +19,15 @@ function operation(input: Input, called: number, returned?: number, output = 0) 
 }
 
 /** `values` maps times to the values that the log has given to the counter. */
-function orderOf(history: readonly Operation<Input, number>[], values: Record<number, number>) {
+function orderOf(
+  history: readonly Operation<Input, number>[],
+  values: Record<number, number>,
+  predecessors = new Map<number, number[]>(),
+) {
   const changeTo = (value: number) => [{ part: 'n', label: String(value) }];
   return orderByWitness(history, model, {
     commits: Object.entries(values).map(([ms, value]) => ({ atMs: +ms, changes: changeTo(value) })),
+    predecessors,
     partsOf: () => ['n'],
     changesOf: (_, before, after) => (before === after ? [] : changeTo(after)),
   });
@@ -44,6 +49,12 @@ describe('the order of a witness', () => {
   it('delays a write that would change nothing at first', () => {
     const history = [operation('clear', 0, 8), operation('add', 1, 3), operation('read', 9, 9)];
     expect(orderOf(history, { 2: 1, 5: 0 })).toEqual({ order: [1, 0, 2] });
+  });
+
+  it('delays another such write if the first choice must run early', () => {
+    const history = [operation('clear', 0, 8), operation('clear', 0, 8), operation('add', 1, 3)];
+    const predecessors = new Map([[2, [1]]]);
+    expect(orderOf(history, { 2: 1, 5: 0 }, predecessors)).toEqual({ order: [1, 2, 0] });
   });
 
   it('revises a choice between writes with the same effect', () => {

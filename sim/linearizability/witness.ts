@@ -246,19 +246,23 @@ class Pass<S, I, O> {
       const next = this.#nextOperation(rest);
       const isLogged = (made: Change) => rest.some(({ part }) => part === made.part);
       const change = next?.changes.find(isLogged) ?? rest[0]!;
-      const early = this.#ineffective.findLast((index) => this.#mayMake(index, change, commit));
+      const tooEarly = this.#ineffective.filter((index) => this.#mayMake(index, change, commit));
+      const addDelays = ({ part }: Change): void => {
+        for (const index of tooEarly)
+          this.#alternatives.push({ part, guesses: () => this.#withDelay(index, number) });
+      };
       if (next !== undefined) {
         // A change that no log has may mean that this operation is the wrong one.
         const unlogged = next.changes.filter((made) => !isLogged(made));
         for (const { part } of unlogged) this.#unexplainedParts.add(part);
-        if (early !== undefined)
-          for (const { part } of [change, ...unlogged])
-            this.#alternatives.push({ part, guesses: () => this.#withDelay(early, number) });
+        for (const made of [change, ...unlogged]) addDelays(made);
         rest = this.#without(rest, next.changes)!;
         this.#place(next);
         continue;
       }
+      const early = tooEarly.pop();
       if (early !== undefined) {
+        addDelays(change);
         this.correction = this.#withDelay(early, number);
         return early;
       }
