@@ -158,6 +158,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
   /** Whether the log has switched to seals, and no digest covers the entries before that yet. */
   #lacksDigest = false;
   #leaderTasks: LeaderTasks | undefined;
+  /** The index of the latest entry. It bounds the fencing tokens, so it must never lag. */
   #lastIndex = 0;
   /** Whether this group serves a shard. Undefined unless the machines are sharded. */
   #servesShard: ((shard: number) => boolean) | undefined;
@@ -558,6 +559,8 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
     });
     [this.#log, this.#gates, this.#deployment] = [log, gates, deployment];
     return (index) => {
+      // The ticks of moves and transactions have no index, but their timers can claim activities.
+      this.#lastIndex = index;
       // No seal may record a state that a digest in the log contradicts.
       if (this.#steps.store.isBounded) this.#assertReplayMatches();
       deployment.onEntry(index);
@@ -652,6 +655,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
   }
 
   take(chunk: Uint8Array, index: number): void {
+    this.#lastIndex = index;
     this.#gates?.onOtherChange();
     const { store, watchers } = this.#steps;
     const { release } = store;
