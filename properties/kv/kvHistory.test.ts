@@ -150,6 +150,22 @@ describe('the check of a Redis history', () => {
     expect(verdictOf(rows.toSpliced(3, 1), { commits })).toBe('violated');
   });
 
+  it('lets a WATCH follow a change that its own connection could also have made', () => {
+    const rows: Row[] = [
+      [1, 0, 9, 'FLUSHALL', 'OK'],
+      [0, 1, 3, 'SET a v1.', 'OK'],
+      [0, 4, 7, 'WATCH a', 'OK'],
+      [0, 4, 8, 'FLUSHALL', 'OK'],
+      [0, 10, 11, 'MULTI; GET a; EXEC', [null]],
+    ];
+    const commits = [
+      { atMs: 2, changes: [{ part: 'a', label: stringLabelOf('v1.') }] },
+      { atMs: 6, changes: [{ part: 'a', label: missingLabel }] },
+    ];
+    expect(verdictOf(rows, { commits, workMax: 0 })).toBe('linearizable');
+    expect(verdictOf(rows.slice(1), { commits })).toBe('violated');
+  });
+
   it('forgives only the keys of a lost group, and only after the loss', () => {
     const rows: Row[] = [
       [0, 0, 1, 'SET a v1.', 'OK'],

@@ -252,47 +252,62 @@ function followWitness(
       }),
   };
   let repairCount = 0;
-  const follow = (predecessors: ReadonlyMap<number, readonly number[]>): WitnessResult => {
-    const result = orderByWitness(steps, lenientModel, { ...witness, predecessors });
+  const follow = (constraints: Constraints): WitnessResult => {
+    const { narrowedSteps, predecessors } = constraints;
+    const result = orderByWitness(narrowedSteps, lenientModel, { ...witness, predecessors });
     if (result.stuckAt !== undefined) return result;
     const stuckAt = firstInvalidStep(steps, model, result.order);
     if (stuckAt === undefined) return result;
-    for (const { earlier, later } of watchRepairsOf(steps, result.order, stuckAt)) {
+    for (const repair of watchRepairsOf(constraints, result.order, stuckAt)) {
       if (repairCount++ >= steps.length) break;
-      const required = [...(predecessors.get(later) ?? []), earlier];
-      const repaired = follow(new Map(predecessors).set(later, required));
+      const repaired = follow(repair);
       if (repaired.stuckAt === undefined) return repaired;
     }
     return { ...result, stuckAt };
   };
-  return follow(new Map());
+  return follow({ narrowedSteps: steps, predecessors: new Map() });
+}
+
+/** Restrictions on the order that the witness proposes. */
+interface Constraints {
+  /** The steps, some with a later time of their call. */
+  readonly narrowedSteps: readonly StepOperation[];
+  readonly predecessors: ReadonlyMap<number, readonly number[]>;
 }
 
 /**
  * Finds the write that has broken a WATCH of the step `exec`, and returns the constraints that
  * could each avoid that. The logs do not show when a WATCH ran, so it may follow the write, unless
  * it had returned by then. The write may follow the EXEC. An EXEC without a reply may also have
- * aborted, which is expressed as a step that must follow itself.
+ * aborted, which is expressed as a step that must follow itself. Finally, another write may have
+ * made the change, so the WATCH is tried at the moment of its reply.
  */
 function watchRepairsOf(
-  steps: readonly StepOperation[],
+  { narrowedSteps: steps, predecessors }: Constraints,
   order: readonly number[],
   exec: number,
-): readonly { readonly earlier: number; readonly later: number }[] {
+): readonly Constraints[] {
+  const inOrder = (earlier: number, later: number): Constraints => ({
+    narrowedSteps: steps,
+    predecessors: new Map(predecessors).set(later, [...(predecessors.get(later) ?? []), earlier]),
+  });
   const marks = steps[exec]!.input.needs.filter(isWatchMark);
   let [state, nowMs] = [model.initial, 0];
   for (const index of order.slice(0, order.indexOf(exec))) {
-    const { input, output, called } = steps[index]!;
+    const { input, output, called, returned = Number.POSITIVE_INFINITY } = steps[index]!;
     const next = model.step(state, input, output) as State;
     const mark = marks.find((name) => state.has(name) && !next.has(name));
     [state, nowMs] = [next, Math.max(nowMs, called)];
     if (mark === undefined) continue;
     const watch = steps.findIndex((step) => step.input.grants.includes(mark));
-    const hasReturned = steps[watch]!.returned! < nowMs;
+    const lateWatch = { ...steps[watch]!, called: steps[watch]!.returned! };
+    const hasReturned = lateWatch.called < nowMs;
+    const mayDelay = !hasReturned && steps[watch]!.called < lateWatch.called;
     return [
-      ...(hasReturned ? [] : [{ earlier: index, later: watch }]),
-      ...(steps[exec]!.outcome === 'done' ? [] : [{ earlier: exec, later: exec }]),
-      { earlier: exec, later: index },
+      ...(hasReturned ? [] : [inOrder(index, watch)]),
+      ...(steps[exec]!.outcome === 'done' ? [] : [inOrder(exec, exec)]),
+      ...(returned < steps[exec]!.called ? [] : [inOrder(exec, index)]),
+      ...(mayDelay ? [{ narrowedSteps: steps.with(watch, lateWatch), predecessors }] : []),
     ];
   }
   return [];
