@@ -166,6 +166,22 @@ describe('the check of a Redis history', () => {
     expect(verdictOf(rows.slice(1), { commits })).toBe('violated');
   });
 
+  it('lets a key expire before a concurrent PEXPIRE that repeats its time to live', () => {
+    const rows: Row[] = [
+      [0, 0, 1, 'SET t v1. PX 100', 'OK'],
+      [1, 80, 120, 'PEXPIRE t 100', 1],
+      [0, 95, 110, 'APPEND t v2.', 3],
+    ];
+    const expiring = (value: string) => JSON.stringify(['string', 100, [value]]);
+    const labels = { 1: expiring('v1.'), 101: missingLabel, 105: stringLabelOf('v2.') };
+    const commits = Object.entries({ ...labels, 115: expiring('v2.') }).map(([ms, label]) => ({
+      atMs: Number(ms),
+      changes: [{ part: 't', label }],
+    }));
+    expect(verdictOf(rows, { commits, workMax: 0 })).toBe('linearizable');
+    expect(verdictOf(rows.with(1, [1, 80, 90, 'PEXPIRE t 100', 1]), { commits })).toBe('violated');
+  });
+
   it('forgives only the keys of a lost group, and only after the loss', () => {
     const rows: Row[] = [
       [0, 0, 1, 'SET a v1.', 'OK'],

@@ -246,9 +246,10 @@ class Pass<S, I, O> {
       const next = this.#nextOperation(rest);
       const isLogged = (made: Change) => rest.some(({ part }) => part === made.part);
       const change = next?.changes.find(isLogged) ?? rest[0]!;
-      const tooEarly = this.#ineffective.filter((index) => this.#mayMake(index, change, commit));
-      const addDelays = ({ part }: Change): void => {
-        for (const index of tooEarly)
+      const delayable = this.#ineffective.filter((index) => this.#overlaps(index, change, commit));
+      const tooEarly = delayable.filter((index) => this.#mayMake(index, change));
+      const addDelays = ({ part }: Change, indexes = tooEarly): void => {
+        for (const index of indexes)
           this.#alternatives.push({ part, guesses: () => this.#withDelay(index, number) });
       };
       if (next !== undefined) {
@@ -266,6 +267,8 @@ class Pass<S, I, O> {
         this.correction = this.#withDelay(early, number);
         return early;
       }
+      // A write without a visible change can prevent this one, as a renewal prevents an expiry.
+      addDelays(change, delayable);
       // The change matters only if an operation has seen it, and that one will find no place.
       this.#unexplainedParts.add(change.part);
       rest = rest.slice(1);
@@ -273,10 +276,13 @@ class Pass<S, I, O> {
     return undefined;
   }
 
+  /** Whether an operation accesses the part of a change, and may still run at its commit. */
+  #overlaps(index: number, { part }: Change, { atMs }: Commit): boolean {
+    return deadlineOf(this.#history[index]!) >= atMs && this.#partsOf(index).includes(part);
+  }
+
   /** Whether an operation in the order would make the change if it ran in this commit instead. */
-  #mayMake(index: number, { part, label }: Change, { atMs }: Commit): boolean {
-    if (deadlineOf(this.#history[index]!) < atMs || !this.#partsOf(index).includes(part))
-      return false;
+  #mayMake(index: number, { part, label }: Change): boolean {
     const isSame = (other: Change) => other.part === part && other.label === label;
     return this.#try(index)?.changes.some(isSame) === true;
   }
