@@ -197,10 +197,10 @@ describe('the writes of a RemoteGroup with a session', () => {
     expect([respond(done), log]).toEqual([[], ['a unknown', 'b notDone', 'c notDone']]);
   });
 
-  it('are not repeated once a later write has taken effect', () => {
+  it.each([unknown, notDone])('stay $type once a later write has taken effect', (failure) => {
     const { respond, log } = setUpSession();
-    respond(unknown, done);
-    expect([respond(done), log]).toEqual([[], ['b done', 'a unknown']]);
+    respond(failure, done);
+    expect([respond(done), log]).toEqual([[], ['b done', `a ${failure.type}`]]);
   });
 
   it('wait while the session has as many in flight as the group accepts', () => {

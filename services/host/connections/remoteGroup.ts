@@ -215,15 +215,15 @@ export class RemoteGroup implements Pick<CommandPort, 'execute' | 'query'>, Requ
     else finish(request, response);
     if (this.#rejectedRequests.length === 0 && ticket !== undefined) return this.#sendQueued();
     if (this.#rejectedRequests.length === 0 || this.#inFlight.size > 0 || this.#isClosed) return;
-    // If a write's outcome is unknown, do not retry it once a later write has taken effect.
-    const isOvertaken = ({ uncertainCount, sequence }: RemoteRequest) =>
-      uncertainCount > 0 && sequence < this.#lastAppliedSequence;
+    // Do not retry a write once a later write has taken effect.
+    const isOvertaken = ({ needsSession, sequence }: RemoteRequest) =>
+      needsSession && sequence < this.#lastAppliedSequence;
     const rejected = this.#rejectedRequests.splice(0);
     this.#queuedRequests = [...rejected.filter((r) => !isOvertaken(r)), ...this.#queuedRequests];
     this.#queuedRequests.sort((a, b) => a.sequence - b.sequence);
     this.#retrySoon();
     for (const overtaken of rejected.filter(isOvertaken))
-      finish(overtaken, { type: 'unknown', reason: 'a later write has overtaken it' });
+      finish(overtaken, { type: 'notDone', reason: 'a later write has overtaken it' });
   }
 
   #isGroupLost({ needsSession }: Pick<RemoteRequest, 'needsSession'>): boolean {
