@@ -15,9 +15,11 @@ it.runIf(triesAll)('messages arrive once, while a slot moves and both leaders di
   const sites = [await ServeCluster.create(workspace, 3), await ServeCluster.create(workspace, 3)];
   const [first, second] = sites as [ServeCluster, ServeCluster];
   onTestFinished(() => sites.forEach((site) => site.closeClients()));
-  for (const server of first.servers) first.serve(server);
+  // A write waits 5 s for a leader, which must suffice even after a split vote.
+  const timeoutArg = '--election-timeout-ms=700';
+  for (const server of first.servers) first.serve(server, timeoutArg);
   for (const server of second.servers)
-    second.serve(server, '--cluster=main/2', `--data=second-${server.id}`);
+    second.serve(server, timeoutArg, '--cluster=main/2', `--data=second-${server.id}`);
   const leaders = await Promise.all(sites.map((site) => site.leader()));
   const shards = async (...args: readonly string[]) => {
     const { exitCode, stderr } = await runInProcess('shards', ...args, '--connect', first.connect);
@@ -46,6 +48,7 @@ it.runIf(triesAll)('messages arrive once, while a slot moves and both leaders di
   // A plain PUBLISH runs in the first group. In a transaction, it runs where the slot of `t` is.
   const counts = clients.map(() => 0);
   let isPublishing = true;
+  let receiverCount: unknown = inboxes.length;
   const publishing = Promise.all(
     clients.map(async (client, id) => {
       while (isPublishing) {
@@ -55,8 +58,8 @@ it.runIf(triesAll)('messages arrive once, while a slot moves and both leaders di
           client.publish(`plain${id}`, String(2 * number)),
           client.multi().incr(`{t}${id}`).publish(`keyed${id}`, String(number)).exec(),
         ]);
-        const transactionReply = [number, inboxes.length].map((value) => [null, value]);
-        expect(replies).toEqual([inboxes.length, inboxes.length, transactionReply]);
+        const transactionReply = [number, receiverCount].map((value) => [null, value]);
+        expect(replies).toEqual([receiverCount, receiverCount, transactionReply]);
       }
     }),
   );
@@ -71,12 +74,15 @@ it.runIf(triesAll)('messages arrive once, while a slot moves and both leaders di
     await shards('move', `${slot}-${slot}`, group);
   }
   await awaitProgress();
+  // PUBLISH does not count the subscribers of a process that has reached no leader for 4 s.
+  receiverCount = expect.toBeOneOf([0, ...numbersUpTo(inboxes.length)]);
   for (const { run } of leaders) run!.signalGroup('SIGSTOP');
   await shortSleep();
   await Promise.all(leaders.map(({ run }) => run!.kill('SIGKILL')));
   await awaitProgress();
   isPublishing = false;
   await publishing;
+  await eventually(async () => expect(await clients[0]!.publish('last', '')).toBe(inboxes.length));
 
   for (const inbox of inboxes) {
     for (const [id, count] of counts.entries()) {

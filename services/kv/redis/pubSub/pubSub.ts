@@ -23,7 +23,8 @@
  * Limits: the logs of different groups have no common order. PUBLISH alone goes to the
  * planner's group, which changes if that group leaves, but inside a transaction or script it runs
  * in the group of the keys. SUBSCRIBE waits only briefly for those other groups, and a new group
- * learns of the subscriptions within 100 ms.
+ * learns of the subscriptions within 100 ms. After 4 s without a renewal, as in a long election,
+ * PUBLISH does not count a process's subscribers, although they still get the message.
  */
 import type { Steps } from '../../../../actors/applying/slicing.js';
 import { StepRunner } from '../../../../actors/routing/stepRunner.js';
