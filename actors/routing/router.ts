@@ -2,9 +2,9 @@
  * Routes requests to the leader: directly if this server leads, otherwise over a forwarding stream.
  *
  * Requests are sent in order. One that is rejected as `notDone` is retried in its original order.
- * If the leader is lost, an unanswered query is retried. An unanswered command gets its outcome
- * from this server's log (`forwardedCommands.ts`), or else ends as `unknown`. Watches and
- * membership reports need no leader, and are served locally.
+ * If the leader is lost, an unanswered query or command of a session is retried too. Any other
+ * command gets its outcome from this server's log (`forwardedCommands.ts`), or else ends as
+ * `unknown`. Watches and membership reports need no leader, and are served locally.
  *
  * Large results do not cross the network: the leader returns only a log index, and this server
  * produces the result from its own state.
@@ -15,6 +15,7 @@ import { RequestTimer } from '../observing/requestTimer.js';
 import { SequenceMap } from '../pending/sequenceMap.js';
 import type { Cancel } from '../time/clock.js';
 import { scheduleRetry } from '../time/retry.js';
+import { transportResponses } from '../transport/pendingRequests.js';
 import { checkFeatureLevels } from '../transport/requestFeatureLevels.js';
 import type { ForwardAnswer, ForwardRequest, ForwardStream } from '../transport/transport.js';
 import { ForwardedCommands, type ForwardedCommandsOptions } from './forwardedCommands.js';
@@ -25,7 +26,12 @@ import {
   type Respond,
   withResultLimit,
 } from './queryEvaluator.js';
-import { needsNoLeader, RequestHandler, type RequestHandlerOptions } from './requestHandler.js';
+import {
+  isCommand,
+  needsNoLeader,
+  RequestHandler,
+  type RequestHandlerOptions,
+} from './requestHandler.js';
 
 export interface RouterOptions
   extends Omit<RequestHandlerOptions, 'queries'>,
@@ -44,6 +50,8 @@ interface RoutedRequest {
   readonly whenWritable: Backpressure;
   readonly deadlineMs: number;
   lastRejection?: string;
+  /** For a command of a session, the latest term in which its response was lost. */
+  readonly lostInTerm?: number;
 }
 
 const noBackpressure: Backpressure = (run) => run();
@@ -248,6 +256,10 @@ export class Router {
 
   #onResponse(route: Route, request: RoutedRequest, response: ForwardAnswer): void {
     const isLost = response.type === 'unknown' && !this.#isStopped;
+    // The session deduplicates a retry. A retry by the client would be too late to keep the order,
+    // because the client's next commands may already wait here.
+    if (isLost && response === transportResponses.streamEnded && mayResend(request, route))
+      return this.#settle(route, asResent(request, route), { ...response, type: 'notDone' });
     if (!isLost || !this.#forwarded.isRecoverable(request.id))
       return this.#settle(route, request, response);
     // Later requests must wait, because this command may have to be sent again.
@@ -345,6 +357,18 @@ export class Router {
         ? undefined
         : clock.schedule(nextDeadlineMs - clock.monotonicMs(), () => this.#failExpired());
   }
+}
+
+/** Allows one retry in each term, in case the command itself is what ends the connection. */
+function mayResend({ payload, lostInTerm }: RoutedRequest, { term }: Route): boolean {
+  return payload.sessionId !== 0 && isCommand(payload) && lostInTerm !== term;
+}
+
+/** Returns a request that reports any failure as `unknown`, since the lost attempt may have run. */
+function asResent(request: RoutedRequest, { term }: Route): RoutedRequest {
+  const done: Respond = (response) =>
+    request.done(response.type === 'done' ? response : transportResponses.streamEnded);
+  return { ...request, done, lostInTerm: term };
 }
 
 function closeStream({ stream, cancelClose }: Route): void {

@@ -12,6 +12,50 @@ import {
 } from '../../properties/testSupport/harnesses/routerHarness.js';
 import type { ForwardAnswer, Forwarded } from '../transport/transport.js';
 
+describe('a command of a session that loses its response', () => {
+  function loseResponse(response = lost) {
+    const harness = startRouter();
+    const outcomes: string[] = [];
+    const command = { ...requested('command', 1), sessionId: 7, sequence: 1 };
+    harness.follow('b');
+    harness.router.request(command, ({ type }) => outcomes.push(type));
+    harness.sent[0]!.answer(response);
+    return { ...harness, outcomes };
+  }
+
+  it.each(['a', 'c'])('goes to the next leader, %s, ahead of later commands', (leader) => {
+    const { ask, follow, clock, names, sent, outcomes } = loseResponse();
+    ask(2);
+    follow(leader);
+    clock.advance(20);
+    expect(names(leader)).toEqual(['1', '2']);
+    sent[1]!.answer(done());
+    expect(outcomes).toEqual(['done']);
+  });
+
+  it.each([refused, lost, { type: 'expired', reason: 'evicted' } as const])(
+    'ends as unknown if its only retry ends as $type',
+    (response) => {
+      const { follow, clock, sent, outcomes } = loseResponse();
+      clock.advance(20);
+      sent[1]!.answer(response);
+      if (response === refused) follow(undefined);
+      clock.advance(timeoutMs);
+      expect([outcomes, sent.length]).toEqual([['unknown'], 2]);
+    },
+  );
+
+  it('ends as unknown if the router stops before the retry', () => {
+    const { router, outcomes } = loseResponse();
+    router.stop();
+    expect(outcomes).toEqual(['unknown']);
+  });
+
+  it('is not retried if the leader itself could not send the result', () => {
+    expect(loseResponse({ type: 'unknown', reason: 'too long' }).outcomes).toEqual(['unknown']);
+  });
+});
+
 describe('a deadline', () => {
   it('ends an unsent request as notDone', () => {
     const { ask, clock, ended } = startRouter();

@@ -1,6 +1,6 @@
 /** Tracks the pending requests of one stream, so that each gets exactly one response. */
 import { SequenceMap } from '../pending/sequenceMap.js';
-import type { ForwardAnswer } from './transport.js';
+import type { ForwardAnswer, ForwardRequest } from './transport.js';
 
 /** Default limit on a stream's pending requests. Further requests fail with `notDone`. */
 export const requestsMaxDefault = 65_536;
@@ -16,6 +16,15 @@ export const transportResponses = {
   /** The request was sent, and its outcome is unknown. */
   streamEnded: { type: 'unknown', reason: 'the connection ended before the answer' },
 } as const satisfies Record<string, ForwardAnswer>;
+
+/**
+ * Whether a response suggests that the server cannot reach a leader, so that the client should try
+ * another. Such a server ends a session's command as `unknown` if it has forwarded it before.
+ */
+export function suggestsFailover({ sessionId }: ForwardRequest, response: ForwardAnswer): boolean {
+  if (response.type === 'unknown') return sessionId !== 0;
+  return response.type === 'notDone' && response !== transportResponses.overloaded;
+}
 
 export type ResponseCallback = (response: ForwardAnswer) => void;
 

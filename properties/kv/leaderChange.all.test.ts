@@ -34,3 +34,22 @@ describe.runIf(triesAll).each(layouts)('with $name', ({ sites }) => {
     },
   );
 });
+
+it.runIf(triesAll)('a busy process gets every reply when the leader of a remote group dies', () => {
+  const schedule = leaderChangeSchedule([['main'], ['main/2']], 'kill');
+  // Each write has its own connection to a process of the first group, so none waits for another.
+  const load = Array.from({ length: 150 }, (_, number) => ({
+    at: schedule.windows[0]!.at - 40 + Math.floor(number / 2),
+    client: 6 * Math.floor(number / 3) + (number % 3),
+    command: [`INCR key${number}`],
+  }));
+  for (let seed = 1; seed <= 5 * seedCount; seed++) {
+    const { violations, history } = playKv({ schedule: { ...schedule, load }, seed });
+    const writes = history.filter(({ kind }) => kind === 'command');
+    expect(violations, `seed ${seed}`).toEqual([]);
+    expect(writes.filter(({ outcome }) => outcome === 'done').length, `seed ${seed}`).toBe(
+      load.length,
+    );
+    expect(writes.some(({ called, returned }) => returned! > called + 30)).toBe(true);
+  }
+});

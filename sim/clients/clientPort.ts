@@ -3,6 +3,7 @@
  * connection closes, or a request is rejected or times out.
  */
 import type { RequestPort } from '../../actors/client/sessionClient.js';
+import { suggestsFailover } from '../../actors/transport/pendingRequests.js';
 import type { ForwardAnswer, ForwardRequest } from '../../actors/transport/transport.js';
 import { watchLimits } from '../../actors/transport/watches.js';
 import type { SimulatedConnection } from '../network/connection.js';
@@ -53,7 +54,7 @@ export class ClientPort implements RequestPort {
     connection.request(request, (response) => {
       hasResponse = true;
       this.#lastResponseMs.set(connection, clock.nowMs);
-      if (response.type === 'notDone') this.#failOver(connection);
+      if (suggestsFailover(request, response)) this.#failOver(connection);
       done(response);
     });
     const timeoutMs = timeoutMsOf(request);

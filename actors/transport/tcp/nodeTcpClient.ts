@@ -16,7 +16,7 @@ import { type Address, invalidAddressMessage, parseAddress } from '../address.js
 import { ClientHandshake } from '../handshake.js';
 import { handshakeMsDefault } from '../handshakeFormat.js';
 import { PeerErrorReporter } from '../peerErrorReporter.js';
-import { type ResponseCallback, transportResponses } from '../pendingRequests.js';
+import { type ResponseCallback, suggestsFailover, transportResponses } from '../pendingRequests.js';
 import { formatAddress, ServerAddresses } from '../serverAddresses.js';
 import type { ForwardAnswer, ForwardRequest, TransportNotice } from '../transport.js';
 import { watchLimits } from '../watches.js';
@@ -51,7 +51,8 @@ export interface TcpClientOptions {
   readonly reconnectMaxMs?: number;
   /**
    * Minimum interval between server switches. The client switches when a server responds with
-   * `notDone`, for example because it knows no leader. Default: 1,000.
+   * `notDone`, or with `unknown` in a session, for example because it knows no leader.
+   * Default: 1,000.
    */
   readonly stayMs?: number;
   /**
@@ -235,8 +236,7 @@ class TcpClient implements TcpClientPort {
       stream.pendingCount === 0 && (request.kind !== 'watch' || stream.watchCount === 0);
     if (wasIdle) this.#lastResponseMs = performance.now();
     stream.request(request, (response) => {
-      const isRejected = response.type === 'notDone' && response !== transportResponses.overloaded;
-      if (isRejected && !stream.isEnded) this.#switchServer(stream);
+      if (suggestsFailover(request, response) && !stream.isEnded) this.#switchServer(stream);
       if (stream.pendingCount === 0 && this.#drainingStreams.has(stream))
         stream.close('switched to another server');
       done(response);

@@ -17,6 +17,26 @@ function sendCommand(client: TcpClientPort): ForwardAnswer[] {
 }
 
 describe('a client', () => {
+  it('leaves a server that ends a command of a session as unknown', async () => {
+    const pair = await pairOf();
+    await openPair(pair);
+    for (const id of ['a', 'b'] as const)
+      pair[id].clients$.subscribe((request) => request.answer({ type: 'unknown', reason: id }));
+    const servers = [pair.ports.a, pair.ports.b].map((port) => `${loopback}:${port}`);
+    const client = tcpClientPort({ servers, cluster: 'contract' });
+    onTestFinished(() => new Promise<void>((resolve) => client.close(resolve)));
+    const command = {
+      ...sessionlessRequest('command', Uint8Array.of(1)),
+      sessionId: 7,
+      sequence: 1,
+    };
+    const send = () => new Promise<any>((resolve) => client.request(command, resolve));
+    expect([await send(), await send()].map(({ reason }) => `${reason}`).sort()).toEqual([
+      'a',
+      'b',
+    ]);
+  });
+
   it('leaves a rejecting server, and still receives its pending responses', async () => {
     const pair = await pairOf();
     await openPair(pair);

@@ -6,6 +6,7 @@ import { IndexWaiters } from '../../../actors/pending/indexWaiters.js';
 import type { ReadCallback } from '../../../actors/pending/readQueue.js';
 import { Router } from '../../../actors/routing/router.js';
 import type { Applied, ProposeResult, ServerActor } from '../../../actors/serverActor.js';
+import { transportResponses } from '../../../actors/transport/pendingRequests.js';
 import type {
   ForwardAnswer,
   Forwarded,
@@ -21,7 +22,7 @@ export type RequestKind = Forwarded['kind'];
 export const timeoutMs = 5_000;
 export const done = (index = 1): ForwardAnswer => ({ type: 'done', index, bytes: Uint8Array.of() });
 export const refused: ForwardAnswer = { type: 'notDone', reason: 'does not lead' };
-export const lost: ForwardAnswer = { type: 'unknown', reason: 'the connection ended' };
+export const lost: ForwardAnswer = transportResponses.streamEnded;
 
 /** A request that the router sent, to `a` itself or over a stream, and a way to respond. */
 export interface SentRequest {
