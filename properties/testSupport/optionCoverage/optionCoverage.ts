@@ -1,0 +1,70 @@
+/**
+ * Accounts for every public option and administrative command: a search draws it, or a table says
+ * why none does. Each area has a test file in this folder.
+ *
+ * A table must be complete. For an options type, the compiler checks that:
+ *
+ * ```ts
+ * const settings: CoverageTable<Settings> = {
+ *   leaseReads: varies('raft', (schedule) => schedule.settings?.leaseReads),
+ *   inspect: notDrawn('It only observes.'),
+ * };
+ * it('draws the settings', () => expect(falseClaims(settings)).toEqual([]));
+ * ```
+ *
+ * For flags and commands, the test compares the table's keys with the product's own list.
+ */
+import { allSearches } from '../../mutants/allSearches.js';
+import { drawn } from '../../search/campaign.js';
+
+/** The name of a search with schedules, or the function with which a search draws from a seed. */
+type Source = string | ((seed: number) => unknown);
+
+type Coverage =
+  | { readonly source: Source; readonly valueIn: (schedule: any) => unknown }
+  | { readonly reason: string };
+
+export type CoverageTable<Options> = Readonly<Record<keyof Options, Coverage>>;
+
+/** A claim must come true within this many schedules, so that a short search meets it. */
+const schedulesMax = 400;
+
+/** Claims that the schedules of a search differ in a value. */
+export function varies(source: Source, valueIn: (schedule: any) => unknown): Coverage {
+  return { source, valueIn };
+}
+
+/** Claims that the JSON of some, but not all, schedules of a search matches `pattern`. */
+export function occurs(source: Source, pattern: RegExp): Coverage {
+  return varies(source, (schedule) => pattern.test(JSON.stringify(schedule)));
+}
+
+/** States why no search draws an option, and which test covers it if it can affect data. */
+export function notDrawn(reason: string): Coverage {
+  return { reason };
+}
+
+/** Returns the names that the table calls drawn, although their value never varies. */
+export function falseClaims(table: Readonly<Record<string, Coverage>>): string[] {
+  return Object.entries(table).flatMap(([name, coverage]) => {
+    if ('reason' in coverage) return [];
+    const scheduleAt = samplerOf(coverage.source);
+    const textAt = (run: number) => JSON.stringify(coverage.valueIn(scheduleAt(run)));
+    const first = textAt(0);
+    for (let run = 1; run < schedulesMax; run++) if (textAt(run) !== first) return [];
+    return [name];
+  });
+}
+
+const samplers = new Map<string, (run: number) => unknown>();
+
+function samplerOf(source: Source): (run: number) => unknown {
+  if (typeof source === 'function') return source;
+  if (!samplers.has(source)) {
+    const search = allSearches[source]?.create();
+    if (typeof search !== 'object') throw new RangeError(`${source} is no search with schedules`);
+    const cache: unknown[] = [];
+    samplers.set(source, (run) => (cache[run] ??= drawn(search.schedules, 1, run).schedule));
+  }
+  return samplers.get(source)!;
+}
