@@ -82,7 +82,7 @@ export const ownFeatureLevel: number = Object.values(capabilities).reduce<number
 );
 
 /** The version of this package. A test compares it with `package.json`. */
-export const ownRelease = '0.5.0';
+export const ownRelease = '0.6.0';
 
 /** The lowest level that a server can hold: that of the previous release. */
 export const holdLevelMin = 5;

@@ -96,7 +96,7 @@ spec:
       containers:
         - name: raftchart
           # Replace it with the image that you built from deploy/Dockerfile and pushed.
-          image: raftchart:0.5.0
+          image: raftchart:0.6.0
           # A pod with an empty volume waits for an operator. It never creates a cluster.
           args: [serve, --wait-for-init]
           env:
