@@ -8,6 +8,7 @@ import { type RequestPort, SessionClient } from '../../../actors/client/sessionC
 import type { GroupClient } from '../../sharding/admin/storeAccess.js';
 import type { ShardNeighbours } from '../../sharding/shards/planning/planExchange.js';
 import {
+  isGroupDrained,
   isGroupLost,
   plannedIdOf,
   type ShardConfiguration,
@@ -146,9 +147,13 @@ export class GroupConnections implements ShardNeighbours<Uint8Array> {
     return `${group} ${plannedIdOf(plan, group)} ${plan.epoch}`;
   }
 
-  /** Returns the port for a client with a session. `onLost` is called if the group was given up. */
+  /**
+   * Returns the port for a client with a session. `onLost` is called if retries are futile: the
+   * group was given up, or has left the cluster and cannot be reached.
+   */
   portTo(group: string, onLost: () => void): RequestPort {
-    const { plan, hosted, service } = this.#options;
+    const { plan, hosted, service, platform } = this.#options;
+    const hasLeft = () => hosted(group) === undefined && isGroupDrained(plan(), group);
     return {
       request: (request, done) => {
         // Sessions are closed only at shutdown, when the servers have already stopped.
@@ -159,10 +164,20 @@ export class GroupConnections implements ShardNeighbours<Uint8Array> {
           return done({ type: 'notDone', reason: `${group} was given up` });
         }
         const kind = request.kind === 'command' ? service.kindOf(request.bytes) : request.kind;
-        const target =
-          hosted(group)?.requests ??
-          (kind === 'watch' ? this.#watchesAt(group) : this.#remote(group));
-        target.request({ ...request, kind }, done);
+        if (kind === 'watch') {
+          // Any other group redirects the watch to the new owner of its shard.
+          const name = hasLeft() ? Object.keys(plan().groups)[0]! : group;
+          return (hosted(name)?.requests ?? this.#watchesAt(name)).request(
+            { ...request, kind },
+            done,
+          );
+        }
+        const target = hosted(group)?.requests ?? this.#remote(group);
+        target.request({ ...request, kind }, (response) => {
+          // Defer, so that the client first learns which of its requests had no effect.
+          if (response.type === 'notDone' && hasLeft()) platform.clock.defer(onLost);
+          done(response);
+        });
       },
     };
   }

@@ -203,6 +203,25 @@ describe('the writes of a RemoteGroup with a session', () => {
     expect([respond(done), log]).toEqual([[], ['b done', `a ${failure.type}`]]);
   });
 
+  it('are not retried after a rejection if a later write may have taken effect', () => {
+    const { respond, log } = setUpSession();
+    respond(notDone, unknown);
+    expect([respond(done), log]).toEqual([['b 7.2/2'], ['a notDone', 'b done']]);
+  });
+
+  it('are retried after a lost connection and a rejection of all', () => {
+    const { respond, log } = setUpSession();
+    for (const response of [unknown, notDone, done]) respond(response);
+    expect(log).toEqual(['a done', 'b done']);
+  });
+
+  it('do not both end as done if a lost rejection has swapped them', () => {
+    const { respond, log } = setUpSession();
+    respond(unknown);
+    respond({ ...done, index: 9 }, { ...done, index: 8 });
+    expect(log).toEqual(['a done', 'b unknown']);
+  });
+
   it('wait while the session has as many in flight as the group accepts', () => {
     const { respond, execute } = setUpSession();
     for (let count = 2; count < 300; count++) execute('c');

@@ -7,7 +7,9 @@
  * sent ahead of later requests.
  *
  * Writes of clients run in a session (`RemoteSession`), so they can also be retried when the
- * server that received them fails.
+ * server that received them fails. A server may reject one write and accept the next, so a rejected
+ * write is not retried if a later one may have taken effect. If the rejection itself was lost, only
+ * the log indexes reveal the swap, and one of the two writes ends as unknown.
  *
  * On a timeout the connection is closed. This ensures that no request arrives after being reported
  * as not done.
@@ -54,6 +56,8 @@ interface RemoteRequest {
   ticket: SessionTicket | undefined;
   /** How many times this write was sent in a session and ended with an unknown outcome. */
   uncertainCount: number;
+  /** Whether the latest attempt ended as not done. */
+  wasRefused: boolean;
 }
 
 /** A write fails after this many unknown outcomes, since its result may be too long to send. */
@@ -78,6 +82,8 @@ export class RemoteGroup implements Pick<CommandPort, 'execute' | 'query'>, Requ
   #isOpeningSession = false;
   /** The highest `sequence` of a write in a session that has taken effect. */
   #lastAppliedSequence = 0;
+  /** The highest `sequence` of such a write with an unknown outcome since the latest retry. */
+  #lastUncertainSequence = 0;
   #isClosed = false;
 
   constructor(options: RemoteGroupOptions) {
@@ -136,6 +142,7 @@ export class RemoteGroup implements Pick<CommandPort, 'execute' | 'query'>, Requ
       needsSession,
       ticket: undefined,
       uncertainCount: 0,
+      wasRefused: false,
     });
     this.#cancelExpiry ??= this.#options.clock.schedule(this.#timeoutMs, () =>
       this.#expireRequests(),
@@ -205,6 +212,9 @@ export class RemoteGroup implements Pick<CommandPort, 'execute' | 'query'>, Requ
       // An unresponsive server uses up the whole timeout, so restart it for the first retry.
       if (response.type === 'unknown' && request.uncertainCount++ === 0)
         request.deadlineMs = nowMs + this.#timeoutMs;
+      request.wasRefused = response.type === 'notDone';
+      if (response.type === 'unknown')
+        this.#lastUncertainSequence = Math.max(this.#lastUncertainSequence, request.sequence);
       if (response.type === 'expired' && ticket.session === this.#session)
         this.#session = undefined;
       if (response.type === 'done')
@@ -215,15 +225,21 @@ export class RemoteGroup implements Pick<CommandPort, 'execute' | 'query'>, Requ
     else finish(request, response);
     if (this.#rejectedRequests.length === 0 && ticket !== undefined) return this.#sendQueued();
     if (this.#rejectedRequests.length === 0 || this.#inFlight.size > 0 || this.#isClosed) return;
-    // Do not retry a write once a later write has taken effect.
-    const isOvertaken = ({ needsSession, sequence }: RemoteRequest) =>
-      needsSession && sequence < this.#lastAppliedSequence;
+    this.#retryRejected();
+  }
+
+  /** Queues the rejected requests again, except writes that a later write may have overtaken. */
+  #retryRejected(): void {
+    const [applied, uncertain] = [this.#lastAppliedSequence, this.#lastUncertainSequence];
+    this.#lastUncertainSequence = 0;
+    const isOvertaken = ({ needsSession, sequence, wasRefused }: RemoteRequest) =>
+      needsSession && (sequence < applied || (wasRefused && sequence < uncertain));
     const rejected = this.#rejectedRequests.splice(0);
     this.#queuedRequests = [...rejected.filter((r) => !isOvertaken(r)), ...this.#queuedRequests];
     this.#queuedRequests.sort((a, b) => a.sequence - b.sequence);
     this.#retrySoon();
     for (const overtaken of rejected.filter(isOvertaken))
-      finish(overtaken, { type: 'notDone', reason: 'a later write has overtaken it' });
+      finish(overtaken, { type: 'notDone', reason: 'a later write may have overtaken it' });
   }
 
   #isGroupLost({ needsSession }: Pick<RemoteRequest, 'needsSession'>): boolean {
@@ -291,6 +307,9 @@ class RemoteSession {
   readonly #unfinished = new SequenceMap<SessionTicket>();
   #nextSequence = 1;
   #firstUnacknowledged = 1;
+  /** The highest sequence number that has ended as done, and the log index of that write. */
+  #doneSequence = 0;
+  #doneIndex = 0;
 
   constructor(id: number) {
     this.#id = id;
@@ -309,6 +328,15 @@ class RemoteSession {
   number({ kind, bytes }: ForwardRequest, { sequence }: SessionTicket): ForwardRequest {
     const firstUnacknowledged = this.#firstUnacknowledged;
     return { kind, sessionId: this.#id, sequence, firstUnacknowledged, bytes };
+  }
+
+  /** Records a write's log index. Returns false if it is out of order with a completed write. */
+  recordIndex({ sequence }: SessionTicket, index: number): boolean {
+    if (sequence < this.#doneSequence) return index <= this.#doneIndex;
+    if (index < this.#doneIndex) return false;
+    this.#doneSequence = sequence;
+    this.#doneIndex = index;
+    return true;
   }
 
   /** Records that a write will not be resent, so that the group may discard its cached result. */
@@ -333,6 +361,8 @@ function isSafeToRetry(request: RemoteRequest, { type }: ForwardAnswer): boolean
 /** Ends a request. A failure becomes `unknown` if an earlier attempt may have taken effect. */
 function finish({ ticket, uncertainCount, done }: RemoteRequest, response: ForwardAnswer): void {
   ticket?.session.finish(ticket);
+  if (response.type === 'done' && ticket?.session.recordIndex(ticket, response.index) === false)
+    return done({ type: 'unknown', reason: 'it has swapped places with another write' });
   if (uncertainCount === 0 || response.type === 'done') return done(response);
   done({ type: 'unknown', reason: 'reason' in response ? response.reason : response.message });
 }

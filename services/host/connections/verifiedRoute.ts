@@ -1,12 +1,20 @@
 /**
  * The route to a remote group of the plan. It stamps each request with the group's identity
  * (`identityStamp.ts`), and reconnects when the plan names other addresses.
+ *
+ * The plan forgets a group that has left, but only that group knows the outcomes of the requests in
+ * flight. Its servers keep running for `removalGraceMs`, so a route in use stays open for as long.
  */
 
 import type { Clock } from '../../../actors/time/clock.js';
 import { backoffMs } from '../../../actors/time/retry.js';
+import { removalGraceMs } from '../../sharding/admin/groupRemoval.js';
 import { isStampMismatch, stampFor, withStamp } from '../../sharding/admin/identityStamp.js';
-import { addressesOf, type ShardConfiguration } from '../../sharding/shards/shardConfiguration.js';
+import {
+  addressesOf,
+  isGroupDrained,
+  type ShardConfiguration,
+} from '../../sharding/shards/shardConfiguration.js';
 import type { GroupConnection } from './remoteGroup.js';
 
 export interface VerifiedRouteOptions {
@@ -26,6 +34,8 @@ const unstampedKinds: ReadonlySet<string> = new Set(['members', 'changeMembers',
 export class VerifiedRoute {
   readonly #options: VerifiedRouteOptions;
   #plan: ShardConfiguration | undefined;
+  /** When `#plan` was last seen to be the newest plan, in monotonic ms. */
+  #planSeenMs = Number.NEGATIVE_INFINITY;
   #stamp: Uint8Array | undefined;
   /** The addresses and the epoch for which the latest connection was opened. */
   #connectedTo:
@@ -89,8 +99,16 @@ export class VerifiedRoute {
   }
 
   #refresh(): ShardConfiguration {
-    const { group, stampOpcode } = this.#options;
+    const { group, stampOpcode, clock } = this.#options;
     const plan = this.#options.plan();
+    const nowMs = clock.monotonicMs();
+    if (
+      plan !== this.#plan &&
+      nowMs < this.#planSeenMs + removalGraceMs &&
+      isGroupDrained(plan, group)
+    )
+      return this.#plan!;
+    this.#planSeenMs = nowMs;
     if (plan === this.#plan) return plan;
     this.#plan = plan;
     this.#stamp = stampFor(plan, group, stampOpcode);

@@ -98,7 +98,7 @@ export class MachineProcess extends HostProcess {
     if (existing !== undefined) return existing;
     const port = this.connections.portTo(group, () => {
       this.#clients.delete(identity);
-      void client.stop(`${group} was given up`);
+      void client.stop(`${group} was given up or has left`);
     });
     const client: GroupClient = new AsyncClient({ port: this.#timed(port), clock: this.#clock });
     this.#clients.set(identity, client);
