@@ -4,6 +4,7 @@
  */
 
 import type { ServerContext, ServerEvent } from '../machines/context.js';
+import { invariant } from '../machines/invariant.js';
 import { Applier } from './applying/applier.js';
 import { ApplyProgress } from './applying/applyProgress.js';
 import { asError } from './raftError.js';
@@ -19,6 +20,8 @@ export interface ApplyLoopOptions {
   readonly isLeader: () => boolean;
   readonly isRestoring: () => boolean;
   readonly post: (event: ServerEvent) => void;
+  /** Runs work while no event reaches the statechart. */
+  readonly holdEvents: (work: () => void) => void;
   /** Called after each batch. */
   readonly onBatch: () => void;
   readonly onError: (error: Error) => void;
@@ -35,6 +38,11 @@ export class ApplyLoop {
 
   constructor(options: ApplyLoopOptions) {
     this.#options = options;
+  }
+
+  /** Whether the state may show a part of an entry. */
+  get isApplying(): boolean {
+    return this.#isApplying;
   }
 
   /** Whether the state machine may run entries that are not yet in the log. */
@@ -55,9 +63,11 @@ export class ApplyLoop {
     const { log, commitIndex } = this.#options.context();
     const { lastApplied, isInLongEntry: wasInLongEntry } = applier;
     const startMs = wasInLongEntry ? clock.monotonicMs() : 0;
+    invariant(!this.#isApplying, 'One Step at a Time', 'a callback has applied entries');
     this.#isApplying = true;
     const hasMoreEntries = applier.apply(log, commitIndex, this.progress);
     this.#isApplying = false;
+    if (this.#isStopped) return;
     // The entry blocks the other servers too, which may be slower, so their silence is expected.
     const blockedMs = wasInLongEntry ? clock.monotonicMs() - startMs : 0;
     if (blockedMs > heartbeatMs) this.reportBlock(blockedMs);
@@ -83,13 +93,13 @@ export class ApplyLoop {
   /** Like `run`, for callers outside a step of the statechart. An exception goes to `onError`. */
   resume(): void {
     try {
-      if (!this.#isStopped) this.run();
+      if (!this.#isStopped) this.#options.holdEvents(() => this.run());
     } catch (error) {
       this.#options.onError(asError(error));
     }
   }
 
-  /** Reports a blocking entry to the statechart, but not in the middle of applying entries. */
+  /** Reports a blocking entry to the statechart. The reports of one batch become one event. */
   reportBlock(ms: number): void {
     const { post, clock } = this.#options;
     this.#isBlockUnreported = this.#isApplying;
@@ -98,6 +108,7 @@ export class ApplyLoop {
 
   stop(): void {
     this.#isStopped = true;
+    this.#options.applier.stop();
     this.progress?.stop();
   }
 }

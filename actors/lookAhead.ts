@@ -78,7 +78,7 @@ export class LookAhead {
       pollVersions: this.#options.pollVersions,
       handOver: (to) => {
         if (!this.#mayPropose) return false;
-        // A gate may call this, and no event may reach the statechart while entries are applied.
+        // The decisions of this tick must reach the log first, since a transfer rejects them.
         clock.defer(() => server.isStopped || server.transferLeadership(to));
         return true;
       },

@@ -1,10 +1,17 @@
 /**
- * The server's event queue, which steps the statechart one event at a time. Pending proposals are
- * appended before any other event, so that they get the indexes that `propose` returned.
+ * The server's event queue, which steps the statechart one event at a time.
+ *
+ * The effects of a step call back into clients and listeners, which may call the server again.
+ * Whatever they post or propose waits here until the step has ended.
+ *
+ * Invariant (Promised Position): a proposal becomes the entry at the index that `propose` returned,
+ * in the term of that moment. Results are matched to proposals by that position. So only reads
+ * reach the statechart ahead of a queued proposal, whichever step has queued it.
  */
-import type { ServerEvent } from '../machines/context.js';
+import type { ServerContext, ServerEvent } from '../machines/context.js';
 import type { Effect } from '../machines/effects.js';
 import type { ProposedEntry } from '../machines/entry.js';
+import { invariant } from '../machines/invariant.js';
 import type { ServerSnapshot } from '../machines/server.js';
 import type { Stepper } from '../machines/stepper.js';
 import type { ReadQueue } from './pending/readQueue.js';
@@ -30,7 +37,8 @@ export class Mailbox {
   readonly #events: ServerEvent[] = [];
   #pendingProposals: ProposedEntry[] = [];
   #stepper: Omit<Stepper, 'resume'> | undefined;
-  #isDraining = false;
+  /** Whether a step or the work of `holdEvents` is running. */
+  #isBusy = false;
   #isFlushDeferred = false;
   #isClosed = false;
 
@@ -51,6 +59,7 @@ export class Mailbox {
   close(): void {
     this.#isClosed = true;
     this.#events.length = 0;
+    this.#pendingProposals = [];
   }
 
   post(event: ServerEvent): void {
@@ -58,6 +67,37 @@ export class Mailbox {
     this.#options.time.timers.checkOverdue(event.atMs);
     this.#events.push(event);
     this.drain();
+  }
+
+  /** Posts an event ahead of the waiting ones, for a caller that has predicted its effect. */
+  postFirst(event: ServerEvent): void {
+    if (this.#isClosed) return;
+    this.#events.unshift(event);
+    this.#options.time.timers.checkOverdue(event.atMs);
+    this.drain();
+  }
+
+  /** Posts an event for a caller that then reads its effect. No step may be running. */
+  process(event: ServerEvent): void {
+    invariant(!this.#isBusy, 'One Step at a Time', `${event.type} was posted during a step`);
+    this.post(event);
+  }
+
+  /** Whether an event of this type is waiting. */
+  has(type: ServerEvent['type']): boolean {
+    return this.#events.some((event) => event.type === type);
+  }
+
+  /** Runs `work` as if it were part of a step: the events that it causes wait until it ends. */
+  holdEvents(work: () => void): void {
+    if (this.#isBusy) return work();
+    this.#isBusy = true;
+    try {
+      work();
+    } finally {
+      this.#isBusy = false;
+    }
+    if (this.#events.length > 0) this.drain();
   }
 
   /** Queues a proposal, and returns the log index at which it will be appended. */
@@ -92,39 +132,47 @@ export class Mailbox {
 
   /** Processes all queued events, including those that are posted meanwhile. */
   drain(): void {
-    if (this.#isDraining || this.#stepper === undefined) return;
-    this.#isDraining = true;
+    if (this.#isBusy || this.#stepper === undefined) return;
+    this.#isBusy = true;
     try {
-      for (let next = 0; !this.#isClosed; next++) {
-        this.#flushRequests();
-        const event = this.#events[next];
-        if (event === undefined) break;
-        this.#step(event);
+      while (!this.#isClosed) {
+        this.#appendProposals();
+        this.#startReads();
+        // Without an event, the requests of callbacks wait for `flushSoon`, so that I/O can run.
+        if (this.#events.length === 0) break;
+        this.#appendRemainingProposals();
+        if (!this.#isClosed) this.#step(this.#events.shift()!);
       }
-      this.#events.length = 0;
     } catch (error) {
       this.#options.onError(error);
     } finally {
-      this.#isDraining = false;
+      this.#isBusy = false;
     }
   }
 
-  #flushRequests(): void {
-    const { time, reads, beforeAppend } = this.#options;
+  #appendProposals(): void {
+    const { time, beforeAppend } = this.#options;
     const earlyWallMs = this.#pendingProposals.length > 0 ? this.#proposalTimeMs() : undefined;
     beforeAppend(this.#pendingProposals, earlyWallMs ?? 0);
-    if (this.#pendingProposals.length > 0) {
-      const proposals = this.#pendingProposals;
-      this.#pendingProposals = [];
-      const atMs = time.clock.monotonicMs();
-      const wallMs = earlyWallMs ?? this.#proposalTimeMs();
-      this.#step({ type: 'ClientRequest', proposals, wallMs, atMs });
-    }
+    if (this.#pendingProposals.length === 0) return;
+    const proposals = this.#pendingProposals;
+    this.#pendingProposals = [];
+    const atMs = time.clock.monotonicMs();
+    const wallMs = earlyWallMs ?? this.#proposalTimeMs();
+    this.#step({ type: 'ClientRequest', proposals, wallMs, atMs });
+  }
+
+  /** Appends what callbacks have proposed while earlier proposals or reads were handled. */
+  #appendRemainingProposals(): void {
+    while (this.#pendingProposals.length > 0) this.#appendProposals();
+  }
+
+  #startReads(): void {
+    const { time, reads } = this.#options;
     const isLeading = !this.#isClosed && this.snapshot!.context.leadership !== undefined;
-    const readBatchId = isLeading ? reads.nextBatch() : undefined;
-    if (readBatchId !== undefined) {
-      this.#step({ type: 'ReadRequest', batch: readBatchId, atMs: time.clock.monotonicMs() });
-    }
+    const batch = isLeading ? reads.nextBatch() : undefined;
+    if (batch !== undefined)
+      this.#step({ type: 'ReadRequest', batch, atMs: time.clock.monotonicMs() });
   }
 
   #proposalTimeMs(): number {
@@ -137,6 +185,17 @@ export class Mailbox {
     const stepper = this.#stepper!;
     const before = stepper.snapshot;
     const effects = stepper.step(event);
+    this.#assertPositions(event, before.context, stepper.snapshot.context);
     this.#options.onStep(event, before, stepper.snapshot, effects);
+  }
+
+  /** Stops the server before the effects of a step that has taken or voided a promised position. */
+  #assertPositions(event: ServerEvent, before: ServerContext, after: ServerContext): void {
+    const count = event.type === 'ClientRequest' ? event.proposals.length : 0;
+    if (count === 0 && this.#pendingProposals.length === 0) return;
+    const isKept =
+      after.log.lastIndex === before.log.lastIndex + count &&
+      after.currentTerm === before.currentTerm;
+    invariant(isKept, 'Promised Position', 'a proposal was dropped or displaced');
   }
 }

@@ -18,7 +18,8 @@
  * `lookAhead.ts` lets the leader's state machine run entries before they commit.
  *
  * Invariants:
- * - The statechart is never re-entered: an event posted during a step is queued.
+ * - Any callback or listener may call the server. An event that it posts during a step, or while
+ *   entries are applied, is queued. If it stops the server, the step has no further effect.
  * - Every accepted proposal is settled exactly once, as `unknown` if it times out.
  * - Clock, randomness, transport and store are injected, so this code runs in the simulator.
  * - A store failure or a violated invariant stops the server.
@@ -40,6 +41,7 @@ import {
   proposal as proposalOf,
   type ServerId,
 } from '../machines/entry.js';
+import { mayTransfer } from '../machines/rules/transfer.js';
 import type { ServerSnapshot } from '../machines/server.js';
 import { defaultSettings, leaseMsMax, type Settings, settingsFlaw } from '../machines/settings.js';
 import { createStepper } from '../machines/stepper.js';
@@ -135,6 +137,7 @@ export class ServerActor {
   readonly #steps = new Subject<ServerStep>();
   readonly #applied = new Subject<Applied>();
   readonly #events = new Subject<RaftEvent>();
+  readonly #unsentEvents: RaftEvent[] = [];
   readonly #syncLatencies = new Subject<number>();
   readonly #subscriptions: Unsubscribable[] = [];
   /** The index of the latest `tick` entry that this leader has proposed for a due timer. */
@@ -230,6 +233,7 @@ export class ServerActor {
       isLeader: () => this.isLeader,
       isRestoring: () => this.#snapshots.isRestoring,
       post: (event) => this.#mailbox.post(event),
+      holdEvents: (work) => this.#mailbox.holdEvents(work),
       onBatch: () => this.#onBatchApplied(),
       onError: (error) => this.#fail(error),
     });
@@ -242,7 +246,7 @@ export class ServerActor {
       clock,
       fingerprint: () => this.#startup.fingerprint,
       context: () => this.#context,
-      post: (event) => this.#mailbox.post(event),
+      post: (event) => this.#mailbox.process(event),
       onMembersChanged: () => store.membersChanged?.(),
       onCommitted: (configuration) => {
         if (!this.#events.observed) return;
@@ -454,10 +458,13 @@ export class ServerActor {
   /** Starts a leadership transfer, or returns why it cannot. `events$` reports the outcome. */
   transferLeadership(to: ServerId | undefined): string | undefined {
     if (!this.isLeader) return `server ${this.id} does not lead`;
-    const { transfer } = this.#context!.leadership!;
+    const { transfer, noOpIndex } = this.#context!.leadership!;
     if (transfer !== undefined) return `server ${this.id} is handing over to ${transfer.to}`;
-    this.#mailbox.post({ type: 'TransferLeadership', to, atMs: this.#time.clock.monotonicMs() });
-    if (!this.isLeader || this.#context!.leadership!.transfer !== undefined) return undefined;
+    if (this.#mailbox.has('TransferLeadership')) return `server ${this.id} is handing over`;
+    const event = { type: 'TransferLeadership', to, atMs: this.#time.clock.monotonicMs() } as const;
+    // During a step the event is only queued, so its guard gives the result in advance.
+    if (this.commitIndex >= noOpIndex && mayTransfer(this.#context!, event))
+      return void this.#mailbox.postFirst(event);
     return to === undefined
       ? `server ${this.id} has no voter to hand over to, or was only just elected`
       : `server ${to} is not another voter of this cluster, or ${this.id} was only just elected`;
@@ -492,7 +499,8 @@ export class ServerActor {
   takeSnapshot(): string | undefined {
     if (this.snapshot === undefined || this.#isStopped) return `server ${this.id} does not run`;
     if (this.#snapshots.isBusy) return `server ${this.id} is already busy with a snapshot`;
-    this.#runGuarded(() => this.#snapshots.take());
+    if (this.#applyLoop.isApplying) this.#snapshots.request();
+    else this.#runGuarded(() => this.#snapshots.take());
     return undefined;
   }
 
@@ -648,17 +656,17 @@ export class ServerActor {
       ) ?? createStepper({ ...input, earlierLeaseMs }, machine);
     this.#mailbox.begin(stepper);
     this.#roleTracker.begin(currentTerm);
-    if (this.#steps.observed) {
-      const after = stepper.snapshot;
+    const after = stepper.snapshot;
+    this.#mailbox.holdEvents(() => {
       this.#steps.next({ event: undefined, before: undefined, after, effects });
-    }
-    this.#members.onStep(stepper.snapshot.context);
-    for (const effect of effects) this.#performEffect(effect);
+      this.#finishStep(after.context, effects);
+    });
     this.#mailbox.drain();
   }
 
   readonly #onStep: MailboxOptions['onStep'] = (event, before, after, effects) => {
     if (this.#steps.observed) this.#steps.next({ event, before, after, effects });
+    if (this.#isStopped) return;
     this.#admission.onStep(before.context, after.context, event.atMs);
     this.#roleTracker.onStep(event, before, after);
     const lostEntriesEvent = detectLostEntries(event, before, after);
@@ -667,12 +675,17 @@ export class ServerActor {
       this.#leaderHooks.transferTerm = event.term + 1;
     if (event.type === 'InstallSnapshotResponse')
       this.#snapshots.checkTransferDone(event.from, before, after);
-    this.#members.onStep(after.context);
-    for (const effect of effects) {
-      if (!isSuperseded(effect, effects)) this.#performEffect(effect);
-    }
+    this.#finishStep(after.context, effects);
     if (this.#members.isRemoved(after.context)) this.#leaveCluster();
   };
+
+  /** Updates the peers and performs the effects, until a callback stops the server. */
+  #finishStep(context: ServerContext, effects: readonly Effect[]): void {
+    if (!this.#isStopped) this.#members.onStep(context);
+    for (const effect of effects) {
+      if (!this.#isStopped && !isSuperseded(effect, effects)) this.#performEffect(effect);
+    }
+  }
 
   /** Returns why a proposal must be rejected now, or undefined if it can be accepted. */
   #checkAdmission(): ProposalRejection | undefined {
@@ -704,8 +717,11 @@ export class ServerActor {
     return serversOf(this.#context!.configuration).filter((id) => id !== this.id);
   }
 
+  /** Emits an event. If a listener has caused it, all listeners first get the earlier event. */
   #emit(event: RaftEvent): void {
-    if (this.#events.observed) this.#events.next(event);
+    if (this.#unsentEvents.push(event) > 1) return;
+    for (const unsent of this.#unsentEvents) this.#events.next(unsent);
+    this.#unsentEvents.length = 0;
   }
 
   #emitStatus(): void {
@@ -833,6 +849,7 @@ export class ServerActor {
   }
 
   #completeStreams(): void {
+    if (this.#unsentEvents.length > 0) return this.#time.clock.defer(() => this.#completeStreams());
     this.#rpcs.complete();
     this.#steps.complete();
     this.#applied.complete();

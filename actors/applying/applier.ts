@@ -66,6 +66,7 @@ export class Applier {
   #replay: { readonly last: LogBase; readonly end: () => void } | undefined;
   /** The unfinished steps that precompute the next entry's effect (see `Slicing.prepare`). */
   #preparationSteps: Steps<void> | undefined;
+  #isStopped = false;
 
   constructor(options: ApplierOptions) {
     this.#options = options;
@@ -124,12 +125,17 @@ export class Applier {
     return hasMore;
   }
 
+  /** Applies no further entry. A callback of the current entry may call this. */
+  stop(): void {
+    this.#isStopped = true;
+  }
+
   #applySlice(log: Log, commitIndex: number, progress?: ApplyProgress): boolean {
     const first = this.#lastApplied.index + 1;
     const { entriesPerTurnMax = tickLimits.entriesPerTurnMax, monotonicMs } = this.#options;
     const end = Math.min(commitIndex, this.#lastApplied.index + entriesPerTurnMax);
     const deadlineMs = monotonicMs() + sliceMsMax;
-    for (let index = first; index <= end; index++) {
+    for (let index = first; index <= end && !this.#isStopped; index++) {
       if (index > first && monotonicMs() > deadlineMs) return true;
       const entry = log.entryAt(index);
       invariant(entry !== undefined, 'State Machine Safety', `entry ${index} is not in the log`);

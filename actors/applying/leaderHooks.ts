@@ -46,6 +46,8 @@ export class LeaderHooks {
       pollVersions,
       propose: (command, onSettled = () => {}) => this.#propose(command, onSettled),
     });
+    // The hook may have stopped the server.
+    if (!this.#isLeading) this.stopLeading();
   }
 
   stopLeading(): void {

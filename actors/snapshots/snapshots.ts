@@ -105,6 +105,8 @@ export class Snapshots {
   #retryAtMs = Number.NEGATIVE_INFINITY;
   /** Last entry of a snapshot that is yet to be restored. While set, no entries are applied. */
   #restoreTarget: LogBase | undefined;
+  /** Whether a snapshot starts as soon as the current batch of entries is applied. */
+  #isRequested = false;
   #isStopped = false;
 
   constructor(options: SnapshotsOptions) {
@@ -144,7 +146,7 @@ export class Snapshots {
   }
 
   get isBusy(): boolean {
-    return this.#localSnapshots.isInProgress || this.isRestoring;
+    return this.#localSnapshots.isInProgress || this.isRestoring || this.#isRequested;
   }
 
   /** Index of the last entry that the newest snapshot includes. */
@@ -157,13 +159,21 @@ export class Snapshots {
   /** Starts writing a snapshot of the current state. Must not be called while `isBusy`. */
   take(): void {
     const { applier } = this.#options;
+    this.#isRequested = false;
     this.#appliedSizeAtStart = applier.appliedSinceSnapshot;
     this.#workStepsAtStart = applier.workSteps;
     this.#localSnapshots.take(applier.freeze());
   }
 
+  /** Makes the next `takeIfDue` take a snapshot. Must not be called while `isBusy`. */
+  request(): void {
+    this.#isRequested = true;
+  }
+
   /** Takes a snapshot if enough entries, bytes or work have been applied since the last one. */
   takeIfDue(): void {
+    if (this.#isStopped) return;
+    if (this.#isRequested) return this.take();
     const { applier, settings, clock, stateMachine } = this.#options;
     const need = stateMachine.snapshotNeed?.(this.#snapshotIndex);
     if (need === 'unsafe') return;

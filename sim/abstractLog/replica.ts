@@ -18,6 +18,7 @@ import type { Entry, ServerId } from '../../machines/entry.js';
 import { type Leadership, patchLeadership } from '../../machines/leadership.js';
 import { Log, type LogBase } from '../../machines/log.js';
 import { patchContext } from '../../machines/patchContext.js';
+import { initialProgress } from '../../machines/progress.js';
 import { becomeLeader, toEntries } from '../../machines/rules/leading.js';
 import { compactLog, installSnapshot } from '../../machines/rules/snapshots.js';
 import { postponeTick, proposeTick } from '../../machines/rules/ticks.js';
@@ -124,7 +125,11 @@ export class Replica {
       const { leadership } = becomeLeader(this.#context, { atMs: this.#session!.nowMs() }).patch;
       this.#session!.isInstalling = false;
       this.#copyEntries(entries.length);
-      this.#patch({ leaderId: this.host.id, leadership: { ...leadership!, progress: {} } });
+      // Every follower counts as responsive, for transfers, and as needing no message.
+      const responsive = { ...initialProgress(Infinity, Infinity), isProbed: true };
+      const followers = Object.keys(leadership!.progress);
+      const progress = Object.fromEntries(followers.map((id) => [id, responsive]));
+      this.#patch({ leaderId: this.host.id, leadership: { ...leadership!, progress } });
       this.#noteContact();
     });
   }
