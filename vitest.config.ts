@@ -87,7 +87,7 @@ function projectsOf(mode: string) {
       provide: { triesAll: mode === 'all', isQuickRun: mode === 'compiled' },
       testTimeout: timeoutMsOf(mode),
       hookTimeout: timeoutMsOf(mode),
-      runner: './tools/testSupport/watchdogRunner.ts',
+      runner: `./tools/testSupport/${process.env.RAFTCHART_COVERAGE ? 'coverage' : 'watchdog'}Runner.ts`,
       // Test files share a process. Starting one for each file and reloading all modules would take
       // twice as long as the tests themselves. `properties/tidy.test.ts` checks that tests do not
       // need isolation.

@@ -19,8 +19,11 @@ export interface Mutant {
   readonly text?: readonly TextChange[];
   readonly machine?: typeof server;
   readonly part?: MethodReplacement;
-  /** The kind of simulation in which to search for the bug (default: a single cluster). */
-  readonly searchSpace?: SearchSpace;
+  /**
+   * Where to search for the bug (default: a single cluster): a kind of simulation, or for a `text`
+   * mutant the name of a search in `allSearches.ts`.
+   */
+  readonly searchSpace?: SearchSpace | string;
   /** To save time, a quick search plays only schedules whose requests (as JSON) match this. */
   readonly needsRequest?: RegExp;
   /** A hand-written schedule, for a bug that random search hits too rarely. */

@@ -2,12 +2,14 @@
  * Searches for an invariant violation that a mutant causes. Each seed runs random schedules until
  * one fails or the budget is used up. If none fails, the mutant's hand-written schedule is played.
  */
+import * as fc from 'fast-check';
 import type { Violation } from '../../sim/law.js';
 import type { Case, Found } from '../search/assertLaws.js';
 import { drawn } from '../search/campaign.js';
 import { minimize } from '../search/minimize.js';
+import { allSearches, type SeedSearch } from './allSearches.js';
 import { type Mutant, withMutant } from './mutant.js';
-import { singleClusterSpace } from './searchSpace.js';
+import { type SearchSpace, singleClusterSpace } from './searchSpace.js';
 
 export interface MutantSearchOptions {
   readonly seeds: readonly number[];
@@ -38,9 +40,52 @@ export interface MutantSearchResult {
 const exceptionLawName = 'Whole Runs';
 const pinnedSeedCount = 40;
 
+/** A search space, or a search that awaits promises, whose cases differ only in their seeds. */
+type AnySpace = SearchSpace | (Omit<SearchSpace, 'play'> & { readonly playSeed: SeedSearch });
+
+const namedSpaces = new Map<string, AnySpace>();
+
+/** Returns a mutant's search space. Throws a RangeError if it names no search. */
+export function spaceOf({ searchSpace = singleClusterSpace }: Mutant): AnySpace {
+  if (typeof searchSpace !== 'string') return searchSpace;
+  if (!namedSpaces.has(searchSpace)) namedSpaces.set(searchSpace, createSpace(searchSpace));
+  return namedSpaces.get(searchSpace)!;
+}
+
+function createSpace(name: string): AnySpace {
+  const search = allSearches[name]?.create();
+  if (search === undefined) throw new RangeError(`there is no search ${name}`);
+  const limits = { msMin: 45_000, runsMin: 20_000 };
+  if (typeof search !== 'function') {
+    const { schedules } = search;
+    return { ...limits, shrinkRunsMax: 20, schedules, play: (testCase) => search.play(testCase) };
+  }
+  const schedules = fc.constant({ servers: 0, forMs: 0, windows: [], load: [] });
+  return { ...limits, shrinkRunsMax: 0, schedules, playSeed: search };
+}
+
+/** Like `violationWith`, but also for a search that awaits promises. */
+export async function awaitViolation(
+  mutant: Mutant,
+  testCase: Case,
+): Promise<Violation | undefined> {
+  const space = spaceOf(mutant);
+  if ('play' in space) return violationWith(mutant, testCase);
+  const detail = await space
+    .playSeed(testCase.seed)
+    .catch((error) => `${exceptionLawName}: ${error}`);
+  if (detail === undefined) return undefined;
+  // Such a search describes a failure as "Name of the Invariant: details".
+  return { law: detail.split(/[:\n]/u)[0]!, sentence: '', detail, at: 0, server: '' };
+}
+
 /** Searches at random with each seed, and falls back to the mutant's hand-written schedule. */
-export function searchMutant(mutant: Mutant, options: MutantSearchOptions): MutantSearchResult {
-  const catches = options.seeds.map((seed) => searchWithSeed(mutant, seed, options));
+export async function searchMutant(
+  mutant: Mutant,
+  options: MutantSearchOptions,
+): Promise<MutantSearchResult> {
+  const catches: (Detection | undefined)[] = [];
+  for (const seed of options.seeds) catches.push(await searchWithSeed(mutant, seed, options));
   const isFound = catches.some((detection) => detection !== undefined);
   if (isFound) return { catches, pinned: undefined };
   const pinned = playPinned(mutant);
@@ -49,9 +94,10 @@ export function searchMutant(mutant: Mutant, options: MutantSearchOptions): Muta
 
 /** Plays a case with the mutant active, and returns its first violation or exception. */
 export function violationWith(mutant: Mutant, testCase: Case): Violation | undefined {
-  const { machine, searchSpace: space = singleClusterSpace } = mutant;
+  const space = spaceOf(mutant);
+  if (!('play' in space)) throw new TypeError(`the search of ${mutant.id} plays no schedules`);
   try {
-    return withMutant(mutant, () => space.play(testCase, machine).violations[0]);
+    return withMutant(mutant, () => space.play(testCase, mutant.machine).violations[0]);
   } catch (error) {
     const { forMs, quietMs = 0 } = testCase.schedule;
     return {
@@ -64,19 +110,19 @@ export function violationWith(mutant: Mutant, testCase: Case): Violation | undef
   }
 }
 
-function searchWithSeed(
+async function searchWithSeed(
   mutant: Mutant,
   seed: number,
   options: MutantSearchOptions,
-): Detection | undefined {
+): Promise<Detection | undefined> {
   const { runsMax, msMax, shrinkRunsMax, nowMs } = options;
-  const { schedules } = mutant.searchSpace ?? singleClusterSpace;
+  const { schedules } = spaceOf(mutant);
   const needed = options.isQuick === true ? mutant.needsRequest : undefined;
   const startMs = nowMs();
   for (let runNumber = 0; runNumber < runsMax && nowMs() - startMs < msMax; runNumber++) {
     const testCase = drawn(schedules, seed, runNumber);
     if (needed?.test(JSON.stringify(testCase.schedule.load)) === false) continue;
-    const violation = violationWith(mutant, testCase);
+    const violation = await awaitViolation(mutant, testCase);
     if (violation === undefined) continue;
     const elapsedMs = nowMs() - startMs;
     const smallest = shrinkFailure(mutant, { violation, case: testCase }, shrinkRunsMax);

@@ -6,6 +6,7 @@
 import { register } from 'node:module';
 import process from 'node:process';
 import type { MutantSearchOptions } from '../../properties/mutants/mutantSearch.js';
+import { processorMs } from '../search/processorTime.js';
 
 export interface MutantSearchRequest {
   readonly id: string;
@@ -20,13 +21,7 @@ async function handleRequest({ id, sources, search }: MutantSearchRequest) {
   const { searchMutant } = await import('../../properties/mutants/mutantSearch.js');
   const mutant = allMutants.find((candidate) => candidate.id === id);
   if (mutant === undefined) throw new Error(`there is no mutant ${id}`);
-  return searchMutant(mutant, { ...search, nowMs: cpuTimeMs });
-}
-
-/** Returns this process's CPU time in ms. Unlike wall time, it does not depend on other load. */
-function cpuTimeMs(): number {
-  const { user, system } = process.cpuUsage();
-  return (user + system) / 1_000;
+  return searchMutant(mutant, { ...search, nowMs: processorMs });
 }
 
 // Exit if the parent process has ended or disconnected.

@@ -4,12 +4,13 @@ import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import type { Mutant } from '../../properties/mutants/mutant.js';
-import type {
-  Detection,
-  MutantSearchOptions,
-  MutantSearchResult,
+import {
+  awaitViolation,
+  type Detection,
+  type MutantSearchOptions,
+  type MutantSearchResult,
+  spaceOf,
 } from '../../properties/mutants/mutantSearch.js';
-import { singleClusterSpace } from '../../properties/mutants/searchSpace.js';
 import { applyTextChange, type TextChange } from '../../properties/mutants/sourceReplacement.js';
 import type { Found } from '../../properties/search/assertLaws.js';
 import type { GroupsSchedule } from '../../sim/groups/groupsSchedule.js';
@@ -97,11 +98,7 @@ async function searchVerdict(
   mutant: Mutant,
   requestedLimits: SearchLimits,
 ): Promise<MutantVerdict> {
-  const {
-    msMin = 0,
-    runsMin = 0,
-    shrinkRunsMax = Number.POSITIVE_INFINITY,
-  } = mutant.searchSpace ?? {};
+  const { msMin = 0, runsMin = 0, shrinkRunsMax = Number.POSITIVE_INFINITY } = spaceOf(mutant);
   const limits = {
     ...requestedLimits,
     runsMax: Math.max(requestedLimits.runsMax, runsMin),
@@ -117,14 +114,18 @@ async function searchVerdict(
   if (found.length > 0) return summarizeDetections(mutant, found, catches.length);
   if (pinned === undefined) return { by: undefined, why: 'missed' };
   const laws = [pinned.violation.law];
-  return checkBaseline(mutant, pinned) ?? { by: 'pinned', laws, size: sizeOf(pinned) };
+  return (await checkBaseline(mutant, pinned)) ?? { by: 'pinned', laws, size: sizeOf(pinned) };
 }
 
-function summarizeDetections(mutant: Mutant, found: Detection[], seeds: number): MutantVerdict {
-  const baselineFailure = found
-    .map((item) => checkBaseline(mutant, item))
-    .find((item) => item !== undefined);
-  if (baselineFailure !== undefined) return baselineFailure;
+async function summarizeDetections(
+  mutant: Mutant,
+  found: Detection[],
+  seeds: number,
+): Promise<MutantVerdict> {
+  for (const detection of found) {
+    const baselineFailure = await checkBaseline(mutant, detection);
+    if (baselineFailure !== undefined) return baselineFailure;
+  }
   const [smallest] = found.map(sizeOf).sort((a, b) => itemCount(a) - itemCount(b));
   return {
     by: 'search',
@@ -138,8 +139,9 @@ function summarizeDetections(mutant: Mutant, found: Detection[], seeds: number):
 }
 
 /** Replays the schedule on the original code. If it fails there too, the mutant is not killed. */
-function checkBaseline(mutant: Mutant, found: Found): MutantVerdict | undefined {
-  const [violation] = (mutant.searchSpace ?? singleClusterSpace).play(found.case).violations;
+async function checkBaseline(mutant: Mutant, found: Found): Promise<MutantVerdict | undefined> {
+  const original = { ...mutant, machine: undefined, part: undefined };
+  const violation = await awaitViolation(original, found.case);
   if (violation === undefined) return undefined;
   return { by: undefined, why: `${violation.law} is violated without the mutant too` };
 }

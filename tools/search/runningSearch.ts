@@ -14,6 +14,7 @@ import { minimize } from '../../properties/search/minimize.js';
 import { scheduleText } from '../../sim/format/scheduleFormat.js';
 import type { Violation } from '../../sim/law.js';
 import type { Run } from '../../sim/run.js';
+import type { BranchCounts } from './branchCoverage.js';
 
 export interface RunningSearchOptions {
   readonly name: string;
@@ -29,6 +30,8 @@ export class RunningSearch {
   readonly sometimes: Record<string, number> = {};
   /** The processor time of the runs, in ms. The caller adds to it. */
   usedMs = 0;
+  /** The branches that the runs executed. The caller adds to it. */
+  readonly branchCounts: BranchCounts = {};
   readonly #options: RunningSearchOptions;
   readonly #search: ScheduleSearch | SeedSearch;
   readonly #cases: GuidedCases<unknown> | undefined;

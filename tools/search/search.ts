@@ -1,24 +1,28 @@
 /**
  * `npm run search`: runs all random searches in turn, with fresh seeds, until its time is up or
- * three runs have failed. It shrinks and saves each failure. At the end it lists the functions of
- * state-changing code that no search executed. With `--scenarios` it runs the scenario tables
- * instead.
+ * three runs have failed. It shrinks and saves each failure. At the end it lists the branches that no
+ * search reached. With `--scenarios` it runs the scenario tables instead.
  *
  * This file must import no code whose coverage it measures before the measurement has begun.
  */
 import { readFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
 import process from 'node:process';
 import { setFlagsFromString } from 'node:v8';
 import { Command, CommanderError } from 'commander';
-import { FunctionCoverage, type FunctionTotals } from './functionCoverage.js';
+import { BranchCounter, loadCoverage, saveCoverage } from './branchCoverage.js';
+import { reportUnreached } from './coverageReport.js';
+import { buildUrl } from './measuredCode.js';
+import { processorMs } from './processorTime.js';
 import type { RunningSearch } from './runningSearch.js';
 
 // A search runs much code a few times each, so inlining costs the compiler more than it saves.
 setFlagsFromString('--no-turbo-inlining');
 // The measurement slows the runs down, and says little about a part of the searches.
-const isPartial = process.argv.some((argument) => argument.startsWith('--only'));
-const coverage = isPartial ? undefined : new FunctionCoverage();
-await coverage?.start();
+const isPartial = process.argv.some((argument) => /^--(?:only|scenarios)/u.test(argument));
+const counter = isPartial && !process.argv.includes('--coverage') ? undefined : new BranchCounter();
+await counter?.start();
+if (counter !== undefined) await useUnbundledLuaEngine();
 const { durationValue, seedFromClock, seedValue, shardValue } = await import(
   '../../cli/optionValues.js'
 );
@@ -43,10 +47,11 @@ const progressIntervalMs = 10_000;
 /** The distance between the seeds of the parts of a divided search. */
 const shardSeedDistance = 10_000_019;
 
-/** Returns this process's processor time in ms. Unlike wall time, it ignores other load. */
-function processorMs(): number {
-  const { user, system } = process.cpuUsage();
-  return (user + system) / 1_000;
+/** Makes scripts run on the measured modules, instead of their bundle (`lazyLuaEngine.ts`). */
+async function useUnbundledLuaEngine(): Promise<void> {
+  const require = createRequire(new URL('services/kv/lua/', buildUrl));
+  const exports: unknown = await import(new URL('services/kv/lua/engine.js', buildUrl).href);
+  require.cache[require.resolve('./engine.cjs')] = { loaded: true, exports } as NodeJS.Module;
 }
 
 async function search(options: SearchOptions): Promise<boolean> {
@@ -65,26 +70,30 @@ async function search(options: SearchOptions): Promise<boolean> {
   if (replay !== undefined) return searches[0]!.replay(readFileSync(replay, 'utf8'));
   const sum = (name: 'runs' | 'failures') =>
     searches.reduce((n, { counts }) => n + counts[name], 0);
-  let [progressShownMs, nextUpdateMs] = [processorMs(), 0];
+  const shouldStop = () => isOver() || sum('failures') >= failuresMax;
+  // Reading the counters after each turn is costly, so a measured search gets few, long turns.
+  const turnMsPerShare = counter === undefined ? 0 : Math.min(minutes * 300, 1_000);
+  let progressShownMs = processorMs();
   do {
     const next = searches.reduce((a, b) => (b.usedMs / b.share < a.usedMs / a.share ? b : a));
     const startMs = processorMs();
-    await next.playNext();
+    do {
+      await next.playNext();
+      // Yield to the event loop, so that signals are handled.
+      await new Promise(setImmediate);
+    } while (processorMs() - startMs < turnMsPerShare * next.share && !shouldStop());
     next.usedMs += processorMs() - startMs;
-    // Yield to the event loop, so that signals are handled.
-    await new Promise(setImmediate);
-    // V8 optimizes a function only after an update, so update more often at first.
-    if (processorMs() >= nextUpdateMs) {
-      await coverage?.update();
-      nextUpdateMs = processorMs() + Math.min(progressIntervalMs, processorMs() / 8);
-    }
+    await counter?.addTo(next.branchCounts);
     if (startMs - progressShownMs < progressIntervalMs) continue;
     progressShownMs = startMs;
     process.stderr.write(`${sum('runs')} runs, ${sum('failures')} failed; seed ${seed}\n`);
-  } while (!isOver() && sum('failures') < failuresMax);
-  await coverage?.update();
-  if (coverage !== undefined) printUnexecuted(coverage.totals);
-  printSummary(searches, seed, coverage?.totals);
+  } while (!shouldStop());
+  if (counter !== undefined) {
+    for (const { name, usedMs, branchCounts } of searches)
+      saveCoverage('searches', { name, ms: usedMs, counts: branchCounts });
+    reportUnreached('unreached', loadCoverage('searches'));
+  }
+  printSummary(searches, seed);
   const raft = searches.find(({ name }) => name === 'raft');
   return (raft === undefined || (await isRaftCovered(raft))) && sum('failures') === 0;
 }
@@ -104,12 +113,7 @@ async function createSearches({ only, shrink, replay }: SearchOptions, seed: num
   return names.map((name) => new Search({ name, listed: allSearches[name]!, ...shared }));
 }
 
-function printUnexecuted({ unexecuted }: FunctionTotals): void {
-  console.log('Functions of state-changing code that no search executed:');
-  for (const [file, names] of unexecuted) console.log(`  ${file}: ${names.join(', ')}`);
-}
-
-function printSummary(searches: readonly RunningSearch[], seed: number, totals?: FunctionTotals) {
+function printSummary(searches: readonly RunningSearch[], seed: number): void {
   const rows = searches.map(
     ({ name, usedMs, counts: { runs, faults, operations, failures, undecided } }) =>
       [name, (usedMs / 1_000).toFixed(1), runs, faults, operations, failures, undecided].map(
@@ -120,12 +124,7 @@ function printSummary(searches: readonly RunningSearch[], seed: number, totals?:
     rightColumn,
   );
   for (const line of textTable([leftColumn('search'), ...numbers], rows)) console.log(line);
-  if (totals === undefined) return console.log(`Seed ${seed}.`);
-  const { executed, total } = totals;
-  const percent = ((100 * executed) / total).toFixed(1);
-  console.log(
-    `Seed ${seed}. Executed ${executed} of ${total} state-changing functions (${percent} %).`,
-  );
+  console.log(`Seed ${seed}.`);
 }
 
 /** Whether the search of Raft covered every required situation and every transition. */
@@ -149,6 +148,7 @@ const command: Command = new Command('npm run search --')
   .description('search for schedules that violate an invariant, with fresh seeds')
   .option('--minutes <number>', 'the processor time for all searches', durationValue('min'), 10)
   .option('--only <names>', `only some of: ${Object.keys(allSearches).join(',')}`)
+  .option('--coverage', 'with --only: measure the coverage of these searches again')
   .option('--seed <number>', 'the first seed; default: from the clock', seedValue)
   .option('--shrink <runs>', 'the most runs for shrinking a failure', '300')
   .option('--replay <file>', 'play one saved case of the search that --only names')
