@@ -60,7 +60,7 @@ function createSpace(name: string): AnySpace {
     const { schedules } = search;
     return { ...limits, shrinkRunsMax: 20, schedules, play: (testCase) => search.play(testCase) };
   }
-  const schedules = fc.constant({ servers: 0, forMs: 0, windows: [], load: [] });
+  const schedules = fc.constant({ servers: 0, forMs: 0, windows: [], load: [], deviations: [] });
   return { ...limits, shrinkRunsMax: 0, schedules, playSeed: search };
 }
 

@@ -14,6 +14,12 @@
  * - `--check`: only check that each change matches
  * - `--write`: update the rows of the tried mutants in docs/internals/mutants.md
  *
+ * Mechanical mutants, one at a time (docs/internals/search-strength.md):
+ * - `--sample N`: draw N of them; or `--ids FILE@KEY,…`: try these again
+ * - `--seed N` (1): the seed of the draw and of the searches; `--seconds N` (45): the budget of each
+ * - `--try none|searches|tests|both` (both): `none` only lists them
+ * - `--only NAMES`, `--tests FILES`: use these searches or test files, whatever the coverage says
+ *
  * Exit codes: 0 all were killed, 1 a mutant survived, 2 bad input.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
@@ -21,7 +27,9 @@ import path from 'node:path';
 import process from 'node:process';
 import { parseArgs } from 'node:util';
 import { allMutants } from '../../properties/mutants/allMutants.js';
+import { allSearches } from '../../properties/mutants/allSearches.js';
 import type { Mutant } from '../../properties/mutants/mutant.js';
+import { drawMutants, sampledMutant } from './mutantSample.js';
 import { defaultBudget, mutantPage, mutantTable } from './mutantTable.js';
 import {
   judgeMutant,
@@ -30,6 +38,7 @@ import {
   mutantSources,
   runRemovalTests,
 } from './mutantVerdict.js';
+import { judgeSample, sampleStages } from './sampleVerdict.js';
 
 const pagePath = path.join('docs', 'internals', 'mutants.md');
 /** The maximum number of runs that may be spent on shrinking the counterexample of one seed. */
@@ -107,7 +116,24 @@ function describeVerdict(verdict: MutantVerdict): string {
   }
 }
 
-function parseOptions(args: string[]) {
+async function measureSample(values: Flags): Promise<number> {
+  const { sample, ids, try: stage = 'both' } = values;
+  if (!sampleStages.includes(stage))
+    throw new RangeError(`--try: expected one of ${sampleStages.join(', ')}`);
+  const searches = values.only?.split(',');
+  const unknown = searches?.find((name) => !Object.hasOwn(allSearches, name));
+  if (unknown !== undefined) throw new RangeError(`--only: there is no search ${unknown}`);
+  const seed = parseCount('seed', values.seed, 1);
+  const seconds = parseCount('seconds', values.seconds, 45);
+  const mutants =
+    ids?.split(',').map(sampledMutant) ?? drawMutants(parseCount('sample', sample, 1), seed);
+  const options = { stage, seed, seconds, searches, tests: values.tests?.split(',') };
+  return (await judgeSample(mutants, options)) === 0 ? 0 : 1;
+}
+
+type Flags = ReturnType<typeof parseFlags>;
+
+function parseFlags(args: string[]) {
   const stringOption = { type: 'string' } as const;
   const flag = { type: 'boolean', default: false } as const;
   const { values } = parseArgs({
@@ -120,11 +146,20 @@ function parseOptions(args: string[]) {
       'at-once': stringOption,
       within: stringOption,
       first: stringOption,
+      sample: stringOption,
+      seed: stringOption,
+      try: stringOption,
+      only: stringOption,
+      tests: stringOption,
       fast: flag,
       check: flag,
       write: flag,
     },
   });
+  return values;
+}
+
+function parseOptions(values: Flags) {
   const mutants = selectMutants(values.ids);
   if (values.write && (values.fast || values.runs !== undefined)) {
     throw new RangeError('--write needs a full search; omit --fast and --runs');
@@ -161,7 +196,9 @@ function parseCount(name: string, text: string | undefined, defaultValue: number
 }
 
 try {
-  process.exitCode = await main(parseOptions(process.argv.slice(2)));
+  const flags = parseFlags(process.argv.slice(2));
+  const isSample = flags.sample !== undefined || flags.ids?.includes('@') === true;
+  process.exitCode = await (isSample ? measureSample(flags) : main(parseOptions(flags)));
 } catch (error) {
   process.stderr.write(`mutants: ${(error as Error).message}\n`);
   process.exitCode = 2;

@@ -23,6 +23,14 @@ export interface RunningSearchOptions {
   readonly shrinkRunsMax: number;
 }
 
+/** What determines a run: a schedule with a seed, or only a seed if the search awaits promises. */
+export type SearchCase = Case<unknown> | number;
+
+/** Returns the search that is furthest behind its share of the time. */
+export function nextInTurn(searches: readonly RunningSearch[]): RunningSearch {
+  return searches.reduce((a, b) => (b.usedMs / b.share < a.usedMs / a.share ? b : a));
+}
+
 export class RunningSearch {
   readonly name: string;
   readonly share: number;
@@ -48,29 +56,37 @@ export class RunningSearch {
 
   /** Plays the next run, and reports it if it fails. */
   async playNext(): Promise<void> {
-    const [search, { seed }] = [this.#search, this.#options];
+    const testCase = this.draw();
+    const failure = await this.play(testCase);
+    if (failure === undefined) return;
+    this.counts.failures++;
+    if (typeof failure === 'object')
+      return this.#saveFailure(this.#search as ScheduleSearch, testCase as Case<unknown>, failure);
+    console.log(`${this.name}: ${failure}\nThe first run of this command replays it:`);
+    console.log(`  npm run search -- --only ${this.name} --seed ${testCase as number}`);
+  }
+
+  draw(): SearchCase {
+    return this.#cases?.next() ?? this.#options.seed + this.counts.runs;
+  }
+
+  /** Plays and counts a run. Resolves with its failure, if it has one. */
+  async play(testCase: SearchCase): Promise<Violation | string | undefined> {
     this.counts.runs++;
-    if (typeof search === 'function') {
-      const runSeed = seed + this.counts.runs - 1;
-      const failure = await search(runSeed).catch(String);
-      if (failure === undefined) return;
-      this.counts.failures++;
-      console.log(`${this.name}: ${failure}\nThe first run of this command replays it:`);
-      return console.log(`  npm run search -- --only ${this.name} --seed ${runSeed}`);
-    }
-    const testCase = this.#cases!.next();
+    if (typeof testCase === 'number') return (this.#search as SeedSearch)(testCase).catch(String);
+    const search = this.#search as ScheduleSearch;
     const { violations, faults, sometimes, history, events } = playCatching(search, testCase);
     for (const { fired } of Object.values(faults)) this.counts.faults += fired;
     this.counts.operations += this.name === 'store' ? events : history.length;
     for (const [situation, count] of Object.entries(sometimes))
       this.sometimes[situation] = (this.sometimes[situation] ?? 0) + count;
     if (violations[0]?.law === undecidedLawName) this.counts.undecided++;
-    if (violations.length > 0) return this.#saveFailure(search, testCase, violations[0]!);
-    if (this.#options.listed.isUnguided === true) return;
+    if (violations.length > 0 || this.#options.listed.isUnguided === true) return violations[0];
     this.#cases!.record(testCase, [
       ...situationFeatures(sometimes),
       ...(search.features?.() ?? []),
     ]);
+    return undefined;
   }
 
   /** Plays a saved case. Returns whether all invariants held. */
@@ -83,7 +99,6 @@ export class RunningSearch {
   }
 
   #saveFailure(search: ScheduleSearch, { schedule, seed }: Case<unknown>, found: Violation): void {
-    this.counts.failures++;
     const findViolation = (candidate: typeof schedule) =>
       playCatching(search, { schedule: candidate, seed }).violations.find(
         ({ law }) => law === found.law,

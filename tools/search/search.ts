@@ -29,6 +29,7 @@ const { durationValue, seedFromClock, seedValue, shardValue } = await import(
 const { leftColumn, rightColumn, textTable } = await import('../../cli/terminal/textTable.js');
 const { verdictExitCodes } = await import('../../cli/simulator/simulationReport.js');
 const { allSearches, raftTransitions } = await import('../../properties/mutants/allSearches.js');
+const { RunningSearch: Search, nextInTurn } = await import('./runningSearch.js');
 
 interface SearchOptions {
   readonly minutes: number;
@@ -66,7 +67,7 @@ async function search(options: SearchOptions): Promise<boolean> {
     const { searchScenarios } = await import('./searchScenarios.js');
     return searchScenarios({ seed, shard, isOver });
   }
-  const searches = await createSearches(options, seed + (shard?.index ?? 0) * shardSeedDistance);
+  const searches = createSearches(options, seed + (shard?.index ?? 0) * shardSeedDistance);
   if (replay !== undefined) return searches[0]!.replay(readFileSync(replay, 'utf8'));
   const sum = (name: 'runs' | 'failures') =>
     searches.reduce((n, { counts }) => n + counts[name], 0);
@@ -75,7 +76,7 @@ async function search(options: SearchOptions): Promise<boolean> {
   const turnMsPerShare = counter === undefined ? 0 : Math.min(minutes * 300, 1_000);
   let progressShownMs = processorMs();
   do {
-    const next = searches.reduce((a, b) => (b.usedMs / b.share < a.usedMs / a.share ? b : a));
+    const next = nextInTurn(searches);
     const startMs = processorMs();
     do {
       await next.playNext();
@@ -98,8 +99,7 @@ async function search(options: SearchOptions): Promise<boolean> {
   return (raft === undefined || (await isRaftCovered(raft))) && sum('failures') === 0;
 }
 
-async function createSearches({ only, shrink, replay }: SearchOptions, seed: number) {
-  const { RunningSearch: Search } = await import('./runningSearch.js');
+function createSearches({ only, shrink, replay }: SearchOptions, seed: number) {
   const names = only?.split(',') ?? Object.keys(allSearches);
   const unknown = names.find((name) => !Object.hasOwn(allSearches, name));
   if (unknown !== undefined) command.error(`--only: there is no search ${unknown}`);

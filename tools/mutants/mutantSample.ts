@@ -1,0 +1,63 @@
+/** Draws mechanical mutants from the shipped code, and looks up which searches or tests run them. */
+import { readFileSync } from 'node:fs';
+import type { Coverage } from '../search/branchCoverage.js';
+import { branchesOf } from '../search/branches.js';
+import { compiledUrl, coreFolders, findInBoth, shippedFiles } from '../search/measuredCode.js';
+import { applyMutation, digestOf, type Mutation, mutationsOf } from './mutations.js';
+
+export interface SampledMutant {
+  /** The file and the key of the mutation, such as `machines/quorum.ts@1f0c22ab`. */
+  readonly id: string;
+  readonly file: string;
+  readonly source: Mutation;
+  readonly compiled: Mutation;
+}
+
+function mutantsIn(file: string): SampledMutant[] {
+  return findInBoth(file, mutationsOf).map((pair) => ({
+    id: `${file}@${pair.source.key}`,
+    file,
+    ...pair,
+  }));
+}
+
+/** Draws uniformly. Mutants are ranked by a hash, so a change of code changes few of a sample. */
+export function drawMutants(count: number, seed: number): SampledMutant[] {
+  return shippedFiles(coreFolders)
+    .flatMap(mutantsIn)
+    .map((mutant) => ({ mutant, rank: digestOf(`${seed} ${mutant.id}`) }))
+    .sort((a, b) => (a.rank < b.rank ? -1 : 1))
+    .slice(0, count)
+    .map(({ mutant }) => mutant);
+}
+
+export function sampledMutant(id: string): SampledMutant {
+  const file = shippedFiles(coreFolders).find((name) => id.startsWith(`${name}@`));
+  const mutant = file && mutantsIn(file).find((candidate) => candidate.id === id);
+  if (!mutant) throw new RangeError(`--ids: there is no mutant ${id}`);
+  return mutant;
+}
+
+/** Returns the compiled module with the mutation. */
+export function mutatedModule({ file, compiled }: SampledMutant): string {
+  return applyMutation(readFileSync(compiledUrl(file), 'utf8'), compiled);
+}
+
+/**
+ * Returns how often each search or test file executes the mutated branch, and omits those that
+ * never do. Outside functions, and if the file's branches have changed, its busiest branch counts.
+ */
+export function executionsOf(
+  { file, compiled }: SampledMutant,
+  coverages: readonly Coverage[],
+): Map<string, number> {
+  const branches = branchesOf(readFileSync(compiledUrl(file), 'utf8'));
+  const index = branches.findLastIndex(
+    ({ start, end }) => start <= compiled.start && compiled.end <= end,
+  );
+  const executions = coverages.map(({ name, counts: { [file]: counts = [] } }) => {
+    const isExact = index >= 0 && counts.length === branches.length;
+    return [name, isExact ? counts[index]! : counts.reduce((a, b) => Math.max(a, b), 0)] as const;
+  });
+  return new Map(executions.filter(([, count]) => count > 0));
+}
