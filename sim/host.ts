@@ -182,6 +182,7 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources, Process
 
   markRetired(): void {
     this.isRetired = true;
+    this.#environment.timeline.onDown(this.number);
   }
 
   /** Kills the server permanently. If it shared a process, that process restarts without it. */
@@ -440,7 +441,7 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources, Process
   }
 
   #subscribe(actor: ServerActor, isAlive: () => boolean, onStopped: () => void): void {
-    const { observer, onStep } = this.#environment;
+    const { observer, timeline, onStep } = this.#environment;
     actor.steps$.subscribe((step) => {
       if (!isAlive()) return;
       this.#trackDurableIndex(step);
@@ -454,8 +455,11 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources, Process
     });
     actor.events$.subscribe((event) => {
       if (isAlive()) this.#trackSnapshotDamage(event);
+      if (isAlive() && event.type === 'snapshotInstalled')
+        timeline.record('snapshot', { server: this.number });
       const isRemoved = event.type === 'removed';
       if ((event.type !== 'failed' && !isRemoved) || !isAlive()) return;
+      timeline.onDown(this.number);
       onStopped();
       if (!isRemoved) this.#handleFailure(event.error);
       else if (this.#sharedProcess === undefined) this.#endProcess();
@@ -515,6 +519,7 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources, Process
     this.#incarnation++;
     this.#hasFailed = false;
     this.actor = undefined;
+    this.#environment.timeline.onDown(this.number);
     this.scheduler.dropTasks();
     this.diskFaults.dropStalledSyncs();
     this.#environment.network.disconnect(this.number);

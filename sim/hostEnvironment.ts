@@ -12,6 +12,7 @@ import type { Operation, Refusal } from './run.js';
 import type { Schedule } from './schedule.js';
 import type { SharedProcess } from './sharedProcess.js';
 import type { VirtualClock } from './time/virtualClock.js';
+import type { Timeline } from './timeline.js';
 
 export interface HostEnvironment<C, R> {
   readonly clock: VirtualClock;
@@ -21,6 +22,8 @@ export interface HostEnvironment<C, R> {
   /** Set if the servers run above an abstract log, without Raft and without files. */
   readonly abstractLog: AbstractLog | undefined;
   readonly observer: Observer;
+  /** @internal */
+  readonly timeline: Timeline;
   readonly clusterId: string;
   /** The shared process of each server, by server number. Undefined if each server has its own. */
   readonly processes: readonly SharedProcess[] | undefined;

@@ -1,9 +1,11 @@
 /** The result of a run: the client history, fault statistics and invariant violations. */
+
 import type { RaftErrorCode } from '../actors/raftError.js';
 import type { ServerId } from '../machines/entry.js';
 import type { ServerSnapshot } from '../machines/server.js';
 import type { Operation } from './clients/operation.js';
 import type { Violation } from './law.js';
+import type { Incident } from './timeline.js';
 
 export type { Operation } from './clients/operation.js';
 
@@ -43,4 +45,11 @@ export interface Run {
   /** The cases in which a server detected a fault and correctly refused to start. */
   readonly detected: readonly Refusal[];
   readonly sometimes: Readonly<Record<string, number>>;
+  /** @internal When and where faults were active, and which disruptions followed. */
+  readonly incidents?: readonly Incident[];
+}
+
+/** Adds the incidents as a hidden property, so that they are not compared, printed or saved. */
+export function withIncidents(run: Run, incidents: readonly Incident[]): Run {
+  return Object.defineProperty(run, 'incidents', { value: incidents, enumerable: false });
 }

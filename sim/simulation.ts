@@ -16,6 +16,7 @@
  * - `faults/`: the fault kinds (`fault.ts`) and their scheduling (`faultScheduler.ts`).
  * - `clients/`: issues the requests of the schedule and records the history.
  * - `observer.ts`: checks the invariants (`law.ts`) at every step, and computes the digest.
+ * - `timeline.ts`: when and where faults were active, and which disruptions followed.
  * - `quietPeriod.ts`: the liveness checks after the last fault; `stallDetector.ts`: before it.
  * - `tracer.ts`, `spaceTimeDiagram.ts`, `page/`: the causal trace, as data, as text and as HTML.
  * - `format/`: the JSON formats of schedules, results, traces and histories.
@@ -58,12 +59,13 @@ import { type MessageTransit, Network } from './network/network.js';
 import { Observer } from './observer.js';
 import { type QuietRun, runQuietPeriod } from './quietPeriod.js';
 import { withSeedSalt } from './random.js';
-import type { Operation, Refusal, Run, ServerView } from './run.js';
+import { type Operation, type Refusal, type Run, type ServerView, withIncidents } from './run.js';
 import type { LoadItem, Schedule } from './schedule.js';
 import type { SharedProcess } from './sharedProcess.js';
 import type { SimulatedServer } from './simulatedServer.js';
 import { StallDetector } from './stallDetector.js';
 import { VirtualClock } from './time/virtualClock.js';
+import type { Timeline } from './timeline.js';
 import type { TraceEvent } from './trace.js';
 import { Tracer } from './tracer.js';
 
@@ -197,6 +199,8 @@ export class Simulation<C = unknown, R = unknown> {
     network.messageLatencyMs = schedule.latencyMs ?? network.messageLatencyMs;
     network.delayScale = schedule.delayScale ?? 1;
     network.onLoss = ({ from, to, message }) => tracer.lost(ids[from]!, ids[to]!, message.type);
+    network.onDeviation = ({ from, to, extraMs = 0 }) =>
+      tracer.timeline.record('deviation', { from, to, extraMs });
     network.onUnreadable = (from, reason) => observer.unreadable(this.#hosts[from]!, reason);
     const isAbstract = isGroupsSchedule(schedule) && schedule.abstractLog === true;
     const environment = {
@@ -206,6 +210,7 @@ export class Simulation<C = unknown, R = unknown> {
       network,
       abstractLog: isAbstract ? new AbstractLog({ clock, seed, activeFaults }) : undefined,
       observer,
+      timeline: tracer.timeline,
       clusterId: site?.clusterId ?? 'simulated',
       processes: site?.processes,
       addresses: site?.addresses ?? Object.fromEntries(ids.map((id) => [id, id])),
@@ -242,6 +247,7 @@ export class Simulation<C = unknown, R = unknown> {
   }
 
   #onStep(host: Host<C, R>, step: ServerStep): void {
+    this.timeline.onStep(host.number, step);
     this.#members.onStep(step.after.context);
     this.#observer.stepped(host, step);
     this.#stalls?.onStep(host, step);
@@ -257,6 +263,11 @@ export class Simulation<C = unknown, R = unknown> {
 
   get nowMs(): number {
     return this.#clock.nowMs;
+  }
+
+  /** @internal */
+  get timeline(): Timeline {
+    return this.#tracer.timeline;
   }
 
   /** Whether an invariant has been violated, which ends the run. */
@@ -400,7 +411,7 @@ export class Simulation<C = unknown, R = unknown> {
   /** Returns the result of the run so far. */
   result(): Run {
     const { digest, events, violations, sometimes } = this.#observer;
-    return {
+    const run: Run = {
       ok: !this.isBroken,
       digest,
       virtualMs: this.#clock.nowMs,
@@ -411,6 +422,7 @@ export class Simulation<C = unknown, R = unknown> {
       detected: [...this.#startRefusals],
       sometimes,
     };
+    return withIncidents(run, this.timeline.incidents);
   }
 
   #serverMachine(): typeof serverMachine | undefined {

@@ -1,9 +1,11 @@
 /** Numbers the events of a run, tracks their causes, and emits them if there is a listener. */
+
 import type { ServerStep } from '../actors/serverActor.js';
 import type { ServerId } from '../machines/entry.js';
 import { roleOf } from '../machines/server.js';
 import type { Operation } from './run.js';
 import type { VirtualClock } from './time/virtualClock.js';
+import { Timeline } from './timeline.js';
 import type { FaultEvent, GuardAnswer, StepEvent, TraceEvent } from './trace.js';
 
 type EventFields<E> = E extends TraceEvent ? Omit<E, 'number' | 'cause' | 'at'> : never;
@@ -16,6 +18,8 @@ interface Numbering {
 }
 
 export class Tracer {
+  /** @internal Unlike the trace, the timeline is recorded in every run. */
+  timeline: Timeline;
   readonly #clock: VirtualClock;
   readonly #listener: ((event: TraceEvent) => void) | undefined;
   #numbering: Numbering = { eventCount: 0, faults: new Map() };
@@ -27,6 +31,7 @@ export class Tracer {
   constructor(clock: VirtualClock, listener: ((event: TraceEvent) => void) | undefined) {
     this.#clock = clock;
     this.#listener = listener;
+    this.timeline = new Timeline(clock);
   }
 
   /** Returns a tracer for one group. `lanes` maps its server ids to their names in the trace. */

@@ -3,6 +3,7 @@
  * never called: each attempt gets a generated delay and a generated output or error instead.
  * Timeouts, retries, concurrency limits and aborts are those of the production code.
  */
+
 import * as fc from 'fast-check';
 import { isPromiseLogic } from '../../machines/xstateInternals.js';
 import {
@@ -11,8 +12,10 @@ import {
 } from '../../services/replicated/activities/activity.js';
 import type { OfferedAttempt } from '../../services/replicated/activities/activityRun.js';
 import { type MachineRelease, publicAddressOf } from '../../services/replicated/machineVersions.js';
+import { shardOf } from '../../services/replicated/sharding/shardsOfRequest.js';
 import type { ActivityFault } from '../../sim/groups/groupsSchedule.js';
 import { draw, purposes, textHash } from '../../sim/random.js';
+import type { Timeline } from '../../sim/timeline.js';
 import { activityNameOf } from '../search/asyncActivities.js';
 
 /** A generator, or a function that chooses one for each call. */
@@ -60,6 +63,8 @@ export class ActivitySimulator {
   unmodelled: string | undefined;
   /** The time at which the last attempt ends or times out, in virtual ms. */
   busyUntilMs = 0;
+  /** The timeline of the run, once that has started. */
+  timeline: Timeline | undefined;
   readonly #options: ActivitySimulatorOptions;
   readonly #attemptCounts = new Map<string, number>();
 
@@ -87,7 +92,7 @@ export class ActivitySimulator {
         : { output: generate(output) };
     const outcome = Number.isFinite(durationMs) ? generateOutcome() : undefined;
     const { input, id, attempt, token } = call;
-    const { worker } = pending.activity.claim!;
+    const { worker, term } = pending.activity.claim!;
     const caller = {
       ...(worker && { worker }),
       activity,
@@ -95,6 +100,15 @@ export class ActivitySimulator {
       group,
     };
     this.attempts.push({ at: nowMs(), ...caller, input, id, attempt, token, outcome });
+    const succeeds = outcome !== undefined && 'output' in outcome && durationMs < timeoutMs;
+    this.timeline?.forGroup(group).record('attempt', {
+      id,
+      key: caller.key,
+      shard: shardOf(caller.machine, caller.key),
+      worker,
+      term,
+      durationMs: succeeds ? durationMs : Number.POSITIVE_INFINITY,
+    });
     if (outcome !== undefined) clock.schedule(durationMs, () => done(outcome));
     const endMs = nowMs() + Math.min(durationMs, timeoutMs);
     if (Number.isFinite(endMs)) this.busyUntilMs = Math.max(this.busyUntilMs, endMs);

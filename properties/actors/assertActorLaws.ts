@@ -290,6 +290,7 @@ function runCase<T>(
     },
     workload(context) {
       clock = context.clock;
+      activities.timeline = context.tracer.timeline;
       const machine = machines(undefined, { isSimulated: true }) as AnyShardable;
       const { workers: count = 0 } = search;
       if (count > 0) {

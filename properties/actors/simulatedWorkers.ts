@@ -89,6 +89,7 @@ export function startWorkers(options: SimulatedWorkersOptions, context: Workload
     if (context.clock.nowMs + lifetimeMs >= faultsEndMs) return;
     base.schedule(lifetimeMs, () => {
       const fault = (['crash', 'freeze', 'stop'] as const)[choose(1, 3)];
+      context.tracer.timeline.begin('workerFault', { worker: `w${slot + 1}.${generation}` });
       if (fault === 'stop') retire();
       else held = [];
       if (fault === 'freeze') base.schedule(leaseMs + choose(2, leaseMs), thaw);

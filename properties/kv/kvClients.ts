@@ -126,6 +126,7 @@ export class KvClients {
   /** Connects a client to the first process that is listening. Returns undefined if none is. */
   #connect(client: number): Connection | undefined {
     const processes = this.#context.processes();
+    const { timeline } = this.#context.tracer;
     const parser = new ReplyParser();
     const pending: Connection['pending'] = [];
     const onData = (chunk: Uint8Array) => {
@@ -140,6 +141,9 @@ export class KvClients {
         processes[(client + (this.#failoverCounts.get(client) ?? 0)) % processes.length]!;
       const { listeningIncarnation } = target;
       const onClose = () => {
+        endIncident();
+        if (connection.isClosedByClient)
+          timeline.record('abort', { connection: connection.number });
         const isDropped =
           !connection.isClosedByClient && target.listeningIncarnation === listeningIncarnation;
         const oldest = this.history.find(
@@ -162,6 +166,10 @@ export class KvClients {
         knownScripts: new Set(),
         isClosedByClient: false,
       };
+      const endIncident = timeline.begin('connection', {
+        process: processes.indexOf(target),
+        connection: connection.number,
+      });
       this.#connections.set(client, connection);
       return connection;
     }

@@ -13,14 +13,12 @@ import type { EventSource } from '../observer.js';
 import { draw, purposes } from '../random.js';
 import { type LoadItem, sessionClientsFrom } from '../schedule.js';
 import { leaderOf, type SimulatedServer } from '../simulatedServer.js';
-import type { Tracer } from '../tracer.js';
 import { type Operation, pendingOperation } from './operation.js';
 import { SessionClients, type SessionClientsOptions } from './sessionClients.js';
 
 export interface ClientsOptions<C, R> extends Omit<SessionClientsOptions, 'servers'> {
   readonly seed: number;
   readonly servers: readonly SimulatedServer<C, R>[];
-  readonly tracer: Tracer;
 }
 
 export class Clients<C, R> {
@@ -83,6 +81,10 @@ export class Clients<C, R> {
 
   #propose(server: SimulatedServer<C, R>, operation: Operation<C, R>, command: C): void {
     server.waiting.add(operation);
+    this.#options.tracer.timeline.record('proposal', {
+      server: server.number,
+      operation: this.history.lastIndexOf(operation),
+    });
     const commandIds: CommandId[] = [];
     const settle = (outcome: EntryOutcome) =>
       server.whenRunning(() => this.#onProposalSettled(server, operation, commandIds, outcome));

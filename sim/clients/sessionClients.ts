@@ -19,6 +19,7 @@ import type { Network } from '../network/network.js';
 import type { Observer } from '../observer.js';
 import { exactClock } from '../time/exactClock.js';
 import type { VirtualClock } from '../time/virtualClock.js';
+import type { Tracer } from '../tracer.js';
 import { ClientPort } from './clientPort.js';
 import { type Operation, pendingOperation } from './operation.js';
 
@@ -44,6 +45,7 @@ export interface SessionClientsOptions {
   readonly network: Network;
   readonly servers: number;
   readonly observer: Observer;
+  readonly tracer: Tracer;
   /** Overrides of {@link simulatedClientSettings}. */
   readonly settings?: Partial<ClientSettings> | undefined;
   /** Replaces the client statechart. */
@@ -70,12 +72,15 @@ export class SessionClients {
 
   request(clientNumber: number, request: SessionRequest, done: OutcomeCallback): void {
     const { kind, input, abortAfterMs } = request;
-    const { clock, observer } = this.#options;
+    const { clock, observer, tracer, servers } = this.#options;
     const client = (this.#clients[clientNumber] ??= this.#newClient(clientNumber));
     const bytes = jsonCodec.encode(input);
     const commandIds: CommandId[] = [];
     client.commandIds.set(bytes, commandIds);
+    const colocatedWith = clientNumber % servers;
+    const endCall = tracer.timeline.beginCall({ client: clientNumber, timeoutMs, colocatedWith });
     const call = client.session.submit(kind, bytes, timeoutMs, (outcome) => {
+      endCall(outcome);
       client.commandIds.delete(bytes);
       if (kind === 'command') observer.client(settledEvent(clientNumber, commandIds, outcome));
       if (outcome.type === 'done') done('done', jsonCodec.decode(outcome.bytes), outcome.index);

@@ -112,6 +112,7 @@ export class FaultScheduler<C, R> {
       wasEffective = true;
     };
     tracer.fault('fault', faultNumber, fault, host?.id);
+    const endIncident = tracer.timeline.begin('fault', { fault, server: host?.number });
     const heal = beginFault({
       fault,
       dur: durationMs,
@@ -126,6 +127,7 @@ export class FaultScheduler<C, R> {
     });
     return () => {
       tracer.fault('healed', faultNumber, fault, host?.id);
+      endIncident();
       activeFaults.healedMs = clock.nowMs;
       heal();
     };

@@ -28,6 +28,8 @@ export interface GroupClientOptions {
   readonly colocatedWith?: number | undefined;
   /** The request timeout, in ms. */
   readonly timeoutMs: number;
+  /** @internal The group of the server that uses this client, if a server does. */
+  readonly caller?: string;
   /** Whether the client is currently partitioned from a group. */
   readonly isCutOff?: ((group: string) => boolean) | undefined;
 }
@@ -45,8 +47,14 @@ export class GroupClient {
   send(group: string, kind: 'command' | 'query', request: unknown, done: OutcomeCallback) {
     const session = this.#sessions.get(group) ?? this.#createSession(group);
     this.#sessions.set(group, session);
-    const { codec = jsonCodec } = this.#options;
-    const requestId = session.submit(kind, codec.encode(request), this.#options.timeoutMs, done);
+    const { codec = jsonCodec, client, groups, timeoutMs, caller } = this.#options;
+    const { timeline, servers } = groups.get(group)!;
+    const { colocatedWith = client % servers.length } = this.#options;
+    const endCall = timeline.beginCall({ client, timeoutMs, colocatedWith, caller });
+    const requestId = session.submit(kind, codec.encode(request), timeoutMs, (outcome) => {
+      endCall(outcome);
+      done(outcome);
+    });
     return () => session.abort(requestId);
   }
 

@@ -79,7 +79,7 @@ export class GroupLinks {
     // The caller is on a machine of its own. If it shared the location of a server of the target
     // group, a lasting fault of that one server would cut it off from a healthy majority.
     const colocatedWith = groups.get(from)!.servers.length;
-    const options = { client, groups, clock, timeoutMs, isCutOff };
+    const options = { client, groups, clock, timeoutMs, isCutOff, caller: from };
     return new GroupClient({ colocatedWith, ...this.#clientOptions, ...options });
   }
 }

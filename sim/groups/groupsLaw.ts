@@ -1,7 +1,9 @@
 /** Invariants that span several groups. */
+
 import type { StateMachine } from '../../actors/applying/stateMachine.js';
 import type { Law } from '../law.js';
 import type { Operation } from '../run.js';
+import type { Timeline } from '../timeline.js';
 import type { GroupLoss } from './groupsSchedule.js';
 
 /** The state machine of a server, just after it has applied an entry. */
@@ -12,6 +14,8 @@ export interface AppliedInGroup {
   readonly bytes?: Uint8Array;
   /** The timestamp of the entry, in ms since 1970. */
   readonly stampMs?: number;
+  /** @internal */
+  readonly timeline?: Timeline;
   readonly machine: StateMachine<any, any, any, any>;
 }
 

@@ -16,7 +16,13 @@ import { Digest } from '../digest.js';
 import type { Heal } from '../heal.js';
 import type { Law, Violation, Watch } from '../law.js';
 import { draw, purposes, withSeedSalt } from '../random.js';
-import type { FaultCount, Operation, Run, ServerView } from '../run.js';
+import {
+  type FaultCount,
+  type Operation,
+  type Run,
+  type ServerView,
+  withIncidents,
+} from '../run.js';
 import { type ForkOptions, Simulation } from '../simulation.js';
 import { LivelockError, VirtualClock } from '../time/virtualClock.js';
 import type { GroupFault, TraceEvent } from '../trace.js';
@@ -242,7 +248,7 @@ export class SimulatedGroups<C = any, R = any> {
     const digest = new Digest();
     for (const run of runs) digest.addText(run.digest);
     const { violation } = this;
-    return {
+    const run: Run = {
       ok: violation === undefined,
       digest: digest.toString(),
       virtualMs: this.nowMs,
@@ -253,6 +259,7 @@ export class SimulatedGroups<C = any, R = any> {
       detected: runs.flatMap(({ detected }) => detected),
       sometimes: sumCoverageCounters([...runs, ...this.#watches.map(({ watch }) => watch)]),
     };
+    return withIncidents(run, this.#tracer.timeline.incidents);
   }
 
   get #history(): readonly Operation[] {
@@ -321,6 +328,7 @@ export class SimulatedGroups<C = any, R = any> {
             index,
             bytes,
             stampMs,
+            timeline: this.group(group).timeline,
             machine: this.#machines.get(`${group} ${id}`)!,
           })
         : undefined;
@@ -335,7 +343,9 @@ export class SimulatedGroups<C = any, R = any> {
     const { groups, servers } = this.#options.schedule;
     const ids = Array.from({ length: servers }, (_, number) => `s${number + 1}`);
     const lanes = ids.map((id) => [id, traceNameOf(groups.indexOf(group), id)] as const);
-    return this.#tracer.forGroup(Object.fromEntries(lanes));
+    const tracer = this.#tracer.forGroup(Object.fromEntries(lanes));
+    tracer.timeline = this.#tracer.timeline.forGroup(group);
+    return tracer;
   }
 
   /** Traces the start of a fault. Returns the function that traces its end. */
@@ -343,7 +353,11 @@ export class SimulatedGroups<C = any, R = any> {
     // Use negative numbers, because each group numbers its own faults upwards from 1.
     const [tracer, count] = [this.#tracerOf(fault.group), -++this.#faultCount];
     tracer.fault('fault', count, fault, undefined);
-    return () => tracer.fault('healed', count, fault, undefined);
+    const endIncident = tracer.timeline.begin(fault.kind === 'cutOff' ? 'cutOff' : 'groupLoss', {});
+    return () => {
+      endIncident();
+      tracer.fault('healed', count, fault, undefined);
+    };
   }
 
   #skewClocks(): void {

@@ -76,6 +76,8 @@ export class Network {
   onDelivery: ((transit: MessageTransit) => void) | undefined;
   /** Called for each lost message. */
   onLoss: ((transit: MessageTransit) => void) | undefined;
+  /** @internal Called when a deviation of the schedule meets its message. */
+  onDeviation: ((deviation: Deviation) => void) | undefined;
   /** Called when a message cannot be decoded. */
   onUnreadable: ((from: number, reason: string) => void) | undefined;
   /** If set, receives every message instead of the network. It calls `send` to let one through. */
@@ -257,6 +259,7 @@ export class Network {
     const number = (this.#sentCountByLink[link] = (this.#sentCountByLink[link] ?? 0) + 1);
     const deviation =
       this.#deviations.size > 0 ? this.#deviations.get(`${from} ${to} ${number}`) : undefined;
+    if (deviation !== undefined) this.onDeviation?.(deviation);
     const bytes = this.codec.encode(message);
     this.#sentCount++;
     this.#sentBytes += bytes.length;

@@ -109,8 +109,10 @@ class OneOwnerWatch implements GroupsWatch {
 
   appliedIn(applied: AppliedInGroup): string | undefined {
     if (!this.#statuses.record(applied)) return undefined;
-    const { group, machine } = applied;
-    if (this.#view.statusOf(machine).recovery !== undefined) this.#rolledBackGroups.delete(group);
+    const { group, machine, timeline } = applied;
+    const status = this.#view.statusOf(machine);
+    timeline?.record('shards', { owned: status.owned, moving: status.open });
+    if (status.recovery !== undefined) this.#rolledBackGroups.delete(group);
     if (this.#rolledBackGroups.has(group)) return undefined;
     const serving = this.#servedShards(machine);
     const previousShards = this.#shardsByGroup.get(group) ?? [];

@@ -116,7 +116,12 @@ export function playDenseKv(testCase: { schedule: DenseKvSchedule; seed: number 
     workload(context) {
       subscribers.start(context, schedule.subscribers ?? []);
       const failCalls: KvWorkloadOptions['failCalls'] = (port, siteProcess) =>
-        injectPortFaults(port, siteProcess, () => context.clock.nowMs < schedule.forMs);
+        injectPortFaults(
+          port,
+          siteProcess,
+          context.tracer.timeline,
+          () => context.clock.nowMs < schedule.forMs,
+        );
       const options = schedule.hasPortFaults === true ? { failCalls } : {};
       return new KvWorkload(schedule, context, options);
     },
