@@ -1,7 +1,7 @@
 /**
  * Lists the transitions that no campaign can take, each with the reason. The statecharts keep these
- * transitions because only the environment rules them out: other servers, the actor or the
- * simulated network. An invariant checks at every step that the reasons hold.
+ * transitions because only the environment rules them out: other servers or the actor.
+ * An invariant checks at every step that the reasons hold.
  */
 import type { ServerStep } from '../../actors/serverActor.js';
 import type { ServerId } from '../../machines/entry.js';
@@ -10,7 +10,7 @@ import type { Transitions } from './transitionCounter.js';
 
 const successorKnowsTerm =
   'A leader sends TimeoutNow only to a server that has its whole log, no-op included. ' +
-  'That server has responded in this term, and saved the term before responding.';
+  'That server has saved this term, and knows it unless it was restored from an old copy.';
 
 export const unreachable: Readonly<Record<string, string>> = {
   'follower: TimeoutNowRequest line 1': successorKnowsTerm,
@@ -22,8 +22,6 @@ export const unreachable: Readonly<Record<string, string>> = {
     'accepted ones before the transfer begins.',
   'leader: snapshotStored line 1':
     'A new leader abandons any snapshot that it was receiving, and gets no more events for it.',
-  'settled: ChangeMembers line 1':
-    'This change only updates addresses, and simulated servers never move.',
 };
 
 /** The invariant that no server takes a transition that is listed as {@link unreachable}. */

@@ -13,6 +13,7 @@
  * (allMutants.test.ts).
  */
 import { backupMutants } from './backups.js';
+import { callbackMutants } from './callbacks.js';
 import { clientMutants } from './clients.js';
 import { codecMutants } from './codec.js';
 import { dataTypeMutants } from './dataTypes.js';
@@ -38,6 +39,7 @@ export const mutantTopics: Readonly<Record<string, readonly Mutant[]>> = {
   'Snapshots, restart, compaction': snapshotMutants,
   'Leadership transfer': transferMutants,
   'Clients and state machine': clientMutants,
+  'Callbacks that call the server': callbackMutants,
   'Shard moves': shardMutants,
   'Cross-group transactions': transactionMutants,
   'Router, hosting and Redis front end': keyValueMutants,

@@ -12,7 +12,7 @@ import { allLaws } from '../laws/allLaws.js';
 import { equalState } from '../laws/raft/replicasAgree.js';
 import { TransitionCounter } from '../laws/transitionCounter.js';
 import type { Case } from '../search/campaign.js';
-import { play, playOn, withTransitionCounter } from '../search/play.js';
+import { playOn, withTransitionCounter } from '../search/play.js';
 import { schedules } from '../search/schedules.js';
 import { shardCampaign } from '../shards/assertShardLaws.js';
 import { peerSchedules, playPeers, withBusyMoves } from '../testSupport/actorSearch/actorSearch.js';
@@ -20,8 +20,11 @@ import { playClients } from '../testSupport/actorSearch/clientSearch.js';
 import { commandFor, lawNames, laws, recipes } from '../testSupport/actorSearch/recipeSearch.js';
 import { denseKvSchedules, playDenseKv } from '../testSupport/kvSearch/kvSearch.js';
 import { withOutages } from '../testSupport/kvSearch/outages.js';
+import { playWithCallbacks } from '../testSupport/raftSearch/callbackCalls.js';
+import { withCallbacks } from '../testSupport/raftSearch/callbackSchedules.js';
 import { withCatchUps } from '../testSupport/raftSearch/catchUps.js';
 import { deposedLeaders } from '../testSupport/raftSearch/deposedLeaders.js';
+import { withRareSettings } from '../testSupport/raftSearch/rareSettings.js';
 import { savedEntries } from '../testSupport/raftSearch/savedEntries.js';
 import { playSessions } from '../testSupport/raftSearch/sessionSearch.js';
 import { withFaultBursts } from '../testSupport/runs/faultBursts.js';
@@ -60,18 +63,10 @@ function withSignals<S extends Schedule>(arbitrary: fc.Arbitrary<S>): fc.Arbitra
 
 function raftSearch(): ScheduleSearch {
   const options = withTransitionCounter(raftTransitions, { laws: [...allLaws, savedEntries] });
-  const sometimesThrifty = fc
-    .tuple(
-      withCatchUps(fc.oneof(schedules(), deposedLeaders())),
-      fc.constantFrom(false, false, true),
-    )
-    .map(([schedule, thrifty]) => ({
-      ...schedule,
-      settings: { ...schedule.settings, thrifty },
-    }));
+  const faults = withCatchUps(fc.oneof(schedules(), deposedLeaders()));
   return {
-    schedules: withSignals(sometimesThrifty),
-    play: (testCase: Case) => play(testCase, options),
+    schedules: withSignals(withRareSettings(withCallbacks(faults))),
+    play: (testCase: Case) => playWithCallbacks(testCase, options),
     features: () => [`${raftTransitions.result.taken} transitions`],
   };
 }

@@ -27,6 +27,7 @@ export const rareTransitions: readonly string[] = [
   'leader: timer.heartbeat line 1',
   'serving: timer.heartbeat line 1',
   'transferring: timer.heartbeat line 1',
+  'settled: ChangeMembers line 1',
   'raft: snapshotFailed line 1',
   'storing: snapshotFailed line 1',
   'completing: chunk line 1',

@@ -355,6 +355,13 @@ export const targetedSchedules: Readonly<Record<string, Schedule<number>>> = {
   'completing: chunk line 1': slowSnapshotCommit(128 * 1_024),
   'completing: chunk line 2': slowSnapshotCommit(298),
 
+  // A change gives one server another address, and keeps the members.
+  'settled: ChangeMembers line 1': threeServerSchedule(
+    1_500,
+    [faultFrom(900, { kind: 'change', to: [0, 1, 2], move: { s2: 'elsewhere' } })],
+    { founders: 3 },
+  ),
+
   // A client stops, and its request to close the session gets no response.
   'closing: wake line 1': threeServerSchedule(
     1_500,

@@ -136,7 +136,12 @@ export type Fault =
    * Requests a membership change to the servers in `to`, and retries until a leader accepts it.
    * Servers that were removed earlier are left out.
    */
-  | { readonly kind: 'change'; readonly to: readonly number[] }
+  | {
+      readonly kind: 'change';
+      readonly to: readonly number[];
+      /** @internal New addresses, by server id. They are requested if the members are right. */
+      readonly move?: Readonly<Record<string, string>>;
+    }
   /**
    * Kills the process and bootstraps its folder again. The server returns under its old id without
    * its durable state, and its peers reject it.

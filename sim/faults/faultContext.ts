@@ -21,7 +21,10 @@ export interface FaultContext<F extends Fault = Fault> {
   readonly clock: VirtualClock;
   readonly activeFaults: ActiveFaults;
   /** Retries a membership change until the fault heals. Calls `onAccepted` once it is accepted. */
-  readonly requestMembers: (to: readonly number[], onAccepted: () => void) => Heal;
+  readonly requestMembers: (
+    change: Extract<Fault, { kind: 'change' }>,
+    onAccepted: () => void,
+  ) => Heal;
   /** A fault must call this function when it affects a server's behaviour. */
   readonly mattered: () => void;
 }

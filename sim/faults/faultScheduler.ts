@@ -123,7 +123,7 @@ export class FaultScheduler<C, R> {
       clock,
       activeFaults,
       mattered,
-      requestMembers: (to, onAccepted) => requestMembers(hosts, clock, to, onAccepted),
+      requestMembers: (change, onAccepted) => requestMembers(hosts, clock, change, onAccepted),
     });
     return () => {
       tracer.fault('healed', faultNumber, fault, host?.id);

@@ -211,7 +211,7 @@ export const hostFaults = {
     ids: ['M1', 'M2', 'M3', 'M4', 'M5', 'M7', 'S5'],
     expected: 'masked',
     effectiveWhen: 'the change began',
-    begin: ({ fault: { to }, requestMembers, mattered }) => requestMembers(to, mattered),
+    begin: ({ fault, requestMembers, mattered }) => requestMembers(fault, mattered),
   },
 } satisfies Partial<FaultTable>;
 

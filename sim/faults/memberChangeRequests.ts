@@ -7,6 +7,7 @@ import { votersOf } from '../../machines/membershipChange.js';
 import type { Heal, OnFaultEffect } from '../heal.js';
 import { leaderOf, type SimulatedServer } from '../simulatedServer.js';
 import type { VirtualClock } from '../time/virtualClock.js';
+import type { Fault } from './fault.js';
 
 const retryIntervalMs = 10;
 
@@ -18,7 +19,7 @@ const retryIntervalMs = 10;
 export function requestMembers(
   servers: readonly SimulatedServer[],
   clock: VirtualClock,
-  to: readonly number[],
+  { to, move }: Extract<Fault, { kind: 'change' }>,
   onAccepted: OnFaultEffect,
 ): Heal {
   const wantedIds = [...new Set(to.map((number) => servers[number % servers.length]!.id))];
@@ -31,7 +32,9 @@ export function requestMembers(
     const leader = leaderOf(servers);
     leader?.whenRunning(() => {
       const configuration = leader.actor?.snapshot?.context.configuration;
-      const change = configuration && membershipChangeTo(wantedIds, configuration, skipsRemoved);
+      if (configuration === undefined) return;
+      const change =
+        membershipChangeTo(wantedIds, configuration, skipsRemoved) ?? (move && { move });
       if (change === undefined || isDone) return;
       leader.actor!.changeMembers(change, (rejection) => {
         skipsRemoved = rejection !== undefined;

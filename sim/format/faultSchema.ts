@@ -43,8 +43,9 @@ const messageTypes: Readonly<Record<MessageType, true>> = {
   TimeoutNowRequest: true,
 };
 
+/** A schedule file cannot set the internal field `move`. */
 type FieldSchemas<F extends Fault> = {
-  readonly [N in keyof Omit<F, 'kind'>]-?: Schema;
+  readonly [N in keyof Omit<F, 'kind' | 'move'>]-?: Schema;
 };
 
 const fieldsByKind: { readonly [K in FaultKind]: FieldSchemas<Extract<Fault, { kind: K }>> } = {

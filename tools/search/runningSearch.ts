@@ -105,7 +105,7 @@ export class RunningSearch {
       );
     console.log(`${this.name}: ${violationLines(found).join('\n')}`);
     // Tests replay the files of these folders.
-    const folder = join('properties', 'counterexamples', this.name === 'raft' ? '' : this.name);
+    const folder = join('properties', 'counterexamples', this.name);
     const law = found.law
       .toLowerCase()
       .replaceAll(/[^a-z]+/gu, '-')

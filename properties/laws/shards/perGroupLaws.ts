@@ -4,11 +4,13 @@ import { snapshotsAgree } from '../clients/snapshotsAgree.js';
 import { progress } from '../progress.js';
 import { equalState } from '../raft/replicasAgree.js';
 import { stateMachineSafety } from '../raft/stateMachineSafety.js';
+import { unreachableAreNotTaken } from '../unreachableTransitions.js';
 
-/** Within each group, check only agreement and progress. Single-group searches check the rest. */
+/** Agreement, progress, and what the statecharts assume. Single-group searches check the rest. */
 export const perGroupLaws: readonly Law[] = [
   stateMachineSafety,
   equalState,
   snapshotsAgree,
   progress,
+  unreachableAreNotTaken,
 ];
