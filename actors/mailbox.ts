@@ -78,7 +78,7 @@ export class Mailbox {
   }
 
   /** Posts an event for a caller that then reads its effect. No step may be running. */
-  process(event: ServerEvent): void {
+  postNow(event: ServerEvent): void {
     invariant(!this.#isBusy, 'One Step at a Time', `${event.type} was posted during a step`);
     this.post(event);
   }

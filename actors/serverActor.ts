@@ -246,7 +246,7 @@ export class ServerActor {
       clock,
       fingerprint: () => this.#startup.fingerprint,
       context: () => this.#context,
-      post: (event) => this.#mailbox.process(event),
+      post: (event) => this.#mailbox.postNow(event),
       onMembersChanged: () => store.membersChanged?.(),
       onCommitted: (configuration) => {
         if (!this.#events.observed) return;

@@ -29,6 +29,7 @@ import { savedEntries } from '../testSupport/raftSearch/savedEntries.js';
 import { playSessions } from '../testSupport/raftSearch/sessionSearch.js';
 import { withFaultBursts } from '../testSupport/runs/faultBursts.js';
 import { jobSchedules, withBadRecords } from '../testSupport/runs/jobSchedules.js';
+import { playServers } from '../testSupport/serverSearch/serverSearch.js';
 import { layerSearch } from './layerSearch.js';
 import { storeSpace } from './searchSpace.js';
 
@@ -122,7 +123,10 @@ async function playJob(seed: number): Promise<string | undefined> {
 
 export const allSearches: Readonly<Record<string, ListedSearch>> = {
   raft: { share: 4, create: raftSearch },
-  sessions: { share: 0.25, create: () => playSessions },
+  sessions: {
+    share: 1,
+    create: () => (seed) => (seed % 3 === 0 ? playServers : playSessions)(seed),
+  },
   store: { share: 3, create: () => storeSpace },
   kv1: { share: 2, create: () => kvSearch(1) },
   kv3: { share: 4, create: () => kvSearch(3) },

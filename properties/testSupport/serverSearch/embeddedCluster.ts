@@ -1,0 +1,161 @@
+/** Servers of the public API in virtual time, on the memory transport and the memory store. */
+import { delay } from 'rxjs';
+import { type Codec, jsonCodec } from '../../../actors/applying/stateMachine.js';
+import type { Link } from '../../../actors/observing/linkOperators.js';
+import { bootstrapServer, createServer, joinServer, type Server } from '../../../actors/server.js';
+import type { LogStore } from '../../../actors/store/logStore.js';
+import { memoryStore } from '../../../actors/store/memoryStore.js';
+import type { Clock } from '../../../actors/time/clock.js';
+import { type MemoryNetwork, memoryNetwork } from '../../../actors/transport/memoryTransport.js';
+import type { ServerId } from '../../../machines/entry.js';
+import { serverRandom } from '../../../sim/random.js';
+import { Dice } from '../runs/dice.js';
+import { type LedgerCommand, ledger } from './ledger.js';
+
+export type LedgerServer = Server<LedgerCommand, number, number, readonly number[]>;
+
+/** Returns the options of a run. A run without `hasFaults` excuses no failed call. */
+export function drawServerOptions(seed: number) {
+  const dice = new Dice(seed);
+  return {
+    size: dice.pick([1, 2, 3, 3, 3]),
+    hasFaults: dice.oneIn(2),
+    timeoutMs: dice.pick([5_000, 2_500]),
+    commandBytesMax: dice.pick([40, 8 * 1024 * 1024]),
+    watches: {
+      holdMs: dice.pick([30, 300]),
+      watchesMax: dice.pick([1, 65_536]),
+      bytesMax: dice.pick([3, 1024]),
+    },
+    settings: {
+      leaseReads: dice.oneIn(2),
+      snapshotAfterEntries: dice.pick([3, 500_000]),
+      trailingEntriesMax: dice.pick([0, 4_096]),
+      chunkBytesMax: dice.pick([64, 131_072]),
+    },
+    link: dice.pick([undefined, 'server', 'network']),
+    hasCodec: dice.oneIn(2),
+    hasInspector: dice.oneIn(4),
+    hasTrace: dice.oneIn(8),
+  };
+}
+
+const reversedJson: Codec = {
+  encode: (value) => jsonCodec.encode(value).toReversed(),
+  decode: (bytes) => jsonCodec.decode(bytes.toReversed()),
+};
+const slowLink: Link = (rpcs$, { scheduler }) => rpcs$.pipe(delay(2, scheduler));
+
+export class EmbeddedCluster {
+  readonly options: ReturnType<typeof drawServerOptions>;
+  readonly codec: Codec;
+  readonly clock: Clock;
+  readonly dice: Dice;
+  readonly network: MemoryNetwork;
+  /** The latest process of each server. */
+  readonly servers = new Map<ServerId, LedgerServer>();
+  /** The first violation, as `Invariant: detail`. */
+  violation: string | undefined;
+  /** The number of `lead` hooks and event streams that have not ended. */
+  openHookCount = 0;
+  readonly #stores = new Map<ServerId, LogStore>();
+  readonly #founders: readonly ServerId[];
+  readonly #waitingCalls = new Map<() => void, LedgerServer>();
+
+  constructor(seed: number, clock: Clock) {
+    this.options = drawServerOptions(seed);
+    this.codec = this.options.hasCodec ? reversedJson : jsonCodec;
+    this.clock = clock;
+    this.dice = new Dice(seed + 1);
+    const link = this.options.link === 'network' ? slowLink : undefined;
+    this.network = memoryNetwork({ defer: (run) => clock.defer(run), clock, link });
+    this.#founders = Array.from({ length: this.options.size }, (_, n) => `s${n + 1}`);
+  }
+
+  get running(): LedgerServer[] {
+    return [...this.servers.values()].filter((server) => server.status().role !== 'stopped');
+  }
+
+  get leader(): LedgerServer | undefined {
+    return this.running.find((server) => server.status().role === 'leader');
+  }
+
+  check(holds: boolean, law: string, problem: string, ...values: readonly unknown[]): void {
+    const texts = values.map((item) =>
+      item instanceof Error ? item.message : JSON.stringify(item),
+    );
+    if (!holds) this.violation ??= `${law}: ${[problem, ...texts].join(' ')}`;
+  }
+
+  sleep(ms: number): Promise<void> {
+    return new Promise((resolve) => void this.clock.schedule(ms, resolve));
+  }
+
+  /** Makes a call at once, or from one of the server's next callbacks. */
+  callSoon<T>(server: LedgerServer, call: () => Promise<T>): Promise<T> {
+    if (this.dice.oneIn(2)) return call();
+    return new Promise((resolve) => {
+      const run = (): void => void (this.#waitingCalls.delete(run) && resolve(call()));
+      this.#waitingCalls.set(run, server);
+      this.clock.schedule(30, run);
+    });
+  }
+
+  async startFounders(): Promise<void> {
+    for (const id of this.#founders) await this.start(id);
+  }
+
+  /** Starts a server on its store. A server that is new and no founder waits to be added. */
+  async start(id: ServerId): Promise<LedgerServer> {
+    const { clock, codec, options, dice } = this;
+    const isFounder = this.#founders.includes(id);
+    const servers = Object.fromEntries((isFounder ? this.#founders : [id]).map((n) => [n, n]));
+    const store = this.#stores.get(id) ?? memoryStore({ defer: (run) => clock.defer(run) });
+    const random = serverRandom(dice.between(0, 2 ** 30), 0);
+    const member = { id, cluster: 'search', servers, store, random };
+    if (!this.#stores.has(id)) await (isFounder ? bootstrapServer : joinServer)(member);
+    this.#stores.set(id, store);
+    const listener = (): void => {
+      for (const [run, target] of this.#waitingCalls) if (target === server && dice.oneIn(3)) run();
+    };
+    const onLead = () => {
+      this.openHookCount++;
+      listener();
+      return () => void this.openHookCount--;
+    };
+    const server: LedgerServer = createServer({
+      ...options,
+      ...member,
+      clock,
+      codec,
+      transport: this.network.transport(id),
+      stateMachine: () => ledger(listener, onLead),
+      link: options.link === 'server' ? slowLink : undefined,
+      inspect: options.hasInspector ? listener : undefined,
+      protocolTrace: options.hasTrace ? listener : undefined,
+    });
+    server.rpcs$.subscribe(listener);
+    server.applied$.subscribe(listener);
+    server.events$.subscribe(listener);
+    void this.#followEvents(server);
+    this.servers.set(id, server);
+    await server.start();
+    return server;
+  }
+
+  async #followEvents(server: LedgerServer): Promise<void> {
+    let [role, isLeading] = ['follower', false];
+    this.openHookCount++;
+    for await (const event of server.events$) {
+      if (event.type === 'failed') this.check(false, 'Recovery', 'a server failed:', event.error);
+      if (event.type === 'electionWon') isLeading = true;
+      if (event.type === 'leadershipLost') isLeading = false;
+      if (event.type !== 'changed') continue;
+      role = event.status.role;
+      const agrees = role === 'stopped' || isLeading === (role === 'leader');
+      this.check(agrees, 'True Events', 'the events of elections contradict the role', role);
+    }
+    this.check(role === 'stopped', 'True Events', 'the last reported role was', role);
+    this.openHookCount--;
+  }
+}

@@ -1,0 +1,177 @@
+/** The administration and the faults of `serverSearch.ts`. One action runs at a time. */
+import type { MembersChange } from '../../../actors/membersFormat.js';
+import type { RaftError } from '../../../actors/raftError.js';
+import type { ServerId } from '../../../machines/entry.js';
+import { Dice } from '../runs/dice.js';
+import type { EmbeddedCluster, LedgerServer } from './embeddedCluster.js';
+
+const actions = [
+  ...(['transfer', 'transfer', 'snapshot', 'add', 'remove', 'replace', 'move'] as const),
+  ...(['ifIndex', 'invalid', 'abortChange', 'fault', 'fault', 'fault'] as const),
+];
+type Action = (typeof actions)[number];
+
+export function drawActions(seed: number): readonly Action[] {
+  const dice = new Dice(seed + 2);
+  return dice.list(3, 6, () => dice.pick(actions));
+}
+
+const law = 'Honest Administration';
+
+export class Operator {
+  /** The ids of the members, according to the outcomes of the changes. */
+  members: readonly ServerId[];
+  readonly #cluster: EmbeddedCluster;
+
+  constructor(cluster: EmbeddedCluster) {
+    this.#cluster = cluster;
+    this.members = [...cluster.servers.keys()];
+  }
+
+  pickMember(): LedgerServer {
+    const { servers, dice, leader } = this.#cluster;
+    return (dice.oneIn(2) && leader) || servers.get(dice.pick(this.members))!;
+  }
+
+  /** Waits until every member has applied the leader's whole log, and all others have stopped. */
+  async settle(): Promise<LedgerServer> {
+    const cluster = this.#cluster;
+    for (;;) {
+      const { leader, running } = cluster;
+      const status = leader?.status();
+      const isSettled =
+        status?.membersWanted.length === 0 &&
+        status.transferTo === undefined &&
+        running.every((server) => server.status().lastApplied === status.lastIndex) &&
+        Object.values(status.followers).every(({ lagEntries }) => lagEntries === 0) &&
+        running.length === status.members.length;
+      if (isSettled) return leader!;
+      await cluster.sleep(20);
+    }
+  }
+
+  /** `sendRequests` is called in the tick of the action, just before it. */
+  async perform(action: Action, sendRequests: () => void): Promise<void> {
+    const cluster = this.#cluster;
+    const leader = await this.settle();
+    const server = this.pickMember();
+    const change = await this.#drawChange(action, leader);
+    sendRequests();
+    await cluster.callSoon(server, async () => {
+      if (change !== undefined) return this.#change(action, server, change);
+      if (action === 'transfer') return this.#transfer(server);
+      if (action === 'snapshot') return this.#snapshot(server);
+      if (cluster.options.hasFaults) await this.#injectFault(server, sendRequests);
+    });
+    const ids = (await this.settle()).status().members.map(({ id }) => id);
+    const isExpected = ids.toSorted().join() === this.members.toSorted().join();
+    cluster.check(isExpected, law, `after ${action}, the members are`, ids, this.members);
+  }
+
+  async #transfer(server: LedgerServer): Promise<void> {
+    const cluster = this.#cluster;
+    const to = cluster.dice.pick([...this.members, undefined]);
+    const before = cluster.leader;
+    const isValid = server === before && to !== server.id && this.members.length > 1;
+    const error = await errorOf(server.transferLeadership(to));
+    const after = await this.settle();
+    const isTrue =
+      error === undefined ? after !== before && (to ?? after.id) === after.id : after === before;
+    cluster.check(isTrue && isValid === (error === undefined), law, 'a transfer got', error);
+  }
+
+  async #snapshot(server: LedgerServer): Promise<void> {
+    const cluster = this.#cluster;
+    const { lastApplied } = server.status();
+    const error = await errorOf(server.takeSnapshot());
+    const mayBeBusy = cluster.options.settings.snapshotAfterEntries < 100;
+    const isTrue = error === undefined ? server.status().snapshotIndex >= lastApplied : mayBeBusy;
+    cluster.check(isTrue, law, `a snapshot at index ${lastApplied} got`, error);
+  }
+
+  async #drawChange(action: Action, leader: LedgerServer): Promise<MembersChange | undefined> {
+    const cluster = this.#cluster;
+    const [member, newId] = [this.pickMember().id, `s${cluster.servers.size + 1}`];
+    const [add, remove] = [{ [newId]: newId }, [member]];
+    const { membersIndex } = leader.status();
+    const move = { [member]: `host${membersIndex}` };
+    switch (action) {
+      case 'add':
+      case 'abortChange':
+      case 'replace':
+        await cluster.start(newId);
+        return action === 'replace' ? { add, remove } : { add };
+      case 'remove':
+        return this.members.length > 1 ? { remove } : { move };
+      case 'move':
+        return { move };
+      case 'ifIndex':
+        return { move, ifIndex: membersIndex };
+      case 'invalid':
+        return cluster.dice.pick<MembersChange>([
+          {},
+          { add },
+          { add: { [member]: 'elsewhere' } },
+          { remove: [newId] },
+          { remove: this.members },
+          { move: add },
+          { move, ifIndex: membersIndex + 1 },
+        ]);
+      default:
+        return undefined;
+    }
+  }
+
+  async #change(action: Action, server: LedgerServer, change: MembersChange): Promise<void> {
+    const cluster = this.#cluster;
+    const controller = new AbortController();
+    const result = errorOf(server.changeMembers(change, { signal: controller.signal }));
+    if (action === 'abortChange') controller.abort();
+    const error = await result;
+    const codes: Partial<Record<Action, string>> = {
+      invalid: 'RAFT_CHANGE_REFUSED',
+      abortChange: 'RAFT_ABORTED',
+    };
+    cluster.check(error?.code === codes[action], law, 'a change got', error, change);
+    if (action === 'invalid') return;
+    // An aborted change continues.
+    if (action === 'abortChange') await this.settle();
+    const { add = {}, remove = [], move = {} } = change;
+    this.members = [...this.members, ...Object.keys(add)].filter((id) => !remove.includes(id));
+    if (remove.includes(server.id)) return;
+    const { members, membersIndex, commitIndex } = server.status();
+    const isComplete =
+      membersIndex <= commitIndex &&
+      members.length === this.members.length &&
+      members.every(
+        ({ id, role, address }) => role === 'voter' && (move[id] ?? address) === address,
+      );
+    cluster.check(isComplete, law, 'a change has ended with', members, change);
+  }
+
+  async #injectFault(server: LedgerServer, sendRequests: () => void): Promise<void> {
+    const cluster = this.#cluster;
+    const { dice, network } = cluster;
+    const isRestart = dice.oneIn(2);
+    const links = this.members.flatMap((id) => [
+      [server.id, id] as const,
+      [id, server.id] as const,
+    ]);
+    if (isRestart) await server.stop();
+    else for (const link of links) network.cut(...link);
+    sendRequests();
+    await cluster.sleep(dice.pick([1, 50, 700, 3_000]));
+    sendRequests();
+    if (isRestart) await cluster.start(server.id);
+    else for (const link of links) network.heal(...link);
+    // An election that the fault has caused must end before the next action.
+    await cluster.sleep(500);
+  }
+}
+
+function errorOf(call: Promise<void>): Promise<RaftError | undefined> {
+  return call.then(
+    () => undefined,
+    (error: RaftError) => error,
+  );
+}
