@@ -142,12 +142,15 @@ export class SingleGroupStage {
     const onStatus = (outcome: PortOutcome): void => {
       if (outcome.type !== 'done') return done('unknown');
       const status = statusOf(outcome);
-      if (status === undefined || status.plan.number === 0) return done('all');
+      if (status === undefined) return done('all');
+      const ownsAllSlots = status.owned.reduce(subtractRange, allSlots).length === 0;
+      // A further group has neither a plan nor slots until it learns that it has joined.
+      if (status.plan.number === 0 && (ownsAllSlots || coversAllScripts(request)))
+        return done('all');
       this.#hasOtherGroups = true;
       // A retry can reach the other groups' scripts only once this server has the shard plan.
       if (coversAllScripts(request)) return done(this.#hasPlan ? 'part' : 'unknown');
-      const unownedRanges = status.owned.reduce(subtractRange, allSlots);
-      done(unownedRanges.length === 0 ? 'all' : 'part');
+      done(ownsAllSlots ? 'all' : 'part');
     };
     const localResult = port.peek?.(slotCodec.statusQuery);
     if (localResult !== undefined && localResult.index >= index) onStatus(localResult);
