@@ -35,7 +35,8 @@ export interface PipelineOptions {
 }
 
 /** Matches the error replies that mean that the command had no effect. */
-const rejectionPattern = /^(?:CLUSTERDOWN|TRYAGAIN|CROSSSLOT|MOVED|OOM|BUSY|EXECABORT) /u;
+const rejectionPattern =
+  /^(?:CLUSTERDOWN|TRYAGAIN|CROSSSLOT|MOVED|OOM|BUSY|EXECABORT|ERR the command takes) /u;
 
 /** The COUNT argument of SCAN: how many keys one call examines. */
 const scanCount = '3';

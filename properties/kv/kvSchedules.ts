@@ -59,6 +59,7 @@ const features = [
   ...([undefined, undefined, undefined, 'chores', 'chores', 'pubSub'] as const),
   ...(['dataLimit', 'clientLimit', 'oldPeers'] as const),
 ];
+const denseFeatures = [...features.filter(Boolean), 'upgrade'] as const;
 const choreTypes = ['cancel', 'cancel', 'rebalance', 'limit', 'locate', 'repair'] as const;
 
 type Workload = ReturnType<typeof arbitraryWorkload> extends fc.Arbitrary<infer T> ? T : never;
@@ -92,7 +93,7 @@ function arbitraryWorkload(isDense: boolean) {
     slices: fc.constantFrom({}, { sliceKeys: 2 }),
     structures: fc.noBias(fc.nat(9).map((n) => (n === 0 ? {} : { tinyStructures: true }))),
     /** Rare features. A run has at most one of them. */
-    feature: fc.noBias(fc.constantFrom(...features.filter((name) => name || !isDense))),
+    feature: fc.noBias(fc.constantFrom(...(isDense ? denseFeatures : features))),
     /** Further requests of the operator. */
     chores: fc.array(
       fc.record({ time: draftTime(), type: fc.constantFrom(...choreTypes), group: fc.nat(99) }),
@@ -180,6 +181,8 @@ function featureOf(
       });
       return groups.length === 1 || losses.length > 0 ? {} : { load };
     }
+    case 'upgrade':
+      return upgradeOf(chores, schedule, timeOf);
     default:
       return choice % 2 === 0 ? {} : upgradeOf(chores, schedule, timeOf);
   }
@@ -231,6 +234,9 @@ export function joinEventFor(
   schedule: Omit<KvSchedule, 'load'>,
   groups: readonly string[],
 ): Extract<ShardsEvent, { type: 'join' }> {
-  const withAddresses = (group: string) => [group, Object.values(serverAddresses(schedule, group))];
+  const withAddresses = (group: string) => [
+    group,
+    Object.values(serverAddresses(schedule, group)).slice(0, schedule.founders),
+  ];
   return { type: 'join', groups: Object.fromEntries(groups.map(withAddresses)) };
 }

@@ -5,6 +5,7 @@ import { HostProcess } from '../../services/host/hostProcess.js';
 import { reservedOpcodes } from '../../services/host/protocol/commandEncoding.js';
 import { slotCount } from '../../services/host/protocol/keySlot.js';
 import type { CommandPort } from '../../services/host/redis/commandPort.js';
+import type { RedisLimits } from '../../services/host/redis/limits.js';
 import { kvService } from '../../services/kv/service/kvService.js';
 import type { Linearization } from '../../sim/analysis/linearization.js';
 import { type SiteProcess, sitesOf } from '../../sim/groups/groupPlacement.js';
@@ -56,6 +57,10 @@ const decoder = new TextDecoder();
 export interface KvWorkloadOptions {
   /** Patches the port of each process, so that some calls of its Redis front end fail. */
   readonly failCalls?: (port: CommandPort, siteProcess: SiteProcess) => void;
+  /** Receives the port of each process that starts. */
+  readonly onCommandPort?: (port: CommandPort, siteProcess: SiteProcess) => void;
+  readonly redisLimits?: Partial<RedisLimits> | undefined;
+  readonly drainMs?: number | undefined;
 }
 
 export class KvWorkload implements Workload<Pipeline> {
@@ -120,16 +125,24 @@ export class KvWorkload implements Workload<Pipeline> {
   }
 
   launch(siteProcess: SiteProcess): void {
+    const { onCommandPort, redisLimits, drainMs } = this.#options;
     launchKvProcess(
       siteProcess,
       this.#schedule,
       this.#context,
       {
         onSliced: (work) => this.#slicedCounts[`${work} ran in slices`]++,
-        onCommandPort: (port) => this.#options.failCalls?.(port, siteProcess),
+        onCommandPort: (port) => {
+          onCommandPort?.(port, siteProcess);
+          this.#options.failCalls?.(port, siteProcess);
+        },
       },
       (options, platform) =>
-        new HostProcess(options, platform, this.#keyChanges.observe(kvService(platform))),
+        new HostProcess(
+          { ...options, drainMs },
+          { ...platform, redisLimits: { ...platform.redisLimits, ...redisLimits } },
+          this.#keyChanges.observe(kvService(platform)),
+        ),
     );
   }
 
@@ -173,11 +186,12 @@ export class KvWorkload implements Workload<Pipeline> {
     this.#appliedIndexes.set(group, index);
     for (const token of tokenNamesIn(decoder.decode(bytes))) this.#loggedTokens.add(token);
     this.#keyChanges.onApplied(applied);
-    const { holdLevel, servers, losses = [] } = this.#schedule;
+    const { holdLevel, servers, founders, losses = [] } = this.#schedule;
     if (bytes?.[0] === reservedOpcodes.adoptLevel6 && holdLevel !== undefined) {
       const finalizations = this.history.filter(({ input }) => input === 'RAFTCHART FINALIZE');
-      // A recovered group has one member.
-      invariant(finalizations.length >= (losses.length > 0 ? 1 : servers), 'HeldUntilAllFinalize');
+      // A recovered group has one member, and so may a group whose members change.
+      const membersMin = losses.length > 0 || founders !== undefined ? 1 : servers;
+      invariant(finalizations.length >= membersMin, 'HeldUntilAllFinalize');
     }
   }
 
@@ -283,10 +297,10 @@ export class KvWorkload implements Workload<Pipeline> {
         // If a group is lost, so are the results of its pops, and their clients may be dropped.
         // So may a client whose buffers exceed the limit, or whose pop has an unknown outcome.
         // Wrong clocks that no server outvotes can expire the session of a pop.
-        const { losses = [], clientBytes, servers } = this.#schedule;
+        const { losses = [], clientBytes, servers, founders = servers } = this.#schedule;
         const mayDrop =
           losses.length > 0 ||
-          this.#clockFaultCount >= Math.min(2, servers) ||
+          this.#clockFaultCount >= Math.min(2, founders) ||
           (clientBytes ?? this.#options.failCalls) !== undefined;
         return deliveries.findDuplicate() ?? (mayDrop ? undefined : deliveries.findDroppedClient());
       },

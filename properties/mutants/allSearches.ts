@@ -18,6 +18,7 @@ import { shardCampaign } from '../shards/assertShardLaws.js';
 import { peerSchedules, playPeers, withBusyMoves } from '../testSupport/actorSearch/actorSearch.js';
 import { playClients } from '../testSupport/actorSearch/clientSearch.js';
 import { commandFor, lawNames, laws, recipes } from '../testSupport/actorSearch/recipeSearch.js';
+import { withAdministration } from '../testSupport/kvSearch/adminSchedules.js';
 import { denseKvSchedules, playDenseKv } from '../testSupport/kvSearch/kvSearch.js';
 import { withOutages } from '../testSupport/kvSearch/outages.js';
 import { playWithCallbacks } from '../testSupport/raftSearch/callbackCalls.js';
@@ -73,7 +74,10 @@ function raftSearch(): ScheduleSearch {
 }
 
 function kvSearch(groups: number): ScheduleSearch {
-  return { schedules: withSignals(withOutages(denseKvSchedules(groups))), play: playDenseKv };
+  return {
+    schedules: withSignals(withOutages(withAdministration(denseKvSchedules(groups)))),
+    play: playDenseKv,
+  };
 }
 
 function actorSearch(): ScheduleSearch {

@@ -29,6 +29,8 @@ export interface ClientPortOptions {
    * partitions affect the client as they affect the server. Default: `client % servers`.
    */
   readonly colocatedWith?: number | undefined;
+  /** The numbers of the servers whose addresses the client has. Default: all. */
+  readonly knownServers?: readonly number[] | undefined;
   readonly clock: VirtualClock;
   readonly network: Network;
   readonly onSend?: (request: ForwardRequest) => void;
@@ -70,7 +72,9 @@ export class ClientPort implements RequestPort {
   }
 
   #connect(): SimulatedConnection {
-    const { client, network, colocatedWith } = this.#options;
+    const { client, network, colocatedWith, knownServers } = this.#options;
+    if (knownServers !== undefined)
+      this.#serverNumber = knownServers.find((n) => n >= this.#serverNumber) ?? knownServers[0]!;
     const onEnded = () => this.#failOver(connection);
     const connection = network.connect(client, this.#serverNumber, onEnded, colocatedWith);
     return connection;

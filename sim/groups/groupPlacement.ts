@@ -105,7 +105,11 @@ export class Sites {
     );
     if (group === undefined) throw new RangeError(`no server listens on ${addresses.join(', ')}`);
     const isPartitioned = () => !ownGroups.includes(group) && [group, ...ownGroups].some(isCutOff);
+    const listed = Object.values(this.siteOf(group).addresses).flatMap((address, number) =>
+      addresses.includes(address) ? number : [],
+    );
     const port = new ClientPort({
+      knownServers: schedule.founders === undefined ? undefined : listed,
       client: ++this.#portCount,
       servers: schedule.servers,
       colocatedWith: schedule.servers,

@@ -3,6 +3,8 @@
  * faults and situations in each run.
  *
  * Parts:
+ * - `adminSchedules.ts`, `administration.ts`: the operator's commands, and changes of the members.
+ * - `refusals.ts`: the checks of requests that meet a limit.
  * - `episodes.ts`: requests and faults that depend on each other.
  * - `outages.ts`: a group that stays unavailable for longer than every timeout.
  * - `portFaults.ts`: calls of the Redis front end that fail.
@@ -11,12 +13,14 @@
 import * as fc from 'fast-check';
 import { simulateGroups } from '../../../sim/groups/simulatedGroups.js';
 import type { Run } from '../../../sim/run.js';
-import { type KvSchedule, kvSchedules } from '../../kv/kvSchedules.js';
+import { kvSchedules } from '../../kv/kvSchedules.js';
 import { KvWorkload, type KvWorkloadOptions } from '../../kv/kvWorkload.js';
 import { kvSimulation } from '../../kv/playKv.js';
 import { pickGroup } from '../../shards/clusterFaults.js';
 import { hasPermanentFault } from '../../shards/groupSituations.js';
 import { withFaultBursts } from '../runs/faultBursts.js';
+import { Administration } from './administration.js';
+import type { AdminSchedule } from './adminSchedules.js';
 import {
   contendedWatch,
   disturbedBackup,
@@ -26,9 +30,10 @@ import {
   laggingServer,
 } from './episodes.js';
 import { injectPortFaults } from './portFaults.js';
+import { Refusals } from './refusals.js';
 import { type SubscriberStart, Subscribers } from './subscribers.js';
 
-export interface DenseKvSchedule extends KvSchedule {
+export interface DenseKvSchedule extends AdminSchedule {
   readonly hasPortFaults?: boolean;
   readonly subscribers?: readonly SubscriberStart[];
 }
@@ -113,7 +118,10 @@ export function playDenseKv(testCase: { schedule: DenseKvSchedule; seed: number 
   const subscribers = new Subscribers();
   return simulateGroups({
     ...simulation,
-    workload(context) {
+    workload(wholeContext) {
+      const administration = new Administration(schedule, wholeContext);
+      const refusals = new Refusals(schedule, wholeContext);
+      const context = { ...wholeContext, processes: () => administration.servingProcesses() };
       subscribers.start(context, schedule.subscribers ?? []);
       const failCalls: KvWorkloadOptions['failCalls'] = (port, siteProcess) =>
         injectPortFaults(
@@ -123,7 +131,19 @@ export function playDenseKv(testCase: { schedule: DenseKvSchedule; seed: number 
           () => context.clock.nowMs < schedule.forMs,
         );
       const options = schedule.hasPortFaults === true ? { failCalls } : {};
-      return new KvWorkload(schedule, context, options);
+      const workload = new KvWorkload(schedule, context, {
+        ...options,
+        redisLimits: schedule.redisLimits,
+        drainMs: schedule.drainMs,
+        onCommandPort: (port, { number }) => refusals.observe(port, number),
+      });
+      return {
+        history: workload.history,
+        laws: [refusals.law, ...workload.laws, administration.law],
+        request: (item) => workload.request({ ...item, client: administration.clientFor(item) }),
+        launch: (siteProcess) => workload.launch(siteProcess),
+        within: (run) => workload.within(run),
+      };
     },
     groupsLaws: [...simulation.groupsLaws!, subscribers.law],
   });
