@@ -79,9 +79,10 @@ it.each([false, true])(
     await transferTo('s3');
     await changeTo(['s1', 's2'], { remove: ['s3'] });
     await changeTo(['s1'], { remove: ['s2'] });
-    const serve = `'${process.execPath}' '${mainPath}' serve --id s4 --data s4 --protocol-trace trace`;
+    const serve = `'${process.execPath}' '${mainPath}' serve --id s4 --data s4`;
+    const join = `--join ${addressOf('s1')} --listen ${addressOf('s4')}`;
     workspace.runLine(
-      `${serve} --join ${addressOf('s1')} --listen ${addressOf('s4')} --redis 127.0.0.1:${portOf('s4')}`,
+      `${serve} ${join} --protocol-trace trace --redis 127.0.0.1:${portOf('s4')}`,
       env,
     );
     await changeTo(['s1', 's4'], { add: { s4: addressOf('s4') } });

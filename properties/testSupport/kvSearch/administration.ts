@@ -38,7 +38,7 @@ export class Administration {
     };
   }
 
-  /** The processes that clients use: those that have joined all their groups, and still have one. */
+  /** The processes that clients use. They have joined all their groups, and still have one. */
   servingProcesses(): readonly SharedProcess[] {
     const { servers, founders } = this.#schedule;
     const all = this.#context.processes();
