@@ -10,6 +10,7 @@
  * - `watchers.ts`: remote watchers that follow the instances across moves.
  * - `peerObserver.ts`: reads each instance after every entry.
  * - `actorLaws.ts`: the invariants, each with the situations that must sometimes occur.
+ * - `replicaAudit.ts`: the invariants of seals, snapshots, lists and indexes.
  * - `../../mutants/replicated.ts`: bugs that this search must find.
  *
  * Each group is upgraded at its own time, so that shards move between versions. In some runs
@@ -49,6 +50,7 @@ import {
 } from './messagingMachines.js';
 import { PeerObserver } from './peerObserver.js';
 import { repairCommands, withResumes } from './repairs.js';
+import { ReplicaAudit } from './replicaAudit.js';
 import { SimulatedInterrupter } from './simulatedInterrupter.js';
 
 type Requests = readonly unknown[];
@@ -212,6 +214,7 @@ export function playPeers(testCase: Case<Requests>): Run {
 function play(testCase: Case<Requests>): Run {
   const { seed } = testCase;
   const observer = new PeerObserver();
+  const audit = new ReplicaAudit(seed, 40);
   // Each start of a server has another speed, and stalls at other moments. Some are so fast that
   // they do not even notice a step that times out on the others.
   let startCount = Math.abs(seed % 5);
@@ -236,9 +239,13 @@ function play(testCase: Case<Requests>): Run {
       // Start the log at version 1, as if the newer versions had been deployed afterwards.
       const entry = { index: 0, term: 0, at: 0, random: () => 0 };
       if (group === groups[0]) machine.apply(toStored({ kind: 'upgrade', release: 1 }), entry);
-      const repeating = withRepeatedDeliveries(machine, latestDeliveries, (command) => {
-        if (id === 's1') execute(group, command).catch(() => {});
-      });
+      const repeating = withRepeatedDeliveries(
+        audit.wrap(machine, group),
+        latestDeliveries,
+        (command) => {
+          if (id === 's1') execute(group, command).catch(() => {});
+        },
+      );
       const observed = observer.wrap(withResumes(repeating), chunkBytesMax, () => {
         if (observer.partialChunks !== upgradeAtChunk) return;
         const upgrade = toStored({ kind: 'upgrade', release: 3, since: 0 });
@@ -246,7 +253,7 @@ function play(testCase: Case<Requests>): Run {
       });
       return emptyChunks === undefined ? observed : withEmptyChunks(observed, emptyChunks);
     },
-    laws: ({ attempts }) => actorLaws(observer, attempts),
+    laws: ({ attempts }) => [...actorLaws(observer, attempts), ...audit.laws],
   };
   if (!isOld) return playActors(search, testCase);
   const oldPeers = {

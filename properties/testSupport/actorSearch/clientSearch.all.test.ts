@@ -1,11 +1,10 @@
 /** For a longer search, run `npm run search -- --only clients`. */
 import { expect, it } from 'vitest';
-import { playClients } from './clientSearch.js';
+import { clientScenarios, playClients } from './clientSearch.js';
 
-it.each([
-  ['their clients', 0],
-  ['their operator', 1],
-  ['the clients of recipes', 2],
-])('keeps the guarantees of actors for %s, under faults', async (_, seed) => {
-  expect(await playClients(seed)).toBeUndefined();
-});
+it.each(clientScenarios.map(({ name }, seed) => [name, seed] as const))(
+  'keeps the guarantees of actors in %s with seed %i',
+  async (_, seed) => {
+    expect(await playClients(seed)).toBeUndefined();
+  },
+);

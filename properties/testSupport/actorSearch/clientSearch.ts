@@ -1,58 +1,153 @@
 /**
- * The search of the client side of replicated actors. Programs use a test cluster while its servers
- * crash, pause and are partitioned. They cover what needs promises. A seed determines a run.
+ * The search of replicated actors through their public interface. Programs use a test cluster while
+ * its servers crash, pause, take snapshots and are partitioned. A seed determines a run.
  *
- * Each run uses one of these sets of programs:
- * - `ledgerPrograms.ts`: the interface of `actor`.
- * - `operatorPrograms.ts`: the operator's repairs, and `upgrade`.
+ * Each run draws one scenario with its options, and `replicaAudit.ts` checks every server:
+ * - `ledgerPrograms.ts`: concurrent calls, watchers and their listeners.
+ * - `operatorPrograms.ts`: the operator's repairs during an upgrade.
  * - `recipePrograms.ts`: the clients of the recipes.
+ * - `chartPrograms.ts`: random charts beside plain XState, through an upgrade.
+ * - `valuePrograms.ts`: odd and large values, and the time of a step.
+ * - `accountPrograms.ts`: random calls, messages, repairs and queries beside a model.
+ * - `limitPrograms.ts`: each limit at its boundary, and full memory.
+ * - `activityPrograms.ts`: the options of activities, on leaders and on workers.
+ * - `deployPrograms.ts`: edits of charts that fit or do not, with and without a version.
+ * - `webPrograms.ts`: browsers on an unreliable network, and the access rules.
+ *
+ * Half of the runs have no faults. An election, a late call or a repeated activity is a violation
+ * unless a fault near it explains it.
  */
-import { serverRandom } from '../../../sim/random.js';
+import type { LogAhead } from '../../../actors/applying/logAhead.js';
+import type { MakeStateMachine } from '../../../actors/applying/stateMachine.js';
 import { createTestCluster } from '../../../testing/createTestCluster.js';
-import { faultPhaseMs, type World } from './clientWorld.js';
+import { LawBrokenInTest } from '../../../testing/virtualTimeDriver.js';
+import { Dice } from '../runs/dice.js';
+import { accountScenario } from './accountPrograms.js';
+import { activityScenario } from './activityPrograms.js';
+import { chartScenario } from './chartPrograms.js';
+import {
+  type ClientScenario,
+  FaultTimes,
+  faultPhaseMs,
+  patientConnection,
+  Violated,
+  type World,
+} from './clientWorld.js';
+import { deployScenario } from './deployPrograms.js';
 import { ledgerScenario } from './ledgerPrograms.js';
+import { drawBudgets, overrideLimits } from './limitOverrides.js';
+import { limitScenario } from './limitPrograms.js';
 import { operatorScenario } from './operatorPrograms.js';
 import { recipeScenario } from './recipePrograms.js';
+import { ReplicaAudit } from './replicaAudit.js';
+import { valueScenario } from './valuePrograms.js';
+import { webScenario } from './webPrograms.js';
 
-const scenarios = [ledgerScenario, operatorScenario, recipeScenario];
+/** Consecutive seeds take the scenarios in turn. */
+export const clientScenarios: readonly ((dice: Dice) => ClientScenario)[] = [
+  ledgerScenario,
+  operatorScenario,
+  recipeScenario,
+  chartScenario,
+  valueScenario,
+  accountScenario,
+  limitScenario,
+  activityScenario,
+  deployScenario,
+  webScenario,
+];
 
-async function injectFaults({ cluster, below, sleep }: World): Promise<void> {
+async function injectFaults({ cluster, below, sleep, faults, handOver }: World): Promise<void> {
   while (cluster.clock.monotonicMs() < faultPhaseMs) {
     await sleep(below(500));
     const id = (below(3) > 0 && cluster.leader()) || `s${1 + below(3)}`;
-    const faults = [
+    const others = ['s1', 's2', 's3'].filter((other) => other !== id);
+    const kinds = [
       [() => cluster.crash(id), () => cluster.restart(id)],
       [() => cluster.pause(id), () => cluster.resume(id)],
-      [
-        () => cluster.partition(['s1', 's2', 's3'].filter((other) => other !== id)),
-        () => cluster.heal(),
-      ],
+      [() => cluster.partition(others), () => cluster.heal()],
+      [() => handOver(others[0]!), () => {}],
     ] as const;
-    const [begin, end] = faults[below(faults.length)]!;
+    const [[begin, end], durationMs] = [kinds[below(kinds.length)]!, 1 + below(600)];
+    faults.add(durationMs);
     begin();
-    await sleep(1 + below(600));
+    await sleep(durationMs);
     end();
   }
 }
 
-/** Plays one run. Returns a description of what went wrong, if anything did. */
+/** Plays one run. After a violation, returns the invariant's name, a colon and the details. */
 export async function playClients(seed: number): Promise<string | undefined> {
-  const { stateMachine, programs } = scenarios.at(seed % scenarios.length)!;
-  const cluster = createTestCluster({ servers: 3, seed, stateMachine });
-  const running = [injectFaults, ...programs].map((program, n) => {
-    const random = serverRandom(seed, n);
-    return program({
-      cluster,
-      below: (bound) => random.integer(bound, 'program'),
-      sleep: (ms) => new Promise((resolve) => void cluster.clock.schedule(ms, resolve)),
-    });
-  });
+  const dice = new Dice(seed);
+  const scenario = clientScenarios.at(seed % clientScenarios.length)!(dice);
+  const hasFaults = scenario.servers === undefined && dice.oneIn(2);
+  const { servers: count = hasFaults ? 3 : 2 } = scenario;
+  const snapshotInterval = dice.pick([20, 60, Number.POSITIVE_INFINITY]);
+  const audit = new ReplicaAudit(seed, 12);
+  const servers: World['servers'] = new Map();
+  const logs = new Map<string | undefined, LogAhead<unknown>>();
+  let failure: Error | undefined;
+  const fail = (error: Error): void => void (failure ??= error);
+  const stateMachine: MakeStateMachine<any, any, any, any> = (id, surroundings) => {
+    const machine = scenario.stateMachine(id, surroundings);
+    const audited = audit.wrap(machine);
+    servers.set(id, machine as never);
+    return {
+      ...audited,
+      lookAhead(log) {
+        logs.set(id, log);
+        return audited.lookAhead!(log);
+      },
+      lead(context) {
+        if (faults.hasBegun && !faults.explain(cluster.clock.monotonicMs()))
+          fail(new Violated('Elections Need a Cause', `${id} leads term ${context.term}`));
+        return machine.lead!(context);
+      },
+      snapshotNeed: (index) =>
+        machine.snapshotNeed!(index) ??
+        (logs.get(id)!.commitIndex() > index + snapshotInterval ? 'due' : undefined),
+    };
+  };
+  const faults: FaultTimes = new FaultTimes(() => cluster.clock.monotonicMs());
+  const cluster = createTestCluster({ servers: count, seed, stateMachine });
+  const sleep: World['sleep'] = (ms) =>
+    new Promise((resolve) => void cluster.clock.schedule(ms, resolve));
+  const handOver = (to: string): void => {
+    faults.add(0);
+    logs.get(cluster.leader())?.handOver(to);
+  };
+  const shared = {
+    cluster,
+    connection: patientConnection(cluster),
+    servers,
+    faults,
+    hasFaults,
+    sleep,
+    handOver,
+    fail,
+  };
+  const programs = Object.entries({ ...scenario.programs, ...(hasFaults && { injectFaults }) });
+  const restoreLimits = overrideLimits({ ...drawBudgets(dice), ...scenario.limits });
+  const running = new Set(programs.map(([law]) => law));
   try {
-    await cluster.settled(Promise.all(running), 60_000);
-    return undefined;
+    // With faults, calls also arrive before the first election.
+    if (hasFaults) faults.add(0);
+    else await cluster.settled(cluster.query({ inspect: 'workers' }).then(() => sleep(20)));
+    faults.hasBegun = true;
+    for (const [law, program] of programs) {
+      const own = new Dice(dice.between(0, 2 ** 30));
+      program({ ...shared, dice: own, below: (bound) => own.between(0, bound - 1) }).then(
+        () => running.delete(law),
+        (error) => fail(error instanceof Violated ? error : new Violated(law, String(error))),
+      );
+    }
+    await cluster.eventually(() => running.size === 0 || failure || audit.violations.size, 60_000);
   } catch (error) {
-    return String(error);
-  } finally {
-    await cluster.stop();
+    const [law = 'Progress'] = running;
+    fail(error instanceof LawBrokenInTest ? error : new Violated(law, String(error)));
   }
+  const result = [...audit.violations][0]?.join(': ') ?? failure?.message;
+  restoreLimits();
+  await cluster.stop();
+  return result;
 }

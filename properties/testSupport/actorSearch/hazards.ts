@@ -4,16 +4,15 @@
  */
 import { assign, createMachine } from 'xstate';
 import { activity } from '../../../services/replicated/activities/activity.js';
-import { limits } from '../../../services/replicated/sandbox/limits.js';
 import { shardOf } from '../../../services/replicated/sharding/shardsOfRequest.js';
 import type {
   SendCommand,
   SendResult,
 } from '../../../services/replicated/state/instanceCommand.js';
-import { messageLimits } from '../../../services/replicated/state/outbox.js';
 import type { GroupsLaw } from '../../../sim/groups/groupsLaw.js';
 import type { Operation } from '../../../sim/run.js';
 import type { MachineRequest } from '../../shards/machineModel.js';
+import { overrideLimits } from './limitOverrides.js';
 import { burn } from './simulatedInterrupter.js';
 
 /**
@@ -94,9 +93,9 @@ export function hazardLaw(): GroupsLaw {
  * Calls `run` with limits so small that a few messages fill an outbox, and a few steps an entry.
  */
 export function withTightLimits<T>(run: () => T): T {
-  const saved = [{ ...limits }, { ...messageLimits }];
-  Object.assign(limits, { workPerEntryMax: 3_000, timerHoldMs: 50 });
-  Object.assign(messageLimits, {
+  const restoreLimits = overrideLimits({
+    workPerEntryMax: 3_000,
+    timerHoldMs: 50,
     outboxLengthMax: 300,
     outboxLengthForRepliesMax: 6_000,
     reservedLengthPerShard: 1,
@@ -105,7 +104,6 @@ export function withTightLimits<T>(run: () => T): T {
   try {
     return run();
   } finally {
-    Object.assign(limits, saved[0]);
-    Object.assign(messageLimits, saved[1]);
+    restoreLimits();
   }
 }

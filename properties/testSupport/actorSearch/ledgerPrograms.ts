@@ -15,16 +15,21 @@ import {
   stopChild,
 } from 'xstate';
 import type { RaftError } from '../../../actors/raftError.js';
+import type { ActorConnection } from '../../../services/replicated/changes/followChanges.js';
+import { copyJson } from '../../../services/replicated/packing/pack.js';
 import { replicate } from '../../../services/replicated/replicate.js';
 import { now } from '../../../services/replicated/sandbox/stepContext.js';
+import type { Dice } from '../runs/dice.js';
 import {
   type ClientScenario,
   check,
+  checkEqual,
   faultPhaseMs,
   isIncreasing,
   isRejected,
   patient,
   until,
+  Violated,
   type World,
 } from './clientWorld.js';
 
@@ -181,20 +186,25 @@ async function closeAndExpire(world: World): Promise<void> {
 }
 
 /** A call that times out takes effect at most once, and not at all if it ends as not done. */
-async function callImpatiently({ cluster, below, sleep }: World): Promise<void> {
+async function callImpatiently({ cluster, below, sleep, faults, fail }: World): Promise<void> {
   const ledgers = [0, 1, 2].map((n) => machines.actor(cluster, 'ledger', `impatient${n}`));
   const calls: Promise<string>[] = [];
   while (cluster.clock.monotonicMs() < faultPhaseMs) {
     // Concurrent calls with the same timeout share a batch.
     const options = { timeoutMs: [3, 40, 400, 700][below(4)]! };
+    const [calledMs, controller] = [cluster.clock.monotonicMs(), new AbortController()];
+    if (below(6) === 0) {
+      Object.assign(options, { signal: controller.signal });
+      void sleep(below(10)).then(() => controller.abort());
+    }
+    const onError = ({ outcome = 'unknown', message }: Partial<RaftError>) => {
+      if (options.timeoutMs >= 400 && !controller.signal.aborted && !faults.explain(calledMs))
+        fail(new Violated('Failed Calls Need a Cause', message!));
+      return outcome;
+    };
     for (const logic of ledgers) {
       const call = logic.execute({ type: 'add', item: calls.length }, options);
-      calls.push(
-        call.then(
-          () => 'done',
-          (error: RaftError) => error.outcome,
-        ),
-      );
+      calls.push(call.then(() => 'done', onError));
     }
     await sleep(below(200));
   }
@@ -208,7 +218,55 @@ async function callImpatiently({ cluster, below, sleep }: World): Promise<void> 
   });
 }
 
-export const ledgerScenario: ClientScenario = {
+/** Returns the connection of a program that embeds a server. That server pushes its changes. */
+function embeddedConnection({ connection, servers, dice }: World): ActorConnection {
+  const server = dice.pick([...servers.values()]);
+  const query: ActorConnection['query'] = async (request, options) =>
+    options?.consistency === 'local' ? server.query(request) : connection.query(request, options);
+  return Object.assign({ propose: true }, connection, { query });
+}
+
+/** Listeners send, call, stop their actor and start another one, all in the middle of an update. */
+async function callFromListeners(world: World): Promise<void> {
+  const { dice, hasFaults } = world;
+  const connection = hasFaults || dice.oneIn(3) ? world.connection : embeddedConnection(world);
+  const logic = machines.actor(connection, 'ledger', 'chain');
+  const items = dice.list(4, 10, (n) => n);
+  const calls: Promise<unknown>[] = [];
+  let [sentCount, lateCount] = [0, 0];
+  const follow = (snapshot: unknown): void => {
+    const actor = createActor(logic, { snapshot: snapshot as never });
+    let isStopped = false;
+    actor.subscribe(({ context, status }) => {
+      if (isStopped && status === 'active') lateCount++;
+      if (isStopped || context.items.length !== sentCount) return;
+      const event = { type: 'add', item: sentCount++ } as const;
+      const isLast = sentCount > items.length;
+      if (!isLast && dice.oneIn(2)) return actor.send(event);
+      const persisted = actor.getPersistedSnapshot();
+      isStopped = true;
+      actor.stop();
+      if (isLast) return;
+      calls.push(logic.execute(event), logic.read());
+      follow(dice.oneIn(2) ? persisted : copyJson(persisted));
+    });
+    actor.start();
+  };
+  follow((await logic.start()).snapshot);
+  await until(world, () => sentCount > items.length, 'each listener has sent its event');
+  await Promise.all(calls);
+  checkEqual('the items', (await logic.read()).context.items, items);
+  checkEqual('the number of updates after a stop', lateCount, 0);
+}
+
+export const ledgerScenario = (dice: Dice): ClientScenario => ({
   stateMachine: machines,
-  programs: [sendAndWatch, failAndRetry, closeAndExpire, callImpatiently],
-};
+  limits: dice.pick([{}, { changesMax: 3 }, { changesLengthMax: 2_000 }, { eventsMax: 2 }]),
+  programs: {
+    'Actors Send and See in Order': sendAndWatch,
+    'Failed Instances Wait for Repair': failAndRetry,
+    'Final Instances Expire': closeAndExpire,
+    'Outcomes of Events Are Reliable': callImpatiently,
+    'Listeners May Call Back': callFromListeners,
+  },
+});

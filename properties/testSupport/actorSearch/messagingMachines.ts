@@ -235,7 +235,8 @@ export function peerMachines(
   autoUpgrade = false,
   editionOf?: () => number,
 ): Replicated<any> {
-  const options = { compareEveryMs: 200, [interrupterOption]: createInterrupter };
+  const indexes = { peer: ['announced', 'key'] };
+  const options = { compareEveryMs: 200, indexes, [interrupterOption]: createInterrupter };
   const create = (edition: number): Replicated<any> => {
     const machinesOf = (version: PeerVersion) => ({
       peer: peerChart(version, edition, !editionOf),

@@ -5,11 +5,12 @@ import { activity } from '../../../services/replicated/activities/activity.js';
 import { actorAdmin } from '../../../services/replicated/admin/createActorAdmin.js';
 import { sendToInstance } from '../../../services/replicated/messages/sendToInstance.js';
 import { replicate } from '../../../services/replicated/replicate.js';
-import { toStored } from '../../../services/replicated/state/commandCodec.js';
+
 import {
   type ClientScenario,
   check,
   faultPhaseMs,
+  fromFirstVersion,
   patient,
   until,
   type World,
@@ -95,8 +96,9 @@ async function pauseAndResume(world: World): Promise<void> {
     notesOf((await admin.describe(held))!.context).join() === [0, ...numbers].join();
   await until(world, hasAll, 'a resumed instance has each message once and in order');
   const causes = (await admin.history(held))!.entries.map(({ cause }) => cause);
+  // A resume takes several entries if the inbox exceeds the budget of one.
   const repairs = causes.filter((cause) => cause === 'pause' || cause === 'resume');
-  check(repairs.join() === 'pause,resume', 'the causes in a history are', causes);
+  check(/^pause(,resume)+$/u.test(repairs.join()), 'the causes in a history are', causes);
 }
 
 /** `retry` ends the backoff of an activity, and `forget` removes its instance. */
@@ -143,13 +145,11 @@ async function upgradeAll({ cluster, below, sleep }: World): Promise<void> {
   check(release === 2 && lines.length >= keys.length, 'a dump has', release, lines.length);
 }
 
-export const operatorScenario: ClientScenario = {
-  stateMachine(id, surroundings) {
-    // Start the log at version 1, as if version 2 had been deployed afterwards.
-    const machine = second(id, surroundings);
-    const entry = { index: 0, term: 0, at: 0, random: () => 0 };
-    machine.apply(toStored({ kind: 'upgrade', release: 1 }) as never, entry);
-    return machine;
+export const operatorScenario = (): ClientScenario => ({
+  stateMachine: fromFirstVersion(second),
+  programs: {
+    'Paused Instances Keep Their Messages': pauseAndResume,
+    'Retry Ends a Backoff': retryAndForget,
+    'An Upgrade Reaches Every Instance': upgradeAll,
   },
-  programs: [pauseAndResume, retryAndForget, upgradeAll],
-};
+});

@@ -107,7 +107,12 @@ async function runJobs(world: World): Promise<void> {
   check(isIncreasing(ticksMs), 'a job ran for the times', ticksMs);
 }
 
-export const recipeScenario: ClientScenario = {
+export const recipeScenario = (): ClientScenario => ({
   stateMachine: machines,
-  programs: [holdLock, increment, consume, runJobs],
-};
+  programs: {
+    'One Holder at a Time': holdLock,
+    'No Update Is Lost': increment,
+    'Items Are Acknowledged Once': consume,
+    'Jobs Run Once': runJobs,
+  },
+});

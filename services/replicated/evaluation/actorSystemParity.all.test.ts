@@ -1,14 +1,16 @@
 /** A differential test: random charts behave in an instance as they do under `createActor`. */
 import * as fc from 'fast-check';
 import { expect, it, vi } from 'vitest';
-import { type AnyActorRef, createActor } from 'xstate';
+import { createActor } from 'xstate';
 import { limits } from '../sandbox/limits.js';
 import type { ComputedDraft } from '../stepResult.js';
 import { DraftedInstance, releaseOf } from '../testSupport/drafts.fixture.js';
 import {
   buildMachine,
   chartFamily,
+  describeActor,
   eventTypes,
+  reportOf,
   type World,
 } from '../testSupport/randomCharts.fixture.js';
 
@@ -17,34 +19,6 @@ const operation = fc.oneof(
   { weight: 2, arbitrary: fc.constant('timer' as const) },
   { weight: 2, arbitrary: fc.record({ activity: fc.nat(9), report: fc.nat(5) }) },
 );
-
-const reportsBySource = {
-  activity: ['done', 'done', 'error'],
-  promise: ['done', 'done', 'error'],
-  callback: ['event'],
-  observable: ['snapshot', 'snapshot', 'done', 'error'],
-  events: ['event', 'event', 'done', 'error'],
-} as const;
-
-/** Describes an actor with its children and the actors that its context refers to. */
-function describeActor(snapshot: any, depth = 0): unknown {
-  const { status, value, context, output, error, children = {} } = snapshot;
-  const describeChild = (child: AnyActorRef | undefined) =>
-    child === undefined || depth > 2 ? undefined : describeActor(child.getSnapshot(), depth + 1);
-  if (value === undefined) return { status, context };
-  const { ref, sender, error: kept, ...data } = context;
-  return {
-    status,
-    // The order of parallel regions decides the order of their actions.
-    value: status === 'error' ? undefined : JSON.stringify(value),
-    data,
-    output,
-    errors: [error, kept].map((one) => one instanceof Error && [one.name, one.message]),
-    ref: describeChild(ref),
-    sender: sender?.getSnapshot().context?.path,
-    children: Object.entries(children).map(([id, child]) => [id, describeChild(child as never)]),
-  };
-}
 
 class ManualClock {
   nowMs = 1_000;
@@ -133,12 +107,7 @@ it('random charts with children behave as under createActor', async () => {
       } else if (activities.length > 0) {
         const activity = activities[operation.activity % activities.length]!;
         const { path } = activity.input as { path: string };
-        const kinds = reportsBySource[/[a-z]+$/u.exec(path)![0] as keyof typeof reportsBySource];
-        const kind = kinds[operation.report % kinds.length]!;
-        const output = kinds.length === 3 ? 7 : undefined;
-        const value = { done: output, error: new Error('no'), event: { type: 'a' }, snapshot: 3 }[
-          kind
-        ];
+        const [kind, value] = reportOf(path, operation.report);
         world.running.get(path)!.report(kind, value);
         // A promise reports in a microtask.
         await Promise.resolve();

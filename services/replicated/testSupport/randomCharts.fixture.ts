@@ -4,6 +4,7 @@
  */
 import * as fc from 'fast-check';
 import {
+  type AnyActorRef,
   type AnyStateMachine,
   assign,
   cancel,
@@ -379,4 +380,40 @@ function effectLogics({ running }: World): Record<string, unknown> {
       return () => running.delete(path);
     }),
   };
+}
+
+const reportsBySource = {
+  activity: ['done', 'done', 'error'],
+  promise: ['done', 'done', 'error'],
+  callback: ['event'],
+  observable: ['snapshot', 'snapshot', 'done', 'error'],
+  events: ['event', 'event', 'done', 'error'],
+} as const;
+
+/** Describes an actor with its children and the actors that its context refers to. */
+export function describeActor(snapshot: any, depth = 0): unknown {
+  const { status, value, context, output, error, children = {} } = snapshot;
+  const describeChild = (child: AnyActorRef | undefined) =>
+    child === undefined || depth > 2 ? undefined : describeActor(child.getSnapshot(), depth + 1);
+  if (value === undefined) return { status, context };
+  const { ref, sender, error: kept, ...data } = context;
+  return {
+    status,
+    // The order of parallel regions decides the order of their actions.
+    value: status === 'error' ? undefined : JSON.stringify(value),
+    data,
+    output,
+    errors: [error, kept].map((one) => one instanceof Error && [one.name, one.message]),
+    ref: describeChild(ref),
+    sender: sender?.getSnapshot().context?.path,
+    children: Object.entries(children).map(([id, child]) => [id, describeChild(child as never)]),
+  };
+}
+
+/** Returns one of the reports that the activity with this input can make. */
+export function reportOf(path: string, choice: number): Parameters<RunningEffect['report']> {
+  const kinds = reportsBySource[/[a-z]+$/u.exec(path)![0] as keyof typeof reportsBySource];
+  const kind = kinds[choice % kinds.length]!;
+  const output = kinds.length === 3 ? 7 : undefined;
+  return [kind, { done: output, error: new Error('no'), event: { type: 'a' }, snapshot: 3 }[kind]];
 }

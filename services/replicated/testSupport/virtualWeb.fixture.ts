@@ -60,10 +60,13 @@ export class VirtualWeb {
   }
 
   /** Posts a body as it is, without a client. */
-  async post(body: unknown): Promise<{ readonly status: number; readonly body: any }> {
+  async post(
+    body: unknown,
+    headers: object = {},
+  ): Promise<{ readonly status: number; readonly body: any }> {
     const response = await this.#fetch('http://a/', {
       method: 'POST',
-      headers: { 'content-type': 'application/json' },
+      headers: { 'content-type': 'application/json', ...headers },
       body: JSON.stringify(body),
       credentials: 'omit',
       signal: new AbortController().signal,

@@ -1,0 +1,462 @@
+/**
+ * A model-based test of calls, messages, repairs and queries; see `accountModel.ts`. In each round,
+ * either several instances get a call or a repair in one tick, or one operation causes messages.
+ * Then the cluster must agree with the model.
+ */
+import { createActor } from 'xstate';
+import {
+  type ActorAdmin,
+  type AdminFilter,
+  instanceConditions,
+  type RepairOperation,
+} from '../../../services/operations/admin/actorAdmin.js';
+import { actorAdmin } from '../../../services/replicated/admin/createActorAdmin.js';
+import type { ActorConnection } from '../../../services/replicated/changes/followChanges.js';
+import { allShards, type ScanQuery } from '../../../services/replicated/listing/scanInstances.js';
+import { type Replicated, replicate } from '../../../services/replicated/replicate.js';
+import { attachSearch } from '../../../services/replicated/searchHooks.js';
+import { machinesClient } from '../../../services/replicated/server/client/machinesClient.js';
+import type { Dice } from '../runs/dice.js';
+import {
+  type Account,
+  type AccountEvent,
+  AccountModel,
+  conditionOf,
+  createAccount,
+  type Verdict,
+} from './accountModel.js';
+import {
+  type ClientScenario,
+  check,
+  checkEqual,
+  outcomeOf,
+  patient,
+  postponed,
+  refused,
+  until,
+  type World,
+} from './clientWorld.js';
+
+const laws = {
+  ids: 'Repeated Ids Get the First Outcome',
+  messages: 'Rejected Messages Return',
+  repairs: 'Repairs Match the Model',
+  queries: 'Queries Match the Model',
+  histories: 'Histories Record Each Step',
+};
+
+const machine = 'account';
+const keys = ['a', 'a/1', 'ab', 'b"\n', 'é😀'];
+/** An index stores only the start of a long value. */
+const owners = ['ann', 'anna', `${'x'.repeat(128)}1`, `${'x'.repeat(128)}2`];
+const outcomes: Readonly<Record<Verdict, string>> = {
+  handled: 'applied',
+  unhandled: 'applied',
+  threw: refused,
+  final: refused,
+  failed: postponed,
+  paused: postponed,
+};
+
+const localOperations = [
+  'execute',
+  'execute',
+  'execute',
+  'burst',
+  'start',
+  'send',
+  'pause',
+] as const;
+const soleOperations = [
+  'tell',
+  'tell',
+  'tell',
+  'tell',
+  'break',
+  'resume',
+  'resume',
+  'retry',
+  'forget',
+  'bulk',
+] as const;
+const queries = ['list', 'count', 'machines', 'describe', 'history', 'dump'] as const;
+
+function drawFilter(dice: Dice): AdminFilter & { readonly machine: string } {
+  const fields = dice.subset(1, 2, [
+    ['owner', dice.pick(owners)],
+    ['tier.level', dice.pick([0, 1, '0'])],
+  ]);
+  const criteria = dice.subset(0, 2, [
+    ['prefix', dice.pick(['a', 'a/', 'é'])],
+    ['state', dice.pick(['open', 'open.low', 'open.high', 'closed'])],
+    ['status', dice.pick(['active', 'active', 'done', 'error'])],
+    ['context', Object.fromEntries(fields)],
+  ]);
+  return { machine, ...Object.fromEntries(criteria) };
+}
+
+export function drawAccountPlan(dice: Dice) {
+  return {
+    indexes: dice.subset(0, 2, ['owner', 'tier.level']),
+    history: !dice.oneIn(6) && { entries: dice.pick([1, 3, 20]), payloads: !dice.oneIn(3) },
+    storedAs: dice.pick([undefined, 'wallet']),
+    hasInput: dice.oneIn(2),
+    /** Whether the client is that of `connect`, which lacks the code of the machines. */
+    isChartless: dice.oneIn(3),
+    rounds: dice.list(16, 24, () => ({
+      operations: dice.oneIn(3)
+        ? dice.list(2, 5, () => dice.pick(localOperations))
+        : [dice.pick(soleOperations)],
+      query: dice.pick(queries),
+      filter: drawFilter(dice),
+      limit: dice.pick([1, 2, 100]),
+      id: dice.pick([undefined, undefined, 'x', 'y']),
+      dryRun: dice.oneIn(6),
+    })),
+  };
+}
+
+type Plan = ReturnType<typeof drawAccountPlan>;
+type Round = Plan['rounds'][number];
+
+interface Client {
+  actor(name: string, key: string): ReturnType<Replicated<any>['actor']>;
+  list(options: object): ReturnType<Replicated<any>['list']>;
+  count(options: object): ReturnType<Replicated<any>['count']>;
+}
+
+const stateOf = (value: any): string => (typeof value === 'string' ? value : `open.${value.open}`);
+const viewOf = (it: any) => it && [it.status, it.state ?? stateOf(it.value), it.context];
+
+function tally(names: readonly string[], zeros: readonly string[] = []): Record<string, number> {
+  return Object.fromEntries(
+    [...zeros, ...names].map((name) => [name, names.filter((it) => it === name).length]),
+  );
+}
+
+function countsOf(accounts: readonly Account[]) {
+  return {
+    total: accounts.length,
+    byState: tally(accounts.flatMap(({ state }) => (state === 'closed' ? state : ['open', state]))),
+    byStatus: tally(
+      accounts.map(({ status }) => status),
+      ['active', 'done', 'error'],
+    ),
+  };
+}
+
+async function allPages<T>(
+  limit: number,
+  read: (page: {
+    limit: number;
+    cursor?: string;
+  }) => Promise<{ instances: readonly T[]; cursor?: string | undefined }>,
+): Promise<T[]> {
+  let [items, cursor]: [T[], string?] = [[]];
+  do {
+    const page = await read({ limit, ...(cursor && { cursor }) });
+    check(page.instances.length <= limit, 'a page exceeds its limit', limit);
+    [items, cursor] = [items.concat(page.instances), page.cursor];
+  } while (cursor !== undefined && items.length <= keys.length);
+  return items;
+}
+
+/** Serves scans as two groups do. A moving shard is briefly in both groups, or in neither. */
+function asTwoGroups({ connection, dice }: World): ActorConnection {
+  const groupWith = (serves: (shard: number) => boolean) => ({
+    query: ({ shards = allShards, ...query }: ScanQuery) =>
+      connection.query({ ...query, shards: shards.filter(serves) } as never),
+  });
+  const connections = () => {
+    const [border, shift] = [dice.pick(allShards), dice.pick([0, 0, 0, 0, -60, 60])];
+    return [groupWith((shard) => shard < border), groupWith((shard) => shard >= border + shift)];
+  };
+  return { ...connection, connections };
+}
+
+class AccountTest {
+  readonly #world: World;
+  readonly #plan: Plan;
+  readonly #model: AccountModel;
+  readonly #client: Client;
+  readonly #admin: ActorAdmin;
+  /** The log index of the first call with each key and id. */
+  readonly #indexes = new Map<string, number>();
+  #serial = 0;
+
+  constructor(world: World, plan: Plan, model: AccountModel, client: Client) {
+    [this.#world, this.#plan, this.#model, this.#client] = [world, plan, model, client];
+    this.#admin = actorAdmin(world.connection);
+  }
+
+  async play(round: Round): Promise<void> {
+    const [{ dice, servers, cluster }, model] = [this.#world, this.#model];
+    const targets = dice.subset(keys.length, keys.length, keys);
+    await Promise.all(round.operations.map((it, n) => this.#perform(it, targets[n]!, round)));
+    model.settle();
+    const isQuiet = async () => {
+      await this.#client.actor(machine, 'a').exists();
+      const store = servers.get(cluster.leader()!)?.[attachSearch]().store;
+      const isDue = store?.earliestTimer()?.timer.event !== undefined;
+      return !isDue && store?.outbox.messages().every(({ isParked }) => isParked) === true;
+    };
+    await until(this.#world, isQuiet, 'all messages are delivered');
+    const { instances } = await this.#client.list({});
+    checkEqual(
+      `the state after ${round.operations.join()}`,
+      instances.map(({ key, snapshot }) => [key, viewOf(snapshot)]),
+      model.select({}).map((account) => [account.key, viewOf(account)]),
+      round.operations[0] === 'tell' ? laws.messages : undefined,
+    );
+    await this.#query(round, targets[0]!);
+  }
+
+  #drawEvent(): AccountEvent {
+    const { dice } = this.#world;
+    const type = dice.oneIn(16) ? 'close' : dice.pick(['set', 'set', 'flip', 'throw', 'unknown']);
+    return { type, serial: ++this.#serial, owner: dice.pick(owners), level: dice.between(0, 1) };
+  }
+
+  async #perform(operation: Round['operations'][number], key: string, round: Round): Promise<void> {
+    const [{ dice }, model] = [this.#world, this.#model];
+    const preferring = (isWanted: (other: string) => boolean) =>
+      (!dice.oneIn(4) && keys.find(isWanted)) || dice.pick(keys);
+    switch (operation) {
+      case 'execute':
+        return this.#execute(key, this.#drawEvent(), round.id);
+      case 'burst':
+        return this.#sendBurst(key);
+      case 'start':
+        return this.#start(key);
+      case 'break': {
+        model.isFixed = false;
+        const held = model.select({}).flatMap(({ inbox = [] }) => inbox);
+        return this.#execute(
+          preferring((it) => held.some(({ from }) => from === it)),
+          { type: 'break' },
+        );
+      }
+      case 'tell':
+        return this.#execute(key, {
+          type: dice.pick(['tell', 'delegate']),
+          to: preferring((it) => model.canRepair('resume', it)),
+          messages: dice.list(1, 3, () => this.#drawEvent()),
+          returnUnhandled: dice.oneIn(2),
+        });
+      case 'bulk':
+        return this.#repairAll(dice.pick(['send', 'pause', 'retry']), round);
+      case 'send':
+      case 'pause':
+        return this.#repair(operation, key, round);
+      default:
+        model.isFixed = !dice.oneIn(4);
+        return this.#repair(
+          operation,
+          preferring((it) => model.canRepair(operation, it) && !model.canRepair('pause', it)),
+          round,
+        );
+    }
+  }
+
+  async #execute(key: string, event: AccountEvent, id?: string): Promise<void> {
+    const [model, name] = [this.#model, `${key} ${id}`];
+    const law = model.receipts.has(name) ? laws.ids : undefined;
+    const verdict = model.execute(key, event, id);
+    const call = this.#client.actor(machine, key).execute(event, { id });
+    checkEqual(`${event.type} (${verdict})`, await outcomeOf(call), outcomes[verdict], law);
+    if (outcomes[verdict] !== 'applied') return;
+    const { index, handled, snapshot } = await call;
+    checkEqual('handled', handled, verdict === 'handled', law);
+    checkEqual('the index', index, this.#indexes.get(name) ?? index, law);
+    if (id !== undefined) this.#indexes.set(name, index);
+    if (model.accounts.has(key))
+      checkEqual('the result', viewOf(snapshot), viewOf(model.accounts.get(key)), law);
+  }
+
+  /** An actor sends events in one tick. The last one throws, so its rejection marks the end. */
+  async #sendBurst(key: string): Promise<void> {
+    const [{ dice, hasFaults }, model] = [this.#world, this.#model];
+    // A server that lags may show the end of an earlier instance, which would end the actor.
+    if (hasFaults || (model.accounts.get(key)?.status ?? 'active') !== 'active') return;
+    const input = dice.pick([undefined, { owner: dice.pick(owners) }]);
+    const events = [...dice.list(1, 5, () => this.#drawEvent()), { type: 'throw' }];
+    if (input !== undefined) model.start(key, input.owner);
+    const expected = events.filter((event) => outcomes[model.execute(key, event)] !== 'applied');
+    const actor = createActor(this.#client.actor(machine, key), { input }).start();
+    const rejected: unknown[] = [];
+    actor.on('@rejected', ({ event }: any) => rejected.push(event));
+    for (const event of events) actor.send(event);
+    await until(this.#world, () => rejected.includes(events.at(-1)), 'an actor emits @rejected');
+    actor.stop();
+    checkEqual('the rejected events', rejected, expected);
+  }
+
+  async #start(key: string): Promise<void> {
+    const { dice } = this.#world;
+    const input = dice.pick([undefined, { owner: dice.pick(owners) }]);
+    const created = dice.oneIn(2)
+      ? (await this.#client.actor(machine, key).start({ input })).created
+      : (await this.#admin.start({ machine, key, input })).instances[0]!.outcome === 'done';
+    checkEqual('whether start creates', created, this.#model.start(key, input?.owner));
+  }
+
+  async #repair(operation: RepairOperation, key: string, { id, dryRun }: Round): Promise<void> {
+    const model = this.#model;
+    const fields = operation === 'send' ? { event: this.#drawEvent(), id } : undefined;
+    const planned = model.canRepair(operation, key) ? 'planned' : 'skipped';
+    const expected = dryRun ? planned : model.repair(operation, key, fields?.event, fields?.id);
+    if (!dryRun && (operation === 'retry' || operation === 'forget') && this.#world.dice.oneIn(2)) {
+      const outcome = await outcomeOf(this.#client.actor(machine, key)[operation]());
+      return checkEqual(
+        operation,
+        outcome === 'applied',
+        operation === 'forget' || expected === 'done',
+        laws.repairs,
+      );
+    }
+    const { instances } = await this.#admin[operation]({ machine, key, dryRun, ...fields! });
+    checkEqual(
+      operation,
+      instances.map((it) => [it.machine, it.key, it.outcome]),
+      [[machine, key, expected]],
+      laws.repairs,
+    );
+  }
+
+  async #repairAll(operation: RepairOperation, { filter: where, limit, id, dryRun }: Round) {
+    const model = this.#model;
+    const fields = operation === 'send' ? { event: this.#drawEvent(), id } : undefined;
+    const expected = model
+      .select(where)
+      .filter(({ key }) => model.canRepair(operation, key))
+      .map(({ key }) => [
+        key,
+        dryRun ? 'planned' : model.repair(operation, key, fields?.event, fields?.id),
+      ]);
+    const actual = await allPages(limit, (page) =>
+      this.#admin[operation]({ where, dryRun, ...page, ...fields! }),
+    );
+    checkEqual(
+      `a bulk ${operation}`,
+      actual.map(({ key, outcome }) => [key, outcome]),
+      expected,
+      laws.repairs,
+    );
+  }
+
+  async #query({ query, filter, limit }: Round, key: string): Promise<void> {
+    const [model, admin, client] = [this.#model, this.#admin, this.#client];
+    const [all, selected, account] = [
+      model.select({}),
+      model.select(filter),
+      model.accounts.get(key),
+    ];
+    const compare = (actual: unknown, expected: unknown) =>
+      checkEqual(`${query} of ${key} or ${JSON.stringify(filter)}`, actual, expected, laws.queries);
+    const keysOf = (items: readonly { readonly key: string }[]) => items.map((it) => it.key);
+    switch (query) {
+      case 'list':
+        compare(
+          keysOf(await allPages(limit, (page) => client.list({ ...filter, ...page }))),
+          keysOf(selected),
+        );
+        return compare(
+          keysOf(await allPages(limit, (page) => admin.list({ ...filter, ...page }))),
+          instanceConditions.flatMap((condition) => keysOf(model.select({ ...filter, condition }))),
+        );
+      case 'count':
+        return compare(await client.count(filter), {
+          ...countsOf(selected),
+          byMachine: tally(selected.map(() => machine)),
+        });
+      case 'machines': {
+        const { chart: _, indexes = [], ...summary } = (await admin.machines()).machines[0]!;
+        compare(indexes, this.#plan.indexes);
+        return compare(summary, {
+          name: machine,
+          ...countsOf(all),
+          byCondition: tally(all.map(conditionOf), instanceConditions),
+          troubledByState: countsOf(model.select({ condition: 'failed' })).byState,
+        });
+      }
+      case 'dump':
+        return compare((await admin.dump()).lines.length, all.length);
+      case 'history':
+        return this.#checkHistory(key);
+      default: {
+        const it = (await admin.describe({ machine, key })) ?? undefined;
+        compare(
+          [it, await client.actor(machine, key).find()].map(viewOf),
+          [account, account].map(viewOf),
+        );
+        if (it === undefined) return;
+        const { inbox, parked, status } = account!;
+        compare(
+          [it.condition, it.failure?.message],
+          [conditionOf(account!), status === 'error' ? 'broken' : undefined],
+        );
+        compare(
+          it.messages.map(({ event }) => event),
+          (inbox ?? parked).map(({ event }) => event),
+        );
+      }
+    }
+  }
+
+  async #checkHistory(key: string): Promise<void> {
+    const { entries: countMax = 0, payloads = false } = this.#plan.history || {};
+    const { entries = [] } = (await this.#admin.history({ machine, key })) ?? {};
+    // One resume may take several log entries, and each of them is recorded.
+    const steps = entries.filter(({ cause }) => cause !== 'resume');
+    const all = this.#model.accounts.get(key)?.history ?? [];
+    const expected = all.slice(Math.max(0, all.length - countMax + entries.length - steps.length));
+    checkEqual(
+      `the history of ${key}`,
+      steps.map(({ cause, event, value, isIgnored, error = '' }) => ({
+        cause,
+        event,
+        state: stateOf(value),
+        mark: isIgnored ? 'ignored' : error,
+      })),
+      expected.map((it) =>
+        payloads || !it.event ? it : { ...it, event: { type: it.event.type } },
+      ),
+      laws.histories,
+    );
+  }
+}
+
+export function accountScenario(dice: Dice): ClientScenario {
+  const plan = drawAccountPlan(dice);
+  const model = new AccountModel((key) => (plan.hasInput ? 'ann' : key));
+  const deadLetters: string[] = [];
+  const machines: Replicated<any> = replicate(
+    { account: createAccount(() => model.isFixed) },
+    {
+      indexes: { account: plan.indexes },
+      history: { account: plan.history },
+      storedAs: { account: plan.storedAs },
+      ...(plan.hasInput && { input: { account: () => ({ owner: 'ann' }) } }),
+      onActionError: (_, { key }) => void deadLetters.push(key),
+    },
+  );
+  const compareWithModel = async (world: World): Promise<void> => {
+    const { connection } = world;
+    const client: Client = plan.isChartless
+      ? await machinesClient({ ...connection, connections: () => [connection] } as never)
+      : {
+          actor: (name, key) => machines.actor(connection, name, key),
+          list: (options) => machines.list(asTwoGroups(world), { ...options, ...patient }),
+          count: (options) => machines.count(asTwoGroups(world), { ...options, ...patient }),
+        };
+    const test = new AccountTest(world, plan, model, client);
+    for (const round of plan.rounds) {
+      await test.play(round);
+      if (world.hasFaults) await world.sleep(world.below(100));
+    }
+    // Only a leader reports a message that cannot return, so a fault may lose the report.
+    if (!world.hasFaults)
+      checkEqual('the dead letters', deadLetters.sort(), model.deadLetters.sort(), laws.messages);
+  };
+  return { stateMachine: machines, programs: { 'Calls Match the Model': compareWithModel } };
+}

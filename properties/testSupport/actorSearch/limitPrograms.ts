@@ -1,0 +1,286 @@
+/** Programs that go exactly to a tiny limit, and one beyond it. A refused step has no effect. */
+import {
+  assign,
+  createMachine,
+  enqueueActions,
+  fromCallback,
+  fromPromise,
+  log,
+  spawnChild,
+} from 'xstate';
+import { activity } from '../../../services/replicated/activities/activity.js';
+import { actorAdmin } from '../../../services/replicated/admin/createActorAdmin.js';
+import { sendToInstance } from '../../../services/replicated/messages/sendToInstance.js';
+import { type Replicated, replicate } from '../../../services/replicated/replicate.js';
+import type { Dice } from '../runs/dice.js';
+import {
+  type ClientScenario,
+  check,
+  checkEqual,
+  outcomeOf,
+  postponed,
+  refused,
+  until,
+  type World,
+} from './clientWorld.js';
+import type { LimitOverrides } from './limitOverrides.js';
+
+const hourMs = 3_600_000;
+const actors = {
+  hang: activity(() => new Promise(() => {}), { interruptionsMax: Infinity }),
+  child: createMachine({}),
+};
+
+const repeat = (count: number, run: (n: number) => void) =>
+  void Array.from({ length: count }, (_, n) => run(n));
+
+/** For each limit of a step: its value in a run, and the actions that use `n` of it. */
+const uses = {
+  timersPerInstanceMax: [
+    3,
+    (enqueue, n) => repeat(n, () => enqueue.raise({ type: 'x' }, { delay: hourMs })),
+  ],
+  activitiesPerInstanceMax: [
+    2,
+    (enqueue, n) => repeat(n, (id) => enqueue.spawnChild('hang', { id: `h${id}` })),
+  ],
+  actorsMax: [4, (enqueue, n) => repeat(n, (id) => enqueue.spawnChild('child', { id: `c${id}` }))],
+  // The client's event counts too.
+  sendsMax: [
+    6,
+    (enqueue, n) => repeat(n - 1, () => enqueue.sendTo(({ self }: any) => self, { type: 'x' })),
+  ],
+  delayMsMax: [2 * hourMs, (enqueue, delay) => enqueue.raise({ type: 'x' }, { delay })],
+  bigintDigitsMax: [5, (enqueue, n) => enqueue.assign({ text: BigInt('9'.repeat(n)) })],
+  keyLengthMax: [40, (enqueue, n) => enqueue(sendToInstance('jar', 'k'.repeat(n), { type: 'x' }))],
+  eventLengthMax: [
+    90,
+    (enqueue, n) =>
+      enqueue(sendToInstance('jar', 'k', { type: 'x'.repeat(n - '{"type":""}'.length) })),
+  ],
+  stateLengthMax: [
+    700,
+    (enqueue, n) => {
+      const empty = { status: 'active', value: 'open', context: { text: '', count: 1 } };
+      enqueue.assign({ text: 'x'.repeat(n - JSON.stringify(empty).length) });
+    },
+  ],
+} satisfies Record<string, [number, (enqueue: any, n: number) => void]>;
+
+/** What no step may do, whatever the limits are. */
+const misuses: readonly ((enqueue: any) => void)[] = [
+  (enqueue) => enqueue(() => {}),
+  (enqueue) => enqueue('unimplemented'),
+  (enqueue) => enqueue.spawnChild('unimplemented'),
+  (enqueue) => enqueue.spawnChild(fromPromise(async () => {})),
+  (enqueue) => enqueue.sendTo({ send: () => {} }, { type: 'x' }),
+  (enqueue) => enqueue(sendToInstance('unknown', 'k', { type: 'x' })),
+  (enqueue) => enqueue(sendToInstance('jar', '', { type: 'x' })),
+  (enqueue) => enqueue(sendToInstance('jar', 'k', { type: 'xstate.stop' })),
+  (enqueue) => enqueue.raise({ type: 'loop' }),
+];
+
+const jar = createMachine(
+  {
+    context: { text: '', count: 0 },
+    initial: 'open',
+    states: {
+      open: {
+        on: {
+          close: 'closed',
+          loop: { actions: enqueueActions(({ enqueue }) => misuses.at(-1)!(enqueue)) },
+        },
+      },
+      closed: { type: 'final' },
+    },
+    on: {
+      use: {
+        actions: enqueueActions(({ enqueue, context, event: { limit, n, misuse } }: any) => {
+          enqueue.assign({ count: context.count + 1 });
+          uses[limit as keyof typeof uses]?.[1](enqueue, n);
+          misuses[misuse]?.(enqueue);
+        }),
+      },
+      fill: { actions: assign({ text: ({ event }: any) => 'x'.repeat(event.n) }) },
+      tell: {
+        actions: sendToInstance('jar', 'b', ({ event }: any) => ({ ...event, type: 'fill' })),
+      },
+      later: {
+        actions: enqueueActions(({ enqueue, event }: any) =>
+          enqueue.raise({ ...event, type: 'fill' }, { delay: 60 }),
+        ),
+      },
+    },
+  } as never,
+  { actors } as never,
+);
+
+const machines: Replicated<any> = replicate({ jar });
+
+function jarsOf({ connection }: World) {
+  const logicOf = (key: string) => machines.actor(connection, 'jar', key);
+  return {
+    logicOf,
+    contextOf: async (key: string) => (await logicOf(key).read()).context,
+    expect: async (outcome: string, key: string, event: object, id?: string) =>
+      checkEqual(
+        `${JSON.stringify(event)} for ${key}`,
+        await outcomeOf(logicOf(key).execute(event as never, { id })),
+        outcome,
+      ),
+  };
+}
+
+async function reachStepLimits(world: World): Promise<void> {
+  const { expect, contextOf, logicOf } = jarsOf(world);
+  const boundaries = Object.entries(uses).map(async ([limit, [n]]) => {
+    if (world.dice.oneIn(2)) await logicOf(limit).start();
+    await expect(refused, limit, { type: 'use', limit, n: n + 1 });
+    await expect('applied', limit, { type: 'use', limit, n });
+    checkEqual(`the steps of ${limit}`, (await contextOf(limit)).count, 1);
+  });
+  const events = [
+    ...misuses.map((_, misuse) => ({ type: 'use', misuse })),
+    { type: '*' },
+    { type: 'xstate.stop' },
+    { type: 1 },
+  ];
+  await Promise.all([
+    ...boundaries,
+    ...events.map((event) =>
+      expect(refused, 'misused', event, world.dice.pick([undefined, JSON.stringify(event)])),
+    ),
+  ]);
+  await expect('applied', 'k', { type: 'use' }, 'i'.repeat(256));
+  for (const id of ['', 'i'.repeat(257)]) await expect(refused, 'misused', { type: 'use' }, id);
+  check(!(await logicOf('misused').exists()), 'a refused event has created its instance');
+}
+
+/** Puts a side effect or a name without an implementation at a random place of a chart. */
+async function refuseCharts({ dice }: World): Promise<void> {
+  for (let round = 0; round < 20; round++) {
+    const [isSound, isEffect, effects] = [
+      dice.oneIn(4),
+      dice.oneIn(2),
+      dice.pick([undefined, 'leader']),
+    ];
+    const choose = (sound: unknown, effect: unknown): any =>
+      isSound ? sound : (isEffect && effect) || 'unimplemented';
+    const src = choose('hang', dice.pick([fromPromise(async () => {}), fromCallback(() => {})]));
+    const actions = dice.oneIn(4)
+      ? spawnChild(src)
+      : choose(assign({}), dice.pick([log(), () => {}]));
+    const transition = !isEffect && dice.oneIn(3) ? { guard: choose(() => true, 0) } : { actions };
+    const state = dice.pick([
+      { entry: actions },
+      { exit: actions },
+      { invoke: { src } },
+      { on: { go: transition } },
+      { always: transition },
+      { after: { 5: transition } },
+      { invoke: { src: 'hang', onError: transition } },
+      ...(isEffect ? [] : [{ after: { [choose(5, 0)]: {} } }]),
+    ]);
+    const around = (inner: object) =>
+      createMachine({ initial: 'a', states: { a: {}, inner } }, { actors } as never);
+    const machine = dice.oneIn(2) ? around(state) : around({ invoke: { src: around(state) } });
+    const outcome = await outcomeOf(
+      Promise.resolve().then(() => replicate({ machine }, { effects })),
+    );
+    checkEqual(
+      JSON.stringify(state),
+      outcome,
+      isSound || (isEffect && effects) ? 'applied' : 'RAFT_NOT_REPLICABLE notDone',
+    );
+  }
+}
+
+/** The numbers of instances, timers and ids are limited. An event beyond them may be sent again. */
+async function fillGroup(world: World): Promise<void> {
+  const { expect, contextOf, logicOf } = jarsOf(world);
+  const [use, arm] = [{ type: 'use' }, { type: 'use', limit: 'timersPerInstanceMax', n: 1 }];
+  for (const key of ['a', 'b']) await expect('applied', key, arm);
+  await expect(postponed, 'c', arm, 'x');
+  await expect('applied', 'c', use);
+  await expect(postponed, 'd', use, 'x');
+  await logicOf('a').forget();
+  await expect('applied', 'c', arm, 'x');
+  await expect('applied', 'd', use, 'x');
+  checkEqual('the steps', [(await contextOf('c')).count, (await contextOf('d')).count], [2, 1]);
+}
+
+/** One id is kept for 600 ms. Two are kept for 300 ms, and leave no room for a third. */
+async function expireIds(world: World): Promise<void> {
+  const { expect, contextOf } = jarsOf(world);
+  const calls = [
+    [0, 'x', 'applied', 1],
+    [400, 'y', 'applied', 2],
+    [0, 'x', 'applied', 2],
+    [0, 'z', 'applied', 3],
+    [100, 'x', postponed, 3],
+    [0, 'y', 'applied', 3],
+    [700, 'x', 'applied', 4],
+    [0, 'z', 'applied', 5],
+  ] as const;
+  for (const [pauseMs, id, outcome, count] of calls) {
+    await world.sleep(pauseMs);
+    await expect(outcome, 'a', { type: 'use' }, id);
+    checkEqual(`the steps after the id ${id}`, (await contextOf('a')).count, count);
+  }
+}
+
+async function fillMemory(world: World, memory: { leastFreeBytes: number }): Promise<void> {
+  const { expect, contextOf, logicOf } = jarsOf(world);
+  const fill = (n: number) => ({ type: 'fill', n });
+  const lengths = async () =>
+    (await Promise.all(['b', 'c'].map(contextOf))).map(({ text }) => text.length).join();
+  for (const key of ['a', 'b', 'c', 'd']) await expect('applied', key, fill(5));
+  await expect('applied', 'c', { type: 'later', n: 900 });
+  // The servers use 1,000 bytes, so a limit of 800 is exceeded by exactly a quarter.
+  memory.leastFreeBytes = world.dice.pick([-1, -200, -201, -201]);
+  await expect(postponed, 'a', fill(6), 'x');
+  await expect(postponed, 'new', fill(0));
+  for (const event of [fill(5), fill(4), { type: 'close' }]) await expect('applied', 'd', event);
+  await logicOf('d').forget();
+  for (const n of [8, 7]) await expect('applied', 'a', { type: 'tell', n });
+  await world.sleep(150);
+  const mustWait = memory.leastFreeBytes < -200;
+  checkEqual(
+    'the lengths after a message and a timer',
+    await lengths(),
+    mustWait ? '5,5' : '7,900',
+  );
+  const { messages } = (await actorAdmin(world.connection).describe({ machine: 'jar', key: 'b' }))!;
+  checkEqual('the number of waiting messages', messages.length, mustWait ? 2 : 0);
+  if (mustWait) await expect(postponed, 'c', fill(0));
+  memory.leastFreeBytes = 0;
+  await until(world, async () => (await lengths()) === '7,900', 'the waiting steps run');
+  await expect('applied', 'a', fill(6), 'x');
+  checkEqual('the text', (await contextOf('a')).text, 'xxxxxx');
+}
+
+export function limitScenario(dice: Dice): ClientScenario {
+  const memory = { usedBytes: 1_000, leastFreeBytes: 0 };
+  const stepLimits: LimitOverrides = Object.fromEntries(
+    Object.entries(uses).map(([name, [n]]) => [name, n]),
+  );
+  return {
+    stateMachine: (id, surroundings) => Object.assign(machines(id, surroundings), { memory }),
+    servers: 2,
+    ...dice.pick<Omit<ClientScenario, 'stateMachine'>>([
+      { limits: stepLimits, programs: { 'Limits Refuse Without Effect': reachStepLimits } },
+      {
+        limits: { instancesMax: 3, timersMax: 2 },
+        programs: {
+          'Limits Refuse Without Effect': fillGroup,
+          'Unsafe Charts Are Refused': refuseCharts,
+        },
+      },
+      {
+        limits: { keptMsMin: 300, keptMsMax: 600, usualBytesMax: 300, bytesMax: 400 },
+        programs: { 'Ids Last for Their Retention': expireIds },
+      },
+      { programs: { 'Full Memory Stops Growth': (world) => fillMemory(world, memory) } },
+    ]),
+  };
+}

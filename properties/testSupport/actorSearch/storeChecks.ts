@@ -1,0 +1,208 @@
+/** Compares what a store of instances maintains incrementally with what brute force gives. */
+import { inspect, isDeepStrictEqual } from 'node:util';
+import { matchesState, type StateValue } from 'xstate';
+import type { InstanceViews } from '../../../services/replicated/instanceViews.js';
+import {
+  type ScanQuery,
+  scanInstances,
+} from '../../../services/replicated/listing/scanInstances.js';
+import { copyJson } from '../../../services/replicated/packing/pack.js';
+import {
+  dropShards,
+  exportShards,
+  importShards,
+  measureShards,
+} from '../../../services/replicated/sharding/shardTransfer.js';
+import { FieldIndex } from '../../../services/replicated/state/fieldIndex.js';
+import {
+  addDigests,
+  conditionOf,
+  createInstance,
+  emptyDigest,
+  firesAtMs,
+  type Instance,
+  parseAddress,
+} from '../../../services/replicated/state/instance.js';
+import { InstanceStore } from '../../../services/replicated/state/instanceStore.js';
+import { InstancesSnapshotReader } from '../../../services/replicated/state/instancesSnapshot.js';
+import { shardCount } from '../../../services/replicated/state/shardMapping.js';
+import type { Dice } from '../runs/dice.js';
+
+/** Describes the first part in which two values differ. Returns undefined if they are equal. */
+export function differenceOf(path: string, actual: any, expected: any): string | undefined {
+  if (isDeepStrictEqual(actual, expected)) return undefined;
+  const isComparable =
+    Object(actual) === actual && Object(expected) === expected && actual.length === expected.length;
+  for (const name of isComparable ? Object.keys({ ...actual, ...expected }) : []) {
+    const difference = differenceOf(`${path}.${name}`, actual[name], expected[name]);
+    if (difference !== undefined) return difference;
+  }
+  const textOf = (value: unknown) =>
+    inspect(value, { depth: 6, breakLength: Infinity, compact: true }).slice(0, 600);
+  return `${path} is ${textOf(actual)} instead of ${textOf(expected)}`;
+}
+
+function instancesOf(store: InstanceStore): Instance[] {
+  return [...store.table.instances()].sort((a, b) => (a.address < b.address ? -1 : 1));
+}
+
+export function checkBookkeeping(store: InstanceStore): string | undefined {
+  const instances = instancesOf(store);
+  const running = instances.filter(({ pause }) => pause === undefined);
+  const activities = running.flatMap(({ address, activities: own }) =>
+    own.map(({ number, claim }) => ({ address, number, worker: claim?.worker })),
+  );
+  const fieldIndex = store.fieldIndex && new FieldIndex(store.fieldIndex.fields);
+  for (const instance of instances) fieldIndex?.change(undefined, instance);
+  const actual = {
+    count: store.instanceCount,
+    digest: store.digest,
+    timers: Array.from(store.timerQueue.inOrder(), ({ timer }) => timer),
+    activities: [
+      store.activities.size,
+      activities.map(({ number }) => store.activities.get(number)),
+    ],
+    claims: [...store.activities.byWorker]
+      .flatMap(([worker, numbers]) => Array.from(numbers, (number) => `${worker} ${number}`))
+      .sort(),
+    failed: [...store.failed].sort(),
+    indexBytes: store.fieldIndex?.bytes,
+  };
+  return differenceOf('the store', actual, {
+    count: instances.length,
+    digest: instances.reduce((sum, it) => addDigests(sum, createInstance(it).digest), emptyDigest),
+    timers: running
+      .flatMap(({ address, timers }) => (store.isServed(address) ? timers : []))
+      .sort((a, b) => firesAtMs(a) - firesAtMs(b) || a.dueMs - b.dueMs || a.number - b.number),
+    activities: [activities.length, activities.map(({ address }) => address)],
+    claims: activities
+      .flatMap(({ worker, number }) => (worker ? `${worker} ${number}` : []))
+      .sort(),
+    failed: instances.flatMap(({ address, failure }) => (failure ? address : [])),
+    indexBytes: fieldIndex?.bytes,
+  });
+}
+
+/** Lists and counts the instances that share some properties with a random one. */
+export function checkScan(views: InstanceViews, dice: Dice): string | undefined {
+  const { store } = views;
+  const rows = instancesOf(store).map((instance) => ({
+    ...views.stateOf(instance),
+    ...parseAddress(instance.address),
+    address: instance.address,
+    condition: conditionOf(instance),
+  }));
+  if (rows.length === 0) return undefined;
+  type Row = (typeof rows)[number];
+  const sample = dice.pick(rows);
+  const fieldOf = (row: Row, path: string) =>
+    String(path.split('.').reduce((value: any, name) => value?.[name], row.context));
+  const paths = (store.fieldIndex?.fields.get(sample.machine) ?? []).filter(() => !dice.oneIn(3));
+  const context = Object.fromEntries(paths.map((path) => [path, fieldOf(sample, path)]));
+  const { machine, status, condition } = sample;
+  const [state, prefix] = [sample.value as StateValue, sample.key.slice(0, 1)];
+  const criteria = dice.subset<[Partial<ScanQuery>, (row: Row) => boolean]>(0, 3, [
+    [{ machine }, (row) => row.machine === machine],
+    [{ prefix }, (row) => row.key.startsWith(prefix)],
+    [{ state }, (row) => matchesState(state, row.value as StateValue)],
+    [{ status: status as never }, (row) => row.status === status],
+    [{ condition }, (row) => row.condition === condition],
+    [
+      { machine, context },
+      (row) => row.machine === machine && paths.every((it) => fieldOf(row, it) === context[it]),
+    ],
+  ]);
+  const filter = Object.fromEntries(criteria.flatMap(([fields]) => Object.entries(fields)));
+  const expected = rows
+    .filter((row) => store.isServed(row.address) && criteria.every(([, matches]) => matches(row)))
+    .map(({ address }) => address);
+  const listed: string[] = [];
+  let after: string | undefined;
+  do {
+    const page = scanInstances(views, {
+      ...filter,
+      scan: 'list',
+      limit: dice.between(1, 6),
+      after,
+    });
+    for (const { address } of page.instances) listed.push(address);
+    after = page.next;
+  } while (after !== undefined && listed.length <= rows.length);
+  const { counts } = scanInstances(views, { ...filter, scan: 'count' });
+  const total = counts.reduce((sum, { count }) => sum + count, 0);
+  return differenceOf(
+    JSON.stringify(filter),
+    { listed, total },
+    { listed: expected, total: expected.length },
+  );
+}
+
+const sortedJson = (items: Iterable<unknown>): string[] =>
+  Array.from(items, (item) => JSON.stringify(item)).sort();
+
+/** Returns a copy of the data of all shards. It freezes no history, which would hide a fault. */
+function dataOf(store: InstanceStore) {
+  const instances = instancesOf(store);
+  const receipts = [...store.receipts.freeze()];
+  return {
+    instances: copyJson(instances),
+    histories: instances.map(({ address }) => store.histories.get(address)),
+    receipts: sortedJson(receipts.map(({ address, id }) => store.receipts.get(address, id))),
+    messages: sortedJson(store.outbox.messages()),
+    watermarks: sortedJson(store.outbox.watermarks()),
+    sizes: [store.histories.length, store.receipts.bytes, store.outbox.length],
+  };
+}
+
+/** Returns the check of a snapshot that has just begun. Call it after the store has changed. */
+export function beginSnapshotCheck(
+  store: InstanceStore,
+  snapshot: Iterable<Uint8Array>,
+): () => string | undefined {
+  const stateOf = (it: InstanceStore) => ({
+    ...dataOf(it),
+    counters: copyJson({ ...it.counters, charts: it.charts?.packed }),
+    bytes: it.bytes - (it.fieldIndex?.bytes ?? 0),
+  });
+  const expected = stateOf(store);
+  return () => {
+    let actual: unknown;
+    const reader = new InstancesSnapshotReader(undefined, (twin) => void (actual = stateOf(twin)));
+    for (const chunk of snapshot) {
+      reader.push(chunk.subarray(0, chunk.length >> 1));
+      reader.push(chunk.subarray(chunk.length >> 1));
+    }
+    reader.finish();
+    return differenceOf('a restored store', actual, expected);
+  };
+}
+
+/** The fields of an instance that its new group assigns. */
+const groupFields = new Set(['number', 'version', 'digest', 'layout', 'claim']);
+
+/** Moves a copy of all shards into an empty store, and then drops them there. */
+export function checkMove(store: InstanceStore, dice: Dice): string | undefined {
+  const [twin, shards] = [new InstanceStore(), { first: 0, last: shardCount - 1 }];
+  const bytesMax = 1 + store.bytes / dice.between(1, 6);
+  let from: Uint8Array | undefined;
+  do {
+    const { piece, next } = exportShards(store, 0, { shards, from, bytesMax });
+    importShards(twin, piece, 0);
+    from = next;
+  } while (from !== undefined);
+  const [actual, expected] = [twin, store].map((it) =>
+    JSON.parse(
+      JSON.stringify(dataOf(it), (name, value) => (groupFields.has(name) ? undefined : value)),
+    ),
+  );
+  const size = {
+    keys: twin.instanceCount,
+    bytes: twin.bytes - twin.receipts.bytes - twin.outbox.length,
+  };
+  const problem =
+    differenceOf('a moved store', actual, expected) ??
+    differenceOf('the size of all shards', measureShards(twin, shards), size) ??
+    checkBookkeeping(twin);
+  dropShards(twin, shards);
+  return problem ?? differenceOf('an emptied store', dataOf(twin), dataOf(new InstanceStore()));
+}

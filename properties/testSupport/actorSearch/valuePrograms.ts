@@ -1,0 +1,301 @@
+/** Programs that store odd and large values, pass them along every route, and read the time. */
+import { Buffer } from 'node:buffer';
+import {
+  type AnyActor,
+  assign,
+  createActor,
+  createMachine,
+  emit,
+  enqueueActions,
+  raise,
+  sendParent,
+  sendTo,
+} from 'xstate';
+import { activity } from '../../../services/replicated/activities/activity.js';
+import { actorAdmin } from '../../../services/replicated/admin/createActorAdmin.js';
+import { sendToInstance } from '../../../services/replicated/messages/sendToInstance.js';
+import { type MachinesByName, replicate } from '../../../services/replicated/replicate.js';
+import { now, random } from '../../../services/replicated/sandbox/stepContext.js';
+import { Dice } from '../runs/dice.js';
+import {
+  type ClientScenario,
+  check,
+  checkEqual,
+  outcomeOf,
+  refused,
+  until,
+  type World,
+} from './clientWorld.js';
+
+const jsonLeaves = [
+  0,
+  -1.5,
+  1e21,
+  true,
+  false,
+  null,
+  '',
+  'é"\\\n',
+  '😀',
+  '😁',
+  '\ud800',
+  ',"context":',
+  'x'.repeat(900),
+];
+const fieldNames = ['a', 'b', '7', '', '$map', '$object', 'context', 'toJSON', 'constructor'];
+
+/** Returns a new value. Equal dice give equal values. */
+function drawValue(dice: Dice, isJson: boolean, depth = 2): any {
+  const parts = () => dice.list(0, depth && 3, () => drawValue(dice, isJson, depth - 1));
+  const bytes = () => dice.list(0, 5, () => dice.between(0, 255));
+  const kinds: (() => unknown)[] = [
+    () => dice.pick(jsonLeaves),
+    parts,
+    () => Object.fromEntries(parts().map((part) => [dice.pick(fieldNames), part])),
+  ];
+  const oddKinds = [
+    () => dice.pick([undefined, -0, Number.NaN, Infinity, -Infinity, 0n, -(10n ** 30n)]),
+    () => dice.pick([new Date(dice.between(-9, 9)), new Uint8Array(bytes()), Buffer.from(bytes())]),
+    () => dice.pick([new Set(parts()), new Map(parts().map((part, n) => [BigInt(n), part]))]),
+  ];
+  return dice.pick(isJson ? kinds : [...kinds, ...oddKinds])();
+}
+
+interface Edit {
+  readonly seed: number;
+  readonly isJson: boolean;
+}
+
+/** Changes a random part of a value, either in place or in copies of the parts that lead to it. */
+function edited(data: any, { seed, isJson }: Edit): any {
+  const dice = new Dice(seed);
+  const isInPlace = dice.oneIn(3);
+  const edit = (part: any, depth: number): unknown => {
+    const isRecord = Object(part) === part && Object.getPrototypeOf(part) === Object.prototype;
+    if (!isRecord && !Array.isArray(part)) return drawValue(dice, isJson);
+    const next = isInPlace ? part : Object.assign(isRecord ? {} : [], part);
+    const names = Object.keys(part);
+    const name = dice.pick([names[0], names.at(-1), dice.pick([...names, names[0]])]);
+    if (name !== undefined && (depth === 0 || dice.oneIn(2)))
+      next[name] = edit(part[name], depth + 1);
+    else if (isRecord && dice.oneIn(2)) delete next[name!];
+    else if (isRecord) next[dice.pick(fieldNames)] = drawValue(dice, isJson);
+    else if (dice.oneIn(6)) next.reverse();
+    else if (dice.oneIn(2)) next.splice(Number(name), dice.between(1, 3));
+    else next.splice(Number(name) + dice.between(0, 1), 0, drawValue(dice, isJson));
+    return next;
+  };
+  return dice.oneIn(3) ? edit(edit(data, 0), 0) : edit(data, 0);
+}
+
+function createTable(rowCount: number): object {
+  const rowOf = (id: number) => ({ id, text: `row ${id} `.repeat(20), tags: [id, { id }] });
+  const rows = Array.from({ length: rowCount }, (_, id) => rowOf(id));
+  const byId = Object.fromEntries(rows.map(({ id }) => [`k${id}`, { id }]));
+  return { rows, count: 0, nested: { byId, numbers: rows.map(({ id }) => id) } };
+}
+
+const notData: readonly (() => unknown)[] = [
+  () => () => {},
+  () => Symbol('odd'),
+  () => ({ [Symbol('odd')]: 1 }),
+  () => /x/u,
+  () => new (class extends Map {})(),
+  () => new (class extends Array {})(),
+  () => Object.assign([], { 1: 1 }),
+  () => JSON.parse('{"__proto__":1}'),
+  () => Array.from({ length: 101 }).reduce((inner) => [inner], 0),
+];
+
+function createError(value: unknown): Error {
+  return Object.assign(new RangeError('odd', { cause: new Error('deep') }), { value });
+}
+
+/** Reads the clocks and formats a date. In a step, the defaults are UTC and `en-US`. */
+function readTime(date: Date, locale?: string, zone?: { readonly timeZone: string }): unknown[] {
+  return [
+    date.getTime(),
+    date.toLocaleString(locale, zone),
+    date.toLocaleDateString('de', { timeZone: 'Asia/Tokyo' }),
+    new Intl.DateTimeFormat(locale, zone).format(zone && date),
+    (1234.5).toLocaleString(locale),
+    zone ? date.getUTCHours() : date.getHours(),
+    zone ? Date.UTC(2030, 1, 2, 3) : new Date(2030, 1, 2, 3).getTime(),
+    zone ? Date.UTC(2030, 1, 2, 3) : Date.parse('2030-02-02T03:00'),
+    zone ? new Date(date).setUTCHours(5) : new Date(date).setHours(5),
+    new Date('2030-02-02T03:00+02:00').toISOString(),
+    date instanceof Date,
+  ];
+}
+
+const keep = ({ event }: any) => ({ type: 'keep', value: event.value });
+const routes = [
+  'keep',
+  'viaTimer',
+  'viaChild',
+  'viaMessage',
+  'viaActivity',
+  'viaInput',
+  'viaAction',
+];
+
+const box = createMachine(
+  {
+    context: { count: 0 },
+    invoke: { id: 'mirror', src: 'mirror' },
+    initial: 'idle',
+    output: ({ context }: any) => [context.value],
+    on: {
+      keep: {
+        actions: [
+          assign(({ context, event }: any) => ({ count: context.count + 1, value: event.value })),
+          emit(keep),
+        ],
+      },
+      viaTimer: { actions: raise(keep, { delay: 5 }) },
+      viaChild: { actions: sendTo('mirror', keep) },
+      viaMessage: { actions: sendToInstance('box', 'k', keep) },
+      viaAction: { actions: (args: any) => args.self.send(keep(args)) },
+      viaActivity: '.echo',
+      viaInput: '.brief',
+      keepError: { actions: assign(({ event }: any) => ({ error: createError(event.value) })) },
+      spoil: {
+        actions: enqueueActions(({ enqueue, event }: any) => {
+          const value = notData[event.kind]!();
+          if (event.way === 0) enqueue.assign({ value: () => value });
+          else if (event.way === 1) enqueue.emit({ type: 'odd', value });
+          else enqueue.raise({ type: 'odd', value }, { delay: 1 });
+        }),
+      },
+      readTime: {
+        actions: assign(() => ({
+          times: [
+            Date.now(),
+            now(),
+            performance.now(),
+            Number(process.hrtime.bigint() / 10n ** 6n),
+          ],
+          formats: readTime(new Date()),
+          draws: [random(), random(), Math.random(), Math.random()],
+          ids: [crypto.randomUUID(), crypto.getRandomValues(new Uint32Array(2)).join()],
+        })),
+      },
+      close: '.closed',
+    },
+    states: {
+      idle: {},
+      ...Object.fromEntries(
+        ['echo', 'brief'].map((src) => {
+          const onDone = { target: 'idle', actions: raise(({ event }: any) => event.output) };
+          return [src, { invoke: { src, input: keep, onDone } }];
+        }),
+      ),
+      closed: { type: 'final' },
+    },
+  } as never,
+  {
+    actors: {
+      mirror: createMachine({ on: { keep: { actions: sendParent(keep) } } }),
+      echo: activity(async ({ input }) => input, { interruptionsMax: Infinity }),
+      brief: createMachine({
+        context: ({ input }: any) => input,
+        initial: 'waiting',
+        states: { waiting: { after: { 1: 'over' } }, over: { type: 'final' } },
+        output: ({ context }: any) => context,
+      }),
+    },
+  } as never,
+);
+
+const table = createMachine({
+  context: ({ input }: any) => createTable(input),
+  on: {
+    edit: {
+      actions: assign(({ context, event }: any) => {
+        const next = edited(context, event);
+        if (event.throws) throw new Error('after the edit');
+        return next;
+      }),
+    },
+  },
+} as never);
+
+const machines = replicate<MachinesByName>({ box, table }, { effects: 'leader' });
+
+async function passValues(world: World): Promise<void> {
+  const { connection, dice, below, hasFaults } = world;
+  const logic = machines.actor(connection, 'box', 'k');
+  const actor: AnyActor = createActor(logic).start();
+  let [emitted, value]: unknown[] = [];
+  actor.on('keep', (event: any) => void (emitted = event.value));
+  await logic.start();
+  for (let count = 1; count <= 8; count++) {
+    // A fault may lose a plain action, or an emitted event.
+    const [type, seed] = [dice.pick(hasFaults ? routes.slice(0, -1) : routes), below(2 ** 30)];
+    value = drawValue(new Dice(seed), false);
+    await logic.execute({ type, value: drawValue(new Dice(seed), false) });
+    await until(world, () => actor.getSnapshot().context.count === count, `${type} delivers`);
+    checkEqual(`the value of ${type}`, actor.getSnapshot().context.value, value);
+    if (!hasFaults) checkEqual('the emitted value', emitted, value);
+  }
+  actor.stop();
+  const spoil = { type: 'spoil', kind: below(notData.length), way: below(3) };
+  checkEqual(JSON.stringify(spoil), await outcomeOf(logic.execute(spoil)), refused);
+  await logic.execute({ type: 'keepError', value });
+  const { output, context } = (await logic.execute({ type: 'close' })).snapshot;
+  const fieldsOf = (it: any) => [
+    it instanceof Error,
+    it.name,
+    it.message,
+    it.cause.message,
+    it.value,
+  ];
+  checkEqual('the error', fieldsOf(context.error), fieldsOf(createError(value)));
+  checkEqual('the output', output, [value]);
+}
+
+async function editTable({ connection, dice, below }: World): Promise<void> {
+  const logic = machines.actor(connection, 'table', 'k');
+  const [input, isJson] = [dice.pick([2, 10, 80, 100, 100, 160]), !dice.oneIn(3)];
+  let expected = createTable(input);
+  await logic.start({ input });
+  for (let round = 0; round < 12; round++) {
+    const event = { type: 'edit', seed: below(2 ** 30), isJson, throws: dice.oneIn(5) };
+    if (!event.throws) expected = edited(expected, event);
+    checkEqual(
+      'an edit',
+      await outcomeOf(logic.execute(event)),
+      event.throws ? refused : 'applied',
+    );
+    checkEqual('the table', (await logic.read()).context, expected);
+  }
+}
+
+async function readTimes({ connection }: World): Promise<void> {
+  const name = { machine: 'box', key: 'clock' };
+  const logic = machines.actor(connection, name.machine, name.key);
+  const drawn = new Set<unknown>();
+  for (const round of [1, 2]) {
+    const { context } = (await logic.execute({ type: 'readTime' })).snapshot;
+    const { atMs } = (await actorAdmin(connection).history(name))!.entries.at(-1)!;
+    checkEqual('the times', context.times, [atMs, atMs, atMs, atMs]);
+    checkEqual(
+      'the formats',
+      context.formats,
+      readTime(new Date(atMs), 'en-US', { timeZone: 'UTC' }),
+    );
+    check(Date.now() !== atMs && performance.now() !== atMs, 'log time outlasts its step');
+    for (const item of [...context.draws, ...context.ids]) drawn.add(item);
+    const isInRange = context.draws.every((number: number) => number >= 0 && number < 1);
+    check(isInRange && drawn.size === 6 * round, 'the random values are', [...drawn]);
+  }
+}
+
+export const valueScenario = (): ClientScenario => ({
+  stateMachine: machines,
+  programs: {
+    'Values Keep Their Meaning': passValues,
+    'Edits Apply Wholly or Not at All': editTable,
+    'Steps See Log Time': readTimes,
+  },
+});
