@@ -448,6 +448,7 @@ describe('tests must pass on a busy machine, so they', () => {
       'tools/docTests/fastify.all.e2e.test.ts', // retries after a cache entry expires
       // checks that machines cannot read the clock
       'services/replicated/sandbox/nondeterminismGuards.test.ts',
+      'properties/testSupport/actorSearch/nodeValuePrograms.ts',
     );
     expect(matchingLines(except(isExempt), /\bperformance\.now\(/u, 'code')).toEqual([]);
   });

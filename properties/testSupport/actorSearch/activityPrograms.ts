@@ -68,7 +68,7 @@ interface Job {
 }
 
 interface Attempt extends ActivityCall<Job> {
-  readonly process: string;
+  readonly runner: string;
   readonly behaviour: Behaviour;
   readonly startMs: number;
   endMs?: number;
@@ -90,9 +90,9 @@ class ActivityTest {
     this.#client = this.machinesOf('client');
   }
 
-  machinesOf(process: string) {
+  machinesOf(runner: string) {
     const work = activity(
-      (call: ActivityCall<Job>) => this.#work(call, process),
+      (call: ActivityCall<Job>) => this.#work(call, runner),
       this.#plan.options,
     );
     const keep = {
@@ -125,10 +125,10 @@ class ActivityTest {
       .sort((a, b) => a.token - b.token);
   }
 
-  async #work(call: ActivityCall<Job>, process: string): Promise<unknown> {
+  async #work(call: ActivityCall<Job>, runner: string): Promise<unknown> {
     const { input, signal, token } = call;
     const behaviour = input.script[this.#attemptsOf(input.key).length] ?? 'succeed';
-    const attempt: Attempt = { ...call, signal, process, behaviour, startMs: this.#nowMs };
+    const attempt: Attempt = { ...call, signal, runner, behaviour, startMs: this.#nowMs };
     this.#attempts.push(attempt);
     signal.addEventListener('abort', () => (attempt.endMs ??= this.#nowMs));
     await (behaviour === 'hang' ? new Promise(() => {}) : this.world.sleep(20 * (token % 4)));
@@ -256,7 +256,7 @@ class ActivityTest {
       .then(() => Promise.all(workers.map((it) => this.#startWorker(it))));
     if (!options.workerOnly) await starting;
     await Promise.all(this.world.dice.list(3, 6, (n) => this.#runJob(`j${n}`)));
-    for (const { startMs, process, id, input } of this.#attempts) {
+    for (const { startMs, runner, id, input } of this.#attempts) {
       check(
         this.#attempts.every((it) => (it.id === id) === (it.input.key === input.key)),
         'two jobs share',
@@ -265,14 +265,10 @@ class ActivityTest {
       if (this.world.hasFaults) continue;
 
       const running = this.#attempts.filter((it) => it.startMs <= startMs && startMs < it.endMs!);
-      const limit = workers[Number(process.slice(1))]?.concurrency ?? Infinity;
-      checkEqual('whether a worker runs an attempt', process.startsWith('w'), workers.length > 0);
+      const limit = workers[Number(runner.slice(1))]?.concurrency ?? Infinity;
+      checkEqual('whether a worker runs an attempt', runner.startsWith('w'), workers.length > 0);
       check(running.length <= (options.concurrency ?? Infinity), 'these run at once:', running);
-      check(
-        running.filter((it) => it.process === process).length <= limit,
-        'a worker runs',
-        running,
-      );
+      check(running.filter((it) => it.runner === runner).length <= limit, 'a worker runs', running);
     }
     const isDrained =
       workers.length > 0 && !this.world.hasFaults && workers.every(({ drainMs }) => drainMs > 0);
@@ -300,7 +296,7 @@ class ActivityTest {
       await until(world, () => this.#attempts.length >= attemptCount, 'the next attempt begins');
       await sleep(slackMs);
       checkEqual('the number of attempts', this.#attempts.length, attemptCount, repeatLaw);
-      const [{ process, signal, id }, leader] = [this.#attempts.at(-1)!, cluster.leader()!];
+      const [{ runner, signal, id }, leader] = [this.#attempts.at(-1)!, cluster.leader()!];
       const {
         phase,
         idempotencyKey,
@@ -308,7 +304,7 @@ class ActivityTest {
       } = (await admin.describe(name))!.activities[0]!;
       checkEqual(
         'the attempt',
-        [process, signal.aborted, id, phase, workerId],
+        [runner, signal.aborted, id, phase, workerId],
         [worker?.name ?? leader, false, idempotencyKey, 'running', worker?.id],
       );
       const kind = round > 3 ? 'loss' : dice.pick(['loss', 'handover', 'pause', 'election']);

@@ -5,7 +5,6 @@
  * takes them in the order of the instance's history, and must reach the same state. Some runs
  * upgrade to the same charts with renamed states, which must make no other difference.
  */
-import { isDeepStrictEqual } from 'node:util';
 import { type AnyActor, type AnyStateMachine, createActor } from 'xstate';
 import type {
   HistoryEntry,
@@ -31,6 +30,7 @@ import {
   until,
   type World,
 } from './clientWorld.js';
+import { differenceOf } from './nodeDifference.js';
 
 interface PlainTimer {
   readonly dueMs: number;
@@ -200,7 +200,7 @@ export function chartScenario(dice: Dice): ClientScenario {
       await compare();
       if (!isActive()) return true;
       if (twin.report !== undefined && twin.effects.running.has(twin.report[0])) return false;
-      return isDeepStrictEqual(effectsOf(hosted), effectsOf(twin.effects));
+      return differenceOf(key, effectsOf(hosted), effectsOf(twin.effects)) === undefined;
     };
     const client = upgrade === 'none' ? first : second;
     if ((await outcomeOf(logicOf(first).start({ input: { path: key } }))) !== 'applied')

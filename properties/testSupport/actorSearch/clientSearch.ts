@@ -7,12 +7,13 @@
  * - `operatorPrograms.ts`: the operator's repairs during an upgrade.
  * - `recipePrograms.ts`: the clients of the recipes.
  * - `chartPrograms.ts`: random charts beside plain XState, through an upgrade.
- * - `valuePrograms.ts`: odd and large values, and the time of a step.
+ * - `nodeValuePrograms.ts`: odd and large values, and the time of a step.
  * - `accountPrograms.ts`: random calls, messages, repairs and queries beside a model.
  * - `limitPrograms.ts`: each limit at its boundary, and full memory.
  * - `activityPrograms.ts`: the options of activities, on leaders and on workers.
  * - `deployPrograms.ts`: edits of charts that fit or do not, with and without a version.
  * - `webPrograms.ts`: browsers on an unreliable network, and the access rules.
+ * - `leasePrograms.ts`: holders of locks, items and jobs that work long or are cut off.
  *
  * Half of the runs have no faults. An election, a late call or a repeated activity is a violation
  * unless a fault near it explains it.
@@ -34,13 +35,14 @@ import {
   type World,
 } from './clientWorld.js';
 import { deployScenario } from './deployPrograms.js';
+import { leaseScenario } from './leasePrograms.js';
 import { ledgerScenario } from './ledgerPrograms.js';
 import { drawBudgets, overrideLimits } from './limitOverrides.js';
 import { limitScenario } from './limitPrograms.js';
+import { valueScenario } from './nodeValuePrograms.js';
 import { operatorScenario } from './operatorPrograms.js';
 import { recipeScenario } from './recipePrograms.js';
 import { ReplicaAudit } from './replicaAudit.js';
-import { valueScenario } from './valuePrograms.js';
 import { webScenario } from './webPrograms.js';
 
 /** Consecutive seeds take the scenarios in turn. */
@@ -55,6 +57,7 @@ export const clientScenarios: readonly ((dice: Dice) => ClientScenario)[] = [
   activityScenario,
   deployScenario,
   webScenario,
+  leaseScenario,
 ];
 
 async function injectFaults({ cluster, below, sleep, faults, handOver }: World): Promise<void> {

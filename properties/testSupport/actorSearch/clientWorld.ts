@@ -7,7 +7,7 @@ import { toStored } from '../../../services/replicated/state/commandCodec.js';
 import type { TestCluster } from '../../../testing/createTestCluster.js';
 import type { Dice } from '../runs/dice.js';
 import type { LimitOverrides } from './limitOverrides.js';
-import { differenceOf } from './storeChecks.js';
+import { differenceOf } from './nodeDifference.js';
 
 export const faultPhaseMs = 2_500;
 /** A call with these options outlasts the faults, so it has a known outcome. */

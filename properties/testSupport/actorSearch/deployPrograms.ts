@@ -83,7 +83,8 @@ export function drawDeployPlan(dice: Dice) {
   const migrations = dice.subset<Edit>(0, way === 'edit' ? 0 : 2, [
     'nestedState',
     'movedInstance',
-    edits.includes('removedChildState')
+    // A restart would cure the first, and with the second it would count as another source.
+    edits.includes('removedChildState') || edits.includes('removedInvocation')
       ? 'throwingMigration'
       : dice.pick(['restartedChild', 'throwingMigration']),
   ]);
@@ -308,8 +309,8 @@ export function deployScenario(dice: Dice): ClientScenario {
       if (targets.length === ids.length) {
         checkEqual('an event', await outcomeOf(serve()), 'RAFT_VERSION notDone', unfitLaw);
         await install(first, ids.slice(-1));
-        // The leader asks its members for their code four times a second.
-        await world.sleep(300);
+        // The leader polls its members for their code, and the restart may make one poll time out.
+        await world.sleep(1_500);
       } else if (cluster.leader() !== ids[0]) world.handOver(ids[0]!);
     }
     await serve();

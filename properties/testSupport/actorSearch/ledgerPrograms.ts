@@ -197,7 +197,8 @@ async function callImpatiently({ cluster, below, sleep, faults, fail }: World): 
       Object.assign(options, { signal: controller.signal });
       void sleep(below(10)).then(() => controller.abort());
     }
-    const onError = ({ outcome = 'unknown', message }: Partial<RaftError>) => {
+    // An aborted call that has had no effect rejects with the reason of its signal.
+    const onError = ({ outcome = 'notDone', message }: Partial<RaftError>) => {
       if (options.timeoutMs >= 400 && !controller.signal.aborted && !faults.explain(calledMs))
         fail(new Violated('Failed Calls Need a Cause', message!));
       return outcome;

@@ -1,5 +1,4 @@
 /** Compares what a store of instances maintains incrementally with what brute force gives. */
-import { inspect, isDeepStrictEqual } from 'node:util';
 import { matchesState, type StateValue } from 'xstate';
 import type { InstanceViews } from '../../../services/replicated/instanceViews.js';
 import {
@@ -27,20 +26,7 @@ import { InstanceStore } from '../../../services/replicated/state/instanceStore.
 import { InstancesSnapshotReader } from '../../../services/replicated/state/instancesSnapshot.js';
 import { shardCount } from '../../../services/replicated/state/shardMapping.js';
 import type { Dice } from '../runs/dice.js';
-
-/** Describes the first part in which two values differ. Returns undefined if they are equal. */
-export function differenceOf(path: string, actual: any, expected: any): string | undefined {
-  if (isDeepStrictEqual(actual, expected)) return undefined;
-  const isComparable =
-    Object(actual) === actual && Object(expected) === expected && actual.length === expected.length;
-  for (const name of isComparable ? Object.keys({ ...actual, ...expected }) : []) {
-    const difference = differenceOf(`${path}.${name}`, actual[name], expected[name]);
-    if (difference !== undefined) return difference;
-  }
-  const textOf = (value: unknown) =>
-    inspect(value, { depth: 6, breakLength: Infinity, compact: true }).slice(0, 600);
-  return `${path} is ${textOf(actual)} instead of ${textOf(expected)}`;
-}
+import { differenceOf } from './nodeDifference.js';
 
 function instancesOf(store: InstanceStore): Instance[] {
   return [...store.table.instances()].sort((a, b) => (a.address < b.address ? -1 : 1));

@@ -137,6 +137,7 @@ async function writeAndWatch(world: World, plan: Plan): Promise<void> {
     );
   }
   for (const { client } of pages) client.close();
+  await sleep(1);
   checkEqual(
     'the errors after close',
     pages.map(({ errors }) => (errors[0] as any)?.code),
