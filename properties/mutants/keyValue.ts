@@ -9,7 +9,9 @@ import { replaceIn } from './sourceReplacement.js';
 const routerFile = 'services/sharding/shards/routing/shardRouter.ts';
 const sequencerFile = 'services/sharding/shards/routing/shardSequencer.ts';
 const pipelineFile = 'services/host/redis/pipeline.ts';
+const dispatchFile = 'services/host/redis/commands/dispatch.ts';
 
+const refusalLaw = 'Justified Refusals';
 const serializabilityLaw = 'Strict Serializability';
 const orderLaw = 'Connection Order';
 
@@ -43,7 +45,7 @@ const expiryAfterDecision: KvSchedule = {
   ],
 };
 
-const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text' | 'pinned'>>> = {
+const mutants: Readonly<Record<string, Omit<Mutant, 'id'>>> = {
   'routed-twice': {
     bug: 'After a redirect, the router sends a command to the new owner twice.',
     breaks: [serializabilityLaw],
@@ -108,7 +110,7 @@ const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text' | 
   },
   'forwarded-write-repeated': {
     bug: 'A server repeats a forwarded write without waiting for an entry of a later term.',
-    breaks: [serializabilityLaw],
+    breaks: [serializabilityLaw, 'Message Order'],
     pinned: leaderChangeSchedule([['main']], 'kill') as never,
     text: replaceIn('actors/routing/forwardedCommands.ts', 'this.#appliedTerm <= term', 'false'),
   },
@@ -151,10 +153,65 @@ const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text' | 
       'return this.#encoder.encode([]);',
     ),
   },
+  'pipelined-write-displaced': {
+    bug: 'An event takes or voids the index of a write that is pipelined behind a read.',
+    breaks: [serializabilityLaw, orderLaw, 'Availability', 'Unreachable Lines'],
+    searchSpace: 'kv1',
+    text: [
+      ...replaceIn('actors/mailbox.ts', 'this.#appendRemainingProposals();', ''),
+      ...replaceIn('actors/mailbox.ts', 'invariant(isKept,', 'invariant(true,'),
+    ],
+  },
+  'expiry-ahead-of-log': {
+    bug: 'Keys expire by a clock that is ahead of log time.',
+    breaks: [serializabilityLaw, orderLaw],
+    searchSpace: 'kv1',
+    text: replaceIn(
+      'services/kv/store/keyspace.ts',
+      'if (expiresAt <= this.#nowMs) {',
+      'if (expiresAt <= this.#nowMs + 500) {',
+    ),
+  },
+  'subscription-confirmed-early': {
+    bug: 'A process confirms a subscription before its group has logged it.',
+    breaks: ['Confirmed Subscriptions', 'Message Order'],
+    searchSpace: 'kv1',
+    text: replaceIn(
+      'services/kv/redis/pubSub/groupLink.ts',
+      'this.#pendingConfirms.set(onConfirmed, undefined);',
+      'this.#options.clock.defer(onConfirmed);',
+    ),
+  },
+  'full-server-accepts': {
+    bug: 'A server above its memory limit accepts writes that add data.',
+    breaks: [refusalLaw],
+    searchSpace: 'kv1',
+    text: replaceIn(dispatchFile, 'session.frontEnd.port.memory?.isFull === true', 'false'),
+  },
+  'full-server-refuses-all': {
+    bug: 'A server above its memory limit also refuses to delete keys.',
+    breaks: [refusalLaw],
+    searchSpace: 'kv1',
+    text: replaceIn(
+      dispatchFile,
+      'mayGrow(command, client) &&',
+      "command.flags.includes('write') &&",
+    ),
+  },
+  'refused-write-runs': {
+    bug: 'A write that is refused for its size runs nevertheless.',
+    breaks: [refusalLaw],
+    searchSpace: 'kv1',
+    text: replaceIn(
+      'services/host/redis/connection.ts',
+      'if (command.length <= bytesMax) {',
+      'if (command.length > bytesMax) this.frontEnd.port.execute(command, () => {}); else {',
+    ),
+  },
 };
 
 export const keyValueMutants: readonly Mutant[] = Object.entries(mutants).map(([id, mutant]) => ({
   id,
-  ...mutant,
   searchSpace: keyValueSpace,
+  ...mutant,
 }));
