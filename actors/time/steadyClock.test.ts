@@ -15,6 +15,12 @@ function startClock() {
 }
 
 describe('a steady clock', () => {
+  it('returns whole milliseconds, which entries can store', () => {
+    const { clock, steady } = startClock();
+    clock.wallAheadMs += 0.5;
+    expect(steady.wallMs()).toBe(1_000_000);
+  });
+
   it('delegates to the underlying clock', () => {
     const { clock, jumps, steady } = startClock();
     clock.advance(500);

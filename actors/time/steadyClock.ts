@@ -64,7 +64,8 @@ export function steadyClock(
       if (absoluteSkewMs <= instantCorrectionMsMax) {
         offsetMs += skewMs;
         isSkewed = false;
-        return wallMs;
+        // Entries and messages store whole milliseconds.
+        return Math.floor(wallMs);
       }
       if (absoluteSkewMs > jumpMinMs && !isSkewed) {
         isSkewed = true;

@@ -137,6 +137,7 @@ class TcpClient implements TcpClientPort {
   #silenceTimer: NodeJS.Timeout | undefined;
   #lastResponseMs = 0;
   #isClosed = false;
+  #membersTimer: NodeJS.Timeout | undefined;
   #socketCount = 0;
   #closeCallbacks: (() => void)[] = [];
 
@@ -183,6 +184,7 @@ class TcpClient implements TcpClientPort {
     this.#isClosed = true;
     clearTimeout(this.#retryTimer);
     clearTimeout(this.#silenceTimer);
+    clearTimeout(this.#membersTimer);
     for (const drainingStream of this.#drainingStreams.keys()) drainingStream.close();
     this.#stream?.close();
     for (const [, callback] of this.#takeQueued())
@@ -222,7 +224,9 @@ class TcpClient implements TcpClientPort {
       const addresses = hasChanged ? advertisedAddresses(response.bytes, this.#options) : [];
       if (!hasChanged || addresses.length === 0) {
         const retry = () => stream === this.#stream && this.#watchMembers(stream, from, knownIndex);
-        setTimeout(retry, backoffMs('background')).unref();
+        if (stream !== this.#stream) return;
+        clearTimeout(this.#membersTimer);
+        this.#membersTimer = setTimeout(retry, backoffMs('background')).unref();
         return;
       }
       this.#addresses.setAdvertised(addresses, from);
@@ -236,7 +240,10 @@ class TcpClient implements TcpClientPort {
       stream.pendingCount === 0 && (request.kind !== 'watch' || stream.watchCount === 0);
     if (wasIdle) this.#lastResponseMs = performance.now();
     stream.request(request, (response) => {
-      if (suggestsFailover(request, response) && !stream.isEnded) this.#switchServer(stream);
+      // This client's own limit holds at every server, and a switch would end its other watches.
+      const isOwnLimit = request.kind === 'watch' && stream.watchCount >= this.#limits.watchesMax;
+      if (suggestsFailover(request, response) && !isOwnLimit && !stream.isEnded)
+        this.#switchServer(stream);
       if (stream.pendingCount === 0 && this.#drainingStreams.has(stream))
         stream.close('switched to another server');
       done(response);

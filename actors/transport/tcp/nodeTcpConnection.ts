@@ -215,7 +215,12 @@ export class TcpConnection {
       else this.#writer = new ByteWriter();
     }
     if (!this.#isTickBudgetSpent) this.#drainQueue(tickBytesMax);
-    if (this.handler.onDrain !== undefined && this.unsentBytes === 0) this.handler.onDrain();
+    if (this.handler.onDrain === undefined) return;
+    if (this.unsentBytes === 0) return this.handler.onDrain();
+    // A handler that has paused reading waits for `onDrain`. The socket emits no `drain` for less
+    // than its high-water mark, so an empty write reports when such a remainder has left.
+    if (socket.isPaused() && socket.writableLength > 0 && !socket.writableNeedDrain)
+      socket.write(new Uint8Array(0), (error) => error ?? this.#flush());
   };
 
   /** Writes up to about `bytesMax` of queued data, while the socket has capacity. */
