@@ -30,6 +30,7 @@ import { savedEntries } from '../testSupport/raftSearch/savedEntries.js';
 import { playSessions } from '../testSupport/raftSearch/sessionSearch.js';
 import { withFaultBursts } from '../testSupport/runs/faultBursts.js';
 import { jobSchedules, withBadRecords } from '../testSupport/runs/jobSchedules.js';
+import { playFolder } from '../testSupport/serverSearch/nodeFolderSearch.js';
 import { playServers } from '../testSupport/serverSearch/serverSearch.js';
 import { layerSearch } from './layerSearch.js';
 import { storeSpace } from './searchSpace.js';
@@ -125,11 +126,14 @@ async function playJob(seed: number): Promise<string | undefined> {
   return checkJob(await simulateJob(schedule, { untilMs: 120_000 }), schedule);
 }
 
+/** The number of entries is odd, because `playSessions` chooses its client by the seed's parity. */
+const sessionWorkloads = [playServers, playSessions, playServers, playSessions, playFolder];
+
 export const allSearches: Readonly<Record<string, ListedSearch>> = {
   raft: { share: 4, create: raftSearch },
   sessions: {
-    share: 1,
-    create: () => (seed) => (seed % 3 === 0 ? playServers : playSessions)(seed),
+    share: 1.5,
+    create: () => (seed) => sessionWorkloads.at(seed % sessionWorkloads.length)!(seed),
   },
   store: { share: 3, create: () => storeSpace },
   kv1: { share: 2, create: () => kvSearch(1) },

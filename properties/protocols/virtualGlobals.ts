@@ -27,15 +27,23 @@ let isInstalled = false;
  * a series of steps is faster inside one call without a platform.
  */
 export function withVirtualGlobals<T>(platform: VirtualPlatform | undefined, run: () => T): T {
-  const outer = current;
-  const restore = isInstalled ? undefined : install();
-  current = platform;
+  const end = beginVirtualGlobals(platform);
   try {
     return run();
   } finally {
+    end();
+  }
+}
+
+/** Redirects the globals for all code, until the returned function is called. */
+export function beginVirtualGlobals(platform: VirtualPlatform | undefined): () => void {
+  const outer = current;
+  const restore = isInstalled ? undefined : install();
+  current = platform;
+  return () => {
     current = outer;
     restore?.();
-  }
+  };
 }
 
 /** The handle of a timer, with the methods of Node's `Timeout`. */

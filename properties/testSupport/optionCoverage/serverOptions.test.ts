@@ -20,6 +20,7 @@ import { defaultClientSettings } from '../../../machines/client/clientContext.js
 import { defaultSettings } from '../../../machines/settings.js';
 import { Dice } from '../runs/dice.js';
 import { drawServerOptions } from '../serverSearch/embeddedCluster.js';
+import { drawTcpOptions } from '../serverSearch/networks.js';
 import { drawActions } from '../serverSearch/operatorProgram.js';
 import { drawCall } from '../serverSearch/requestPrograms.js';
 import { type CoverageTable, falseClaims, notDrawn, occurs, varies } from './optionCoverage.js';
@@ -38,7 +39,12 @@ const allOf = (defaults: object, field: string) =>
   );
 
 const supplied = notDrawn('It is a name or a dependency, which every search supplies.');
-const socket = notDrawn('The simulator replaces sockets. `actors/transport/tcp` has its tests.');
+const hosts = notDrawn('Virtual sockets have one host. `actors/transport/tcp` has its tests.');
+const tcpOption = (name: string) =>
+  varies(
+    (seed) => drawTcpOptions(new Dice(seed), 100),
+    (tcp) => tcp.server[name] ?? tcp.client[name],
+  );
 
 type AnyServerOptions = ServerOptions<0, 0> & ClusterOptions<0, 0> & FoundOptions;
 const server: CoverageTable<AnyServerOptions> = {
@@ -50,7 +56,7 @@ const server: CoverageTable<AnyServerOptions> = {
   clock: supplied,
   random: supplied,
   servers: option('size'),
-  codec: option('hasCodec'),
+  codec: option('codec'),
   settings: option('settings'),
   timeoutMs: option('timeoutMs'),
   commandBytesMax: option('commandBytesMax'),
@@ -71,7 +77,7 @@ const client: CoverageTable<ClientOptions> = {
   port: supplied,
   clock: supplied,
   machine: notDrawn('It replaces the statechart, for tests.'),
-  codec: option('hasCodec'),
+  codec: option('codec'),
   commandBytesMax: option('commandBytesMax'),
   settings: varies('raft', ({ clients }) => clients),
 };
@@ -108,27 +114,27 @@ const ports: CoverageTable<WalStoreOptions & MemoryStoreOptions & MemoryNetworkO
 };
 
 const tcp: CoverageTable<TcpOptions & TcpClientOptions> = {
-  listen: socket,
-  servers: socket,
-  cluster: socket,
-  tls: socket,
-  plainTextBeyondLoopback: socket,
-  token: socket,
-  clientToken: socket,
-  remoteClientToken: socket,
-  handshakeMs: socket,
-  reconnectMinMs: socket,
-  reconnectMaxMs: socket,
-  stayMs: socket,
-  silenceMs: socket,
-  queueBytesMax: socket,
-  messageBytesMax: socket,
-  strangersMax: socket,
-  requestsMax: socket,
-  watchesMax: socket,
-  watchHoldMs: socket,
-  forward: socket,
-  client: socket,
+  listen: hosts,
+  servers: supplied,
+  cluster: supplied,
+  tls: notDrawn('TLS does not run in virtual time. Tests use it on real sockets.'),
+  plainTextBeyondLoopback: hosts,
+  token: tcpOption('token'),
+  clientToken: tcpOption('clientToken'),
+  remoteClientToken: hosts,
+  handshakeMs: tcpOption('handshakeMs'),
+  reconnectMinMs: tcpOption('reconnectMinMs'),
+  reconnectMaxMs: tcpOption('reconnectMaxMs'),
+  stayMs: tcpOption('stayMs'),
+  silenceMs: tcpOption('silenceMs'),
+  queueBytesMax: tcpOption('queueBytesMax'),
+  messageBytesMax: tcpOption('messageBytesMax'),
+  strangersMax: tcpOption('strangersMax'),
+  requestsMax: tcpOption('requestsMax'),
+  watchesMax: tcpOption('watchesMax'),
+  watchHoldMs: tcpOption('watchHoldMs'),
+  forward: tcpOption('forward'),
+  client: tcpOption('client'),
 };
 
 it.each(

@@ -1,4 +1,4 @@
-/** Servers of the public API in virtual time, on the memory transport and the memory store. */
+/** Servers of the public API in virtual time, on memory stores. */
 import { delay } from 'rxjs';
 import { type Codec, jsonCodec } from '../../../actors/applying/stateMachine.js';
 import type { Link } from '../../../actors/observing/linkOperators.js';
@@ -6,35 +6,47 @@ import { bootstrapServer, createServer, joinServer, type Server } from '../../..
 import type { LogStore } from '../../../actors/store/logStore.js';
 import { memoryStore } from '../../../actors/store/memoryStore.js';
 import type { Clock } from '../../../actors/time/clock.js';
-import { type MemoryNetwork, memoryNetwork } from '../../../actors/transport/memoryTransport.js';
 import type { ServerId } from '../../../machines/entry.js';
 import { serverRandom } from '../../../sim/random.js';
 import { Dice } from '../runs/dice.js';
 import { type LedgerCommand, ledger } from './ledger.js';
+import {
+  addressOf,
+  clusterName,
+  drawTcpOptions,
+  inMemory,
+  overTcp,
+  type SearchNetwork,
+} from './networks.js';
+import { VirtualSockets } from './nodeVirtualSockets.js';
 
 export type LedgerServer = Server<LedgerCommand, number, number, readonly number[]>;
 
 /** Returns the options of a run. A run without `hasFaults` excuses no failed call. */
 export function drawServerOptions(seed: number) {
   const dice = new Dice(seed);
+  const codec = dice.pick(['json', 'json', 'json', 'reversed', 'reversed', 'padded']);
+  const bytesLimit = (tiny: number, usual: number) =>
+    codec !== 'padded' && dice.oneIn(2) ? tiny : usual;
   return {
+    codec,
+    tcp: dice.oneIn(3) ? undefined : drawTcpOptions(dice, bytesLimit(100, 1_200_000)),
     size: dice.pick([1, 2, 3, 3, 3]),
     hasFaults: dice.oneIn(2),
     timeoutMs: dice.pick([5_000, 2_500]),
-    commandBytesMax: dice.pick([40, 8 * 1024 * 1024]),
+    commandBytesMax: bytesLimit(40, 2_000_000),
     watches: {
       holdMs: dice.pick([30, 300]),
       watchesMax: dice.pick([1, 65_536]),
-      bytesMax: dice.pick([3, 1024]),
+      bytesMax: bytesLimit(3, 2_000_000),
     },
     settings: {
       leaseReads: dice.oneIn(2),
       snapshotAfterEntries: dice.pick([3, 500_000]),
       trailingEntriesMax: dice.pick([0, 4_096]),
-      chunkBytesMax: dice.pick([64, 131_072]),
+      chunkBytesMax: bytesLimit(64, 131_072),
     },
     link: dice.pick([undefined, 'server', 'network']),
-    hasCodec: dice.oneIn(2),
     hasInspector: dice.oneIn(4),
     hasTrace: dice.oneIn(8),
   };
@@ -44,6 +56,18 @@ const reversedJson: Codec = {
   encode: (value) => jsonCodec.encode(value).toReversed(),
   decode: (bytes) => jsonCodec.decode(bytes.toReversed()),
 };
+/** Makes a quarter of the values so large that they need fragments, and cause backpressure. */
+const paddedJson: Codec = {
+  encode(value) {
+    const json = jsonCodec.encode(value);
+    const hash = json.reduce((sum, byte) => sum + byte, 0);
+    const bytes = new Uint8Array([70_000, 300_000, 1_100_000][hash % 12] ?? json.length + 1);
+    bytes.set(json, bytes.length - json.length);
+    return bytes;
+  },
+  decode: (bytes) => jsonCodec.decode(bytes.subarray(bytes.lastIndexOf(0) + 1)),
+};
+const codecs = { json: jsonCodec, reversed: reversedJson, padded: paddedJson };
 const slowLink: Link = (rpcs$, { scheduler }) => rpcs$.pipe(delay(2, scheduler));
 
 export class EmbeddedCluster {
@@ -51,7 +75,8 @@ export class EmbeddedCluster {
   readonly codec: Codec;
   readonly clock: Clock;
   readonly dice: Dice;
-  readonly network: MemoryNetwork;
+  readonly network: SearchNetwork;
+  readonly sockets: VirtualSockets;
   /** The latest process of each server. */
   readonly servers = new Map<ServerId, LedgerServer>();
   /** The first violation, as `Invariant: detail`. */
@@ -64,11 +89,13 @@ export class EmbeddedCluster {
 
   constructor(seed: number, clock: Clock) {
     this.options = drawServerOptions(seed);
-    this.codec = this.options.hasCodec ? reversedJson : jsonCodec;
+    this.codec = codecs[this.options.codec];
     this.clock = clock;
     this.dice = new Dice(seed + 1);
     const link = this.options.link === 'network' ? slowLink : undefined;
-    this.network = memoryNetwork({ defer: (run) => clock.defer(run), clock, link });
+    const { tcp } = this.options;
+    this.sockets = new VirtualSockets(clock, this.dice);
+    this.network = tcp === undefined ? inMemory(clock, link) : overTcp(this.sockets, tcp);
     this.#founders = Array.from({ length: this.options.size }, (_, n) => `s${n + 1}`);
   }
 
@@ -109,10 +136,12 @@ export class EmbeddedCluster {
   async start(id: ServerId): Promise<LedgerServer> {
     const { clock, codec, options, dice } = this;
     const isFounder = this.#founders.includes(id);
-    const servers = Object.fromEntries((isFounder ? this.#founders : [id]).map((n) => [n, n]));
+    const servers = Object.fromEntries(
+      (isFounder ? this.#founders : [id]).map((n) => [n, addressOf(n)]),
+    );
     const store = this.#stores.get(id) ?? memoryStore({ defer: (run) => clock.defer(run) });
     const random = serverRandom(dice.between(0, 2 ** 30), 0);
-    const member = { id, cluster: 'search', servers, store, random };
+    const member = { id, cluster: clusterName, servers, store, random };
     if (!this.#stores.has(id)) await (isFounder ? bootstrapServer : joinServer)(member);
     this.#stores.set(id, store);
     const listener = (): void => {

@@ -4,6 +4,7 @@ import type { RaftError } from '../../../actors/raftError.js';
 import type { ServerId } from '../../../machines/entry.js';
 import { Dice } from '../runs/dice.js';
 import type { EmbeddedCluster, LedgerServer } from './embeddedCluster.js';
+import { addressOf } from './networks.js';
 
 const actions = [
   ...(['transfer', 'transfer', 'snapshot', 'add', 'remove', 'replace', 'move'] as const),
@@ -92,17 +93,20 @@ export class Operator {
   async #drawChange(action: Action, leader: LedgerServer): Promise<MembersChange | undefined> {
     const cluster = this.#cluster;
     const [member, newId] = [this.pickMember().id, `s${cluster.servers.size + 1}`];
-    const [add, remove] = [{ [newId]: newId }, [member]];
+    const [add, remove] = [{ [newId]: addressOf(newId) }, [member]];
+    // An overloaded client learns of new members late, so one of its first servers must stay.
+    const { tcp } = cluster.options;
+    const mustStay = member === 's1' && (tcp?.client.requestsMax ?? tcp?.server.client.requestsMax);
     const { membersIndex } = leader.status();
-    const move = { [member]: `host${membersIndex}` };
+    const move = { [member]: addressOf(member, membersIndex) };
     switch (action) {
       case 'add':
       case 'abortChange':
       case 'replace':
         await cluster.start(newId);
-        return action === 'replace' ? { add, remove } : { add };
+        return action === 'replace' && !mustStay ? { add, remove } : { add };
       case 'remove':
-        return this.members.length > 1 ? { remove } : { move };
+        return this.members.length > 1 && !mustStay ? { remove } : { move };
       case 'move':
         return { move };
       case 'ifIndex':
@@ -111,7 +115,7 @@ export class Operator {
         return cluster.dice.pick<MembersChange>([
           {},
           { add },
-          { add: { [member]: 'elsewhere' } },
+          { add: { [member]: addressOf(newId) } },
           { remove: [newId] },
           { remove: this.members },
           { move: add },
@@ -152,18 +156,13 @@ export class Operator {
   async #injectFault(server: LedgerServer, sendRequests: () => void): Promise<void> {
     const cluster = this.#cluster;
     const { dice, network } = cluster;
-    const isRestart = dice.oneIn(2);
-    const links = this.members.flatMap((id) => [
-      [server.id, id] as const,
-      [id, server.id] as const,
-    ]);
-    if (isRestart) await server.stop();
-    else for (const link of links) network.cut(...link);
+    const heal = dice.oneIn(2) ? network.isolate(server.id, this.members) : undefined;
+    if (heal === undefined) await server.stop();
     sendRequests();
     await cluster.sleep(dice.pick([1, 50, 700, 3_000]));
     sendRequests();
-    if (isRestart) await cluster.start(server.id);
-    else for (const link of links) network.heal(...link);
+    if (heal === undefined) await cluster.start(server.id);
+    else heal();
     // An election that the fault has caused must end before the next action.
     await cluster.sleep(500);
   }

@@ -3,7 +3,6 @@
 import type { CallOptions, WatchOptions } from '../../../actors/client/asyncClient.js';
 import { type Client, createClient } from '../../../actors/client/createClient.js';
 import { RaftError } from '../../../actors/raftError.js';
-import { internalsOf } from '../../../actors/server.js';
 import type { Dice } from '../runs/dice.js';
 import type { EmbeddedCluster, LedgerServer } from './embeddedCluster.js';
 import type { LedgerCommand } from './ledger.js';
@@ -38,14 +37,7 @@ export class Requests {
   constructor(cluster: EmbeddedCluster) {
     this.#cluster = cluster;
     const { clock, codec, options } = cluster;
-    const port: Parameters<typeof createClient>[0]['port'] = {
-      request(request, done) {
-        const server = cluster.leader;
-        if (server === undefined) done({ type: 'notDone', reason: 'there is no leader' });
-        else internalsOf(server).port.request(request, done);
-      },
-      close: (done) => clock.defer(done),
-    };
+    const port = cluster.network.clientPort([...cluster.servers.keys()], () => cluster.leader);
     this.client = createClient({ port, clock, codec, commandBytesMax: options.commandBytesMax });
   }
 

@@ -6,6 +6,7 @@
 import { exactClock } from '../../../sim/time/exactClock.js';
 import { VirtualClock } from '../../../sim/time/virtualClock.js';
 import { nextEventLoopTick } from '../../../testing/nodeTick.js';
+import { beginVirtualGlobals } from '../../protocols/virtualGlobals.js';
 import { EmbeddedCluster } from './embeddedCluster.js';
 import { drawActions, Operator } from './operatorProgram.js';
 import { Requests } from './requestPrograms.js';
@@ -18,6 +19,29 @@ const eventsPerMsMax = 100_000;
 export async function playServers(seed: number): Promise<string | undefined> {
   const clock = new VirtualClock(eventsPerMsMax);
   const cluster = new EmbeddedCluster(seed, exactClock(clock));
+  const { queueMicrotask } = globalThis as unknown as { queueMicrotask: unknown };
+  const restoreGlobals = beginVirtualGlobals({
+    ...cluster.clock,
+    random: () => cluster.dice.between(0, 999) / 1_000,
+    setTimer: (ms, run) => cluster.clock.schedule(ms, run),
+  });
+  // Promise jobs run between the events, so microtasks keep their real order.
+  Object.assign(globalThis, { queueMicrotask });
+  const restoreSockets = cluster.sockets.install();
+  try {
+    await runToEnd(cluster, clock, seed);
+  } finally {
+    restoreSockets();
+    restoreGlobals();
+  }
+  return cluster.violation;
+}
+
+async function runToEnd(
+  cluster: EmbeddedCluster,
+  clock: VirtualClock,
+  seed: number,
+): Promise<void> {
   let stoppedMs = Number.POSITIVE_INFINITY;
   runPrograms(cluster, seed).then(
     () => (stoppedMs = clock.nowMs),
@@ -25,11 +49,15 @@ export async function playServers(seed: number): Promise<string | undefined> {
   );
   do await nextEventLoopTick();
   while (cluster.violation === undefined && clock.hasEventBy(endMs) && clock.step());
-  cluster.check(stoppedMs <= endMs, 'Progress', 'a call never ended, or a server never caught up');
+  const states = cluster.running.map((server) => {
+    const { id, role, term, lastApplied } = server.status();
+    return `${id} is ${role} of term ${term} at ${lastApplied}`;
+  });
+  cluster.check(stoppedMs <= endMs, 'Progress', `a program hangs, and ${states.join(', ')}`);
   const lateMs = clock.nowMs - stoppedMs;
   cluster.check(lateMs === 0, 'Clean Stop', `a timer fired ${lateMs} ms after the stop`);
   cluster.check(cluster.openHookCount === 0, 'Clean Stop', 'a hook or a stream has not ended');
-  return cluster.violation;
+  cluster.check(cluster.sockets.openCount === 0, 'Clean Stop', 'a socket is still open');
 }
 
 async function runPrograms(cluster: EmbeddedCluster, seed: number): Promise<void> {
@@ -42,6 +70,8 @@ async function runPrograms(cluster: EmbeddedCluster, seed: number): Promise<void
       return calls.push(cluster.callSoon(server, () => requests.send(server)));
     });
   sendRequests();
+  // A client learns of new servers only while it is connected.
+  await requests.client.query(0);
   for (const action of drawActions(seed)) await operator.perform(action, sendRequests);
   await Promise.all(calls);
   // The timers of aborted calls end meanwhile.
