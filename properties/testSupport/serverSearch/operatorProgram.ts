@@ -59,6 +59,9 @@ export class Operator {
     const change = await this.#drawChange(action, leader);
     sendRequests();
     await cluster.callSoon(server, async () => {
+      const isValid = change !== undefined && action !== 'invalid';
+      if (isValid && cluster.options.hasFaults && cluster.dice.oneIn(2))
+        return this.#changeDuringFault(server, change, leader);
       if (change !== undefined) return this.#change(action, server, change);
       if (action === 'transfer') return this.#transfer(server);
       if (action === 'snapshot') return this.#snapshot(server);
@@ -151,6 +154,27 @@ export class Operator {
         ({ id, role, address }) => role === 'voter' && (move[id] ?? address) === address,
       );
     cluster.check(isComplete, law, 'a change has ended with', members, change);
+  }
+
+  /** A fault may fail the change, but a definite outcome must be true. */
+  async #changeDuringFault(
+    server: LedgerServer,
+    change: MembersChange,
+    leader: LedgerServer,
+  ): Promise<void> {
+    const cluster = this.#cluster;
+    const indexBefore = leader.status().membersIndex;
+    const result = errorOf(server.changeMembers(change));
+    await cluster.sleep(cluster.dice.pick([0, 0.5, 1, 2, 4, 15, 60]));
+    await this.#injectFault(cluster.dice.pick([leader, leader, server]), () => {});
+    const error = await result;
+    await cluster.sleep(2_000);
+    const { members, membersIndex } = cluster.leader!.status();
+    this.members = members.map(({ id }) => id);
+    for (const other of cluster.running) if (!this.members.includes(other.id)) await other.stop();
+    const isTrue =
+      error?.outcome === 'unknown' || (error === undefined) === membersIndex > indexBefore;
+    cluster.check(isTrue, law, 'a change during a fault got', error, change, members);
   }
 
   async #injectFault(server: LedgerServer, sendRequests: () => void): Promise<void> {

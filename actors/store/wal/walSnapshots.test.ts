@@ -1,0 +1,43 @@
+/** Tests a store that closes, or whose disk fails, in the middle of an operation on a snapshot. */
+import { expect, it } from 'vitest';
+import { SectorDisk } from '../../../sim/disks/disk.js';
+import { SnapshotFiles } from './walSnapshots.js';
+
+const baseAt = (index: number) => ({ index, term: 1, stampMs: 0 });
+
+/** Returns the snapshots 1 and 2 on a disk whose operations wait for `settle`. */
+function start() {
+  const waiting: (() => void)[] = [];
+  const disk = new SectorDisk((_kind, _file, run) => void waiting.push(run), 'disk');
+  const settle = () => {
+    while (waiting.length > 0) waiting.shift()!();
+  };
+  const snapshots = new SnapshotFiles(disk, []);
+  for (const index of [1, 2])
+    snapshots.create(baseAt(index), (_, writer) => writer.commit(() => {}));
+  settle();
+  return { disk, snapshots, settle };
+}
+
+it.each(['create', 'open'] as const)(
+  '`close` waits for `%s`, which fails and leaves no file',
+  (method) => {
+    const { disk, snapshots, settle } = start();
+    const seen: unknown[] = [];
+    const call = () => snapshots[method](baseAt(2), (error) => seen.push(error?.message));
+    call();
+    snapshots.close(() => disk.list((_, names) => seen.push(names.length)));
+    settle();
+    call();
+    expect(seen).toEqual(['disk: the store was closed', 2, 'disk: the store was closed']);
+  },
+);
+
+it('a snapshot that could not be removed stays obsolete', () => {
+  const { disk, snapshots } = start();
+  const errors: unknown[] = [];
+  disk.remove = (_name, done) => done(new Error('broken'));
+  snapshots.remove(snapshots.obsoleteSnapshot!, (error) => errors.push(error?.message));
+  expect(errors).toEqual(['broken']);
+  expect([snapshots.obsoleteSnapshot, snapshots.newest]).toEqual([baseAt(1), baseAt(2)]);
+});
