@@ -34,6 +34,7 @@ import { playFolder } from '../testSupport/serverSearch/nodeFolderSearch.js';
 import { playServers } from '../testSupport/serverSearch/serverSearch.js';
 import { layerSearch } from './layerSearch.js';
 import { storeSpace } from './searchSpace.js';
+import { playClientPrograms } from './shardSearch/clientPrograms.js';
 
 /** A search whose cases are schedules, which can be mutated and shrunk. */
 export interface ScheduleSearch {
@@ -41,6 +42,8 @@ export interface ScheduleSearch {
   play(testCase: any): Run;
   /** Names what the runs so far have reached, besides the situations that each run counts. */
   features?(): readonly string[];
+  /** Short runs that await promises. Several of them come before each schedule. */
+  readonly programs?: SeedSearch;
 }
 
 /** A search that awaits promises. A seed determines a run. Returns a description of a failure. */
@@ -98,7 +101,11 @@ function shardSearch(): ScheduleSearch {
   });
   const command = fc.record({ shard: fc.nat(15), amount: fc.nat(100) });
   const campaign = shardCampaign({ stateMachine, command, query: fc.nat(15) });
-  return { ...campaign, schedules: withSignals(withFaultBursts(campaign.schedules)) };
+  return {
+    ...campaign,
+    schedules: withSignals(withFaultBursts(campaign.schedules)),
+    programs: playClientPrograms,
+  };
 }
 
 function recipeSearch(): ScheduleSearch {
@@ -138,7 +145,7 @@ export const allSearches: Readonly<Record<string, ListedSearch>> = {
   store: { share: 3, create: () => storeSpace },
   kv1: { share: 2, create: () => kvSearch(1) },
   kv3: { share: 4, create: () => kvSearch(3) },
-  shards: { share: 1, create: shardSearch },
+  shards: { share: 2, create: shardSearch },
   // Mutations would spend most of the time on the two workloads that count the most situations.
   layers: { share: 6, isUnguided: true, create: () => layerSearch() },
   actors: { share: 3, create: actorSearch },

@@ -21,7 +21,7 @@ export interface Mutant {
   readonly part?: MethodReplacement;
   /**
    * Where to search for the bug (default: a single cluster): a kind of simulation, or for a `text`
-   * mutant the name of a search in `allSearches.ts`.
+   * mutant the name of a search in `allSearches.ts`. `'shards programs'` names its `programs`.
    */
   readonly searchSpace?: SearchSpace | string;
   /** To save time, a quick search plays only schedules whose requests (as JSON) match this. */

@@ -53,7 +53,9 @@ export function spaceOf({ searchSpace = singleClusterSpace }: Mutant): AnySpace 
 }
 
 function createSpace(name: string): AnySpace {
-  const search = allSearches[name]?.create();
+  const created = allSearches[name.replace(/ programs$/u, '')]?.create();
+  const search =
+    name.endsWith(' programs') && typeof created === 'object' ? created.programs : created;
   if (search === undefined) throw new RangeError(`there is no search ${name}`);
   const limits = { msMin: 45_000, runsMin: 20_000 };
   if (typeof search !== 'function') {

@@ -45,19 +45,23 @@ export function mutatedModule({ file, compiled }: SampledMutant): string {
 
 /**
  * Returns how often each search or test file executes the mutated branch, and omits those that
- * never do. Outside functions, and if the file's branches have changed, its busiest branch counts.
+ * never do. If none does, the nearest branch around it counts that one of them executes. Outside
+ * functions, and if the file's branches have changed since the measurement, its busiest one counts.
  */
 export function executionsOf(
   { file, compiled }: SampledMutant,
   coverages: readonly Coverage[],
 ): Map<string, number> {
   const branches = branchesOf(readFileSync(compiledUrl(file), 'utf8'));
-  const index = branches.findLastIndex(
-    ({ start, end }) => start <= compiled.start && compiled.end <= end,
+  const enclosing = branches.flatMap(({ start, end }, n) =>
+    start <= compiled.start && compiled.end <= end ? n : [],
   );
-  const executions = coverages.map(({ name, counts: { [file]: counts = [] } }) => {
-    const isExact = index >= 0 && counts.length === branches.length;
-    return [name, isExact ? counts[index]! : counts.reduce((a, b) => Math.max(a, b), 0)] as const;
-  });
-  return new Map(executions.filter(([, count]) => count > 0));
+  const executionsAt = (index: number | undefined) =>
+    coverages.flatMap(({ name, counts: { [file]: counts = [] } }) => {
+      const isExact = index !== undefined && counts.length === branches.length;
+      const count = isExact ? counts[index]! : counts.reduce((a, b) => Math.max(a, b), 0);
+      return count > 0 ? [[name, count] as const] : [];
+    });
+  if (enclosing.length === 0) return new Map(executionsAt(undefined));
+  return new Map(enclosing.map(executionsAt).findLast(({ length }) => length > 0));
 }

@@ -23,6 +23,9 @@ export interface RunningSearchOptions {
   readonly shrinkRunsMax: number;
 }
 
+/** In a search with both programs and schedules, one run in this many plays a schedule. */
+const schedulePeriod = 20;
+
 /** What determines a run: a schedule with a seed, or only a seed if the search awaits promises. */
 export type SearchCase = Case<unknown> | number;
 
@@ -42,6 +45,7 @@ export class RunningSearch {
   readonly branchCounts: BranchCounts = {};
   readonly #options: RunningSearchOptions;
   readonly #search: ScheduleSearch | SeedSearch;
+  readonly #programs: SeedSearch | undefined;
   readonly #cases: GuidedCases<unknown> | undefined;
 
   constructor(options: RunningSearchOptions) {
@@ -50,6 +54,7 @@ export class RunningSearch {
     this.share = options.listed.share;
     this.#options = options;
     this.#search = search;
+    this.#programs = typeof search === 'function' ? search : search.programs;
     this.#cases =
       typeof search === 'function' ? undefined : new GuidedCases(search.schedules, options.seed);
   }
@@ -67,13 +72,15 @@ export class RunningSearch {
   }
 
   draw(): SearchCase {
-    return this.#cases?.next() ?? this.#options.seed + this.counts.runs;
+    const { runs } = this.counts;
+    const isSchedule = this.#programs === undefined || runs % schedulePeriod === schedulePeriod - 1;
+    return (isSchedule ? this.#cases?.next() : undefined) ?? this.#options.seed + runs;
   }
 
   /** Plays and counts a run. Resolves with its failure, if it has one. */
   async play(testCase: SearchCase): Promise<Violation | string | undefined> {
     this.counts.runs++;
-    if (typeof testCase === 'number') return (this.#search as SeedSearch)(testCase).catch(String);
+    if (typeof testCase === 'number') return this.#programs!(testCase).catch(String);
     const search = this.#search as ScheduleSearch;
     const { violations, faults, sometimes, history, events } = playCatching(search, testCase);
     for (const { fired } of Object.values(faults)) this.counts.faults += fired;
