@@ -46,7 +46,7 @@ export class KvOperator {
     const { clock, processes } = this.#context;
     if (!this.#pending.has(request)) this.#pending.set(request, 'has not ended');
     const addresses = processes().map((_, number) => `127.0.0.1:${redisPortOf(number)}`);
-    const options = { client: new AdminClient(addresses, this.#send), clock: exactClock(clock) };
+    const options = { client: new AdminClient(addresses, this.send), clock: exactClock(clock) };
     const onOutcome = (outcome: ProcedureOutcome): void => {
       if (outcome.type === 'done') this.doneCount++;
       if (outcome.type === 'done' || obsoleteChangePattern.test(outcome.message))
@@ -57,7 +57,7 @@ export class KvOperator {
     void new ShardsProcedure(request, { ...options, slotCount }, onOutcome);
   }
 
-  readonly #send: SendAdminCommand = (address, command, _timeoutMs, done) => {
+  readonly send: SendAdminCommand = (address, command, _timeoutMs, done) => {
     const { clock, processes } = this.#context;
     const target = processes().find((_, number) => address.endsWith(`:${redisPortOf(number)}`));
     const parser = new ReplyParser();

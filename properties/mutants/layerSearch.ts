@@ -8,6 +8,7 @@ import { filledArray } from '../../machines/arrays.js';
 import type { GroupsLaw } from '../../sim/groups/groupsLaw.js';
 import type { GroupsSchedule } from '../../sim/groups/groupsSchedule.js';
 import type { Run } from '../../sim/run.js';
+import { playKv } from '../kv/playKv.js';
 import type { Case } from '../search/campaign.js';
 import { shardCampaign } from '../shards/assertShardLaws.js';
 import { playPeers } from '../testSupport/actorSearch/actorSearch.js';
@@ -15,8 +16,10 @@ import { playDenseKv } from '../testSupport/kvSearch/kvSearch.js';
 import { Dice } from '../testSupport/runs/dice.js';
 import { RestoredTwins } from '../testSupport/snapshots/restoredTwins.js';
 import { playShards, shardLaws } from './shardSearch/runShardSchedule.js';
+import { playOperator } from './shardSearch/shardOperator.js';
 import { UnreliableLinks } from './shardSearch/unreliableLinks.js';
 import { actorRun } from './shortRuns/actorRuns.js';
+import { adminRun, lossRun } from './shortRuns/operatorRuns.js';
 import { forwardingRun, routingRun } from './shortRuns/processRuns.js';
 import { clientRun, moveRun, transactionRun } from './shortRuns/shardRuns.js';
 import { allReads, playTransactions } from './transactionSearch/runTransactionSchedule.js';
@@ -29,6 +32,8 @@ const workloadNames = [
   'forwarding',
   'routing',
   'actors',
+  'admin',
+  'losses',
 ] as const;
 export type WorkloadName = (typeof workloadNames)[number];
 
@@ -86,6 +91,8 @@ const workloads: Readonly<Record<WorkloadName, Workload>> = {
   client: { weight: 3, draw: clientRun, play: lists.play },
   forwarding: { weight: 3, draw: forwardingRun, play: playDenseKv },
   routing: { weight: 2, draw: routingRun, play: playDenseKv },
+  admin: { weight: 2, draw: adminRun, play: playOperator },
+  losses: { weight: 1, draw: lossRun, play: playKv },
   actors: { weight: 2, draw: actorRun, play: playPeers },
 };
 

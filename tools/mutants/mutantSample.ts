@@ -1,4 +1,4 @@
-/** Draws mechanical mutants from the shipped code, and looks up which searches or tests run them. */
+/** Draws mechanical mutants from the shipped code, and looks up what executes them. */
 import { readFileSync } from 'node:fs';
 import type { Coverage } from '../search/branchCoverage.js';
 import { branchesOf } from '../search/branches.js';
@@ -44,14 +44,14 @@ export function mutatedModule({ file, compiled }: SampledMutant): string {
 }
 
 /**
- * Returns how often each search or test file executes the mutated branch, and omits those that
- * never do. If none does, the nearest branch around it counts that one of them executes. Outside
- * functions, and if the file's branches have changed since the measurement, its busiest one counts.
+ * Returns how often each search or test file executes the mutated branch, and then each branch
+ * around it. Those that never do are omitted, and so are unreached branches. Outside functions, and
+ * if the file's branches have changed since the measurement, its busiest branch counts.
  */
 export function executionsOf(
   { file, compiled }: SampledMutant,
   coverages: readonly Coverage[],
-): Map<string, number> {
+): Map<string, number>[] {
   const branches = branchesOf(readFileSync(compiledUrl(file), 'utf8'));
   const enclosing = branches.flatMap(({ start, end }, n) =>
     start <= compiled.start && compiled.end <= end ? n : [],
@@ -62,6 +62,7 @@ export function executionsOf(
       const count = isExact ? counts[index]! : counts.reduce((a, b) => Math.max(a, b), 0);
       return count > 0 ? [[name, count] as const] : [];
     });
-  if (enclosing.length === 0) return new Map(executionsAt(undefined));
-  return new Map(enclosing.map(executionsAt).findLast(({ length }) => length > 0));
+  return (enclosing.length === 0 ? [undefined] : enclosing.toReversed())
+    .map((index) => new Map(executionsAt(index)))
+    .filter(({ size }) => size > 0);
 }

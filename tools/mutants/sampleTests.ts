@@ -62,9 +62,9 @@ export class SampleTests {
   #nearestTests(mutant: SampledMutant): string[][] {
     const nearness = (file: string) =>
       file.split('').findIndex((letter, n) => letter !== mutant.file[n]);
-    const executions = executionsOf(mutant, this.#coverages);
+    const [executions] = executionsOf(mutant, this.#coverages);
     const quick = this.#coverages
-      .filter(({ name }) => executions.has(name))
+      .filter(({ name }) => executions?.has(name))
       .sort((a, b) => nearness(b.name) - nearness(a.name) || a.ms - b.ms)
       .map(({ name }) => name);
     const slow = globSync(`${path.dirname(mutant.file)}/*.{all,e2e}.test.ts`, { cwd: project })

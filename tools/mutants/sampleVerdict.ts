@@ -59,13 +59,21 @@ export async function judgeSample(
   return survivors;
 }
 
-/** A search gets more time the more often it runs the mutated branch, but far from in proportion. */
+/**
+ * Divides the time by the square root of each search's executions of the mutated branch. The branch
+ * around it counts a third as much, and so on, because a short measurement misses rare executions.
+ */
 function sharesFor(mutant: SampledMutant, { searches }: SampleOptions): Map<string, number> {
   if (searches !== undefined) return new Map(searches.map((name) => [name, 1]));
   const coverages = loadCoverage('searches');
   if (coverages.length === 0) throw new RangeError('no coverage: run `npm run search` first');
-  const executions = [...executionsOf(mutant, coverages)].sort(([, a], [, b]) => b - a);
-  return new Map(executions.map(([name, count]) => [name, Math.sqrt(count)]));
+  const shares = new Map<string, number>();
+  for (const [depth, executions] of executionsOf(mutant, coverages).entries()) {
+    const total = [...executions.values()].reduce((sum, count) => sum + Math.sqrt(count), 0);
+    for (const [name, count] of executions)
+      shares.set(name, (shares.get(name) ?? 0) + Math.sqrt(count) / total / 3 ** depth);
+  }
+  return new Map([...shares].sort(([, a], [, b]) => b - a));
 }
 
 async function searchVerdict(

@@ -1,6 +1,7 @@
 /** The calls of a `ShardedClient`, and the checks of their outcomes against the final lists. */
 import { RaftError } from '../../../actors/raftError.js';
 import { TransactionRefused } from '../../../services/sharding/shards/shardedClient.js';
+import { watchOptions } from '../../../sim/processOptions.js';
 import type { List, ListRequest } from './watchedLists.js';
 
 export const clientLawNames = {
@@ -77,7 +78,8 @@ const checkReads: Check = (call, { calls, finalLists }) => {
   if (results === undefined) return undefined;
   for (const [n, { shard, length = -1 }] of requests.entries()) {
     const isPrefix = results[n]?.every((value, position) => finalLists[shard]![position] === value);
-    if (!isPrefix || results[n]!.length <= length) return `saw a wrong list in shard ${shard}`;
+    const isHeldToTheEnd = call.returnedMs - calledMs >= watchOptions.holdMs;
+    if (!isPrefix || (results[n]!.length <= length && !isHeldToTheEnd)) return `saw a wrong list in shard ${shard}`;
   }
   // A follower may answer a watch.
   if (method === 'watch') return undefined;

@@ -1,4 +1,4 @@
-/** The state machine of `clientPrograms.ts`: a list in each shard, with watches and preconditions. */
+/** The state machine of `clientPrograms.ts`: lists with watches and preconditions. */
 import type { Shardable } from '../../../services/sharding/shardable/shardable.js';
 import { fromShardReducer } from '../../../services/sharding/shards/fromShardReducer.js';
 
