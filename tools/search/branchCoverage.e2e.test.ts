@@ -19,9 +19,13 @@ session.post('Profiler.takePreciseCoverage', (_, { result }) =>
   console.log(JSON.stringify(result.find(({ url }) => url === 'measured').functions)));`;
 
 it('reads the executions of each branch from the ranges that V8 reports', () => {
-  const functions = JSON.parse(execFileSync(process.execPath, ['-e', program], { encoding: 'utf8' }));
+  const functions = JSON.parse(
+    execFileSync(process.execPath, ['-e', program], { encoding: 'utf8' }),
+  );
   const counts = branchesOf(measured).map(
     ({ start }) => `${measured.slice(start).split(/[\s;]/u)[0]} ${countAt(functions, start)}`,
   );
-  expect(counts.join(', ')).toBe("{ 4, return 1, 1 0, if 3, throw 0, return 3, 'one' 1, n 2, 'none' 0");
+  expect(counts.join(', ')).toBe(
+    "{ 4, return 1, 1 0, if 3, throw 0, return 3, 'one' 1, n 2, 'none' 0",
+  );
 });

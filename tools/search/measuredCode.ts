@@ -28,7 +28,8 @@ export const measuredFolders: readonly string[] = [
   'services/operations/backup/',
 ];
 
-const testCode = /\.(?:test|fixture|contract)\.ts$|\/testSupport\//u;
+/** Tests, and a module that the build replaces with a generated one. */
+const excludedCode = /\.(?:test|fixture|contract)\.ts$|\/testSupport\/|\/lua\/loadEngine\./u;
 
 /** Returns the shipped source files below some folders, as sorted paths in the project. */
 export function shippedFiles(folders: readonly string[]): string[] {
@@ -38,7 +39,7 @@ export function shippedFiles(folders: readonly string[]): string[] {
         (name) => folder + name.replaceAll('\\', '/'),
       ),
     )
-    .filter((file) => file.endsWith('.ts') && !testCode.test(file) && existsSync(compiledUrl(file)))
+    .filter((file) => file.endsWith('.ts') && !excludedCode.test(file) && existsSync(compiledUrl(file)))
     .sort();
 }
 

@@ -79,7 +79,8 @@ const checkReads: Check = (call, { calls, finalLists }) => {
   for (const [n, { shard, length = -1 }] of requests.entries()) {
     const isPrefix = results[n]?.every((value, position) => finalLists[shard]![position] === value);
     const isHeldToTheEnd = call.returnedMs - calledMs >= watchOptions.holdMs;
-    if (!isPrefix || (results[n]!.length <= length && !isHeldToTheEnd)) return `saw a wrong list in shard ${shard}`;
+    if (!isPrefix || (results[n]!.length <= length && !isHeldToTheEnd))
+      return `saw a wrong list in shard ${shard}`;
   }
   // A follower may answer a watch.
   if (method === 'watch') return undefined;
