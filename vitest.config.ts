@@ -74,6 +74,9 @@ function timeoutMsOf(mode: string): number {
 /** An explicit `--maxWorkers` applies to all projects, including those with their own default. */
 const hasWorkersFlag = process.argv.some((word) => /^--max-?workers\b/iu.test(word));
 
+/** `npm run search:untested` sets the variable. */
+const runnerName = process.env.COUNT_BRANCHES ? 'coverageRunner' : 'watchdogRunner';
+
 function projectsOf(mode: string) {
   const usesBuild = mode === 'all' || mode === 'compiled';
   const excluded = [...ignoredFolders.map((name) => `**/${name}/**`), ...excludedIn(mode)];
@@ -87,7 +90,7 @@ function projectsOf(mode: string) {
       provide: { triesAll: mode === 'all', isQuickRun: mode === 'compiled' },
       testTimeout: timeoutMsOf(mode),
       hookTimeout: timeoutMsOf(mode),
-      runner: `./tools/testSupport/${process.env.RAFTCHART_COVERAGE ? 'coverage' : 'watchdog'}Runner.ts`,
+      runner: `./tools/testSupport/${runnerName}.ts`,
       // Test files share a process. Starting one for each file and reloading all modules would take
       // twice as long as the tests themselves. `properties/tidy.test.ts` checks that tests do not
       // need isolation.

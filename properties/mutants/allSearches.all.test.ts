@@ -22,3 +22,8 @@ it('clients with a session report true outcomes, however their port fails', asyn
   for (let seed = 0; seed < 500; seed++)
     expect(await playSessions(seed), `${seed}`).toBeUndefined();
 });
+
+it('the programs of the search shards keep their invariants', async () => {
+  const { programs } = allSearches.shards!.create() as ScheduleSearch;
+  for (let seed = 0; seed < 150; seed++) expect(await programs!(seed), `${seed}`).toBeUndefined();
+});

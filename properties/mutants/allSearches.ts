@@ -34,7 +34,8 @@ import { playFolder } from '../testSupport/serverSearch/nodeFolderSearch.js';
 import { playServers } from '../testSupport/serverSearch/serverSearch.js';
 import { layerSearch } from './layerSearch.js';
 import { storeSpace } from './searchSpace.js';
-import { playClientPrograms } from './shardSearch/clientPrograms.js';
+import { playClientPrograms } from './shardPrograms/clientPrograms.js';
+import { playRollbacks } from './shardPrograms/rollbackPrograms.js';
 
 /** A search whose cases are schedules, which can be mutated and shrunk. */
 export interface ScheduleSearch {
@@ -104,7 +105,7 @@ function shardSearch(): ScheduleSearch {
   return {
     ...campaign,
     schedules: withSignals(withFaultBursts(campaign.schedules)),
-    programs: playClientPrograms,
+    programs: async (seed) => (seed % 3 === 0 ? playRollbacks(seed) : playClientPrograms(seed)),
   };
 }
 

@@ -37,6 +37,12 @@ const required: readonly (readonly [WorkloadName, number, readonly string[]])[] 
     40,
     ['commands shared a batch', 'a lost group was given up, and its shards got new owners'],
   ],
+  [
+    'admin',
+    15,
+    ['shards cancel ended as done', 'shards leave ended as done', 'shards move ended as failed'],
+  ],
+  ['losses', 4, ['a recovered group served again']],
   ['forwarding', 40, ['a snapshot was installed', 'a write had an unknown outcome']],
   ['routing', 20, ['a transaction on several slots committed', 'a push woke a blocked pop']],
   [

@@ -1,13 +1,18 @@
 /** Mutants of shard moves: bugs in the source group, the destination group and the coordinator. */
 
 import type { Mutant } from './mutant.js';
-import { shardMoveSpace } from './searchSpace.js';
+import { layerSpace, shardMoveSpace } from './searchSpace.js';
+import { clientLawNames } from './shardPrograms/clientCalls.js';
+import { rollbackLawName } from './shardPrograms/rollbackPrograms.js';
+import { operatorLawName } from './shardSearch/shardOperator.js';
 import { replaceIn } from './sourceReplacement.js';
 
 const moveFile = 'services/sharding/shards/moves/moveMachine.ts';
 const tableFile = 'services/sharding/shards/shardTable.ts';
 const incomingMovesFile = 'services/sharding/shards/moves/incomingMoves.ts';
 const moverFile = 'services/sharding/shards/moves/shardMover.ts';
+const routerFile = 'services/sharding/shards/routing/machineRouter.ts';
+const rebalancerFile = 'services/sharding/shards/moves/rebalancer.ts';
 const shardedFile = 'services/sharding/shards/sharded.ts';
 
 /** The test file that tries all event orders. It catches bugs that random runs rarely hit. */
@@ -17,7 +22,7 @@ const oneOwnerLaw = 'One Owner';
 const movesFinishLaw = 'Nobody Holds for Ever';
 const linearizabilityLaw = 'Linearizability';
 
-const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text' | 'unitTest'>>> = {
+const mutants: Readonly<Record<string, Omit<Mutant, 'id'>>> = {
   'taken-back': {
     bug: 'A source that gets no response from the destination serves the shards again.',
     breaks: [oneOwnerLaw],
@@ -150,10 +155,57 @@ const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text' | 
     breaks: [movesFinishLaw],
     text: replaceIn(moverFile, "this.#sendEvent({ type: 'wake' })", 'undefined'),
   },
+  'plan-ignored': {
+    bug: 'A leader does not begin the moves that the plan asks for.',
+    breaks: ['The Plan Comes True'],
+    text: replaceIn(shardedFile, '() => this.#broadcaster.isBroadcastComplete', '() => false'),
+  },
+  'done-early': {
+    bug: '`shards move` reports success while its slots still move.',
+    breaks: [operatorLawName],
+    searchSpace: layerSpace('admin'),
+    text: replaceIn(
+      'services/sharding/admin/shardsProcedure.ts',
+      'hasTakenEffect(report, request, this.#options.slotCount) &&',
+      '',
+    ),
+  },
+  'rate-ignored': {
+    bug: 'Moves do not count against the rate limit.',
+    breaks: [clientLawNames.moves],
+    searchSpace: 'shards programs',
+    text: replaceIn(rebalancerFile, 'if (delayMs > 0) return delayMs;', ''),
+  },
+  'sent-after-timeout': {
+    bug: 'A client sends a command that it has reported as not done.',
+    breaks: [clientLawNames.outcomes],
+    searchSpace: 'shards programs',
+    text: replaceIn(routerFile, 'calls.some(({ isCancelled }) => isCancelled === true)', 'false'),
+  },
+  overtaken: {
+    bug: 'A client sends a command while an earlier one on its shard may be redirected.',
+    breaks: [clientLawNames.order],
+    searchSpace: 'shards programs',
+    text: replaceIn(
+      routerFile,
+      '!batching || codec.transactions === undefined',
+      '!batching || options === undefined',
+    ),
+  },
+  'watch-stays': {
+    bug: 'A watch stays in the group that its shard has left.',
+    breaks: [clientLawNames.reads],
+    searchSpace: 'shards programs',
+    text: replaceIn('services/sharding/shards/shardedWatches.ts', 'this.#moves.topics()', '[]'),
+  },
+'old-copy-kept': {
+bug: 'A recovered group keeps the shards that it had given away.', breaks: [rollbackLawName], searchSpace: 'shards programs',
+text: replaceIn(tableFile, 'for (const shards of assignedElsewhere) this.#dropShards(shards);', ''),
+},
 };
 
 export const shardMutants: readonly Mutant[] = Object.entries(mutants).map(([name, mutant]) => ({
-  ...mutant,
   id: `shards-${name}`,
   searchSpace: shardMoveSpace,
+  ...mutant,
 }));

@@ -1,7 +1,9 @@
 /** Tests the loader and the runner of mutants, with one mutant of each kind. */
 import { spawnSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
+import { mutationsOf } from './mutations.js';
 
 const command = fileURLToPath(new URL('../../.build/tools/mutants/mutants.js', import.meta.url));
 
@@ -38,6 +40,30 @@ describe('the mutants', () => {
   it('start at the given position, and wrap around', () => {
     const { status, stdout } = run('--fast', '--ids', 'B16,B3', '--first', '4', '--at-once', '1');
     expect(stdout.match(/(?<="id":")\w+/gu)).toEqual(['B3', 'B16']);
+    expect(status).toBe(0);
+  });
+
+  it('are drawn by a seed, and can be named by their ids', () => {
+    const { stdout } = run('--sample', '3', '--seed', '5', '--try', 'none');
+    const ids = stdout.match(/(?<="id":")[^"]+/gu)!;
+    expect(new Set(ids).size).toBe(3);
+    expect(run('--ids', ids.join(), '--try', 'none').stdout).toBe(stdout);
+  });
+
+  it('are killed by an ordinary search if they are mechanical', () => {
+    const file = 'actors/durability/durabilityGate.ts';
+    const { key } = mutationsOf(
+      readFileSync(new URL(`../../${file}`, import.meta.url), 'utf8'),
+    ).find(({ kind, code }) => kind === 'negate' && code.startsWith('send.awaits <='))!;
+    const { status, stdout } = run(
+      '--ids',
+      `${file}@${key}`,
+      '--try',
+      'searches',
+      '--only',
+      'raft',
+    );
+    expect(JSON.parse(stdout)).toMatchObject({ by: 'search', search: 'raft' });
     expect(status).toBe(0);
   });
 

@@ -16,7 +16,7 @@
  *
  * Mechanical mutants, one at a time (docs/internals/search-strength.md):
  * - `--sample N`: draw N of them; or `--ids FILE@KEY,…`: try these again
- * - `--seed N` (1): the seed of the draw and of the searches; `--seconds N` (45): the budget of each
+ * - `--seed N` (1): the seed of the draw and of the searches; `--seconds N` (45): each one's time
  * - `--try none|searches|tests|both` (both): `none` only lists them
  * - `--only NAMES`, `--tests FILES`: use these searches or test files, whatever the coverage says
  *

@@ -3,12 +3,11 @@
  * and package contain the mutant, so it also reaches the processes that a test starts.
  */
 import { spawnSync } from 'node:child_process';
-import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
-import { globSync } from 'tinyglobby';
 import { packageModules } from '../bundling/packageModules.js';
 import { loadCoverage } from '../search/branchCoverage.js';
 import { compiledUrl, projectUrl } from '../search/measuredCode.js';
@@ -67,7 +66,8 @@ export class SampleTests {
       .filter(({ name }) => executions?.has(name))
       .sort((a, b) => nearness(b.name) - nearness(a.name) || a.ms - b.ms)
       .map(({ name }) => name);
-    const slow = globSync(`${path.dirname(mutant.file)}/*.{all,e2e}.test.ts`, { cwd: project })
+    const folder = path.posix.dirname(mutant.file);
+    const slow = readdirSync(path.join(project, folder)).filter((name) => /\.(?:all|e2e)\.test\.ts$/u.test(name)).map((name) => `${folder}/${name}`)
       .sort()
       .sort((a, b) => nearness(b) - nearness(a))
       .slice(0, slowFilesMax);

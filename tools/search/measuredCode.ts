@@ -39,7 +39,9 @@ export function shippedFiles(folders: readonly string[]): string[] {
         (name) => folder + name.replaceAll('\\', '/'),
       ),
     )
-    .filter((file) => file.endsWith('.ts') && !excludedCode.test(file) && existsSync(compiledUrl(file)))
+    .filter(
+      (file) => file.endsWith('.ts') && !excludedCode.test(file) && existsSync(compiledUrl(file)),
+    )
     .sort();
 }
 

@@ -31,7 +31,9 @@ export type SearchCase = Case<unknown> | number;
 
 /** Returns the search that is furthest behind its share of the time. */
 export function nextInTurn(searches: readonly RunningSearch[]): RunningSearch {
-  return searches.reduce((a, b) => (b.usedMs / b.share < a.usedMs / a.share ? b : a));
+  // A first run is costly, so a search with a tiny share must wait for it too.
+  const turnOf = ({ usedMs, share }: RunningSearch) => (usedMs + 100) / share;
+  return searches.reduce((a, b) => (turnOf(b) < turnOf(a) ? b : a));
 }
 
 export class RunningSearch {

@@ -1,7 +1,7 @@
 /**
  * `npm run search`: runs all random searches in turn, with fresh seeds, until its time is up or
- * three runs have failed. It shrinks and saves each failure. At the end it lists the branches that no
- * search reached. With `--scenarios` it runs the scenario tables instead.
+ * three runs have failed. It shrinks and saves each failure. At the end it lists the branches that
+ * no search reached. With `--scenarios` it runs the scenario tables instead.
  *
  * This file must import no code whose coverage it measures before the measurement has begun.
  */

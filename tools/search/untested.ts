@@ -19,7 +19,7 @@ const vitest =
 const { status } = spawnSync(process.execPath, [...vitest.split(' '), ...process.argv.slice(2)], {
   cwd: projectUrl,
   // Code from the compile cache has no block counters.
-  env: { ...process.env, RAFTCHART_COVERAGE: '1', NODE_DISABLE_COMPILE_CACHE: '1' },
+  env: { ...process.env, COUNT_BRANCHES: '1', NODE_DISABLE_COMPILE_CACHE: '1' },
   stdio: 'inherit',
 });
 reportUnreached('untested', [...searches, ...loadCoverage('tests')]);

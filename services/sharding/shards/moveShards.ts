@@ -63,7 +63,8 @@ export async function shardsAt<C>(
   codec: ShardCodec<C, any> = jsonShardCodec as ShardCodec<C, unknown>,
 ): Promise<ShardStatus> {
   const status = codec.readAnswer(await group.query(codec.statusQuery));
-  if (status === undefined || !('owned' in status)) throw new Error('this group is not sharded');
+  if (typeof status !== 'object' || status === null || !('owned' in status))
+    throw new Error('this group is not sharded');
   return status;
 }
 

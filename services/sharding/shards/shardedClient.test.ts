@@ -137,6 +137,15 @@ describe('concurrent commands', () => {
   });
 });
 
+it('rejects a transaction with a command on all shards before it locks any', async () => {
+  const execute = () => Promise.reject(new Error('a command was sent'));
+  const client = new ShardedClient({
+    groups: { east: { execute, query: (query) => groups.east!.query(query) } },
+    machine: { shardsOf: (shard: number) => (shard < 0 ? 'all' : [shard]) },
+  });
+  await expect(client.transaction([1, -1])).rejects.toThrow('a command accesses all shards');
+});
+
 describe('a read across groups', () => {
   const accountIds = Array.from({ length: shardCount }, (_, account) => account);
   const sumOf = (balances: readonly number[]) => balances.reduce((sum, item) => sum + item, 0);

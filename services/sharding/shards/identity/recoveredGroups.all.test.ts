@@ -1,9 +1,7 @@
 /** Tests the reconciliation of ownership after groups have lost the ends of their logs. */
 
-import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { MembersReport } from '../../../../actors/membersFormat.js';
-import { triesAll } from '../../../../properties/testSupport/sampling.js';
 import { slotCodec } from '../../../host/protocol/slotCodec.js';
 import { kvAdminCodec } from '../../../kv/service/kvAdminCodec.js';
 import { type DirectAccess, relocate } from '../../admin/relocation.js';
@@ -13,7 +11,6 @@ import { allShards, RollbackGroups } from '../../testSupport/rollbackGroups.fixt
 import type { ShardVerdict } from '../controlCommands.js';
 import type { ShardsEvent } from '../planning/nextConfiguration.js';
 import type { ShardStatus } from '../shardStatus.js';
-import { isRecovering } from './groupIdentity.js';
 import { ownershipProblems } from './ownershipProblems.js';
 
 /** Groups `a`, `b` and `c` with the shards 0-2, 3-5 and 6-7. Every counter is 1. */
@@ -373,63 +370,3 @@ describe('a group that is restored from an old copy without a recovery', () => {
     expect(problemsOf(cluster)).toEqual([]);
   });
 });
-
-describe('random rollbacks', () => {
-  const [group, shard] = [fc.constantFrom('a', 'b', 'c'), fc.constantFrom(...allShards)];
-  const step = fc.oneof(
-    { weight: 6, arbitrary: fc.record({ type: fc.constant('move'), shard, group }) },
-    { weight: 2, arbitrary: fc.record({ type: fc.constant('transact'), group }) },
-    { weight: 3, arbitrary: fc.record({ type: fc.constant('recover'), group, lost: fc.nat(30) }) },
-    { weight: 1, arbitrary: fc.record({ type: fc.constantFrom('stop', 'restart'), group }) },
-  );
-  const pauseMs = fc.constantFrom(0, 5, 10, 20, 40, 80, 250, 700);
-  const schedule = fc.array(fc.tuple(step, pauseMs), { minLength: 8, maxLength: 30 });
-  const delays = fc.array(fc.constantFrom(1, 1, 2, 5, 10, 20, 90), { minLength: 23 });
-
-  it('end with one owner for each shard, and cost intact groups no write', () => {
-    const property = fc.property(schedule, delays, (steps, delaysMs) => {
-      let [messageCount, isFaulty] = [0, false];
-      const { cluster } = setUp(() => (isFaulty ? delaysMs[messageCount++ % delaysMs.length]! : 1));
-      isFaulty = true;
-      // For each shard, the sum that must survive because only intact groups have had it since.
-      const safeSums = allShards.map(() => 1);
-      const plannedLength = new Map(cluster.groups.map((each) => [each.name, each.logLength]));
-      for (const [action, ms] of steps) {
-        const target = cluster.group(action.group);
-        if (action.type === 'move') cluster.move(action.shard, action.group);
-        else if (action.type === 'transact') beginTransaction(cluster, action.group);
-        else if (action.type === 'recover') {
-          for (const each of allShards) {
-            const isOwned = target.status.owned.some((it) => it.first <= each && each <= it.last);
-            if (isOwned || isRecovering(target.status)) safeSums[each] = 0;
-          }
-          const length = Math.max(target.logLength - action.lost, plannedLength.get(target.name)!);
-          target.recoverTo(length);
-        } else target[action.type]();
-        cluster.run(ms);
-        for (const each of allShards) {
-          const sum = cluster.add(each, 1);
-          if (sum === undefined) continue;
-          expect(sum, `shard ${each}`).toBeGreaterThan(safeSums[each]!);
-          safeSums[each] = sum;
-        }
-      }
-      for (const each of cluster.groups) if (!each.isUp) each.restart();
-      cluster.run(25_000);
-      expectSettled(cluster);
-      for (const each of allShards)
-        expect(cluster.add(each, 0), `shard ${each}`).toBeGreaterThanOrEqual(safeSums[each]!);
-    });
-    fc.assert(property, { seed: 31, numRuns: triesAll ? 200 : 3 });
-  });
-});
-
-/** Begins a transaction at `first` with one shard of each later group. Recovery coordinates it. */
-function beginTransaction(cluster: RollbackGroups, first: string): void {
-  const parts = cluster.groups.flatMap((group) => {
-    const shard = allShards.find((each) => group.serves(each));
-    if (shard === undefined || group.name < first) return [];
-    return { group: group.name, commands: [{ shard, by: 1 }] };
-  });
-  if (parts.length > 1) cluster.group(parts[0]!.group).transact({ order: 'begin', parts });
-}

@@ -141,9 +141,12 @@ export class MachineRouter<C, R, Q = never, A = never> {
 
   /** Runs the commands atomically, and returns their results in order. */
   transaction(commands: readonly C[], done: (outcome: Settled<readonly R[]>) => void): void {
-    const { routingTable, clock, timeoutMs, codec } = this.#options;
+    const { routingTable, clock, timeoutMs, codec, machine } = this.#options;
     if (codec.transactions === undefined)
       throw new Error('this codec does not support transactions');
+    // Only the first participant could report this. Another would make every attempt abort.
+    if (commands.some((command) => machine.shardsOf(command) === 'all'))
+      return done({ error: new RangeError('a command accesses all shards') });
     const split = new GroupSplit(commands, (item) => this.#shardsOf(item)[0]!, routingTable);
     transact<C, R>(
       {

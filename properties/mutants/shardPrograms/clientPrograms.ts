@@ -24,7 +24,7 @@ import { exactClock } from '../../../sim/time/exactClock.js';
 import { oneOwner, statusView } from '../../laws/shards/moveLaws.js';
 import { perGroupLaws } from '../../laws/shards/perGroupLaws.js';
 import { joinEvent } from '../../shards/planCommands.js';
-import { callsBeginMs, type ProgramRun, programRun } from '../shortRuns/programRuns.js';
+import { shardDirections } from '../shardSearch/runShardSchedule.js';
 import { ledMs } from '../shortRuns/shortRun.js';
 import {
   abortReason,
@@ -34,7 +34,7 @@ import {
   type EndedCall,
   type PlannedCall,
 } from './clientCalls.js';
-import { shardDirections } from './runShardSchedule.js';
+import { callsBeginMs, type ProgramRun, programRun } from './programRuns.js';
 import {
   type List,
   type ListRequest,

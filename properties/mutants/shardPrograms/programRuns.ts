@@ -1,10 +1,10 @@
-/** Short runs of programs that use `ShardedClient`. `shardSearch/clientPrograms.ts` plays them. */
+/** Short runs of programs that use `ShardedClient`. `clientPrograms.ts` plays them. */
 import type { Shards } from '../../../services/sharding/shardable/shardRanges.js';
 import type { GroupsSchedule } from '../../../sim/groups/groupsSchedule.js';
 import { Dice } from '../../testSupport/runs/dice.js';
-import { commandLengthMax, type PlannedCall } from '../shardSearch/clientCalls.js';
-import { type ListRequest, watchedShardCount } from '../shardSearch/watchedLists.js';
-import { byTime, shortRun } from './shortRun.js';
+import { byTime, shortRun } from '../shortRuns/shortRun.js';
+import { commandLengthMax, type PlannedCall } from './clientCalls.js';
+import { type ListRequest, watchedShardCount } from './watchedLists.js';
 
 export interface ProgramRun {
   readonly schedule: GroupsSchedule;
