@@ -198,10 +198,16 @@ const mutants: Readonly<Record<string, Omit<Mutant, 'id'>>> = {
     searchSpace: 'shards programs',
     text: replaceIn('services/sharding/shards/shardedWatches.ts', 'this.#moves.topics()', '[]'),
   },
-'old-copy-kept': {
-bug: 'A recovered group keeps the shards that it had given away.', breaks: [rollbackLawName], searchSpace: 'shards programs',
-text: replaceIn(tableFile, 'for (const shards of assignedElsewhere) this.#dropShards(shards);', ''),
-},
+  'old-copy-kept': {
+    bug: 'A recovered group keeps the shards that it had given away.',
+    breaks: [rollbackLawName],
+    searchSpace: 'shards programs',
+    text: replaceIn(
+      tableFile,
+      'for (const shards of assignedElsewhere) this.#dropShards(shards);',
+      '',
+    ),
+  },
 };
 
 export const shardMutants: readonly Mutant[] = Object.entries(mutants).map(([name, mutant]) => ({

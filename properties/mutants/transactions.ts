@@ -91,7 +91,7 @@ export const transactionMutants: readonly Mutant[] = [
   mutant(
     'served-while-held',
     'A group serves shards that a transaction has locked.',
-    [serializabilityLaw],
+    [serializabilityLaw, 'Atomic Visibility'],
     {
       file: participantFile,
       find: 'if (locks.size === 0) return undefined;',

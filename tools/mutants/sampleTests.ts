@@ -3,7 +3,15 @@
  * and package contain the mutant, so it also reaches the processes that a test starts.
  */
 import { spawnSync } from 'node:child_process';
-import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import process from 'node:process';
@@ -57,20 +65,22 @@ export class SampleTests {
     rmSync(this.#copy, { recursive: true, force: true });
   }
 
-  /** Quick tests that execute the mutated branch, then slow ones, whose coverage is unknown. */
+  /** Quick tests that execute the mutated branch, then such slow ones, or else the nearest. */
   #nearestTests(mutant: SampledMutant): string[][] {
     const nearness = (file: string) =>
       file.split('').findIndex((letter, n) => letter !== mutant.file[n]);
     const [executions] = executionsOf(mutant, this.#coverages);
-    const quick = this.#coverages
+    const isSlow = (file: string) => /\.(?:all|e2e)\.test\.ts$/u.test(file);
+    const executing = this.#coverages
       .filter(({ name }) => executions?.has(name))
       .sort((a, b) => nearness(b.name) - nearness(a.name) || a.ms - b.ms)
       .map(({ name }) => name);
     const folder = path.posix.dirname(mutant.file);
-    const slow = readdirSync(path.join(project, folder)).filter((name) => /\.(?:all|e2e)\.test\.ts$/u.test(name)).map((name) => `${folder}/${name}`)
-      .sort()
-      .sort((a, b) => nearness(b) - nearness(a))
-      .slice(0, slowFilesMax);
+    const neighbours = readdirSync(path.join(project, folder))
+      .map((name) => `${folder}/${name}`)
+      .sort((a, b) => nearness(b) - nearness(a));
+    const quick = executing.filter((file) => !isSlow(file));
+    const slow = [...new Set([...executing, ...neighbours])].filter(isSlow).slice(0, slowFilesMax);
     return [quick.slice(0, 2), quick.slice(2, quickFilesMax), ...slow.map((file) => [file])].filter(
       (files) => files.length > 0,
     );

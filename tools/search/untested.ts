@@ -1,6 +1,7 @@
 /**
  * `npm run search:untested`: runs the quick unit and property tests with coverage, and lists the
- * branches that neither they nor the last `npm run search` reached. Arguments go to vitest.
+ * branches that neither they nor the last `npm run search` reached. Arguments go to vitest. With
+ * a `--mode`, such as `--mode all FILES`, those tests add to the coverage of the earlier ones.
  */
 import { spawnSync } from 'node:child_process';
 import process from 'node:process';
@@ -13,9 +14,10 @@ if (searches.length === 0) {
   console.error('The coverage of the searches is missing: run `npm run search` first.');
   process.exit(2);
 }
-clearCoverage('tests');
-const vitest =
-  'node_modules/vitest/vitest.mjs run --mode compiled --project unit --project properties';
+const isAdding = process.argv.includes('--mode');
+if (!isAdding) clearCoverage('tests');
+const selection = isAdding ? '' : ' --mode compiled --project unit --project properties';
+const vitest = `node_modules/vitest/vitest.mjs run${selection}`;
 const { status } = spawnSync(process.execPath, [...vitest.split(' '), ...process.argv.slice(2)], {
   cwd: projectUrl,
   // Code from the compile cache has no block counters.
