@@ -49,6 +49,15 @@ describe('a connection', () => {
     expect(responses).toEqual(numbers.map((number) => `${number} done`));
   });
 
+  it('fails an unsent request when it is closed after its transport', () => {
+    const { clock, from, answers: responses, recordResponse } = startNetwork();
+    const stream = from.forward('s3', 3);
+    stream.request(request(1), recordResponse(1));
+    from.close(() => stream.close());
+    clock.runUntil(10);
+    expect(responses).toEqual(['1 notDone']);
+  });
+
   it('reports unknown for requests pending when the server dies, and notDone afterwards', () => {
     const {
       clock,

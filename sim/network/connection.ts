@@ -75,6 +75,7 @@ interface ConnectionDirection {
 export class SimulatedConnection implements ForwardStream {
   readonly #options: SimulatedConnectionOptions;
   readonly #pendingRequests = new PendingRequests();
+  readonly #unsentRequests = new PendingRequests();
   /** The callbacks to run if the connection breaks before a response is sent, by request id. */
   readonly #disconnectCallbacks = new Map<number, () => void>();
   readonly #latch: RejectionLatch;
@@ -112,10 +113,9 @@ export class SimulatedConnection implements ForwardStream {
   request(request: ForwardRequest, answer: ResponseCallback): void {
     if (this.#isBroken || this.#isClosed) {
       const { clock, from } = this.#options;
-      clock.schedule(
-        latencyMs,
-        () => from.isOpen && from.hear(() => answer(transportResponses.notConnected)),
-      );
+      const id = this.#unsentRequests.add(answer);
+      const reject = () => this.#unsentRequests.settle(id, transportResponses.notConnected);
+      clock.schedule(latencyMs, () => from.isOpen && from.hear(reject));
       return;
     }
     writer.reset();
@@ -126,6 +126,8 @@ export class SimulatedConnection implements ForwardStream {
   close(): void {
     this.#isClosed = true;
     this.#pendingRequests.settleAll(transportResponses.streamEnded);
+    // A closed end hears nothing, but its process may go on to serve other groups.
+    if (!this.#options.from.isOpen) this.#unsentRequests.settleAll(transportResponses.notConnected);
   }
 
   /** Breaks the connection, and notifies the opening side if it is still running. */

@@ -35,9 +35,15 @@ const chores = [
     (text) => `RAFTCHART ${text}`,
   ),
   'RAFTCHART PREVIEW {"type":"leave","groups":["@"]}',
-  ...['CLIENT UNBLOCK #', 'CLIENT LIST', 'CONFIG GET max*', 'CONFIG RESETSTAT'],
-  ...['CONFIG SET busy-reply-threshold 1', 'CONFIG SET slowlog-log-slower-than 0'],
-  ...['SLOWLOG GET', 'SLOWLOG LEN', 'SLOWLOG RESET'],
+  'CLIENT UNBLOCK #',
+  'CLIENT LIST',
+  'CONFIG GET max*',
+  'CONFIG RESETSTAT',
+  'CONFIG SET busy-reply-threshold 1',
+  'CONFIG SET slowlog-log-slower-than 0',
+  'SLOWLOG GET',
+  'SLOWLOG LEN',
+  'SLOWLOG RESET',
 ];
 
 const changeKinds = ['add', 'add', 'replace', 'replace', 'remove', 'cancel', 'move'] as const;

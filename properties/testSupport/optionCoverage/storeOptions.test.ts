@@ -91,15 +91,15 @@ const sentCommands = [
     'check',
     'script-limit',
   ].map((name) => `raftchart ${name}`),
-  ...[
-    'config get',
-    'config set',
-    'config resetstat',
-    'slowlog get',
-    'slowlog len',
-    'slowlog reset',
-  ],
-  ...['client list', 'client unblock'],
+
+  'config get',
+  'config set',
+  'config resetstat',
+  'slowlog get',
+  'slowlog len',
+  'slowlog reset',
+  'client list',
+  'client unblock',
 ];
 
 const portCommands: Table = {
@@ -170,8 +170,22 @@ it('lists every administrative command of the Redis port', () => {
 
 it('lists every command with which the command line administers the store', () => {
   const others = new Set([
-    ...['start', 'serve', 'get', 'set', 'dev', 'worker', 'actors', 'mapreduce', 'diagram', 'lint'],
-    ...['playground', 'simulate', 'merge', 'replay', 'explore', 'check'],
+    'start',
+    'serve',
+    'get',
+    'set',
+    'dev',
+    'worker',
+    'actors',
+    'mapreduce',
+    'diagram',
+    'lint',
+    'playground',
+    'simulate',
+    'merge',
+    'replay',
+    'explore',
+    'check',
   ]);
   const names = commands
     .filter((command) => !others.has(command.name()))

@@ -361,7 +361,9 @@ function isSafeToRetry(request: RemoteRequest, { type }: ForwardAnswer): boolean
 /** Ends a request. A failure becomes `unknown` if an earlier attempt may have taken effect. */
 function finish({ ticket, uncertainCount, done }: RemoteRequest, response: ForwardAnswer): void {
   ticket?.session.finish(ticket);
-  if (response.type === 'done' && ticket?.session.recordIndex(ticket, response.index) === false)
+  const isSwapped =
+    response.type === 'done' && ticket?.session.recordIndex(ticket, response.index) === false;
+  if (isSwapped && uncertainCount > 0)
     return done({ type: 'unknown', reason: 'it has swapped places with another write' });
   if (uncertainCount === 0 || response.type === 'done') return done(response);
   done({ type: 'unknown', reason: 'reason' in response ? response.reason : response.message });
