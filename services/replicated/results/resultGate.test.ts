@@ -4,7 +4,11 @@ import { CannotApply } from '../../../actors/applying/stateMachine.js';
 import { entryHeaderBytes } from '../../../actors/wire/entryFormat.js';
 import { replicate } from '../replicate.js';
 import { limits } from '../sandbox/limits.js';
+import { attachSearch, type Searchable } from '../searchHooks.js';
+import { newestRules } from '../semanticsVersions.js';
+import { toStored } from '../state/commandCodec.js';
 import { Deployment } from '../testSupport/deployment.fixture.js';
+import { entryKeyOf } from './entryKey.js';
 
 async function start(actions: unknown, context: object = {}) {
   const machine = createMachine({ context, on: { go: { actions } } } as never);
@@ -97,4 +101,27 @@ it('a first event from a client with a newer version is applied', async () => {
   await deployment.wait(1_000);
   await deployment.settle(door.execute({ type: 'knock' }));
   expect(deployment.leader.versions!.active).toBe(1);
+});
+
+it('a follower that has a seal applies its entry only once the seal is committed', () => {
+  const follower = replicate({ machine: createMachine({}) })('s2');
+  const { store } = (follower as unknown as Searchable)[attachSearch]();
+  store.rules = newestRules;
+  const entryAt = (index: number) => (index <= 3 ? { index, term: 1, stampMs: 0 } : undefined);
+  const calls = { commands: [{ machine: 'machine', key: 'k', event: { type: 'go' } }] };
+  const entries = [[entryKeyOf(store, entryAt(2)!, calls), []]];
+  let commitIndex = 2;
+  const admit = follower.lookAhead!({
+    clock: { wallMs: () => 0, monotonicMs: () => 0 },
+    commitIndex: () => commitIndex,
+    term: () => 1,
+    role: () => 'following',
+    entryAt,
+    callsAt: () => calls,
+    decisionAt: () => toStored({ kind: 'results', index: 2, run: 1, entries }),
+    beforeAppend: () => {},
+  } as never);
+  expect(admit(2)).toBe(false);
+  commitIndex = 3;
+  expect(admit(2)).toBe(true);
 });

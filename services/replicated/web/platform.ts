@@ -45,6 +45,15 @@ export function logError(error: unknown): void {
   platform.console.error('raftchart/web:', error);
 }
 
+/** Calls a listener of the app. An error that it throws is printed, so that the caller goes on. */
+export function notify<T>(listener: (value: T) => void, value: T): void {
+  try {
+    listener(value);
+  } catch (error) {
+    logError(error);
+  }
+}
+
 /** The URL against which relative URLs resolve. Undefined outside a page. */
 export function pageUrl(): string | undefined {
   return platform.document?.baseURI;

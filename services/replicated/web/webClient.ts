@@ -10,7 +10,7 @@ import { Subscriptions, type WebClientStatus } from './client/subscriptions.js';
 import { type WebLogic, WebProxy } from './client/webLogic.js';
 import type { PartialContext } from './client/webSnapshot.js';
 import { parseAddress } from './parseRequest.js';
-import { type FetchOption, logError, pageUrl, randomBytes, systemFetch } from './platform.js';
+import { type FetchOption, notify, pageUrl, randomBytes, systemFetch } from './platform.js';
 
 export interface WebClientOptions extends FetchOption {
   /** Headers for each request, such as `authorization`. A function is called for each request. */
@@ -90,14 +90,10 @@ export function createWebClient<R = unknown, Contexts = object>(
     random: options.random ?? systemRandom(),
   });
   const listeners = new Set<(status: WebClientStatus) => void>();
-  const subscriptions = new Subscriptions(channel, (status) => {
-    for (const listener of listeners) {
-      try {
-        listener(status);
-      } catch (error) {
-        logError(error);
-      }
-    }
+  const subscriptions: Subscriptions = new Subscriptions(channel, (status) => {
+    // A listener may subscribe, unsubscribe, or change the status by closing the client.
+    for (const listener of Array.from(listeners))
+      if (listeners.has(listener) && subscriptions.status === status) notify(listener, status);
   });
   const clientId = createClientId(options.random);
   let idCount = 0;

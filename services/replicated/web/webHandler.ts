@@ -31,7 +31,7 @@ import {
 } from '../../operations/http/nodeExchange.js';
 import type { ActorConnection } from '../changes/followChanges.js';
 import type { MachinesByName, Replicated } from '../replicate.js';
-import { logError } from './platform.js';
+import { logError, notify } from './platform.js';
 import type { AccessRules } from './server/access.js';
 import { ActorService } from './server/actorService.js';
 import { defaultLimits, HttpEndpoint, type WebLimits } from './server/httpEndpoint.js';
@@ -134,5 +134,11 @@ export function createEndpoint<Ms extends MachinesByName, User>(
     options as AccessRules<any, unknown>,
     clock,
   );
-  return new HttpEndpoint({ service, clock, limits, origins, onError });
+  return new HttpEndpoint({
+    service,
+    clock,
+    limits,
+    origins,
+    onError: (error) => notify(onError, error),
+  });
 }

@@ -69,7 +69,14 @@ export function startWorker(
   if (typeof connection?.watch !== 'function')
     throw new TypeError('expected a connection, such as the awaited result of connect()');
   const { concurrency, leaseMs, drainMs } = validateWorkerOptions(options);
-  const log = (line: string) => (options.log ?? console.error)(oneLine(line, 2_000));
+  const log = (line: string): void => {
+    try {
+      (options.log ?? console.error)(oneLine(line, 2_000));
+    } catch (error) {
+      // The caller has yet to propose an outcome, or to schedule the next heartbeat.
+      console.error('The log of a worker threw:', error);
+    }
+  };
   const clock = connection.clock ?? systemClock();
   const id = `${hostname().slice(0, 64)}-${process.pid}-${randomUUID().slice(0, 8)}`;
   const logger = new EventLogger(() => clock.monotonicMs(), log);

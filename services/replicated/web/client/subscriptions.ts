@@ -136,7 +136,8 @@ export class Subscriptions {
   }
 
   #setStatus(status: WebClientStatus): void {
-    if (status === this.#status) return;
+    // A listener may have closed the client during the delivery of a response.
+    if (status === this.#status || (this.#closedError !== undefined && status !== 'idle')) return;
     this.#status = status;
     this.#onStatus(status);
   }
