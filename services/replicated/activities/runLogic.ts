@@ -31,6 +31,7 @@ interface ParentArgs {
 }
 
 const parentsByLogic = new WeakMap<AnyActorLogic, AnyStateMachine>();
+const reportedSnapshots = new WeakSet<object>();
 
 /** Starts the logic, and stops it when the signal aborts. Returns a `send` function for events. */
 export function runLogic(
@@ -62,6 +63,9 @@ function createParent(logic: AnyActorLogic): AnyStateMachine {
       },
       onSnapshot: {
         actions: ({ context, event }: ParentArgs) => {
+          // XState publishes the same snapshot again after each event that an observable ignores.
+          if (reportedSnapshots.has(event.snapshot)) return;
+          reportedSnapshots.add(event.snapshot);
           const { context: value } = event.snapshot as { readonly context?: unknown };
           if (value !== undefined) context.listener.onReport('snapshot', value);
         },
