@@ -58,18 +58,8 @@ const outcomes: Readonly<Record<Verdict, string>> = {
   paused: postponed,
 };
 
-const localOperations = [
-  'execute',
-  'execute',
-  'execute',
-  'burst',
-  'start',
-  'send',
-  'pause',
-] as const;
+const localOperations = ['execute', 'burst', 'burst', 'start', 'send', 'pause'] as const;
 const soleOperations = [
-  'tell',
-  'tell',
   'tell',
   'tell',
   'break',
@@ -77,6 +67,7 @@ const soleOperations = [
   'resume',
   'retry',
   'forget',
+  'bulk',
   'bulk',
 ] as const;
 const queries = ['list', 'count', 'machines', 'describe', 'history', 'dump'] as const;
@@ -95,6 +86,26 @@ function drawFilter(dice: Dice): AdminFilter & { readonly machine: string } {
   return { machine, ...Object.fromEntries(criteria) };
 }
 
+type Operation = (typeof localOperations | typeof soleOperations)[number] | 'close';
+
+/** Draws the operations of a few rounds. Without `target`, the test picks the instances. */
+function drawEpisode(dice: Dice): { operations: Operation[]; target?: string; to?: string }[] {
+  if (dice.oneIn(6)) return [{ operations: keys.map(() => 'execute') }];
+  if (dice.oneIn(3)) return [{ operations: dice.list(2, 5, () => dice.pick(localOperations)) }];
+  if (!dice.oneIn(4)) return [{ operations: [dice.pick(soleOperations)] }];
+  // Messages wait for a paused receiver, and something happens to their sender before they return.
+  const [from, to] = dice.subset(2, 2, keys) as [string, string];
+  const steps: [string, Operation[]][] = [
+    [to, ['execute']],
+    [to, ['pause']],
+    [from, ['tell']],
+    [from, ['break', 'break', 'close', 'forget', 'pause']],
+    [to, ['resume', 'forget']],
+    [from, ['retry', 'retry', 'resume', 'forget']],
+  ];
+  return steps.map(([target, choices]) => ({ operations: [dice.pick(choices)], target, to }));
+}
+
 export function drawAccountPlan(dice: Dice) {
   return {
     indexes: dice.subset(0, 2, ['owner', 'tier.level']),
@@ -103,16 +114,17 @@ export function drawAccountPlan(dice: Dice) {
     hasInput: dice.oneIn(2),
     /** Whether the client is that of `connect`, which lacks the code of the machines. */
     isChartless: dice.oneIn(3),
-    rounds: dice.list(16, 24, () => ({
-      operations: dice.oneIn(3)
-        ? dice.list(2, 5, () => dice.pick(localOperations))
-        : [dice.pick(soleOperations)],
-      query: dice.pick(queries),
-      filter: drawFilter(dice),
-      limit: dice.pick([1, 2, 100]),
-      id: dice.pick([undefined, undefined, 'x', 'y']),
-      dryRun: dice.oneIn(6),
-    })),
+    rounds: dice
+      .list(11, 14, () => drawEpisode(dice))
+      .flat()
+      .map((round) => ({
+        ...round,
+        query: dice.pick(queries),
+        filter: drawFilter(dice),
+        limit: dice.pick([1, 2, 100]),
+        id: dice.pick([undefined, undefined, 'x', 'y']),
+        dryRun: round.target === undefined && dice.oneIn(4),
+      })),
   };
 }
 
@@ -192,7 +204,9 @@ class AccountTest {
   async play(round: Round): Promise<void> {
     const [{ dice, servers, cluster }, model] = [this.#world, this.#model];
     const targets = dice.subset(keys.length, keys.length, keys);
-    await Promise.all(round.operations.map((it, n) => this.#perform(it, targets[n]!, round)));
+    await Promise.all(
+      round.operations.map((it, n) => this.#perform(it, round.target ?? targets[n]!, round)),
+    );
     model.settle();
     const isQuiet = async () => {
       await this.#client.actor(machine, 'a').exists();
@@ -208,7 +222,7 @@ class AccountTest {
       model.select({}).map((account) => [account.key, viewOf(account)]),
       round.operations[0] === 'tell' ? laws.messages : undefined,
     );
-    await this.#query(round, targets[0]!);
+    await this.#query(round, round.target ?? targets[0]!);
   }
 
   #drawEvent(): AccountEvent {
@@ -217,13 +231,15 @@ class AccountTest {
     return { type, serial: ++this.#serial, owner: dice.pick(owners), level: dice.between(0, 1) };
   }
 
-  async #perform(operation: Round['operations'][number], key: string, round: Round): Promise<void> {
+  async #perform(operation: Operation, key: string, round: Round): Promise<void> {
     const [{ dice }, model] = [this.#world, this.#model];
     const preferring = (isWanted: (other: string) => boolean) =>
-      (!dice.oneIn(4) && keys.find(isWanted)) || dice.pick(keys);
+      round.target ?? ((!dice.oneIn(4) && keys.find(isWanted)) || dice.pick(keys));
     switch (operation) {
       case 'execute':
         return this.#execute(key, this.#drawEvent(), round.id);
+      case 'close':
+        return this.#execute(key, { type: 'close' });
       case 'burst':
         return this.#sendBurst(key);
       case 'start':
@@ -239,7 +255,7 @@ class AccountTest {
       case 'tell':
         return this.#execute(key, {
           type: dice.pick(['tell', 'delegate']),
-          to: preferring((it) => model.canRepair('resume', it)),
+          to: round.to ?? preferring((it) => model.canRepair('resume', it)),
           messages: dice.list(1, 3, () => this.#drawEvent()),
           returnUnhandled: dice.oneIn(2),
         });
@@ -280,6 +296,7 @@ class AccountTest {
     if (hasFaults || (model.accounts.get(key)?.status ?? 'active') !== 'active') return;
     const input = dice.pick([undefined, { owner: dice.pick(owners) }]);
     const events = [...dice.list(1, 5, () => this.#drawEvent()), { type: 'throw' }];
+    if (dice.oneIn(3)) events[0] = { type: 'close' };
     if (input !== undefined) model.start(key, input.owner);
     const expected = events.filter((event) => outcomes[model.execute(key, event)] !== 'applied');
     const actor = createActor(this.#client.actor(machine, key), { input }).start();
@@ -434,7 +451,7 @@ export function accountScenario(dice: Dice): ClientScenario {
     { account: createAccount(() => model.isFixed) },
     {
       indexes: { account: plan.indexes },
-      history: { account: plan.history },
+      history: plan.hasInput && !plan.history ? false : { account: plan.history },
       storedAs: { account: plan.storedAs },
       ...(plan.hasInput && { input: { account: () => ({ owner: 'ann' }) } }),
       onActionError: (_, { key }) => void deadLetters.push(key),

@@ -141,7 +141,8 @@ class ActivityTest {
       close: () => {},
       ...(behaviour === 'later' && { retryAfterMs }),
     };
-    throw Object.assign(new RangeError(`token ${token}`), fields);
+    const [name, message] = ['RangeError', `token ${token}`];
+    throw Object.assign(token % 3 === 0 ? { name, message } : new RangeError(message), fields);
   }
 
   async #startWorker(options: Plan['workers'][number]) {
@@ -276,7 +277,19 @@ class ActivityTest {
     await last.start({ input: { key: 'last', script: [] } });
     await until(this.world, () => this.#attemptsOf('last').length > 0, 'an attempt begins');
     await Promise.all((await starting).map((worker) => worker.stop()));
+    if (workers.length === 0 && !this.world.hasFaults) return this.#drainLeader();
     if (isDrained) checkEqual('the state after a drain', (await last.read()).value, 'over');
+  }
+
+  /** A leader that drains lets its attempts end, and starts no further one. */
+  async #drainLeader(): Promise<void> {
+    const { servers, cluster, connection, sleep } = this.world;
+    const logicOf = (key: string) => this.#client.actor(connection, 'careful', key);
+    await until(this.world, () => servers.get(cluster.leader()!)!.drain(), 'a leader drains');
+    checkEqual('the state after a drain', (await logicOf('last').read()).value, 'over');
+    await logicOf('late').start({ input: { key: 'late', script: [] } });
+    await sleep(slackMs);
+    checkEqual('the attempts after a drain', this.#attemptsOf('late'), []);
   }
 
   /** Only the loss of an attempt's process counts, and a worker's attempt outlasts its leader. */
@@ -306,6 +319,12 @@ class ActivityTest {
         'the attempt',
         [runner, signal.aborted, id, phase, workerId],
         [worker?.name ?? leader, false, idempotencyKey, 'running', worker?.id],
+      );
+      const { workers = [] } = await admin.machines();
+      checkEqual(
+        'the busy workers',
+        workers.filter(({ running }) => running > 0),
+        worker ? [{ id: worker.id, running: 1, isLost: false }] : [],
       );
       const kind = round > 3 ? 'loss' : dice.pick(['loss', 'handover', 'pause', 'election']);
       if (kind === 'pause') await admin.pause(name).then(() => admin.resume(name));

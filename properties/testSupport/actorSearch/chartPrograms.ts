@@ -127,18 +127,36 @@ function migrate(old: any, prefix: string): any {
   return { ...old, ...states, children: Object.fromEntries(children) };
 }
 
+/**
+ * `migrate` cannot reach a child whose id a later spawn has taken, or whose parent has ended. So
+ * such a child must be no machine, and have no inline logic, which is named after a state.
+ */
+function renamable<Chart>(chart: Chart, level: number): Chart {
+  return JSON.parse(JSON.stringify(chart), (_, part) => {
+    if (part?.src === undefined || (level === 0 && part.src !== 'machine')) return part;
+    const isUnreachable = part.src === 'machine' && (level > 0 || 'do' in part);
+    return { ...part, isInline: false, src: isUnreachable ? 'reducer' : part.src };
+  });
+}
+
 export function chartScenario(dice: Dice): ClientScenario {
   const [upgrade, prefix] = [dice.pick(['none', 'call', 'restart']), dice.pick(['s', 't', 't'])];
-  // `migrate` cannot reach a child whose id a later spawn has taken, so it could not rename it.
   const isRenamed = upgrade !== 'none' && prefix === 't';
-  const family = JSON.parse(JSON.stringify(dice.sample(chartFamily)), (_, part) =>
-    isRenamed && part?.do && part.src === 'machine' ? { ...part, src: 'reducer' } : part,
+  const keys = ['A', 'B', 'C'];
+  const families = keys.map(() =>
+    dice.sample(chartFamily).map((it, level) => (isRenamed ? renamable(it, level) : it)),
   );
+  /** Each chart has one instance, whose key is the name of the chart. */
+  const byKey = <T>(create: (family: any) => T) =>
+    Object.fromEntries(keys.map((key, n) => [key, create(families[n])]));
   const hosted = createEffects();
-  const options = { effects: 'leader', history: { chart: { entries: 1_000 } } } as const;
-  const first = replicate({ chart: buildMachine(family, hosted) }, options);
+  const options = { effects: 'leader', history: byKey(() => ({ entries: 1_000 })) } as const;
+  const first = replicate(
+    byKey((family) => buildMachine(family, hosted)),
+    options,
+  );
   const second = replicate(
-    { chart: buildMachine(family, hosted, 0, prefix) },
+    byKey((family) => buildMachine(family, hosted, 0, prefix)),
     {
       ...options,
       version: 2,
@@ -151,10 +169,13 @@ export function chartScenario(dice: Dice): ClientScenario {
   /** Returns a function that takes one random step with an instance, and compares the two sides. */
   async function startPair(world: World, key: string): Promise<() => Promise<void>> {
     const { connection, servers, cluster, below, sleep } = world;
-    const twin = new PlainTwin((effects) => buildMachine(family, effects), key);
-    const logicOf = (machines: Replicated<any>) => machines.actor(connection, 'chart', key);
+    const twin = new PlainTwin(
+      (effects) => buildMachine(families[keys.indexOf(key)]!, effects),
+      key,
+    );
+    const logicOf = (machines: Replicated<any>) => machines.actor(connection, key, key);
     const query = (fields: object): any =>
-      servers.get(cluster.leader()!)!.query({ machine: 'chart', key, ...fields });
+      servers.get(cluster.leader()!)!.query({ machine: key, key, ...fields });
     const compare = async (): Promise<void> => {
       const [view, { changes }] = [query({}), query({ watch: true, after: 0 })];
       const { timers, activities }: InstanceDescription = query({ inspect: 'describe' }).inspected;
@@ -226,7 +247,7 @@ export function chartScenario(dice: Dice): ClientScenario {
   }
 
   async function compareWithXState(world: World): Promise<void> {
-    const steps = await Promise.all(['A', 'B'].map((key) => startPair(world, key)));
+    const steps = await Promise.all(keys.map((key) => startPair(world, key)));
     const upgradeRound = world.below(4);
     for (let round = 0; round < 9; round++) {
       if (round === upgradeRound && upgrade === 'call') await second.upgrade(world.connection);

@@ -14,6 +14,7 @@
  * - `deployPrograms.ts`: edits of charts that fit or do not, with and without a version.
  * - `webPrograms.ts`: browsers on an unreliable network, and the access rules.
  * - `leasePrograms.ts`: holders of locks, items and jobs that work long or are cut off.
+ * - `inputPrograms.ts`: invalid options, commands and snapshots.
  *
  * Half of the runs have no faults. An election, a late call or a repeated activity is a violation
  * unless a fault near it explains it.
@@ -35,6 +36,7 @@ import {
   type World,
 } from './clientWorld.js';
 import { deployScenario } from './deployPrograms.js';
+import { inputScenario } from './inputPrograms.js';
 import { leaseScenario } from './leasePrograms.js';
 import { ledgerScenario } from './ledgerPrograms.js';
 import { drawBudgets, overrideLimits } from './limitOverrides.js';
@@ -58,6 +60,15 @@ export const clientScenarios: readonly ((dice: Dice) => ClientScenario)[] = [
   deployScenario,
   webScenario,
   leaseScenario,
+  inputScenario,
+  // These have the most variants.
+  chartScenario,
+  accountScenario,
+  limitScenario,
+  activityScenario,
+  deployScenario,
+  chartScenario,
+  deployScenario,
 ];
 
 async function injectFaults({ cluster, below, sleep, faults, handOver }: World): Promise<void> {
@@ -99,7 +110,11 @@ export async function playClients(seed: number): Promise<string | undefined> {
       ...audited,
       lookAhead(log) {
         logs.set(id, log);
-        return audited.lookAhead!(log);
+        const admit = audited.lookAhead!(log);
+        return (index) => {
+          audit.compare(machine, `entry ${index - 1}`);
+          return admit(index);
+        };
       },
       lead(context) {
         if (faults.hasBegun && !faults.explain(cluster.clock.monotonicMs()))

@@ -19,6 +19,7 @@ import {
   checkEqual,
   outcomeOf,
   patient,
+  refused,
   restart,
   until,
   type World,
@@ -46,6 +47,10 @@ const unfitKeys = {
   longerNamedDelay: [],
   longerChildDelay: [],
   addedTimer: [],
+  addedNamedTimer: [],
+  laterReminder: [],
+  delayFromEvent: ['held'],
+  otherKindOfLogic: ['spawned'],
   removedTimer: [],
   addedInvocation: [],
   removedInvocation: [],
@@ -70,16 +75,20 @@ type Edit = keyof typeof unfitKeys;
 const alternatives: readonly (readonly Edit[])[] = [
   ['longerDelay', 'removedTimer'],
   ['longerNamedDelay'],
-  ['addedTimer'],
+  ['addedTimer', 'addedNamedTimer'],
+  ['laterReminder'],
   ['addedInvocation'],
   ['longerChildDelay', 'removedChildState'],
   ['removedInvocation', 'renamedInvocation', 'otherSource'],
-  ['removedState', 'inputFromEvent', 'removedLogic', 'unhandledTimer', 'removedMachine'],
+  ['removedState', 'inputFromEvent', 'delayFromEvent'],
+  ['removedLogic', 'otherKindOfLogic'],
+  ['unhandledTimer'],
+  ['removedMachine'],
 ];
 
 export function drawDeployPlan(dice: Dice) {
   const way = dice.pick(['edit', 'edit', 'version', 'upgrade', 'autoUpgrade']);
-  const edits = dice.subset(2, 5, alternatives).map((list) => dice.pick(list));
+  const edits = dice.subset(3, 7, alternatives).map((list) => dice.pick(list));
   const migrations = dice.subset<Edit>(0, way === 'edit' ? 0 : 2, [
     'nestedState',
     'movedInstance',
@@ -111,7 +120,8 @@ function createMachines(edits?: readonly Edit[]): MachinesByName {
   });
   const waiting = {
     after: {
-      1: { actions: 'count' },
+      [has('laterReminder') ? 2 : 1]: { actions: 'count' },
+      ...(has('addedNamedTimer') && { computed: '#idle' }),
       named: '#idle',
       ...(!has('removedTimer') && { [(has('longerDelay') ? 2 : 1) * hourMs]: '#idle' }),
       ...(has('addedTimer') && { [7 * hourMs]: '#idle' }),
@@ -134,7 +144,7 @@ function createMachines(edits?: readonly Edit[]): MachinesByName {
     ...(!has('removedState') && {
       held: has('inputFromEvent')
         ? { invoke: { src: 'audit', input: ({ event }: any) => event.x } }
-        : {},
+        : { after: has('delayFromEvent') ? { fromEvent: 'idle' } : {} },
     }),
     working: {
       invoke: [{ id: 'packer', src: 'packer' }, ...(has('removedInvocation') ? [] : [charge])],
@@ -164,10 +174,14 @@ function createMachines(edits?: readonly Edit[]): MachinesByName {
         charge: hang,
         audit: hang,
         packer,
-        ...(!has('removedLogic') && { helper: createMachine({}) }),
+        ...(!has('removedLogic') && { helper: has('otherKindOfLogic') ? hang : createMachine({}) }),
       },
       actions: { count: assign(({ context }: any) => ({ count: context.count + 1 })) },
-      delays: { named: (has('longerNamedDelay') ? 4 : 3) * hourMs },
+      delays: {
+        named: (has('longerNamedDelay') ? 4 : 3) * hourMs,
+        computed: () => 7 * hourMs,
+        fromEvent: ({ event }: any) => event.ms,
+      },
     } as never,
   );
   return has('removedMachine') ? { order } : { order, extra: order };
@@ -209,7 +223,11 @@ function adapted({ edits, version }: Plan, key: string, old: Outline, ageMs: num
   const fromUpgrade = (hours: number) => (ageMs + hours * hourMs) / hourMs;
   if (key === 'waiting' || key === 'paused') {
     const own = has('removedTimer') ? [] : [has('longerDelay') ? 2 : 1];
-    next.hours = [...own, has('longerNamedDelay') ? 4 : 3, ...(has('addedTimer') ? [7] : [])];
+    next.hours = [
+      ...own,
+      has('longerNamedDelay') ? 4 : 3,
+      ...(has('addedTimer') || has('addedNamedTimer') ? [7] : []),
+    ];
     if (has('nestedState')) next.state = old.state.with(2, { outer: 'waiting' });
     if (has('addedInvocation')) next.activities = [['added', 'audit', key]];
   }
@@ -256,8 +274,8 @@ export function deployScenario(dice: Dice): ClientScenario {
       await logicOf('counter').exists();
       await until(world, () => targets.every((id) => statusOf(id).active > 0), 'a server replays');
     };
-    const roll = async (machines: Replicated<any>) => {
-      for (const id of ids.filter((it) => code.get(it) !== machines)) {
+    const roll = async (machines: Replicated<any>, targets: readonly string[] = ids) => {
+      for (const id of targets.filter((it) => (code.get(it) ?? first) !== machines)) {
         await install(machines, [id]);
         await serve();
         await until(world, () => statusOf(id).notReady === undefined, `${id} becomes ready`);
@@ -283,6 +301,9 @@ export function deployScenario(dice: Dice): ClientScenario {
     await first.actor(connection, 'extra', 'finished').execute({ type: 'done' });
     await world.sleep(100);
     await admin.pause({ machine: 'order', key: 'paused' });
+    // With many instances, checks and migrations take several slices.
+    const crowd = world.dice.list(0, world.dice.oneIn(6) ? 150 : 0, (n) => logicOf(`crowd${n}`));
+    await Promise.all(crowd.map((logic) => logic.execute({ type: 'count' })));
     const before = await outlinesOf(keys);
     checkEqual('the retention', before['done']!.hours, [finalKeptMs / hourMs]);
     const report = await findUnfitInstances(second, admin);
@@ -317,6 +338,30 @@ export function deployScenario(dice: Dice): ClientScenario {
     checkEqual('the instances', await outlinesOf(keys), before, unfitLaw);
     for (const key of unfit) await logicOf(key).forget();
 
+    // An instance stops fitting once all but the leader have checked the new charts.
+    const lateKey =
+      way === 'edit' && ids.length > 1 ? unfit.find((key) => key !== 'extra') : undefined;
+    if (lateKey !== undefined && world.dice.oneIn(2)) {
+      await roll(first);
+      await roll(
+        second,
+        ids.filter((id) => id !== cluster.leader()),
+      );
+      const { snapshot } = await logicOf('late').execute({ type: lateKey });
+      const late = await outlinesOf(['late']);
+      const last = cluster.leader()!;
+      await install(second, [last]);
+      // This server has never seen the instances fit, so as the leader it would refuse all steps.
+      if (cluster.leader() === last) world.handOver(ids.find((id) => id !== last)!);
+      const hasStatus = (status: string) => async () =>
+        (await logicOf('late').read()).status === status;
+      await until(world, hasStatus('error'), 'an instance that does not fit fails');
+      checkEqual('a retry', await outcomeOf(logicOf('late').retry()), refused);
+      await install(first, ids);
+      await until(world, hasStatus(snapshot.status), 'a rollback resumes an instance');
+      return checkEqual('a resumed instance', await outlinesOf(['late']), late);
+    }
+
     await roll(second);
     if (way === 'upgrade') {
       checkEqual('the version before `upgrade`', statusOf(ids[0]!).active, 1);
@@ -337,6 +382,8 @@ export function deployScenario(dice: Dice): ClientScenario {
       );
     }
     checkEqual('a repaired instance', (await logicOf('broken').retry()).snapshot.value, 'idle');
+    for (const { context } of await Promise.all(crowd.map((logic) => logic.read())))
+      checkEqual('the migrations of an instance', context.migratedFrom, version > 1 ? [1] : []);
     if (world.dice.oneIn(2)) return;
     if (version > 1) {
       await install(first, ids.slice(0, 1));

@@ -19,6 +19,7 @@ import type { ActorConnection } from '../../../services/replicated/changes/follo
 import { copyJson } from '../../../services/replicated/packing/pack.js';
 import { replicate } from '../../../services/replicated/replicate.js';
 import { now } from '../../../services/replicated/sandbox/stepContext.js';
+import { observe } from '../../../services/replicated/testSupport/virtualWeb.fixture.js';
 import type { Dice } from '../runs/dice.js';
 import {
   type ClientScenario,
@@ -149,13 +150,27 @@ async function failAndRetry(world: World): Promise<void> {
   await sleep(below(faultPhaseMs));
   check((await logic.start(patient)).created, 'start did not create the instance');
   await logic.execute({ type: 'add', item: 1 }, patient);
+  const watch = () => observe(machines.actor(anyConnection(world), 'ledger', 'fragile'));
+  const early = watch();
+  await sleep(100);
   await logic.execute({ type: 'break' }, patient);
   const read = () => logic.read(patient);
   await until(world, async () => (await read()).status === 'error', 'the instance fails');
   check(await isRejected(logic.execute({ type: 'add', item: 2 }, patient)), 'a failed one applied');
+  await until(world, () => early.errors.length > 0, 'an actor learns of the failure');
+  const rejections = early.emitted.flatMap(({ type, error }) =>
+    type === '@rejected' ? error.message : [],
+  );
+  if (!world.hasFaults && early.emitted.every(({ type }) => type !== '@compacted'))
+    checkEqual(
+      'the errors of an actor',
+      [String(early.errors), rejections],
+      ['Error: broken', ['broken']],
+    );
   const { instances } = await machines.list(cluster, { status: 'error', ...patient });
   check(instances.map(({ key }) => key).join() === 'fragile', 'the failed ones are', instances);
   if (below(3) > 0) {
+    await sleep(below(4_000));
     await until(world, async () => !(await isRejected(logic.retry(patient))), 'retry succeeds');
     await until(world, async () => (await read()).matches('open'), 'the next timer fires');
     const isEchoed = async () =>
@@ -163,7 +178,11 @@ async function failAndRetry(world: World): Promise<void> {
     await until(world, isEchoed, 'the callback runs again');
     check((await read()).context.items.join() === '1', 'retry changed the items');
   }
+  const late = watch();
+  await sleep(100);
   await logic.forget(patient);
+  if (!world.hasFaults)
+    await until(world, () => late.errors.length > 0, 'an actor learns of the removal');
   check(!(await logic.exists(patient)), 'a forgotten instance exists');
 }
 
@@ -186,10 +205,17 @@ async function closeAndExpire(world: World): Promise<void> {
 }
 
 /** A call that times out takes effect at most once, and not at all if it ends as not done. */
-async function callImpatiently({ cluster, below, sleep, faults, fail }: World): Promise<void> {
+async function callImpatiently({
+  cluster,
+  below,
+  sleep,
+  faults,
+  fail,
+  hasFaults,
+}: World): Promise<void> {
   const ledgers = [0, 1, 2].map((n) => machines.actor(cluster, 'ledger', `impatient${n}`));
   const calls: Promise<string>[] = [];
-  while (cluster.clock.monotonicMs() < faultPhaseMs) {
+  while (hasFaults ? cluster.clock.monotonicMs() < faultPhaseMs : calls.length < 18) {
     // Concurrent calls with the same timeout share a batch.
     const options = { timeoutMs: [3, 40, 400, 700][below(4)]! };
     const [calledMs, controller] = [cluster.clock.monotonicMs(), new AbortController()];
@@ -219,8 +245,9 @@ async function callImpatiently({ cluster, below, sleep, faults, fail }: World): 
   });
 }
 
-/** Returns the connection of a program that embeds a server. That server pushes its changes. */
-function embeddedConnection({ connection, servers, dice }: World): ActorConnection {
+/** Returns a client, or in some runs without faults an embedded server, which pushes changes. */
+function anyConnection({ connection, servers, dice, hasFaults }: World): ActorConnection {
+  if (hasFaults || dice.oneIn(3)) return connection;
   const server = dice.pick([...servers.values()]);
   const query: ActorConnection['query'] = async (request, options) =>
     options?.consistency === 'local' ? server.query(request) : connection.query(request, options);
@@ -229,8 +256,7 @@ function embeddedConnection({ connection, servers, dice }: World): ActorConnecti
 
 /** Listeners send, call, stop their actor and start another one, all in the middle of an update. */
 async function callFromListeners(world: World): Promise<void> {
-  const { dice, hasFaults } = world;
-  const connection = hasFaults || dice.oneIn(3) ? world.connection : embeddedConnection(world);
+  const [{ dice }, connection] = [world, anyConnection(world)];
   const logic = machines.actor(connection, 'ledger', 'chain');
   const items = dice.list(4, 10, (n) => n);
   const calls: Promise<unknown>[] = [];

@@ -12,6 +12,7 @@ import { activity } from '../../../services/replicated/activities/activity.js';
 import { actorAdmin } from '../../../services/replicated/admin/createActorAdmin.js';
 import { sendToInstance } from '../../../services/replicated/messages/sendToInstance.js';
 import { type Replicated, replicate } from '../../../services/replicated/replicate.js';
+import { toStored } from '../../../services/replicated/state/commandCodec.js';
 import type { Dice } from '../runs/dice.js';
 import {
   type ClientScenario,
@@ -71,6 +72,8 @@ const uses = {
 const misuses: readonly ((enqueue: any) => void)[] = [
   (enqueue) => enqueue(() => {}),
   (enqueue) => enqueue('unimplemented'),
+  (enqueue) => enqueue.emit({}),
+  (enqueue) => enqueue.emit(({ self }: any) => ({ type: 'x', self })),
   (enqueue) => enqueue.spawnChild('unimplemented'),
   (enqueue) => enqueue.spawnChild(fromPromise(async () => {})),
   (enqueue) => enqueue.sendTo({ send: () => {} }, { type: 'x' }),
@@ -234,12 +237,19 @@ async function fillMemory(world: World, memory: { leastFreeBytes: number }): Pro
   const fill = (n: number) => ({ type: 'fill', n });
   const lengths = async () =>
     (await Promise.all(['b', 'c'].map(contextOf))).map(({ text }) => text.length).join();
-  for (const key of ['a', 'b', 'c', 'd']) await expect('applied', key, fill(5));
+  for (const key of ['a', 'b', 'c', 'd', 'e']) await expect('applied', key, fill(5));
   await expect('applied', 'c', { type: 'later', n: 900 });
   // The servers use 1,000 bytes, so a limit of 800 is exceeded by exactly a quarter.
   memory.leastFreeBytes = world.dice.pick([-1, -200, -201, -201]);
   await expect(postponed, 'a', fill(6), 'x');
   await expect(postponed, 'new', fill(0));
+  // A page sends several events under one id. A repetition applies those that had to wait.
+  const events = [{ type: 'use' }, fill(9)];
+  const sendBoth = () =>
+    world.connection.execute(
+      toStored({ kind: 'send', machine: 'jar', key: 'e', id: 'x', events }) as never,
+    );
+  await Promise.all([sendBoth(), sendBoth()]);
   for (const event of [fill(5), fill(4), { type: 'close' }]) await expect('applied', 'd', event);
   await logicOf('d').forget();
   for (const n of [8, 7]) await expect('applied', 'a', { type: 'tell', n });
@@ -257,6 +267,47 @@ async function fillMemory(world: World, memory: { leastFreeBytes: number }): Pro
   await until(world, async () => (await lengths()) === '7,900', 'the waiting steps run');
   await expect('applied', 'a', fill(6), 'x');
   checkEqual('the text', (await contextOf('a')).text, 'xxxxxx');
+  await Promise.all([sendBoth(), sendBoth()]);
+  checkEqual('the state after a partial batch', await contextOf('e'), {
+    text: 'xxxxxxxxx',
+    count: 1,
+  });
+}
+
+/** The outbox fills while a receiver must wait. Only steps that send to that receiver wait too. */
+async function fillOutbox(world: World, memory: { leastFreeBytes: number }): Promise<void> {
+  const { expect, contextOf } = jarsOf(world);
+  for (const key of ['a', 'b', 'k']) await expect('applied', key, { type: 'use' });
+  memory.leastFreeBytes = -500;
+  for (const n of [1, 2]) await expect('applied', 'a', { type: 'tell', n, text: 'x'.repeat(600) });
+  await expect(postponed, 'a', { type: 'tell', n: 3 }, 'x');
+  await expect('applied', 'a', { type: 'use', limit: 'keyLengthMax', n: 1 });
+  memory.leastFreeBytes = 0;
+  await until(world, async () => (await contextOf('b')).text === 'xx', 'the messages arrive');
+  await expect('applied', 'a', { type: 'tell', n: 3 }, 'x');
+}
+
+/** Hundreds of instances fill several pages of each index, and several entries with results. */
+async function gatherCrowd(world: World): Promise<void> {
+  const { connection, dice } = world;
+  const { logicOf } = jarsOf(world);
+  const keys = dice.list(520, 560, (n) => `${dice.pick(['a', 'b', 'b', 'c'])}${n}`);
+  const use = async (key: string): Promise<void> => {
+    const outcome = await outcomeOf(logicOf(key).execute({ type: 'use' }));
+    return outcome === postponed ? use(key) : checkEqual('an event', outcome, 'applied');
+  };
+  await Promise.all(keys.map(use));
+  await actorAdmin(connection).forget({ where: { machine: 'jar', prefix: 'b1' } });
+  const { instances } = await machines.list(connection, {
+    machine: 'jar',
+    context: { count: 1 },
+    limit: 1_000,
+  });
+  checkEqual(
+    'the keys',
+    instances.map(({ key }) => key),
+    keys.filter((key) => !key.startsWith('b1')).sort(),
+  );
 }
 
 export function limitScenario(dice: Dice): ClientScenario {
@@ -279,6 +330,18 @@ export function limitScenario(dice: Dice): ClientScenario {
       {
         limits: { keptMsMin: 300, keptMsMax: 600, usualBytesMax: 300, bytesMax: 400 },
         programs: { 'Ids Last for Their Retention': expireIds },
+      },
+      {
+        limits: {
+          resultBytesPerEntryMax: 40_000,
+          workPerEntryMax: 2 ** 21,
+          batchResultLengthMax: 2 ** 20,
+        },
+        programs: { 'Queries Match the Model': gatherCrowd },
+      },
+      {
+        limits: { outboxLengthMax: 1_000, reservedLengthPerShard: 1 },
+        programs: { 'Limits Refuse Without Effect': (world) => fillOutbox(world, memory) },
       },
       { programs: { 'Full Memory Stops Growth': (world) => fillMemory(world, memory) } },
     ]),

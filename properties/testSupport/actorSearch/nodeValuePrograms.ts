@@ -7,6 +7,7 @@ import {
   createMachine,
   emit,
   enqueueActions,
+  fromCallback,
   raise,
   sendParent,
   sendTo,
@@ -16,6 +17,7 @@ import { actorAdmin } from '../../../services/replicated/admin/createActorAdmin.
 import { sendToInstance } from '../../../services/replicated/messages/sendToInstance.js';
 import { type MachinesByName, replicate } from '../../../services/replicated/replicate.js';
 import { now, random } from '../../../services/replicated/sandbox/stepContext.js';
+import { atLevel } from '../../../services/replicated/testSupport/atLevel.fixture.js';
 import { Dice } from '../runs/dice.js';
 import {
   type ClientScenario,
@@ -50,6 +52,7 @@ function drawValue(dice: Dice, isJson: boolean, depth = 2): any {
   const bytes = () => dice.list(0, 5, () => dice.between(0, 255));
   const kinds: (() => unknown)[] = [
     () => dice.pick(jsonLeaves),
+    () => dice.pick(['😀'.repeat(120), '😁😀'.repeat(60), '🈀']),
     parts,
     () => Object.fromEntries(parts().map((part) => [dice.pick(fieldNames), part])),
   ];
@@ -125,7 +128,23 @@ function readTime(date: Date, locale?: string, zone?: { readonly timeZone: strin
     zone ? new Date(date).setUTCHours(5) : new Date(date).setHours(5),
     new Date('2030-02-02T03:00+02:00').toISOString(),
     date instanceof Date,
+    zone ? 0 : date.getTimezoneOffset(),
+    zone ? Date.UTC(2030, 1, 2) : new Date('Feb 2 2030').getTime(),
+    zone ? 'Thu Jan 01 1970' : new Date(0).toDateString(),
+    zone ? '00:00:00 GMT+0000' : new Date(0).toTimeString().slice(0, 17),
   ];
+}
+
+/** Makes a fault of the sandbox visible on a machine whose own zone is UTC. */
+function inTimeZone<T>(zone: string, run: () => T): T {
+  const { TZ } = process.env;
+  process.env['TZ'] = zone;
+  try {
+    return run();
+  } finally {
+    if (TZ === undefined) delete process.env['TZ'];
+    else process.env['TZ'] = TZ;
+  }
 }
 
 const keep = ({ event }: any) => ({ type: 'keep', value: event.value });
@@ -137,12 +156,16 @@ const routes = [
   'viaActivity',
   'viaInput',
   'viaAction',
+  'viaCallback',
 ];
 
 const box = createMachine(
   {
     context: { count: 0 },
-    invoke: { id: 'mirror', src: 'mirror' },
+    invoke: [
+      { id: 'mirror', src: 'mirror' },
+      { id: 'relay', src: 'relay', input: ({ self }: any) => self, onError: {} },
+    ],
     initial: 'idle',
     output: ({ context }: any) => [context.value],
     on: {
@@ -156,6 +179,7 @@ const box = createMachine(
       viaChild: { actions: sendTo('mirror', keep) },
       viaMessage: { actions: sendToInstance('box', 'k', keep) },
       viaAction: { actions: (args: any) => args.self.send(keep(args)) },
+      viaCallback: { actions: sendTo('relay', keep) },
       viaActivity: '.echo',
       viaInput: '.brief',
       keepError: { actions: assign(({ event }: any) => ({ error: createError(event.value) })) },
@@ -174,8 +198,10 @@ const box = createMachine(
             now(),
             performance.now(),
             Number(process.hrtime.bigint() / 10n ** 6n),
+            Math.round(process.uptime() * 1_000),
+            process.hrtime()[0] * 1_000 + process.hrtime()[1] / 1e6,
           ],
-          formats: readTime(new Date()),
+          formats: inTimeZone('Asia/Kathmandu', () => readTime(new Date())),
           draws: [random(), random(), Math.random(), Math.random()],
           ids: [crypto.randomUUID(), crypto.getRandomValues(new Uint32Array(2)).join()],
         })),
@@ -196,6 +222,7 @@ const box = createMachine(
   {
     actors: {
       mirror: createMachine({ on: { keep: { actions: sendParent(keep) } } }),
+      relay: fromCallback(({ input, receive }: any) => receive((event: any) => input.send(event))),
       echo: activity(async ({ input }) => input, { interruptionsMax: Infinity }),
       brief: createMachine({
         context: ({ input }: any) => input,
@@ -220,7 +247,17 @@ const table = createMachine({
   },
 } as never);
 
-const machines = replicate<MachinesByName>({ box, table }, { effects: 'leader' });
+const charts: MachinesByName = { box, table };
+const machines = replicate(charts, { effects: 'leader' });
+
+/** At feature level 5, every server runs the steps. The other options matter only there. */
+export function drawValuePlan(dice: Dice) {
+  return {
+    level: dice.pick([undefined, undefined, 5]),
+    traps: dice.oneIn(2),
+    compareEveryMs: dice.pick([50, 10_000]),
+  };
+}
 
 async function passValues(world: World): Promise<void> {
   const { connection, dice, below, hasFaults } = world;
@@ -229,9 +266,10 @@ async function passValues(world: World): Promise<void> {
   let [emitted, value]: unknown[] = [];
   actor.on('keep', (event: any) => void (emitted = event.value));
   await logic.start();
+  await world.sleep(50);
   for (let count = 1; count <= 8; count++) {
-    // A fault may lose a plain action, or an emitted event.
-    const [type, seed] = [dice.pick(hasFaults ? routes.slice(0, -1) : routes), below(2 ** 30)];
+    // A fault may lose a plain action, an event for a callback, or an emitted event.
+    const [type, seed] = [dice.pick(hasFaults ? routes.slice(0, -2) : routes), below(2 ** 30)];
     value = drawValue(new Dice(seed), false);
     await logic.execute({ type, value: drawValue(new Dice(seed), false) });
     await until(world, () => actor.getSnapshot().context.count === count, `${type} delivers`);
@@ -278,7 +316,7 @@ async function readTimes({ connection }: World): Promise<void> {
   for (const round of [1, 2]) {
     const { context } = (await logic.execute({ type: 'readTime' })).snapshot;
     const { atMs } = (await actorAdmin(connection).history(name))!.entries.at(-1)!;
-    checkEqual('the times', context.times, [atMs, atMs, atMs, atMs]);
+    checkEqual('the times', context.times, [atMs, atMs, atMs, atMs, atMs, atMs]);
     checkEqual(
       'the formats',
       context.formats,
@@ -291,11 +329,18 @@ async function readTimes({ connection }: World): Promise<void> {
   }
 }
 
-export const valueScenario = (): ClientScenario => ({
-  stateMachine: machines,
-  programs: {
-    'Values Keep Their Meaning': passValues,
-    'Edits Apply Wholly or Not at All': editTable,
-    'Steps See Log Time': readTimes,
-  },
-});
+export function valueScenario(dice: Dice): ClientScenario {
+  const { level, ...options } = drawValuePlan(dice);
+  const hosted = replicate(charts, { effects: 'leader', ...options });
+  return {
+    // A cluster of that level serves these calls only once all its servers have connected.
+    ...(level === undefined
+      ? { stateMachine: hosted }
+      : { stateMachine: atLevel(level, hosted), servers: 2 }),
+    programs: {
+      'Values Keep Their Meaning': passValues,
+      'Edits Apply Wholly or Not at All': editTable,
+      'Steps See Log Time': readTimes,
+    },
+  };
+}

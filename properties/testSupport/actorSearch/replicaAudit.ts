@@ -16,9 +16,10 @@ import type { GroupsLaw } from '../../../sim/groups/groupsLaw.js';
 import { Dice } from '../runs/dice.js';
 import { beginSnapshotCheck, checkBookkeeping, checkMove, checkScan } from './storeChecks.js';
 
+const replicaLaw = 'Replicas Hold the Same Instances';
 const sentences = {
   'Only Committed Results Apply': 'No server applies a step before its seal is committed.',
-  'Replicas Hold the Same Instances': 'All servers have the same state before the same entry.',
+  [replicaLaw]: 'All servers have the same state at the same entry.',
   'Bookkeeping Matches the Instances': 'Timer queues, sizes and digests equal recomputed ones.',
   'Lists Match a Full Scan': 'A list or a count has exactly the instances that match its filter.',
   'Snapshots Hold All Instances': 'A snapshot restores the state of the moment at which it began.',
@@ -47,21 +48,31 @@ export class ReplicaAudit {
     return Object.entries(sentences).map(([name, sentence]) => ({
       name,
       sentence,
-      watch: () => ({ sometimes: {}, appliedIn: () => this.violations.get(name as AuditLaw) }),
+      watch: () => ({
+        sometimes: {},
+        appliedIn: ({ machine, index, group }) => {
+          if (name === replicaLaw) this.compare(machine, `entry ${index} of ${group}`);
+          return this.violations.get(name as AuditLaw);
+        },
+      }),
     }));
+  }
+
+  /** Compares a server with the others at this position. Its process must not be dying. */
+  compare(machine: object, position: string): void {
+    const summary = summaryOf((machine as Searchable)[attachSearch]().store);
+    const other = this.#summaries.get(position) ?? summary;
+    this.#summaries.set(position, other);
+    if (other !== summary) this.#report(replicaLaw, `${position} has ${other} and ${summary}`);
   }
 
   wrap<M extends StateMachine<any, any, any, any>>(machine: M, group = 'the group'): M {
     const views = (machine as unknown as Searchable)[attachSearch]();
     let [lastIndex, lastSummary] = [0, ''];
     let finishSnapshotCheck: (() => string | undefined) | undefined;
-    const audit = (index: number): void => {
+    const audit = (): void => {
       const [{ store }, dice] = [views, this.#dice];
-      const [position, summary] = [`entry ${index} of ${group}`, summaryOf(store)];
-      const other = this.#summaries.get(position) ?? summary;
-      this.#summaries.set(position, other);
-      if (other !== summary)
-        this.#report('Replicas Hold the Same Instances', `${position} finds ${other}, ${summary}`);
+      const summary = summaryOf(store);
       if (summary === lastSummary) return;
       lastSummary = summary;
       this.#report('Snapshots Hold All Instances', finishSnapshotCheck?.());
@@ -75,7 +86,7 @@ export class ReplicaAudit {
     const lookAhead = (log: LogAhead<unknown>) => {
       const admit = machine.lookAhead!(log);
       return (index: number): boolean => {
-        if (index !== lastIndex) audit(index);
+        if (index !== lastIndex) audit();
         lastIndex = index;
         const mustWait = lacksCommittedSeal(log, views.store, index);
         const isAdmitted = admit(index);

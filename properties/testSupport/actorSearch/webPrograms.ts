@@ -1,5 +1,8 @@
 /** Browsers that use the web handler over a network that loses, delays and repeats requests. */
+
+import { createActor } from 'xstate';
 import { actorAdmin } from '../../../services/replicated/admin/createActorAdmin.js';
+import { copyJson } from '../../../services/replicated/packing/pack.js';
 import {
   type JournalOptions,
   journal,
@@ -14,7 +17,6 @@ import {
 import type { Dice } from '../runs/dice.js';
 import {
   type ClientScenario,
-  check,
   checkEqual,
   faultPhaseMs,
   outcomeOf,
@@ -53,6 +55,7 @@ function createWeb({ cluster, below }: World, plan: Plan, rules: JournalOptions)
   const { limits, origins, whenFailed, isAsync } = plan;
   const identify: JournalOptions['identify'] = (request) => {
     const name = request.header('authorization');
+    if (name === 'broken') throw new Error('secret of a rule');
     return (
       name && { text: name, object: { id: name, name }, nested: { id: { name }, name } }[plan.user]
     );
@@ -95,12 +98,17 @@ async function writeAndWatch(world: World, plan: Plan): Promise<void> {
       ? dice.pick([...plan.fates, 'delivered'])
       : 'delivered';
   const calls = [];
+  const closingStep = world.below(40);
   for (let step = 0; step < 20; step++) {
+    // The pages must move on to the other handler.
+    if (step === closingStep) web.endpoints.get('a')!.close();
     const page = dice.pick(pages);
     const event = write(`${page.name} ${step}`);
     page.sent.push(event.line);
     // Each user has ids of their own.
-    const options = { id: dice.pick([undefined, `${page.sent.length}`]) };
+    const options = {
+      id: dice.pick([undefined, `${page.sent.length}`.padStart(dice.pick([1, 128]))]),
+    };
     const execute = () => outcomeOf(page.client.logicOf(page.key).execute(event, options));
     if (dice.oneIn(2)) page.actor.send(event);
     else calls.push(options.id === undefined ? execute() : execute().then(execute));
@@ -202,7 +210,17 @@ async function obeyRules(world: World, plan: Plan): Promise<void> {
     web.responses.join().includes('explained'),
     has('explain'),
   );
+  await expect('RAFT_TIMEOUT unknown', own.execute({ type: 'unknown' }, { timeoutMs: 1 }));
   await checkRequests(web, plan);
+  // A refused event does not take the others of its request with it.
+  const restored = createActor(own, { snapshot: copyJson(actor.getPersistedSnapshot()) });
+  checkEqual('a restored state', restored.getSnapshot().value, 'open');
+  const codes: unknown[] = [];
+  restored.start().on('@rejected', ({ error }: any) => codes.push(error.code));
+  for (const type of ['unknown', 'spawn', 'throw'] as const) restored.send({ type });
+  await until(world, () => codes.length === 2, 'two events are rejected');
+  checkEqual('the codes', codes, ['RAFT_FORBIDDEN', 'RAFT_APPLY_THREW']);
+  restored.stop();
   const snapshot = await own.read();
   checkEqual(
     'a snapshot',
@@ -239,7 +257,12 @@ async function obeyRules(world: World, plan: Plan): Promise<void> {
     web.responses.filter((text) => text.includes('secret')),
     [],
   );
-  for (const client of [ann, bob]) client.close();
+  actor.stop();
+  await until(
+    world,
+    () => ann.getStatus() === 'idle' && web.openRequestCount === 0,
+    'a page without actors stops polling',
+  );
 }
 
 /** Posts requests without a client. None of them may change the journal. */
@@ -251,28 +274,35 @@ async function checkRequests(web: VirtualWeb, { origins, limits }: Plan): Promis
     waitMs: 0,
     cursors: Array.from({ length }, (_, n) => ({ ...address, key: 'k'.repeat(n + 1), after })),
   });
-  const requests: readonly (readonly [isAccepted: boolean, body: unknown, headers?: object])[] = [
-    [true, pollOf(2)],
-    [limits.actorsMax > 2, pollOf(3)],
-    [origins.length > 0, { op: 'read', ...address }, { origin: otherOrigin, host: 'a' }],
-    [false, send, { origin: 'https://other.example.com', host: 'a' }],
-    [false, send, { 'content-type': 'text/plain' }],
-    [false, { ...send, op: 'forget' }],
-    [false, { ...send, id: '' }],
-    [false, { ...send, key: 7 }],
-    [false, { ...send, events: {} }],
-    [false, pollOf(1, -1)],
-    [false, null],
+  const requests: readonly (readonly [status: number, body: unknown, headers?: object])[] = [
+    [200, pollOf(2)],
+    [limits.actorsMax > 2 ? 200 : 413, pollOf(3)],
+    [
+      origins.length > 0 ? 200 : 403,
+      { op: 'read', ...address },
+      { origin: otherOrigin, host: 'a' },
+    ],
+    [403, send, { origin: 'https://other.example.com', host: 'a' }],
+    [415, send, { 'content-type': 'text/plain' }],
+    [413, send, { 'content-length': `${limits.requestBytesMax + 1}` }],
+    [500, send, { authorization: 'broken' }],
+    [400, { ...send, op: 'forget' }],
+    [400, { ...send, id: '' }],
+    [400, { ...send, id: 'x'.repeat(129) }],
+    [400, { ...send, key: 7 }],
+    [400, { ...send, machine: 'other' }],
+    [400, { ...send, events: {} }],
+    [400, { ...send, start: { input: { $map: 1 } } }],
+    [200, { ...send, events: [{ type: '@undelivered' }, { type: 'xstate.stop' }] }],
+    [400, pollOf(0)],
+    [400, pollOf(1, -1)],
+    [400, { ...pollOf(1), waitMs: -1 }],
+    [400, { ...pollOf(1), cursors: [address, address] }],
+    [400, null],
   ];
-  for (const [isAccepted, body, headers] of requests) {
+  for (const [expected, body, headers] of requests) {
     const { status } = await web.post(body, { authorization: 'ann', ...headers });
-    check(
-      isAccepted ? status === 200 : status >= 400 && status < 500,
-      'a request gets',
-      status,
-      body,
-      headers,
-    );
+    checkEqual(`the status of ${JSON.stringify([body, headers])}`, status, expected);
   }
 }
 

@@ -1,0 +1,180 @@
+/** The options and administrative commands of replicated actors. */
+import { expect, it } from 'vitest';
+import type { CallOptions } from '../../../actors/client/asyncClient.js';
+import type { ReadOptions } from '../../../actors/server.js';
+import type { TcpClientOptions } from '../../../actors/transport/tcp/nodeTcpClient.js';
+import type { KvServerOptions } from '../../../services/host/serverOptions.js';
+import type { ActorAdmin, AdminFilter } from '../../../services/operations/admin/actorAdmin.js';
+import type {
+  ActivityOptions,
+  RetryOptions,
+} from '../../../services/replicated/activities/activity.js';
+import type { HistoryOptions } from '../../../services/replicated/admin/historyRecorder.js';
+import type { ExecuteOptions } from '../../../services/replicated/client/replicatedLogic.js';
+import type { AcquireOptions } from '../../../services/replicated/recipes/acquire.js';
+import type { RunCronOptions } from '../../../services/replicated/recipes/runCron.js';
+import type { ListOptions, ReplicateOptions } from '../../../services/replicated/replicate.js';
+import type { ConnectOptions } from '../../../services/replicated/server/client/nodeConnect.js';
+import type { ActivityWorkerOptions } from '../../../services/replicated/server/client/nodeWorker.js';
+import type { ServeMachinesOptions } from '../../../services/replicated/server/nodeServeMachines.js';
+import type { WebLimits } from '../../../services/replicated/web/server/httpEndpoint.js';
+import type { WebClientOptions } from '../../../services/replicated/web/webClient.js';
+import type { WebHandlerOptions } from '../../../services/replicated/web/webHandler.js';
+import { drawAccountPlan } from '../actorSearch/accountPrograms.js';
+import { drawActivityPlan } from '../actorSearch/activityPrograms.js';
+import { drawDeployPlan } from '../actorSearch/deployPrograms.js';
+import { drawLeasePlan } from '../actorSearch/leasePrograms.js';
+import { drawValuePlan } from '../actorSearch/nodeValuePrograms.js';
+import { drawWebPlan } from '../actorSearch/webPrograms.js';
+import { Dice } from '../runs/dice.js';
+import { type CoverageTable, falseClaims, notDrawn, varies } from './optionCoverage.js';
+
+function drawnBy<Plan>(draw: (dice: Dice) => Plan) {
+  return (valueIn: (plan: Plan) => unknown) => varies((seed) => draw(new Dice(seed)), valueIn);
+}
+
+const account = drawnBy(drawAccountPlan);
+const round = drawnBy((dice) => drawAccountPlan(dice).rounds[0]!);
+const activity = drawnBy((dice) => drawActivityPlan(dice).options);
+const worker = drawnBy((dice) => drawActivityPlan(dice).workers[0]);
+const deploy = drawnBy(drawDeployPlan);
+const lease = drawnBy(drawLeasePlan);
+const value = drawnBy(drawValuePlan);
+const web = drawnBy(drawWebPlan);
+
+const setBy = (file: string) => notDrawn(`Every run of ${file} uses it.`);
+const virtual = notDrawn('Every run passes the simulated one.');
+const label = notDrawn('It is only a name for people.');
+
+const replicate: CoverageTable<ReplicateOptions<any> & HistoryOptions> = {
+  input: account((it) => it.hasInput),
+  indexes: account((it) => it.indexes),
+  storedAs: account((it) => it.storedAs),
+  history: account((it) => it.history === false),
+  entries: account(({ history }) => history && history.entries === 1),
+  payloads: account(({ history }) => history && !history.payloads),
+  onActionError: setBy('accountPrograms.ts'),
+  effects: setBy('chartPrograms.ts'),
+  finalKeptMs: deploy((it) => it.finalKeptMs),
+  stepTimeoutMs: deploy((it) => it.stepTimeoutMs),
+  version: deploy((it) => it.version),
+  migrate: deploy((it) => it.edits.includes('nestedState')),
+  before: deploy((it) => it.way === 'upgrade'),
+  autoUpgrade: deploy((it) => it.way === 'autoUpgrade'),
+  traps: value((it) => it.traps),
+  compareEveryMs: value((it) => it.compareEveryMs),
+  rewriteHistoryBeforeMs: notDrawn('It gives the guarantees up. Test: applying/replay.'),
+};
+
+const activities: CoverageTable<ActivityOptions & RetryOptions> = {
+  retry: activity((it) => it.retry === undefined),
+  attempts: activity((it) => it.retry?.attempts === 1),
+  delayMs: activity((it) => it.retry?.delayMs === 0),
+  factor: activity((it) => it.retry?.factor),
+  delayMsMax: activity((it) => it.retry?.delayMsMax),
+  when: activity((it) => it.retry?.when === undefined),
+  timeoutMs: activity((it) => it.timeoutMs),
+  concurrency: activity((it) => it.concurrency),
+  interruptionsMax: activity((it) => it.interruptionsMax),
+  workerOnly: activity((it) => it.workerOnly),
+};
+
+const workers: CoverageTable<ActivityWorkerOptions> = {
+  concurrency: worker((it) => it?.concurrency === 1),
+  leaseMs: worker((it) => it?.leaseMs === 400),
+  drainMs: worker((it) => it?.drainMs === 0),
+  log: notDrawn('It only observes. Test: listeners.'),
+};
+
+/** `serverOptions.test.ts` has the options that all calls and reads share. */
+type Calls = Omit<ExecuteOptions & ListOptions & AdminFilter, keyof (CallOptions & ReadOptions)>;
+
+const calls: CoverageTable<Calls & Record<'dryRun' | 'where', unknown>> = {
+  id: round((it) => it.id),
+  prefix: round((it) => it.filter.prefix),
+  state: round((it) => it.filter.state),
+  status: round((it) => it.filter.status),
+  context: round((it) => it.filter.context),
+  limit: round((it) => it.limit),
+  cursor: round((it) => it.limit === 1),
+  dryRun: round((it) => it.dryRun),
+  where: round((it) => it.operations.includes('bulk')),
+  machine: setBy('accountPrograms.ts'),
+  condition: setBy('operatorPrograms.ts'),
+};
+
+const query = (name: string) => round((it) => it.query === name);
+const operation = (name: string) => round((it) => it.operations.includes(name as never));
+
+const commands: CoverageTable<ActorAdmin & Record<'check' | 'upgrade', unknown>> = {
+  machines: query('machines'),
+  list: query('list'),
+  describe: query('describe'),
+  history: query('history'),
+  dump: query('dump'),
+  start: operation('start'),
+  send: operation('send'),
+  retry: operation('retry'),
+  pause: operation('pause'),
+  resume: operation('resume'),
+  forget: operation('forget'),
+  check: setBy('deployPrograms.ts'),
+  upgrade: deploy((it) => it.way === 'upgrade'),
+};
+
+const slowReaders = notDrawn('Simulated pages send and read at once. Test: webServers.all.e2e.');
+
+const browsers: CoverageTable<WebHandlerOptions<any, any> & WebLimits & WebClientOptions> = {
+  identify: web((it) => it.user),
+  authorize: setBy('webPrograms.ts'),
+  onError: setBy('webPrograms.ts'),
+  view: web((it) => it.rules.includes('view')),
+  emitted: web((it) => it.rules.includes('emitted')),
+  explain: web((it) => it.rules.includes('explain')),
+  origins: web((it) => it.origins),
+  limits: web((it) => it.limits),
+  requestBytesMax: web((it) => it.limits.requestBytesMax),
+  requestsMax: web((it) => it.limits.requestsMax),
+  requestsPerUserMax: web((it) => it.limits.requestsPerUserMax),
+  actorsMax: web((it) => it.limits.actorsMax),
+  responseBytesMax: web((it) => it.limits.responseBytesMax),
+  bufferedBytesMax: slowReaders,
+  transferMs: slowReaders,
+  headers: web((it) => it.isAsync),
+  whenFailed: web((it) => it.whenFailed),
+  credentials: notDrawn('The client only passes it on to `fetch`.'),
+  fetch: virtual,
+  clock: virtual,
+  random: virtual,
+};
+
+const recipes: CoverageTable<AcquireOptions & RunCronOptions> = {
+  leaseMs: lease((it) => it.leaseMs),
+  marginMs: lease((it) => it.marginMs),
+  signal: lease((it) => it.ending === 'abort'),
+  schedule: lease((it) => it.offsetMs),
+  missed: lease((it) => it.missed),
+  graceMs: lease((it) => it.graceMs),
+  delivery: lease((it) => it.delivery),
+  holder: label,
+  runner: label,
+  clock: virtual,
+  random: virtual,
+};
+
+/** The other options of `serveMachines` and `connect` are those of the host and of its client. */
+type Processes = Omit<
+  ServeMachinesOptions & ConnectOptions,
+  keyof (KvServerOptions & TcpClientOptions)
+>;
+
+const processes: CoverageTable<Processes> = {
+  bootstrap: notDrawn('It initializes a real folder. Test: connect.all.e2e.'),
+  timeoutMs: notDrawn('It limits the first wait for a real socket, before any event.'),
+};
+
+it.each(
+  Object.entries({ replicate, activities, workers, calls, commands, browsers, recipes, processes }),
+)('a search draws what the table of %s claims', (_, table) =>
+  expect(falseClaims(table)).toEqual([]),
+);
