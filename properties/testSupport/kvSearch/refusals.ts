@@ -16,6 +16,8 @@ import type { AdminSchedule } from './adminSchedules.js';
 
 /** An upper bound on the bytes that the log's encoding adds to a word of a request. */
 const wordOverheadBytes = 16;
+/** A transaction counts this much for a command whose reply the front end makes or converts. */
+const queuedOverheadBytes = 250;
 const growingCommands = new Set(['SET', 'APPEND', 'INCR', 'MSET', 'RPUSH', 'HSET', 'SADD', 'ZADD']);
 const shrinkingCommands = new Set(['GET', 'MGET', 'DEL', 'GETDEL', 'LPOP', 'RPOP', 'FLUSHALL']);
 
@@ -151,8 +153,10 @@ export class Refusals {
     const wasSent = (matches: (other: KvOperation) => boolean) =>
       history.some((other) => other.called <= returned! && matches(other));
     const isScript = ({ input }: KvOperation) => input!.includes('EVAL');
+    const queuedBytes = queuedOverheadBytes * Math.max(0, operation.commands.length - 2);
     const isLarge =
-      byteLengthOf(words.join('')) + wordOverheadBytes * words.length > this.#commandBytesMax;
+      byteLengthOf(words.join('')) + wordOverheadBytes * words.length + queuedBytes >
+      this.#commandBytesMax;
     const mayGrow = bodyOf(operation.commands).some(([name]) => !shrinkingCommands.has(name!));
     const isFull = mayGrow && this.#firstFullMs <= returned!;
     const isBusy = wasSent(isScript);
