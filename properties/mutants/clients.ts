@@ -15,6 +15,16 @@ export const clientMutants: readonly Mutant[] = [
     part: { target: SessionTable.prototype, method: 'cacheResult', wrap: () => () => {} },
   },
   {
+    id: 'session-revived',
+    bug: 'A command of an expired session is applied without deduplication.',
+    breaks: ['Exactly Once'],
+    text: replaceIn(
+      'actors/applying/applier.ts',
+      "case 'expired':",
+      "case 'expired': this.#applyCommand(entry);",
+    ),
+  },
+  {
     id: 'B67',
     bug: 'Sessions expire by the local clock of each server instead of log time.',
     breaks: ['Snapshots Agree'],

@@ -121,9 +121,28 @@ export const storageMutants: readonly Mutant[] = [
     unitTest: 'actors/durability/diskWrites.test.ts',
   },
   {
+    id: 'folder-of-another',
+    bug: 'A server starts on the folder of another server.',
+    breaks: ['Own Folder'],
+    searchSpace: 'sessions',
+    text: replaceIn('actors/startup.ts', 'if (identity.serverId === id)', 'if (true)'),
+  },
+  {
+    id: 'folder-unlocked',
+    bug: 'A second process gets a folder that is in use.',
+    breaks: ['Faithful Disk'],
+    searchSpace: 'sessions',
+    text: replaceIn(
+      'actors/store/nodeDiskLock.ts',
+      'isTaken ? new StoreLocked(path)',
+      'isTaken ? undefined',
+    ),
+  },
+  {
     id: 'two-foundings',
     bug: 'Two clusters that were bootstrapped with the same name accept each other.',
-    breaks: [],
+    breaks: ['Separate Clusters'],
+    searchSpace: 'sessions',
     text: replaceIn(
       'actors/transport/handshake.ts',
       'if (hello.clusterId === clusterId) return this.#validateBootstrap(hello);',

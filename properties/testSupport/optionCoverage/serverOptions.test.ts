@@ -139,7 +139,14 @@ const tcp: CoverageTable<TcpOptions & TcpClientOptions> = {
 
 it.each(
   Object.entries({
-    ...{ server, watches, client, calls, changes, administration, ports, tcp },
+    server,
+    watches,
+    client,
+    calls,
+    changes,
+    administration,
+    ports,
+    tcp,
     settings: allOf(defaultSettings, 'settings'),
     clientSettings: allOf(defaultClientSettings, 'clients'),
   }),

@@ -2,7 +2,14 @@
 import { delay } from 'rxjs';
 import { type Codec, jsonCodec } from '../../../actors/applying/stateMachine.js';
 import type { Link } from '../../../actors/observing/linkOperators.js';
-import { bootstrapServer, createServer, joinServer, type Server } from '../../../actors/server.js';
+import type { RaftError } from '../../../actors/raftError.js';
+import {
+  bootstrapServer,
+  createServer,
+  type FoundOptions,
+  joinServer,
+  type Server,
+} from '../../../actors/server.js';
 import type { LogStore } from '../../../actors/store/logStore.js';
 import { memoryStore } from '../../../actors/store/memoryStore.js';
 import type { Clock } from '../../../actors/time/clock.js';
@@ -132,8 +139,8 @@ export class EmbeddedCluster {
     for (const id of this.#founders) await this.start(id);
   }
 
-  /** Starts a server on its store. A server that is new and no founder waits to be added. */
-  async start(id: ServerId): Promise<LedgerServer> {
+  /** Starts a server. A new one that is no founder joins, or bootstraps a cluster of its own. */
+  async start(id: ServerId, isForeign = false): Promise<LedgerServer> {
     const { clock, codec, options, dice } = this;
     const isFounder = this.#founders.includes(id);
     const servers = Object.fromEntries(
@@ -142,7 +149,9 @@ export class EmbeddedCluster {
     const store = this.#stores.get(id) ?? memoryStore({ defer: (run) => clock.defer(run) });
     const random = serverRandom(dice.between(0, 2 ** 30), 0);
     const member = { id, cluster: clusterName, servers, store, random };
-    if (!this.#stores.has(id)) await (isFounder ? bootstrapServer : joinServer)(member);
+    if (!this.#stores.has(id))
+      await (isFounder || isForeign ? bootstrapServer : joinServer)(member);
+    else await this.#startOnWrongStore(member);
     this.#stores.set(id, store);
     const listener = (): void => {
       for (const [run, target] of this.#waitingCalls) if (target === server && dice.oneIn(3)) run();
@@ -167,9 +176,30 @@ export class EmbeddedCluster {
     server.applied$.subscribe(listener);
     server.events$.subscribe(listener);
     void this.#followEvents(server);
-    this.servers.set(id, server);
+    if (!isForeign) this.servers.set(id, server);
     await server.start();
     return server;
+  }
+
+  async #startOnWrongStore(member: FoundOptions): Promise<void> {
+    const { clock, dice } = this;
+    const defer = (run: () => void) => clock.defer(run);
+    const mistake = dice.pick([
+      { id: 's98' },
+      { cluster: 'other' },
+      { store: memoryStore({ defer }) },
+    ]);
+    const options = { ...member, ...mistake, clock };
+    const transport = this.network.transport(options.id);
+    const stateMachine = () =>
+      ledger(
+        () => {},
+        () => () => {},
+      );
+    const server = createServer({ ...options, transport, stateMachine });
+    const code = await server.start().catch((error: RaftError) => error.code);
+    const expected = 'store' in mistake ? 'RAFT_NOT_FOUNDED' : 'RAFT_WRONG_CLUSTER';
+    this.check(code === expected, 'Own Folder', `a start got ${String(code)}, not ${expected}`);
   }
 
   async #followEvents(server: LedgerServer): Promise<void> {

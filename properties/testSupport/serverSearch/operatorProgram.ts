@@ -8,7 +8,7 @@ import { addressOf } from './networks.js';
 
 const actions = [
   ...(['transfer', 'transfer', 'snapshot', 'add', 'remove', 'replace', 'move'] as const),
-  ...(['ifIndex', 'invalid', 'abortChange', 'fault', 'fault', 'fault'] as const),
+  ...(['ifIndex', 'invalid', 'foreign', 'abortChange', 'fault', 'fault', 'fault'] as const),
 ];
 type Action = (typeof actions)[number];
 
@@ -63,6 +63,7 @@ export class Operator {
       if (isValid && cluster.options.hasFaults && cluster.dice.oneIn(2))
         return this.#changeDuringFault(server, change, leader);
       if (change !== undefined) return this.#change(action, server, change);
+      if (action === 'foreign') return this.#addForeign(server);
       if (action === 'transfer') return this.#transfer(server);
       if (action === 'snapshot') return this.#snapshot(server);
       if (cluster.options.hasFaults) await this.#injectFault(server, sendRequests);
@@ -84,6 +85,17 @@ export class Operator {
     cluster.check(isTrue && isValid === (error === undefined), law, 'a transfer got', error);
   }
 
+  async #addForeign(server: LedgerServer): Promise<void> {
+    const cluster = this.#cluster;
+    const foreign = await cluster.start('s99', true);
+    foreign.rpcs$.subscribe(({ type }) =>
+      cluster.check(false, 'Separate Clusters', 'a server of another cluster got', type),
+    );
+    const error = await errorOf(server.changeMembers({ add: { s99: addressOf('s99') } }));
+    cluster.check(error?.code === 'RAFT_CHANGE_REFUSED', law, 'a foreign server got', error);
+    await foreign.stop();
+  }
+
   async #snapshot(server: LedgerServer): Promise<void> {
     const cluster = this.#cluster;
     const { lastApplied } = server.status();
@@ -97,9 +109,10 @@ export class Operator {
     const cluster = this.#cluster;
     const [member, newId] = [this.pickMember().id, `s${cluster.servers.size + 1}`];
     const [add, remove] = [{ [newId]: addressOf(newId) }, [member]];
-    // An overloaded client learns of new members late, so one of its first servers must stay.
-    const { tcp } = cluster.options;
-    const mustStay = member === 's1' && (tcp?.client.requestsMax ?? tcp?.server.client.requestsMax);
+    // An overloaded or disconnected client learns of new members late, so one founder must stay.
+    const { tcp, hasFaults } = cluster.options;
+    const mayLag = tcp && (hasFaults || (tcp.client.requestsMax ?? tcp.server.client.requestsMax));
+    const mustStay = member === 's1' && mayLag;
     const { membersIndex } = leader.status();
     const move = { [member]: addressOf(member, membersIndex) };
     switch (action) {
