@@ -279,6 +279,8 @@ export class ServerActor {
       onEntriesReplaced: (index) => this.#proposals.onSnapshotInstalled(index),
       onRestored: () => {
         this.#members.onApplied(this.#context!.snapshot.configuration);
+        if (options.rejectsLostProposals)
+          this.#proposals.rejectBefore(this.#applier.lastAppliedTerm);
         this.#applyLoop.resume();
       },
       onFailed: (error) => this.#fail(error),

@@ -80,6 +80,9 @@ export class ForwardedCommands {
     const { random } = options;
     this.#options = options;
     this.#tagBase = random === undefined ? 0 : randomTagMin + Math.floor(random() * 2 ** 52);
+    options.actor.events$.subscribe((event) => {
+      if (event.type === 'snapshotInstalled') this.#onSnapshotInstalled(event.index);
+    });
   }
 
   /** Tags a sessionless command for the leader of `term`. Other requests are unchanged. */
@@ -176,6 +179,15 @@ export class ForwardedCommands {
       this.#settleIfDecided(command);
     }
     if (isNewTerm) for (const recovery of this.#recoveries()) this.#settleIfDecided(recovery);
+  }
+
+  /** In an idle group, no entry may follow a snapshot that has brought a later term. */
+  #onSnapshotInstalled(index: number): void {
+    this.#gapCount++;
+    this.#appliedIndex = index;
+    this.#appliedTerm =
+      this.#options.actor.snapshot?.context.log.termAt(index) ?? this.#appliedTerm;
+    for (const recovery of this.#recoveries()) this.#settleIfDecided(recovery);
   }
 
   #settleIfDecided({ id, term, gapCount, result, onRecovered }: ForwardedCommand): void {

@@ -1,5 +1,7 @@
 /** Replaces a leader under a stream of writes, in several layouts of groups and processes. */
+
 import { describe, expect, it } from 'vitest';
+import { benignGroups } from '../../sim/groups/groupsSchedule.js';
 import { leaderChangeSchedule } from '../mutants/leaderChangeSchedule.js';
 import { triesAll } from '../testSupport/sampling.js';
 import { playKv } from './playKv.js';
@@ -51,5 +53,28 @@ it.runIf(triesAll)('a busy process gets every reply when the leader of a remote 
       load.length,
     );
     expect(writes.some(({ called, returned }) => returned! > called + 30)).toBe(true);
+  }
+});
+
+it.each([
+  ['leader', []],
+  ['follower', [{ at: 1_050, dur: 5, fault: { kind: 'kill', server: 'leader' } }]],
+] as const)('a %s that learns of a new term by a snapshot ends its lost writes', (server, more) => {
+  const isolation = { at: 1_000, dur: 1_000, fault: { kind: 'isolate', server } } as const;
+  const schedule = {
+    ...benignGroups(['main'], 3, 3_000),
+    settings: { snapshotAfterEntries: 1, trailingEntriesMax: 0 },
+    windows: [isolation, ...more].map((window) => ({ ...window, group: 'main' })),
+  };
+  // Only one process has clients, so no entry follows the snapshot.
+  for (const target of [0, 1, 2]) {
+    const load = [0, 1, 2, 3].map((n) => ({
+      at: 1_001 + 5 * n,
+      client: target + 3 * n,
+      command: [`INCR key${n}`],
+    }));
+    const { violations, history } = playKv({ schedule: { ...schedule, load }, seed: 1 });
+    expect(violations).toEqual([]);
+    expect(history.filter(({ returned }) => returned === undefined)).toEqual([]);
   }
 });
