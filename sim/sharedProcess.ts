@@ -86,6 +86,11 @@ export class SharedProcess {
     this.scheduler = new ProcessScheduler(options.clock);
   }
 
+  /** @internal The number of the process within its run. */
+  get number(): number {
+    return this.#options.number;
+  }
+
   /** Identifies the current start of the process. Undefined unless it accepts clients. */
   get listeningIncarnation(): number | undefined {
     return this.#onSocket === undefined ? undefined : this.#incarnation;

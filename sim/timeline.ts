@@ -23,6 +23,8 @@ interface IncidentFields {
   groupLoss: object;
   /** The simulator has failed a call of a Redis front end. */
   portFault: { process: number; outcome: 'notDone' | 'unknown' };
+  /** The simulator has kept a response from the coordinator of a transaction. */
+  lostResponse: object;
   workerFault: { worker: string };
   /** A Redis connection is open. */
   connection: { process: number; connection: number };
@@ -43,6 +45,7 @@ interface IncidentFields {
   /** An attempt of an activity has begun. `durationMs` is infinite if it will not succeed. */
   attempt: {
     id: string;
+    number: number;
     key: string;
     shard: number;
     worker: string | undefined;
@@ -56,8 +59,6 @@ interface IncidentFields {
 interface SessionCall {
   client: number;
   timeoutMs: number;
-  /** The server whose network faults the client shares, if one has this number. */
-  colocatedWith: number;
   /** The group of the server that makes the call, if it is no user's. */
   caller?: string | undefined;
 }

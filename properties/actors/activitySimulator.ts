@@ -103,6 +103,7 @@ export class ActivitySimulator {
     const succeeds = outcome !== undefined && 'output' in outcome && durationMs < timeoutMs;
     this.timeline?.forGroup(group).record('attempt', {
       id,
+      number: attempt,
       key: caller.key,
       shard: shardOf(caller.machine, caller.key),
       worker,

@@ -21,11 +21,11 @@ export interface SimulatedWorkersOptions {
   readonly standIn: (attempt: OfferedAttempt, group: string) => boolean;
 }
 
-const leaseMs = 800;
+export const leaseMs = 800;
 const drainMs = 200;
 /** The simulated network has no long polls, so a watch is a query after this many ms. */
 const pollMs = 60;
-const firstClientId = 20;
+export const firstClientId = 20;
 
 export function startWorkers(options: SimulatedWorkersOptions, context: WorkloadContext): void {
   const { machines, count, seed, faultsEndMs, standIn } = options;

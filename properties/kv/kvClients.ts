@@ -168,7 +168,7 @@ export class KvClients {
         isClosedByClient: false,
       };
       const endIncident = timeline.begin('connection', {
-        process: processes.indexOf(target),
+        process: target.number,
         connection: connection.number,
       });
       this.#connections.set(client, connection);

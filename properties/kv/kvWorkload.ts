@@ -278,8 +278,15 @@ export class KvWorkload implements Workload<Pipeline> {
       this.#clients.failOver(finalReader);
       this.#context.clock.schedule(retryDelayMs, () => this.#repeat(pipeline, isGood, onSuccess));
     };
-    const requests = pipeline().map(parseRequest);
-    this.#clients.send(finalReader, requests, { abortAfterMs: attemptTimeoutMs, done });
+    const send = (requests: Pipeline, onReplies: typeof done) =>
+      this.#clients.send(finalReader, requests.map(parseRequest), {
+        abortAfterMs: attemptTimeoutMs,
+        done: onReplies,
+      });
+    // A process that cannot reach every group would leave the whole pipeline unanswered.
+    send([...pipeline().slice(0, 1), 'KEYS *'], (probes) =>
+      probes.at(-1)?.outcome === 'done' ? send(pipeline(), done) : done(probes),
+    );
   }
 
   get #clockFaultCount(): number {

@@ -12,8 +12,10 @@
  * runs all mutants. `npm test` only checks that each still applies to the code
  * (allMutants.test.ts).
  */
+
 import { backupMutants } from './backups.js';
 import { callbackMutants } from './callbacks.js';
+import { causeMutants } from './causes.js';
 import { clientMutants } from './clients.js';
 import { codecMutants } from './codec.js';
 import { dataTypeMutants } from './dataTypes.js';
@@ -45,6 +47,7 @@ export const mutantTopics: Readonly<Record<string, readonly Mutant[]>> = {
   'Router, hosting and Redis front end': keyValueMutants,
   'Collections, scripts and blocking pops': dataTypeMutants,
   'Replicated actors': replicatedMutants,
+  'Needless disruptions': causeMutants,
   Backups: backupMutants,
   'Log store': storageMutants,
   'Wire format': codecMutants,

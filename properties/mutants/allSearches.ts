@@ -1,4 +1,5 @@
 /** The searches that `npm run search` runs. */
+
 import * as fc from 'fast-check';
 import {
   checkJob,
@@ -18,6 +19,9 @@ import { shardCampaign } from '../shards/assertShardLaws.js';
 import { peerSchedules, playPeers, withBusyMoves } from '../testSupport/actorSearch/actorSearch.js';
 import { playClients } from '../testSupport/actorSearch/clientSearch.js';
 import { commandFor, lawNames, laws, recipes } from '../testSupport/actorSearch/recipeSearch.js';
+import { busyFailovers } from '../testSupport/causes/busyFailover.js';
+import { withCalmRuns } from '../testSupport/causes/calmRuns.js';
+import { checkCauses } from '../testSupport/causes/causeLaws.js';
 import { withAdministration } from '../testSupport/kvSearch/adminSchedules.js';
 import { denseKvSchedules, playDenseKv } from '../testSupport/kvSearch/kvSearch.js';
 import { withOutages } from '../testSupport/kvSearch/outages.js';
@@ -79,8 +83,9 @@ function raftSearch(): ScheduleSearch {
 }
 
 function kvSearch(groups: number): ScheduleSearch {
+  const arbitrary = withOutages(withAdministration(denseKvSchedules(groups)));
   return {
-    schedules: withSignals(withOutages(withAdministration(denseKvSchedules(groups)))),
+    schedules: withSignals(fc.oneof({ arbitrary, weight: 5 }, busyFailovers(groups))),
     play: playDenseKv,
   };
 }
@@ -137,20 +142,29 @@ async function playJob(seed: number): Promise<string | undefined> {
 /** The number of entries is odd, because `playSessions` chooses its client by the seed's parity. */
 const sessionWorkloads = [playServers, playSessions, playServers, playSessions, playFolder];
 
+/** Adds the invariants about causes, and calm runs in which they accept little. */
+function withCauses(search: ScheduleSearch): ScheduleSearch {
+  return {
+    ...search,
+    schedules: withCalmRuns(search.schedules),
+    play: (testCase: Case) => checkCauses(testCase.schedule, search.play(testCase)),
+  };
+}
+
 export const allSearches: Readonly<Record<string, ListedSearch>> = {
-  raft: { share: 4, create: raftSearch },
+  raft: { share: 4, create: () => withCauses(raftSearch()) },
   sessions: {
     share: 1.5,
     create: () => (seed) => sessionWorkloads.at(seed % sessionWorkloads.length)!(seed),
   },
   store: { share: 3, create: () => storeSpace },
-  kv1: { share: 2, create: () => kvSearch(1) },
-  kv3: { share: 4, create: () => kvSearch(3) },
-  shards: { share: 2, create: shardSearch },
+  kv1: { share: 2, create: () => withCauses(kvSearch(1)) },
+  kv3: { share: 4, create: () => withCauses(kvSearch(3)) },
+  shards: { share: 2, create: () => withCauses(shardSearch()) },
   // Mutations would spend most of the time on the two workloads that count the most situations.
-  layers: { share: 6, isUnguided: true, create: () => layerSearch() },
-  actors: { share: 3, create: actorSearch },
+  layers: { share: 6, isUnguided: true, create: () => withCauses(layerSearch()) },
+  actors: { share: 3, create: () => withCauses(actorSearch()) },
   clients: { share: 1.5, create: () => playClients },
-  recipes: { share: 0.5, create: recipeSearch },
+  recipes: { share: 0.5, create: () => withCauses(recipeSearch()) },
   mapreduce: { share: 0.5, create: () => playJob },
 };

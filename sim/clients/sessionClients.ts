@@ -72,13 +72,12 @@ export class SessionClients {
 
   request(clientNumber: number, request: SessionRequest, done: OutcomeCallback): void {
     const { kind, input, abortAfterMs } = request;
-    const { clock, observer, tracer, servers } = this.#options;
+    const { clock, observer, tracer } = this.#options;
     const client = (this.#clients[clientNumber] ??= this.#newClient(clientNumber));
     const bytes = jsonCodec.encode(input);
     const commandIds: CommandId[] = [];
     client.commandIds.set(bytes, commandIds);
-    const colocatedWith = clientNumber % servers;
-    const endCall = tracer.timeline.beginCall({ client: clientNumber, timeoutMs, colocatedWith });
+    const endCall = tracer.timeline.beginCall({ client: clientNumber, timeoutMs });
     const call = client.session.submit(kind, bytes, timeoutMs, (outcome) => {
       endCall(outcome);
       client.commandIds.delete(bytes);

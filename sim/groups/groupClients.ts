@@ -48,9 +48,8 @@ export class GroupClient {
     const session = this.#sessions.get(group) ?? this.#createSession(group);
     this.#sessions.set(group, session);
     const { codec = jsonCodec, client, groups, timeoutMs, caller } = this.#options;
-    const { timeline, servers } = groups.get(group)!;
-    const { colocatedWith = client % servers.length } = this.#options;
-    const endCall = timeline.beginCall({ client, timeoutMs, colocatedWith, caller });
+    const { timeline } = groups.get(group)!;
+    const endCall = timeline.beginCall({ client, timeoutMs, caller });
     const requestId = session.submit(kind, codec.encode(request), timeoutMs, (outcome) => {
       endCall(outcome);
       done(outcome);

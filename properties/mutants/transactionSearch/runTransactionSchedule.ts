@@ -106,7 +106,7 @@ export function playTransactions(testCase: ShardsCase, additions?: Additions): R
   const { groups, askers } = transactionsRun(testCase, undefined, additions);
   groups.finish();
   const history = askers.history.map((item) => ({ ...item, kind: 'command' as const }));
-  return { ...groups.result(), history };
+  return Object.assign(groups.result(), { history });
 }
 
 /** Returns a read of every list that is served, straight from the groups' newest states. */

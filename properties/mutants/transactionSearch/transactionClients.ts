@@ -192,6 +192,7 @@ export class TransactionClients {
       const item = { client, group, command: codec!.order(protocolCommand) };
       delay(() => {
         this.#groups.request(item, ({ outcome, output }) => {
+          if (isLost) this.#groups.group(group).timeline.record('lostResponse', {});
           const { verdict } = responseOf(outcome, output);
           // A second coordinator may have seen other votes. Its command must change no decision.
           if (duplicateAfterMs !== undefined && order === 'decide' && verdict === 'decided') {

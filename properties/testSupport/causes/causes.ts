@@ -60,7 +60,14 @@ export function hasQuorum(
 }
 
 /** `sites` must be set exactly if groups share processes. */
-export type RunSetup = Partial<Omit<GroupsSchedule, 'windows'>> & { readonly servers: number };
+export type RunSetup = Partial<Omit<GroupsSchedule, 'windows'>> & {
+  readonly servers: number;
+  /** The `raftchart shards` commands of a run, which begin at `at`. */
+  readonly operator?: {
+    readonly at: number;
+    readonly steps: readonly { readonly request: { readonly type: string } }[];
+  };
+};
 
 export class Causes {
   readonly setup: RunSetup;
@@ -133,6 +140,34 @@ export class Causes {
     return [...this.outages(group), ...this.impairments(group)];
   }
 
+  disturbancesAnywhere(): Period[] {
+    const { at = 0, steps = [] } = this.setup.operator ?? {};
+    // These commands can give a group wrong addresses, or slow a move down.
+    const isHindered = steps.some(({ request }) => ['locate', 'limit'].includes(request.type));
+    return [
+      ...this.groups.flatMap((group) => this.disturbances(group)),
+      ...this.all('cutOff'),
+      ...(isHindered ? [{ ...always, fromMs: at }] : []),
+    ];
+  }
+
+  /** Whether tiny limits or hasty retries let a few requests overload a healthy group. */
+  get isThrottled(): boolean {
+    const { uncommittedBytesMax, messagesInFlightMax, entriesPerMessageMax, bytesPerMessageMax } =
+      this.settings;
+    const { patienceMs, requestsInFlightMax } = this.setup.clients ?? {};
+    return (
+      uncommittedBytesMax < defaultSettings.uncommittedBytesMax ||
+      messagesInFlightMax * Math.min(entriesPerMessageMax, bytesPerMessageMax) <= 2 ||
+      (patienceMs ?? requestsInFlightMax) !== undefined
+    );
+  }
+
+  /** Whether a wall clock of a group has jumped by this time, which can expire its sessions. */
+  hasWrongClock(group: string, atMs: number): boolean {
+    return this.faults(group, ['clockJump', 'strobe']).some(({ fromMs }) => fromMs <= atMs);
+  }
+
   /** Returns the periods in which a group moved a shard away, or any shard if none is given. */
   moves(group: string, shard?: number): Period[] {
     return this.all('shards', group).flatMap(({ moving, fromMs }, n, statuses) =>
@@ -154,6 +189,8 @@ export class Causes {
   }
 
   #findImpairments(group: string): Impairment[] {
+    const { servers, slowDisksMs = [], segmentRecordsMax } = this.setup;
+    const numbers = Array.from({ length: servers }, (_, server) => server);
     const faults = effects.flatMap((effect) =>
       this.faults(group, kindsByEffect[effect])
         // The servers of a process have separate disks.
@@ -172,6 +209,14 @@ export class Causes {
       ...this.all('down', group).map(
         (down): Impairment => ({ ...down, effect: 'down', affects: linksOf(down.server) }),
       ),
+      // A server that has yet to join, or has been removed, may hear nothing from the leader.
+      ...this.all('leadership', group).flatMap(({ fromMs, untilMs, voters }) =>
+        numbers
+          .filter((server) => !voters.flat().includes(`s${server + 1}`))
+          .map(
+            (server): Impairment => ({ fromMs, untilMs, effect: 'cut', affects: linksOf(server) }),
+          ),
+      ),
       ...this.all('deviation', group).map(
         ({ fromMs, extraMs, from, to }): Impairment => ({
           fromMs,
@@ -180,11 +225,10 @@ export class Causes {
           affects: (a, b) => linksOf(from)(a, b) && linksOf(to)(a, b),
         }),
       ),
-      ...(this.setup.slowDisksMs ?? [])
-        .slice(0, this.setup.servers)
-        .flatMap((ms, server): Impairment[] =>
-          ms > 0 ? [{ ...always, effect: 'disk', affects: linksOf(server) }] : [],
-        ),
+      // Each new log segment takes several syncs, so tiny segments make a disk slow.
+      ...numbers
+        .filter((server) => slowDisksMs[server]! > 0 || segmentRecordsMax !== undefined)
+        .map((server): Impairment => ({ ...always, effect: 'disk', affects: linksOf(server) })),
     ];
   }
 

@@ -1,9 +1,14 @@
 /** Arithmetic on periods of virtual time. */
+import type { Operation } from '../../../sim/run.js';
 import type { Period } from '../../../sim/timeline.js';
 
 export const always: Period = { fromMs: 0, untilMs: Number.POSITIVE_INFINITY };
 
-export function overlaps(a: Period, b: Period): boolean {
+export function periodOf({ called, returned = always.untilMs }: Operation): Period {
+  return { fromMs: called, untilMs: returned };
+}
+
+function overlaps(a: Period, b: Period): boolean {
   return a.fromMs <= b.untilMs && b.fromMs <= a.untilMs;
 }
 

@@ -1,0 +1,55 @@
+/** Mutants that lose no data. Their harm is a needless election, failure, repetition or delay. */
+import type { Mutant } from './mutant.js';
+import { replaceIn } from './sourceReplacement.js';
+
+export const causeMutants: readonly Mutant[] = [
+  {
+    id: 'leader-needs-every-follower',
+    bug: 'A leader steps down when a single follower is silent.',
+    breaks: ['Elections Have Causes'],
+    searchSpace: 'shards',
+    text: replaceIn(
+      'machines/rules/election.ts',
+      'isQuorum(configuration.voters, (other) => other === id || hasResponded(other))',
+      'configuration.voters.flat().every((other) => other === id || hasResponded(other))',
+    ),
+  },
+  {
+    id: 'session-command-not-resent',
+    bug: 'A follower does not resend a session’s command when its leader dies.',
+    breaks: ['Disconnects Have Causes'],
+    searchSpace: 'kv3',
+    needsRequest: /INCR key59/u,
+    text: replaceIn('actors/routing/router.ts', '&& mayResend(request, route))', '&& false)'),
+  },
+  {
+    id: 'proposals-time-out-together',
+    bug: 'The timeout of one proposal ends all pending proposals as unknown.',
+    breaks: ['Failures Have Causes'],
+    searchSpace: 'raft',
+    text: replaceIn('actors/pending/pendingProposals.ts', 'deadlineMs <= nowMs', 'deadlineMs > 0'),
+  },
+  {
+    id: 'heartbeat-keeps-old-expiry',
+    bug: 'A worker’s lease expires although its heartbeats arrive.',
+    breaks: ['Repeats Have Causes'],
+    searchSpace: 'actors',
+    text: replaceIn(
+      'services/replicated/activities/workerDispatcher.ts',
+      'this.#leases.get(id)?.cancelExpiry();',
+      '',
+    ),
+  },
+  {
+    id: 'snapshot-leaves-writes-waiting',
+    bug: 'A snapshot of a later term does not end the lost forwarded commands.',
+    breaks: ['Delays Have Causes'],
+    searchSpace: 'layers',
+    needsRequest: /INCR n/u,
+    text: replaceIn(
+      'actors/routing/forwardedCommands.ts',
+      "event.type === 'snapshotInstalled'",
+      'false',
+    ),
+  },
+];

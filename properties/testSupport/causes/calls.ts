@@ -1,0 +1,150 @@
+/** Finds requests of native clients that failed or waited without a cause. */
+import { simulatedClientSettings } from '../../../sim/clients/sessionClients.js';
+import { requestTimeoutMs } from '../../../sim/processOptions.js';
+import type { Operation } from '../../../sim/run.js';
+import type { Incident, Period } from '../../../sim/timeline.js';
+import type { Causes } from './causes.js';
+import {
+  always,
+  formatPeriod,
+  lengthOf,
+  periodOf,
+  prolonged,
+  uncoveredMs,
+  within,
+} from './periods.js';
+
+type Call = Incident<'call'>;
+
+const { patienceMs, retryMaxMs } = simulatedClientSettings;
+/** An attempt that a fault has swallowed is repeated within this time, in ms. */
+export const retryMs = patienceMs + retryMaxMs;
+/** A healthy group answers before its client would try again. */
+const healthyMsMax = patienceMs - 60;
+/** A transaction that takes this long may lose its results to a recovery coordinator, in ms. */
+const takeoverMs = 200;
+
+/** The fields by which a schedule makes the client of a transaction impatient, mortal or slow. */
+interface TransactionFaults {
+  readonly timeoutMs?: number;
+  readonly diesAfter?: number;
+  readonly delaysMs?: readonly number[];
+}
+
+function describe(call: Call): string {
+  const { client, group, outcome, cause = 'answered' } = call;
+  const name = `a call of client ${client} to ${group || 'the cluster'}`;
+  return `${name} ${formatPeriod(call)} was ${outcome} (${cause})`;
+}
+
+export function* unexplainedCallDelays(causes: Causes): Iterable<string> {
+  if (causes.isThrottled) return;
+  // After a slow step of a machine, a leader warns its followers and waits before further steps.
+  const slowSteps = (causes.setup.load ?? [])
+    .filter(({ command = null }) => JSON.stringify(command).includes('"hazard"'))
+    .map(({ at }) => ({ ...always, fromMs: at }));
+  for (const call of causes.all('call')) {
+    if (lengthOf(call) <= healthyMsMax) continue;
+    const { group, caller } = call;
+    const ofCaller =
+      caller === undefined
+        ? []
+        : [
+            ...causes.all('cutOff', group),
+            ...causes.all('cutOff', caller),
+            ...causes.impairments(caller),
+          ];
+    const obstacles = [...causes.disturbances(group), ...ofCaller, ...slowSteps];
+    const healthyMs = uncoveredMs(call, prolonged(obstacles, retryMs));
+    // A server that still waits for a request from the time of a fault can cost one more attempt.
+    const mayRetry = within(call, prolonged(obstacles, requestTimeoutMs)).length > 0;
+    if (healthyMs > healthyMsMax + (mayRetry ? patienceMs : 0))
+      yield `${describe(call)}; no fault explains ${healthyMs} ms of that`;
+  }
+}
+
+export function* unexplainedCallFailures(
+  causes: Causes,
+  history: readonly Operation[],
+): Iterable<string> {
+  for (const call of causes.all('call'))
+    if (!isFailureExplained(causes, call)) yield describe(call);
+  for (const proposal of causes.all('proposal')) {
+    const operation = history[proposal.operation]!;
+    if (isGivenUp(operation) && !isLostProposalExplained(causes, proposal, periodOf(operation)))
+      yield `a proposal ${formatPeriod(periodOf(operation))} was unknown`;
+  }
+  if (causes.setup.groups === undefined) return;
+  for (const operation of history.filter(isGivenUp))
+    if (!isRoutingFailureExplained(causes, operation))
+      yield `${JSON.stringify(operation.input)} ${formatPeriod(periodOf(operation))} was unknown`;
+}
+
+function isGivenUp({ outcome, returned }: Operation): boolean {
+  return outcome === 'unknown' && returned !== undefined;
+}
+
+function isFailureExplained(causes: Causes, call: Call): boolean {
+  const { load = [], clients = {}, sessionsMax = Infinity, forMs = 0 } = causes.setup;
+  switch (call.cause) {
+    // `unexplainedCallDelays` checks why it took so long.
+    case 'timeout':
+      return lengthOf(call) >= call.timeoutMs - 1;
+    case 'stopped':
+      return (
+        call.untilMs >= forMs ||
+        load.some(({ client, stop, at }) => stop && client === call.client && at <= call.untilMs)
+      );
+    case 'overloaded':
+      return (clients.unansweredMax ?? clients.unansweredBytesMax) !== undefined;
+    case 'sessionExpired':
+      // Each repeated attempt to open a session may open one.
+      return sessionsMax < 100 || causes.hasWrongClock(call.group, call.untilMs);
+    default:
+      return true;
+  }
+}
+
+/** Until the timeout, the log may tell a running server what became of its entry. */
+function isLostProposalExplained(
+  causes: Causes,
+  { group, server }: Incident<'proposal'>,
+  period: Period,
+): boolean {
+  const endings = [...causes.all('down', group), ...causes.all('snapshot', group)];
+  if (within(period, endings).some((ending) => ending.server === server)) return true;
+  const obstacles = [...causes.outages(group), ...causes.impairmentsOf(group, server)];
+  // The server's clock may run fast.
+  const hasTimedOut = lengthOf(period) >= requestTimeoutMs / 2;
+  return hasTimedOut && within(period, prolonged(obstacles, retryMs)).length > 0;
+}
+
+/** A transaction may wait for locks or share a batch, and so depend on any group or client. */
+function isRoutingFailureExplained(causes: Causes, operation: Operation): boolean {
+  const period = periodOf(operation);
+  const hasFailedCall = within(period, causes.all('call')).some(
+    ({ caller, outcome }) => caller === undefined && outcome === 'unknown',
+  );
+  if (hasFailedCall || within(period, causes.all('lostResponse')).length > 0) return true;
+  const waitedMs = lengthOf(period) + 1;
+  const earlier = (causes.setup.load ?? [])
+    .filter(({ at }) => at <= period.untilMs)
+    .map((item) => ({ ...item, ...(item.command as TransactionFaults | undefined) }));
+  // A batch of transactions shares a deadline.
+  if (
+    earlier.some(
+      ({ at, abortAfterMs, timeoutMs = abortAfterMs }) =>
+        Math.abs(at + timeoutMs! - period.untilMs) <= waitedMs,
+    )
+  )
+    return true;
+  if (waitedMs < takeoverMs) return false;
+  const hasFaultyCoordinator = earlier.some(
+    ({ diesAfter, delaysMs }) => (diesAfter ?? delaysMs) !== undefined,
+  );
+  return (
+    hasFaultyCoordinator ||
+    causes.isThrottled ||
+    within(period, prolonged(causes.disturbancesAnywhere(), retryMs)).length > 0
+  );
+}
