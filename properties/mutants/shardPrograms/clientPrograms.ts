@@ -143,6 +143,7 @@ class ClientPrograms {
     for (const request of watched) await this.#endWatch(request);
     const ended = await Promise.all(this.#calls);
     if (plan !== undefined) await this.#retire(plan.leaving);
+    else if (this.#isCalm && timeoutMs === undefined) await this.#transactWithoutGroup();
     const finalLists = await this.#clients[1]!.read(allShards.map((shard) => ({ shard })));
     const mayTimeOut = !this.#isCalm || timeoutMs !== undefined;
     return checkCalls({ calls: ended, finalLists, isBatching: batching === true, mayTimeOut });
@@ -215,6 +216,28 @@ class ClientPrograms {
     // The locks of a transaction that is delayed or abandoned keep a shard in place.
     const mayBeLocked = !this.#isCalm || this.#run.timeoutMs !== undefined;
     this.#expect(error === undefined ? isValid : !isValid || mayBeLocked, text);
+  }
+
+  /** A transaction must not start while one of its groups is unresponsive. */
+  async #transactWithoutGroup(): Promise<void> {
+    const groups = [...new Set(await this.#owners())].sort();
+    if (groups.length < 2) return;
+    const reads = allShards.map((shard) => ({ shard }));
+    const client = new ShardedClient({
+      groups: this.#connections,
+      machine: watchedLists(),
+      clock: this.#clock,
+      timeoutMs: 50,
+    });
+    await client.query({ shard: 0 });
+    this.#stoppedGroup = groups.at(-1);
+    const outcome = await client.transaction(reads).then(
+      () => 'done',
+      (error: RaftError) => error.outcome,
+    );
+    this.#stoppedGroup = undefined;
+    if (outcome !== 'notDone')
+      this.#failure ??= `${clientLawNames.errors}: a transaction with a silent group is ${outcome}`;
   }
 
   /** Removes a group and stops its connection. A client must then find the new owners by itself. */

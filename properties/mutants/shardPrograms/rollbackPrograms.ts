@@ -5,15 +5,18 @@
 import { ownerOf, rangeContaining } from '../../../services/sharding/shardable/shardRanges.js';
 import { isRecovering } from '../../../services/sharding/shards/identity/groupIdentity.js';
 import { ownershipProblems } from '../../../services/sharding/shards/identity/ownershipProblems.js';
+import { repairObstacle } from '../../../services/sharding/shards/identity/reconcileOwners.js';
 import {
   allShards,
   type RollbackGroup,
   RollbackGroups,
 } from '../../../services/sharding/testSupport/rollbackGroups.fixture.js';
+import { responseTimeoutMs } from '../../../services/sharding/admin/fetchGroupStates.js';
 import { Dice } from '../../testSupport/runs/dice.js';
 
 export const rollbackLawName = 'Intact Groups Lose Nothing';
 
+const outageMs = 12_000;
 const settleMsMax = 25_000;
 
 /** Plays the run of a seed. Returns a description of its failure, if it has one. */
@@ -46,6 +49,7 @@ class Rollbacks {
 
   play(): void {
     const [dice, cluster] = [this.#dice, this.#cluster];
+    if (dice.oneIn(3)) this.#outlast(dice.pick(cluster.groups));
     for (let count = dice.between(8, 30); count > 0; count--) {
       this.#disturb(dice.pick(cluster.groups));
       cluster.run(dice.pick([0, 5, 10, 20, 40, 80, 250, 700]));
@@ -55,6 +59,8 @@ class Rollbacks {
     const lost = dice.oneIn(3) ? dice.pick(cluster.groups) : undefined;
     if (lost !== undefined) this.#forgive(lost);
     lost?.stop();
+    // `shards remove --accept-loss` first waits for the group to respond.
+    if (lost !== undefined) cluster.run(responseTimeoutMs);
     const first = cluster.groups.find(({ isUp }) => isUp)!;
     for (
       let ms = 0;
@@ -70,6 +76,36 @@ class Rollbacks {
     this.#writeAll();
   }
 
+  /** Transactions meet a long outage. All stay atomic, and only those that need the group wait. */
+  #outlast(down: RollbackGroup): void {
+    const [dice, cluster] = [this.#dice, this.#cluster];
+    const shardOf = (group: RollbackGroup) => allShards.find((each) => group.serves(each))!;
+    // Each transaction adds a bit of its own.
+    const transactions = dice.list(2, 3, (n) => {
+      const skipped = dice.between(0, 3);
+      return cluster.groups
+        .filter((_, k) => k !== skipped)
+        .map((group) => ({ group: group.name, commands: [{ shard: shardOf(group), by: 2 << n }] }));
+    });
+    for (const parts of transactions)
+      cluster.group(parts[0]!.group).transact({ order: 'begin', parts });
+    cluster.run(dice.between(0, 600));
+    down.stop();
+    cluster.run(outageMs);
+    for (const { name, isUp, status } of cluster.groups) {
+      if (isUp && status.transactions?.some(({ groups }) => groups?.includes(down.name) === false))
+        throw new Error(`${name} keeps the locks of a transaction that does not need ${down.name}`);
+    }
+    down.restart();
+    cluster.run(outageMs);
+    for (const parts of transactions) {
+      const bits = parts.map(
+        ({ commands: [command] }) => cluster.add(command!.shard, 0)! & command!.by,
+      );
+      if (new Set(bits).size > 1) throw new Error(`${JSON.stringify(parts)} was applied in part`);
+    }
+  }
+
   #disturb(group: RollbackGroup): void {
     const [dice, cluster] = [this.#dice, this.#cluster];
     const kind = dice.between(1, 14);
@@ -77,13 +113,17 @@ class Rollbacks {
     else if (kind <= 9) this.#beginTransaction(group);
     else if (kind <= 12) this.#rollBack(group);
     else if (kind === 13) group[dice.pick(['stop', 'restart'])]();
-    else group.control({ order: 'recover', id: cluster.newId() });
+    else if (repairObstacle([group.name], this.#survey(cluster.groups)) === undefined)
+      group.control({ order: 'recover', id: cluster.newId() });
   }
 
   /** Recovers a group from a server that lags, and that may have uncommitted plans. */
   #rollBack(group: RollbackGroup): void {
     const dice = this.#dice;
     this.#forgive(group);
+    // A group in the middle of a repair does not count as intact.
+    for (const other of this.#cluster.groups)
+      if (isRecovering(other.status)) this.#forgive(other, false);
     group.restoreTo(
       Math.max(group.logLength - dice.between(0, 30), this.#joinedLengths.get(group)!),
     );
@@ -98,9 +138,13 @@ class Rollbacks {
     group.recoverTo(group.logLength);
   }
 
-  #forgive({ status }: RollbackGroup): void {
+  #survey(groups: readonly RollbackGroup[]) {
+    return new Map(groups.map(({ name, status }) => [name, status]));
+  }
+
+  #forgive({ status }: RollbackGroup, mayOwnAny = isRecovering(status)): void {
     for (const shard of allShards)
-      if (isRecovering(status) || rangeContaining(status.owned, shard) !== undefined)
+      if (mayOwnAny || rangeContaining(status.owned, shard) !== undefined)
         this.#safeSums[shard] = 0;
   }
 
@@ -142,7 +186,7 @@ class Rollbacks {
       (each) => cluster.serversOf(each).join() !== ownerOf(plan.ranges, each),
     );
     if (shard !== undefined) return `shard ${shard} is not served as the plan says`;
-    const survey = new Map(running.map(({ name, status }) => [name, status]));
+    const survey = this.#survey(running);
     const [problem] = ownershipProblems(plan, [survey, survey], cluster.clock.wallMs());
     return problem && `the check reports ${JSON.stringify(problem)}`;
   }

@@ -13,6 +13,7 @@ import {
 import type { GroupDirectory } from '../../../services/sharding/admin/groupDirectory.js';
 import type { PlanRequest } from '../../../services/sharding/admin/planRequests.js';
 import type { RepairRequest } from '../../../services/sharding/admin/repairRequests.js';
+import type { CheckReport } from '../../../services/sharding/admin/shardsCheck.js';
 import {
   type ProcedureOutcome,
   ShardsProcedure,
@@ -47,6 +48,8 @@ export interface OperatorStep {
   readonly request: PlanRequest | RepairRequest;
   /** The operator presses Ctrl-C after this time, and goes on to the next step at once. */
   readonly interruptAfterMs?: number;
+  /** A group that the request needs. All its servers are down during the step. */
+  readonly down?: string;
 }
 
 export interface OperatorSchedule extends KvSchedule {
@@ -57,6 +60,8 @@ export interface OperatorSchedule extends KvSchedule {
 type Program<T = void> = Generator<(resume: (result?: unknown) => void) => void, T, any>;
 
 const pollMs = 20;
+/** A command waits 10 s for a silent group, and each of its reports takes up to 4 s. */
+const [silenceMsMin, silenceMsMax] = [10_000, 30_000];
 
 export function playOperator(testCase: { schedule: OperatorSchedule; seed: number }): Run {
   const simulation = kvSimulation(testCase);
@@ -83,6 +88,7 @@ class ShardOperator {
   /** What the operator is doing, until it has finished. */
   #task: string | undefined = 'the first plan';
   #problem: string | undefined;
+  #areFaultsOver = false;
 
   readonly law: GroupsLaw = {
     name: operatorLawName,
@@ -92,6 +98,9 @@ class ShardOperator {
       appliedIn: (applied) => {
         this.#statuses.record(applied);
         return this.#problem;
+      },
+      faultsEnded: () => {
+        this.#areFaultsOver = true;
       },
       isWaiting: () => this.#task !== undefined && this.#problem === undefined,
       allLeftAlone: () => this.#problem ?? (this.#task && `${this.#task} does not end`),
@@ -117,9 +126,10 @@ class ShardOperator {
     yield* this.#until(
       () => groups.every((name) => this.#plan.identities?.[name] !== undefined) && this.#isSettled,
     );
-    for (const { request, interruptAfterMs } of operator.steps) {
+    for (const { request, interruptAfterMs, down } of operator.steps) {
       this.#task = JSON.stringify(request);
       if (request.type === 'locate' || request.type === 'repair') yield* this.#repair(request);
+      else if (down !== undefined) yield* this.#changeWithout(down, request);
       else yield* this.#change(request, interruptAfterMs);
     }
     yield* this.#until(() => this.#isSettled);
@@ -146,14 +156,7 @@ class ShardOperator {
     const preview = yield* this.#ask('PREVIEW', JSON.stringify(request));
     if (isPredictable)
       this.#expect((preview.type === 'json') === isExpected, `has the preview ${preview.text}`);
-    const outcome: ProcedureOutcome = yield (resume) => {
-      const clock = exactClock(this.#context.clock);
-      const client = new AdminClient(this.#addresses, this.#send);
-      const procedure = new ShardsProcedure(request, { client, clock, slotCount }, resume);
-      if (interruptAfterMs !== undefined)
-        clock.schedule(interruptAfterMs, () => procedure.interrupt());
-    };
-    this.#count(`shards ${request.type} ended as ${outcome.type}`);
+    const outcome = yield* this.#runProcedure(request, interruptAfterMs);
     if (outcome.type === 'undecided' && interruptAfterMs !== undefined) return;
     if (isPredictable)
       this.#expect(
@@ -178,6 +181,52 @@ class ShardOperator {
       preview.type === 'json' ? JSON.parse(preview.text) : undefined,
     );
     this.#expect(problem === undefined, problem!);
+  }
+
+  /** A move away from a silent group is accepted, and waits. Other changes must be rejected. */
+  *#changeWithout(down: string, request: PlanRequest): Program {
+    const { clock, groups } = this.#context;
+    // The clients must finish first, because the schedule's faults would not explain their errors.
+    yield* this.#until(() => this.#areFaultsOver);
+    yield (resume) => clock.schedule(1_000, resume);
+    const [group, before] = [groups.get(down)!, this.#placement()];
+    const heals = group.servers.map((_, server) => group.begin({ kind: 'crash', server }));
+    const startMs = clock.nowMs;
+    const outcome = yield* this.#runProcedure(request);
+    const tookMs = clock.nowMs - startMs;
+    const mustWait = request.type === 'move' && request.group !== down;
+    this.#expect(
+      outcome.type === (mustWait ? 'undecided' : 'failed') && outcome.message.includes(down),
+      `without ${down} ended with ${JSON.stringify(outcome)}`,
+    );
+    this.#expect(
+      tookMs < silenceMsMax && (!mustWait || tookMs >= silenceMsMin),
+      `took ${tookMs} ms`,
+    );
+    const { problems }: CheckReport = JSON.parse((yield* this.#ask('CHECK')).text);
+    this.#expect(
+      problems.length > 0 && problems.every((problem) => problem.groups.includes(down)),
+      `is followed by the problems ${JSON.stringify(problems)}`,
+    );
+    for (const heal of heals) heal();
+    yield (resume) => clock.schedule(3_000, resume);
+    yield* this.#until(() => this.#isSettled);
+    this.#expect(
+      mustWait ? isFulfilled(request, this.#placement()) : this.#plan.number === before.plan.number,
+      `had another effect than ${outcome.type} says`,
+    );
+  }
+
+  *#runProcedure(request: PlanRequest, interruptAfterMs?: number): Program<ProcedureOutcome> {
+    const outcome: ProcedureOutcome = yield (resume) => {
+      const clock = exactClock(this.#context.clock);
+      const client = new AdminClient(this.#addresses, this.#send);
+      const procedure = new ShardsProcedure(request, { client, clock, slotCount }, resume);
+      if (interruptAfterMs !== undefined)
+        clock.schedule(interruptAfterMs, () => procedure.interrupt());
+    };
+    this.#count(`shards ${request.type} ended as ${outcome.type}`);
+    return outcome;
   }
 
   /** Runs `shards locate` or `shards repair`, which must move no slot of a healthy cluster. */

@@ -49,6 +49,16 @@ export function adminRun(dice: Dice): OperatorSchedule {
     requests.map((request) => ({ request }));
   const [group, last] = [dice.pick(groups), groups.at(-1)!];
   const leave = { type: 'leave', groups: [group] } as const;
+  if (isCalm && sites!.length > 1 && dice.oneIn(3)) {
+    const moveAll = (to: string) =>
+      ({ type: 'move', first: 0, last: slotCount - 1, group: to }) as const;
+    const request = dice.pick([moveAll(groups[0]!), moveAll(last), { ...leave, groups: [last] }]);
+    return {
+      ...schedule,
+      quietMs: 60_000,
+      operator: { at: readyMs, steps: [{ request, down: last }] },
+    };
+  }
   const stories: readonly (() => OperatorStep[])[] = [
     () => steps(drawMove(dice, groups)),
     () => steps(drawMove(dice, groups), { type: 'rebalance' }),

@@ -12,6 +12,7 @@ import {
   ownershipProblems,
 } from '../shards/identity/ownershipProblems.js';
 import { recoveryObstacle } from '../shards/identity/peerMonitor.js';
+import { repairObstacle } from '../shards/identity/reconcileOwners.js';
 import { planErrors } from '../shards/planErrors.js';
 import {
   addressesOf,
@@ -207,7 +208,7 @@ export function repairGroups(
   if (unknownGroup !== undefined)
     return done(`${unknownGroup} is no group here; these are: ${members.join(', ') || 'none'}`);
   survey(options, members, (statuses) => {
-    const obstacle = recoveryObstacle(plan, statuses);
+    const obstacle = recoveryObstacle(plan, statuses) ?? repairObstacle(groups, statuses);
     if (obstacle !== undefined) return done(obstacle);
     const outdatedOwners = groups.find((name) => statuses.get(name)!.identity === undefined);
     if (outdatedOwners !== undefined) return done(planErrors.needsUpgrade(outdatedOwners));

@@ -32,6 +32,21 @@ describe('after a group is given up', () => {
     expect(cluster.plan({ type: 'join', groups: { c: [] } })).toMatchObject(rejection('given up'));
   });
 
+  it('a late prepare of its transaction locks alike on every replica, and only briefly', () => {
+    const cluster = new RollbackGroups(['a', 'b', 'c']);
+    const b = cluster.group('b');
+    cluster.group('a').stop();
+    b.control({ order: 'plan', event: { type: 'lose', groups: ['a'] } });
+    cluster.run(3_000);
+    for (const transaction of [98, 99]) {
+      b.transact({ order: 'hold', from: 'a', transaction, floor: 0, commands: [{ shard: 3, by: 1 }] });
+      if (transaction === 99) b.restart();
+      expect(b.status.transactions).toHaveLength(1);
+      cluster.run(1_000);
+      expect(cluster.add(3, 0)).toBe(0);
+    }
+  });
+
   it('no shard moves until every other group has reported to that recovery', () => {
     const { cluster, a, b } = afterLoss();
     const { number, ranges } = a.status.plan;
@@ -74,6 +89,17 @@ it('a shard that a blocked transaction has locked stays in its group', () => {
   cluster.run(3_000);
   expect([a.status.open, cluster.serversOf(0)]).toEqual([[], ['a']]);
   expect(a.control(begin('b'))).toMatchObject(rejection('locked by a transaction'));
+});
+
+it('a new leader does not adopt the provisional plan of a recovered planner', () => {
+  const { cluster, a, b } = setUp();
+  const { plan } = b.status;
+  a.stop();
+  a.control({ order: 'plan', event: { type: 'move', first: 3, last: 3, group: 'a' } });
+  a.recoverTo(a.logLength);
+  b.restart();
+  cluster.run(500);
+  expect(b.status.plan).toEqual(plan);
 });
 
 it('of two groups that take the plan over at once, the one whose name sorts last wins', () => {

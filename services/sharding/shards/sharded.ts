@@ -48,6 +48,8 @@ import type {
   StateMachine,
   Surroundings,
 } from '../../../actors/applying/stateMachine.js';
+import type { Cancel } from '../../../actors/time/clock.js';
+import { scheduleRetry } from '../../../actors/time/retry.js';
 import type { ServerId } from '../../../machines/entry.js';
 import { boundMembers } from '../shardable/delegateMembers.js';
 import {
@@ -76,6 +78,7 @@ import {
   isGroupDrained,
   isGroupLost,
   type ShardConfiguration,
+  unplanned,
 } from './shardConfiguration.js';
 import { ShardedSlicing } from './shardedSlicing.js';
 import { ShardedRestore, withMetadata } from './shardedSnapshot.js';
@@ -121,6 +124,7 @@ export class ShardLeader<C> {
   readonly #mover: ShardMover<C>;
   readonly #broadcaster: PlanBroadcaster<C>;
   readonly #rebalancer: Rebalancer<C>;
+  #cancelRelease: Cancel | undefined;
 
   constructor(options: ShardLeaderOptions<C>) {
     const { shards, report } = options;
@@ -145,6 +149,23 @@ export class ShardLeader<C> {
     this.#broadcaster = new PlanBroadcaster({ ...options, exchange, status: report, onBroadcast });
     this.#rebalancer = new Rebalancer({ ...options, exchange, destinations, status, mayBegin });
     refreshPlan(exchange, groupsToAsk(status().plan, options.group));
+    this.releaseLostLocks();
+  }
+
+  /**
+   * A prepare can arrive after its first participant was given up, and no coordinator may be left
+   * to end it. Every control command releases such locks, so this proposes one without effect.
+   */
+  releaseLostLocks(): void {
+    const { shards, report, leaderContext, codec } = this.#options;
+    const { plan } = shards().status;
+    if (plan.lost === undefined || this.#cancelRelease !== undefined) return;
+    if (report().transactions?.some(({ from }) => isGroupLost(plan, from)) !== true) return;
+    this.#cancelRelease = scheduleRetry(leaderContext.clock, 'proposal', () => {
+      this.#cancelRelease = undefined;
+      this.releaseLostLocks();
+      leaderContext.propose(codec.order({ order: 'follow', configuration: unplanned }));
+    });
   }
 
   /**
@@ -168,6 +189,7 @@ export class ShardLeader<C> {
   }
 
   stop(): void {
+    this.#cancelRelease?.();
     this.#mover.stop();
     this.#broadcaster.stop();
     this.#rebalancer.stop();
@@ -280,6 +302,7 @@ class Sharded<C, R, Q, A> {
       codec: this.#codec.transactions,
       redirectFor: (shard) => this.#ownershipRedirect(shard),
       mayAge: (shard) => machine.mayAge?.(shard) ?? machine.whenAged !== undefined,
+      isGroupLost: (group) => isGroupLost(this.#metadata.table.plan, group),
       incarnation: () => incarnationsOf(this.#metadata.table.plan)?.[options.group],
     });
     this.#watches = new ShardedWatches({
@@ -420,6 +443,7 @@ class Sharded<C, R, Q, A> {
         );
       }
       this.#updateFastPath();
+      this.#leader?.releaseLostLocks();
       return result;
     }
     return this.#watches.changeOwnership(() => this.#applyControlCommand(controlCommand, entry));
@@ -433,6 +457,7 @@ class Sharded<C, R, Q, A> {
       command.order === 'end' && this.#metadata.table.open.length < openCountBefore;
     if (hasMoveEnded && this.#leader !== undefined)
       this.#moveOutcomes[command.isTaken ? 'committed' : 'aborted']++;
+    this.#transactions.abandonLostGroups();
     this.#onMetadataChanged();
     // Report the lock holders, so that the planner keeps a leaving group that a transaction needs.
     if (result.verdict !== 'followed' || result.status.identity === undefined)
@@ -560,8 +585,6 @@ class Sharded<C, R, Q, A> {
   }
 
   #onMetadataChanged(): void {
-    const { plan } = this.#metadata.table;
-    this.#transactions.abandonLostGroups((group) => isGroupLost(plan, group));
     this.#updateFastPath();
     this.#machine.whenServing?.(this.#servesShard, () => this.#servesAllShards);
     this.#leader?.reconcile();

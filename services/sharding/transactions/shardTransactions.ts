@@ -32,6 +32,7 @@ export interface ShardTransactionsOptions<C, R> {
   readonly mayAge: (shard: number) => boolean;
   /** Returns how many times this group has left the shard plan. Undefined means 0. */
   readonly incarnation: () => number | undefined;
+  readonly isGroupLost: (group: string) => boolean;
 }
 
 export class ShardTransactions<C, R> {
@@ -40,7 +41,6 @@ export class ShardTransactions<C, R> {
   readonly #options: ShardTransactionsOptions<C, R>;
   #participant: Participant<C, R>;
   #recovery: RecoveryCoordinator<C, R> | undefined;
-  #isGroupLost: (group: string) => boolean = () => false;
 
   constructor(options: ShardTransactionsOptions<C, R>) {
     this.#options = options;
@@ -112,10 +112,9 @@ export class ShardTransactions<C, R> {
     return shard === undefined ? undefined : { why: 'busy', shard, to: this.#options.group };
   }
 
-  /** Abandons the transactions begun by permanently lost groups. Stops contacting those groups. */
-  abandonLostGroups(isLost: (group: string) => boolean): void {
-    this.#isGroupLost = isLost;
-    this.#participant.abandonLostGroups(isLost);
+  /** Abandons the transactions begun by permanently lost groups. */
+  abandonLostGroups(): void {
+    this.#participant.abandonLostGroups(this.#options.isGroupLost);
   }
 
   /** Whether any of the shards is locked. A locked shard may change, so it cannot move. */
@@ -146,7 +145,7 @@ export class ShardTransactions<C, R> {
     const { codec, neighbours, group } = this.#options;
     if (codec === undefined) return () => {};
     const participant = () => this.#participant;
-    const isLost = (other: string) => this.#isGroupLost(other);
+    const isLost = this.#options.isGroupLost;
     const options = {
       leaderContext,
       codec,

@@ -92,6 +92,29 @@ export function reconcileOwners(
   };
 }
 
+/**
+ * Returns why running groups must not begin a repair yet, if there is a reason. The age of their
+ * data is unknown, so a recovered group's older copy would win unless they have a newer plan.
+ */
+export function repairObstacle(
+  groups: readonly string[],
+  statuses: ReadonlyMap<
+    string,
+    (OwnershipReport & { readonly plan: { readonly number: number } }) | undefined
+  >,
+): string | undefined {
+  for (const group of groups) {
+    const { owned, plan, recovery } = statuses.get(group)!;
+    if (recovery !== undefined) continue;
+    for (const [name, other] of statuses) {
+      if (other?.recovery?.asOfMs === undefined || other.recovery.plan < plan.number) continue;
+      if (owned.some((shards) => clipRanges(other.owned, shards).length > 0))
+        return `${name} was recovered with a copy of data of ${group}; wait until it serves again`;
+    }
+  }
+  return undefined;
+}
+
 function claimsOf(group: string, reports: Readonly<Record<string, OwnershipReport>>): Claim[] {
   const { owned, open, recovery } = reports[group]!;
   const plan = recovery?.plan ?? 0;

@@ -1,6 +1,7 @@
 /** Exchanges plans between leaders. The receiver responds with its status and newest plan. */
 import type { LeaderContext } from '../../../../actors/applying/leaderContext.js';
 import type { ShardOrder, ShardVerdict } from '../controlCommands.js';
+import { hasProvisionalPlan } from '../identity/provisionalPlan.js';
 import type { ShardCodec } from '../shardCodec.js';
 import { type ShardConfiguration, supersedes } from '../shardConfiguration.js';
 import type { ShardStatus } from '../shardStatus.js';
@@ -30,7 +31,7 @@ export class PlanExchange<C> {
   /**
    * Sends the plan to a group. Once the group has adopted the plan, calls `onStatus` with the
    * group's status. The status is undefined if the group did not respond or has a different plan. A
-   * different plan is also proposed to the sender's own log.
+   * different plan is also proposed to the sender's own log, unless it is provisional.
    */
   sendPlan(group: string, onStatus: (status?: ShardStatus) => void): void {
     const { neighbours, codec, plan, isProvisional, leaderContext } = this.#options;
@@ -44,7 +45,7 @@ export class PlanExchange<C> {
         !supersedes(status.plan, configuration) &&
         !this.#rejectsTakeover(status.plan, configuration);
       if (isAdopted) return onStatus(status);
-      this.#mergePlan(status.plan);
+      if (!hasProvisionalPlan(group, status)) this.#mergePlan(status.plan);
       onStatus();
     };
     neighbours

@@ -1,0 +1,89 @@
+/** Tests that `shards locate` never joins a group with a copy or a namesake of its peers. */
+import { expect, it } from 'vitest';
+import type { MembersReport } from '../../../actors/membersFormat.js';
+import { slotCodec } from '../../host/protocol/slotCodec.js';
+import { kvAdminCodec } from '../../kv/service/kvAdminCodec.js';
+import type { ShardGroups } from '../shards/shardConfiguration.js';
+import { type RollbackGroup, RollbackGroups } from '../testSupport/rollbackGroups.fixture.js';
+import { type DirectAccess, relocate } from './relocation.js';
+import type { GroupClient } from './storeAccess.js';
+
+/** Returns a cluster at `a:1` and `b:1`. Its ids depend only on the order of the names. */
+function clusterOf(...names: string[]): RollbackGroups {
+  const cluster = new RollbackGroups(names);
+  cluster.plan({ type: 'locate', groups: { a: ['a:1'], b: ['b:1'] } });
+  const ids = Object.fromEntries(
+    cluster.groups.map(({ name, status }) => [name, status.identity!.id!]),
+  );
+  cluster.groups[0]!.control({ order: 'amend', amendment: { type: 'identify', ids } });
+  cluster.run(1_000);
+  return cluster;
+}
+
+/** `b:2` runs a copy of `b`, and `b:3` the `b` of another cluster. */
+function setUp() {
+  const cluster = clusterOf('a', 'b');
+  const [a, b, copy] = [cluster.group('a'), cluster.group('b'), clusterOf('a', 'b').group('b')];
+  const groupAt: Record<string, RollbackGroup> = {
+    'a:1': a,
+    'b:1': b,
+    'b:2': copy,
+    'b:3': clusterOf('b', 'a').group('b'),
+  };
+  const clientAt = (address: string): GroupClient => {
+    const group = groupAt[address];
+    const reply = (result: () => Parameters<typeof slotCodec.answer>[0]) =>
+      group?.isUp
+        ? ({ type: 'done', index: 1, value: slotCodec.answer(result()) } as const)
+        : ({ type: 'notDone', reason: 'it is down' } as const);
+    return {
+      query: (_, done) => done(reply(() => group!.status)),
+      execute: (command, done) => done(reply(() => group!.control(slotCodec.readOrder(command)!))),
+      members: (done) =>
+        done({ members: [{ role: 'voter', address }] } as unknown as MembersReport),
+    };
+  };
+  /** Runs the command at the process of `a`. Returns its error, or `done`. */
+  function locate(given: ShardGroups, displaced?: string): string | undefined {
+    const access: DirectAccess = {
+      plan: () => a.status.plan,
+      ownGroup: 'a',
+      codec: kvAdminCodec,
+      clock: cluster.clock,
+      connectionTo: (name) => clientAt(`${name}:1`),
+      openAt: (_, [address]) => ({ ...clientAt(address!), close() {} }),
+      hosted: (name) => (name === 'a' ? clientAt('a:1') : undefined),
+      displacedGroup: () => displaced,
+      randomId: () => cluster.newId(),
+    };
+    let outcome: string | undefined;
+    relocate(access, given, (error = 'done') => {
+      outcome = error;
+    });
+    return outcome;
+  }
+  return { a, b, copy, locate };
+}
+
+it.each<[string, ShardGroups, string?]>([
+  ['b also runs at b:1', { b: ['b:2'] }],
+  ["is not this cluster's b", { b: ['b:3'] }],
+  ['b does not answer at b:4', { b: ['b:4'] }],
+  ['c is no group here', { c: ['b:1'] }],
+  ['may be a copy, so name every other group', {}, 'a'],
+])('changes nothing, and says "%s"', (error, given, displaced = undefined) => {
+  const { a, locate } = setUp();
+  const { plan } = a.status;
+  expect(locate(given, displaced)).toContain(error);
+  expect(a.status.plan).toEqual(plan);
+});
+
+it('starts one new epoch with a copy whose original has stopped', () => {
+  const { a, b, copy, locate } = setUp();
+  b.stop();
+  expect(locate({ b: ['b:2'] })).toBe('done');
+  const { plan } = a.status;
+  expect(plan).toMatchObject({ groups: { b: ['b:2'] }, epoch: expect.any(String) });
+  expect(locate({ b: ['b:2'] })).toBe('done');
+  expect([a.status.plan, copy.status.plan]).toEqual([plan, plan]);
+});
