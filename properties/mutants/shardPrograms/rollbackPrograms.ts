@@ -2,6 +2,8 @@
  * Programs of the search `shards` in which groups lose the ends of their logs again and again, and
  * are recovered, while shards move and transactions run. At the end one group may be given up.
  */
+
+import { responseTimeoutMs } from '../../../services/sharding/admin/fetchGroupStates.js';
 import { ownerOf, rangeContaining } from '../../../services/sharding/shardable/shardRanges.js';
 import { isRecovering } from '../../../services/sharding/shards/identity/groupIdentity.js';
 import { ownershipProblems } from '../../../services/sharding/shards/identity/ownershipProblems.js';
@@ -11,7 +13,6 @@ import {
   type RollbackGroup,
   RollbackGroups,
 } from '../../../services/sharding/testSupport/rollbackGroups.fixture.js';
-import { responseTimeoutMs } from '../../../services/sharding/admin/fetchGroupStates.js';
 import { Dice } from '../../testSupport/runs/dice.js';
 
 export const rollbackLawName = 'Intact Groups Lose Nothing';

@@ -57,7 +57,7 @@ export interface OperatorSchedule extends KvSchedule {
 }
 
 /** A sequential program in virtual time. It yields a function that resumes it with a result. */
-type Program<T = void> = Generator<(resume: (result?: unknown) => void) => void, T, any>;
+type Program<T = void> = Generator<(resume: (result?: unknown) => void) => void, T>;
 
 const pollMs = 20;
 /** A command waits 10 s for a silent group, and each of its reports takes up to 4 s. */

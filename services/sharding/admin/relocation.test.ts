@@ -71,7 +71,7 @@ it.each<[string, ShardGroups, string?]>([
   ['b does not answer at b:4', { b: ['b:4'] }],
   ['c is no group here', { c: ['b:1'] }],
   ['may be a copy, so name every other group', {}, 'a'],
-])('changes nothing, and says "%s"', (error, given, displaced = undefined) => {
+])('changes nothing, and says "%s"', (error, given, displaced?) => {
   const { a, locate } = setUp();
   const { plan } = a.status;
   expect(locate(given, displaced)).toContain(error);

@@ -39,7 +39,13 @@ describe('after a group is given up', () => {
     b.control({ order: 'plan', event: { type: 'lose', groups: ['a'] } });
     cluster.run(3_000);
     for (const transaction of [98, 99]) {
-      b.transact({ order: 'hold', from: 'a', transaction, floor: 0, commands: [{ shard: 3, by: 1 }] });
+      b.transact({
+        order: 'hold',
+        from: 'a',
+        transaction,
+        floor: 0,
+        commands: [{ shard: 3, by: 1 }],
+      });
       if (transaction === 99) b.restart();
       expect(b.status.transactions).toHaveLength(1);
       cluster.run(1_000);

@@ -21,3 +21,14 @@ it('routes to the source group until the destination is known to own the slot', 
 it('trusts a leader over a follower, which may not have seen a migration', () => {
   expect(groupOf(owner('west', 's2'), owner('east', 's1'))).toBe('east');
 });
+
+it('reports the shards whose owner has changed since a version, and no others', () => {
+  const routes = new RoutingTable({ shardCount: 4, defaultGroup: () => 'east' });
+  for (const shard of [0, 1, 3]) routes.groupOf(shard);
+  const { version } = routes;
+  routes.learnRedirect({ why: 'busy', shard: 0, to: 'west' });
+  routes.learnRedirect({ why: 'moved', shard: 1, to: 'east' });
+  routes.learnRedirect({ why: 'moved', shard: 3, to: 'west' });
+  expect([0, 1, 2, 3].filter((shard) => routes.hasChangedSince(version, [shard]))).toEqual([3]);
+  expect(routes.hasChangedSince(routes.version, [3])).toBe(false);
+});
