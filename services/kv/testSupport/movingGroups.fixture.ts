@@ -135,6 +135,7 @@ class MovingGroup {
       redirectFor: (slot) => this.#redirectFor(slot),
       mayAge: (slot) => this.#store.mayAge!(slot),
       incarnation: () => undefined,
+      isGroupLost: () => false,
     });
   }
 
