@@ -34,6 +34,7 @@ import { savedEntries } from '../testSupport/raftSearch/savedEntries.js';
 import { playSessions } from '../testSupport/raftSearch/sessionSearch.js';
 import { withFaultBursts } from '../testSupport/runs/faultBursts.js';
 import { jobSchedules, withBadRecords } from '../testSupport/runs/jobSchedules.js';
+import { playLogCrashes } from '../testSupport/serverSearch/logCrashes.js';
 import { playFolder } from '../testSupport/serverSearch/nodeFolderSearch.js';
 import { playServers } from '../testSupport/serverSearch/serverSearch.js';
 import { layerSearch } from './layerSearch.js';
@@ -140,7 +141,15 @@ async function playJob(seed: number): Promise<string | undefined> {
 }
 
 /** The number of entries is odd, because `playSessions` chooses its client by the seed's parity. */
-const sessionWorkloads = [playServers, playSessions, playServers, playSessions, playFolder];
+const sessionWorkloads = [
+  playServers,
+  playSessions,
+  playServers,
+  playSessions,
+  playFolder,
+  playLogCrashes,
+  playLogCrashes,
+];
 
 /** Adds the invariants about causes, and calm runs in which they accept little. */
 function withCauses(search: ScheduleSearch): ScheduleSearch {

@@ -9,19 +9,23 @@ import type { Case } from '../../search/campaign.js';
 import { type PlayOptions, runningSum } from '../../search/play.js';
 import type { Callback, CallItem } from './callbackSchedules.js';
 import { callerLaws } from './callerLaws.js';
+import { resourceLaws } from './resourceLaws.js';
+import { toLaw } from './runtimeLaw.js';
 
 /** How long a call waits for its callback, and how long a stopped server stays down, in ms. */
 const waitMs = 100;
 
 export function playWithCallbacks({ schedule, seed }: Case, options: PlayOptions): Run {
   const calls = new CallbackCalls(() => simulation);
+  const actorOf = (id: ServerId) => calls.serverOf(id).actor!;
+  const laws = [...callerLaws, ...resourceLaws].map((law) => toLaw(law, actorOf, schedule));
   const simulation: Simulation<number> = new Simulation<number, unknown>({
     ...options,
     schedule: { ...schedule, load: schedule.load.filter((item) => !('call' in item)) },
     seed,
     stateMachine: runningSum,
     // The calls come last, so that the invariants have seen the step in which they are made.
-    laws: [...options.laws!, ...callerLaws((id) => calls.serverOf(id).actor!), calls.observer],
+    laws: [...options.laws!, ...laws, calls.observer],
   });
   for (const item of schedule.load) if ('call' in item) calls.schedule(item as CallItem);
   simulation.finish();

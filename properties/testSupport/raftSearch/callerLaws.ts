@@ -1,41 +1,6 @@
 /** The invariants on what a server returns to the program that embeds it. They wrap its methods. */
-import type { ServerActor, ServerStep } from '../../../actors/serverActor.js';
-import type { ProposedEntry, ServerId } from '../../../machines/entry.js';
-import type { Law } from '../../../sim/law.js';
-
-/** Begins to observe a server that has started. Returns a check of each further step. */
-type Observe = (
-  actor: ServerActor,
-  report: (problem: string) => void,
-) => (step: ServerStep) => void;
-
-export function callerLaws(actorOf: (id: ServerId) => ServerActor): readonly Law[] {
-  const law = (name: string, sentence: string, observe: Observe): Law => ({
-    name,
-    sentence,
-    watch() {
-      const checks = new Map<ServerId, (step: ServerStep) => void>();
-      let problem: string | undefined;
-      return {
-        sometimes: {},
-        started(id): undefined {
-          const report = (text: string) => (problem ??= `${id} ${text}`);
-          checks.set(id, observe(actorOf(id), report));
-        },
-        step(id, step) {
-          checks.get(id)?.(step);
-          return problem;
-        },
-        ended: () => problem,
-      };
-    },
-  });
-  return [
-    law('Own Results', 'A proposal becomes the entry whose result it gets.', observeProposals),
-    law('Honest Transfers', 'A transfer starts exactly if it was accepted.', observeTransfers),
-    law('Clean Stop', 'A server that has stopped sends, writes and applies nothing.', observeStop),
-  ];
-}
+import type { ProposedEntry } from '../../../machines/entry.js';
+import type { Observe, RuntimeLaw } from './runtimeLaw.js';
 
 const observeProposals: Observe = (actor, report) => {
   let promised: { index: number; term: number; proposal: ProposedEntry }[] = [];
@@ -93,3 +58,9 @@ const observeStop: Observe = (actor, report) => {
   };
   return () => actor.isStopped && report('took a step after it had stopped');
 };
+
+export const callerLaws: readonly RuntimeLaw[] = [
+  ['Own Results', 'A proposal becomes the entry whose result it gets.', observeProposals],
+  ['Honest Transfers', 'A transfer starts exactly if it was accepted.', observeTransfers],
+  ['Clean Stop', 'A server that has stopped sends, writes and applies nothing.', observeStop],
+];

@@ -1,0 +1,341 @@
+/**
+ * The workload of the search `sessions` that crashes a log store between any two disk operations,
+ * including those of its recovery, and compares it with a model.
+ */
+import * as fc from 'fast-check';
+import type { LogStore, Recovered, Write } from '../../../actors/store/logStore.js';
+import { segmentNumber } from '../../../actors/store/wal/walFormat.js';
+import { walStore } from '../../../actors/store/wal/walStore.js';
+import { entry, identity, nonZeroBytes } from '../../../actors/testSupport/walHistory.fixture.js';
+import type { Entry } from '../../../machines/entry.js';
+import type { LogBase } from '../../../machines/log.js';
+import { SectorDisk } from '../../../sim/disks/disk.js';
+import { Dice } from '../runs/dice.js';
+
+/** Plays one run. Returns a description of what went wrong, if anything did. */
+export async function playLogCrashes(seed: number): Promise<string | undefined> {
+  const dice = new Dice(seed);
+  try {
+    const test = new CrashTest(dice.list(1, 3, () => dice.pick([1, 2, Number.POSITIVE_INFINITY])));
+    for (const command of dice.sample(commands)) test.perform(command);
+    test.end();
+    test.compactAndClose();
+    return undefined;
+  } catch (error) {
+    return `Whole Recovery: ${(error as Error).message.slice(0, 200)}`;
+  }
+}
+
+/** One step of a random crash test. */
+type Command =
+  | { do: 'append'; lengths: number[]; fromEnd: number; isZero: boolean; isVote: boolean }
+  /**
+   * `snapshot` omits the last `fromEnd` entries; `receive` adds `extraEntries` + 1 new ones.
+   */
+  | { do: 'snapshot'; fromEnd: number }
+  | { do: 'receive'; extraEntries: number }
+  | { do: 'compact'; fromEnd: number }
+  /** Runs pending disk operations in the order given by `picks`. */
+  | { do: 'run'; picks: number[] }
+  /**
+   * Kills the process. A `sectorSeed` makes it a power failure, and picks the surviving sectors.
+   */
+  | { do: 'crash'; sectorSeed: number | undefined };
+
+const weighted = <T>(weight: number, arbitrary: fc.Arbitrary<T>) => ({ weight, arbitrary });
+
+export const commands: fc.Arbitrary<Command[]> = fc.array(
+  fc.oneof(
+    weighted(
+      6,
+      fc.record({
+        do: fc.constant('append' as const),
+        lengths: fc.array(fc.nat(900), { maxLength: 3 }),
+        fromEnd: fc.oneof({ weight: 3, arbitrary: fc.constant(0) }, fc.nat(3)),
+        isZero: fc.boolean(),
+        isVote: fc.boolean(),
+      }),
+    ),
+    weighted(2, fc.record({ do: fc.constant('snapshot' as const), fromEnd: fc.nat(4) })),
+    weighted(1, fc.record({ do: fc.constant('receive' as const), extraEntries: fc.nat(4) })),
+    weighted(2, fc.record({ do: fc.constant('compact' as const), fromEnd: fc.nat(3) })),
+    weighted(
+      10,
+      fc.record({
+        do: fc.constant('run' as const),
+        picks: fc.array(fc.nat(7), { minLength: 1, maxLength: 6 }),
+      }),
+    ),
+    weighted(
+      2,
+      fc.record({
+        do: fc.constant('crash' as const),
+        sectorSeed: fc.option(fc.nat(), { nil: undefined }),
+      }),
+    ),
+  ),
+  { maxLength: 80, size: 'max' },
+);
+
+/** Model state of the log, including the entries that a snapshot covers. */
+interface State {
+  readonly currentTerm: number;
+  readonly votedFor: string | undefined;
+  readonly entries: readonly Entry[];
+}
+
+const emptyState: State = { currentTerm: 0, votedFor: undefined, entries: [] };
+
+/**
+ * Runs commands against a store, and checks on every open that no durable write is lost and no data
+ * is invented.
+ */
+export class CrashTest {
+  readonly #segmentRecordsMax: readonly number[];
+  readonly counts = { opened: 0, torn: 0, durable: 0, inPlace: 0, dropped: 0, restarted: 0 };
+  #pendingOperations: (() => void)[] = [];
+  readonly #disk = new SectorDisk((_kind, _file, run) => this.#pendingOperations.push(run));
+  #store: LogStore | undefined;
+  /**
+   * The model state after each record since the last open. Recovery may return the durable state or
+   * any later one.
+   */
+  #states: State[] = [emptyState];
+  /** For each write number, the index in `#states` of the resulting state. */
+  #stateIndexByWrite: number[] = [0];
+  #durableStateIndex = 0;
+  /** The entries that each snapshot covers, keyed by index and term. */
+  readonly #snapshots = new Map<string, readonly Entry[]>();
+  #snapshotIndex = 0;
+  /** Entries up to this index are committed and never overwritten. */
+  #commitIndex = 0;
+  /** Whether a snapshot is being received. Nothing else may be committed in the meantime. */
+  #isReceiving = false;
+
+  /** Successive stores cycle through the limits in `segmentRecordsMax`. */
+  constructor(segmentRecordsMax: readonly number[]) {
+    this.#segmentRecordsMax = segmentRecordsMax;
+    const store = this.#createStore();
+    store.open(throwIfError);
+    this.#runAll();
+    store.found(identity, 0, [], throwIfError);
+    this.#runAll();
+    store.close(() => {});
+    this.#runAll();
+    this.#open();
+  }
+
+  perform(command: Command): void {
+    if (command.do === 'append') this.#append(command);
+    else if (command.do === 'snapshot') this.#snapshot(command.fromEnd);
+    else if (command.do === 'receive') this.#receive(command.extraEntries);
+    else if (command.do === 'compact')
+      this.#store?.compact(Math.max(0, this.#commitIndex - command.fromEnd));
+    else if (command.do === 'run') for (const pick of command.picks) this.#step(pick);
+    else this.#crash(command.sectorSeed);
+  }
+
+  /** Runs all pending operations, crashes, and reopens the store. */
+  end(): void {
+    this.#runAll();
+    check(this.#durableStateIndex === this.#states.length - 1, 'a write never became durable');
+    this.#crash(0);
+    this.#runAll();
+  }
+
+  /** Checks that compaction frees the old files, and that a closed store can be opened again. */
+  compactAndClose(): void {
+    // These entries have higher indexes than any that were overwritten.
+    const lengths = Array.from({ length: 100 }, () => 1);
+    this.#append({ do: 'append', lengths, fromEnd: 0, isZero: false, isVote: true });
+    this.#snapshot(0);
+    this.#runAll();
+    this.#store!.compact(this.#commitIndex);
+    this.#runAll();
+    const files = [...this.#disk.image().keys()];
+    const segmentCount = files.filter((name) => segmentNumber(name) !== undefined).length;
+    // The current and the spare segment remain, with the snapshot and the identity.
+    check(segmentCount <= 2 && files.length === segmentCount + 2, `${files.join(', ')} remain`);
+    const { opened } = this.counts;
+    this.#append({ do: 'append', lengths: [900], fromEnd: 0, isZero: false, isVote: false });
+    this.#store!.close(() => this.#open());
+    this.#runAll();
+    check(this.counts.opened > opened, 'the store did not close and open');
+  }
+
+  #append({ lengths, fromEnd, isZero, isVote: isNewTerm }: Command & { do: 'append' }): void {
+    const store = this.#store;
+    if (store === undefined) return;
+    let { currentTerm, votedFor, entries } = this.#states.at(-1)!;
+    const from = Math.max(this.#commitIndex + 1, entries.length + 1 - fromEnd);
+    // An overwriting entry needs a new term.
+    const isVote = isNewTerm || from <= entries.length;
+    if (isVote) [currentTerm, votedFor] = [currentTerm + 1, `s${currentTerm % 3}`];
+    if (isVote || lengths.length === 0) this.#states.push({ currentTerm, votedFor, entries });
+    const added = lengths.map((length, i) =>
+      entry(
+        from + i,
+        currentTerm,
+        isZero ? new Uint8Array(length) : nonZeroBytes(length, currentTerm),
+      ),
+    );
+    for (const addedEntry of added) {
+      entries = [...entries.slice(0, addedEntry.index - 1), addedEntry];
+      this.#states.push({ currentTerm, votedFor, entries });
+    }
+    this.#write(store, { currentTerm, votedFor, isVote, entries: added });
+  }
+
+  #write(store: LogStore, write: Omit<Write, 'number'>): void {
+    const number = this.#stateIndexByWrite.length;
+    this.#stateIndexByWrite.push(this.#states.length - 1);
+    store.append({ number, ...write });
+  }
+
+  #snapshot(fromEnd: number): void {
+    const { entries } = this.#states.at(-1)!;
+    const covered = entries.slice(0, Math.max(this.#commitIndex, entries.length - fromEnd));
+    if (covered.length === 0 || this.#isReceiving) return;
+    this.#commitIndex = covered.length;
+    this.#writeSnapshot(covered, () => {});
+  }
+
+  /** Receives a snapshot that extends or conflicts with the local log. */
+  #receive(extraEntries: number): void {
+    const store = this.#store;
+    if (store === undefined || this.#isReceiving) return;
+    this.#isReceiving = true;
+    const vote = { do: 'append', fromEnd: 0, isZero: false, isVote: true } as const;
+    this.#append({ ...vote, lengths: [] });
+    const { currentTerm, entries } = this.#states.at(-1)!;
+    const prefix = entries.slice(0, this.#commitIndex);
+    // Entries appended during the transfer must not share the snapshot's term.
+    this.#append({ ...vote, lengths: [] });
+    const newEntries = Array.from({ length: extraEntries + 1 }, (_, i) =>
+      entry(prefix.length + 1 + i, currentTerm, nonZeroBytes(20, currentTerm)),
+    );
+    const covered = [...prefix, ...newEntries];
+    this.#writeSnapshot(covered, (base) => {
+      const before = this.#states.at(-1)!;
+      // Entries appended afterwards must not share the term of the discarded ones.
+      const next = { currentTerm: before.currentTerm + 1, votedFor: undefined };
+      this.#isReceiving = false;
+      this.#commitIndex = covered.length;
+      this.#states.push({ ...next, entries: before.entries }, { ...next, entries: covered });
+      this.#write(store, { ...next, isVote: true, base, entries: [] });
+      this.counts.restarted++;
+    });
+  }
+
+  #writeSnapshot(covered: readonly Entry[], done: (base: LogBase) => void): void {
+    const { index, term, stampMs } = covered.at(-1)!;
+    const base = { index, term, stampMs };
+    this.#snapshots.set(`${index} ${term}`, covered);
+    this.#store?.createSnapshot(base, (error, writer) => {
+      throwIfError(error);
+      writer.write(nonZeroBytes(700), (writeError) => {
+        throwIfError(writeError);
+        writer.commit((failure) => {
+          throwIfError(failure);
+          this.#snapshotIndex = Math.max(this.#snapshotIndex, index);
+          this.counts.inPlace++;
+          done(base);
+        });
+      });
+    });
+  }
+
+  #step(pick: number): void {
+    const [run] = this.#pendingOperations.splice(pick % (this.#pendingOperations.length || 1), 1);
+    run?.();
+  }
+
+  #runAll(): void {
+    while (this.#pendingOperations.length > 0) this.#step(0);
+  }
+
+  #crash(sectorSeed: number | undefined): void {
+    this.#pendingOperations = [];
+    this.#store = undefined;
+    this.#isReceiving = false;
+    if (sectorSeed === undefined) this.#disk.kill();
+    else {
+      const seen = new Set<boolean>();
+      this.#disk.crash((_file, sector, write) => {
+        const isKept = Math.imul(sector * 31 + write * 7 + 1, sectorSeed | 1) % 3 !== 0;
+        seen.add(isKept);
+        return isKept;
+      });
+      if (seen.size === 2) this.counts.torn++;
+    }
+    this.#open();
+  }
+
+  #open(): void {
+    const store = this.#createStore();
+    store.open((error, recovered) => {
+      throwIfError(error);
+      this.#check(recovered);
+      this.#store = store;
+      this.counts.opened++;
+      store.listen({
+        persisted: (number) => {
+          this.#durableStateIndex = this.#stateIndexByWrite[number]!;
+          this.counts.durable++;
+        },
+        failed: throwIfError,
+        room: () => {},
+      });
+    });
+  }
+
+  #check(recovered: Recovered): void {
+    const { snapshot, base } = recovered;
+    check((snapshot?.index ?? 0) >= this.#snapshotIndex, 'a snapshot is lost');
+    check(base.index <= (snapshot?.index ?? 0), 'the log begins after its snapshot');
+    if (base.index > 0) this.counts.dropped++;
+    const covered = snapshot && this.#snapshots.get(`${snapshot.index} ${snapshot.term}`)!;
+    const prefix = covered?.slice(0, base.index) ?? [];
+    const entries = [...prefix, ...recovered.entries];
+    const text = stateText({ ...recovered, entries });
+    const position = this.#states.findLastIndex(
+      (state) => stateText(withSnapshot(state, covered)) === text,
+    );
+    check(position >= this.#durableStateIndex, `recovered ${text}`);
+    this.#states = [{ ...recovered, entries }];
+    this.#stateIndexByWrite = [0];
+    this.#durableStateIndex = 0;
+    this.#snapshotIndex = snapshot?.index ?? 0;
+    this.#commitIndex = this.#snapshotIndex;
+  }
+
+  #createStore(): LogStore {
+    const limitIndex = this.counts.opened % this.#segmentRecordsMax.length;
+    const segmentRecordsMax = this.#segmentRecordsMax[limitIndex]!;
+    return walStore({ disk: this.#disk, segmentBytes: 2048, segmentRecordsMax });
+  }
+}
+
+/** The state with a snapshot in place: the log stays if it holds the snapshot's last entry. */
+function withSnapshot(state: State, covered: readonly Entry[] | undefined): State {
+  const last = covered?.at(-1);
+  if (covered === undefined || last === undefined) return state;
+  const { currentTerm } = state;
+  const entries = state.entries[last.index - 1]?.term === last.term ? state.entries : covered;
+  return last.term > currentTerm
+    ? { currentTerm: last.term, votedFor: undefined, entries }
+    : { ...state, entries };
+}
+
+function stateText({ currentTerm, votedFor, entries }: State): string {
+  const texts = entries.map(({ index, term, bytes }) => `${index} ${term} ${bytes.join()}`);
+  return `${currentTerm} ${votedFor} ${texts.join('; ')}`;
+}
+
+function throwIfError(error: Error | undefined): void {
+  if (error !== undefined) throw error;
+}
+
+function check(holds: boolean, problem: string): void {
+  if (!holds) throw new Error(problem);
+}
