@@ -142,8 +142,10 @@ export class Causes {
 
   disturbancesAnywhere(): Period[] {
     const { at = 0, steps = [] } = this.setup.operator ?? {};
-    // These commands can give a group wrong addresses, or slow a move down.
-    const isHindered = steps.some(({ request }) => ['locate', 'limit'].includes(request.type));
+    // These commands can give a group wrong addresses, slow a move down, or stop a group serving.
+    const isHindered = steps.some(({ request }) =>
+      ['locate', 'limit', 'repair'].includes(request.type),
+    );
     return [
       ...this.groups.flatMap((group) => this.disturbances(group)),
       ...this.all('cutOff'),
