@@ -86,7 +86,7 @@ function raftSearch(): ScheduleSearch {
 function kvSearch(groups: number): ScheduleSearch {
   const arbitrary = withOutages(withAdministration(denseKvSchedules(groups)));
   return {
-    schedules: withSignals(fc.oneof({ arbitrary, weight: 5 }, busyFailovers(groups))),
+    schedules: withSignals(fc.oneof({ arbitrary, weight: 3 }, busyFailovers(groups))),
     play: playDenseKv,
   };
 }

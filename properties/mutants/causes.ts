@@ -41,15 +41,10 @@ export const causeMutants: readonly Mutant[] = [
     ),
   },
   {
-    id: 'snapshot-leaves-writes-waiting',
-    bug: 'A snapshot of a later term does not end the lost forwarded commands.',
+    id: 'router-retries-late',
+    bug: 'A server waits two seconds before it repeats a request that its leader has rejected.',
     breaks: ['Delays Have Causes'],
     searchSpace: 'layers',
-    needsRequest: /INCR n/u,
-    text: replaceIn(
-      'actors/routing/forwardedCommands.ts',
-      "event.type === 'snapshotInstalled'",
-      'false',
-    ),
+    text: replaceIn('actors/routing/router.ts', "clock, 'request',", "clock, 'repair',"),
   },
 ];
