@@ -36,7 +36,7 @@ interface IncidentFields {
   transfer: { server: number; term: number; isRequested: boolean };
   /** Lasts from a server's first pre-vote until it becomes a candidate. */
   candidacy: { server: number; term: number; isTransfer: boolean };
-  /** A server has installed its leader's snapshot. */
+  /** A server has stored its leader's snapshot, or has finished restoring it. */
   snapshot: { server: number };
   /** The shard status of a group has changed. */
   shards: { owned: readonly ShardRange[]; moving: readonly (ShardRange & { to: string })[] };
@@ -134,6 +134,7 @@ export class Timeline {
 
   onStep(server: number, { event, before, after }: ServerStep): void {
     if (event === undefined) this.#set('down', server, undefined);
+    if (event?.type === 'snapshotStored') this.record('snapshot', { server });
     const { leadership, configuration, currentTerm: term } = after.context;
     const previous = event && before?.context;
     const isNewTerm = term !== previous?.currentTerm;

@@ -113,6 +113,7 @@ function isLostProposalExplained(
 ): boolean {
   const endings = [...causes.all('down', group), ...causes.all('snapshot', group)];
   if (within(period, endings).some((ending) => ending.server === server)) return true;
+  if (within(period, causes.absences(group, server)).length > 0) return true;
   const obstacles = [...causes.outages(group), ...causes.impairmentsOf(group, server)];
   // The server's clock may run fast.
   const hasTimedOut = lengthOf(period) >= requestTimeoutMs / 2;

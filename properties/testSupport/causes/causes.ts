@@ -103,6 +103,13 @@ export class Causes {
       .filter(({ fault }) => kinds.includes(fault.kind));
   }
 
+  /** Returns the periods in which a server was no voter. A removed one stops at any time. */
+  absences(group: string, server: number): Period[] {
+    return this.all('leadership', group).filter(
+      ({ voters }) => !voters.flat().includes(`s${server + 1}`),
+    );
+  }
+
   impairments(group: string): readonly Impairment[] {
     if (!this.#impairments.has(group)) this.#impairments.set(group, this.#findImpairments(group));
     return this.#impairments.get(group)!;
@@ -212,12 +219,10 @@ export class Causes {
         (down): Impairment => ({ ...down, effect: 'down', affects: linksOf(down.server) }),
       ),
       // A server that has yet to join, or has been removed, may hear nothing from the leader.
-      ...this.all('leadership', group).flatMap(({ fromMs, untilMs, voters }) =>
-        numbers
-          .filter((server) => !voters.flat().includes(`s${server + 1}`))
-          .map(
-            (server): Impairment => ({ fromMs, untilMs, effect: 'cut', affects: linksOf(server) }),
-          ),
+      ...numbers.flatMap((server) =>
+        this.absences(group, server).map(
+          (period): Impairment => ({ ...period, effect: 'cut', affects: linksOf(server) }),
+        ),
       ),
       ...this.all('deviation', group).map(
         ({ fromMs, extraMs, from, to }): Impairment => ({

@@ -60,7 +60,7 @@ class Connection {
       fromMs: Math.min(this.unanswered[0]?.called ?? untilMs, untilMs - noticeMs),
       untilMs,
     };
-    const downs = this.#site.map((group) => within(period, this.#own(causes.all('down', group))));
+    const downs = this.#site.map((group) => within(period, this.#stops(group)));
     if (downs.every(({ length }) => length > 0)) return true;
     // Replies keep their order, so the first one that is missing has closed the connection.
     const [first] = this.unanswered;
@@ -68,11 +68,7 @@ class Connection {
   }
 
   isRefusalExplained(operation: KvOperation): boolean {
-    const period = periodOf(operation);
-    const causes = this.#causes;
-    const moves = causes.groups.flatMap((group) => causes.moves(group));
-    const obstacles = prolonged([...this.obstacles(), ...moves], recoveryMs);
-    return within(period, obstacles).length > 0;
+    return within(periodOf(operation), prolonged(this.obstacles(), recoveryMs)).length > 0;
   }
 
   /** A request may wait for locks or for earlier requests, and so for any group. */
@@ -83,7 +79,8 @@ class Connection {
       others.length > 0
         ? causes.disturbancesAnywhere()
         : [...causes.outages(group!), ...causes.impairmentsOf(group!, this.#server)];
-    return [...faults, ...this.#portFaults()];
+    const moves = causes.groups.flatMap((name) => causes.moves(name));
+    return [...faults, ...moves, ...this.#portFaults()];
   }
 
   #isUnknownExplained(operation: KvOperation, period: Period): boolean {
@@ -103,9 +100,7 @@ class Connection {
     return groups.some((group) => {
       if (causes.all('groupLoss', group).some(({ fromMs }) => fromMs <= period.untilMs))
         return true;
-      const isLocal =
-        this.#site.includes(group) &&
-        within(period, this.#own(causes.all('down', group))).length === 0;
+      const isLocal = this.#site.includes(group) && within(period, this.#stops(group)).length === 0;
       const hasSession = !isLocal || blockingOf(operation.commands) !== undefined;
       if (hasSession && causes.hasWrongClock(group, period.untilMs)) return true;
       if (isLocal) return this.#losesLocalResult(group, period);
@@ -141,6 +136,11 @@ class Connection {
     const isOneCrash =
       impairments.length <= 1 && impairments.every(({ effect }) => effect === 'down');
     return !isOneCrash || coveredMs(period, causes.outages(group)) >= attemptsMsMin;
+  }
+
+  #stops(group: string): Period[] {
+    const absences = prolonged(this.#causes.absences(group, this.#server), noticeMs);
+    return [...this.#own(this.#causes.all('down', group)), ...absences];
   }
 
   #own<I extends { readonly server: number }>(incidents: readonly I[]): I[] {
