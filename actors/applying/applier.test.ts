@@ -259,6 +259,11 @@ describe('an entry’s random numbers', () => {
     return numbers;
   }
 
+  it('are those of earlier releases, so that old entries replay', () => {
+    const numbers = drawNumbers(2, entry(1, 2, Uint8Array.of(0)));
+    expect(numbers.map((number) => number * 2 ** 32)).toEqual([1343370223, 1833483841]);
+  });
+
   it('depend only on index and term', () => {
     const other: Entry = {
       ...entry(7, 2, Uint8Array.of(9, 9)),

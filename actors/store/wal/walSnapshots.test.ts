@@ -41,3 +41,16 @@ it('a snapshot that could not be removed stays obsolete', () => {
   expect(errors).toEqual(['broken']);
   expect([snapshots.obsoleteSnapshot, snapshots.newest]).toEqual([baseAt(1), baseAt(2)]);
 });
+
+it('a reader closes its file once', () => {
+  const { disk, snapshots } = start();
+  let count = 0;
+  disk.openToRead = (_name, done) =>
+    done(undefined, { length: 0, read() {}, close: () => void count++ });
+  snapshots.open(baseAt(2), (_, reader) => {
+    reader.close();
+    expect(count).toBe(1);
+    reader.close();
+  });
+  expect(count).toBe(1);
+});

@@ -51,6 +51,21 @@ export class Requests {
     return kind === 'query' ? this.#query(caller) : this.#watch(caller);
   }
 
+  /** Sends many queries at once. In a healthy cluster, none waits for a retry after a timeout. */
+  async sendBurst(): Promise<void> {
+    const cluster = this.#cluster;
+    const startMs = cluster.clock.monotonicMs();
+    await Promise.all(cluster.dice.list(8, 8, () => this.client.query(0)));
+    const ms = cluster.clock.monotonicMs() - startMs;
+    const { tcp, hasFaults } = cluster.options;
+    const mayWait =
+      hasFaults ||
+      (tcp?.client.requestsMax ??
+        tcp?.server.client.requestsMax ??
+        tcp?.server.forward.requestsMax) !== undefined;
+    cluster.check(mayWait || ms < 1_500, 'Delays Have Causes', `queries took ${ms} ms`);
+  }
+
   checkAgainst(ids: Ids): void {
     this.#cluster.check(new Set(ids).size === ids.length, 'Exactly Once', 'the ledger is', ids);
     for (const claim of this.#claims) claim(ids);
@@ -159,6 +174,6 @@ export class Requests {
   }
 
   #checkCause(hasCause: boolean, error: unknown): void {
-    this.#cluster.check(hasCause, 'Failures Have a Cause', 'a call failed:', error);
+    this.#cluster.check(hasCause, 'Failures Have Causes', 'a call failed:', error);
   }
 }

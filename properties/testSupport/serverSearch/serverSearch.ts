@@ -76,6 +76,7 @@ async function runPrograms(cluster: EmbeddedCluster, seed: number): Promise<void
   await Promise.all(calls);
   // The timers of aborted calls end meanwhile.
   await cluster.sleep(400);
+  await requests.sendBurst();
   await requests.client.stop();
   await operator.settle();
   const local = { consistency: 'local' } as const;
