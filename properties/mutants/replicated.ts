@@ -1,6 +1,7 @@
-/** Mutants of replicated actors: bugs in messages, activities, upgrades and moves of instances. */
+/** Mutants of replicated actors: at least one bug for each of their guarantees. */
 
 import { actorLawNames } from '../testSupport/actorSearch/actorLaws.js';
+import { hazardLawName } from '../testSupport/actorSearch/hazards.js';
 import { repairLawName } from '../testSupport/actorSearch/repairs.js';
 import type { Mutant } from './mutant.js';
 import { layerSpace, type SearchSpace } from './searchSpace.js';
@@ -22,7 +23,26 @@ function mutant(
   return { id, bug, breaks, text, searchSpace: actorSpace };
 }
 
-export const replicatedMutants: readonly Mutant[] = [
+/** The bugs that need several groups, or steps that time out. */
+const peerMutants: readonly Mutant[] = [
+  mutant(
+    'step-times-out-early',
+    'A step gets a tenth of its time limit.',
+    [hazardLawName],
+    ['results/rehearsal.ts', 'beginStep(this.#limitFactor * limitMs)', 'beginStep(limitMs / 10)'],
+  ),
+  mutant(
+    'watcher-misses-move',
+    'A watcher that resumes after a move is not told that it has missed changes.',
+    ['Watchers Stay Current'],
+    ['instances.ts', 'watchers.recent.addArrival({ ...arrival, version: store.version });', ''],
+  ),
+  mutant(
+    'outcome-never-proposed',
+    'The outcome of an activity does not enter the log.',
+    [progress],
+    ['activities/activityRun.ts', 'return this.#outcome;', 'return undefined;'],
+  ),
   mutant(
     'watermarks-left-behind',
     'A move leaves behind the numbers of the messages that a shard has applied.',
@@ -83,4 +103,319 @@ export const replicatedMutants: readonly Mutant[] = [
     [timers, progress],
     [transferFile, 'olderVersions.length === 0 ?', 'true ?'],
   ),
+];
+
+/** The bugs that the search `clients` finds. */
+const interfaceMutants: readonly Mutant[] = [
+  mutant(
+    'uncommitted-seal-applied',
+    'A follower applies an entry whose seal is not committed.',
+    ['Only Committed Results Apply'],
+    [
+      'results/resultGate.ts',
+      'if (seal.loggedAt > this.#host.log.commitIndex())',
+      'if (seal.loggedAt > this.#host.log.commitIndex()' +
+        " && this.#host.log.role() !== 'following')",
+    ],
+  ),
+  mutant(
+    'follower-counts-differently',
+    'A follower gives the messages of its outbox other numbers than its leader.',
+    ['Replicas Hold the Same Instances'],
+    [
+      'instances.ts',
+      'this.#steps.isInEntry = false;',
+      'this.#steps.isInEntry = false; if (this.#log?.role()' +
+        ' === "following") this.#steps.store.outbox.lastNumber++;',
+    ],
+  ),
+  mutant(
+    'snapshot-lacks-ids',
+    'A snapshot lacks the ids of events.',
+    ['Snapshots Hold All Instances'],
+    ['state/instanceStore.ts', 'this.receipts.freeze()', '[]'],
+  ),
+  mutant(
+    'pause-left-behind',
+    'A move resumes a paused instance, and drops its inbox.',
+    ['Moves Carry All Data'],
+    [
+      'sharding/shardTransfer.ts',
+      'activities, failure, lastNumber };',
+      'activities, failure, lastNumber, pause: undefined };',
+    ],
+  ),
+  mutant(
+    'index-lists-out-of-order',
+    'An index does not merge the instances of several states in order.',
+    ['Lists Match a Full Scan'],
+    ['state/fieldIndex.ts', 'range.head < least.head', 'range.head > least.head'],
+  ),
+  mutant(
+    'removed-instance-stays-failed',
+    'A removed instance still counts as failed.',
+    ['Bookkeeping Matches the Instances'],
+    [
+      'state/instanceStore.ts',
+      'this.histories.delete(instance.address);\n    this.failed.delete(instance.address);',
+      'this.histories.delete(instance.address);',
+    ],
+  ),
+  mutant(
+    'page-skips-instances',
+    'A page of a list continues behind instances of another group that it has cut off.',
+    ['Queries Match the Model'],
+    ['listing/listInstances.ts', 'listedStates.length > limit', 'false'],
+  ),
+  mutant(
+    'duplicate-gets-new-index',
+    'A repeated id gets the index of the repetition.',
+    ['Repeated Ids Get the First Outcome'],
+    ['applying/instanceSteps.ts', 'duplicate: true };', 'index, duplicate: true };'],
+  ),
+  mutant(
+    'ids-expire-early',
+    'Ids always expire after the shortest retention.',
+    ['Ids Last for Their Retention'],
+    ['state/receipts.ts', '? keptMsMin : keptMsMax', '? keptMsMin : keptMsMin'],
+  ),
+  mutant(
+    'start-always-creates',
+    '`start` replaces an instance that exists.',
+    ['Calls Match the Model'],
+    [
+      'applying/instanceSteps.ts',
+      'receipt === undefined && store.get(address) === undefined;',
+      'receipt === undefined;',
+    ],
+  ),
+  mutant(
+    'unknown-event-not-done',
+    'An event with an unknown outcome is reported as not done.',
+    ['Outcomes of Events Are Reliable'],
+    [
+      'client/sendQueue.ts',
+      "if (!isRejected || outcomeOfRejection(error.message) === 'done') throw error;",
+      'if (!isRejected) throw Object.assign(Object(error),' +
+        " { outcome: 'notDone' }); if (outcomeOfRejection(error.message) === 'done') throw error;",
+    ],
+  ),
+  mutant(
+    'sent-events-reversed',
+    'An actor sends the events of one batch in reverse.',
+    ['Actors Send and See in Order'],
+    [
+      'client/sendQueue.ts',
+      'this.#queuedEvents.splice(0, count);',
+      'this.#queuedEvents.splice(0, count).reverse();',
+    ],
+  ),
+  mutant(
+    'embedded-watch-ends-early',
+    'An embedded server pushes only the first change to an actor.',
+    ['Listeners May Call Back'],
+    ['instances.ts', 'watchers.follow(address, -1,', 'watchers.wait(address, -1,'],
+  ),
+  mutant(
+    'observable-values-dropped',
+    'The values of an observable do not reach its instance.',
+    ['Steps Match Plain XState'],
+    [
+      'activities/runLogic.ts',
+      'if (value !== undefined) context',
+      'if (value === undefined) context',
+    ],
+  ),
+  mutant(
+    'zero-delay-is-late',
+    'A timer without a delay is due a millisecond late.',
+    ['Timers Fire in Order'],
+    ['stepResult.ts', 'Math.max(0, Math.ceil(delay))', 'Math.max(1, Math.ceil(delay))'],
+  ),
+  mutant(
+    'buffer-loses-class',
+    'A Buffer in an event arrives as a Uint8Array.',
+    ['Values Keep Their Meaning'],
+    ['instances.ts', 'withBuffers(stored)', 'stored'],
+  ),
+  mutant(
+    'changed-item-shared',
+    'A step misses the change of an item of a large array.',
+    ['Edits Apply Wholly or Not at All'],
+    [
+      'packing/pack.ts',
+      'index < end && Object.is(a[index], b[index])',
+      'index < end && typeof a[index] === typeof b[index]',
+    ],
+  ),
+  mutant(
+    'step-has-other-locale',
+    'A step formats dates for another locale.',
+    ['Steps See Log Time'],
+    ['sandbox/nondeterminismGuards.ts', "this, locales ?? 'en-US'", "this, 'de-DE'"],
+  ),
+  mutant(
+    'timer-limit-exceeded',
+    'An instance may have one timer too many.',
+    ['Limits Refuse Without Effect'],
+    [
+      'evaluation/instanceDraft.ts',
+      "assertCount('timers', timers.length,",
+      "assertCount('timers', timers.length - 1,",
+    ],
+  ),
+  mutant(
+    'unsafe-chart-accepted',
+    '`replicate` accepts side effects without the option `effects`.',
+    ['Unsafe Charts Are Refused'],
+    [
+      'replicate.ts',
+      'validateMachine(name, machine, effects)',
+      "validateMachine(name, machine, 'leader')",
+    ],
+  ),
+  mutant(
+    'clients-use-reserve',
+    'Clients may use the memory that is reserved for work in progress.',
+    ['Full Memory Stops Growth'],
+    ['applying/memoryGuard.ts', '!isFromClient && ', ''],
+  ),
+  mutant(
+    'unhandled-message-dropped',
+    'A message that no transition takes does not return, despite `returnUnhandled`.',
+    ['Rejected Messages Return', 'Paused Instances Keep Their Messages'],
+    ['messages/messageDelivery.ts', ' || isWanted)', ')'],
+  ),
+  mutant(
+    'dry-run-repairs',
+    'A dry run of a bulk repair performs it.',
+    ['Repairs Match the Model'],
+    ['admin/createActorAdmin.ts', 'const outcomes = dryRun', 'const outcomes = false'],
+  ),
+  mutant(
+    'history-keeps-payloads',
+    'A history keeps payloads despite its option.',
+    ['Histories Record Each Step'],
+    ['admin/historyRecorder.ts', 'eventJson(step.event, payloads)', 'eventJson(step.event, true)'],
+  ),
+  mutant(
+    'inbox-reversed',
+    'A paused instance keeps its messages in reverse.',
+    ['Paused Instances Keep Their Messages'],
+    [
+      'admin/pausing.ts',
+      '[...inbox, { ...message, atMs: logTimeMs }]',
+      '[{ ...message, atMs: logTimeMs }, ...inbox]',
+    ],
+  ),
+  mutant(
+    'failure-drops-activities',
+    'An instance that fails loses its other activities.',
+    ['Failed Instances Wait for Repair'],
+    ['failure.ts', '[...activities, ...activitiesToRerun]', 'activitiesToRerun'],
+  ),
+  mutant(
+    'final-instance-removed-early',
+    'A final instance is removed before `finalKeptMs` is over.',
+    ['Final Instances Expire'],
+    [
+      'applying/instanceSteps.ts',
+      'rules, finalKeptMs, lastNumber, largeStates',
+      'rules, finalKeptMs: finalKeptMs - 300, lastNumber, largeStates',
+    ],
+  ),
+  mutant(
+    'retry-without-delay',
+    'An error with `retryAfterMs` does not delay the next attempt.',
+    ['Attempts Follow Their Options'],
+    ['activities/activity.ts', 'Math.ceil(Math.min(retryAfterMs, timerMsMax))', '0'],
+  ),
+  mutant(
+    'retry-beyond-attempts',
+    'An activity gets one attempt too many.',
+    ['Repeated Activities Need a Cause'],
+    ['activities/activity.ts', 'failures >= retry.attempts', 'failures > retry.attempts'],
+  ),
+  mutant(
+    'handover-counts-as-loss',
+    'A transfer of leadership counts as an interruption of an activity.',
+    ['Only Lost Attempts Count'],
+    [
+      'activities/activityClaims.ts',
+      'activity.claim !== undefined && !isHandedOver',
+      'activity.claim !== undefined',
+    ],
+  ),
+  mutant(
+    'unhandled-timer-fits',
+    'A chart fits although it drops the event of a pending timer.',
+    ['Unfit Charts Change Nothing'],
+    ['upgrades/adaptInstance.ts', 'this.#assertEventsHandled(change);', ''],
+  ),
+  mutant(
+    'invocation-keeps-old-id',
+    'A deploy does not give an invocation its new id.',
+    ['Deploys Adapt as Documented'],
+    [
+      'upgrades/adaptInstance.ts',
+      'this.#actors.set(child.number, { ...child, id, src, ...linkFields });',
+      'this.#actors.set(child.number, { ...child, src, ...linkFields });',
+    ],
+  ),
+  mutant(
+    'web-requests-overtake',
+    'A page sends a request while an earlier one for its instance is in flight.',
+    ['Pages Send and See in Order'],
+    ['web/client/sendQueue.ts', 'await previous;', ''],
+  ),
+  mutant(
+    'web-view-defaults-to-all',
+    'Without a `view`, a page gets the whole context.',
+    ['Pages Get Only What Rules Allow'],
+    ['web/server/access.ts', '= view ?? {};', '= view ?? snapshot;'],
+  ),
+  mutant(
+    'lease-without-margin',
+    'A holder that is cut off ignores its margin.',
+    ['A Holder Stops Before the Next Starts'],
+    ['recipes/lease.ts', 'validForMs: leaseMs - marginMs', 'validForMs: leaseMs'],
+  ),
+  mutant(
+    'damaged-snapshot-accepted',
+    'A server restores instances that do not match the digest of their snapshot.',
+    ['Invalid Input Changes Nothing'],
+    ['state/instancesSnapshot.ts', 'actualDigest !== digest', 'false'],
+  ),
+  mutant(
+    'requeued-item-goes-last',
+    'An item whose consumer is lost goes to the end of its queue.',
+    ['Lost Items Return First'],
+    ['recipes/queue.ts', '.toSorted((a, b) => a.number - b.number)', ''],
+  ),
+  mutant(
+    'failed-tick-not-repeated',
+    'A job with `atLeastOnce` drops a tick whose work throws.',
+    ['Missed Ticks Follow Their Options'],
+    ['recipes/runCron.ts', 'if (run.mayRepeat) lease', 'if (false) lease'],
+  ),
+  mutant(
+    'map-ignores-version',
+    'A map applies a write that names an old version.',
+    ['No Update Is Lost'],
+    ['recipes/map.ts', 'version === currentVersion', 'version <= currentVersion'],
+  ),
+];
+
+export const replicatedMutants: readonly Mutant[] = [
+  ...peerMutants,
+  {
+    ...mutant(
+      'lock-token-repeats',
+      'A lock gives the same token again.',
+      ['Fenced Grants (lock)', 'Fenced Grants (pool)'],
+      ['recipes/semaphore.ts', 'context.lastToken + newHolders.length', 'context.lastToken'],
+    ),
+    searchSpace: 'recipes',
+  },
+  ...interfaceMutants.map((it) => ({ ...it, searchSpace: 'clients' })),
 ];

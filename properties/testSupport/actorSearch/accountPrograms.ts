@@ -45,6 +45,14 @@ const laws = {
   histories: 'Histories Record Each Step',
 };
 
+/** The invariant that a wrong state after an operation violates, if it is not the general one. */
+const lawsByOperation: Readonly<Record<string, string>> = {
+  tell: laws.messages,
+  retry: laws.messages,
+  forget: laws.messages,
+  resume: 'Paused Instances Keep Their Messages',
+};
+
 const machine = 'account';
 const keys = ['a', 'a/1', 'ab', 'b"\n', 'é😀'];
 /** An index stores only the start of a long value. */
@@ -101,7 +109,7 @@ function drawEpisode(dice: Dice): { operations: Operation[]; target?: string; to
     [from, ['tell']],
     [from, ['break', 'break', 'close', 'forget', 'pause']],
     [to, ['resume', 'forget']],
-    [from, ['retry', 'retry', 'resume', 'forget']],
+    [from, ['retry', 'retry', 'resume', 'forget', 'forget']],
   ];
   return steps.map(([target, choices]) => ({ operations: [dice.pick(choices)], target, to }));
 }
@@ -215,12 +223,13 @@ class AccountTest {
       return !isDue && store?.outbox.messages().every(({ isParked }) => isParked) === true;
     };
     await until(this.#world, isQuiet, 'all messages are delivered');
-    const { instances } = await this.#client.list({});
+    const instances = await allPages(round.limit + 1, (page) => this.#client.list(page));
+    checkEqual('the number of instances', instances.length, model.accounts.size, laws.queries);
     checkEqual(
       `the state after ${round.operations.join()}`,
       instances.map(({ key, snapshot }) => [key, viewOf(snapshot)]),
       model.select({}).map((account) => [account.key, viewOf(account)]),
-      round.operations[0] === 'tell' ? laws.messages : undefined,
+      lawsByOperation[round.operations[0]!],
     );
     await this.#query(round, round.target ?? targets[0]!);
   }
@@ -260,7 +269,8 @@ class AccountTest {
           returnUnhandled: dice.oneIn(2),
         });
       case 'bulk':
-        return this.#repairAll(dice.pick(['send', 'pause', 'retry']), round);
+        await this.#repairAll('forget', { ...round, dryRun: true });
+        return this.#repairAll(dice.pick(['send', 'send', 'pause', 'retry']), round);
       case 'send':
       case 'pause':
         return this.#repair(operation, key, round);

@@ -24,7 +24,17 @@ import {
 } from './clientWorld.js';
 import { SimulatedInterrupter } from './simulatedInterrupter.js';
 
-const behaviours = ['succeed', 'busy', 'busy', 'busy', 'later', 'fatal', 'hang', 'odd'] as const;
+const behaviours = [
+  'succeed',
+  'busy',
+  'busy',
+  'busy',
+  'later',
+  'later',
+  'fatal',
+  'hang',
+  'odd',
+] as const;
 const retryAfterMs = 230;
 /** The time that the log entries between two attempts may take without a fault, in ms. */
 const slackMs = 150;
@@ -32,7 +42,7 @@ const repeatLaw = 'Repeated Activities Need a Cause';
 
 export function drawActivityPlan(dice: Dice) {
   const retry = {
-    attempts: dice.between(1, 4),
+    attempts: dice.pick([1, 2, 3, 4, 4]),
     delayMs: dice.pick([0, 70, 160]),
     factor: dice.pick([undefined, 1, 3]),
     delayMsMax: dice.pick([undefined, 170]),
@@ -49,9 +59,9 @@ export function drawActivityPlan(dice: Dice) {
     isInterrupted,
     workers,
     options: {
-      retry: dice.oneIn(4) ? undefined : retry,
+      retry: dice.oneIn(8) ? undefined : retry,
       timeoutMs: isInterrupted ? undefined : dice.pick([undefined, 120]),
-      concurrency: dice.pick([undefined, 1, 2]),
+      concurrency: dice.pick([undefined, undefined, 1, 3]),
       interruptionsMax: isInterrupted ? dice.between(1, 3) : Infinity,
       workerOnly: workers.length > 0 && dice.oneIn(2),
     },
@@ -199,7 +209,7 @@ class ActivityTest {
   async #runJob(key: string): Promise<void> {
     const { world } = this;
     const { dice, connection, sleep } = world;
-    const script = dice.list(0, 4, () => dice.pick(behaviours));
+    const script = dice.list(1, 4, () => dice.pick(behaviours));
     const machine = dice.pick(['careful', 'careful', 'careless']);
     const logic = this.#client.actor(connection, machine, key);
     await sleep(dice.pick([0, 0, 50, 400]));
@@ -256,7 +266,7 @@ class ActivityTest {
       .sleep(options.workerOnly ? 100 : 0)
       .then(() => Promise.all(workers.map((it) => this.#startWorker(it))));
     if (!options.workerOnly) await starting;
-    await Promise.all(this.world.dice.list(3, 6, (n) => this.#runJob(`j${n}`)));
+    await Promise.all(this.world.dice.list(6, 10, (n) => this.#runJob(`j${n}`)));
     for (const { startMs, runner, id, input } of this.#attempts) {
       check(
         this.#attempts.every((it) => (it.id === id) === (it.input.key === input.key)),

@@ -260,5 +260,11 @@ function play(testCase: Case<Requests>): Run {
     featureLevel: 5,
     untilMs: random.integer(testCase.schedule.forMs + 1, 'level'),
   };
-  return playActors(search, { ...testCase, schedule: { ...testCase.schedule, oldPeers } });
+  // A seal of that level can take 150 ms. If only one entry may wait for it, repeated deliveries
+  // crowd out the leader's own commands for the rest of the run: admission has no priorities.
+  const { uncommittedBytesMax: _, ...settings } = testCase.schedule.settings ?? {};
+  return playActors(search, {
+    ...testCase,
+    schedule: { ...testCase.schedule, oldPeers, settings },
+  });
 }

@@ -201,7 +201,7 @@ export function chartScenario(dice: Dice): ClientScenario {
       );
       checkEqual(
         'the activities',
-        activities.map(({ input }: any) => input.path).sort(),
+        activities.map(({ input }: any): string => input.path).sort(),
         [...twin.effects.running.keys()].sort(),
       );
     };

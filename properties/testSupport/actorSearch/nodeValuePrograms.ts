@@ -67,12 +67,13 @@ function drawValue(dice: Dice, isJson: boolean, depth = 2): any {
 interface Edit {
   readonly seed: number;
   readonly isJson: boolean;
+  readonly isInPlace: boolean;
 }
 
 /** Changes a random part of a value, either in place or in copies of the parts that lead to it. */
-function edited(data: any, { seed, isJson }: Edit): any {
+function edited(data: any, { seed, isJson, isInPlace }: Edit): any {
   const dice = new Dice(seed);
-  const isInPlace = dice.oneIn(3);
+
   const edit = (part: any, depth: number): unknown => {
     const isRecord = Object(part) === part && Object.getPrototypeOf(part) === Object.prototype;
     if (!isRecord && !Array.isArray(part)) return drawValue(dice, isJson);
@@ -297,8 +298,16 @@ async function editTable({ connection, dice, below }: World): Promise<void> {
   const [input, isJson] = [dice.pick([2, 10, 80, 100, 100, 160]), !dice.oneIn(3)];
   let expected = createTable(input);
   await logic.start({ input });
-  for (let round = 0; round < 12; round++) {
-    const event = { type: 'edit', seed: below(2 ** 30), isJson, throws: dice.oneIn(5) };
+  for (let round = 0; round < 18; round++) {
+    // A change in place or an error ends the sharing of a large state, so those come last.
+    const isInPlace = round > 11 && dice.oneIn(2);
+    const event = {
+      type: 'edit',
+      seed: below(2 ** 30),
+      isJson,
+      isInPlace,
+      throws: round > 11 && dice.oneIn(3),
+    };
     if (!event.throws) expected = edited(expected, event);
     checkEqual(
       'an edit',

@@ -144,6 +144,12 @@ async function writeAndWatch(world: World, plan: Plan): Promise<void> {
       lines.filter((line) => !hasGap || written.includes(line)),
     );
   }
+  if (!hasFaults && !plan.fates.includes('late') && dice.oneIn(2)) {
+    await sleep(100);
+    for (const endpoint of web.endpoints.values()) endpoint.close();
+    await sleep(100);
+    checkEqual('the open requests of closed handlers', web.openRequestCount, 0);
+  }
   for (const { client } of pages) client.close();
   await sleep(1);
   checkEqual(
