@@ -39,7 +39,11 @@ interface IncidentFields {
   /** A server has stored its leader's snapshot, or has finished restoring it. */
   snapshot: { server: number };
   /** The shard status of a group has changed. */
-  shards: { owned: readonly ShardRange[]; moving: readonly (ShardRange & { to: string })[] };
+  shards: {
+    owned: readonly ShardRange[];
+    moving: readonly (ShardRange & { to: string })[];
+    isRecovering: boolean;
+  };
   /** The operation with this index in the history went to a server, without a session. */
   proposal: { server: number; operation: number };
   /** An attempt of an activity has begun. `durationMs` is infinite if it will not succeed. */

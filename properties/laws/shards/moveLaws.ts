@@ -111,7 +111,11 @@ class OneOwnerWatch implements GroupsWatch {
     if (!this.#statuses.record(applied)) return undefined;
     const { group, machine, timeline } = applied;
     const status = this.#view.statusOf(machine);
-    timeline?.record('shards', { owned: status.owned, moving: status.open });
+    timeline?.record('shards', {
+      owned: status.owned,
+      moving: status.open,
+      isRecovering: isRecovering(status),
+    });
     if (status.recovery !== undefined) this.#rolledBackGroups.delete(group);
     if (this.#rolledBackGroups.has(group)) return undefined;
     const serving = this.#servedShards(machine);

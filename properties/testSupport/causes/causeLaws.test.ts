@@ -100,6 +100,22 @@ describe('a refused Redis write', () => {
   );
 });
 
+describe('a slow Redis write', () => {
+  const status = (atMs: number, fields = {}) =>
+    incident('shards', atMs, atMs, { owned: [], moving: [], ...fields });
+  const repair = (atMs: number) => [status(atMs, { isRecovering: true }), status(atMs + 1_200)];
+  checkRows(
+    'Delays Have Causes',
+    [...steady, connection(Infinity)],
+    [{ ...write, returned: 6_300 }],
+    [
+      ['a repair', true, repair(5_000)],
+      ['an earlier repair', false, repair(2_000)],
+      ['a move', false, [status(5_000, { moving: [{ first: 0, last: 16_383, to: 'b' }] })]],
+    ],
+  );
+});
+
 const call = (untilMs: number, cause: string) =>
   incident('call', 5_000, untilMs, { timeoutMs: 1_500, outcome: 'unknown', cause });
 

@@ -155,6 +155,7 @@ export class Causes {
     );
     return [
       ...this.groups.flatMap((group) => this.disturbances(group)),
+      ...this.groups.flatMap((group) => this.recoveries(group)),
       ...this.all('cutOff'),
       ...(isHindered ? [{ ...always, fromMs: at }] : []),
     ];
@@ -179,11 +180,14 @@ export class Causes {
 
   /** Returns the periods in which a group moved a shard away, or any shard if none is given. */
   moves(group: string, shard?: number): Period[] {
-    return this.all('shards', group).flatMap(({ moving, fromMs }, n, statuses) =>
-      moving.some(({ first, last }) => shard === undefined || (first <= shard && shard <= last))
-        ? { fromMs, untilMs: statuses[n + 1]?.fromMs ?? always.untilMs }
-        : [],
+    return this.#whileStatus(group, ({ moving }) =>
+      moving.some(({ first, last }) => shard === undefined || (first <= shard && shard <= last)),
     );
+  }
+
+  /** Returns the periods in which a group served nothing, because it reconciled its shards. */
+  recoveries(group: string): Period[] {
+    return this.#whileStatus(group, ({ isRecovering }) => isRecovering);
   }
 
   /** Returns the groups to which a router with an old table could send a request for `shard`. */
@@ -195,6 +199,14 @@ export class Causes {
       ...status.moving.filter(contains).map(({ to }) => to),
     ]);
     return [...new Set([this.groups[0]!, ...holders])];
+  }
+
+  #whileStatus(group: string, holds: (status: Incident<'shards'>) => boolean): Period[] {
+    return this.all('shards', group).flatMap((status, n, statuses) =>
+      holds(status)
+        ? { fromMs: status.fromMs, untilMs: statuses[n + 1]?.fromMs ?? always.untilMs }
+        : [],
+    );
   }
 
   #findImpairments(group: string): Impairment[] {

@@ -68,7 +68,9 @@ class Connection {
   }
 
   isRefusalExplained(operation: KvOperation): boolean {
-    return within(periodOf(operation), prolonged(this.obstacles(), recoveryMs)).length > 0;
+    const moves = this.#causes.groups.flatMap((group) => this.#causes.moves(group));
+    const obstacles = prolonged([...this.obstacles(), ...moves], recoveryMs);
+    return within(periodOf(operation), obstacles).length > 0;
   }
 
   /** A request may wait for locks or for earlier requests, and so for any group. */
@@ -79,8 +81,7 @@ class Connection {
       others.length > 0
         ? causes.disturbancesAnywhere()
         : [...causes.outages(group!), ...causes.impairmentsOf(group!, this.#server)];
-    const moves = causes.groups.flatMap((name) => causes.moves(name));
-    return [...faults, ...moves, ...this.#portFaults()];
+    return [...faults, ...this.#portFaults()];
   }
 
   #isUnknownExplained(operation: KvOperation, period: Period): boolean {

@@ -303,6 +303,20 @@ describe('a transaction', () => {
     expect(sumsOf(cluster)).toEqual([1, 1, 1, sum, 1, 1, sum, 1]);
   });
 
+  it('does not prolong the repair that it waits for by holding up a move', () => {
+    const { cluster, a, b } = setUp();
+    b.control({ order: 'recover', id: 'repair' });
+    b.restart();
+    a.transact({ order: 'begin', parts });
+    a.control({ order: 'begin', first: 0, last: 0, to: 'c' });
+    expect(a.status.open).toHaveLength(1);
+    cluster.run(300);
+    expect(a.status.open).toEqual([]);
+    cluster.run(500);
+    expectSettled(cluster);
+    expect(sumsOf(cluster)).toEqual([11, 1, 1, 11, 1, 1, 11, 1]);
+  });
+
   it('commits again in a group that has lost its commit', () => {
     const groups = setUp();
     const { cluster, b } = groups;

@@ -15,7 +15,7 @@ import type { Shards } from '../../shardable/shardRanges.js';
 import type { ShardOrder, ShardVerdict } from '../controlCommands.js';
 import type { ShardNeighbours } from '../planning/planExchange.js';
 import type { ShardCodec } from '../shardCodec.js';
-import { incarnationsOf, isGroupLost } from '../shardConfiguration.js';
+import { incarnationsOf, isGroupLost, pendingRecoveryOf } from '../shardConfiguration.js';
 import type { OpenMove } from '../shardStatus.js';
 import type { ShardTable } from '../shardTable.js';
 import type { Destinations } from './destinations.js';
@@ -151,9 +151,13 @@ class Transfer<C> {
    * Waits for the transactions that locked the shards before the move began. Aborting the move
    * after a timeout is safe, because no leader asks the destination to decide while the shards are
    * locked.
+   *
+   * A recovery ends the wait at once, to break a cycle: the recovery waits for this move, and the
+   * transaction may wait for the recovering group.
    */
   #awaitTransactions(startMs: number): void {
     const { clock } = this.#options.leaderContext;
+    if (pendingRecoveryOf(this.#options.table().plan) !== undefined) return this.#proposeEnd(false);
     if (clock.monotonicMs() - startMs >= lockTimeoutMs) return this.#proposeEnd(false);
     this.#cancelTimer = scheduleRetry(clock, 'lockedShard', () => {
       if (this.#options.isLocked(this.#move)) this.#awaitTransactions(startMs);
