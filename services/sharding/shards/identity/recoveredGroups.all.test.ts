@@ -272,6 +272,30 @@ it.each([
   expect(sumsOf(cluster).slice(3, 6)).toEqual([1, 1, 1]);
 });
 
+it.each(['a', 'c'])(
+  'a repair assigns the shards of a takeover that missed a recovery of %s',
+  (name) => {
+    const { cluster, a, b, c } = setUp();
+    const length = b.logLength;
+    for (const group of ['c', 'a', 'c', 'a']) moveAndWait(cluster, 0, group);
+    cluster.group(name).control({ order: 'recover', id: 'missed' });
+    cluster.run(1_500);
+    a.stop();
+    c.stop();
+    b.recoverTo(length);
+    b.control({ order: 'plan', event: { type: 'lose', groups: ['a'] } });
+    c.restart();
+    cluster.run(3_000);
+    const survey = new Map([b, c].map((group) => [group.name, group.status]));
+    const problems = ownershipProblems(b.status.plan, [survey, survey], cluster.clock.wallMs());
+    expect(problems).toMatchObject([{ type: 'noOwner', suspect: 'c' }]);
+    c.control({ order: 'recover', id: 'repair' });
+    cluster.run(3_000);
+    expectSettled(cluster);
+    expect(sumsOf(cluster)).toEqual([0, 0, 0, 1, 1, 1, 1, 1]);
+  },
+);
+
 describe('a transaction', () => {
   const parts = ['a', 'b', 'c'].map((group, i) => ({
     group,
