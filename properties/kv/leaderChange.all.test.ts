@@ -4,6 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { benignGroups } from '../../sim/groups/groupsSchedule.js';
 import { leaderChangeSchedule } from '../mutants/leaderChangeSchedule.js';
 import { triesAll } from '../testSupport/sampling.js';
+import { slotOfKey } from './kvHistory.js';
 import { playKv } from './playKv.js';
 
 const seedCount = Number(process.env.LEADER_CHANGE_SEEDS ?? 1);
@@ -55,6 +56,35 @@ it.runIf(triesAll)('a busy process gets every reply when the leader of a remote 
     expect(writes.some(({ called, returned }) => returned! > called + 30)).toBe(true);
   }
 });
+
+it.runIf(triesAll).each(['main', 'main/2'])(
+  'a write across groups gets its reply when the remote leader of %s dies',
+  (group) => {
+    const schedule = leaderChangeSchedule([['main'], ['main/2']], 'kill');
+    const window = { ...schedule.windows[0]!, group };
+    const keys = Array.from({ length: 200 }, (_, number) => `key${number}`);
+    const low = keys.filter((key) => slotOfKey(key) < 8_192);
+    const high = keys.filter((key) => slotOfKey(key) >= 8_192);
+    // The fault meets transactions at every step. The clients use the other group's processes.
+    const load = Array.from({ length: 40 }, (_, n) => ({
+      at: window.at - 70 + 2 * n,
+      client: 6 * (n + 10) + (n % 3) + (group === 'main' ? 3 : 0),
+      command: [`MULTI; INCR ${low[n]}; INCR ${high[n]}; GET ${low[n]}; EXEC`],
+    }));
+    for (let seed = 1; seed <= 2 * seedCount; seed++) {
+      const { violations, history } = playKv({
+        schedule: { ...schedule, windows: [window], load },
+        seed,
+      });
+      const writes = history.filter(({ kind }) => kind === 'command');
+      expect(violations, `seed ${seed}`).toEqual([]);
+      expect(
+        writes.map(({ outcome }) => outcome),
+        `seed ${seed}`,
+      ).toEqual(load.map(() => 'done'));
+    }
+  },
+);
 
 it.each([
   ['leader', []],

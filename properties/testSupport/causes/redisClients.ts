@@ -105,10 +105,7 @@ class Connection {
       const hasSession = !isLocal || blockingOf(operation.commands) !== undefined;
       if (hasSession && causes.hasWrongClock(group, period.untilMs)) return true;
       if (isLocal) return this.#losesLocalResult(group, period);
-      return (
-        this.#site.includes(group) ||
-        this.#losesRemoteResult(group, period, new Set(slots).size === 1)
-      );
+      return this.#site.includes(group) || this.#losesRemoteResult(group, period);
     });
   }
 
@@ -126,13 +123,11 @@ class Connection {
     );
   }
 
-  /** A write on one slot runs in a session, which hides one short fault. */
-  #losesRemoteResult(group: string, period: Period, hasSession: boolean): boolean {
+  /** A write runs in a session, which hides one short fault. */
+  #losesRemoteResult(group: string, period: Period): boolean {
     const causes = this.#causes;
     const cutOffs = [group, ...this.#site].flatMap((name) => causes.all('cutOff', name));
     if (within(period, cutOffs).length > 0) return true;
-    const disturbances = causes.disturbances(group);
-    if (!hasSession) return within(period, prolonged(disturbances, recoveryMs)).length > 0;
     const impairments = within(period, prolonged(causes.impairments(group), recoveryMs));
     const isOneCrash =
       impairments.length <= 1 && impairments.every(({ effect }) => effect === 'down');

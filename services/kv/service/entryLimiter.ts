@@ -14,6 +14,7 @@ import type { EntryEnvelope } from '../../host/group/groupStateMachine.js';
 import { reservedOpcodes } from '../../host/protocol/commandEncoding.js';
 import { slotCodec } from '../../host/protocol/slotCodec.js';
 import { withoutStamp } from '../../sharding/admin/identityStamp.js';
+import type { TransactionCommand } from '../../sharding/transactions/transactionCommand.js';
 import {
   changesAtLevel5,
   hasLevel5Opcode,
@@ -161,7 +162,10 @@ function needOf(command: Uint8Array): Need {
   return { isOpenEnded: commands.some(isOpenEnded), mayAddData: commands.some(mayAddData) };
 }
 
-function decodeStep(command: Uint8Array) {
+/** Decodes a step of a cross-group transaction. Returns undefined for any other command. */
+export function decodeStep(
+  command: Uint8Array,
+): TransactionCommand<Uint8Array, Uint8Array> | undefined {
   try {
     return slotCodec.transactions!.readOrder(command);
   } catch {

@@ -9,7 +9,7 @@ import { groupNumber } from '../../sharding/admin/groupName.js';
 import { rangeContaining, type Shards } from '../../sharding/shardable/shardRanges.js';
 import type { ProbeDestination } from '../../sharding/shards/moves/destinations.js';
 import { sharded } from '../../sharding/shards/sharded.js';
-import { isClientWrite, requestKindOf } from '../store/commands/commandTraits.js';
+import { requestKindOf } from '../store/commands/commandTraits.js';
 import { describeStoreCommand } from '../store/describeCommand.js';
 import { defaultEntryLimits, type EntryLimits } from '../store/entryLimits.js';
 import { encodeScriptLimit, inheritedFlag } from '../store/groupState/groupSettings.js';
@@ -24,6 +24,7 @@ import { kvAdminCodec } from './kvAdminCodec.js';
 import { kvFrontEnd } from './kvFrontEnd.js';
 import { levelAdoptionHooks } from './levelAdoption.js';
 import { messageFeedHooks } from './messageFeed.js';
+import { needsSession } from './needsSession.js';
 import { trackScripts } from './scriptTracker.js';
 import { SlowCommands } from './slowCommands.js';
 
@@ -49,7 +50,7 @@ export function kvService(tuning: StoreTuning = {}): GroupService {
     stampOpcode: reservedOpcodes.identityStamp,
     kindOf: requestKindOf,
     encodeValue: (value) => bytesCodec.encode(value),
-    needsSession: isClientWrite,
+    needsSession,
     frontEnd: kvFrontEnd,
     createStore: (host) => createStore(host, shared),
   };

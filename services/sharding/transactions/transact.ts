@@ -124,6 +124,9 @@ class RetryLoop<C, R> {
     const { group } = parts[0]!;
     switch (response.verdict) {
       case 'begun': {
+        // Leave it to the recovery coordinator, whose `drainedWaitMs` assumes no late requests.
+        if (this.#options.clock.monotonicMs() >= this.#deadlineMs)
+          return this.#finish({ type: 'unknown', reason: `group ${group} has answered too late` });
         const { transaction, life: incarnation, floor: lowWatermark } = response;
         return this.#coordinate({ transaction, life: incarnation, parts }, lowWatermark);
       }

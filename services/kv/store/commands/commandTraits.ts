@@ -299,7 +299,7 @@ function workOfContainer(keyspace: Keyspace, container: Uint8Array): number {
   return work;
 }
 
-/** Whether a command is a write of the store. Reads and control commands need no session. */
+/** Whether a command is a write of the store, and neither a read nor a control command. */
 export function isClientWrite([opcode = 0]: Uint8Array): boolean {
   const isOfStore = isContainer(opcode) || operationsByOpcode[opcode] !== undefined;
   return isOfStore && opcode < firstQueryOpcode;
