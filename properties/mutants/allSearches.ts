@@ -173,7 +173,7 @@ export const allSearches: Readonly<Record<string, ListedSearch>> = {
   // Mutations would spend most of the time on the two workloads that count the most situations.
   layers: { share: 6, isUnguided: true, create: () => withCauses(layerSearch()) },
   actors: { share: 3, create: () => withCauses(actorSearch()) },
-  clients: { share: 1.5, create: () => playClients },
+  clients: { share: 4, create: () => playClients },
   recipes: { share: 0.5, create: () => withCauses(recipeSearch()) },
   mapreduce: { share: 0.5, create: () => playJob },
 };

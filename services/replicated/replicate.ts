@@ -303,10 +303,15 @@ export function replicate<Ms extends MachinesByName>(
   // Real time must not affect a simulated run.
   const interrupterFor = (id: ServerId | undefined, isSimulated = false) =>
     createInterrupter?.(id) ?? (isSimulated ? undefined : systemInterrupter());
-  const onActionError = (error: unknown, address: string) =>
-    options.onActionError === undefined
-      ? reportActionError(error, address)
-      : options.onActionError(error, publicAddressOf(newest, address));
+  const onActionError = (error: unknown, address: string): void => {
+    if (options.onActionError === undefined) return reportActionError(error, address);
+    try {
+      options.onActionError(error, publicAddressOf(newest, address));
+    } catch (thrown) {
+      // An uncaught exception would end the leader's process.
+      reportActionError(thrown, address);
+    }
+  };
   const create = (id?: ServerId, { isSimulated }: Partial<Surroundings> = {}) =>
     new Instances({
       ...instancesOptions,

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { type AnyStateMachine, assign, createMachine, fromTransition, sendTo } from 'xstate';
 import { encodeRelease } from '../semanticsVersions.js';
 import { InstancesLog } from '../testSupport/instancesLog.fixture.js';
@@ -111,6 +111,20 @@ describe('a rejected message', () => {
     log.apply({ duty: 'retry', machine: 'm', key: 'k' });
     expect(returnedIn(log)).toEqual({ root: ['throw threw', 'throw threw'] });
     expect(new TextDecoder().decode([...log.instances.snapshot()][0])).not.toContain('"message"');
+  });
+
+  it('does not end the process if `onActionError` throws', () => {
+    const print = vi.spyOn(console, 'error').mockImplementation(() => {});
+    onTestFinished(() => print.mockRestore());
+    const thrown = new Error('broken listener');
+    const log = failedSender({
+      onActionError() {
+        throw thrown;
+      },
+    });
+    log.send({ type: 'postAndEnd' }, 0, 'c');
+    log.commit();
+    expect(print).toHaveBeenCalledWith(expect.any(String), thrown);
   });
 
   it('is reported by the leader if its sender has ended or is forgotten', () => {
