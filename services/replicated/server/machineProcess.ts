@@ -24,6 +24,7 @@ import type { MonitoredSource } from '../../operations/monitoring/source.js';
 import { ShardedClient } from '../../sharding/shards/shardedClient.js';
 import type { Instances } from '../instances.js';
 import type { Replicated } from '../replicate.js';
+import { groupCallers } from './client/groupCallers.js';
 import { machineService } from './machineService.js';
 
 type GroupClient = AsyncClient<any, any, any, any>;
@@ -56,16 +57,14 @@ export class MachineProcess extends HostProcess {
     const { clock } = platform;
     this.#clock = clock;
     this.#timer = new RequestTimer(clock);
-    // Groups come and go, so the record is a view of the plan.
-    const groups = new Proxy<Record<string, GroupClient>>(
-      {},
-      {
-        ownKeys: () => this.groupNames(),
-        getOwnPropertyDescriptor: () => ({ enumerable: true, configurable: true }),
-        get: (_, name: string) => this.#clientOf(name),
-      },
-    );
+    const groups = groupCallers({
+      names: () => this.groupNames(),
+      call: (name, method, ...args) => this.#clientOf(name)[method](...args),
+      isReplaced: (name) => !this.#isStopping && !this.groupNames().includes(name),
+    });
     this.connection = new ShardedClient<any, any, any, any>({ groups, machine: machines, clock });
+    // Workers and the operator address one group, so their calls must not go to another.
+    this.connection.connections = () => this.groupNames().map((name) => this.#clientOf(name));
   }
 
   /** Starts no further activity. Calls `done` when the running ones or `drainMs` have ended. */

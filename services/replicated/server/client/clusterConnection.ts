@@ -25,6 +25,7 @@ import { ShardedClient } from '../../../sharding/shards/shardedClient.js';
 import type { ShardStatus } from '../../../sharding/shards/shardStatus.js';
 import type { ActorConnection } from '../../changes/followChanges.js';
 import { shardsOfRequest } from '../../sharding/shardsOfRequest.js';
+import { type Caller, groupCallers, type Method } from './groupCallers.js';
 
 export interface ClusterConnectionOptions {
   /** The name of the group that has the addresses `seeds`. */
@@ -38,9 +39,6 @@ interface Group {
   readonly client: AsyncClient<unknown, unknown, unknown, unknown>;
   readonly port: GroupConnection;
 }
-
-type Method = 'execute' | 'query' | 'watch';
-type Caller = Record<Method, (request: any, options?: ReadOptions) => Promise<any>>;
 
 export class ClusterConnection implements ActorConnection {
   readonly clock: Clock;
@@ -69,19 +67,11 @@ export class ClusterConnection implements ActorConnection {
     if (status?.plan === undefined) return;
     this.#plan = status.plan;
     this.#adopt(status.plan);
-    // Groups come and go, so the record is a view of the plan.
-    const groups = new Proxy<Record<string, Caller>>(
-      {},
-      {
-        ownKeys: () => [...this.#groups.keys()],
-        getOwnPropertyDescriptor: () => ({ enumerable: true, configurable: true }),
-        get: (_, name: string): Caller => ({
-          execute: (request, callOptions) => this.#call(name, 'execute', request, callOptions),
-          query: (request, callOptions) => this.#call(name, 'query', request, callOptions),
-          watch: (request, callOptions) => this.#call(name, 'watch', request, callOptions),
-        }),
-      },
-    );
+    const groups = groupCallers({
+      names: () => [...this.#groups.keys()],
+      call: (...args) => this.#call(...args),
+      isReplaced: () => !this.#isStopped,
+    });
     const machine = { shardsOf: shardsOfRequest };
     this.#router = new ShardedClient<any, any, any, any>({ groups, machine, clock: this.clock });
     this.#refreshLater();
@@ -119,14 +109,7 @@ export class ClusterConnection implements ActorConnection {
     if (!this.#groups.has(name)) await this.#refresh();
     // The router may remember a group that has left. Any other group redirects to the new owner.
     const { client } = this.#groups.get(name) ?? this.#groups.values().next().value!;
-    try {
-      return await client[method](request, options);
-    } catch (error) {
-      const hasLeft =
-        error instanceof RaftError && error.code === 'RAFT_STOPPED' && !this.#isStopped;
-      if (!hasLeft || (method === 'execute' && error.outcome !== 'notDone')) throw error;
-      return this.#call(name, method, request, options);
-    }
+    return client[method](request, options);
   }
 
   #refreshLater(): void {
