@@ -19,6 +19,7 @@ import { causeMutants } from './causes.js';
 import { clientMutants } from './clients.js';
 import { codecMutants } from './codec.js';
 import { dataTypeMutants } from './dataTypes.js';
+import { jobMutants } from './jobs.js';
 import { keyValueMutants } from './keyValue.js';
 import { membershipMutants } from './membership.js';
 import type { Mutant } from './mutant.js';
@@ -48,6 +49,7 @@ export const mutantTopics: Readonly<Record<string, readonly Mutant[]>> = {
   'Collections, scripts and blocking pops': dataTypeMutants,
   'Replicated actors': replicatedMutants,
   'Needless disruptions': causeMutants,
+  MapReduce: jobMutants,
   Backups: backupMutants,
   'Log store': storageMutants,
   'Wire format': codecMutants,

@@ -137,7 +137,8 @@ function recipeSearch(): ScheduleSearch {
 async function playJob(seed: number): Promise<string | undefined> {
   const arbitrary = fc.noBias(fc.oneof(jobSchedules, withBadRecords));
   const schedule = { ...fc.sample(arbitrary, { seed, numRuns: 1 })[0]!, seed };
-  return checkJob(await simulateJob(schedule, { untilMs: 120_000 }), schedule);
+  const problem = checkJob(await simulateJob(schedule, { untilMs: 120_000 }), schedule);
+  return problem && `Jobs Match One Program: ${problem}`;
 }
 
 /** The number of entries is odd, because `playSessions` chooses its client by the seed's parity. */

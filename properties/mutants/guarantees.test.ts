@@ -18,7 +18,7 @@ function rowsOf(path: string): string[][] {
 const checks = rowsOf('internals/guarantee-checks.md');
 
 it('the table has one row for each guarantee', () => {
-  const [promises] = page('3-reference/guarantees.md').split('## What is missing');
+  const [promises] = page('3-reference/guarantees.md').split('## Outside the simulator');
   const plain = promises!.replaceAll('\n  ', ' ').replaceAll(/\[([^\]]*)\]\([^)]*\)/gu, '$1');
   const guarantees = plain.match(/^- .*/gmu)!.map((item) => /\*\*(.*?)\.?\*\*/u.exec(item)?.[1]);
   expect(checks.map(([guarantee]) => guarantee)).toEqual(guarantees);
