@@ -152,13 +152,13 @@ const interfaceMutants: readonly Mutant[] = [
     ['state/fieldIndex.ts', 'range.head < least.head', 'range.head > least.head'],
   ),
   mutant(
-    'removed-instance-stays-failed',
-    'A removed instance still counts as failed.',
+    'forget-keeps-timers',
+    'The timers of a forgotten instance stay in the queue.',
     ['Bookkeeping Matches the Instances'],
     [
       'state/instanceStore.ts',
-      'this.histories.delete(instance.address);\n    this.failed.delete(instance.address);',
-      'this.histories.delete(instance.address);',
+      'this.#version++;\n    this.#timerQueue',
+      'this.#version++;\n    if (!instance.timers[0]?.event) this.#timerQueue',
     ],
   ),
   mutant(
@@ -211,10 +211,15 @@ const interfaceMutants: readonly Mutant[] = [
     ],
   ),
   mutant(
-    'embedded-watch-ends-early',
-    'An embedded server pushes only the first change to an actor.',
+    'listener-event-dropped',
+    'An actor drops an event that a listener sends during an update.',
     ['Listeners May Call Back'],
-    ['instances.ts', 'watchers.follow(address, -1,', 'watchers.wait(address, -1,'],
+    [
+      'client/proxyLogic.ts',
+      'this.#port.follow(self, onUpdate)',
+      'this.#port.follow(self, (update) => { const { send } = this.#port; ' +
+        'this.#port.send = () => {}; onUpdate(update); this.#port.send = send; })',
+    ],
   ),
   mutant(
     'observable-values-dropped',
@@ -249,10 +254,14 @@ const interfaceMutants: readonly Mutant[] = [
     ],
   ),
   mutant(
-    'step-has-other-locale',
-    'A step formats dates for another locale.',
+    'step-time-is-rounded',
+    '`Date.now()` in a step rounds the time of its entry down to a second.',
     ['Steps See Log Time'],
-    ['sandbox/nondeterminismGuards.ts', "this, locales ?? 'en-US'", "this, 'de-DE'"],
+    [
+      'sandbox/nondeterminismGuards.ts',
+      'return nowMs;',
+      'return () => nowMs() - (nowMs() % 1000);',
+    ],
   ),
   mutant(
     'timer-limit-exceeded',
