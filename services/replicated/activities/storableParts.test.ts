@@ -32,3 +32,8 @@ it('an error sets the delay of the next attempt, but grants no further attempt',
   expect(delays).toEqual([90_000, 0, 10, 10, 10]);
   expect(retryDelayMs(retry, 2, { retryAfterMs: 5 })).toBeUndefined();
 });
+
+it('a set keeps its storable parts, and an oversized list has none', () => {
+  expect(storablePartsOf(new Set([{ id: 1, close() {} }]))).toEqual({ $set: [{ id: 1 }] });
+  expect(storablePartsOf(['x'.repeat(2 ** 20)])).toBeUndefined();
+});

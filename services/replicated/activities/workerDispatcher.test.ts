@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { ManualClock } from '../../../properties/testSupport/manualClock.js';
 import { attachSearch } from '../searchHooks.js';
 import { createActivityLog } from '../testSupport/activityLog.fixture.js';
-import { assignActivity, findPendingActivity } from './activityClaims.js';
+import { assignActivity, findPendingActivity, replaceActivity } from './activityClaims.js';
 import { WorkerDispatcher } from './workerDispatcher.js';
 
 /** Starts a leader's dispatcher on the state of `log`. Its assignments apply at once. */
@@ -33,4 +33,50 @@ it.each([800, 600_000])('a leader that has restored a snapshot keeps a lease of 
   expect(holders()).toEqual(['silent']);
   clock.advance(1);
   expect(holders()).toEqual(['other']);
+});
+
+/** Returns a dispatcher for two activities, whose proposals are all lost. */
+function leadInVain(interruptions = 0) {
+  const { log } = createActivityLog();
+  log.adoptNewestRules();
+  const [{ store }, clock] = [log.instances[attachSearch](), new ManualClock()];
+  const proposals: string[][] = [];
+  const propose = ({ assignments }: any, done?: (isApplied: boolean) => void) => {
+    proposals.push(assignments.map(({ worker }: any) => worker));
+    done!(false);
+  };
+  const options = {
+    leaderContext: { term: 1, clock, propose },
+    getStore: () => store,
+    getLogTimeMs: () => 0,
+    knownWorkers: new Map(),
+  };
+  const dispatcher = new WorkerDispatcher(options, () => {});
+  for (const number of [1, 2]) {
+    log.send({ type: 'pay' }, 0, `${number}`);
+    const pending = findPendingActivity(store, number)!;
+    dispatcher.add(replaceActivity(store, pending, { ...pending.activity, interruptions }));
+  }
+  const heartbeat = (worker: string, fields: object = {}) => {
+    const settings = { release: 1, activities: { m: ['charge'] }, concurrency: 2, leaseMs: 9_000 };
+    dispatcher.onHeartbeat({ kind: 'heartbeat', worker, ...settings, ...fields });
+    clock.settle();
+  };
+  return { clock, proposals, heartbeat };
+}
+
+it('a worker gets nothing if it lacks the activity, or has left before a late heartbeat', () => {
+  const { proposals, heartbeat } = leadInVain();
+  heartbeat('unable', { activities: { m: ['other'] } });
+  heartbeat('gone', { hasLeft: true });
+  heartbeat('gone');
+  heartbeat('able');
+  expect(proposals).toEqual([['able', 'able']]);
+});
+
+it('a worker gets one often interrupted activity, and a lost assignment is repeated', () => {
+  const { clock, proposals, heartbeat } = leadInVain(2);
+  heartbeat('w');
+  clock.advance(500);
+  expect(proposals.slice(0, 2)).toEqual([['w'], ['w']]);
 });

@@ -147,3 +147,25 @@ it('a persisted snapshot restores with the replicated logic and the plain machin
     expect(restored.context.heard).toEqual(new Set(['next']));
   }
 });
+
+it('an actor whose input cannot be encoded fails, and creates no instance', async () => {
+  await using cluster = await createCluster({ servers: 1, stateMachine: machines });
+  const logic = machines.actor(cluster, 'order', 'k');
+  const actor = createActor(logic, { input: { run() {} } as never }).start();
+  await expect(toPromise(actor)).rejects.toThrow('cannot be replicated');
+  expect(await logic.find()).toBeUndefined();
+});
+
+it('an event with an id is resent until the feature level allows it', async () => {
+  await using cluster = await createCluster({ servers: 1, stateMachine: machines });
+  let callCount = 0;
+  const tooOld = new Error('there is no such duty: send');
+  const execute: ActorConnection['execute'] = (command) =>
+    ++callCount < 3 ? Promise.reject(tooOld) : cluster.execute(command);
+  const logic = machines.actor({ ...remoteClient(cluster), execute }, 'order', 'k');
+  const { snapshot } = await logic.execute(
+    { type: 'add', item: 'apple' },
+    { id: 'x', timeoutMs: 50_000 },
+  );
+  expect(snapshot.context.lines).toEqual(['apple']);
+});

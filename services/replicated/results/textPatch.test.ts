@@ -39,3 +39,8 @@ it.each([
   expect(applyPatch(before, patch) === after).toBe(true);
   expect(JSON.stringify(patch).length).toBeLessThan(150);
 });
+
+it('a patch does not split two characters that share their second surrogate', () => {
+  const tail = 'x'.repeat(20);
+  expect(createPatch(`\u{1f600}${tail}`, `\u{1f200}${tail}`)).toEqual(['\u{1f200}', 2, 22]);
+});

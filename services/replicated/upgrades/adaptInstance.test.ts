@@ -380,3 +380,24 @@ describe('over random pairs of charts', () => {
     fc.assert(property, { seed: 1, numRuns: 10 });
   });
 });
+
+it('a wildcard transition counts as handling a pending event', () => {
+  const ringing = (descriptor: string) =>
+    chart({
+      open: { entry: raise({ type: 'bell.ring' }, { delay: 9_000 }), on: { [descriptor]: 'over' } },
+    });
+  expect(upgrade(running(ringing('bell.ring')), ringing('bell.*')).timers).toHaveLength(1);
+  expect(() => upgrade(running(ringing('bell.ring')), ringing('door.*'))).toThrow(
+    'does not handle',
+  );
+});
+
+it('an activity whose invocation moves to a new inner state keeps running', () => {
+  const invoke = { src: 'charge' };
+  const instance = running(chart({ open: { invoke } }));
+  const { number } = instance.stored.activities[0]!;
+  const nested = chart({ open: { initial: 'inner', states: { inner: { invoke } } } });
+  expect(upgrade(instance, nested, moveTo({ open: 'inner' })).activities).toMatchObject([
+    { number },
+  ]);
+});

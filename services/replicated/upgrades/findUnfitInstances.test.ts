@@ -81,3 +81,13 @@ it('ends an endless `migrate`, as does a read', async () => {
   expect(unfit).toMatchObject([{ key: 'b', reason: expect.stringContaining('timed out') }]);
   await expect(machines.actor(cluster, 'order', 'b').read()).rejects.toThrow('timed out');
 });
+
+it.each([
+  [1, 'they need it as `before`'],
+  [3, 'they need a higher `version`'],
+])('refuses data of version %i without charts, whose code it lacks', async (release, remedy) => {
+  const admin = { dump: async () => ({ release, upgradedFrom: 0, lines: [] }) };
+  await expect(
+    findUnfitInstances(replicate({ order }, { version: 2 }), admin as never),
+  ).rejects.toThrow(remedy);
+});

@@ -1,6 +1,7 @@
 /** Tests what clients may do and see, in virtual time. */
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { createTestCluster } from '../../../testing/createTestCluster.js';
+import { boundMembers } from '../../sharding/shardable/delegateMembers.js';
 import { type JournalOptions, machines, openRules, write } from '../testSupport/journal.fixture.js';
 import { observe, VirtualWeb } from '../testSupport/virtualWeb.fixture.js';
 import { createWebHandler } from './webHandler.js';
@@ -276,5 +277,99 @@ describe('the handler', () => {
     expect(create({ origins: ['*'] })).toThrow('origins: * is not an origin');
     expect(create({ origins: ['https://a.example/'] })).toThrow('is not an origin');
     expect(create({ limits: { requestsMax: 0 } })).toThrow('limits.requestsMax: 0');
+  });
+});
+
+describe('an open poll', () => {
+  it.each(['its actor stops', 'the handler closes'])('ends when %s', async (cause) => {
+    const { cluster, web, logic } = await setUp(openRules);
+    const { actor } = observe(logic);
+    await cluster.advance(500);
+    expect(web.openRequestCount).toBe(1);
+    if (cause === 'its actor stops') actor.stop();
+    else web.endpoints.get('a')!.close();
+    await cluster.advance(100);
+    expect(web.openRequestCount).toBe(0);
+  });
+
+  it.each(['requestsMax', 'requestsPerUserMax'])('counts against %s', async (limit) => {
+    const { cluster, web, logic, lines } = await setUp({
+      ...openRules,
+      identify: () => 'ann',
+      limits: { [limit]: 1 },
+    });
+    observe(logic);
+    await cluster.advance(500);
+    const { body } = await cluster.settled(web.post(sendOf([write('a')])));
+    expect(body.error).toMatchObject({ code: 'RAFT_OVERLOADED', outcome: 'notDone' });
+    expect(await lines()).toBeUndefined();
+  });
+});
+
+const sendOf = (events: readonly object[]) => ({
+  op: 'send',
+  machine: 'journal',
+  key: 'k',
+  id: 'x',
+  events,
+});
+
+describe('an event', () => {
+  it('that is nested too deeply to be stored is refused alone', async () => {
+    const { cluster, web, lines } = await setUp(openRules);
+    const deep = JSON.parse('['.repeat(150) + ']'.repeat(150));
+    const { body } = await cluster.settled(web.post(sendOf([write(deep), write('a')])));
+    expect(body.outcomes).toMatchObject([
+      { error: { code: 'RAFT_BAD_REQUEST' } },
+      { handled: true },
+    ]);
+    expect(await lines()).toEqual(['a']);
+  });
+
+  it('has an unknown outcome if its id was used for other events', async () => {
+    const { cluster, web, lines } = await setUp(openRules);
+    await cluster.settled(web.post(sendOf([write('a')])));
+    const { body } = await cluster.settled(web.post(sendOf([write('b'), write('c')])));
+    const unknown = { error: { outcome: 'unknown' } };
+    expect(body.outcomes).toMatchObject([unknown, unknown]);
+    expect(await lines()).toEqual(['a']);
+  });
+
+  it('is reported as rejected if it cannot be encoded, or its request is refused', async () => {
+    const { cluster, logic } = await setUp({ ...openRules, limits: { requestBytesMax: 500 } });
+    const { actor, emitted } = observe(logic);
+    const events = [write(Symbol('odd') as never), write('x'.repeat(500))];
+    for (const event of events) actor.send(event);
+    await cluster.advance(500);
+    expect(emitted).toMatchObject(events.map((event) => ({ type: '@rejected', event })));
+  });
+
+  it('is not sent if its signal has aborted', async () => {
+    const { cluster, web, logic } = await setUp(openRules);
+    const signal = AbortSignal.abort(new Error('cancelled'));
+    await expect(cluster.settled(logic.execute(write('a'), { signal }))).rejects.toThrow(
+      'cancelled',
+    );
+    expect(web.requests).toEqual([]);
+  });
+
+  it('has an unknown outcome if its client closes before the response', async () => {
+    const { cluster, web } = await setUp(openRules);
+    const client = web.client();
+    web.fateOf = () => 'silent';
+    const executing = client.actor('journal', 'k').execute(write('a'));
+    await cluster.advance(200);
+    client.close();
+    await expect(executing).rejects.toMatchObject({ code: 'RAFT_STOPPED', outcome: 'unknown' });
+  });
+
+  it('is not resent by a device that has slept for longer than ids are kept', async () => {
+    const { cluster, web } = await setUp(openRules);
+    const wallMs = () => cluster.clock.wallMs() + web.requests.length * 86_400_000;
+    const client = web.client({ clock: { ...boundMembers(cluster.clock), wallMs } });
+    web.fateOf = () => 'reset';
+    const executing = cluster.settled(client.actor('journal', 'k').execute(write('a')));
+    await expect(executing).rejects.toMatchObject({ code: 'RAFT_TIMEOUT', outcome: 'unknown' });
+    expect(web.requests).toHaveLength(1);
   });
 });

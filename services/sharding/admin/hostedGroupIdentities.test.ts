@@ -1,7 +1,8 @@
 /** Tests when a server counts as moved, and when its group counts as a possible copy. */
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
+import { ManualClock } from '../../../properties/testSupport/manualClock.js';
 import { type GroupIdentity, isDisplaced, withSite } from '../shards/identity/groupIdentity.js';
-import { siteOf } from './hostedGroupIdentities.js';
+import { HostedIdentities, siteOf } from './hostedGroupIdentities.js';
 
 it.each([
   ['10.0.0.1:7101', undefined, '10.0.0.1:7101'],
@@ -34,5 +35,56 @@ describe('a group whose servers report their sites', () => {
 
   it('is not displaced once its only moved server is back', () => {
     expect(after('s1@x', 's1@a').identity).toEqual({ sites: { s1: 'a', s2: 'b' }, displaced: {} });
+  });
+});
+
+/** Runs a process with the planner `a`, whose server has moved, for five seconds. */
+function runMoved(planFields: object, isLeader = true) {
+  const plan = {
+    number: 1,
+    groups: { a: ['old:1'] },
+    ranges: [],
+    planner: 'a',
+    identities: { a: { id: 'x', life: 0 } },
+    ...planFields,
+  };
+  const status = { plan, identity: { id: 'x', sites: { s1: 'old:1' } } };
+  const group = {
+    name: 'a',
+    serverId: 's1',
+    isLeader,
+    startup: { servers: { s1: 'new:1' } },
+    status: () => ({ members: [{ id: 's1', address: 'old:1' }] }),
+    shardStatus: () => status,
+  };
+  const [clock, relocate, log, control] = [new ManualClock(), vi.fn(), vi.fn(), vi.fn()];
+  const identities = new HostedIdentities({
+    groups: [group],
+    clock,
+    plan: () => plan,
+    peers: { control },
+    relocate,
+    log,
+  } as never);
+  identities.start();
+  clock.advance(5_000);
+  return { identities, group, relocate, log, control };
+}
+
+describe('a process at new addresses', () => {
+  it('reports its site, and relocates the cluster if it hosts every group', () => {
+    const { relocate, control } = runMoved({});
+    expect(control.mock.calls[0]![1]).toMatchObject({ site: 'new:1', isExpected: false });
+    expect(relocate).toHaveBeenCalledOnce();
+  });
+
+  it.each([
+    ['another group runs elsewhere', { groups: { a: ['old:1'], b: ['b:1'] } }, true],
+    ['it does not lead the planner', {}, false],
+  ])('stays displaced if %s', (_, plan, isLeader) => {
+    const { identities, group, relocate, log } = runMoved(plan, isLeader);
+    expect(identities.displacedGroup()).toBe(group);
+    expect(relocate).not.toHaveBeenCalled();
+    expect(log.mock.calls).toEqual([[expect.stringContaining('may be a copy')]]);
   });
 });

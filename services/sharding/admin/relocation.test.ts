@@ -87,3 +87,21 @@ it('starts one new epoch with a copy whose original has stopped', () => {
   expect(locate({ b: ['b:2'] })).toBe('done');
   expect([a.status.plan, copy.status.plan]).toEqual([plan, plan]);
 });
+
+it('refuses a displaced group whose members still have their old addresses', () => {
+  const { a, b, locate } = setUp();
+  const { plan } = a.status;
+  b.control({ order: 'site', server: 's1', site: 'b:9', isExpected: false });
+  expect(locate({})).toContain('the members of b are still listed at b:1');
+  expect(a.status.plan).toEqual(plan);
+});
+
+it.each([
+  ['a', 'a has not changed the plan'],
+  ['copy', 'b has not received the new addresses'],
+] as const)('reports no success if %s does not take the plan', (name, error) => {
+  const cluster = setUp();
+  cluster.b.stop();
+  cluster[name].control = () => ({ verdict: 'over' }) as never;
+  expect(cluster.locate({ b: ['b:2'] })).toContain(error);
+});

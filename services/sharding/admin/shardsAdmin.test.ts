@@ -189,3 +189,12 @@ it.each([
 ])('reports a one-line error for %s', (text, reason) => {
   expect(decodePlanRequest(text, 'main')).toMatch(reason);
 });
+
+it.each([
+  ['main/2', emptyStatus, 'the cluster has another main/2'],
+  ['main/4', { ...emptyStatus, plan: { ...plan, number: 9 } }, 'belongs to another cluster'],
+])('a foreign group cannot join as %s', (name, status, error) => {
+  const { change, planned } = setUp({ main: emptyStatus, [name]: status });
+  expect(change({ type: 'join', groups: { [name]: ['d:1'] } })).toContain(error);
+  expect(planned).toEqual([]);
+});

@@ -39,6 +39,14 @@ describe('the shard plan', () => {
     [{ type: 'lose', groups: [] }, 'lose: name a group at least'],
     [{ type: 'found', seeking: 1, has: {} }, 'found: not allowed in the current state'],
     [{ type: 'jion', groups: {} }, '"jion" is not a plan event'],
+    [JSON.parse('{"type":"join","groups":{"__proto__":[]}}'), 'named __proto__'],
+    [{ type: 'rebalance', x: JSON.parse('['.repeat(101) + ']'.repeat(101)) }, 'nested deeper'],
+    [{ type: 'lose', groups: ['main/2'], reinstate: 1 }, 'lose: reinstate is invalid'],
+    [
+      { type: 'cancel', number: 1, owners: [{ first: 0, last: 16, group: 'main' }] },
+      'from 0 to 15',
+    ],
+    [{ type: 'limit', bytesPerSecond: 0 }, 'the limit is unchanged'],
     [null, 'is not a plan event'],
   ])('rejects %j and stays unchanged', (event, reason) => {
     const main = group('main', true);
@@ -102,4 +110,66 @@ describe('the shard plan', () => {
       'staged',
     ]);
   });
+});
+
+describe('an amendment', () => {
+  const amend = (target: ReturnType<typeof group>, amendment: object) =>
+    target.carryOut({ order: 'amend', amendment });
+  const relocation = {
+    type: 'relocate',
+    groups: { 'main/2': ['b:2'], 'main/3': ['c:2'] },
+    epoch: 'e',
+  };
+
+  function planner() {
+    const main = group('main', true);
+    main.plan(joined);
+    main.carryOut({ order: 'identify', id: 'x' });
+    return main;
+  }
+
+  it('needs a planner that has an identity', () => {
+    const second = group('main/2');
+    expect(amend(second, relocation).reason).toContain('older than 0.3.0');
+    second.carryOut({ order: 'identify', id: 'y' });
+    expect(amend(second, relocation).reason).toContain('knows no plan');
+    second.follow(planner().shards.status.plan);
+    expect(amend(second, relocation)).toMatchObject({ verdict: 'notPlanned', planner: 'main' });
+  });
+
+  it('relocates leaving and lost groups, and keeps the addresses that it omits', () => {
+    const main = planner();
+    main.plan({ type: 'leave', groups: ['main/2'] });
+    main.plan({ type: 'lose', groups: ['main/3'] });
+    expect(amend(main, relocation).configuration).toMatchObject({
+      groups: { main: ['a:1'] },
+      leaving: { 'main/2': ['b:2'] },
+      lost: { 'main/3': ['c:2'] },
+    });
+  });
+
+  it('ends only the current reconciliation, and only with the reports of all groups', () => {
+    const main = planner();
+    amend(main, { type: 'reconcile', plan: 1 });
+    const reasons = [1, 2].map(
+      (seeking) => amend(main, { type: 'reconciled', seeking, reports: {} }).reason,
+    );
+    expect(reasons).toEqual([
+      'no such reconciliation is in progress',
+      'main has not reported its shards',
+    ]);
+  });
+});
+
+it('a dispute starts a recovery only in a group that has an identity and serves the shards', () => {
+  const main = group('main', true);
+  const dispute = (shard: number) =>
+    main.carryOut({ order: 'recover', id: 'r', disputed: { first: shard, last: shard } });
+  expect(dispute(0).verdict).toBe('rejected');
+  main.carryOut({ order: 'identify', id: 'x' });
+  main.carryOut({ order: 'begin', first: 15, last: 15, to: 'main/2' });
+  dispute(15);
+  expect(main.shards.status.recovery).toBeUndefined();
+  dispute(0);
+  expect(main.shards.status.recovery).toMatchObject({ id: 'r' });
 });

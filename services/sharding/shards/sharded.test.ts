@@ -192,3 +192,13 @@ describe('a watch', () => {
     expect([pending, group.watch({ shard: 1, value: 0 })]).toEqual([['busy'], ['moved']]);
   });
 });
+
+it('a request for all shards waits while one of them migrates', () => {
+  const group = createGroup(Object.assign(new Numbers(), { shardsOf: () => 'all' }));
+  const request = { shard: 0, value: 1 };
+  group.beginMove();
+  expect(() => group.machine.query!(request)).toThrow('TRYAGAIN 1 east');
+  group.endMove();
+  group.apply(request);
+  expect(group.machine.query!(request)).toBe(1);
+});

@@ -147,3 +147,12 @@ describe('many transactions over the same groups', () => {
     expect(all[30]).toEqual(committed(''));
   });
 });
+
+it('a member of a batch that cannot be split by group fails alone', () => {
+  const others = Array.from({ length: 9 }, (_, shard) => append(shard, 'x'));
+  const types: string[] = [];
+  const options = { groups: ['a', 'b'], size: 1, onRedirect() {}, probe, clock, timeoutMs };
+  batcher.transact({ ...options, parts: () => undefined }, ({ type }) => types.push(type));
+  clock.advance(20 * roundMs);
+  expect([types, others]).toEqual([['invalid'], others.map(() => committed(''))]);
+});

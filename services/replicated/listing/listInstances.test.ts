@@ -1,0 +1,25 @@
+import { expect, it } from 'vitest';
+import { shardCount } from '../state/shardMapping.js';
+import { countInstances } from './listInstances.js';
+import type { ScanQuery } from './scanInstances.js';
+
+const shards = Array.from({ length: shardCount }, (_, shard) => shard);
+const counts = [{ machine: 'm', value: 'a', status: 'active', count: 2 }];
+const count = (query: (scan: ScanQuery) => Promise<object>) =>
+  countInstances({ query } as never, {}, { timeoutMs: 0 });
+
+it('a count adds up the pages of a group', async () => {
+  const { total } = await count(async ({ after }) => ({
+    shards,
+    counts,
+    next: after ? undefined : 'm/k',
+  }));
+  expect(total).toBe(4);
+});
+
+it('a count fails rather than omit a shard', async () => {
+  await expect(count(() => Promise.reject(new Error('no leader')))).rejects.toThrow('no leader');
+  await expect(count(async () => ({ shards: shards.slice(1), counts }))).rejects.toThrow(
+    'serves shard 0',
+  );
+});

@@ -1,0 +1,137 @@
+import { describe, expect, it, vi } from 'vitest';
+import { createMachine } from 'xstate';
+import {
+  burn,
+  SimulatedInterrupter,
+} from '../../../properties/testSupport/actorSearch/simulatedInterrupter.js';
+import { activity } from '../activities/activity.js';
+import type { Instances } from '../instances.js';
+import type { Migrate } from '../machineVersions.js';
+import { interrupterOption, replicate } from '../replicate.js';
+import { encodeRelease } from '../semanticsVersions.js';
+import { InstancesLog } from '../testSupport/instancesLog.fixture.js';
+import { upgrade } from './requestUpgrade.js';
+
+const actors = {
+  work: activity(async () => {}),
+  child: createMachine(
+    { invoke: { id: 'leaf', src: 'leaf' } },
+    { actors: { leaf: createMachine({}) } },
+  ),
+};
+const chart = (open: object, states: object = {}) =>
+  createMachine(
+    {
+      initial: 'open',
+      on: { end: '.ended' },
+      states: { open, ended: { type: 'final' }, ...states },
+      output: () => new Set([1]),
+    } as never,
+    { actors },
+  );
+const timed = (ms: number) => chart({ after: { [ms]: 'ended' }, invoke: { src: 'work' } });
+
+/** Returns a log at version 1 with the instance `m/k`, on a server that also has version 2. */
+function setUp(rules: number, first: object, second: object, migrate?: Migrate) {
+  const before = replicate({ m: first as never }, { finalKeptMs: 100 });
+  const options = {
+    version: 2,
+    before,
+    migrate,
+    finalKeptMs: 100,
+    [interrupterOption]: () => new SimulatedInterrupter(),
+  };
+  const log = new InstancesLog(
+    replicate(second as never, options as never)('s1') as unknown as Instances,
+  );
+  log.apply({ duty: 'upgrade', release: encodeRelease({ release: 0, rules }) });
+  log.send({ type: 'look' });
+  const connection = {
+    query: async (query: never) => log.instances.query(query),
+    execute: async (command: never) => log.apply(command),
+  };
+  return { log, request: () => upgrade(connection as never, 2) };
+}
+
+describe('an upgrade', () => {
+  it('moves a deadline from feature level 4 on', async () => {
+    const { log, request } = setUp(4, timed(10), { m: timed(20) });
+    await request();
+    expect(log.instances.dueMs()).toBe(20);
+  });
+
+  it('is refused at level 2 if it moves a deadline or removes a machine', async () => {
+    await setUp(2, timed(10), { m: timed(10) }).request();
+    await expect(setUp(2, timed(10), { m: timed(20) }).request()).rejects.toThrow(
+      'timers or invocations must change',
+    );
+    await expect(setUp(2, timed(10), { other: timed(10) }).request()).rejects.toThrow(
+      'the machine m cannot be removed',
+    );
+  });
+
+  it('is refused at level 2 if an instance has entered a removed state since the check', () => {
+    const { log } = setUp(2, chart({ on: { look: 'gone' } }, { gone: {} }), { m: chart({}) });
+    expect(() => log.apply({ duty: 'upgrade', release: 2, since: 0 })).toThrow('m in "gone"');
+    expect(log.state()).toMatchObject({ status: 'active', value: 'gone' });
+  });
+});
+
+describe('a migration', () => {
+  it('that does not end runs once, and refuses the upgrade each time', async () => {
+    const migrate = vi.fn<Migrate>((old) => {
+      burn(Number.POSITIVE_INFINITY);
+      return old;
+    });
+    const { log, request } = setUp(5, chart({}), { m: chart({}) }, migrate);
+    log.send({ type: 'look' }, 0, 'other');
+    for (let n = 0; n < 2; n++) await expect(request()).rejects.toThrow('the migration timed out');
+    expect([migrate.mock.calls.length, log.state()!.status]).toEqual([1, 'active']);
+  });
+
+  it('can change the output of an ended instance, which expires at its old time', async () => {
+    const migrate: Migrate = (old) => ({
+      ...old,
+      output: new Set(old.output as Set<number>).add(2),
+    });
+    const { log, request } = setUp(5, chart({}), { m: chart({}) }, migrate);
+    log.send({ type: 'end' });
+    await request();
+    expect([log.state()!.output, log.instances.dueMs()]).toEqual([{ $set: [1, 2] }, 100]);
+  });
+
+  it('into a final state ends the instance, which then expires', async () => {
+    const { log, request } = setUp(5, timed(10), { m: timed(10) }, (old) => ({
+      ...old,
+      value: 'ended',
+    }));
+    await request();
+    expect([log.state()!.status, log.instances.dueMs()]).toEqual(['done', 100]);
+  });
+
+  const parent = chart({ invoke: { id: 'child', src: 'child' } });
+  const runningIn = (log: InstancesLog) =>
+    (log.state()!.actors ?? []).flatMap(({ id, hasEnded }) => (hasEnded ? [] : id));
+
+  it('keeps the children if it omits that field', async () => {
+    const { log, request } = setUp(5, parent, { m: parent }, ({ children: _, ...old }) => old);
+    const before = log.state()!.actors;
+    await request();
+    expect([runningIn(log), log.state()!.actors]).toEqual([['child', 'leaf'], before]);
+  });
+
+  it('that drops a child also stops its descendants', async () => {
+    const { log, request } = setUp(5, parent, { m: chart({}) }, (old) => ({
+      ...old,
+      children: {},
+    }));
+    await request();
+    expect([log.state()!.status, runningIn(log)]).toEqual(['active', []]);
+  });
+
+  it('cannot add a child', async () => {
+    const children = { added: { src: 'child', status: 'active' } } as const;
+    const { request } = setUp(5, parent, { m: parent }, (old) => ({ ...old, children }));
+    await expect(request()).rejects.toThrow('cannot add the child added');
+  });
+});
