@@ -97,3 +97,8 @@ describe('a paused instance', () => {
     expect((await orders.describe('a')).value).toBe('closed');
   });
 });
+
+it('an empty context filter is refused, as it would match every instance', async () => {
+  const where = { machine: 'order', context: {} };
+  await expect(new TroubledOrders().admin.pause({ where })).rejects.toThrow('must not be empty');
+});

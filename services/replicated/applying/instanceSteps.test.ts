@@ -50,7 +50,7 @@ function setUp() {
     log,
     notes: (key = 'k'): unknown => (log.state(key)?.context as any)?.notes,
     tell: (type: string, at = 0) => log.send({ type: 'tell', event: { type } } as never, at),
-    claim(...numbers: number[]): number {
+    claim: (...numbers: number[]): number => {
       log.apply({ duty: 'claim', numbers });
       return log.index;
     },
@@ -235,3 +235,76 @@ it.each([2, newestRules])(
     expect(log.state()).toBeUndefined();
   },
 );
+
+function logAt(rules: number, config: object): InstancesLog {
+  const log = new InstancesLog(createMachine({ context: { notes: [] }, ...config } as never), {
+    effects: 'leader',
+    traps: undefined,
+  });
+  log.apply({ duty: 'upgrade', release: encodeRelease({ release: 0, rules }) });
+  return log;
+}
+
+it.each([
+  [2, { duty: 'send', ...address, events: [{ type: 'go' }] }, 'earlier release'],
+  [2, { duty: 'results', index: 1, entries: [] }, 'earlier release'],
+  [newestRules, { duty: 'results', index: 1, entries: [] }, 'a wrapper hides it'],
+])('without access to its log, a machine under rules %i refuses %j', (rules, command, message) => {
+  expect(() => logAt(rules, {}).apply(command)).toThrow(message);
+});
+
+it('an action of the leader can send an event to its own instance', () => {
+  const go = { actions: ({ self }: any) => self.send({ type: 'note' }) };
+  const log = logAt(5, { on: { go, note: { actions: note } } }).becomeLeader();
+  log.send({ type: 'go' });
+  expect(log.commit().state()!.context).toEqual({ notes: ['note'] });
+});
+
+it('a message to an instance that ends as it begins is returned', () => {
+  const open = {
+    always: { guard: ({ context }: any) => context.key === 'b', target: 'ended' },
+    on: {
+      go: { actions: sendToInstance('m', 'b', { type: 'note' }) },
+      '@undelivered': { actions: assign({ reason: ({ event }: any) => event.reason }) },
+    },
+  };
+  const context = ({ input }: any) => ({ key: input.key });
+  const log = logAt(newestRules, {
+    context,
+    initial: 'open',
+    states: { open, ended: { type: 'final' } },
+  });
+  log.send({ type: 'go' });
+  expect(log.state()!.context).toMatchObject({ reason: 'final' });
+});
+
+it('under rules 4, a full outbox rejects even a message for its own group', () => {
+  const log = logAt(4, { on: { go: { actions: sendToInstance('m', 'b', { type: 'note' }) } } });
+  lower({ outboxLengthMax: 0 });
+  expect(() => log.send({ type: 'go' })).toThrow('too many messages');
+  expect([log.state(), log.state('b')]).toEqual([undefined, undefined]);
+});
+
+it('a repair checks the context again, and reports a rejected event', () => {
+  const log = logAt(newestRules, { context: { owner: 'ann' } });
+  log.send({ type: 'look' });
+  const repair = (fields: object) => log.apply({ duty: 'repair', ...address, ...fields });
+  expect(repair({ operation: 'send', event: {} })).toMatchObject({ outcome: 'rejected' });
+  const remains = [{ owner: 'bob' }, { 'no.field': 'ann' }, { owner: 'ann' }].map((context) => {
+    repair({ operation: 'forget', where: { context } });
+    return log.state() !== undefined;
+  });
+  expect(remains).toEqual([true, true, false]);
+});
+
+it('all methods of a date format use log time and UTC in a step', () => {
+  const actions = assign(() => {
+    const format = Intl.DateTimeFormat('en-US', { year: 'numeric' });
+    const parts = [...format.formatToParts(), ...format.formatRangeToParts(-1, -1)];
+    const { timeZone } = format.resolvedOptions();
+    return { notes: [...parts.map(({ value }) => value), format.formatRange(0, 0), timeZone] };
+  });
+  const log = logAt(newestRules, { on: { go: { actions } } });
+  log.send({ type: 'go' });
+  expect(log.state()!.context).toEqual({ notes: ['1970', '1969', '1970', 'UTC'] });
+});

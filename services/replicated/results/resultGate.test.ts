@@ -103,17 +103,17 @@ it('a first event from a client with a newer version is applied', async () => {
   expect(deployment.leader.versions!.active).toBe(1);
 });
 
-it('a follower that has a seal applies its entry only once the seal is committed', () => {
+/** Returns a follower with an event at index 2, and its seal at index 3. */
+function sealedFollower(commitIndex: () => number) {
   const follower = replicate({ machine: createMachine({}) })('s2');
   const { store } = (follower as unknown as Searchable)[attachSearch]();
   store.rules = newestRules;
   const entryAt = (index: number) => (index <= 3 ? { index, term: 1, stampMs: 0 } : undefined);
   const calls = { commands: [{ machine: 'machine', key: 'k', event: { type: 'go' } }] };
   const entries = [[entryKeyOf(store, entryAt(2)!, calls), []]];
-  let commitIndex = 2;
   const admit = follower.lookAhead!({
     clock: { wallMs: () => 0, monotonicMs: () => 0 },
-    commitIndex: () => commitIndex,
+    commitIndex,
     term: () => 1,
     role: () => 'following',
     entryAt,
@@ -121,7 +121,27 @@ it('a follower that has a seal applies its entry only once the seal is committed
     decisionAt: () => toStored({ kind: 'results', index: 2, run: 1, entries }),
     beforeAppend: () => {},
   } as never);
+  return { store, admit };
+}
+
+it('a follower that has a seal applies its entry only once the seal is committed', () => {
+  let commitIndex = 2;
+  const { admit } = sealedFollower(() => commitIndex);
   expect(admit(2)).toBe(false);
   commitIndex = 3;
   expect(admit(2)).toBe(true);
+});
+
+it('a follower whose state differs from the sealed one stops', () => {
+  const { store, admit } = sealedFollower(() => 3);
+  const text = '{"status":"active","value":{},"context":{}}';
+  store.change({
+    address: 'machine/extra',
+    text,
+    timers: [],
+    activities: [],
+    release: 1,
+    lastNumber: 0,
+  });
+  expect(() => admit(2)).toThrow(expect.objectContaining({ code: 'RAFT_DIVERGED' }));
 });

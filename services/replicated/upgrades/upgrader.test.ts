@@ -1,5 +1,6 @@
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { createMachine } from 'xstate';
+import { overrideLimits } from '../../../properties/testSupport/actorSearch/limitOverrides.js';
 import {
   burn,
   SimulatedInterrupter,
@@ -114,7 +115,10 @@ describe('a migration', () => {
     (log.state()!.actors ?? []).flatMap(({ id, hasEnded }) => (hasEnded ? [] : id));
 
   it('keeps the children if it omits that field', async () => {
-    const { log, request } = setUp(5, parent, { m: parent }, ({ children: _, ...old }) => old);
+    const { log, request } = setUp(5, parent, { m: parent }, (old) => {
+      const { children: _, ...rest } = old;
+      return rest;
+    });
     const before = log.state()!.actors;
     await request();
     expect([runningIn(log), log.state()!.actors]).toEqual([['child', 'leaf'], before]);
@@ -134,4 +138,25 @@ describe('a migration', () => {
     const { request } = setUp(5, parent, { m: parent }, (old) => ({ ...old, children }));
     await expect(request()).rejects.toThrow('cannot add the child added');
   });
+});
+
+it('an upgrade whose new timers do not fit waits, and fails no instance', () => {
+  const { log } = setUp(5, chart({}), { m: chart({ after: { 10: 'ended' } }) });
+  log.apply({ duty: 'upgrade', release: encodeRelease({ release: 0, rules: 6 }) });
+  const restore = overrideLimits({ timersMax: 0 });
+  onTestFinished(restore);
+  log.apply({ duty: 'upgrade', release: 2 });
+  expect([log.state()!.status, log.instances.size.timers]).toEqual(['active', 0]);
+  restore();
+  log.instances.tick(1);
+  expect([log.state()!.status, log.instances.size.timers]).toEqual(['active', 1]);
+});
+
+it('a paused instance that an upgrade fails cannot be retried before it is resumed', () => {
+  const { log } = setUp(5, chart({ on: { look: 'gone' } }, { gone: {} }), { m: chart({}) });
+  const address = { machine: 'm', key: 'k' };
+  log.apply({ duty: 'repair', ...address, operation: 'pause' });
+  log.apply({ duty: 'upgrade', release: 2 });
+  expect(log.instances.failures().first).toMatchObject([address]);
+  expect(() => log.apply({ duty: 'retry', ...address })).toThrow('m/k is paused');
 });

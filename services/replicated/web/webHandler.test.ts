@@ -373,3 +373,10 @@ describe('an event', () => {
     expect(web.requests).toHaveLength(1);
   });
 });
+
+it('a client gets only the name and message of an error in a view', async () => {
+  const error = Object.assign(new Error('no'), { pin: 'secret' });
+  const { cluster, logic } = await setUp({ ...openRules, view: () => ({ context: { error } }) });
+  const { snapshot } = await cluster.settled(logic.start());
+  expect(snapshot.context).toEqual({ error: { name: 'Error', message: 'no' } });
+});

@@ -173,3 +173,8 @@ it('a dispute starts a recovery only in a group that has an identity and serves 
   dispute(0);
   expect(main.shards.status.recovery).toMatchObject({ id: 'r' });
 });
+
+it('a plan has at most 100 groups', () => {
+  const groups = Object.fromEntries(Array.from({ length: 100 }, (_, n) => [`main/${n + 2}`, []]));
+  expect(group('main', true).plan({ type: 'join', groups }).reason).toContain('at most 100 groups');
+});
