@@ -69,7 +69,7 @@ export class ClusterConnection implements ActorConnection {
     this.#adopt(status.plan);
     const groups = groupCallers({
       names: () => [...this.#groups.keys()],
-      call: (...args) => this.#call(...args),
+      call: this.#call.bind(this),
       isReplaced: () => !this.#isStopped,
     });
     const machine = { shardsOf: shardsOfRequest };
