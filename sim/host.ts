@@ -337,7 +337,11 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources, Process
     const randomBits = draw(seed, purposes.disk, this.number, syncNumber);
     const isBootstrapped = this.#incarnation > 0;
     const extraMs = isBootstrapped ? (schedule.slowDisksMs?.[this.number] ?? 0) : 0;
-    return minSyncMs + (randomBits % 16) / 16 + extraMs;
+    const ms = minSyncMs + (randomBits % 16) / 16 + extraMs;
+    // Each new log segment takes several syncs, so tiny segments make a disk slow, too.
+    if (isBootstrapped && (extraMs > 0 || schedule.segmentRecordsMax !== undefined))
+      this.#environment.timeline.onSync(this.number, ms);
+    return ms;
   }
 
   /** Keeps the server down until this fault and all others that stop it are healed. */

@@ -19,8 +19,16 @@ interface IncidentFields {
   deviation: { from: number; to: number; extraMs: number };
   /** The server does not run: it was killed, has failed or was removed. */
   down: { server: number };
+  /** A disk that the schedule makes slow syncs without a break. */
+  busyDisk: { server: number };
+  /** Many of the leader's entries are not yet committed on this server. */
+  backlog: { server: number };
+  /** A process has closed Redis connections, because their buffers exceeded its limit. */
+  eviction: { process: number };
   cutOff: object;
   groupLoss: object;
+  /** The operator has removed the addresses of a group from the plan. */
+  noAddresses: object;
   /** The simulator has failed a call of a Redis front end. */
   portFault: { process: number; outcome: 'notDone' | 'unknown' };
   /** The simulator has kept a response from the coordinator of a transaction. */
@@ -82,6 +90,9 @@ export type Incident<K extends IncidentKind = IncidentKind> = {
 
 /** A successful call is recorded only if it took this long, in ms. */
 const slowCallMs = 50;
+/** A disk counts as busy once it has synced for this long, in ms. */
+const busyDiskMs = 20;
+const backlogEntriesMin = 8;
 
 export class Timeline {
   readonly incidents: Incident[];
@@ -90,6 +101,10 @@ export class Timeline {
   /** The functions that end the lasting incidents of servers, by kind and server. */
   readonly #endings = new Map<string, () => void>();
   readonly #preVoteStartsMs: (number | undefined)[] = [];
+  /** Each server's latest unbroken series of syncs. */
+  readonly #syncSeries: (Incident<'busyDisk'> & { untilMs: number })[] = [];
+  readonly #hasBacklog: boolean[] = [];
+  #leaderLastIndex = 0;
 
   constructor(clock: { readonly nowMs: number }, group = '', incidents: Incident[] = []) {
     this.#clock = clock;
@@ -130,7 +145,19 @@ export class Timeline {
     };
   }
 
+  /** Takes a sync that begins at this moment. */
+  onSync(server: number, durationMs: number): void {
+    const [fromMs, group] = [this.#clock.nowMs, this.#group];
+    if (fromMs > (this.#syncSeries[server]?.untilMs ?? -Infinity) + 1)
+      this.#syncSeries[server] = { kind: 'busyDisk', group, server, fromMs, untilMs: fromMs };
+    const series = this.#syncSeries[server]!;
+    const isRecorded = series.untilMs - series.fromMs >= busyDiskMs;
+    series.untilMs = Math.max(series.untilMs, fromMs + durationMs);
+    if (!isRecorded && series.untilMs - series.fromMs >= busyDiskMs) this.incidents.push(series);
+  }
+
   onDown(server: number): void {
+    this.#setBacklog(server, false);
     this.#set('leadership', server, undefined);
     this.#set('transfer', server, undefined);
     this.#set('down', server, { server });
@@ -139,7 +166,9 @@ export class Timeline {
   onStep(server: number, { event, before, after }: ServerStep): void {
     if (event === undefined) this.#set('down', server, undefined);
     if (event?.type === 'snapshotStored') this.record('snapshot', { server });
-    const { leadership, configuration, currentTerm: term } = after.context;
+    const { leadership, configuration, currentTerm: term, log, commitIndex } = after.context;
+    if (leadership) this.#leaderLastIndex = log.lastIndex;
+    this.#setBacklog(server, this.#leaderLastIndex - commitIndex >= backlogEntriesMin);
     const previous = event && before?.context;
     const isNewTerm = term !== previous?.currentTerm;
     const { voters } = configuration;
@@ -160,6 +189,12 @@ export class Timeline {
     }
     this.#preVoteStartsMs[server] =
       role === 'preCandidate' ? (startMs ?? this.#clock.nowMs) : undefined;
+  }
+
+  #setBacklog(server: number, hasBacklog: boolean): void {
+    if (hasBacklog === this.#hasBacklog[server]) return;
+    this.#hasBacklog[server] = hasBacklog;
+    this.#set('backlog', server, hasBacklog ? { server } : undefined);
   }
 
   /** Ends a server's incident of this kind, and begins another if `fields` is given. */

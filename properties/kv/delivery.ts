@@ -124,7 +124,7 @@ export class Deliveries {
 
 /** Whether the operation is a blocking command that has no timeout and is still waiting. */
 export function isEndlessWait({ commands, returned }: KvOperation): boolean {
-  return returned === undefined && blockingOf(commands)?.hasTimeout === false;
+  return returned === undefined && blockingOf(commands)?.timeoutMs === Infinity;
 }
 
 /** Whether an earlier request of the operation's connection waits without a timeout. */

@@ -55,6 +55,7 @@ interface Connection {
 export class KvClients {
   readonly history: KvOperation[] = [];
   readonly #context: WorkloadContext;
+  readonly #onDropped: (processNumber: number) => void;
   readonly #connections = new Map<number, Connection>();
   /** For each client, how many times it has failed over to the next process. */
   readonly #failoverCounts = new Map<number, number>();
@@ -62,7 +63,9 @@ export class KvClients {
   readonly #knownScripts = new Set<string>();
   #connectionCount = 0;
 
-  constructor(context: WorkloadContext) {
+  /** `onDropped` is called when a running process has closed a connection. */
+  constructor(context: WorkloadContext, onDropped: (processNumber: number) => void = () => {}) {
+    this.#onDropped = onDropped;
     this.#context = context;
   }
 
@@ -147,6 +150,7 @@ export class KvClients {
           timeline.record('abort', { connection: connection.number });
         const isDropped =
           !connection.isClosedByClient && target.listeningIncarnation === listeningIncarnation;
+        if (isDropped) this.#onDropped(target.number);
         const oldest = this.history.find(
           (item) => item.connection === connection.number && item.returned === undefined,
         );

@@ -82,6 +82,8 @@ export class KvWorkload implements Workload<Pipeline> {
   readonly #lostKeys = new Map<string, number>();
   readonly #loggedTokens = new Set<string>();
   readonly #appliedIndexes = new Map<string, number>();
+  /** The latest start of each process, and how many of its evictions the timeline has. */
+  readonly #hosts = new Map<number, { readonly host: HostProcess; evictedClients: number }>();
   #settledMs = Number.POSITIVE_INFINITY;
   /** The violation, if any, found when the history was checked with pipeline order enforced. */
   #orderViolation: string | undefined;
@@ -96,7 +98,7 @@ export class KvWorkload implements Workload<Pipeline> {
     this.#options = options;
     this.#schedule = schedule;
     this.#context = context;
-    this.#clients = new KvClients(context);
+    this.#clients = new KvClients(context, (number) => this.#recordEvictions(number));
     this.#operator = new KvOperator(context);
     this.#keyChanges = new KeyChanges(context.clock);
     this.#backups = new KvBackups(context);
@@ -137,13 +139,29 @@ export class KvWorkload implements Workload<Pipeline> {
           this.#options.failCalls?.(port, siteProcess);
         },
       },
-      (options, platform) =>
-        new HostProcess(
+      (options, platform) => {
+        const host = new HostProcess(
           { ...options, drainMs },
           { ...platform, redisLimits: { ...platform.redisLimits, ...redisLimits } },
           this.#keyChanges.observe(kvService(platform)),
-        ),
+        );
+        this.#hosts.set(siteProcess.number, { host, evictedClients: 0 });
+        return host;
+      },
     );
+  }
+
+  #recordEvictions(number: number): void {
+    if (this.#schedule.clientBytes === undefined) return;
+    const known = this.#hosts.get(number)!;
+    // The statistics have all totals, although their type lists only those with a metric.
+    const { evictedClients } = {
+      evictedClients: 0,
+      ...known.host.monitoredSource().keyValue!().redis,
+    };
+    if (evictedClients > known.evictedClients)
+      this.#context.tracer.timeline.record('eviction', { process: number });
+    known.evictedClients = evictedClients;
   }
 
   within(run: () => void): void {

@@ -47,4 +47,26 @@ export const causeMutants: readonly Mutant[] = [
     searchSpace: 'layers',
     text: replaceIn('actors/routing/router.ts', "clock, 'request',", "clock, 'repair',"),
   },
+  {
+    id: 'pop-times-out-early',
+    bug: 'A blocking command times out after half of its timeout.',
+    breaks: ['Failures Have Causes'],
+    searchSpace: 'kv1',
+    text: replaceIn(
+      'services/kv/redis/blocking/waiter.ts',
+      '#scheduleTimeout(timeoutMs)',
+      '#scheduleTimeout(timeoutMs / 2)',
+    ),
+  },
+  {
+    id: 'pop-times-out-late',
+    bug: 'A blocking command times out two seconds late.',
+    breaks: ['Delays Have Causes'],
+    searchSpace: 'kv1',
+    text: replaceIn(
+      'services/kv/redis/blocking/waiter.ts',
+      '#scheduleTimeout(timeoutMs)',
+      '#scheduleTimeout(timeoutMs + 2000)',
+    ),
+  },
 ];

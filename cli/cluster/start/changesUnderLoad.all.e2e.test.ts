@@ -60,6 +60,7 @@ it.each([false, true])(
       await load.expectProgress();
     };
     const changeTo = async (wanted: string[], change: MembersChange) => {
+      for (const id of change.remove ?? []) load.expectRemoval(portOf(id));
       await eventually(async () => {
         const status = await statusOf(wanted[0]!);
         const ids = status.members.map(({ id }) => id).toSorted();

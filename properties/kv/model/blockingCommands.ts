@@ -37,7 +37,7 @@ function singlePop(
     {
       popCount: () => 1,
       blocking: (args) => ({
-        hasTimeout: Number(args.at(-1)) > 0,
+        timeoutMs: 1_000 * Number(args.at(-1)) || Infinity,
         sources: args.slice(0, -1),
         attemptOn: (source) => [name, source, '0'],
         putBack: (reply) => putBack(reply as string[]),
@@ -73,7 +73,7 @@ const multiPop: KvCommand = write(
     blocking(args): Blocking {
       const { seconds, keys, side, count } = parseMultiPop(args);
       return {
-        hasTimeout: Number(seconds) > 0,
+        timeoutMs: 1_000 * Number(seconds) || Infinity,
         sources: keys,
         attemptOn: (source) => ['BLMPOP', '0', '1', source, side, 'COUNT', count],
         putBack: ([key, popped]) => [
@@ -89,7 +89,7 @@ const multiPop: KvCommand = write(
 const blockingMove: KvCommand = write(['queue queue LEFT RIGHT seconds'], firstTwo, move, {
   keepsElements: true,
   blocking: (args) => ({
-    hasTimeout: Number(args.at(-1)) > 0,
+    timeoutMs: 1_000 * Number(args.at(-1)) || Infinity,
     sources: args.slice(0, 1),
     attemptOn: () => ['BLMOVE', ...args],
   }),

@@ -32,7 +32,8 @@ export interface KvCommand {
 
 /** How a blocking command waits. */
 export interface Blocking {
-  readonly hasTimeout: boolean;
+  /** How long the command waits for a result. Infinite if it has no timeout. */
+  readonly timeoutMs: number;
   /** The keys that can end the wait, in order of priority. */
   readonly sources: readonly string[];
   /** Returns the command that tries one key. `reply` is the reply that the client got, if any. */

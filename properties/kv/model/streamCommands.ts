@@ -157,7 +157,7 @@ const streamRead: KvCommand = read(
   },
   {
     blocking: (args) => ({
-      hasTimeout: Number(args[1]) > 0,
+      timeoutMs: Number(args[1]) || Infinity,
       sources: [args[3]!],
       // `$` stands for the last id at the start of the wait, which only the reply reveals.
       attemptOn: (_, reply) => [
@@ -210,7 +210,7 @@ export const streamCommands: KvCommands = ofType('stream', {
     readGroup,
     {
       blocking: (args): Blocking => ({
-        hasTimeout: Number(args[6]) > 0 || args[9] !== '>',
+        timeoutMs: args[9] === '>' ? Number(args[6]) || Infinity : 0,
         sources: [args[8]!],
         attemptOn: () => ['XREADGROUP', ...args],
         isEndedBy([name, , key], reply) {

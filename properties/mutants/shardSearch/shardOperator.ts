@@ -107,6 +107,7 @@ class ShardOperator {
       ended: () => this.#problem,
     }),
   };
+  #endNoAddresses: (() => void) | undefined;
 
   constructor(schedule: OperatorSchedule, context: WorkloadContext) {
     this.#schedule = schedule;
@@ -233,7 +234,12 @@ class ShardOperator {
   *#repair(request: RepairRequest): Program {
     const before = this.#placement();
     const names = request.type === 'repair' ? request.groups : Object.keys(request.groups);
+    const removesAddresses =
+      request.type === 'locate' && Object.values(request.groups).flat().length === 0;
+    if (removesAddresses)
+      this.#endNoAddresses = this.#context.tracer.timeline.begin('noAddresses', {});
     const reply = yield* this.#ask('PLAN', JSON.stringify(request));
+    if (request.type === 'locate' && !removesAddresses) this.#endNoAddresses?.();
     this.#count(`shards ${request.type} got a reply of the type ${reply.type}`);
     if (this.#isCalm)
       this.#expect(

@@ -4,15 +4,7 @@ import { requestTimeoutMs } from '../../../sim/processOptions.js';
 import type { Operation } from '../../../sim/run.js';
 import type { Incident, Period } from '../../../sim/timeline.js';
 import type { Causes } from './causes.js';
-import {
-  always,
-  formatPeriod,
-  lengthOf,
-  periodOf,
-  prolonged,
-  uncoveredMs,
-  within,
-} from './periods.js';
+import { formatPeriod, lengthOf, periodOf, prolonged, uncoveredMs, within } from './periods.js';
 
 type Call = Incident<'call'>;
 
@@ -37,12 +29,14 @@ function describe(call: Call): string {
   return `${name} ${formatPeriod(call)} was ${outcome} (${cause})`;
 }
 
-export function* unexplainedCallDelays(causes: Causes): Iterable<string> {
-  if (causes.isThrottled) return;
+export function* unexplainedCallDelays(
+  causes: Causes,
+  history: readonly Operation[],
+): Iterable<string> {
   // After a slow step of a machine, a leader warns its followers and waits before further steps.
-  const slowSteps = (causes.setup.load ?? [])
-    .filter(({ command = null }) => JSON.stringify(command).includes('"hazard"'))
-    .map(({ at }) => ({ ...always, fromMs: at }));
+  const slowSteps = history
+    .filter(({ input = null }) => JSON.stringify(input).includes('"hazard"'))
+    .map(periodOf);
   for (const call of causes.all('call')) {
     if (lengthOf(call) <= healthyMsMax) continue;
     const { group, caller } = call;
@@ -54,7 +48,12 @@ export function* unexplainedCallDelays(causes: Causes): Iterable<string> {
             ...causes.all('cutOff', caller),
             ...causes.impairments(caller),
           ];
-    const obstacles = [...causes.disturbances(group), ...ofCaller, ...slowSteps];
+    const obstacles = [
+      ...causes.disturbances(group),
+      ...ofCaller,
+      ...slowSteps,
+      ...causes.backlogs(call, history, group),
+    ];
     const healthyMs = uncoveredMs(call, prolonged(obstacles, retryMs));
     // A server that still waits for a request from the time of a fault can cost one more attempt.
     const mayRetry = within(call, prolonged(obstacles, requestTimeoutMs)).length > 0;
@@ -68,7 +67,7 @@ export function* unexplainedCallFailures(
   history: readonly Operation[],
 ): Iterable<string> {
   for (const call of causes.all('call'))
-    if (!isFailureExplained(causes, call)) yield describe(call);
+    if (!isFailureExplained(causes, history, call)) yield describe(call);
   for (const proposal of causes.all('proposal')) {
     const operation = history[proposal.operation]!;
     if (isGivenUp(operation) && !isLostProposalExplained(causes, proposal, periodOf(operation)))
@@ -76,7 +75,7 @@ export function* unexplainedCallFailures(
   }
   if (causes.setup.groups === undefined) return;
   for (const operation of history.filter(isGivenUp))
-    if (!isRoutingFailureExplained(causes, operation))
+    if (!isRoutingFailureExplained(causes, history, operation))
       yield `${JSON.stringify(operation.input)} ${formatPeriod(periodOf(operation))} was unknown`;
 }
 
@@ -84,7 +83,7 @@ function isGivenUp({ outcome, returned }: Operation): boolean {
   return outcome === 'unknown' && returned !== undefined;
 }
 
-function isFailureExplained(causes: Causes, call: Call): boolean {
+function isFailureExplained(causes: Causes, history: readonly Operation[], call: Call): boolean {
   const { load = [], clients = {}, sessionsMax = Infinity, forMs = 0 } = causes.setup;
   switch (call.cause) {
     // `unexplainedCallDelays` checks why it took so long.
@@ -95,8 +94,15 @@ function isFailureExplained(causes: Causes, call: Call): boolean {
         call.untilMs >= forMs ||
         load.some(({ client, stop, at }) => stop && client === call.client && at <= call.untilMs)
       );
-    case 'overloaded':
-      return (clients.unansweredMax ?? clients.unansweredBytesMax) !== undefined;
+    case 'overloaded': {
+      const { unansweredMax = Infinity, unansweredBytesMax = Infinity } = clients;
+      // These include the refused request, but not one that opens the session.
+      const open = history.filter(
+        (other) => other.client === call.client && within(call, [periodOf(other)]).length > 0,
+      );
+      const bytes = open.map(({ input }) => JSON.stringify(input ?? null)).join('').length;
+      return open.length >= unansweredMax || bytes > unansweredBytesMax;
+    }
     case 'sessionExpired':
       // Each repeated attempt to open a session may open one.
       return sessionsMax < 100 || causes.hasWrongClock(call.group, call.untilMs);
@@ -121,7 +127,11 @@ function isLostProposalExplained(
 }
 
 /** A transaction may wait for locks or share a batch, and so depend on any group or client. */
-function isRoutingFailureExplained(causes: Causes, operation: Operation): boolean {
+function isRoutingFailureExplained(
+  causes: Causes,
+  history: readonly Operation[],
+  operation: Operation,
+): boolean {
   const period = periodOf(operation);
   const hasFailedCall = within(period, causes.all('call')).some(
     ({ caller, outcome }) => caller === undefined && outcome === 'unknown',
@@ -140,12 +150,15 @@ function isRoutingFailureExplained(causes: Causes, operation: Operation): boolea
   )
     return true;
   if (waitedMs < takeoverMs) return false;
-  const hasFaultyCoordinator = earlier.some(
-    ({ diesAfter, delaysMs }) => (diesAfter ?? delaysMs) !== undefined,
-  );
+  const faultyCoordinators = earlier
+    .filter(({ diesAfter, delaysMs }) => (diesAfter ?? delaysMs) !== undefined)
+    .map(({ at, delaysMs = [] }) => ({
+      fromMs: at,
+      untilMs: delaysMs.reduce((sum, ms) => sum + ms, at),
+    }));
+  const obstacles = [...causes.disturbancesAnywhere(), ...causes.backlogs(period, history)];
   return (
-    hasFaultyCoordinator ||
-    causes.isThrottled ||
-    within(period, prolonged(causes.disturbancesAnywhere(), retryMs)).length > 0
+    causes.mayBeRemembered(faultyCoordinators, period) ||
+    within(period, prolonged(obstacles, retryMs)).length > 0
   );
 }

@@ -18,6 +18,7 @@ export function withCalmRuns(schedules: fc.Arbitrary<Schedule<any>>): fc.Arbitra
       ...schedule,
       windows: schedule.windows.filter(isKept),
       ...('slowDisksMs' in schedule && { slowDisksMs: [] }),
+      ...('sessionsMax' in schedule && { sessionsMax: 4_096 }),
       ...('cutOffs' in schedule && { cutOffs: [] }),
       ...('hasPortFaults' in schedule && { hasPortFaults: false }),
     };

@@ -4,6 +4,7 @@ import { benign } from '../../../sim/schedule.js';
 import type { Incident, IncidentKind } from '../../../sim/timeline.js';
 import { play } from '../../search/play.js';
 import { findUnexplained } from './causeLaws.js';
+import { Causes, type RunSetup } from './causes.js';
 
 const voters = [['s1', 's2', 's3']];
 const setup = { servers: 3, groups: ['a', 'b'] };
@@ -31,10 +32,11 @@ function checkRows(
   disruption: readonly Incident[],
   history: readonly object[],
   rows: readonly Row[],
+  limits: Partial<RunSetup> = {},
 ): void {
   it.each(rows)('is explained by %s: %s', (_name, isCause, incidents) => {
     const all = [leader(0, 2, 0, Infinity, 'b'), ...disruption, ...incidents];
-    const found = findUnexplained(setup, all, history as Operation[]);
+    const found = findUnexplained({ ...setup, ...limits }, all, history as Operation[]);
     expect(found.map((violation) => violation.law)).toEqual(isCause ? [] : [law]);
   });
 }
@@ -53,7 +55,10 @@ describe('an election', () => {
       ['a pause long ago', false, [fault('pause', 0, 3_000, 3_400)]],
       ['a pause in another group', false, [fault('pause', 0, 4_700, 5_100, 'b')]],
       ['a wrong wall clock', false, [fault('clockJump', 0, 4_700, 5_100)]],
+      ['a long write', true, [incident('busyDisk', 4_700, 5_100, { server: 0 })]],
+      ['a short write', false, [incident('busyDisk', 4_950, 4_975, { server: 0 })]],
     ],
+    { slowDisksMs: [1], segmentRecordsMax: 1 },
   );
 });
 
@@ -83,7 +88,11 @@ describe('a Redis write that loses its connection', () => {
       ['a snapshot of another group', false, [snapshot('b')]],
       ['a failed call in its process', true, [portFault(2, 'unknown')]],
       ['a failed call in another process', false, [portFault(1, 'unknown')]],
+      ['an eviction', true, [incident('eviction', 5_400, 5_400, { process: 2 })]],
+      ['an earlier eviction', false, [incident('eviction', 5_000, 5_000, { process: 2 })]],
+      ['an eviction elsewhere', false, [incident('eviction', 5_400, 5_400, { process: 1 })]],
     ],
+    { clientBytes: 6_000 },
   );
 });
 
@@ -95,6 +104,8 @@ describe('a refused Redis write', () => {
     [refused],
     [
       ['a failed call', true, [portFault(2, 'notDone')]],
+      ['missing addresses', true, [incident('noAddresses', 4_900, 5_000)]],
+      ['addresses that were restored', false, [incident('noAddresses', 1_000, 2_000)]],
       ['an earlier fault', false, [fault('isolate', 2, 1_000, 2_000)]],
     ],
   );
@@ -115,6 +126,39 @@ describe('a slow Redis write', () => {
     ],
   );
 });
+
+it.each([
+  ['BRPOP q 2', 2_010, []],
+  ['BRPOP q 2', 1_900, ['Failures Have Causes']],
+  ['BRPOP q 2', 4_000, ['Delays Have Causes']],
+  ['BRPOP q 0', 4_000, ['Failures Have Causes']],
+  ['XREAD BLOCK 50 STREAMS s $', 51, []],
+  ['XREAD BLOCK 50 STREAMS s $', 5, ['Failures Have Causes']],
+])('%s with nil after %i ms violates %j', (input, ms, laws) => {
+  const history: object[] = [
+    { ...write, commands: [input.split(' ')], returned: write.called + ms, output: null },
+  ];
+  const found = findUnexplained(
+    { servers: 3, groups: ['a'] },
+    [...steady, connection(Infinity)],
+    history as Operation[],
+  );
+  expect(found.map(({ law }) => law)).toEqual(laws);
+});
+
+it.each([
+  [500, false, []],
+  [3_000, true, []],
+  [6_000, false, []],
+  [6_000, true, [fault('isolate', 2, 1_500, 5_000)]],
+])(
+  'a server that was full from 1 to 2 s explains a refusal at %i ms: %s',
+  (ms, isCause, faults) => {
+    const causes = new Causes({ servers: 3, groups: ['a'] }, [...steady, ...faults]);
+    const full = { fromMs: 1_000, untilMs: 2_000 };
+    expect(causes.mayBeRemembered([full], { fromMs: ms, untilMs: ms })).toBe(isCause);
+  },
+);
 
 const call = (untilMs: number, cause: string) =>
   incident('call', 5_000, untilMs, { timeoutMs: 1_500, outcome: 'unknown', cause });
@@ -140,7 +184,10 @@ describe('a timeout in a session', () => {
       ['a stalled disk', true, [...steady, fault('stallDisk', 0, 4_900, 6_400)]],
       ['one in another group', false, [...steady, fault('stallDisk', 0, 4_900, 6_400, 'b')]],
       ['a short failover', false, failover],
+      ['a backlog', true, [...steady, incident('backlog', 4_900, 6_400)]],
+      ['an earlier backlog', false, [...steady, incident('backlog', 3_000, 4_000)]],
     ],
+    { clients: { requestsInFlightMax: 1 } },
   );
 });
 

@@ -8,8 +8,10 @@ import { isQuorum } from '../../../machines/quorum.js';
 import { defaultSettings, type Settings } from '../../../machines/settings.js';
 import type { Fault, FaultKind } from '../../../sim/faults/fault.js';
 import type { GroupsSchedule } from '../../../sim/groups/groupsSchedule.js';
+import { requestTimeoutMs } from '../../../sim/processOptions.js';
+import type { Operation } from '../../../sim/run.js';
 import type { Incident, IncidentKind, Period } from '../../../sim/timeline.js';
-import { always, gapsIn, prolonged, within } from './periods.js';
+import { always, gapsIn, lengthOf, prolonged, uncoveredMs, within } from './periods.js';
 
 /** `cut` stops all messages, `loss` may also break connections, and `lag` never does. */
 type Effect = 'down' | 'pause' | 'disk' | 'cut' | 'loss' | 'lag';
@@ -30,6 +32,9 @@ const kindsByEffect: Readonly<Record<Effect, readonly FaultKind[]>> = {
   lag: ['delay', 'latency', 'slowLink', 'clog', 'throttle', 'lossOf'],
 };
 const effects = Object.keys(kindsByEffect) as Effect[];
+
+/** News passes from one server through its leader to all others within this time, in ms. */
+const pollingMs = 2_500;
 
 /** Returns how long the effect of a fault can outlast the fault, in ms. */
 function aftermathMsOf(fault: Fault): number {
@@ -62,11 +67,6 @@ export function hasQuorum(
 /** `sites` must be set exactly if groups share processes. */
 export type RunSetup = Partial<Omit<GroupsSchedule, 'windows'>> & {
   readonly servers: number;
-  /** The `raftchart shards` commands of a run, which begin at `at`. */
-  readonly operator?: {
-    readonly at: number;
-    readonly steps: readonly { readonly request: { readonly type: string } }[];
-  };
 };
 
 export class Causes {
@@ -148,21 +148,52 @@ export class Causes {
   }
 
   disturbancesAnywhere(): Period[] {
-    const { at = 0, steps = [] } = this.setup.operator ?? {};
-    // These commands can give a group wrong addresses, slow a move down, or stop a group serving.
-    const isHindered = steps.some(({ request }) =>
-      ['locate', 'limit', 'repair'].includes(request.type),
-    );
     return [
       ...this.groups.flatMap((group) => this.disturbances(group)),
       ...this.groups.flatMap((group) => this.recoveries(group)),
       ...this.all('cutOff'),
-      ...(isHindered ? [{ ...always, fromMs: at }] : []),
+      ...this.all('noAddresses'),
     ];
   }
 
+  /**
+   * Returns when a request had to queue during `period` because of tiny limits: entries had piled
+   * up, or other requests were being served.
+   */
+  backlogs(period: Period, history: readonly Operation[], group?: string): Period[] {
+    if (!this.#isThrottled) return [];
+    const turns = history.flatMap(({ outcome, returned = Infinity }) =>
+      outcome === 'done' && period.fromMs < returned && returned < period.untilMs
+        ? { fromMs: returned, untilMs: returned }
+        : [],
+    );
+    return [...this.all('backlog', group), ...turns];
+  }
+
+  /**
+   * Whether a server may still act during `period` on a state that held during `states`, such as
+   * another server's full memory. A fault can keep the end of the state from it.
+   */
+  mayBeRemembered(states: readonly Period[], period: Period): boolean {
+    return within({ ...period, fromMs: 0 }, states).some((state) => {
+      const since = { fromMs: state.untilMs, untilMs: period.fromMs };
+      if (lengthOf(since) <= pollingMs) return true;
+      const faults = within({ ...period, fromMs: state.fromMs }, this.disturbancesAnywhere());
+      return uncoveredMs(since, prolonged(faults, requestTimeoutMs)) <= pollingMs;
+    });
+  }
+
+  /** Returns the largest factor by which a timer in a group can be fast or slow. */
+  drift(group: string): number {
+    return this.faults(group, ['drift']).reduce(
+      (factor, { fault }) =>
+        factor * (fault.kind === 'drift' ? 1 + Math.abs(fault.percent) / 100 : 1),
+      1,
+    );
+  }
+
   /** Whether tiny limits or hasty retries let a few requests overload a healthy group. */
-  get isThrottled(): boolean {
+  get #isThrottled(): boolean {
     const { uncommittedBytesMax, messagesInFlightMax, entriesPerMessageMax, bytesPerMessageMax } =
       this.settings;
     const { patienceMs, requestsInFlightMax } = this.setup.clients ?? {};
@@ -210,7 +241,7 @@ export class Causes {
   }
 
   #findImpairments(group: string): Impairment[] {
-    const { servers, slowDisksMs = [], segmentRecordsMax } = this.setup;
+    const { servers } = this.setup;
     const numbers = Array.from({ length: servers }, (_, server) => server);
     const faults = effects.flatMap((effect) =>
       this.faults(group, kindsByEffect[effect])
@@ -244,10 +275,9 @@ export class Causes {
           affects: (a, b) => linksOf(from)(a, b) && linksOf(to)(a, b),
         }),
       ),
-      // Each new log segment takes several syncs, so tiny segments make a disk slow.
-      ...numbers
-        .filter((server) => slowDisksMs[server]! > 0 || segmentRecordsMax !== undefined)
-        .map((server): Impairment => ({ ...always, effect: 'disk', affects: linksOf(server) })),
+      ...this.all('busyDisk', group).map(
+        (busy): Impairment => ({ ...busy, effect: 'disk', affects: linksOf(busy.server) }),
+      ),
     ];
   }
 

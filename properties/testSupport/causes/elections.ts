@@ -61,7 +61,7 @@ function isEndExplained(
     .some((down) => down.server === server && down.fromMs === untilMs);
   if (rival === undefined && (hasDied || isRemoved(leader))) return true;
 
-  const { silenceMs, heartbeatMs, memoryMs, roundTripMs } = timingOf(causes, group);
+  const { silenceMs, heartbeatMs, memoryMs, roundTripMs } = timingOf(causes, group, untilMs);
   const end = rival ?? { fromMs: untilMs, untilMs };
   // The rival may have collected its pre-votes before the voters had heard of the leader.
   if (rival !== undefined && rival.fromMs <= parts[0]!.fromMs + roundTripMs) return true;
@@ -83,24 +83,21 @@ function isEndExplained(
 }
 
 /** `silenceMs` is the shortest election timeout. No fault acts later than after `memoryMs`. */
-function timingOf(causes: Causes, group: string) {
+function timingOf(causes: Causes, group: string, atMs: number) {
   const { settings, setup } = causes;
   const faults = causes
-    .faults(group, ['reconfigure', 'drift', 'cpuLoad'])
+    .faults(group, ['reconfigure'])
+    .filter(({ fromMs }) => fromMs <= atMs)
     .map(({ fault }) => fault);
   const timeoutsMs = faults.flatMap((fault) =>
     fault.kind === 'reconfigure' ? fault.electionTimeoutMs : [],
-  );
-  const drift = faults.reduce(
-    (factor, fault) => factor * (fault.kind === 'drift' ? 1 + Math.abs(fault.percent) / 100 : 1),
-    1,
   );
   const heartbeatMs = Math.max(
     settings.heartbeatMs,
     ...timeoutsMs.map((ms) => Math.min(50, ms / 4)),
   );
   return {
-    silenceMs: minOf([settings.electionTimeoutMinMs, ...timeoutsMs]) / drift,
+    silenceMs: minOf([settings.electionTimeoutMinMs, ...timeoutsMs]) / causes.drift(group),
     heartbeatMs: heartbeatMs * (settings.slowIdleHeartbeats === true ? 2 : 1),
     memoryMs: 2 * Math.max(settings.electionTimeoutMaxMs, ...timeoutsMs.map((ms) => 1.5 * ms)),
     roundTripMs: 2 * ((setup.latencyMs ?? 1) + 2),

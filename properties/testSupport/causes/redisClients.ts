@@ -28,6 +28,8 @@ const attemptsMsMin = 700;
 const cutMsMin = 180;
 /** The time in which a client notices the end of its connection, in ms. */
 const noticeMs = 2;
+/** A client that stalls notices it this much later, in ms. */
+const stallMsMax = 60;
 /** A healthy cluster answers within this time, even behind locks and backups, in ms. */
 const healthyMsMax = 900;
 
@@ -52,10 +54,15 @@ class Connection {
     return this.operations.filter(({ outcome }) => outcome === 'unknown');
   }
 
+  get drift(): number {
+    return this.#causes.drift(this.#site[0]!);
+  }
+
   isEndExplained(): boolean {
     const [causes, { connection, untilMs }] = [this.#causes, this.incident];
     if (causes.all('abort').some((abort) => abort.connection === connection)) return true;
-    if (causes.setup.clientBytes !== undefined) return true;
+    const evictions = within({ fromMs: untilMs - stallMsMax, untilMs }, causes.all('eviction'));
+    if (evictions.some(({ process }) => process === this.incident.process)) return true;
     const period = {
       fromMs: Math.min(this.unanswered[0]?.called ?? untilMs, untilMs - noticeMs),
       untilMs,
@@ -177,7 +184,11 @@ export function* unexplainedRefusals(
 ): Iterable<string> {
   for (const connection of connectionsOf(causes, history)) {
     for (const operation of connection.operations) {
-      const { output } = operation;
+      const { output, commands } = operation;
+      const { timeoutMs = 0 } = blockingOf(commands) ?? {};
+      // A timer may fire 1 ms early.
+      if (output === null && (lengthOf(periodOf(operation)) + 1) * connection.drift < timeoutMs)
+        yield `${describe(operation, connection)} timed out early`;
       if (
         isError(output) &&
         output.error.startsWith('CLUSTERDOWN') &&
@@ -192,19 +203,18 @@ export function* unexplainedRedisDelays(
   causes: Causes,
   history: readonly KvOperation[],
 ): Iterable<string> {
-  if (causes.isThrottled) return;
   for (const connection of connectionsOf(causes, history)) {
-    /** A request's own time begins when the previous one has been answered. */
+    /** A request's own time begins after the previous reply, and after its timeout if it blocks. */
     let previousMs = 0;
     for (const operation of connection.operations) {
       const { called, returned, commands } = operation;
       if (returned === undefined) break;
-      const period = { fromMs: Math.max(called, previousMs), untilMs: returned };
+      const { timeoutMs = 0 } = blockingOf(commands) ?? {};
+      const period = { fromMs: Math.max(called, previousMs) + timeoutMs, untilMs: returned };
       previousMs = Math.max(previousMs, returned);
-      const mayWait =
-        blockingOf(commands) !== undefined || ['RAFTCHART', 'SCAN'].includes(commands[0]![0]!);
-      if (mayWait || lengthOf(period) <= healthyMsMax) continue;
-      const healthyMs = uncoveredMs(period, prolonged(connection.obstacles(), recoveryMs));
+      if (commands[0]![0] === 'RAFTCHART' || lengthOf(period) <= healthyMsMax) continue;
+      const obstacles = [...connection.obstacles(), ...causes.backlogs(period, history)];
+      const healthyMs = uncoveredMs(period, prolonged(obstacles, recoveryMs));
       if (healthyMs > healthyMsMax)
         yield `no fault explains ${healthyMs} ms of ${describe(operation, connection)}`;
     }

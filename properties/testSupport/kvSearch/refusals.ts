@@ -3,6 +3,7 @@
  * a limit is refused. Requests that fail because a group is unavailable need no cause here.
  */
 import type { CommandPort, DataMemory } from '../../../services/host/redis/commandPort.js';
+import { sitesOf } from '../../../sim/groups/groupPlacement.js';
 import type { GroupsLaw } from '../../../sim/groups/groupsLaw.js';
 import type { WorkloadContext } from '../../../sim/groups/workload.js';
 import type { KvOperation } from '../../kv/kvClients.js';
@@ -12,6 +13,8 @@ import { tokenNamesIn } from '../../kv/observedValues.js';
 import { sendOnNewConnection } from '../../kv/plainConnection.js';
 import { byteLengthOf, isError } from '../../kv/respClient.js';
 import { hasPermanentFault } from '../../shards/groupSituations.js';
+import { Causes } from '../causes/causes.js';
+import { periodOf } from '../causes/periods.js';
 import type { AdminSchedule } from './adminSchedules.js';
 
 /** An upper bound on the bytes that the log's encoding adds to a word of a request. */
@@ -29,8 +32,9 @@ export class Refusals {
   readonly #context: WorkloadContext;
   /** The memory of each process, by its number. */
   readonly #memories = new Map<number, DataMemory>();
-  /** When a process was first above its limit, and the periods in which all were, in ms. */
-  #firstFullMs = Number.POSITIVE_INFINITY;
+  /** The periods in which some process was above its limit. */
+  readonly #partlyFullPeriods: { readonly fromMs: number; untilMs: number }[] = [];
+  /** The periods in which all were. */
   readonly #fullPeriods: { readonly fromMs: number; toMs?: number }[] = [];
   readonly #sometimes = {
     'a write met only full servers': 0,
@@ -74,7 +78,10 @@ export class Refusals {
     const { nowMs } = this.#context.clock;
     const memories = this.#runningMemories();
     const fullCount = memories.filter(isOverLimit).length;
-    if (fullCount > 0) this.#firstFullMs = Math.min(this.#firstFullMs, nowMs);
+    const latest = this.#partlyFullPeriods.at(-1);
+    if (latest?.untilMs === Infinity) {
+      if (fullCount === 0) latest.untilMs = nowMs;
+    } else if (fullCount > 0) this.#partlyFullPeriods.push({ fromMs: nowMs, untilMs: Infinity });
     const period = this.#fullPeriods.at(-1);
     if (fullCount === 0 || fullCount < memories.length) {
       if (period !== undefined) period.toMs ??= nowMs;
@@ -107,6 +114,8 @@ export class Refusals {
   }
 
   #check(history: readonly KvOperation[]): string | undefined {
+    const setup = { ...this.#schedule, sites: sitesOf(this.#schedule) };
+    const causes = new Causes(setup, this.#context.tracer.timeline.incidents);
     const accepted = history.filter(({ outcome }) => outcome !== 'notDone');
     const written = new Set(accepted.flatMap(({ input }) => tokenNamesIn(input!)));
     const reads = accepted.filter(({ commands }) => keysOf(commands).length > 0);
@@ -120,7 +129,7 @@ export class Refusals {
       if (outcome !== 'notDone') continue;
       const trace = tokenNamesIn(input!).find((token) => read.has(token) && !written.has(token));
       if (trace !== undefined) return `${text()}, but a client has read ${trace}`;
-      if (isError(output) && !this.#hasCause(operation, output.error, history))
+      if (isError(output) && !this.#hasCause(operation, output.error, history, causes))
         return `${text()} without a cause`;
     }
     return undefined;
@@ -146,7 +155,12 @@ export class Refusals {
     return this.#schedule.redisLimits?.commandBytesMax ?? Number.POSITIVE_INFINITY;
   }
 
-  #hasCause(operation: KvOperation, error: string, history: readonly KvOperation[]): boolean {
+  #hasCause(
+    operation: KvOperation,
+    error: string,
+    history: readonly KvOperation[],
+    causes: Causes,
+  ): boolean {
     const { watches, returned, connection } = operation;
     const commands = [operation, ...watches].flatMap((item) => item.commands);
     const words = commands.flat().map((word) => kvCommands[word]?.script ?? word);
@@ -158,8 +172,11 @@ export class Refusals {
       byteLengthOf(words.join('')) + wordOverheadBytes * words.length + queuedBytes >
       this.#commandBytesMax;
     const mayGrow = bodyOf(operation.commands).some(([name]) => !shrinkingCommands.has(name!));
-    const isFull = mayGrow && this.#firstFullMs <= returned!;
-    const isBusy = wasSent(isScript);
+    const isFull = mayGrow && causes.mayBeRemembered(this.#partlyFullPeriods, periodOf(operation));
+    const isBusy = causes.mayBeRemembered(
+      history.filter(isScript).map(periodOf),
+      periodOf(operation),
+    );
     if (/\bOOM /u.test(error)) return isFull;
     if (/\bBUSY /u.test(error)) return isBusy;
     if (error.includes('the command takes')) return isLarge;
