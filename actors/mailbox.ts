@@ -71,7 +71,6 @@ export class Mailbox {
 
   /** Posts an event ahead of the waiting ones, for a caller that has predicted its effect. */
   postFirst(event: ServerEvent): void {
-    if (this.#isClosed) return;
     this.#events.unshift(event);
     this.#options.time.timers.checkOverdue(event.atMs);
     this.drain();

@@ -79,6 +79,17 @@ describe('a listener', () => {
     expect(s1.eventsOf('transferStarted')).toMatchObject([{ to: 'S3' }]);
   });
 
+  it('that starts a transfer makes a change of the members in the same tick retryable', () => {
+    const { s1 } = leaderWithLease();
+    Object.defineProperty(s1.actor.dependencies.transport, 'featureLevels', { value: undefined });
+    let result: unknown;
+    s1.actor.changeMembers({ remove: ['S3'] }, (...args) => (result = args));
+    s1.actor.read(() => s1.actor.transferLeadership('S3'));
+    s1.clock.settle();
+    expect(result).toEqual([expect.stringContaining('handing leadership over'), undefined, true]);
+    expect(s1.status.membersWanted).toEqual([]);
+  });
+
   it('gets a snapshot of whole entries', () => {
     const snapshots: number[] = [];
     let total = 0;

@@ -232,6 +232,14 @@ const ending: Cases = {
     expect(entriesTo2(s1)).toEqual([[10]]);
   },
 
+  'a transfer of an unreadable snapshot restarts with a newer one, once': (start) => {
+    const failed = { type: 'snapshotFailed', base: logBase(6, 1), to: 'S2', atMs: 0 } as const;
+    const s1 = sendingTo2(start);
+    expect(s1.step(failed).effects).toEqual([]);
+    expect(chunksTo(s1.takesSnapshot(8).step(failed))).toEqual([[8, 0]]);
+    expect(s1.step(failed).effects).toEqual([]);
+  },
+
   'a duplicate completion of the first snapshot does not end the second transfer': (start) => {
     const s1 = sendingTo2(start).takesSnapshot(8).takesSnapshot(9);
     s1.receives(installed({ term: 2, index: 6 })).receives(installed({ term: 2, index: 6 }));

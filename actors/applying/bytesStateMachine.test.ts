@@ -75,3 +75,11 @@ describe('a byte-level state machine', () => {
     expect(words).toEqual([]);
   });
 });
+
+it('tells a state machine of an offline recovery', () => {
+  const seen: unknown[] = [];
+  const recovered = (...args: unknown[]) => void seen.push(args);
+  const machine = { apply() {}, snapshot: () => [], restore() {}, recovered };
+  toBytesStateMachine(machine, jsonCodec).recovered!('id', entry);
+  expect(seen).toEqual([['id', entry]]);
+});

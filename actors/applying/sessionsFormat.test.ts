@@ -166,3 +166,14 @@ describe('malformed sessions', () => {
     expect(() => push((writer) => writeResult(writer, 2, 0, 0))).toThrow('exceed the limit of 100');
   });
 });
+
+it('divides many sessions without results into slices', () => {
+  const sessions = Array.from({ length: 4_000 }, (_, n) => session(n + 1));
+  const slices = [...encodeSessions(sessions)];
+  const expected = toBytes((writer) => {
+    writer.u32(sessions.length);
+    for (const one of sessions) writer.bytes([...encodeSessions([one])][0]!.subarray(4));
+  });
+  expect(slices).toHaveLength(2);
+  expect(Buffer.concat(slices).equals(expected)).toBe(true);
+});

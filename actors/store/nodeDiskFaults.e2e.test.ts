@@ -2,8 +2,8 @@ import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeEach, describe, expect, it } from 'vitest';
-import type { DiskFile, Done, GrowingFile } from './disk.js';
+import { afterAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import type { Disk, DiskFile, Done, GrowingFile, Release } from './disk.js';
 import { nodeDisk } from './nodeDisk.js';
 
 /** Bytes that the fake file system accepts per write, and in total. */
@@ -111,5 +111,65 @@ describe('nodeDisk with short reads, short writes and a full disk', () => {
     const replacing = promisify((done) => disk.replace('identity', new Uint8Array([2, 2]), done));
     await expect(replacing).rejects.toMatchObject({ code: 'ENOSPC' });
     expect([...fs.readFileSync(join(folder, 'identity'))]).toEqual([1]);
+  });
+});
+
+describe('nodeDisk reports each failure of a call that makes data durable', () => {
+  const bytes = Uint8Array.of(1);
+  const operations: Record<string, (disk: Disk) => Promise<unknown>> = {
+    async create(disk) {
+      const file = await promisify<DiskFile>((done) => disk.create('new', 100, done));
+      await promisify((done) => file.close(done));
+    },
+    async open(disk) {
+      const file = await promisify<DiskFile>((done) => disk.open('old', done));
+      await promisify((done) => file.close(done));
+    },
+    async grow(disk) {
+      const file = await promisify<GrowingFile>((done) => disk.grow('part', done));
+      await promisify((done) => file.write(bytes, done));
+      await promisify((done) => file.commit('new', done));
+    },
+    async prepare({ place }) {
+      const release = await promisify<Release>((done) => nodeDisk(join(place, 'a')).prepare(done));
+      await new Promise<void>(release);
+    },
+    replace: (disk) => promisify((done) => disk.replace('old', bytes, done)),
+    remove: (disk) => promisify((done) => disk.remove('old', done)),
+  };
+
+  it.each([
+    ['create', 'fdatasync fsync fsync'],
+    ['open', 'fsync'],
+    ['grow', 'fsync rename fsync'],
+    ['prepare', 'fsync'],
+    ['replace', 'fsync fsync rename fsync'],
+    ['remove', 'fsync'],
+  ])('%s: %s', async (name, expected) => {
+    const originals = { fsync: fs.fsync, fdatasync: fs.fdatasync, rename: fs.rename };
+    onTestFinished(() => {
+      Object.assign(fs, originals);
+      syncBuiltinESMExports();
+    });
+    const calls: string[] = [];
+    let failingCall = 0;
+    for (const [call, original] of Object.entries(originals)) {
+      const fake = (...args: any[]) =>
+        calls.push(call) === failingCall
+          ? args.at(-1)(Object.assign(new Error('broken'), { code: 'EIO' }))
+          : Reflect.apply(original, fs, args);
+      Object.assign(fs, { [call]: fake });
+    }
+    syncBuiltinESMExports();
+    const run = () => {
+      const place = fs.mkdtempSync(join(folder, name));
+      fs.writeFileSync(join(place, 'old'), bytes);
+      calls.length = 0;
+      return operations[name]!(nodeDisk(place));
+    };
+    await run();
+    expect(calls.join(' ')).toBe(expected);
+    for (failingCall = calls.length; failingCall > 0; failingCall--)
+      await expect(run()).rejects.toMatchObject({ code: 'EIO' });
   });
 });

@@ -161,12 +161,17 @@ export class EmbeddedCluster {
       listener();
       return () => void this.openHookCount--;
     };
+    const transport = this.network.transport(id);
+    transport.notices$.subscribe((notice) => {
+      const isUnreadable = notice.type === 'refused' && notice.reason.includes('cannot be read');
+      this.check(!isUnreadable, 'Readable Messages', `${id} reports`, notice);
+    });
     const server: LedgerServer = createServer({
       ...options,
       ...member,
       clock,
       codec,
-      transport: this.network.transport(id),
+      transport,
       stateMachine: () => ledger(listener, onLead),
       link: options.link === 'server' ? slowLink : undefined,
       inspect: options.hasInspector ? listener : undefined,

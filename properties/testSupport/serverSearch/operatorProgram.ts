@@ -1,6 +1,6 @@
 /** The administration and the faults of `serverSearch.ts`. One action runs at a time. */
 import type { MembersChange } from '../../../actors/membersFormat.js';
-import type { RaftError } from '../../../actors/raftError.js';
+import { RaftError } from '../../../actors/raftError.js';
 import type { ServerId } from '../../../machines/entry.js';
 import { Dice } from '../runs/dice.js';
 import type { EmbeddedCluster, LedgerServer } from './embeddedCluster.js';
@@ -59,6 +59,14 @@ export class Operator {
     const change = await this.#drawChange(action, leader);
     sendRequests();
     await cluster.callSoon(server, async () => {
+      const isRemoval = change?.remove !== undefined && action === 'remove';
+      if (
+        isRemoval &&
+        cluster.options.hasFaults &&
+        this.members.length > 2 &&
+        cluster.dice.oneIn(2)
+      )
+        return this.#removeAbsent(change.remove![0]!);
       const isValid = change !== undefined && action !== 'invalid';
       if (isValid && cluster.options.hasFaults && cluster.dice.oneIn(2))
         return this.#changeDuringFault(server, change, leader);
@@ -169,6 +177,15 @@ export class Operator {
     cluster.check(isComplete, law, 'a change has ended with', members, change);
   }
 
+  /** A server that has missed its removal must learn of it from its peers, and stop. */
+  async #removeAbsent(id: ServerId): Promise<void> {
+    const cluster = this.#cluster;
+    await cluster.servers.get(id)!.stop();
+    await cluster.sleep(1_500);
+    await this.#change('remove', cluster.running[0]!, { remove: [id] });
+    await cluster.start(id);
+  }
+
   /** A fault may fail the change, but a definite outcome must be true. */
   async #changeDuringFault(
     server: LedgerServer,
@@ -208,6 +225,6 @@ export class Operator {
 function errorOf(call: Promise<void>): Promise<RaftError | undefined> {
   return call.then(
     () => undefined,
-    (error: RaftError) => error,
+    (error: unknown) => (error instanceof RaftError ? error : Promise.reject(error as Error)),
   );
 }

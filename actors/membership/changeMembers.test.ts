@@ -1,0 +1,49 @@
+/** Tests the outcome that the caller of a change gets if no leader confirms its start. */
+import { Subject } from 'rxjs';
+import { expect, it } from 'vitest';
+import { ManualClock } from '../../properties/testSupport/manualClock.js';
+import type { RaftEvent } from '../observing/raftEvents.js';
+import { requestMembersChange } from './changeMembers.js';
+
+/** Asks to remove `b`. Every request gets a response of this type. */
+function request(type: 'notDone' | 'unknown', ids: readonly string[]) {
+  const [clock, events$] = [new ManualClock(), new Subject<RaftEvent>()];
+  const members = ids.map((id) => ({ id, address: id, role: 'voter' as const }));
+  const view = { members, index: 1, wanted: [], isCommitted: true };
+  const result = requestMembersChange(
+    {
+      log: { members: () => view, term: 1, committedTerm: 1 },
+      port: { request: (_, done) => clock.defer(() => done({ type, reason: 'no leader' })) },
+      events$,
+      clock,
+      timeoutMs: 100,
+      id: 'a',
+    },
+    { remove: ['b'] },
+  );
+  return { clock, events$, result };
+}
+
+it.each([
+  ['notDone', 'RAFT_CHANGE_REFUSED'],
+  ['unknown', 'RAFT_TIMEOUT'],
+] as const)('a change stays %s after its timeout', async (outcome, code) => {
+  const { clock, result } = request(outcome, ['a', 'b']);
+  clock.advance(200);
+  await expect(result).rejects.toMatchObject({ code, outcome });
+});
+
+it('a change whose response is lost succeeds if the log shows it', async () => {
+  const { clock, result } = request('unknown', ['a']);
+  clock.settle();
+  await expect(result).resolves.toBeUndefined();
+});
+
+it.each<[RaftEvent, string]>([
+  [{ type: 'removed' }, 'was removed'],
+  [{ type: 'failed', error: new Error('the disk failed') }, 'the disk failed'],
+])('the wait fails if its server ends for another reason: %j', async (event, message) => {
+  const { events$, result } = request('unknown', ['a', 'b']);
+  events$.next(event);
+  await expect(result).rejects.toThrow(message);
+});
