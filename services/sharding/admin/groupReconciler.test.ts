@@ -19,6 +19,7 @@ function host(...names: readonly string[]) {
     /** The groups that s2 leads. */
     followed: new Set<string>(),
     isListening: true,
+    isDisplaced: false,
     addresses: ['a:1', 'b:1'],
     error: undefined as string | undefined,
     /** Another server that has announced itself as leader. */
@@ -74,6 +75,7 @@ function host(...names: readonly string[]) {
     id: 's1',
     redisAddress,
     isListening: () => state.isListening,
+    isDisplaced: () => state.isDisplaced,
     groups,
     clock,
     plan: () => state.plan,
@@ -205,4 +207,14 @@ it('does nothing in a cluster of one group, and leaves no timer behind', () => {
   expect([changes, announced]).toEqual([[], []]);
   reconciler.stop();
   expect(clock.timers).toBe(0);
+});
+
+it('a process that may be a copy does not write its addresses into the plan', () => {
+  const { clock, state, changes, reconciler } = host('main');
+  Object.assign(state, { plan: planWith('main'), addresses: ['c:1'], isDisplaced: true });
+  reconciler.start();
+  expect(changes).toEqual([]);
+  state.isDisplaced = false;
+  clock.advance(300);
+  expect(changes).toEqual([{ type: 'locate', groups: { main: ['c:1'] } }]);
 });

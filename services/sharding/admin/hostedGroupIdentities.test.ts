@@ -39,7 +39,7 @@ describe('a group whose servers report their sites', () => {
 });
 
 /** Runs a process with the planner `a`, whose server has moved, for five seconds. */
-function runMoved(planFields: object, isLeader = true) {
+function runMoved(planFields: object, isLeader = true, serverId = 's1') {
   const plan = {
     number: 1,
     groups: { a: ['old:1'] },
@@ -51,10 +51,15 @@ function runMoved(planFields: object, isLeader = true) {
   const status = { plan, identity: { id: 'x', sites: { s1: 'old:1' } } };
   const group = {
     name: 'a',
-    serverId: 's1',
+    serverId,
     isLeader,
     startup: { servers: { s1: 'new:1' } },
-    status: () => ({ members: [{ id: 's1', address: 'old:1' }] }),
+    status: () => ({
+      members: [
+        { id: 's1', address: 'old:1' },
+        { id: 's2', address: 'old:2' },
+      ],
+    }),
     shardStatus: () => status,
   };
   const [clock, relocate, log, control] = [new ManualClock(), vi.fn(), vi.fn(), vi.fn()];
@@ -87,4 +92,24 @@ describe('a process at new addresses', () => {
     expect(relocate).not.toHaveBeenCalled();
     expect(log.mock.calls).toEqual([[expect.stringContaining('may be a copy')]]);
   });
+});
+
+it('a server that is not a member reports no site, and does not displace its group', () => {
+  const { identities, control } = runMoved({}, false, 's9');
+  expect(identities.displacedGroup()).toBeUndefined();
+  expect(control).not.toHaveBeenCalled();
+});
+
+it('a process whose only group is an impostor keeps it listed, and logs a warning', () => {
+  const { identities, group, log } = runMoved({ identities: { a: { id: 'y', life: 0 } } }, false);
+  expect([identities.isGenuine(group as never), identities.genuineGroups]).toEqual([
+    false,
+    [group],
+  ]);
+  expect(log).toHaveBeenCalledWith(expect.stringContaining("is not the cluster's"));
+});
+
+it('a new site is expected if another member still has its planned address', () => {
+  const { control } = runMoved({ groups: { a: ['old:1', 'old:2'] } });
+  expect(control.mock.calls[0]![1]).toMatchObject({ site: 'new:1', isExpected: true });
 });

@@ -20,8 +20,12 @@ function clusterOf(...names: string[]): RollbackGroups {
   return cluster;
 }
 
-/** `b:2` runs a copy of `b`, and `b:3` the `b` of another cluster. */
-function setUp() {
+/**
+ * `b:2` runs a copy of `b`, and `b:3` the `b` of another cluster. The process's server of `a` is
+ * removed after `lookupsMax` lookups.
+ */
+function setUp(lookupsMax = Number.POSITIVE_INFINITY) {
+  let lookupCount = 0;
   const cluster = clusterOf('a', 'b');
   const [a, b, copy] = [cluster.group('a'), cluster.group('b'), clusterOf('a', 'b').group('b')];
   const groupAt: Record<string, RollbackGroup> = {
@@ -44,15 +48,19 @@ function setUp() {
     };
   };
   /** Runs the command at the process of `a`. Returns its error, or `done`. */
-  function locate(given: ShardGroups, displaced?: string): string | undefined {
+  function locate(
+    given: ShardGroups,
+    displaced?: string,
+    plan = a.status.plan,
+  ): string | undefined {
     const access: DirectAccess = {
-      plan: () => a.status.plan,
+      plan: () => plan,
       ownGroup: 'a',
       codec: kvAdminCodec,
       clock: cluster.clock,
       connectionTo: (name) => clientAt(`${name}:1`),
       openAt: (_, [address]) => ({ ...clientAt(address!), close() {} }),
-      hosted: (name) => (name === 'a' ? clientAt('a:1') : undefined),
+      hosted: (name) => (name === 'a' && lookupCount++ < lookupsMax ? clientAt('a:1') : undefined),
       displacedGroup: () => displaced,
       randomId: () => cluster.newId(),
     };
@@ -104,4 +112,44 @@ it.each([
   cluster.b.stop();
   cluster[name].control = () => ({ verdict: 'over' }) as never;
   expect(cluster.locate({ b: ['b:2'] })).toContain(error);
+});
+
+it('does not leave out the planner', () => {
+  expect(setUp(0).locate({ a: [] })).toBe('a has the plan: name its address');
+});
+
+it.each([
+  ['the survey', 1, 'a does not answer'],
+  ['the change', 3, 'a has not changed the plan'],
+])('fails if the hosted server is removed before %s', (_, lookupCount, error) => {
+  const { b, locate } = setUp(lookupCount);
+  b.stop();
+  expect(locate({ b: ['b:2'] })).toContain(error);
+});
+
+it.each<[ShardGroups, string]>([
+  [{}, 'b has joined since'],
+  [{ b: ['b:3'] }, "is not this cluster's b"],
+])('checks %j against the newest plan if the process knows an older one', (given, error) => {
+  const { a, locate } = setUp();
+  const { plan } = a.status;
+  expect(locate(given, undefined, { ...plan, number: 1, groups: { a: ['a:1'] } })).toContain(error);
+  expect(a.status.plan).toEqual(plan);
+});
+
+it('accepts a displaced group at its old addresses if the operator names them', () => {
+  const { b, locate } = setUp();
+  b.control({ order: 'site', server: 's1', site: 'b:9', isExpected: false });
+  expect(locate({ b: ['b:1'] })).toBe('done');
+  expect(b.status.identity!.displaced).toBeUndefined();
+});
+
+it("fails with the planner's reason if it rejects the new addresses", () => {
+  const { a, b, locate } = setUp();
+  b.stop();
+  a.control = ({ order }) =>
+    order === 'follow'
+      ? { verdict: 'followed', status: a.status }
+      : { verdict: 'rejected', reason: 'too old' };
+  expect(locate({ b: ['b:2'] })).toBe('too old');
 });

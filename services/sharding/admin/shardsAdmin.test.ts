@@ -6,7 +6,7 @@ import type { PortOutcome } from '../../host/redis/commandPort.js';
 import { kvAdminCodec } from '../../kv/service/kvAdminCodec.js';
 import type { ShardVerdict } from '../shards/controlCommands.js';
 import type { ShardsEvent } from '../shards/planning/nextConfiguration.js';
-import type { ShardConfiguration } from '../shards/shardConfiguration.js';
+import { type ShardConfiguration, unplanned } from '../shards/shardConfiguration.js';
 import type { ShardStatus } from '../shards/shardStatus.js';
 import { decodePlanRequest, type PlanRequest } from './planRequests.js';
 import { ShardsAdmin } from './shardsAdmin.js';
@@ -45,7 +45,7 @@ function setUp(statuses: Readonly<Record<string, ShardStatus>>, ...results: Shar
     members: (respond) => respond(undefined),
     close: () => {},
   });
-  const admin = new ShardsAdmin({
+  const options = {
     plan: () => plan,
     firstGroup: 'main',
     ownGroup: 'main',
@@ -53,7 +53,8 @@ function setUp(statuses: Readonly<Record<string, ShardStatus>>, ...results: Shar
     openAt: clientFor,
     codec: kvAdminCodec,
     clock,
-  });
+  };
+  const admin = new ShardsAdmin(options);
   /** Runs a change past all timeouts. Resolves with the plan's number or the error message. */
   const change = (request: PlanRequest) => {
     let result: string | number | undefined;
@@ -63,7 +64,7 @@ function setUp(statuses: Readonly<Record<string, ShardStatus>>, ...results: Shar
     clock.advance(10_000);
     return result;
   };
-  return { planned, change, clock, admin };
+  return { planned, change, clock, admin, options };
 }
 
 const move = { type: 'move', first: 0, last: 9, group: 'main/2' } as const;
@@ -192,9 +193,69 @@ it.each([
 
 it.each([
   ['main/2', emptyStatus, 'the cluster has another main/2'],
+  ['main/3', undefined, 'the cluster has another main/3'],
   ['main/4', { ...emptyStatus, plan: { ...plan, number: 9 } }, 'belongs to another cluster'],
 ])('a foreign group cannot join as %s', (name, status, error) => {
-  const { change, planned } = setUp({ main: emptyStatus, [name]: status });
+  const { change, planned } = setUp({ main: emptyStatus, ...(status && { [name]: status }) });
   expect(change({ type: 'join', groups: { [name]: ['d:1'] } })).toContain(error);
+  expect(planned).toEqual([]);
+});
+
+describe('a join', () => {
+  const join = { type: 'join', groups: { 'main/4': ['d:1'] } } as const;
+  const newStatus = { ...emptyStatus, plan: unplanned };
+  const withMembers =
+    (open: ReturnType<typeof setUp>['options']['openAt'], founding: string): typeof open =>
+    (name) => ({
+      ...open(name),
+      members: (respond) =>
+        respond({ founding, members: [{ role: 'voter', address: 'a:1' }] } as never),
+    });
+
+  it.each([
+    ['main', 'main does not answer'],
+    ['main/4', 'main/4, which has not joined yet'],
+  ])('is refused by a process of %s that finds no plan', (ownGroup, error) => {
+    const { change, planned, options } = setUp({ 'main/4': newStatus });
+    Object.assign(options, { ownGroup, plan: () => unplanned });
+    expect(change(join)).toContain(error);
+    expect(planned).toEqual([]);
+  });
+
+  it('is refused while the group is still giving its slots away', () => {
+    const leaving = { ...emptyStatus, owned: [{ first: 0, last: 9 }] };
+    const { change, planned, options } = setUp({ main: emptyStatus, 'main/4': leaving });
+    options.plan = () => ({ ...plan, leaving: join.groups });
+    expect(change(join)).toContain('main/4 is being removed');
+    expect(planned).toEqual([]);
+  });
+
+  it("first records the first group's addresses, and continues if that fails", () => {
+    const { change, planned, options } = setUp({ main: emptyStatus, 'main/4': newStatus });
+    options.plan = () => ({ ...plan, groups: { ...plan.groups, main: [] } });
+    options.connectionTo = withMembers(options.connectionTo, 'north');
+    change(join);
+    expect(planned.map(([, event]) => event)).toEqual([
+      { type: 'locate', groups: { main: ['a:1'] } },
+      join,
+    ]);
+  });
+
+  it.each([
+    ['north', 'main/2 has joined already'],
+    ['south', 'the cluster has another main/2, at b:1'],
+  ])('of a member at an address with the founding %s ends with "%s"', (founding, error) => {
+    const verdict = { verdict: 'notPlanned', reason: 'main/2 has joined already' } as const;
+    const { change, options } = setUp({ main: emptyStatus, 'main/2': emptyStatus }, verdict);
+    options.connectionTo = withMembers(options.connectionTo, 'north');
+    options.openAt = withMembers(options.openAt, founding);
+    expect(change({ type: 'join', groups: { 'main/2': ['d:1'] } })).toBe(error);
+  });
+});
+
+it('sets no rate limit while a group cannot report the sizes of its slots', () => {
+  const { change, planned, options } = setUp({ main: emptyStatus });
+  options.codec = { ...kvAdminCodec, readSizes: () => undefined };
+  expect(change({ type: 'limit', bytesPerSecond: 1e6 })).toContain('without rate limits');
   expect(planned).toEqual([]);
 });

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { ManualClock } from '../../../properties/testSupport/manualClock.js';
 import { AdminClient, type AdminReply } from './adminClient.js';
 import type { PlanRequest } from './planRequests.js';
@@ -168,4 +168,30 @@ it.each<[AdminReply, string, RegExp]>([
 ])('a change that is not accepted ends: %j', (reply, type, message) => {
   const outcome = run(move, { report: () => cluster(0, 0), plan: () => reply });
   expect(outcome).toMatchObject({ type, message: expect.stringMatching(message) });
+});
+
+it.each([
+  [0, 'interrupted; the change was not submitted'],
+  [1, 'interrupted; the change may have been submitted'],
+])('an interruption after %i replies says "%s"', (replyCount, message) => {
+  const client = { fetchReport: vi.fn(), request: vi.fn() };
+  const [clock, done] = [new ManualClock(), vi.fn()];
+  const procedure = new ShardsProcedure(move, { client, clock, slotCount: 16_384 }, done);
+  const reply = () => client.fetchReport.mock.calls[0]![0](cluster(0, 0));
+  if (replyCount > 0) reply();
+  procedure.interrupt();
+  if (replyCount === 0) reply();
+  expect(done.mock.calls).toEqual([[{ type: 'undecided', message }]]);
+  expect(client.request).toHaveBeenCalledTimes(replyCount);
+});
+
+it('a join of a member under another spelling of its address was already done', () => {
+  const outcome = run(
+    { type: 'join', groups: { 'main/2': ['alias:1'] } },
+    {
+      report: () => cluster(100, 100, { servers: ['b:1'] }),
+      plan: () => ({ type: 'error', text: 'ERR main/2 has joined already' }),
+    },
+  );
+  expect(outcome).toMatchObject({ type: 'done', wasDone: true, planCount: 1 });
 });

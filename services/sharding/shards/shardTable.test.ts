@@ -102,3 +102,10 @@ describe('a shard that moves between groups', () => {
     expect(exploreMoves(movesOf('01 10 01'), 1, mutant).violation).toBe(violation);
   });
 });
+
+it('remembers where its shards went if a plan assigns no shards', () => {
+  const packed = { ...initialShardTable([]), gone: [{ first: 0, last: 0, group: 'b' }] };
+  const table = new ShardTable({ take() {}, drop() {} }, packed, 'a');
+  table.adoptPlanIfNewer({ number: 1, groups: {}, ranges: [] });
+  expect([table.plan.number, table.redirectFor(0)]).toEqual([1, { why: 'moved', to: 'b' }]);
+});

@@ -1,5 +1,5 @@
 /** Tests what `sharded` passes on from the machine that it wraps, and how it ends watches. */
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { toBytesStateMachine } from '../../../actors/applying/bytesStateMachine.js';
 import { jsonCodec } from '../../../actors/applying/stateMachine.js';
 import { systemClock } from '../../../actors/time/clock.js';
@@ -201,4 +201,56 @@ it('a request for all shards waits while one of them migrates', () => {
   group.endMove();
   group.apply(request);
   expect(group.machine.query!(request)).toBe(1);
+});
+
+it('a request for all shards waits while a transaction locks one of them', () => {
+  const shardsOf = ({ shard }: Request) => (shard === 0 ? 'all' : [shard]);
+  const { apply } = createGroup(Object.assign(new Numbers(), { shardsOf }));
+  const hold = { order: 'hold', from: 'east', transaction: 1, floor: 1 } as const;
+  apply(
+    jsonShardCodec.transactions!.order({ ...hold, commands: [{ shard: 1, value: 1 }] }) as Request,
+  );
+  expect(() => apply({ shard: 0, value: 1 })).toThrow('TRYAGAIN 1 west');
+});
+
+it('a machine that looks ahead in the log is not shown a malformed command', () => {
+  const lookAhead = vi.fn();
+  const group = createGroup(Object.assign(new Numbers(), { lookAhead }));
+  group.beginMove();
+  group.machine.lookAhead!({ callsAt: () => ({ commands: [null] }) } as never);
+  expect(lookAhead.mock.calls[0]![0].callsAt(2)).toEqual({ commands: [undefined] });
+});
+
+it('a routing group that has never had shards serves none, and names no owner', () => {
+  const inner = Object.assign(new Numbers(), {
+    whenRouting() {},
+    refusal: (redirect: ShardObjection) => redirect,
+  });
+  const machine = sharded<Request, unknown, Request, unknown>(inner, {
+    group: 'east',
+    isFirst: false,
+    neighbours,
+  });
+  expect(machine.query!({ shard: 1, value: 0 })).toEqual({ why: 'moved', shard: 1, to: '' });
+});
+
+it('a watch that throws at its start gets no redirect later', () => {
+  const watch = () => {
+    throw new Error('no such index');
+  };
+  const group = createGroup(Object.assign(new Numbers(), { watch }));
+  const respond = vi.fn();
+  expect(() => group.machine.watch!({ shard: 1, value: 0 }, respond, respond)).toThrow(
+    'no such index',
+  );
+  group.beginMove();
+  expect(respond).not.toHaveBeenCalled();
+});
+
+it('a group that the plan excludes redirects a request for all shards', () => {
+  const { apply } = createGroup(Object.assign(new Numbers(), { shardsOf: () => 'all' }));
+  const ranges = [{ first: 0, last: 1, group: 'east' }];
+  const configuration = { number: 1, groups: { east: [] }, ranges, planner: 'east' };
+  apply(jsonShardCodec.order({ order: 'follow', configuration }) as Request);
+  expect(() => apply({ shard: 0, value: 1 })).toThrow('MOVED 0 east');
 });

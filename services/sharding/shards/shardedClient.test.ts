@@ -1,5 +1,5 @@
 /** Tests the sharded client with a bank whose accounts are spread over two clusters. */
-import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { type Cluster, createCluster } from '../../../actors/cluster.js';
 import { slow } from '../../../properties/testSupport/sampling.js';
 import { fromShardReducer } from './fromShardReducer.js';
@@ -221,4 +221,12 @@ it.each([true, false])('gives up on a stalled move as notDone (batching: %s)', a
     outcome: 'notDone',
     message,
   });
+});
+
+it('sends no command while no group reports its shards, but answers an empty read', async () => {
+  const east = { query: () => Promise.reject(new Error('east is down')), execute: vi.fn() };
+  const client = new ShardedClient({ groups: { east }, machine: accounts() });
+  await expect(client.execute({ account: 0, amount: 1 })).rejects.toThrow('east is down');
+  expect(east.execute).not.toHaveBeenCalled();
+  expect(await client.read([])).toEqual([]);
 });

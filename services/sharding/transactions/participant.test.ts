@@ -52,3 +52,39 @@ it('accepts a new incarnation of a group and rejects the old one', () => {
   expect(apply({ ...hold, transaction: 3, floor: 3, life: 1 })).toEqual({ verdict: 'held' });
   expect(apply({ ...hold, transaction: 71, floor: 71 })).toEqual({ verdict: 'over' });
 });
+
+it('keeps its low watermark at an open transaction, and passes it once that has closed', () => {
+  const { table, give: apply } = createParticipant('a');
+  apply({ order: 'begin', parts });
+  expect(table.lowWatermark).toBe(1);
+  apply({ order: 'close', transaction: 1, isDone: true });
+  expect(table.lowWatermark).toBe(2);
+});
+
+const step = { from: '0', transaction: 7, floor: 7 };
+const held = [{ shard: 1, text: 'y' }];
+
+it.each<[TransactionCommand<Append, string>, Append[]]>([
+  [{ order: 'decide', ...step, transaction: 8, commands, isReady: true }, commands],
+  [{ order: 'begin', parts }, []],
+  [{ order: 'hold', ...step, commands }, []],
+  [{ order: 'close', transaction: 1, isDone: true }, commands],
+  [{ order: 'close', transaction: 1, isDone: false }, []],
+  [{ order: 'close', transaction: 2, isDone: true }, []],
+  [{ order: 'end', ...step, isDone: true }, held],
+  [{ order: 'end', ...step, transaction: 8, isDone: true }, []],
+])('predicts the commands that %j may run', (command, expected) => {
+  const { table, give: apply } = createParticipant('a');
+  apply({ order: 'begin', parts });
+  apply({ order: 'hold', ...step, commands: held });
+  expect(table.commandsRunBy(command)).toEqual(expected);
+});
+
+it('lets a decision wait for a locked shard, and commits it once the lock is released', () => {
+  const { give: apply } = createParticipant('a');
+  const decide = { order: 'decide', ...step, commands, isReady: true } as const;
+  apply({ order: 'begin', parts });
+  expect(apply(decide)).toMatchObject({ verdict: 'busy' });
+  apply({ order: 'close', transaction: 1, isDone: true });
+  expect(apply(decide)).toMatchObject({ isDone: true, answers: [{ result: 'x' }] });
+});

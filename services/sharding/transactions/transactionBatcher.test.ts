@@ -65,7 +65,7 @@ function append(shard: number, text: string, names = ['b', 'a'], onEnded = () =>
   const options = {
     parts,
     groups: names,
-    size: 1,
+    size: text.length,
     onRedirect: () => {},
     probe,
     clock,
@@ -155,4 +155,12 @@ it('a member of a batch that cannot be split by group fails alone', () => {
   batcher.transact({ ...options, parts: () => undefined }, ({ type }) => types.push(type));
   clock.advance(20 * roundMs);
   expect([types, others]).toEqual([['invalid'], others.map(() => committed(''))]);
+});
+
+it('transactions that exceed the size of one batch are split, and each commits once', () => {
+  const all = Array.from({ length: 10 }, (_, shard) => append(shard, 'x'.repeat(100_000)));
+  clock.advance(20 * roundMs);
+  expect(all).toEqual(all.map(() => committed('')));
+  // Four transactions run alone, and the others in pairs.
+  expect(beginCount()).toBe(7);
 });
