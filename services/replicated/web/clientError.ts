@@ -19,9 +19,10 @@ export function badRequest(message: string): RejectedRequest {
  * other than outages also go to `onError`.
  */
 export function toWireError(thrown: unknown, onError: (error: unknown) => void): WireError {
+  if (thrown instanceof RejectedRequest)
+    return { code: thrown.code, outcome: thrown.outcome, message: thrown.message };
   if (thrown instanceof RaftError && thrown.code !== 'RAFT_APPLY_THREW') {
     const { code, outcome } = thrown;
-    if (thrown instanceof RejectedRequest) return { code, outcome, message: thrown.message };
     if (code === 'RAFT_VERSION') onError(thrown);
     return { code, outcome, message: 'the cluster cannot serve this request at present' };
   }

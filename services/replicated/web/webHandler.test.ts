@@ -1,9 +1,12 @@
 /** Tests what clients may do and see, in virtual time. */
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { RaftError } from '../../../actors/raftError.js';
 import { createTestCluster } from '../../../testing/createTestCluster.js';
 import { boundMembers } from '../../sharding/shardable/delegateMembers.js';
+import { earlierReleaseReason } from '../state/instanceCommand.js';
 import { type JournalOptions, machines, openRules, write } from '../testSupport/journal.fixture.js';
 import { observe, VirtualWeb } from '../testSupport/virtualWeb.fixture.js';
+import { parseRequest } from './parseRequest.js';
 import { createWebHandler } from './webHandler.js';
 
 async function setUp(options: JournalOptions) {
@@ -379,4 +382,95 @@ it('a client gets only the name and message of an error in a view', async () => 
   const { cluster, logic } = await setUp({ ...openRules, view: () => ({ context: { error } }) });
   const { snapshot } = await cluster.settled(logic.start());
   expect(snapshot.context).toEqual({ error: { name: 'Error', message: 'no' } });
+});
+
+it('a body that is not JSON is a bad request', () => {
+  expect(() => parseRequest('{')).toThrow('the body is not JSON');
+});
+
+it.each([
+  ['send', 'notDone', undefined],
+  ['read', 'unknown', ['a']],
+])('an error while a %s is authorized gives the outcome %s', async (failing, outcome, expected) => {
+  const authorize: JournalOptions['authorize'] = ({ action }) =>
+    action !== failing || Promise.reject(new RaftError('RAFT_TIMEOUT', 'notDone', 'late'));
+  const { cluster, web, lines } = await setUp({ ...openRules, authorize });
+  const { body } = await cluster.settled(web.post(sendOf([write('a')])));
+  expect([body.error.outcome, await lines()]).toEqual([outcome, expected]);
+});
+
+it.each([
+  [earlierReleaseReason, 'RAFT_VERSION'],
+  ['secret', 'RAFT_APPLY_THREW'],
+])('a command that is rejected with "%s" gives %s', async (message, code) => {
+  const { cluster, web } = await setUp(openRules);
+  vi.spyOn(cluster, 'execute').mockRejectedValue(
+    new RaftError('RAFT_APPLY_THREW', 'done', message),
+  );
+  const { body } = await cluster.settled(web.post(sendOf([write('a')])));
+  expect(body.error).toMatchObject({ code, message: expect.not.stringContaining('secret') });
+});
+
+it('a poll reports the failure of its watch', async () => {
+  const { cluster, web } = await setUp(openRules);
+  vi.spyOn(cluster, 'watch').mockRejectedValue(new RaftError('RAFT_STOPPED', 'notDone', 'stopped'));
+  observe(web.client().actor('journal', 'k'));
+  await cluster.advance(500);
+  expect(web.responses.join()).toContain('RAFT_STOPPED');
+});
+
+it('an async emitted() is reported, and shows no event', async () => {
+  const { cluster, web, logic, stored } = await setUp({
+    ...openRules,
+    emitted: (async ({ event }: any) => event) as never,
+  });
+  const { emitted } = observe(logic);
+  await cluster.advance(200);
+  await cluster.settled(stored.execute(write('a')));
+  await cluster.advance(200);
+  expect([emitted, String(web.errors[0])]).toEqual([
+    [],
+    expect.stringContaining('must not be async'),
+  ]);
+});
+
+it('an actor of a closed client fails', async () => {
+  const { cluster, web } = await setUp(openRules);
+  const client = web.client();
+  client.close();
+  const { errors } = observe(client.actor('journal', 'k'));
+  expect(await cluster.eventually(() => errors[0])).toMatchObject({ code: 'RAFT_STOPPED' });
+});
+
+it('a finished call leaves no listener on its signal', async () => {
+  const { cluster, logic } = await setUp(openRules);
+  const { signal } = new AbortController();
+  const [add, remove] = [
+    vi.spyOn(signal, 'addEventListener'),
+    vi.spyOn(signal, 'removeEventListener'),
+  ];
+  await cluster.settled(logic.read({ signal }));
+  expect([add.mock.calls.length, remove.mock.calls.length]).toEqual([1, 1]);
+});
+
+it('a start whose input the machine rejects fails at once, with its explanation', async () => {
+  const { cluster, web, logic, lines } = await setUp({ ...openRules, explain: () => 'bad input' });
+  await expect(cluster.settled(logic.start({ input: null as never }))).rejects.toMatchObject({
+    code: 'RAFT_APPLY_THREW',
+    outcome: 'notDone',
+    message: 'bad input',
+  });
+  expect([web.requests.length, web.errors, await lines()]).toEqual([1, [], undefined]);
+});
+
+it('a start under backpressure is retried', async () => {
+  const { cluster, web, logic } = await setUp(openRules);
+  const full = new RaftError(
+    'RAFT_APPLY_THREW',
+    'done',
+    'the limit of 9 pending timers is reached',
+  );
+  vi.spyOn(cluster, 'execute').mockRejectedValueOnce(full);
+  expect([(await cluster.settled(logic.start())).created, web.errors]).toEqual([true, []]);
+  expect(web.responses[0]).toContain('RAFT_OVERLOADED');
 });

@@ -157,7 +157,9 @@ export class ActorService {
           `sending needs feature level 4: ${level4MissingReason}`,
         );
       if (!(error instanceof RaftError) || error.code !== 'RAFT_APPLY_THREW') throw error;
-      throw new RejectedRequest(error.code, access.explain(error.message, 'rejected the request'));
+      // A client retries after RAFT_OVERLOADED, and gives up after RAFT_APPLY_THREW.
+      const code = outcomeOfRejection(error.message) === 'notDone' ? 'RAFT_OVERLOADED' : error.code;
+      throw new RejectedRequest(code, access.explain(error.message, 'rejected the request'));
     }
   }
 
