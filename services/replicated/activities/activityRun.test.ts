@@ -10,6 +10,7 @@ import type { SystemCommand } from './systemCommand.js';
 function start(logic: AnyActorLogic | undefined, rules = newestRules) {
   const clock = new ManualClock();
   const proposed: SystemCommand[] = [];
+  const refusals: (() => void)[] = [];
   const attempts: OfferedAttempt[] = [];
   const failures: unknown[] = [];
   const claimed = { id: 'a', source: 'a', number: 1, claim: { term: 1, token: 7 } };
@@ -18,14 +19,17 @@ function start(logic: AnyActorLogic | undefined, rules = newestRules) {
       clock,
       getRules: () => rules,
       findActivity: () => undefined,
-      propose: (command) => void proposed.push(command),
+      propose: (command, done) => {
+        proposed.push(command);
+        if (command.kind === 'report') refusals.push(done!);
+      },
       onAttemptEnded: ({ failure }) => void failures.push(failure?.message),
       standIn: (attempt) => logic === retried && attempts.push(attempt) > 0,
     },
     { instance: { address: 'm/k' }, activity: claimed as never },
     logic,
   );
-  return { run, clock, proposed, attempts, failures };
+  return { run, clock, proposed, attempts, failures, refusals };
 }
 
 const retried = activity(async () => {}, { retry: { attempts: 2, delayMs: 10 } });
@@ -61,4 +65,35 @@ it.each([
   const { clock, failures } = start(logic);
   clock.settle();
   expect(failures).toEqual([expect.stringContaining(message)]);
+});
+
+it('a command takes only as many long reports as its size limit allows', () => {
+  const text = 'x'.repeat(100_000);
+  const { clock, proposed, refusals } = start(
+    fromCallback(({ sendBack }) => {
+      for (let n = 0; n < 20; n++) sendBack({ type: 'x', text });
+    }),
+  );
+  clock.settle();
+  refusals[0]!();
+  clock.advance(1_000);
+  expect(proposed.map((command) => Object(command).reports.length)).toEqual([1, 11]);
+});
+
+it.each([
+  ['an object', { status: 503, close() {} }, { status: 503 }],
+  ['a symbol', Symbol('odd'), { message: 'rejected with Symbol(odd)' }],
+  [
+    'an oversized object',
+    Object.fromEntries(Array.from({ length: 20 }, (_, n) => [n, 'x'.repeat(100_000)])),
+    { name: 'Error' },
+  ],
+])('an attempt that throws %s settles with what can be stored', (_, thrown, error) => {
+  const { clock, proposed } = start(
+    fromCallback(() => {
+      throw thrown;
+    }),
+  );
+  clock.settle();
+  expect(proposed).toMatchObject([{ kind: 'settle', error }]);
 });

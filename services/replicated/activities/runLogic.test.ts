@@ -26,3 +26,22 @@ it('reports each value of an observable once, whatever events the observable get
     ['snapshot', 3],
   ]);
 });
+
+it('ends with an error if a report cannot be made', () => {
+  const error = new Error('no room');
+  const listener = {
+    onReport: () => {
+      throw error;
+    },
+    onDone: vi.fn(),
+    onError: vi.fn(),
+  };
+  const values$ = new Subject<number>();
+  runLogic(
+    fromObservable(() => values$),
+    { signal: new AbortController().signal } as never,
+    listener,
+  );
+  values$.next(1);
+  expect(listener.onError.mock.calls).toEqual([[error]]);
+});

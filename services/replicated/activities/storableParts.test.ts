@@ -37,3 +37,9 @@ it('a set keeps its storable parts, and an oversized list has none', () => {
   expect(storablePartsOf(new Set([{ id: 1, close() {} }]))).toEqual({ $set: [{ id: 1 }] });
   expect(storablePartsOf(['x'.repeat(2 ** 20)])).toBeUndefined();
 });
+
+it('a result that cannot be inspected has no storable parts', () => {
+  const { proxy, revoke } = Proxy.revocable({}, {});
+  revoke();
+  expect(storablePartsOf(proxy)).toBeUndefined();
+});

@@ -62,7 +62,7 @@ function leadInVain(interruptions = 0) {
     dispatcher.onHeartbeat({ kind: 'heartbeat', worker, ...settings, ...fields });
     clock.settle();
   };
-  return { clock, proposals, heartbeat };
+  return { log, clock, proposals, heartbeat };
 }
 
 it('a worker gets nothing if it lacks the activity, or has left before a late heartbeat', () => {
@@ -79,4 +79,20 @@ it('a worker gets one often interrupted activity, and a lost assignment is repea
   heartbeat('w');
   clock.advance(500);
   expect(proposals.slice(0, 2)).toEqual([['w'], ['w']]);
+});
+
+it('a cancelled activity is not assigned', () => {
+  const { log, proposals, heartbeat } = leadInVain();
+  log.send({ type: 'cancel' }, 0, '1');
+  heartbeat('w');
+  expect(proposals).toEqual([['w']]);
+});
+
+it('a worker that holds an often interrupted activity gets no second one', () => {
+  const { log, proposals, heartbeat } = leadInVain(2);
+  const { store } = log.instances[attachSearch]();
+  assignActivity(store, { number: 1, replaces: 0, worker: 'w' }, { term: 1, index: 9, at: 0 });
+  heartbeat('w');
+  heartbeat('other');
+  expect(proposals).toEqual([['other']]);
 });

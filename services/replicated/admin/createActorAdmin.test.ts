@@ -238,3 +238,35 @@ describe('a request', () => {
     await expect(admin.list()).rejects.toMatchObject({ code: 'RAFT_VERSION' });
   });
 });
+
+it('a dump continues with the next group', async () => {
+  const groups = ['a', 'b'].map((key) => {
+    const orders = new TroubledOrders();
+    orders.send(key, 'other');
+    return orders.connection;
+  });
+  const admin = actorAdmin({ ...groups[0]!, connections: () => groups });
+  const first = await admin.dump();
+  const second = await admin.dump({ cursor: first.cursor! });
+  expect([first.lines, second.lines, second.cursor]).toEqual([
+    [expect.stringContaining('order/a')],
+    [expect.stringContaining('order/b')],
+    undefined,
+  ]);
+});
+
+it('a start that times out has an unknown outcome', async () => {
+  const execute = () => Promise.reject(new RaftError('RAFT_TIMEOUT', 'unknown', 'late'));
+  const admin = actorAdmin({ ...new TroubledOrders().connection, execute });
+  expect((await admin.start({ machine, key: 'a' })).instances).toMatchObject([
+    { outcome: 'unknown' },
+  ]);
+});
+
+it('a resume whose inbox does not shrink is rejected', async () => {
+  const execute = async () => ({ outcome: 'done', remaining: 3 });
+  const admin = actorAdmin({ ...new TroubledOrders().connection, execute });
+  expect((await admin.resume({ machine, key: 'a' })).instances).toMatchObject([
+    { outcome: 'rejected', reason: expect.stringContaining('stays paused') },
+  ]);
+});

@@ -1,4 +1,5 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
+import { attachSearch } from '../searchHooks.js';
 import { Histories, historyLimits } from '../state/histories.js';
 import { pageIndexOf } from '../state/shardMapping.js';
 import { orderMachines, TroubledOrders } from '../testSupport/troubledOrders.fixture.js';
@@ -102,4 +103,10 @@ describe('the store of histories', () => {
     histories.delete(first!);
     expect(views.map((view) => [...view])).toEqual([[[first, '1']], [[first, '2']]]);
   });
+});
+
+it('a machine whose history is turned off records nothing', async () => {
+  const orders = new TroubledOrders({ history: { order: false } });
+  orders.send('a', 'confirm');
+  expect(orders.log.instances[attachSearch]().store.histories.get('order/a')).toBeUndefined();
 });

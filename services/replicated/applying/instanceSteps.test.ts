@@ -8,8 +8,10 @@ import {
 } from '../../../properties/testSupport/actorSearch/limitOverrides.js';
 import { activity } from '../activities/activity.js';
 import { sendToInstance } from '../messages/sendToInstance.js';
+import { attachSearch } from '../searchHooks.js';
 import { encodeRelease, newestRules } from '../semanticsVersions.js';
 import { shardOf, shardsOfRequest } from '../sharding/shardsOfRequest.js';
+import { firesAtMs } from '../state/instance.js';
 import { InstancesLog } from '../testSupport/instancesLog.fixture.js';
 
 const note = assign(({ context, event }: any) => ({ notes: [...context.notes, event.type] }));
@@ -307,4 +309,48 @@ it('all methods of a date format use log time and UTC in a step', () => {
   const log = logAt(newestRules, { on: { go: { actions } } });
   log.send({ type: 'go' });
   expect(log.state()!.context).toEqual({ notes: ['1970', '1969', '1970', 'UTC'] });
+});
+
+it.each([{ status: 'done' }, { condition: 'failed' }])(
+  'a repair spares an instance that does not match %j',
+  (where) => {
+    const { log, notes } = setUp();
+    log.send({ type: 'note' });
+    expect(log.apply({ duty: 'repair', ...address, operation: 'forget', where })).toMatchObject({
+      outcome: 'skipped',
+    });
+    expect(notes()).toEqual(['note']);
+  },
+);
+
+it('assignments end with the budget of their entry', () => {
+  const { log } = setUp();
+  for (const key of ['a', 'b']) log.send({ type: 'work' }, 0, key);
+  lower({ workPerEntryMax: 0 });
+  log.apply({
+    duty: 'assign',
+    assignments: [1, 2].map((number) => ({ number, replaces: 0, worker: `w${number}` })),
+  });
+  expect(log.instances[attachSearch]().store.activities.byWorker.has('w2')).toBe(false);
+});
+
+it('a timer that waits under backpressure does not move a distant timer', () => {
+  const log = logAt(newestRules, { after: { 10: { actions: [arm, arm] }, 9000: {} } });
+  log.send({ type: 'look' });
+  lower({ timersMax: 0 });
+  log.instances.tick(10);
+  expect(log.instances[attachSearch]().store.get('m/k')!.timers.map(firesAtMs)).toEqual([
+    510, 9_000,
+  ]);
+});
+
+it('the digest covers a short timer beside one with a long event', () => {
+  const digests = ['a', 'a', 'b'].map((type) => {
+    const entry = [type, 'x'.repeat(300)].map((name) => raise({ type: name }, { delay: 10 }));
+    const log = logAt(newestRules, { entry });
+    log.send({ type: 'look' });
+    return log.instances[attachSearch]().store.digest;
+  });
+  expect(digests[0]).toEqual(digests[1]);
+  expect(digests[0]).not.toEqual(digests[2]);
 });

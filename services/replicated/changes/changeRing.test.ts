@@ -1,5 +1,6 @@
 /** Tests the buffer of recent changes. */
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { overrideLimits } from '../../../properties/testSupport/actorSearch/limitOverrides.js';
 import type { PackedState } from '../packing/packedState.js';
 import { limits } from '../sandbox/limits.js';
 import { type Change, ChangeRing } from './changeRing.js';
@@ -119,4 +120,24 @@ describe('recent changes', () => {
     expect([versions(ring, 1), versions(ring, 2)]).toEqual([undefined, [3]]);
     expect(ring.size.changes).toBe(1);
   });
+});
+
+it('a reset frees the whole capacity', () => {
+  const ring = ringOf(change(1), change(2));
+  ring.reset(2);
+  expect(ring.size).toEqual({ changes: 0, length: 0 });
+});
+
+it('an arrival is dropped with the first change after it, and its watchers see the gap', () => {
+  onTestFinished(overrideLimits({ changesMax: 1 }));
+  const ring = new ChangeRing();
+  ring.addArrival({
+    shards: { first: 0, last: 2 ** 14 },
+    version: 2,
+    sourceVersions: new Map([['order/1', 1]]),
+  });
+  ring.add(change(3));
+  expect(versions(ring, 1)).toEqual([3]);
+  ring.add(change(4));
+  expect([ring.hasArrivalAfter(1), versions(ring, 1)]).toEqual([false, undefined]);
 });

@@ -1,10 +1,12 @@
 /** Tests how an actor uses its connection: the order of its events, and how it ends. */
-import { describe, expect, it } from 'vitest';
-import { assign, createActor, setup, toPromise, waitFor } from 'xstate';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { assign, createActor, createMachine, setup, toPromise, waitFor } from 'xstate';
 import { type Cluster, createCluster } from '../../../actors/cluster.js';
 import { eventually } from '../../../properties/testSupport/eventually.js';
+import { createTestCluster } from '../../../testing/createTestCluster.js';
 import type { ActorConnection } from '../changes/followChanges.js';
 import { replicate } from '../replicate.js';
+import { observe } from '../testSupport/virtualWeb.fixture.js';
 
 const order = setup({
   types: {
@@ -168,4 +170,63 @@ it('an event with an id is resent until the feature level allows it', async () =
     { id: 'x', timeoutMs: 50_000 },
   );
   expect(snapshot.context.lines).toEqual(['apple']);
+});
+
+describe('without a response from the cluster', () => {
+  const pending = () => new Promise<never>(() => {});
+  const silent = { execute: pending, query: pending, watch: pending };
+  const state = { status: 'active', value: 'open', context: { lines: ['tea'] } };
+  const logic: any = machines.actor(silent, 'order', 'k');
+
+  it('a failed snapshot in the format of release 0.1.0 is restored as active', () => {
+    expect(logic.restoreSnapshot({ ...state, status: 'error', error: 'no' })).toMatchObject({
+      ...state,
+      error: undefined,
+    });
+  });
+
+  it('a persisted snapshot keeps its output through JSON', () => {
+    const ended = logic.resolve({ ...state, status: 'done', value: 'paid', output: { $set: [1] } });
+    const json = JSON.stringify(logic.getPersistedSnapshot(ended));
+    expect(logic.restoreSnapshot(JSON.parse(json)).output).toEqual(new Set([1]));
+  });
+
+  it('a missing input gives an empty context, and a bad input throws', () => {
+    const strict = createMachine({ context: ({ input }: any) => ({ name: input.user.name }) });
+    const proxy: any = replicate({ strict }).actor(silent, 'strict', 'k');
+    expect(proxy.getInitialSnapshot(undefined, undefined).context).toEqual({});
+    expect(() => proxy.getInitialSnapshot(undefined, {})).toThrow('name');
+  });
+
+  it('a migration that throws gives an error snapshot only to a tolerant client', () => {
+    const migrate = () => {
+      throw new Error('no plan');
+    };
+    const newer = replicate(
+      { order },
+      { version: 2, migrate, stepTimeoutMs: Number.POSITIVE_INFINITY },
+    );
+    const resolve = (isTolerant: boolean) =>
+      Object(newer.actor({ ...silent, isTolerant }, 'order', 'k')).resolve(state);
+    expect(() => resolve(false)).toThrow('no plan');
+    expect(resolve(true)).toMatchObject({ status: 'error', context: state.context });
+  });
+});
+
+it('an actor whose instance ends rejects its queued events before it ends', async () => {
+  const cluster = createTestCluster({ stateMachine: machines });
+  onTestFinished(() => cluster.stop());
+  const execute = async (command: never) => {
+    const result = await cluster.execute(command);
+    await new Promise<void>((resolve) => cluster.clock.schedule(500, resolve));
+    return result;
+  };
+  await cluster.settled(machines.actor(cluster, 'order', 'k').start());
+  const { actor, emitted } = observe(
+    machines.actor({ ...remoteClient(cluster as never), execute }, 'order', 'k'),
+  );
+  actor.send({ type: 'pay' });
+  actor.send({ type: 'add', item: 'late' });
+  await cluster.eventually(() => actor.getSnapshot().status === 'done');
+  expect(emitted).toMatchObject([{ type: '@rejected', event: { item: 'late' } }]);
 });

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import {
   assign,
   createActor,
@@ -7,17 +7,23 @@ import {
   enqueueActions,
   fromCallback,
   fromPromise,
+  fromTransition,
   sendParent,
   sendTo,
   spawnChild,
   stopChild,
 } from 'xstate';
+import { overrideLimits } from '../../../properties/testSupport/actorSearch/limitOverrides.js';
 import { createTestCluster } from '../../../testing/createTestCluster.js';
 import { activity } from '../activities/activity.js';
 import { withClusterTime } from '../client/clusterTime.js';
+import { pack } from '../packing/pack.js';
+import { withActors } from '../packing/packExtensions.js';
+import { describeEvent, resolveSnapshot, withChildViews } from '../packing/packedState.js';
 import { replicate } from '../replicate.js';
 import { type Delivery, unpackActivityInput } from '../stepResult.js';
 import { DraftedInstance, releaseOf } from '../testSupport/drafts.fixture.js';
+import { withActivityActors } from './actorSystem.js';
 import { HostedMachine } from './hostedMachine.js';
 
 const machineOf = (config: object, actors: object = {}) =>
@@ -200,4 +206,166 @@ it('can() evaluates guards at the time of the cluster', () => {
     true,
     false,
   ]);
+});
+
+it.each<[string, unknown]>([
+  ['not an actor of this instance', sendTo(createActor(machineOf({})), go, { delay: 5 })],
+  [
+    'action missing has no implementation',
+    enqueueActions(({ enqueue }: any) => enqueue('missing')),
+  ],
+  [
+    'the child c has no implementation',
+    enqueueActions(({ enqueue }: any) => enqueue.spawnChild('missing', { id: 'c' })),
+  ],
+])('a step is refused with "%s"', (message, actions) => {
+  const instance = instanceOf({ on: { go: { actions } } });
+  expect(() => instance.send(go)).toThrow(message);
+});
+
+it('a step that spawns without end is refused', () => {
+  onTestFinished(overrideLimits({ actorsMax: 2 }));
+  const actions = assign(({ spawn }: any) => {
+    for (let n = 0; n < 10; n++) spawn('idle');
+    throw new Error('not stopped');
+  });
+  const instance = instanceOf({ on: { go: { actions } } }, { idle: machineOf({}) });
+  expect(() => instance.send(go)).toThrow('more than 2 children');
+});
+
+it('a step that passes an event along too many actors is refused', () => {
+  const link = machineOf({
+    context: ({ input }: any) => input,
+    on: { go: { actions: sendTo(({ context }: any) => context.next, go) } },
+  });
+  const context = ({ spawn }: any) => {
+    let next = spawn('idle');
+    for (let n = 0; n < 140; n++) next = spawn('link', { id: `${n}`, input: { next } });
+    return { next };
+  };
+  const instance = instanceOf(
+    { context, on: { go: { actions: sendTo('139', go) } } },
+    { link, idle: machineOf({}) },
+  );
+  expect(() => instance.send(go)).toThrow('passed along more than 128 actors');
+});
+
+describe('a child whose chart was edited', () => {
+  const config = {
+    context: ({ spawn }: any) => ({ ref: spawn('child', { id: 'c' }) }),
+    on: {
+      go: { actions: assign({ seen: ({ context }: any) => context.ref.getSnapshot().value }) },
+    },
+  };
+  const edited = { child: machineOf({ initial: 'other', states: { other: {} } }) };
+  function editedFrom(old: object, actors: object, output?: number) {
+    const instance = instanceOf(config, {
+      child: machineOf({ initial: 'old', states: { old }, output: () => output }),
+    });
+    instance.release = releaseOf(machineOf(config, actors));
+    return instance;
+  }
+
+  it('refuses steps while it runs without its logic or its state', () => {
+    expect(() => editedFrom({}, {}).send(go)).toThrow('which this version of the machine lacks');
+    expect(() => editedFrom({}, edited).send(go)).toThrow('old');
+  });
+
+  it.each([7, undefined])('keeps its last state and the output %s if it has ended', (output) => {
+    const instance = editedFrom({ type: 'final' }, edited, output);
+    const last = () => instance.snapshot.context.ref.getSnapshot();
+    expect([last().value, last().output]).toEqual(['old', output]);
+    instance.send(go);
+    expect([instance.snapshot.context.seen, last().output]).toEqual(['old', output]);
+  });
+});
+
+describe('a reference to a removed actor', () => {
+  const ref = pack(
+    new WeakMap(),
+    'ref',
+    withActors(
+      () => 9,
+      () => ({}),
+    ),
+  );
+  const event = { type: 'go', ref };
+
+  it('is a stopped actor in a step', () => {
+    const actions = assign((args: any) => ({ status: args.event.ref.getSnapshot().status }));
+    expect(instanceOf({ on: { go: { actions } } }).deliver({ event }).state.context).toEqual({
+      status: 'stopped',
+    });
+  });
+
+  it('is a stopped actor for a client, and keeps its number', () => {
+    const { context } = resolveSnapshot(machineOf({}), {
+      status: 'active',
+      value: {},
+      context: { ref },
+    });
+    expect(context.ref.getSnapshot()).toEqual({ status: 'stopped' });
+    expect(pack(context, 'context', withChildViews)).toEqual({ ref });
+    expect(describeEvent(event)).toEqual({ type: 'go', ref: { sessionId: context.ref.sessionId } });
+  });
+
+  it('keeps its number as the target and payload of an event from an activity', () => {
+    const send = vi.fn();
+    const target: any = unpackActivityInput(ref, send);
+    target.send({ type: 'go', ref: target });
+    expect(send.mock.calls).toEqual([[{ event, to: 9 }]]);
+  });
+});
+
+it('a reducer changes its own copy of an initial Map and Set', () => {
+  const initial = { byId: new Map<number, number>(), ids: new Set<number>() };
+  const reducer = fromTransition(
+    ({ byId, ids }) => ({ byId: byId.set(1, 1), ids: ids.add(1) }),
+    initial,
+  );
+  const { snapshot } = instanceOf(
+    { entry: [spawnChild('reducer', { id: 'r' }), sendTo('r', go)] },
+    { reducer },
+  );
+  expect(snapshot.children.r.getSnapshot().context.ids).toEqual(new Set([1]));
+  expect([initial.byId.size, initial.ids.size]).toEqual([0, 0]);
+});
+
+it('only an activity in the old format gets a new actor', () => {
+  const activities = [{ id: 'a', actor: 1 }, { id: 'b' }];
+  const base = withActivityActors({ state: { lastActor: 1 }, activities } as never);
+  expect(base.activities.map(({ actor }) => actor)).toEqual([1, 2]);
+});
+
+it('a stored order of states that the chart lacks is ignored', () => {
+  const machine = machineOf({ id: 'm', initial: 'a', states: { a: { meta: 1 } } });
+  const snapshot = resolveSnapshot(machine, {
+    status: 'active',
+    value: 'a',
+    context: {},
+    order: ['m', 'm.gone'],
+  });
+  expect(snapshot.getMeta()).toEqual({ 'm.a': 1 });
+});
+
+const counting = assign(({ context }: any) => ({ n: context.n + 1 }));
+
+it.each([
+  ['an initial transition with an action', { initial: { target: 'a', actions: counting } }],
+  [
+    'a transition that reenters the root',
+    { initial: 'a', entry: counting, on: { go: { target: '.b', reenter: true } } },
+  ],
+])('%s has the result that XState gives', (_, fields) => {
+  const config = { context: () => ({ n: 0 }), states: { a: {}, b: {} }, ...fields };
+  const local = createActor(machineOf(config)).start();
+  local.send(go);
+  const { value, context } = local.getSnapshot();
+  expect(instanceOf(config).send(go).state).toMatchObject({ value, context });
+});
+
+it('under rules 2, a step that spawns a child is refused', () => {
+  const actions = enqueueActions(({ enqueue }: any) => enqueue.spawnChild('work', { id: 'c' }));
+  const instance = instanceOf({ on: { go: { actions } } }, { work: activity(async () => {}) }, 2);
+  expect(() => instance.send(go)).toThrow('child actor c would run');
 });

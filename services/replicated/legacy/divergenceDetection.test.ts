@@ -4,7 +4,9 @@ import { CannotApply } from '../../../actors/applying/stateMachine.js';
 import { createCluster } from '../../../actors/cluster.js';
 import { boundMembers } from '../../sharding/shardable/delegateMembers.js';
 import { replicate } from '../replicate.js';
+import { NotDeterministic } from '../sandbox/nondeterminismGuards.js';
 import { InstancesLog } from '../testSupport/instancesLog.fixture.js';
+import { DeterminismCheck } from './determinismCheck.js';
 import { RecentDigests } from './divergenceDetection.js';
 
 const counter = setup({ types: { context: {} as { count: number } } }).createMachine({
@@ -124,4 +126,18 @@ describe('state digests', () => {
     }
     expect(failures).toHaveLength(2);
   });
+});
+
+it('a step whose repetition sends another event to an activity is not deterministic', () => {
+  const sending = (type: string) => () =>
+    ({
+      state: {},
+      effects: [],
+      emitted: [],
+      activityEvents: [{ actor: 1, event: { type } }],
+    }) as never;
+  const repeatWith = (type: string) => () =>
+    new DeterminismCheck().run('kind', sending('a'), () => sending(type));
+  expect(repeatWith('a')).not.toThrow();
+  expect(repeatWith('b')).toThrow(NotDeterministic);
 });

@@ -1,5 +1,7 @@
 import { expect, it } from 'vitest';
+import { createMachine } from 'xstate';
 import { shardCount } from '../state/shardMapping.js';
+import { InstancesLog } from '../testSupport/instancesLog.fixture.js';
 import { countInstances } from './listInstances.js';
 import type { ScanQuery } from './scanInstances.js';
 
@@ -22,4 +24,10 @@ it('a count fails rather than omit a shard', async () => {
   await expect(count(async () => ({ shards: shards.slice(1), counts }))).rejects.toThrow(
     'serves shard 0',
   );
+});
+
+it('a page of large instances ends at its size limit', () => {
+  const log = new InstancesLog(createMachine({ context: { text: 'x'.repeat(220_000) } }));
+  for (const key of 'abcdef') log.send({ type: 'look' }, 0, key);
+  expect(Object(log.instances.query({ scan: 'list' } as never)).next).toBe('m/e');
 });

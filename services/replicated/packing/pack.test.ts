@@ -2,6 +2,7 @@ import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { decodeBase64, encodeBase64 } from '../../../actors/wire/base64.js';
 import { depthMax, NotPackable, pack, unpack } from './pack.js';
+import { encodeTree, materialize } from './sharedState.js';
 
 function throughJson(value: unknown): unknown {
   return unpack(JSON.parse(JSON.stringify(pack(value, 'context'))), 'context');
@@ -140,3 +141,12 @@ describe('base64', () => {
     expect(decodeBase64(text)).toBeUndefined();
   });
 });
+
+it.each(['$set', '__proto__'])(
+  'a long value under the key %s survives in a shared state',
+  (key) => {
+    const json = `{"${key}":["${'x'.repeat(3_000)}"]}`;
+    const { tree } = encodeTree(JSON.parse(json));
+    expect([tree.children, JSON.stringify(materialize(tree, []))]).toEqual([undefined, json]);
+  },
+);

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { RaftError } from '../../../actors/raftError.js';
 import { SimulatedClients } from '../testSupport/simulatedClients.fixture.js';
 import { counter, counterOf } from './counter.js';
 import { map, mapOf } from './map.js';
@@ -59,4 +60,11 @@ describe('a counter', () => {
     await fractional;
     await tooMany;
   });
+});
+
+it('setIf does not report an unknown outcome as a conflict', async () => {
+  const error = new RaftError('RAFT_TIMEOUT', 'unknown', 'late');
+  await expect(
+    mapOf({ execute: () => Promise.reject(error) } as never).setIf('x', 1, 0),
+  ).rejects.toBe(error);
 });

@@ -7,8 +7,12 @@ import { limits } from '../sandbox/limits.js';
 import { attachSearch, type Searchable } from '../searchHooks.js';
 import { newestRules } from '../semanticsVersions.js';
 import { toStored } from '../state/commandCodec.js';
+import { InstanceStore } from '../state/instanceStore.js';
+import { shardOfAddress } from '../state/shardMapping.js';
 import { Deployment } from '../testSupport/deployment.fixture.js';
 import { entryKeyOf } from './entryKey.js';
+import { recordStep } from './loggedStep.js';
+import { RehearsalStore } from './rehearsalStore.js';
 
 async function start(actions: unknown, context: object = {}) {
   const machine = createMachine({ context, on: { go: { actions } } } as never);
@@ -144,4 +148,33 @@ it('a follower whose state differs from the sealed one stops', () => {
     lastNumber: 0,
   });
   expect(() => admit(2)).toThrow(expect.objectContaining({ code: 'RAFT_DIVERGED' }));
+});
+
+it('a thrown object whose fields cannot be read is logged as an error', () => {
+  const value = {
+    get message() {
+      throw new Error('unreadable');
+    },
+  };
+  expect(recordStep({ seed: 1 } as never, { hasThrown: true, value }).value).toMatchObject({
+    message: 'the machine threw an object',
+  });
+});
+
+it('the table of a rehearsal omits a removed instance, which the real table keeps', () => {
+  const store = new InstanceStore();
+  const text = '{"status":"active","value":{},"context":{}}';
+  const instance = store.change({
+    address: 'm/k',
+    text,
+    timers: [],
+    activities: [],
+    release: 1,
+    lastNumber: 0,
+  });
+  const rehearsal = new RehearsalStore(store);
+  const listed = ({ table }: InstanceStore) => [...table.instancesOfShard(shardOfAddress('m/k'))];
+  expect(listed(rehearsal)).toEqual([instance]);
+  rehearsal.remove(instance);
+  expect([listed(rehearsal), listed(store)]).toEqual([[], [instance]]);
 });

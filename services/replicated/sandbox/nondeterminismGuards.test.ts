@@ -173,3 +173,14 @@ describe('with log time', () => {
     expect(platform()).toEqual(before);
   });
 });
+
+it('under log time, subclasses of Date, invalid dates and local dates keep their meaning', () => {
+  const source = { at: 7, seed: 1, salt: '' };
+  const results = withLogTime(source, true, () => {
+    class Day extends Date {}
+    const [day, invalid] = [new Day(), new Date(Number.NaN)];
+    return [day instanceof Day, day.getTime(), invalid.getTimezoneOffset(), String(invalid)];
+  });
+  expect(results).toEqual([true, 7, Number.NaN, 'Invalid Date']);
+  expect(withLogTime(source, false, () => new Date(2020, 1))).toEqual(new Date(2020, 1));
+});

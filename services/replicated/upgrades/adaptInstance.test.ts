@@ -1,6 +1,14 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { type AnyStateMachine, assign, createMachine, raise, sendTo, spawnChild } from 'xstate';
+import {
+  type AnyStateMachine,
+  assign,
+  createMachine,
+  raise,
+  sendParent,
+  sendTo,
+  spawnChild,
+} from 'xstate';
 import { activeStateNodes } from '../../../machines/xstateInternals.js';
 import { slow } from '../../../properties/testSupport/sampling.js';
 import { activity } from '../activities/activity.js';
@@ -400,4 +408,59 @@ it('an activity whose invocation moves to a new inner state keeps running', () =
   expect(upgrade(instance, nested, moveTo({ open: 'inner' })).activities).toMatchObject([
     { number },
   ]);
+});
+
+it('an upgrade is refused if a new invocation fails at its start', () => {
+  const broken = createMachine({
+    entry: assign(() => {
+      throw new Error('no');
+    }),
+  });
+  const next = chart({ open: { invoke: { src: 'broken' } } }, { actors: { broken } });
+  expect(() => upgrade(running(chart({ open: {} })), next)).toThrow(/^no$/u);
+});
+
+it('a new named delay records its start, also in a state that the previous chart lacks', () => {
+  const instance = running(chart({ open: {} }));
+  instance.release = releaseOf(chart({ other: {} }));
+  const next = chart({ open: { after: { limit: 'over' } } }, { delays: { limit: 100 } });
+  expect(upgrade(instance, next).timers).toMatchObject([{ armedMs: 5_000, dueMs: 5_100 }]);
+});
+
+it('a pending event from a child that the migration removes needs no handler', () => {
+  const bell = createMachine({ entry: sendParent({ type: 'ring' }, { delay: 9_000 }) });
+  const instance = running(
+    chart({ open: { invoke: { src: 'bell' }, on: { ring: 'over' } } }, { actors: { bell } }),
+  );
+  expect(instance.stored.timers).toHaveLength(1);
+  expect(
+    upgrade(instance, chart({ open: {} }), (old) => ({ ...old, children: {} })).timers,
+  ).toEqual([]);
+});
+
+it('an invocation that has finished can be removed', () => {
+  const instance = running(chart({ open: { invoke: { src: 'charge', onDone: {} } } }), 2);
+  instance.report(instance.stored.activities[0]!, 'done');
+  expect(upgrade(instance, chart({ open: {} }))).toMatchObject({
+    activities: [],
+    state: { status: 'active', value: 'open' },
+  });
+});
+
+it('a running child takes its new systemId', () => {
+  const named = (systemId: string) => chart({ open: { invoke: { src: 'charge', systemId } } });
+  expect(upgrade(running(named('old')), named('new')).state.actors).toMatchObject([
+    { number: 1, systemId: 'new' },
+  ]);
+});
+
+it('states of equal name keep their own deadlines when their regions move', () => {
+  const region = (ms: number) => ({ initial: 'idle', states: { idle: { after: { [ms]: {} } } } });
+  const both = { type: 'parallel', states: { a: region(8_000), b: region(9_000) } };
+  const instance = running(chart({ both }));
+  upgrade(instance, chart({ outer: { initial: 'both', states: { both } } }), moveTo('outer'));
+  expect(deadlines(instance)).toEqual({
+    '8000.m.outer.both.a.idle': 9_000,
+    '9000.m.outer.both.b.idle': 10_000,
+  });
 });

@@ -5,6 +5,8 @@ import { backup } from '../../operations/backup/backup.js';
 import { actorAdmin } from '../admin/createActorAdmin.js';
 import type { Migrate } from '../machineVersions.js';
 import { replicate } from '../replicate.js';
+import { MigrationTimeout } from '../sandbox/timeLimit.js';
+import { InstancesLog } from '../testSupport/instancesLog.fixture.js';
 import { findUnfitInstances } from './findUnfitInstances.js';
 
 const order = createMachine({
@@ -90,4 +92,23 @@ it.each([
   await expect(
     findUnfitInstances(replicate({ order }, { version: 2 }), admin as never),
   ).rejects.toThrow(remedy);
+});
+
+it('refuses data in the middle of an upgrade to a version that it lacks', async () => {
+  const admin = { dump: async () => ({ release: 2, upgradedFrom: 1, lines: [] }) };
+  await expect(findUnfitInstances(before, admin as never)).rejects.toThrow('a higher `version`');
+});
+
+it('gives up after three migrations that time out', async () => {
+  const log = new InstancesLog(order);
+  for (const key of 'abcde') log.send({ type: 'pack' }, 0, key);
+  const admin = actorAdmin({ query: async (query: never) => log.instances.query(query) } as never);
+  const migrate = () => {
+    throw new MigrationTimeout(1);
+  };
+  const machines = replicate(
+    { m: order },
+    { version: 2, before: replicate({ m: order }), migrate },
+  );
+  expect((await findUnfitInstances(machines, admin)).unfit).toHaveLength(3);
 });

@@ -2,6 +2,7 @@ import { expect, it } from 'vitest';
 import { assign, createMachine } from 'xstate';
 import { definitionOf, replicate } from '../replicate.js';
 import { StoredCharts } from '../state/storedCharts.js';
+import { releaseOf } from '../testSupport/drafts.fixture.js';
 import { chartSetOf, previousReleaseOf } from './skeleton.js';
 
 function releasesWith({ open = {}, driving = {}, waitMs = 500 } = {}) {
@@ -33,4 +34,19 @@ it('a stored chart stands in for its code, with its states, delays, events and c
   const instance = { address: 'order/1', release: 1 } as never;
   const standIn = previousReleaseOf(instance, { release: 1, charts }, releasesWith({ waitMs: 9 }));
   expect(chartSetOf(standIn).charts).toEqual(original.charts);
+});
+
+it('a stored chart keeps an initial transition, and a machine that invokes itself', () => {
+  const actors: Record<string, unknown> = {};
+  const states = { leaf: {}, branch: { invoke: { src: 'self' } } };
+  const tree = createMachine({ initial: { target: 'leaf' }, states } as never, { actors } as never);
+  actors['self'] = tree;
+  const set = chartSetOf(releaseOf(tree));
+  expect(set.charts[0]!.skeleton).toMatchObject({
+    config: { initial: 'leaf' },
+    actors: { self: 0 },
+  });
+  const group = { release: 1, charts: StoredCharts.first(set, true) };
+  const standIn = previousReleaseOf({ address: 'm/1', release: 1 } as never, group, releasesWith());
+  expect(chartSetOf(standIn).charts).toEqual(set.charts);
 });

@@ -8,10 +8,14 @@ import {
 import { activity } from '../activities/activity.js';
 import type { Instances } from '../instances.js';
 import type { Migrate } from '../machineVersions.js';
-import { interrupterOption, replicate } from '../replicate.js';
+import { definitionOf, interrupterOption, replicate } from '../replicate.js';
+import { attachSearch } from '../searchHooks.js';
 import { encodeRelease } from '../semanticsVersions.js';
+import { Backpressure } from '../stepRunner.js';
 import { InstancesLog } from '../testSupport/instancesLog.fixture.js';
 import { upgrade } from './requestUpgrade.js';
+import { chartSetOf } from './skeleton.js';
+import { Upgrader } from './upgrader.js';
 
 const actors = {
   work: activity(async () => {}),
@@ -159,4 +163,71 @@ it('a paused instance that an upgrade fails cannot be retried before it is resum
   log.apply({ duty: 'upgrade', release: 2 });
   expect(log.instances.failures().first).toMatchObject([address]);
   expect(() => log.apply({ duty: 'retry', ...address })).toThrow('m/k is paused');
+});
+
+it('a due timer waits until its instance can be adapted', () => {
+  const { log } = setUp(5, chart({ after: { 10: 'ended' } }), {
+    m: chart({ after: { 20: 'ended', 30: 'ended' } }),
+  });
+  log.apply({ duty: 'upgrade', release: encodeRelease({ release: 0, rules: 6 }) });
+  const restore = overrideLimits({ timersMax: 0 });
+  onTestFinished(restore);
+  log.apply({ duty: 'upgrade', release: 2 });
+  log.instances.tick(10);
+  expect(log.state()!.value).toBe('open');
+  restore();
+  log.instances.tick(11);
+  expect(log.instances.dueMs()).toBe(20);
+});
+
+it('an ended instance that one version refuses is ended again under the next', () => {
+  const first = replicate({ m: chart({}) });
+  const migrate: Migrate = (old) => ({ ...old, value: 'lost' });
+  const second = replicate({ m: chart({}) }, { version: 2, before: first, migrate });
+  const log = new InstancesLog(second('s1'));
+  log.send({ type: 'end' });
+  log.apply({ duty: 'upgrade', release: encodeRelease({ release: 0, rules: 6 }) });
+  log.apply({ duty: 'upgrade', release: 2 });
+  expect(log.state()!.status).toBe('error');
+  const mended = replicate(
+    { m: chart({}, { lost: { type: 'final' } }) },
+    { version: 2, before: first },
+  );
+  const next = new InstancesLog(mended('s1'));
+  next.instances.restore([...log.instances.snapshot()]);
+  const { store } = next.instances[attachSearch]();
+  const upgrader = new Upgrader({ getStore: () => store } as never);
+  const { newest } = definitionOf(mended).releases;
+  expect(upgrader.checkInstance(store.get('m/k')!, newest)).toBe(false);
+  upgrader.activate({ set: chartSetOf(newest), release: 2, adapts: true });
+  next.instances.tick(1);
+  expect(next.state()).toMatchObject({ status: 'done', output: { $set: [1] } });
+});
+
+describe('the second check of an upgrade', () => {
+  function recheck(runStep: (step: unknown, compute: () => unknown) => unknown) {
+    const { log } = setUp(2, chart({}), { m: chart({}) });
+    log.send({ type: 'end' });
+    const { store } = log.instances[attachSearch]();
+    const { releases } = definitionOf(replicate({ other: chart({}) }, { version: 2 }));
+    new Upgrader({
+      releases,
+      runStep,
+      getStore: () => store,
+      draftOptions: () => ({}),
+    } as never).begin(2, 0);
+    return store.release;
+  }
+
+  it('accepts an ended instance of a removed machine', () => {
+    expect(recheck((_, compute) => compute())).toBe(2);
+  });
+
+  it('does not blame an instance for backpressure', () => {
+    expect(() =>
+      recheck(() => {
+        throw new Backpressure('full');
+      }),
+    ).toThrow(Backpressure);
+  });
 });

@@ -1,13 +1,17 @@
 import { describe, expect, it } from 'vitest';
-import { assign, createActor, setup } from 'xstate';
+import { assign, createActor, createMachine, setup } from 'xstate';
 import { CannotApply } from '../../../actors/applying/stateMachine.js';
 import { eventually } from '../../../properties/testSupport/eventually.js';
 import type { ReplicatedLogic } from '../client/replicatedLogic.js';
 import type { Instances } from '../instances.js';
+import { InstanceViews } from '../instanceViews.js';
 import type { OldInstance } from '../machineVersions.js';
+import { Releases } from '../machineVersions.js';
 import { type Replicated, replicate } from '../replicate.js';
 import { now } from '../sandbox/stepContext.js';
+import { MigrationTimeout } from '../sandbox/timeLimit.js';
 import { atLevel } from '../testSupport/atLevel.fixture.js';
+import { releaseOf } from '../testSupport/drafts.fixture.js';
 import { InstancesLog } from '../testSupport/instancesLog.fixture.js';
 import { RollingCluster, serverIds } from '../testSupport/rollingCluster.fixture.js';
 
@@ -247,3 +251,44 @@ async function expectMigrated(logic: ReplicatedLogic<any>, cups: number): Promis
   expect(actor.getSnapshot()).toMatchObject(migrated);
   actor.stop();
 }
+
+describe('the view of an instance of an earlier version', () => {
+  function viewsWith(rules: number, migrate: (old: any) => any) {
+    const views = new InstanceViews(
+      new Releases([releaseOf(createMachine({}), 2, migrate)]),
+      false,
+      undefined,
+    );
+    const text = '{"status":"error","value":{},"context":{},"error":"old"}';
+    const instance = views.store.change({
+      address: 'm/k',
+      text,
+      timers: [],
+      activities: [],
+      release: 1,
+      lastNumber: 0,
+    });
+    Object.assign(views.store, { rules, release: 2 });
+    views.isInEntry = true;
+    return { views, instance };
+  }
+
+  it.each([
+    [5, 2, 'old, migrated'],
+    [6, 1, 'old'],
+  ])('in an entry under rules %i has version %i', (rules, release, error) => {
+    const { views, instance } = viewsWith(rules, (old) => ({
+      ...old,
+      error: `${old.error}, migrated`,
+    }));
+    expect(views.viewOf(instance)).toMatchObject({ release, snapshot: { error } });
+  });
+
+  it('shows a timeout of its migration to a watcher, and throws it in a scan', () => {
+    const { views, instance } = viewsWith(5, () => {
+      throw new MigrationTimeout(1);
+    });
+    expect(views.stateOf(instance).error).toContain('timed out');
+    expect(() => views.stateOf(instance, true)).toThrow(MigrationTimeout);
+  });
+});

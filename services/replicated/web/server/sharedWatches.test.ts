@@ -1,6 +1,7 @@
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import type { WatchOptions } from '../../../../actors/client/asyncClient.js';
 import { ManualClock } from '../../../../properties/testSupport/manualClock.js';
+import { flushPromises } from '../../testSupport/simulatedClients.fixture.js';
 import { SharedWatches } from './sharedWatches.js';
 
 it('keeps one watch open while polls renew, and cancels one that no poll uses', () => {
@@ -17,4 +18,18 @@ it('keeps one watch open while polls renew, and cancels one that no poll uses', 
     [true, true],
     [true, false],
   ]);
+});
+
+it('only the poll at the position of a watch learns that its changes were dropped', async () => {
+  const compacted = { version: 9 };
+  const watch = vi
+    .fn()
+    .mockResolvedValueOnce(compacted)
+    .mockReturnValue(new Promise(() => {}));
+  const [watches, done] = [new SharedWatches({ watch } as never, new ManualClock()), vi.fn()];
+  for (const after of [1, 5])
+    watches.wait({ machine: 'lamp', key: 'k', after }, (outcome) => done(after, outcome));
+  await flushPromises();
+  expect(done.mock.calls).toEqual([[1, { changes: compacted }]]);
+  expect(watch.mock.calls.map(([{ after }]) => after)).toEqual([1, 5]);
 });

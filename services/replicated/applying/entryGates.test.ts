@@ -1,0 +1,131 @@
+import { describe, expect, it, vi } from 'vitest';
+import { createMachine } from 'xstate';
+import { CannotApply } from '../../../actors/applying/stateMachine.js';
+import {
+  burn,
+  SimulatedInterrupter,
+} from '../../../properties/testSupport/actorSearch/simulatedInterrupter.js';
+import { ManualClock } from '../../../properties/testSupport/manualClock.js';
+import { Releases } from '../machineVersions.js';
+import { InstanceStore } from '../state/instanceStore.js';
+import { releaseOf } from '../testSupport/drafts.fixture.js';
+import { EntryGates } from './entryGates.js';
+
+const command = { machine: 'm', key: 'k', event: { type: 'go' } };
+const step = { address: 'm/k', event: command.event, seed: 1, base: undefined, lastNumber: 0 };
+
+/** Returns the gates of a server whose log has one command, followed by `decisions`. */
+function setUp(rules: number, decisions: object[] = [], compute = (): unknown => 'rehearsed') {
+  const [store, clock] = [new InstanceStore(), new ManualClock()];
+  store.rules = rules;
+  const releases = new Releases([releaseOf(createMachine({}))]);
+  const log = {
+    clock,
+    commitIndex: () => 9,
+    term: () => 1,
+    role: () => 'deciding',
+    hasPeers: () => false,
+    entryAt: (index: number) =>
+      index <= 1 + decisions.length ? { index, term: 1, stampMs: 0 } : undefined,
+    callsAt: (index: number) => ({ commands: index === 1 ? [command] : [] }),
+    decisionAt: (index: number) => decisions[index - 2],
+    decide: (decision: object) => decisions.push(decision),
+    beforeAppend: () => {},
+    onRunAhead: () => {},
+    excusePause: () => {},
+    resume: vi.fn(),
+  };
+  const apply = vi.fn(({ entry }): void => {
+    if (entry.index !== 1) return;
+    gates.beginCall(command);
+    gates.runStep(step, compute);
+  });
+  const gates: EntryGates = new EntryGates({
+    log,
+    releases,
+    getStore: () => store,
+    fork: () => ({ store, apply }),
+    plan: () => undefined,
+    hasCodeFor: () => true,
+    mayStep: () => true,
+    interrupter: new SimulatedInterrupter(),
+    rewriteHistoryBeforeMs: 0,
+  } as never);
+  return {
+    gates,
+    store,
+    releases,
+    log,
+    apply,
+    decisions,
+    admit: () => gates.admit(1) || gates.admit(1),
+  };
+}
+
+describe.each([5, 6])('under rules %i', (rules) => {
+  it.each([
+    [command, 'rehearsed'],
+    [{ ...command, key: 'of a wrapper' }, 'computed'],
+  ])('the step of the call %j is %s', (call, expected) => {
+    const { gates, admit } = setUp(rules);
+    expect(admit()).toBe(true);
+    gates.beginCall(call);
+    expect(gates.runStep(step, () => 'computed')).toBe(expected);
+  });
+
+  it('a malformed seal is ignored', () => {
+    const { admit, decisions } = setUp(rules, [
+      { duty: rules === 5 ? 'seal' : 'results', index: 1 },
+    ]);
+    expect([admit(), decisions.length]).toEqual([true, 2]);
+  });
+
+  it('an entry that this server cannot apply stops it, and gets no seal', () => {
+    const { admit, apply, decisions } = setUp(rules);
+    apply.mockImplementation(() => {
+      throw new CannotApply('RAFT_VERSION', 'too new');
+    });
+    expect(admit).toThrow('too new');
+    expect(decisions).toEqual([]);
+  });
+
+  it.each(['deciding', 'following'])('a %s server runs no code while it reloads', (role) => {
+    const leader = setUp(rules);
+    leader.admit();
+    const { admit, releases, log } = setUp(rules, leader.decisions);
+    log.role = () => role;
+    const load = (releases.loadFresh = vi.fn());
+    for (let n = 0; n < 2; n++) releases.reload(() => {});
+    expect([admit(), load.mock.calls.length]).toEqual([rules === 6 && role === 'following', 1]);
+    const fresh = releaseOf(createMachine({}));
+    load.mock.lastCall![0](new Releases([fresh]));
+    expect([admit(), releases.newest === fresh]).toEqual([true, true]);
+  });
+});
+
+describe('with a hash seal', () => {
+  it('a step that was not rehearsed is computed, as are those after it', () => {
+    const { gates, admit } = setUp(5);
+    admit();
+    gates.beginCall(command);
+    expect([2, 1].map((seed) => gates.runStep({ ...step, seed }, () => seed))).toEqual([2, 1]);
+  });
+
+  it('a server stops if it has another state, or cannot finish the step', () => {
+    const { admit, decisions } = setUp(5);
+    admit();
+    const diverged = setUp(5, decisions);
+    diverged.store.reserveVersion();
+    expect(diverged.admit).toThrow('another state before entry 1');
+    expect(setUp(5, decisions, () => burn(Number.POSITIVE_INFINITY)).admit).toThrow(
+      'do not finish a step of m/k',
+    );
+  });
+});
+
+it.each([5, 6])('under rules %i, a call that a wrapper repeats is computed', (rules) => {
+  const { gates, admit } = setUp(rules);
+  admit();
+  for (let n = 0; n < 2; n++) gates.beginCall(command);
+  expect(gates.runStep(step, () => 'computed')).toBe('computed');
+});

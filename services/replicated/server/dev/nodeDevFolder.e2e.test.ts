@@ -1,0 +1,32 @@
+import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, it } from 'vitest';
+import { createMachine } from 'xstate';
+import { releaseOf } from '../../testSupport/drafts.fixture.js';
+import { chartSetOf } from '../../upgrades/skeleton.js';
+import { temporaryFolder } from '../testSupport/localServer.fixture.js';
+import { platformOf, prepareFolder, resetFolder } from './nodeDevFolder.js';
+
+it('a reset removes only the log of a development server that is not running', async () => {
+  const [foreign, own] = [temporaryFolder(), temporaryFolder()];
+  const haveLogs = () => [foreign, own].map((folder) => existsSync(join(folder, 'log')));
+  mkdirSync(join(foreign, 'log'));
+  await prepareFolder(own);
+  const store = platformOf(own).createStore();
+  await new Promise((resolve) => store.open(resolve));
+  await expect(resetFolder(own)).rejects.toThrow(own);
+  expect(haveLogs()).toEqual([true, true]);
+  await new Promise<void>((resolve) => store.close(() => resolve()));
+  for (const folder of [foreign, own]) await resetFolder(folder);
+  expect(haveLogs()).toEqual([true, false]);
+});
+
+it('the charts in the marker of an earlier release are read', async () => {
+  const folder = temporaryFolder();
+  const { charts } = chartSetOf(releaseOf(createMachine({})));
+  writeFileSync(
+    join(folder, 'charts.json'),
+    JSON.stringify({ version: 3, machines: { m: charts[0]!.skeleton } }),
+  );
+  expect(await prepareFolder(folder)).toEqual({ id: 'charts.json', version: 3, charts });
+});
