@@ -1,7 +1,7 @@
 /** Steps at the limits of a group. The tests lower the limits, so that few events reach them. */
 
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { assign, createMachine, emit, fromCallback, raise } from 'xstate';
+import { assign, createMachine, emit, fromCallback, raise, sendTo } from 'xstate';
 import {
   type LimitOverrides,
   overrideLimits,
@@ -353,4 +353,14 @@ it('the digest covers a short timer beside one with a long event', () => {
   });
   expect(digests[0]).toEqual(digests[1]);
   expect(digests[0]).not.toEqual(digests[2]);
+});
+
+it('an activity gets an event from the step that starts it', () => {
+  const received: string[] = [];
+  const src = fromCallback(({ receive }) => receive(({ type }) => void received.push(type)));
+  const go = { actions: sendTo('ear', { type: 'hello' }) };
+  const log = logAt(5, { invoke: { id: 'ear', src }, on: { go } }).becomeLeader();
+  log.send({ type: 'go' });
+  log.commit();
+  expect(received).toEqual(['hello']);
 });
