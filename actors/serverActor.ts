@@ -465,8 +465,10 @@ export class ServerActor {
     if (this.#mailbox.has('TransferLeadership')) return `server ${this.id} is handing over`;
     const event = { type: 'TransferLeadership', to, atMs: this.#time.clock.monotonicMs() } as const;
     // During a step the event is only queued, so its guard gives the result in advance.
-    if (this.commitIndex >= noOpIndex && mayTransfer(this.#context!, event))
-      return void this.#mailbox.postFirst(event);
+    if (this.commitIndex >= noOpIndex && mayTransfer(this.#context!, event)) {
+      this.#mailbox.postFirst(event);
+      return undefined;
+    }
     return to === undefined
       ? `server ${this.id} has no voter to hand over to, or was only just elected`
       : `server ${to} is not another voter of this cluster, or ${this.id} was only just elected`;

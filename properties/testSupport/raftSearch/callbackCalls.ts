@@ -19,7 +19,7 @@ export function playWithCallbacks({ schedule, seed }: Case, options: PlayOptions
   const calls = new CallbackCalls(() => simulation);
   const actorOf = (id: ServerId) => calls.serverOf(id).actor!;
   const laws = [...callerLaws, ...resourceLaws].map((law) => toLaw(law, actorOf, schedule));
-  const simulation: Simulation<number> = new Simulation<number, unknown>({
+  const simulation: Simulation<number> = new Simulation<number>({
     ...options,
     schedule: { ...schedule, load: schedule.load.filter((item) => !('call' in item)) },
     seed,
