@@ -134,12 +134,12 @@ export type Fault =
   | { readonly kind: 'transfer'; readonly server: Target }
   /**
    * Requests a membership change to the servers in `to`, and retries until a leader accepts it.
-   * Servers that were removed earlier are left out.
+   * Servers that were removed earlier are left out. If the members are already right, the fault
+   * requests the addresses in `move`, by server id.
    */
   | {
       readonly kind: 'change';
       readonly to: readonly number[];
-      /** @internal New addresses, by server id. They are requested if the members are right. */
       readonly move?: Readonly<Record<string, string>>;
     }
   /**

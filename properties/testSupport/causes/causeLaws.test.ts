@@ -176,6 +176,8 @@ describe('an expired session', () => {
 });
 
 describe('a timeout in a session', () => {
+  const move = (featureLevel: number) =>
+    incident('shards', 4_900, 4_900, { moving: [{ first: 1, last: 1, to: 'b' }], featureLevel });
   checkRows(
     'Delays Have Causes',
     [call(6_500, 'timeout')],
@@ -186,6 +188,8 @@ describe('a timeout in a session', () => {
       ['a short failover', false, failover],
       ['a backlog', true, [...steady, incident('backlog', 4_900, 6_400)]],
       ['an earlier backlog', false, [...steady, incident('backlog', 3_000, 4_000)]],
+      ['a move at level 5', true, [...steady, move(5)]],
+      ['a move at level 6', false, [...steady, move(6)]],
     ],
     { clients: { requestsInFlightMax: 1 } },
   );

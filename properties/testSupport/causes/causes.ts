@@ -216,6 +216,17 @@ export class Causes {
     );
   }
 
+  /**
+   * Returns the moves at feature level 5. A request for a moving shard needs a seal of its own
+   * there, and a new leader pauses before each seal.
+   */
+  movesAtLevel5(group: string): Period[] {
+    return this.#whileStatus(
+      group,
+      ({ moving, featureLevel }) => moving.length > 0 && featureLevel === 5,
+    );
+  }
+
   /** Returns the periods in which a group served nothing, because it reconciled its shards. */
   recoveries(group: string): Period[] {
     return this.#whileStatus(group, ({ isRecovering }) => isRecovering);
