@@ -113,9 +113,14 @@ describe('an existing folder in the output folder', () => {
 
   it.runIf(process.platform === 'linux')('is removed if its owner is a zombie', async () => {
     // The shell execs a program that never reaps the child.
-    const parent = spawn('sh', ['-c', 'sleep 0 & echo $!; exec sleep 60']);
+    const parent = spawn('sh', ['-c', 'sleep 60 & echo $!; exec sleep 60']);
     const [pid] = (await once(parent.stdout, 'data')) as [Buffer];
     const zombiePid = Number(String(pid));
+    // The shell itself would reap a child that ended before the exec.
+    await eventually(() => {
+      expect(readFileSync(`/proc/${parent.pid}/comm`, 'utf8')).toBe('sleep\n');
+    });
+    process.kill(zombiePid, 'SIGKILL');
     await eventually(() => {
       expect(readFileSync(`/proc/${zombiePid}/stat`, 'utf8')).toContain(') Z ');
     });
