@@ -445,6 +445,7 @@ describe('tests must pass on a busy machine, so they', () => {
   it('measure no time: benchmarks do that', () => {
     const isExempt = isIn(
       'actors/transport/tcp/nodeTcpClient.e2e.test.ts', // checks a minimum backoff
+      'cli/testSupport/checkedLoad.fixture.ts', // checks a minimum wait before a failure
       'tools/docTests/fastify.all.e2e.test.ts', // retries after a cache entry expires
       // checks that machines cannot read the clock
       'services/replicated/sandbox/nondeterminismGuards.test.ts',

@@ -26,11 +26,11 @@ export interface Authority {
 }
 
 /** Creates a self-signed certificate authority. */
-export function createAuthority(name: string): Authority {
+export function createAuthority(name: string, ownClaims: Claims = {}): Authority {
   const keys = generateKeyPairSync('ec', { namedCurve: 'P-256' });
   const issuer = { name, key: keys.privateKey };
   return {
-    cert: certificate(issuer, name, keys.publicKey, {}, true),
+    cert: certificate(issuer, name, keys.publicKey, ownClaims, true),
     issue(claims) {
       const leafKeys = generateKeyPairSync('ec', { namedCurve: 'P-256' });
       return {

@@ -6,8 +6,10 @@ import { WireError } from '../wire/wireError.js';
 import {
   decodeForwardRequest,
   decodeForwardResponse,
+  decodeWatchCancellation,
   encodeForwardRequest,
   encodeForwardResponse,
+  encodeWatchCancellation,
   isLongLivedRequest,
   omittedResultAt,
 } from './forwardFormat.js';
@@ -147,4 +149,12 @@ describe('forwarded requests and responses on the wire', () => {
       { seed: 1, numRuns: 300 },
     );
   });
+});
+
+it('decodes the cancellation of a watch', () => {
+  for (const watchId of [0, 300, Number.MAX_SAFE_INTEGER]) {
+    const body = bytesOf((writer) => encodeWatchCancellation(writer, watchId));
+    expect(decodeWatchCancellation(body)).toBe(watchId);
+    expect(() => decodeWatchCancellation(Uint8Array.of(...body, 0))).toThrow(WireError);
+  }
 });

@@ -20,8 +20,8 @@ export const callbackMutants: readonly Mutant[] = [
     searchSpace: 'raft',
     text: replaceIn(
       'actors/serverActor.ts',
-      'return void this.#mailbox.postFirst(event);',
-      'this.#mailbox.post(event); if (this.#context.leadership?.transfer) return;',
+      'this.#mailbox.postFirst(event);',
+      'this.#mailbox.post(event); if (!this.#context.leadership?.transfer) return "refused";',
     ),
   },
   {

@@ -83,6 +83,12 @@ it('reloads the certificate of a server whose peers trust another CA than it doe
   expect(reload({ ...renewed })).toMatchObject(renewed);
 });
 
+it('names an expired CA', async () => {
+  const expiredCa = createAuthority('an old CA', { years: [2000, 2001] });
+  const { messages } = await start({ ca: expiredCa.cert, ...expiredCa.issue({ uris }) });
+  expect(messages[0]).toContain(`${paths.ca} expired`);
+});
+
 it('accepts a bundle of CAs, and a key and a certificate in one file', async () => {
   const both = usable.key + usable.cert;
   const { messages } = await start({ ca: foreignCa.cert.trim() + ca.cert, cert: both, key: both });

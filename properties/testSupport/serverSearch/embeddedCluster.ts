@@ -7,6 +7,7 @@ import {
   bootstrapServer,
   createServer,
   type FoundOptions,
+  internalsOf,
   joinServer,
   type Server,
 } from '../../../actors/server.js';
@@ -56,6 +57,7 @@ export function drawServerOptions(seed: number) {
     link: dice.pick([undefined, 'server', 'network']),
     hasInspector: dice.oneIn(4),
     hasTrace: dice.oneIn(8),
+    hasBackpressure: dice.oneIn(4),
   };
 }
 
@@ -177,6 +179,9 @@ export class EmbeddedCluster {
       inspect: options.hasInspector ? listener : undefined,
       protocolTrace: options.hasTrace ? listener : undefined,
     });
+    // The store delays writes in this way while its memory is scarce.
+    if (options.hasBackpressure)
+      internalsOf(server).actor.stateMachine.shouldDelay = () => clock.monotonicMs() % 8 < 5;
     server.rpcs$.subscribe(listener);
     server.applied$.subscribe(listener);
     server.events$.subscribe(listener);
