@@ -53,6 +53,23 @@ describe('after a group is given up', () => {
     }
   });
 
+  it('a snapshot of 0.5.0 releases such a lock, so that later writes replay', () => {
+    const cluster = new RollbackGroups(['a', 'b', 'c']);
+    const b = cluster.group('b');
+    cluster.group('a').stop();
+    b.control({ order: 'plan', event: { type: 'lose', groups: ['a'] } });
+    cluster.run(3_000);
+    const commands = [{ shard: 3, by: 1 }];
+    b.transact({ order: 'hold', from: 'a', transaction: 99, floor: 0, commands });
+    const field = ',"keepsLostLocks":true';
+    b.restart((chunk) => {
+      const text = Buffer.from(chunk).toString('latin1');
+      return Buffer.from(text.replace(field, ' '.repeat(field.length)), 'latin1');
+    });
+    expect(b.status.transactions).toBeUndefined();
+    expect(cluster.add(3, 5)).toBe(5);
+  });
+
   it('no shard moves until every other group has reported to that recovery', () => {
     const { cluster, a, b } = afterLoss();
     const { number, ranges } = a.status.plan;

@@ -133,6 +133,11 @@ export interface PackedGroupShards extends PackedShardTable {
   readonly leader?: ShardStatus['leader'];
   /** The state of `ShardTransactions`, if there has ever been a cross-group transaction. */
   readonly transactions?: unknown;
+  /**
+   * Without it, a restore releases the locks of lost groups. Releases before 0.6.0 do that, and
+   * may have acknowledged later entries that these locks would reject.
+   */
+  readonly keepsLostLocks?: true;
 }
 
 export class GroupShards {

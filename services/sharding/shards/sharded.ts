@@ -429,7 +429,9 @@ class Sharded<C, R, Q, A> {
   #packMetadata(): PackedGroupShards | undefined {
     const transactions = this.#transactions.pack();
     if (this.#metadata.isPristine && transactions === undefined) return undefined;
-    return { ...this.#metadata.pack(), ...(transactions && { transactions }) };
+    if (transactions === undefined) return this.#metadata.pack();
+    const keepsLostLocks = this.#metadata.table.plan.lost !== undefined;
+    return { ...this.#metadata.pack(), transactions, ...(keepsLostLocks && { keepsLostLocks }) };
   }
 
   #apply(command: C, entry: AppliedEntry): R {
@@ -604,6 +606,7 @@ class Sharded<C, R, Q, A> {
       this.#metadata = this.#createMetadata(packed);
       this.#shardChanges = undefined;
       this.#transactions.restore(packed?.transactions);
+      if (packed?.keepsLostLocks !== true) this.#transactions.abandonLostGroups();
       this.#onMetadataChanged();
     });
     return {

@@ -159,10 +159,10 @@ export class RollbackGroup {
   }
 
   /** Restarts the group from a snapshot of its state. */
-  restart(): void {
+  restart(editChunk = (chunk: Uint8Array) => chunk): void {
     this.stop();
     const statusText = JSON.stringify(this.status);
-    const snapshot = [...this.#machine.snapshot()];
+    const snapshot = [...this.#machine.snapshot()].map(editChunk);
     this.#machine = this.#createMachine();
     this.#machine.restore(snapshot);
     const textOf = (status: ShardStatus) => JSON.stringify({ ...status, transactions: undefined });
