@@ -22,6 +22,7 @@ import type { ForwardAnswer, ForwardRequest, TransportNotice } from '../transpor
 import { watchLimits } from '../watches.js';
 import { dial } from './nodeTcpDial.js';
 import {
+  isTooManyWatches,
   respondAsync,
   type StreamLimits,
   TcpForwardStream,
@@ -240,9 +241,8 @@ class TcpClient implements TcpClientPort {
       stream.pendingCount === 0 && (request.kind !== 'watch' || stream.watchCount === 0);
     if (wasIdle) this.#lastResponseMs = performance.now();
     stream.request(request, (response) => {
-      // This client's own limit holds at every server, and a switch would end its other watches.
-      const isOwnLimit = request.kind === 'watch' && stream.watchCount >= this.#limits.watchesMax;
-      if (suggestsFailover(request, response) && !isOwnLimit && !stream.isEnded)
+      // Every connection has a limit on watches, and a switch would end the others.
+      if (suggestsFailover(request, response) && !isTooManyWatches(response) && !stream.isEnded)
         this.#switchServer(stream);
       if (stream.pendingCount === 0 && this.#drainingStreams.has(stream))
         stream.close('switched to another server');

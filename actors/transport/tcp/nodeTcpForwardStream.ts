@@ -36,12 +36,19 @@ export interface StreamLimits extends ConnectionLimits {
   readonly watchesMax: number;
 }
 
+const watchAdvice = 'watch less, or on another connection';
+
+/** Whether either side made a response with `tooManyWatches`. The wire carries only its text. */
+export function isTooManyWatches(response: ForwardAnswer): boolean {
+  return response.type === 'notDone' && response.reason.endsWith(watchAdvice);
+}
+
 /** Returns the response to a watch that exceeds the limits of its connection. */
 export function tooManyWatches({ watchesMax, queueBytesMax }: StreamLimits): ForwardAnswer {
   const limit = `${watchesMax} watches of one connection (watchesMax), or ${queueBytesMax} bytes`;
   return {
     type: 'notDone',
-    reason: `${limit}, may wait; watch less, or on another connection`,
+    reason: `${limit}, may wait; ${watchAdvice}`,
   };
 }
 

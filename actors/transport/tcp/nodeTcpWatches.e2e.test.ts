@@ -81,8 +81,10 @@ describe('watches', () => {
     async (_, clientOptions, serverOptions) => {
       const pair = await pairOf(serverOptions);
       await openPair(pair);
+      // The client has another address, but a switch to it would end the pending watches.
+      const servers = ['127.0.0.1', 'localhost'].map((host) => `${host}:${pair.ports.a}`);
       const pendingWatches = holdWatches(pair.a);
-      const { sendRequest } = clientOf(pair.ports.a, clientOptions);
+      const { sendRequest } = clientOf(pair.ports.a, { ...clientOptions, servers, stayMs: 0 });
       const early = [sendRequest('watch'), sendRequest('watch'), sendRequest('watch')];
       await eventually(() => early[2]!.length === 1, 'the third is answered');
       const reason = expect.stringMatching(/^2 watches of one connection .*watch less/u) as string;
@@ -95,6 +97,7 @@ describe('watches', () => {
       await eventually(() => early[0]!.length === 1, 'one is answered');
       sendRequest('watch');
       await eventually(() => pendingWatches.length === 3, 'there is room again');
+      expect(early[1]).toEqual([]);
     },
   );
 

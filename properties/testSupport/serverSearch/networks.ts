@@ -62,13 +62,22 @@ export function drawTcpOptions(dice: Dice, valueBytesMax: number) {
     silenceMs: 600,
     queueBytesMax: 1_200_000,
     messageBytesMax: 4_000_000,
-    watchesMax: 1,
   });
   const forward = some({ requestsMax: 2, connectionsMax: 8 });
   const client = some({ requestsMax: 2, connectionsMax: 1, queueBytesMax: valueBytesMax });
   return {
-    server: { ...shared, ...some({ strangersMax: 8 }), forward, client, clientToken: token },
-    client: { ...shared, ...some({ stayMs: 20, requestsMax: 2, watchHoldMs: 300 }), token },
+    server: {
+      ...shared,
+      ...some({ strangersMax: 8, watchesMax: 1 }),
+      forward,
+      client,
+      clientToken: token,
+    },
+    client: {
+      ...shared,
+      ...some({ stayMs: 20, requestsMax: 2, watchHoldMs: 300, watchesMax: 1 }),
+      token,
+    },
   };
 }
 
