@@ -29,13 +29,14 @@ import { drawWebPlan } from '../actorSearch/webPrograms.js';
 import { Dice } from '../runs/dice.js';
 import { type CoverageTable, falseClaims, notDrawn, varies } from './optionCoverage.js';
 
-function drawnBy<Plan>(draw: (dice: Dice) => Plan) {
+function drawnBy<Plan>(draw: (dice: Dice) => Plan | undefined) {
   return (valueIn: (plan: Plan) => unknown) => varies((seed) => draw(new Dice(seed)), valueIn);
 }
 
 const account = drawnBy(drawAccountPlan);
 const round = drawnBy((dice) => drawAccountPlan(dice).rounds[0]!);
 const activity = drawnBy((dice) => drawActivityPlan(dice).options);
+const retry = drawnBy((dice) => drawActivityPlan(dice).options.retry);
 const worker = drawnBy((dice) => drawActivityPlan(dice).workers[0]);
 const deploy = drawnBy(drawDeployPlan);
 const lease = drawnBy(drawLeasePlan);
@@ -68,11 +69,11 @@ const replicate: CoverageTable<ReplicateOptions<any> & HistoryOptions> = {
 
 const activities: CoverageTable<ActivityOptions & RetryOptions> = {
   retry: activity((it) => it.retry === undefined),
-  attempts: activity((it) => it.retry?.attempts === 1),
-  delayMs: activity((it) => it.retry?.delayMs === 0),
-  factor: activity((it) => it.retry?.factor),
-  delayMsMax: activity((it) => it.retry?.delayMsMax),
-  when: activity((it) => it.retry?.when === undefined),
+  attempts: retry((it) => it.attempts),
+  delayMs: retry((it) => it.delayMs),
+  factor: retry((it) => it.factor),
+  delayMsMax: retry((it) => it.delayMsMax),
+  when: retry((it) => it.when === undefined),
   timeoutMs: activity((it) => it.timeoutMs),
   concurrency: activity((it) => it.concurrency),
   interruptionsMax: activity((it) => it.interruptionsMax),
@@ -80,9 +81,9 @@ const activities: CoverageTable<ActivityOptions & RetryOptions> = {
 };
 
 const workers: CoverageTable<ActivityWorkerOptions> = {
-  concurrency: worker((it) => it?.concurrency === 1),
-  leaseMs: worker((it) => it?.leaseMs === 400),
-  drainMs: worker((it) => it?.drainMs === 0),
+  concurrency: worker((it) => it.concurrency),
+  leaseMs: worker((it) => it.leaseMs),
+  drainMs: worker((it) => it.drainMs),
   log: notDrawn('It only observes. Test: listeners.'),
 };
 

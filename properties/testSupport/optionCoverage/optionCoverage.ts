@@ -13,6 +13,8 @@
  * ```
  *
  * For flags and commands, the test compares the table's keys with the product's own list.
+ *
+ * A claim proves that a value is drawn. It does not prove that the workload passes it on.
  */
 import { allSearches } from '../../mutants/allSearches.js';
 import { drawn } from '../../search/campaign.js';
@@ -49,9 +51,13 @@ export function falseClaims(table: Readonly<Record<string, Coverage>>): string[]
   return Object.entries(table).flatMap(([name, coverage]) => {
     if ('reason' in coverage) return [];
     const scheduleAt = samplerOf(coverage.source);
-    const textAt = (run: number) => JSON.stringify(coverage.valueIn(scheduleAt(run)));
-    const first = textAt(0);
-    for (let run = 1; run < schedulesMax; run++) if (textAt(run) !== first) return [];
+    const texts = new Set<string>();
+    for (let run = 0; run < schedulesMax; run++) {
+      const schedule = scheduleAt(run);
+      // An absent object says nothing about its fields.
+      if (schedule !== undefined) texts.add(JSON.stringify(coverage.valueIn(schedule)));
+      if (texts.size > 1) return [];
+    }
     return [name];
   });
 }

@@ -40,10 +40,10 @@ const allOf = (defaults: object, field: string) =>
 
 const supplied = notDrawn('It is a name or a dependency, which every search supplies.');
 const hosts = notDrawn('Virtual sockets have one host. `actors/transport/tcp` has its tests.');
-const tcpOption = (name: string) =>
+const tcpOption = (...path: readonly string[]) =>
   varies(
     (seed) => drawTcpOptions(new Dice(seed), 100),
-    (tcp) => tcp.server[name] ?? tcp.client[name],
+    (tcp) => path.reduce((value, name) => value[name], tcp),
   );
 
 type AnyServerOptions = ServerOptions<0, 0> & ClusterOptions<0, 0> & FoundOptions;
@@ -113,28 +113,47 @@ const ports: CoverageTable<WalStoreOptions & MemoryStoreOptions & MemoryNetworkO
   link: option('link'),
 };
 
-const tcp: CoverageTable<TcpOptions & TcpClientOptions> = {
-  listen: hosts,
-  servers: supplied,
-  cluster: supplied,
+const ofEachSide = (side: string) => ({
   tls: notDrawn('TLS does not run in virtual time. Tests use it on real sockets.'),
   plainTextBeyondLoopback: hosts,
-  token: tcpOption('token'),
-  clientToken: tcpOption('clientToken'),
+  handshakeMs: tcpOption(side, 'handshakeMs'),
+  reconnectMinMs: tcpOption(side, 'reconnectMinMs'),
+  reconnectMaxMs: tcpOption(side, 'reconnectMaxMs'),
+  silenceMs: tcpOption(side, 'silenceMs'),
+  queueBytesMax: tcpOption(side, 'queueBytesMax'),
+  messageBytesMax: tcpOption(side, 'messageBytesMax'),
+  watchesMax: tcpOption(side, 'watchesMax'),
+});
+
+const tcpServer: CoverageTable<TcpOptions> = {
+  ...ofEachSide('server'),
+  listen: hosts,
   remoteClientToken: hosts,
-  handshakeMs: tcpOption('handshakeMs'),
-  reconnectMinMs: tcpOption('reconnectMinMs'),
-  reconnectMaxMs: tcpOption('reconnectMaxMs'),
-  stayMs: tcpOption('stayMs'),
-  silenceMs: tcpOption('silenceMs'),
-  queueBytesMax: tcpOption('queueBytesMax'),
-  messageBytesMax: tcpOption('messageBytesMax'),
-  strangersMax: tcpOption('strangersMax'),
-  requestsMax: tcpOption('requestsMax'),
-  watchesMax: tcpOption('watchesMax'),
-  watchHoldMs: tcpOption('watchHoldMs'),
-  forward: tcpOption('forward'),
-  client: tcpOption('client'),
+  clientToken: tcpOption('server', 'clientToken'),
+  strangersMax: tcpOption('server', 'strangersMax'),
+  forward: tcpOption('server', 'forward'),
+  client: tcpOption('server', 'client'),
+};
+
+const forwardLimits: CoverageTable<NonNullable<TcpOptions['forward']>> = {
+  requestsMax: tcpOption('server', 'forward', 'requestsMax'),
+  connectionsMax: tcpOption('server', 'forward', 'connectionsMax'),
+};
+
+const clientLimits: CoverageTable<NonNullable<TcpOptions['client']>> = {
+  requestsMax: tcpOption('server', 'client', 'requestsMax'),
+  connectionsMax: tcpOption('server', 'client', 'connectionsMax'),
+  queueBytesMax: tcpOption('server', 'client', 'queueBytesMax'),
+};
+
+const tcpClient: CoverageTable<TcpClientOptions> = {
+  ...ofEachSide('client'),
+  servers: supplied,
+  cluster: supplied,
+  token: tcpOption('client', 'token'),
+  stayMs: tcpOption('client', 'stayMs'),
+  requestsMax: tcpOption('client', 'requestsMax'),
+  watchHoldMs: tcpOption('client', 'watchHoldMs'),
 };
 
 it.each(
@@ -146,7 +165,10 @@ it.each(
     changes,
     administration,
     ports,
-    tcp,
+    tcpServer,
+    forwardLimits,
+    clientLimits,
+    tcpClient,
     settings: allOf(defaultSettings, 'settings'),
     clientSettings: allOf(defaultClientSettings, 'clients'),
   }),
