@@ -48,6 +48,7 @@ import {
   type HistoryOptions,
   validateHistory,
 } from './admin/historyRecorder.js';
+import { callListener } from './callListener.js';
 import type { ActorConnection } from './changes/followChanges.js';
 import { MachineAccess } from './client/machineAccess.js';
 import type { ReplicatedLogic } from './client/replicatedLogic.js';
@@ -305,12 +306,10 @@ export function replicate<Ms extends MachinesByName>(
     createInterrupter?.(id) ?? (isSimulated ? undefined : systemInterrupter());
   const onActionError = (error: unknown, address: string): void => {
     if (options.onActionError === undefined) return reportActionError(error, address);
-    try {
-      options.onActionError(error, publicAddressOf(newest, address));
-    } catch (thrown) {
-      // An uncaught exception would end the leader's process.
-      reportActionError(thrown, address);
-    }
+    callListener(
+      () => options.onActionError!(error, publicAddressOf(newest, address)),
+      (thrown) => reportActionError(thrown, address),
+    );
   };
   const create = (id?: ServerId, { isSimulated }: Partial<Surroundings> = {}) =>
     new Instances({

@@ -113,17 +113,19 @@ describe('a rejected message', () => {
     expect(new TextDecoder().decode([...log.instances.snapshot()][0])).not.toContain('"message"');
   });
 
-  it('does not end the process if `onActionError` throws', () => {
+  it.each(['throws', 'rejects'])('does not end the process if `onActionError` %s', async (how) => {
     const print = vi.spyOn(console, 'error').mockImplementation(() => {});
     onTestFinished(() => print.mockRestore());
     const thrown = new Error('broken listener');
     const log = failedSender({
       onActionError() {
-        throw thrown;
+        if (how === 'throws') throw thrown;
+        return Promise.reject(thrown);
       },
     });
     log.send({ type: 'postAndEnd' }, 0, 'c');
     log.commit();
+    await Promise.resolve();
     expect(print).toHaveBeenCalledWith(expect.any(String), thrown);
   });
 

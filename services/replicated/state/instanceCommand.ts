@@ -111,6 +111,8 @@ const rejectionPatterns = {
   noSendCommand: new RegExp(`^send: .*${earlierReleaseReason}|^there is no such duty: `, 'su'),
   /** 0.2.0 has mistaken a list query for the query of one instance. */
   noListQuery: /^(?:a key is a text|there is no machine undefined)/u,
+  /** The log's version lacks the machine. A deploy that is under way may add it. */
+  unknownMachine: /^there is no machine .*; known machines: /su,
   /**
    * The event had no effect, and may succeed later: its instance has failed, is paused or has not
    * begun, a resource is short, or its shard is elsewhere. The servers store no receipt for such an

@@ -1,4 +1,5 @@
 /** Wraps the platform APIs that the web client and the handler use, such as `fetch`. */
+import { callListener } from '../callListener.js';
 
 /** The part of `fetch` that the client uses. */
 export type Fetch = (
@@ -47,11 +48,7 @@ export function logError(error: unknown): void {
 
 /** Calls a listener of the app. An error that it throws is printed, so that the caller goes on. */
 export function notify<T>(listener: (value: T) => void, value: T): void {
-  try {
-    listener(value);
-  } catch (error) {
-    logError(error);
-  }
+  callListener(() => listener(value), logError);
 }
 
 /** The URL against which relative URLs resolve. Undefined outside a page. */

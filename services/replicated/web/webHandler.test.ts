@@ -474,3 +474,13 @@ it('a start under backpressure is retried', async () => {
   expect([(await cluster.settled(logic.start())).created, web.errors]).toEqual([true, []]);
   expect(web.responses[0]).toContain('RAFT_OVERLOADED');
 });
+
+it('a start is retried while the servers lack its machine', async () => {
+  const { cluster, web, logic } = await setUp(openRules);
+  const execute = cluster.execute.bind(cluster);
+  vi.spyOn(cluster, 'execute').mockImplementationOnce((command) =>
+    execute({ ...(command as object), machine: 'later' } as never),
+  );
+  expect((await cluster.settled(logic.start())).created).toBe(true);
+  expect(web.errors.map(String)).toEqual([expect.stringContaining('there is no machine later')]);
+});

@@ -1,4 +1,5 @@
 /** `startWorker`: the library form of `raftchart worker`. It keeps a `GroupWorker` per group. */
+
 import { randomUUID } from 'node:crypto';
 import { hostname } from 'node:os';
 import process from 'node:process';
@@ -8,6 +9,7 @@ import { backoffMs, sleep } from '../../../../actors/time/retry.js';
 import { EventLogger } from '../../../operations/monitoring/eventLogging.js';
 import type { GroupWorker, WorkerPort } from '../../activities/groupWorker.js';
 import { type ClaimChanges, workerLimits } from '../../activities/workerProtocol.js';
+import { callListener } from '../../callListener.js';
 import type { ActorConnection } from '../../changes/followChanges.js';
 import type { Replicated } from '../../replicate.js';
 
@@ -69,14 +71,11 @@ export function startWorker(
   if (typeof connection?.watch !== 'function')
     throw new TypeError('expected a connection, such as the awaited result of connect()');
   const { concurrency, leaseMs, drainMs } = validateWorkerOptions(options);
-  const log = (line: string): void => {
-    try {
-      (options.log ?? console.error)(oneLine(line, 2_000));
-    } catch (error) {
-      // The caller has yet to propose an outcome, or to schedule the next heartbeat.
-      console.error('The log of a worker threw:', error);
-    }
-  };
+  const log = (line: string): void =>
+    callListener(
+      () => (options.log ?? console.error)(oneLine(line, 2_000)),
+      (error) => console.error('The log of a worker threw:', error),
+    );
   const clock = connection.clock ?? systemClock();
   const id = `${hostname().slice(0, 64)}-${process.pid}-${randomUUID().slice(0, 8)}`;
   const logger = new EventLogger(() => clock.monotonicMs(), log);

@@ -12,6 +12,7 @@ import type { PackedState } from '../../packing/packedState.js';
 import type { Replicated } from '../../replicate.js';
 import { toStored } from '../../state/commandCodec.js';
 import {
+  isRejection,
   isUnsupported,
   level4MissingReason,
   outcomeOfRejection,
@@ -157,6 +158,8 @@ export class ActorService {
           `sending needs feature level 4: ${level4MissingReason}`,
         );
       if (!(error instanceof RaftError) || error.code !== 'RAFT_APPLY_THREW') throw error;
+      // This handler is ahead of the servers, so the client retries and `onError` is told.
+      if (isRejection(error, 'unknownMachine')) throw error;
       // A client retries after RAFT_OVERLOADED, and gives up after RAFT_APPLY_THREW.
       const code = outcomeOfRejection(error.message) === 'notDone' ? 'RAFT_OVERLOADED' : error.code;
       throw new RejectedRequest(code, access.explain(error.message, 'rejected the request'));
