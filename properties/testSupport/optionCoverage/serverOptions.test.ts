@@ -144,6 +144,7 @@ const clientLimits: CoverageTable<NonNullable<TcpOptions['client']>> = {
   requestsMax: tcpOption('server', 'client', 'requestsMax'),
   connectionsMax: tcpOption('server', 'client', 'connectionsMax'),
   queueBytesMax: tcpOption('server', 'client', 'queueBytesMax'),
+  unfinishedBytesMax: notDrawn('It needs many clients. Test: `nodeTcpManyConnections`.'),
 };
 
 const tcpClient: CoverageTable<TcpClientOptions> = {
