@@ -2,6 +2,8 @@
 import { fork, spawn } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
+// A replay replaces the global timers while other mutants start.
+import { clearTimeout, setTimeout } from 'node:timers';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import type { Mutant } from '../../properties/mutants/mutant.js';
 import {
@@ -138,10 +140,15 @@ async function summarizeDetections(
   };
 }
 
+/** Asynchronous runs change state that the whole process shares, so only one may run at a time. */
+let latestReplay: Promise<unknown> = Promise.resolve();
+
 /** Replays the schedule on the original code. If it fails there too, the mutant is not killed. */
 async function checkBaseline(mutant: Mutant, found: Found): Promise<MutantVerdict | undefined> {
   const original = { ...mutant, machine: undefined, part: undefined };
-  const violation = await awaitViolation(original, found.case);
+  const replay = latestReplay.then(() => awaitViolation(original, found.case));
+  latestReplay = replay.catch(() => {});
+  const violation = await replay;
   if (violation === undefined) return undefined;
   return { by: undefined, why: `${violation.law} is violated without the mutant too` };
 }
