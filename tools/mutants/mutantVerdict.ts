@@ -1,10 +1,9 @@
 /** Tries to detect ("kill") one injected bug ("mutant"), by a search or by its unit test. */
-import { fork, spawn } from 'node:child_process';
+import { execFile, fork, spawn } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
-// A replay replaces the global timers while other mutants start.
-import { clearTimeout, setTimeout } from 'node:timers';
 import { fileURLToPath, pathToFileURL } from 'node:url';
+import { promisify } from 'node:util';
 import type { Mutant } from '../../properties/mutants/mutant.js';
 import {
   awaitViolation,
@@ -140,17 +139,23 @@ async function summarizeDetections(
   };
 }
 
-/** Asynchronous runs change state that the whole process shares, so only one may run at a time. */
-let latestReplay: Promise<unknown> = Promise.resolve();
-
 /** Replays the schedule on the original code. If it fails there too, the mutant is not killed. */
 async function checkBaseline(mutant: Mutant, found: Found): Promise<MutantVerdict | undefined> {
   const original = { ...mutant, machine: undefined, part: undefined };
-  const replay = latestReplay.then(() => awaitViolation(original, found.case));
-  latestReplay = replay.catch(() => {});
-  const violation = await replay;
-  if (violation === undefined) return undefined;
-  return { by: undefined, why: `${violation.law} is violated without the mutant too` };
+  const law =
+    'play' in spaceOf(mutant)
+      ? (await awaitViolation(original, found.case))?.law
+      : await replayInChildProcess(mutant, found);
+  if (law === undefined) return undefined;
+  return { by: undefined, why: `${law} is violated without the mutant too` };
+}
+
+/** An asynchronous run would report this process's timers and I/O as its own leaks. */
+async function replayInChildProcess({ id }: Mutant, found: Found): Promise<string | undefined> {
+  const script = fileURLToPath(new URL('./baselineProcess.js', import.meta.url));
+  const args = [script, id, JSON.stringify(found.case)];
+  const { stdout } = await promisify(execFile)(process.execPath, args, { timeout: testTimeoutMs });
+  return stdout.split('\n').at(-1) || undefined;
 }
 
 function sizeOf({ case: { schedule } }: Found): ScheduleSize {
