@@ -1,6 +1,6 @@
 /**
  * Deploys random edits of a chart while instances wait in each of its states. The table of edits
- * says, as the manual does, which instances stop fitting and what becomes of the others.
+ * says, as the manual does, which instances stop fitting and how the others are adapted.
  */
 import { assign, createMachine, raise, spawnChild } from 'xstate';
 import type { InstanceDescription } from '../../../services/operations/admin/actorAdmin.js';

@@ -112,7 +112,7 @@ function isFailureExplained(causes: Causes, history: readonly Operation[], call:
   }
 }
 
-/** Until the timeout, the log may tell a running server what became of its entry. */
+/** Until the timeout, the log may tell a running server the outcome of its entry. */
 function isLostProposalExplained(
   causes: Causes,
   { group, server }: Incident<'proposal'>,
