@@ -12,11 +12,24 @@ import { Backpressure } from '../stepRunner.js';
 
 export interface GroupMemory {
   readonly usedBytes: number;
+  /** The most groups that share the memory of any of this group's servers. */
+  readonly groupCountMax: number;
   /** The least memory that a server of the group has left. It is negative above the limit. */
   readonly leastFreeBytes: number;
 }
 
 const reserveFraction = 1 / 4;
+
+/**
+ * On the leader: returns the memory that the group's event ids may take, which take `heldBytes`.
+ * They may fill nine tenths of the limit, and an eighth of it is theirs in any case.
+ */
+export function idBytesMax(memory: GroupMemory, heldBytes: number): number {
+  const { usedBytes, leastFreeBytes, groupCountMax } = memory;
+  const limitBytes = usedBytes + leastFreeBytes;
+  const spareBytes = (0.9 * limitBytes - usedBytes) / groupCountMax;
+  return Math.floor(Math.max(limitBytes / 8 / groupCountMax, heldBytes + spareBytes));
+}
 
 /** Throws if a step adds data for which the group has no memory. A new instance has no text. */
 export function assertMemoryFor(

@@ -129,7 +129,7 @@ export interface Instance {
   readonly address: string;
   /** The number of this instance's last change, from a counter shared by all instances. */
   readonly version: number;
-  /** The instance's state (a `PackedState`), serialized as JSON. */
+  /** A `PackedState` as JSON. Reading it may decode it (`idleInstances.ts`). */
   readonly text: string;
   readonly timers: readonly Timer[];
   readonly activities: readonly Activity[];

@@ -1,25 +1,63 @@
-/** Estimates the memory of an instance, for `maxmemory`. A character counts as one byte. */
+/** The memory of an instance, for `maxmemory`: exact for a long state, and estimated otherwise. */
+import { encoder } from '../../../actors/wire/utf8.js';
+import { IdleInstance, idleLengthMin } from './idleInstances.js';
 import type { Activity, Instance, Timer } from './instance.js';
 
+export type SizedInstance = Omit<Instance, 'version' | 'digest'>;
+
+/** An amount of memory, and the part of it that is on the JavaScript heap. */
+export interface MemorySize {
+  readonly bytes: number;
+  readonly heapBytes: number;
+}
+
+/** One character beyond Latin-1 makes V8 use two bytes for each character of a string. */
+export const bytesPerCharacter = 2;
+
 /** The memory of an instance's objects and index entries, and that of a timer or an activity. */
-const [instanceOverheadBytes, itemBytes] = [350, 400];
+const [instanceOverheadBytes, itemBytes] = [340, 380];
 
-const payloadLengths = new WeakMap<Timer | Activity, number>();
+const jsonLengths = new WeakMap<object, number>();
 
-export function bytesOf(instance: Omit<Instance, 'version' | 'digest'> | undefined): number {
+/** Returns all the memory that an instance takes once it is idle. It may encode the state. */
+export function bytesOf(instance: SizedInstance | undefined): number {
   if (instance === undefined) return 0;
-  const { timers, activities } = instance.failure ?? instance;
-  let bytes = instanceOverheadBytes + instance.address.length + instance.text.length;
+  const textBytes =
+    instance instanceof IdleInstance
+      ? instance.stored.byteLength
+      : encoder.encode(instance.text).length;
+  return recordBytesOf(instance) + textBytes;
+}
+
+/** Like `bytesOf`, but fast: a character of a string counts as one byte. */
+export function roughBytesOf(instance: SizedInstance | undefined): number {
+  if (instance === undefined || instance instanceof IdleInstance) return bytesOf(instance);
+  return recordBytesOf(instance) + instance.text.length;
+}
+
+/** Returns the memory that an instance takes besides a long state. */
+export function heapBytesOf(instance: SizedInstance | undefined): number {
+  if (instance === undefined) return 0;
+  const isShort = !(instance instanceof IdleInstance) && instance.text.length < idleLengthMin;
+  return recordBytesOf(instance) + (isShort ? instance.text.length : 0);
+}
+
+function recordBytesOf({ address, timers, activities, failure, pause }: SizedInstance): number {
+  let bytes = instanceOverheadBytes + address.length;
   for (const timer of timers) bytes += itemBytesOf(timer);
   for (const activity of activities) bytes += itemBytesOf(activity);
-  if (instance.pause)
-    for (const { event } of instance.pause.inbox) bytes += itemBytes + event.length;
+  if (failure !== undefined) bytes += itemBytes + jsonBytesOf(failure);
+  if (pause !== undefined)
+    for (const { event } of pause.inbox) bytes += itemBytes + bytesPerCharacter * event.length;
   return bytes;
 }
 
 function itemBytesOf(item: Timer | Activity): number {
   // Only a long payload has a digest.
-  if (item.payloadDigest === undefined) return itemBytes;
-  if (!payloadLengths.has(item)) payloadLengths.set(item, JSON.stringify(item).length);
-  return itemBytes + payloadLengths.get(item)!;
+  return itemBytes + (item.payloadDigest === undefined ? 0 : jsonBytesOf(item));
+}
+
+function jsonBytesOf(value: object): number {
+  if (!jsonLengths.has(value)) jsonLengths.set(value, JSON.stringify(value).length);
+  return bytesPerCharacter * jsonLengths.get(value)!;
 }

@@ -3,6 +3,7 @@
  * instances in each state. They are derived from the instances, and are not part of snapshots.
  */
 import type { InstanceCondition } from '../../operations/admin/actorAdmin.js';
+import { IdleInstance } from './idleInstances.js';
 import { conditionOf, type Instance } from './instance.js';
 
 const leafLengthMax = 512;
@@ -115,8 +116,8 @@ export class InstanceIndex {
     const { address } = (before ?? after)!;
     if (before === undefined) this.addresses.add(address);
     else if (after === undefined) this.addresses.remove(address);
-    const labelBefore = before && labelOf(before.text);
-    const labelAfter = after && labelOf(after.text);
+    const labelBefore = before && labelOfInstance(before);
+    const labelAfter = after && labelOfInstance(after);
     const conditionBefore = before && conditionOf(before);
     const conditionAfter = after && conditionOf(after);
     if (conditionBefore !== conditionAfter) {
@@ -126,6 +127,12 @@ export class InstanceIndex {
     const machine = address.slice(0, address.indexOf('/'));
     if (before !== undefined) this.#bucketOf(machine, labelBefore!, before).count--;
     if (after !== undefined) this.#bucketOf(machine, labelAfter!, after).count++;
+  }
+
+  /** Returns the label of an indexed instance, as a string that keeps no state in memory. */
+  sharedLabelOf(instance: Instance): string {
+    const machine = instance.address.slice(0, instance.address.indexOf('/'));
+    return this.#bucketOf(machine, labelOfInstance(instance), instance).label;
   }
 
   #bucketOf(machine: string, label: string, instance: Instance): StateBucket {
@@ -160,6 +167,11 @@ export class InstanceIndex {
       this.#bucketCountAtCleanup += byLabel.size;
     }
   }
+}
+
+/** Like {@link labelOf}, but does not decode the state of an idle instance. */
+export function labelOfInstance(instance: Pick<Instance, 'text'>): string {
+  return instance instanceof IdleInstance ? instance.label : labelOf(instance.text);
 }
 
 /** Matches the label of a top-level state, and the comma after it. */

@@ -9,6 +9,7 @@ import { pushAll } from '../../../machines/arrays.js';
 import { limits } from '../sandbox/limits.js';
 import { FieldIndex, type IndexedFields } from './fieldIndex.js';
 import { Histories, type StoredHistory } from './histories.js';
+import { IdleInstances } from './idleInstances.js';
 import {
   type Activity,
   addDigests,
@@ -23,7 +24,7 @@ import {
   subtractDigests,
   type Timer,
 } from './instance.js';
-import { bytesOf } from './instanceBytes.js';
+import { bytesPerCharacter, heapBytesOf } from './instanceBytes.js';
 import { InstanceIndex } from './instanceIndex.js';
 import { type NumberedMessage, Outbox, type Watermark } from './outbox.js';
 import { type Receipt, Receipts } from './receipts.js';
@@ -55,6 +56,12 @@ export class InstanceTable {
   #generation = 0;
   #size = 0;
   #digest = emptyDigest;
+  #readerCount = 0;
+
+  /** Whether a frozen view is being read. */
+  get hasReaders(): boolean {
+    return this.#readerCount > 0;
+  }
 
   get size(): number {
     return this.#size;
@@ -78,6 +85,11 @@ export class InstanceTable {
     else this.#digest = subtractDigests(this.#digest, before.digest);
     this.#digest = addDigests(this.#digest, instance.digest);
     return before;
+  }
+
+  /** Replaces an instance with an equal one. A frozen view may see either, so no page is copied. */
+  substitute(instance: Instance): void {
+    this.#pages[pageIndexOf(instance.address)]!.instances.set(instance.address, instance);
   }
 
   remove({ address, digest }: Instance): void {
@@ -116,7 +128,16 @@ export class InstanceTable {
   freeze(): FrozenTable {
     this.#generation++;
     const pages = this.#pages;
-    return { size: this.#size, digest: this.#digest, instances: () => instancesOf(pages) };
+    return { size: this.#size, digest: this.#digest, instances: () => this.#read(pages) };
+  }
+
+  *#read(pages: readonly (Page | undefined)[]): Generator<Instance> {
+    this.#readerCount++;
+    try {
+      yield* instancesOf(pages);
+    } finally {
+      this.#readerCount--;
+    }
   }
 
   #writablePage(pageIndex: number): Map<string, Instance> {
@@ -291,7 +312,8 @@ export class InstanceStore {
   #index: InstanceIndex | undefined;
   /** Undefined if no machine has an indexed field. */
   fieldIndex: FieldIndex | undefined;
-  #instanceBytes = 0;
+  #idle: IdleInstances | undefined;
+  #instanceHeapBytes = 0;
   readonly histories: Histories;
   readonly receipts: Receipts;
   readonly outbox: Outbox;
@@ -343,6 +365,15 @@ export class InstanceStore {
   /** It is created on demand, because each speculation creates a store that needs none. */
   get index(): InstanceIndex {
     return (this.#index ??= new InstanceIndex());
+  }
+
+  get idle(): IdleInstances {
+    return (this.#idle ??= new IdleInstances({
+      get: (address) => this.#table.get(address),
+      substitute: (instance) => this.#table.substitute(instance),
+      sharedLabelOf: (instance) => this.index.sharedLabelOf(instance),
+      isFrozen: () => this.#table.hasReaders,
+    }));
   }
 
   /** Whether the log may use the commands and fields of feature level 4. */
@@ -406,16 +437,24 @@ export class InstanceStore {
     this.fieldIndex = fields?.size ? new FieldIndex(fields) : undefined;
   }
 
-  /** An estimate of the memory that the store takes, in bytes. */
+  /** The memory that the store takes, in bytes. */
   get bytes(): number {
-    const { histories, receipts, outbox, fieldIndex } = this;
-    return (
-      this.#instanceBytes +
-      histories.length +
-      receipts.bytes +
-      outbox.length +
-      (fieldIndex?.bytes ?? 0)
-    );
+    return this.heldBytes + bytesPerCharacter * this.histories.length;
+  }
+
+  /** The memory without that of the histories, which give way to other data. */
+  get heldBytes(): number {
+    return this.#objectBytes + this.idle.bytes + this.receipts.bytes;
+  }
+
+  /** The part of `heldBytes` that stays on the JavaScript heap. */
+  get heapBytes(): number {
+    return this.#objectBytes + this.receipts.heapBytes;
+  }
+
+  get #objectBytes(): number {
+    const indexBytes = this.fieldIndex?.bytes ?? 0;
+    return this.#instanceHeapBytes + indexBytes + bytesPerCharacter * this.outbox.length;
   }
 
   get instanceCount(): number {
@@ -498,7 +537,8 @@ export class InstanceStore {
     this.activities.change(before, instance);
     this.index.change(before, instance);
     this.fieldIndex?.change(before, instance);
-    this.#instanceBytes += bytesOf(instance) - bytesOf(before);
+    this.#instanceHeapBytes += heapBytesOf(instance) - heapBytesOf(before);
+    this.idle.change(before, instance);
     if (instance.failure === undefined) this.failed.delete(instance.address);
     else this.failed.add(instance.address);
   }
@@ -509,8 +549,11 @@ export class InstanceStore {
     this.activities.change(instance, undefined);
     this.index.change(instance, undefined);
     this.fieldIndex?.change(instance, undefined);
-    this.#instanceBytes -= bytesOf(instance);
+    this.#instanceHeapBytes -= heapBytesOf(instance);
+    // The instance may have become idle since the caller read it.
+    const stored = this.#table.get(instance.address);
     this.#table.remove(instance);
+    this.idle.change(stored, undefined);
     this.histories.delete(instance.address);
     this.failed.delete(instance.address);
   }

@@ -53,6 +53,11 @@ export class Receipts {
     return this.#bytes;
   }
 
+  /** The part of `bytes` that is on the JavaScript heap. */
+  get heapBytes(): number {
+    return this.#bytes;
+  }
+
   get(address: string, id: string): Receipt | undefined {
     const receipt = this.#byKey.get(keyOf(address, id)) ?? this.#base?.get(address, id);
     return receipt === undefined || this.#droppedFromBase.has(receipt) ? undefined : receipt;
